@@ -3,6 +3,8 @@
 
 use prost::encoding::{decode_varint, encode_varint, encoded_len_varint};
 
+use crate::ids::text_of;
+
 /// Bytes of a word.
 const WORD_BYTES: usize = 8;
 
@@ -56,7 +58,7 @@ pub(crate) fn number_bytes(number: u64) -> usize {
 }
 
 /// Appends a number with its key; nothing where it is zero.
-#[inline]
+#[inline(always)]
 pub(crate) fn put_number(key: u64, number: u64, into: &mut Vec<u8>) {
     if number != 0 {
         put_varint(key, into);
@@ -65,7 +67,7 @@ pub(crate) fn put_number(key: u64, number: u64, into: &mut Vec<u8>) {
 }
 
 /// Appends bytes with their key; nothing where there are none.
-#[inline]
+#[inline(always)]
 pub(crate) fn put_bytes(key: u64, bytes: &[u8], into: &mut Vec<u8>) {
     if !bytes.is_empty() {
         put_varint(key, into);
@@ -118,11 +120,15 @@ impl<'a> Fields<'a> {
                 self.rest = rest;
                 Some(digit.into())
             }
+            [low, high, ref rest @ ..] if high < 0x80 => {
+                self.rest = rest;
+                Some(u64::from(low & 0x7f) | u64::from(high) << 7)
+            }
             _ => self.long_varint(),
         }
     }
 
-    /// Apart, so that the usual number, of one digit, is read without a call.
+    /// Apart, so that the usual number, of one or two digits, is read without a call.
     #[inline(never)]
     fn long_varint(&mut self) -> Option<u64> {
         let word = self.rest.first_chunk().map(|bytes| u64::from_le_bytes(*bytes));
@@ -145,7 +151,7 @@ impl<'a> Fields<'a> {
 
     #[inline]
     pub(crate) fn text(&mut self) -> Option<&'a str> {
-        std::str::from_utf8(self.bytes()?).ok()
+        text_of(self.bytes()?)
     }
 }
 

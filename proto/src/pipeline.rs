@@ -16,6 +16,9 @@ use crate::pb::{PipelineCommand, PipelineReply};
 /// The number of `PipelineRequest.commands` and of `PipelineResponse.replies`.
 pub(crate) const NUMBER: u32 = 1;
 
+/// What stands before the length of each element.
+const KEY: u8 = (NUMBER as u8) << 3 | WireType::LengthDelimited as u8;
+
 /// Room for an element in a new list: a command or a reply has seldom more, in bytes.
 pub(crate) const USUAL_BYTES: usize = 64;
 
@@ -92,7 +95,14 @@ pub struct Pieces<'a> {
 impl<'a> Iterator for Pieces<'a> {
     type Item = Result<&'a [u8], DecodeError>;
 
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
+        if let [KEY, length @ ..0x80, ref rest @ ..] = *self.rest
+            && let Some((piece, rest)) = rest.split_at_checked(length.into())
+        {
+            self.rest = rest;
+            return Some(Ok(piece));
+        }
         while !self.rest.is_empty() {
             let read = self.field();
             if read.is_err() {

@@ -40,6 +40,7 @@ impl BuyerId {
     }
 
     /// As [`BuyerId::new`], for bytes that may be no text; `None` where they are no buyer's name.
+    #[inline]
     pub fn from_utf8(bytes: &[u8]) -> Option<Self> {
         match graphic(bytes) {
             Some(text) if text.len() <= MAX_BUYER_ID_BYTES => Some(Self(text.into())),

@@ -1,5 +1,6 @@
 //! The primitives of the encoding.
 
+use proto::fields::put_varint;
 use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, Timestamp, ZoneNo};
 
 use super::DecodeError;
@@ -9,12 +10,9 @@ use crate::seat_map::limits::{MAX_SEATS_PER_COMMAND, MAX_ZONE_CAPACITY};
 use crate::seat_map::reply::{Grant, Places};
 
 /// Writes a number in groups of 7 bits, least significant first.
-pub(super) fn put_number(out: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        out.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    out.push(number as u8);
+#[inline]
+pub(super) fn put_number(out: &mut Vec<u8>, number: u64) {
+    put_varint(number, out);
 }
 
 /// Writes a text with its length.
