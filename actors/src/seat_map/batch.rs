@@ -1,13 +1,14 @@
 //! Batch: several commands, all or none.
 
-use proto::ids::CommandId;
+use proto::ids::{CommandId, Timestamp};
 use raft::mutant::{Mutant, planted};
 
-use super::command::{Command, CommandBody};
+use super::answer::hold_of;
+use super::command::{Command, CommandBody, Hold};
 use super::limits::MAX_BATCH;
 use super::refusal::{BatchFault, Refusal};
-use super::reply::Reply;
-use super::{Outcome, SeatMap, Turn};
+use super::reply::{Check, Reply};
+use super::{Outcome, SeatMap, Turn, extend, grant, hold};
 
 /// The ladder of the batch itself: its size, what it holds, its ids. What its commands are answered
 /// depends on those before them, so only the log can tell.
@@ -31,9 +32,15 @@ pub(super) fn check(id: CommandId, commands: &[Command]) -> Result<(), Refusal> 
 
 /// Does the commands in order, each seeing what those before it did. At the first refusal everything is
 /// put back as it was: the batch is remembered, its commands are not.
+///
+/// Putting back needs a copy of the whole trip. None is made where the end is known from the beginning.
 pub(super) fn apply(map: &mut SeatMap, turn: Turn, id: CommandId, commands: &[Command]) -> Outcome {
     check(id, commands)?;
-    let before = map.clone();
+    if let Check::Refuse(refusal) = map.check_canonical(turn.at, &commands[0]) {
+        return Err(Refusal::InBatch { place: 0, refusal: Box::new(refusal) });
+    }
+    let certain = |place| is_certain(map, turn.at, &commands[..place], &commands[place]);
+    let before = (!(0..commands.len()).all(certain)).then(|| map.clone());
     let mark = map.journal.next_number();
     let mut replies = Vec::with_capacity(commands.len());
     for (place, command) in (0..).zip(commands) {
@@ -43,6 +50,7 @@ pub(super) fn apply(map: &mut SeatMap, turn: Turn, id: CommandId, commands: &[Co
                 if planted(Mutant::KeepsHalfABatch) {
                     return Err(Refusal::InBatch { place, refusal: Box::new(refusal) });
                 }
+                let before = before.expect("what is certain is not refused");
                 let failed = std::mem::replace(map, before);
                 map.journal = failed.journal;
                 map.journal.forget_from(mark);
@@ -51,4 +59,40 @@ pub(super) fn apply(map: &mut SeatMap, turn: Turn, id: CommandId, commands: &[Co
         }
     }
     Ok(Reply::Batch(replies))
+}
+
+/// Whether a command will be done, told before the earlier ones of its batch are: these are certain, too. It is so for
+/// a hold, or the end of a live one, that would be done by itself and has nothing in common with them.
+fn is_certain(map: &SeatMap, at: Timestamp, earlier: &[Command], command: &Command) -> bool {
+    if map.known(at, command).is_some() || map.refuse(at, command).is_err() {
+        return false;
+    }
+    let ends_alone = |hold| {
+        extend::live(map, at, hold).is_ok()
+            && earlier.iter().all(|other| hold_of(&other.body) != Some(hold))
+    };
+    match &command.body {
+        CommandBody::Hold(hold) => fits_beside(map, earlier, hold),
+        CommandBody::Confirm(confirm) => ends_alone(confirm.hold),
+        CommandBody::Release(release) => ends_alone(release.hold),
+        _ => false,
+    }
+}
+
+/// Whether a hold wants no seat of the earlier ones, and its buyer may have all that is asked for in that name.
+fn fits_beside(map: &SeatMap, earlier: &[Command], hold: &Hold) -> bool {
+    let mut quantity = hold::ask(hold).quantity;
+    for other in earlier {
+        let CommandBody::Hold(other) = &other.body else { continue };
+        let is_wanted = |seat| hold.seats.numbers().binary_search(seat).is_ok();
+        if other.legs.legs().overlaps(hold.legs.legs())
+            && other.seats.numbers().iter().any(is_wanted)
+        {
+            return false;
+        }
+        if other.buyer == hold.buyer {
+            quantity += hold::ask(other).quantity;
+        }
+    }
+    grant::check_buyer(map, &hold.buyer, quantity).is_ok()
 }
