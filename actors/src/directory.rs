@@ -8,7 +8,7 @@ use raft::mutant::{Mutant, planted};
 use raft::snapshot::ShardSnapshots;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::fetch::fetch_whole;
+use crate::fetch::{LINE_BYTES, fetch_whole};
 use crate::id_table::IdTable;
 use crate::ids::TripId;
 use crate::record::{self, BadRecord, Passive};
@@ -17,18 +17,21 @@ use crate::trip::{Recorded, Trip};
 use crate::trust::Trust;
 
 /// A trip of the shard, active or not.
+#[repr(align(64))]
 pub(crate) struct Cell {
     pub(crate) id: TripId,
     pub(crate) slot: Slot,
     pub(crate) trust: Trust,
 }
 
+const _: () = assert!(size_of::<Cell>() == LINE_BYTES, "a trip is found with one wait for memory");
+
 /// Where a trip's state is.
 pub(crate) enum Slot {
     /// In memory.
     Active(Box<Trip>),
     /// In its snapshot record.
-    Passive(Passive),
+    Passive(Box<Passive>),
     /// A defect was found in it: it takes no part any more. Whether a snapshot knows.
     Fenced(Box<str>, Recorded),
 }
@@ -169,35 +172,43 @@ impl Directory {
     }
 
     /// The trip's actor, activated from its record when it is passive; `Ok(None)` when it is fenced.
+    #[inline]
     pub(crate) fn activate(&mut self, number: u32) -> Result<Option<&mut Trip>, BadRecord> {
-        let cell = &mut self.cells[number as usize];
-        if let Slot::Passive(_) = cell.slot {
-            let failed =
-                |why: String| BadRecord(format!("trip {} cannot be activated: {why}", cell.id));
-            let stored = self.snapshots.get(&record::trip_key(&cell.id));
-            let stored = stored.map_err(|e| failed(e.to_string()))?;
-            let (bytes, pages) = stored.ok_or_else(|| failed("its record is gone".into()))?;
-            let record = record::decode_trip(&bytes).map_err(|e| failed(e.0))?;
-            let record::TripRecord::Map { map, .. } = record else {
-                return Err(failed("its record says that it is fenced".into()));
-            };
-            let mut broken = None;
-            let earlier = |number| {
-                let page = self.snapshots.get(&record::page_key(&cell.id, number));
-                let page = page.inspect_err(|error| broken = Some(error.to_string()));
-                page.ok().flatten().map(|(page, _)| page)
-            };
-            let trip = Trip::restored(map, &|digest| self.layouts.get(digest), pages, earlier);
-            let trip = trip.map_err(|e| failed(broken.unwrap_or(e.0)))?;
-            self.load.change(Load::default(), Load::of(trip.map()));
-            cell.slot = Slot::Active(Box::new(trip));
-            self.active += 1;
+        if let Slot::Passive(_) = self.cells[number as usize].slot {
+            self.read_back(number)?;
         }
         match &mut self.cells[number as usize].slot {
             Slot::Active(trip) => Ok(Some(trip)),
             Slot::Fenced(..) => Ok(None),
             Slot::Passive(_) => unreachable!("a passive trip was activated above"),
         }
+    }
+
+    /// Makes a passive trip active.
+    #[cold]
+    fn read_back(&mut self, number: u32) -> Result<(), BadRecord> {
+        let cell = &mut self.cells[number as usize];
+        let failed =
+            |why: String| BadRecord(format!("trip {} cannot be activated: {why}", cell.id));
+        let stored = self.snapshots.get(&record::trip_key(&cell.id));
+        let stored = stored.map_err(|e| failed(e.to_string()))?;
+        let (bytes, pages) = stored.ok_or_else(|| failed("its record is gone".into()))?;
+        let record = record::decode_trip(&bytes).map_err(|e| failed(e.0))?;
+        let record::TripRecord::Map { map, .. } = record else {
+            return Err(failed("its record says that it is fenced".into()));
+        };
+        let mut broken = None;
+        let earlier = |number| {
+            let page = self.snapshots.get(&record::page_key(&cell.id, number));
+            let page = page.inspect_err(|error| broken = Some(error.to_string()));
+            page.ok().flatten().map(|(page, _)| page)
+        };
+        let trip = Trip::restored(map, &|digest| self.layouts.get(digest), pages, earlier);
+        let trip = trip.map_err(|e| failed(broken.unwrap_or(e.0)))?;
+        self.load.change(Load::default(), Load::of(trip.map()));
+        cell.slot = Slot::Active(Box::new(trip));
+        self.active += 1;
+        Ok(())
     }
 
     /// Makes the next turn of a trip panic, if it is active.
@@ -216,7 +227,7 @@ impl Directory {
         let may = recorded && trip.map().is_idle() && trip.watchers.is_empty();
         if may {
             self.load.change(Load::of(trip.map()), Load::default());
-            cell.slot = Slot::Passive(Passive::of(trip.map()));
+            cell.slot = Slot::Passive(Box::new(Passive::of(trip.map())));
             self.active -= 1;
         }
         may

@@ -14,14 +14,24 @@ pub(crate) fn fetch<T>(place: &T) {
 /// As [`fetch`], for all lines of a value.
 #[inline(always)]
 pub(crate) fn fetch_whole<T>(value: *const T) {
+    fetch_first(value, size_of::<T>());
+}
+
+/// As [`fetch`], for the lines of so many bytes at the beginning of a value.
+#[inline(always)]
+pub(crate) fn fetch_first<T>(value: *const T, bytes: usize) {
     let first: *const u8 = value.cast();
-    for offset in (0..size_of::<T>()).step_by(LINE_BYTES) {
+    for offset in (0..bytes).step_by(LINE_BYTES) {
         fetch_at(first.wrapping_add(offset));
+    }
+    // What begins within a line may end in one more.
+    if align_of::<T>() < LINE_BYTES {
+        fetch_at(first.wrapping_add(bytes - 1));
     }
 }
 
 /// Bytes of a cache line on the machines that there are.
-const LINE_BYTES: usize = 64;
+pub(crate) const LINE_BYTES: usize = 64;
 
 #[cfg(target_arch = "x86_64")]
 #[inline(always)]

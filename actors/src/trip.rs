@@ -12,6 +12,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use raft::mutant::{Mutant, planted};
 use raft::snapshot::Parts;
 
+use crate::fetch::fetch_first;
 use crate::ids::{LogPosition, Timestamp};
 use crate::record::{self, BadRecord};
 use crate::seat_map::{
@@ -31,7 +32,7 @@ pub(crate) enum Recorded {
 }
 
 /// An active trip. What every turn touches stands together, before what it seldom touches.
-#[repr(C)]
+#[repr(C, align(64))]
 pub(crate) struct Trip {
     /// The shard's tick at which the trip last had a turn.
     pub(crate) touched_at_tick: u64,
@@ -39,11 +40,11 @@ pub(crate) struct Trip {
     pub(crate) registered: Option<Timestamp>,
     pub(crate) watchers: Watchers,
     pub(crate) recorded: Recorded,
-    /// Which pages of what it remembers are in the snapshot store.
-    pages: KeptPages,
     /// The next turn panics: a fault that was injected.
     pub(crate) faulty: bool,
     map: SeatMap,
+    /// Which pages of what it remembers are in the snapshot store.
+    pages: KeptPages,
 }
 
 /// A trip that panicked in its turn.
@@ -97,6 +98,12 @@ impl Trip {
             faulty: false,
             map,
         }
+    }
+
+    /// Asks for what every turn touches.
+    #[inline]
+    pub(crate) fn prefetch(&self) {
+        fetch_first(self, std::mem::offset_of!(Self, map) + SeatMap::HOT_BYTES);
     }
 
     /// The seat map, for reading.

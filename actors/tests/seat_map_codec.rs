@@ -250,6 +250,19 @@ fn a_hold_is_granted_as_it_lies_in_the_log_and_only_once() {
 }
 
 #[test]
+fn a_hold_is_granted_as_it_lies_in_the_log_where_its_seat_has_just_expired() {
+    let pos = |index| LogPosition::new(LogIndex::new(index), 0);
+    let at = Timestamp::from_unix_ms(5);
+    let mut map = SeatMap::open(at, pos(1), CommandId::from(hold_id(100)), &open()).unwrap();
+    map.apply(at, pos(2), &hold(1, &[0, 2])).unwrap();
+    let (due, mut the_long_way) = (map.next_deadline().unwrap(), map.clone());
+    the_long_way.apply(due, pos(3), &hold(2, &[2])).unwrap();
+    let bytes = encode_command(&hold(2, &[2]), Layouts::ByDigest);
+    assert!(map.grant(due, pos(3), &LoggedHold::find(&bytes).unwrap().read().unwrap()));
+    assert_eq!((map.swept(), map.digest()), (1, the_long_way.digest()));
+}
+
+#[test]
 fn a_state_comes_back_and_goes_on_alike() {
     let mut map = busy_trip();
     let bytes = encode_state(&map);

@@ -13,7 +13,7 @@ use super::{Outcome, SeatMap, Turn, extend};
 
 /// Whether something expires or is forgotten at a moment.
 #[inline]
-pub(super) fn is_anything_due(map: &SeatMap, at: Timestamp) -> bool {
+fn is_anything_due(map: &SeatMap, at: Timestamp) -> bool {
     let at = if planted(Mutant::ExpiresEarly) { at.plus_ms(1_000) } else { at };
     let expires = map.deadlines.earliest().is_some_and(|deadline| deadline <= at);
     (expires || map.registry.has_old(at)) && !planted(Mutant::NeverExpires)
@@ -21,10 +21,12 @@ pub(super) fn is_anything_due(map: &SeatMap, at: Timestamp) -> bool {
 
 /// Expires everything that is due at `at` and says how many holds that were. Holds that are due expire
 /// in order of deadline, fence and id, which is the same on every replica.
+#[inline]
 pub(super) fn sweep(map: &mut SeatMap, at: Timestamp, pos: LogPosition) -> u32 {
-    if !is_anything_due(map, at) {
-        return 0;
-    }
+    if is_anything_due(map, at) { sweep_due(map, at, pos) } else { 0 }
+}
+
+fn sweep_due(map: &mut SeatMap, at: Timestamp, pos: LogPosition) -> u32 {
     let at = if planted(Mutant::ExpiresEarly) { at.plus_ms(1_000) } else { at };
     map.registry.forget_old(at);
     let mut due: Vec<u32> = std::iter::from_fn(|| map.deadlines.pop_due(at)).collect();

@@ -28,19 +28,23 @@ impl SeatMap {
     pub(super) fn admit(&mut self, turn: Turn, new: New<'_>, kind: ChangeKind) -> u32 {
         let New { id, buyer, places, legs, state, ttl_ms, extra } = new;
         let deadline = turn.at.plus_ms(ttl_ms.into());
-        let slot = self.registry.insert(id.into(), || Record {
-            id,
-            buyer: buyer.clone(),
-            places: places.clone(),
-            legs,
-            state,
-            fence: turn.pos.into(),
-            granted_at: turn.at,
-            ttl_ms,
-            deadline,
-            fingerprint: turn.fingerprint,
-            extra,
-        });
+        let slot = self.registry.insert(
+            id.into(),
+            #[inline(always)]
+            || Record {
+                id,
+                buyer: buyer.clone(),
+                places: places.clone(),
+                legs,
+                state,
+                fence: turn.pos.into(),
+                granted_at: turn.at,
+                ttl_ms,
+                deadline,
+                fingerprint: turn.fingerprint,
+                extra,
+            },
+        );
         if self.counts(buyer, state) {
             self.buyers.add(buyer, places.count());
         }
@@ -48,16 +52,19 @@ impl SeatMap {
         if state.can_expire() {
             self.deadlines.insert(slot, deadline);
         }
-        self.write(|version| Change {
-            version,
-            pos: turn.pos,
-            at: turn.at,
-            kind,
-            hold: Some(id),
-            buyer: buyer.clone(),
-            legs: Some(legs),
-            places: places.clone(),
-        });
+        self.write(
+            #[inline(always)]
+            |version| Change {
+                version,
+                pos: turn.pos,
+                at: turn.at,
+                kind,
+                hold: Some(id),
+                buyer: buyer.clone(),
+                legs: Some(legs),
+                places: places.clone(),
+            },
+        );
         slot
     }
 
@@ -176,7 +183,11 @@ impl SeatMap {
         self.version += 1;
         let version = self.version;
         if !(planted(Mutant::DropsAChange) && version.is_multiple_of(7)) {
-            self.last_change = self.journal.push(self.last_change, || change(version));
+            self.last_change = self.journal.push(
+                self.last_change,
+                #[inline(always)]
+                || change(version),
+            );
         }
     }
 

@@ -139,10 +139,10 @@ pub struct SeatMap {
     occupancy: Occupancy,
     /// How many places are taken, by zone, leg and class.
     counters: Counters,
-    /// The trip as it was put on sale.
-    open: Arc<Open>,
     /// The command that put it on sale: known for as long as the trip exists.
     opened_by: CommandId,
+    /// The trip as it was put on sale. From here on nothing is touched by every hold.
+    open: Arc<Open>,
     /// Where that was decided.
     opened_at: LogPosition,
     /// How many places every buyer has; empty unless the trip limits it.

@@ -53,21 +53,23 @@ impl PlainHold {
 }
 
 impl SeatMap {
-    /// Applies a hold of the log if all there is to do is to grant it: its id is new, nothing is due before, and no rung
-    /// refuses it. Otherwise it says no and nothing has changed: [`SeatMap::apply`] has to decide.
+    /// Applies a hold of the log if all there is to do is to grant it: its id is new, and no rung refuses it. What is due
+    /// expires first, which only frees and so cannot turn that yes into a no.
+    ///
+    /// Otherwise it says no and nothing has changed: [`SeatMap::apply`] has to decide.
     #[inline(never)] // `benches/tools/layers` finds it by its name.
     pub fn grant(&mut self, at: Timestamp, pos: LogPosition, plain: &PlainHold) -> bool {
         let (at, id, ask) = (at.max(self.clock), plain.id.into(), plain.ask());
         let is_new = self.registry.find(id, at).is_none() && id != self.opened_by;
         if pos <= self.position
             || !is_new
-            || expire::is_anything_due(self, at)
             || hold::check(self, at, plain.places.seats(), &ask).is_err()
         {
             return false;
         }
         self.clock = at;
-        (self.position, self.decided_at, self.swept) = (pos, pos, 0);
+        (self.position, self.decided_at) = (pos, pos);
+        self.swept = expire::sweep(self, at, pos);
         let turn = Turn { at, pos, fingerprint: plain.fingerprint };
         grant::give(self, turn, plain.id, &ask, &plain.places);
         true

@@ -2,43 +2,44 @@
 //!
 //! A shard has far more trips than fit a cache, so nearly everything that a command touches has to come
 //! from memory, one wait after the other. The functions here ask for the lines that a command will need,
-//! and do not wait for them. Each is called for all commands of a batch before the next one is, and all
-//! before the first command is decided: so the waits of all overlap. Nothing depends on it: leaving it out
-//! changes only the speed.
+//! and do not wait for them. Each reads what the one before it has asked for, so others have their turns in
+//! between. Nothing depends on it: leaving it out changes only the speed.
 
 use proto::ids::{HoldId, Legs, SeatNo, Timestamp};
 
 use super::SeatMap;
 use super::answer::hold_of;
-use super::codec::LoggedHold;
 use super::command::{Command, CommandBody, Seats, Span};
+use super::plain::PlainHold;
 
 /// A command that has its turn soon.
 #[derive(Clone, Copy)]
 pub enum Coming<'a> {
-    /// A hold where it lies in the log.
-    Hold(&'a LoggedHold<'a>),
+    /// A hold of a few seats.
+    Hold(&'a PlainHold),
     /// Any other command.
     Command(&'a Command),
 }
 
 impl SeatMap {
+    /// Bytes at the beginning of the state that every hold touches.
+    pub(crate) const HOT_BYTES: usize = std::mem::offset_of!(Self, open);
+
     /// First: what is in places that the state's own lines tell, which should be there by now.
     #[inline]
     pub fn prefetch(&self, coming: Coming<'_>) {
         let command = match coming {
             Coming::Command(command) => command,
             Coming::Hold(hold) => {
-                if let (Some(id), Some(legs)) = (hold.id(), hold.legs()) {
-                    self.registry.prefetch(id.into());
-                    hold.seats().for_each(|seat| self.prefetch_seat(seat, legs));
-                }
+                self.registry.prefetch(hold.id.into());
+                hold.places.seats().iter().for_each(|&seat| self.prefetch_seat(seat, hold.legs));
                 return self.deadlines.prefetch();
             }
         };
         self.registry.prefetch(command.id);
         if let Some(hold) = hold_of(&command.body) {
             self.registry.prefetch(hold.into());
+            self.registry.prefetch_memory();
         } else if let CommandBody::Hold(hold) = &command.body {
             self.deadlines.prefetch();
             self.prefetch_seats(&hold.seats, &hold.legs);
@@ -60,7 +61,9 @@ impl SeatMap {
         let slot = coming.about().and_then(|hold| self.registry.probable_record(hold));
         let Some(slot) = slot else { return };
         let record = self.registry.record(slot);
-        self.registry.prefetch_memory();
+        self.registry.prefetch_end_of(record.id);
+        self.deadlines.prefetch_place(slot);
+        self.deadlines.prefetch_first();
         record.places.seats().iter().for_each(|&seat| self.prefetch_seat(seat, record.legs));
     }
 
@@ -113,7 +116,7 @@ impl SeatMap {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn prefetch_seat(&self, seat: SeatNo, legs: Legs) {
         if seat.index() < self.terms.layout.seats().len() && legs.to() <= self.terms.leg_count {
             self.occupancy.prefetch(seat);

@@ -3,7 +3,7 @@
 //! The numbers depend on the history of the process, not only on the state, so they never show in an
 //! answer, an encoding or a digest.
 
-use crate::fetch::{fetch, fetch_whole};
+use crate::fetch::fetch_whole;
 
 /// The number that stands for "none".
 pub(super) const NONE: u32 = u32::MAX;
@@ -107,7 +107,7 @@ impl<T> Slab<T> {
     #[inline]
     pub(super) fn prefetch_chunk(&self, slot: Option<u32>) {
         if let Some(chunk) = self.chunks.get(place(slot.unwrap_or(self.first_free())).0) {
-            fetch(chunk);
+            fetch_whole(chunk);
         }
     }
 

@@ -9,7 +9,7 @@ use crate::ids::{Legs, LogPosition, Timestamp, TripId};
 use crate::line;
 use crate::measures::{UNKNOWN, kind};
 use crate::seat_map::codec::Layouts;
-use crate::seat_map::{Coming, Command, CommandBody, Outcome, Refusal, Reply, SeatMap};
+use crate::seat_map::{Command, CommandBody, Outcome, Refusal, Reply, SeatMap};
 use crate::sequencer::Waiters;
 use crate::trip::Admission;
 
@@ -71,10 +71,7 @@ impl Shard {
                 *number = number.filter(|&number| self.trusted(number, ask).is_none());
             }
             if asked.iter().any(Option::is_some) {
-                // Nothing expires here.
-                let (at, coming) =
-                    (Timestamp::default(), window.map(|ask| Coming::Command(&ask.command)));
-                self.fetch_trips(at, coming, &asked);
+                self.fetch_trips(window.map(|ask| &ask.command), &asked);
             }
             for (ask, number) in asks.by_ref().take(PREFETCH_WINDOW).zip(numbers) {
                 self.admit_one(&turn, ask, number);

@@ -8,7 +8,7 @@ use tracing::error;
 
 use super::Shard;
 use super::admit::decided;
-use super::prefetch::PREFETCH_WINDOW;
+use super::lookahead::{Logged, Lookahead, Upcoming};
 use crate::ask::{Answer, Failure, Waiter};
 use crate::directory::{Load, Slot};
 use crate::entry::{EntryReader, Kind};
@@ -16,8 +16,7 @@ use crate::expiry::Expiry;
 use crate::ids::{LogIndex, LogPosition, Timestamp, TripId};
 use crate::line::{self, hold_of};
 use crate::measures::{HOLD, kind};
-use crate::seat_map::codec::{self, LoggedHold};
-use crate::seat_map::{Coming, Command, CommandBody, Journal, Open, PlainHold, Refusal, SeatMap};
+use crate::seat_map::{Command, CommandBody, Journal, Open, PlainHold, Refusal, SeatMap};
 use crate::trip::{Recorded, Trip, guarded};
 
 /// What the commands of one entry are applied with.
@@ -29,23 +28,6 @@ struct Turn {
     own: bool,
     /// Somebody follows holds.
     followed: bool,
-}
-
-/// A command of the log.
-enum Logged<'a> {
-    /// The hold of nearly every buyer: it is read when it has its turn.
-    Hold(LoggedHold<'a>),
-    /// Any other.
-    Other(Command),
-}
-
-impl Logged<'_> {
-    fn coming(&self) -> Coming<'_> {
-        match self {
-            Self::Hold(hold) => Coming::Hold(hold),
-            Self::Other(command) => Coming::Command(command),
-        }
-    }
 }
 
 impl Shard {
@@ -62,7 +44,7 @@ impl Shard {
 
     fn apply_entry(&mut self, entry: &Committed) -> Result<(), String> {
         self.meanwhile.bytes += entry.payload.len();
-        let mut reader = EntryReader::new(&entry.payload).map_err(|bad| bad.0.to_owned())?;
+        let reader = EntryReader::new(&entry.payload).map_err(|bad| bad.0.to_owned())?;
         let landed = self.sequencer.landed(reader.proposal);
         let own = landed.is_some();
         self.clock.observe(reader.at, self.log.is_some() && !own);
@@ -79,53 +61,24 @@ impl Shard {
         let turn = Turn { at, own, followed: line::is_followed() };
         let mut waiters = landed.unwrap_or_default().waiters.into_iter();
         let mut slot = 0;
-        let mut window = Vec::with_capacity(PREFETCH_WINDOW);
-        loop {
-            self.read_window(&mut reader, &mut window)?;
-            if window.is_empty() {
-                return Ok(());
-            }
-            let coming = window.iter().map(|(trip, logged)| (*trip, logged.coming()));
-            let numbers = self.prefetch(at, coming);
-            for ((trip, command), number) in window.iter().zip(numbers) {
-                let position = LogPosition::new(LogIndex::new(entry.index), slot);
-                slot += 1;
-                let mut waiter = waiters.next().flatten();
-                let command = match command {
-                    Logged::Hold(hold) => {
-                        let hold = hold.read().map_err(|bad| bad.to_string())?;
-                        if let Some(number) = number
-                            && !turn.followed
-                            && self.grant(turn, position, number, &hold, &mut waiter)?
-                        {
-                            continue;
-                        }
-                        &hold.to_command()
+        let mut commands = Lookahead::new(reader, at);
+        while let Some(Upcoming { trip, number, command, .. }) = commands.next(&self.directory)? {
+            let position = LogPosition::new(LogIndex::new(entry.index), slot);
+            slot += 1;
+            let mut waiter = waiters.next().flatten();
+            let command = match command {
+                Logged::Hold(hold) => {
+                    if let Some(number) = *number
+                        && !turn.followed
+                        && self.grant(turn, position, number, hold, &mut waiter)?
+                    {
+                        continue;
                     }
-                    Logged::Other(command) => command,
-                };
-                self.apply_command(turn, position, (trip, number), command, waiter)?;
-            }
-            window.clear();
-        }
-    }
-
-    /// Decodes the next commands of an entry; none at its end.
-    fn read_window<'a>(
-        &self,
-        reader: &mut EntryReader<'a>,
-        window: &mut Vec<(&'a str, Logged<'a>)>,
-    ) -> Result<(), String> {
-        let layouts = &self.directory.layouts;
-        while window.len() < PREFETCH_WINDOW
-            && let Some((trip, command)) = reader.next().map_err(|bad| bad.0.to_owned())?
-        {
-            if let Some(hold) = LoggedHold::find(command) {
-                window.push((trip, Logged::Hold(hold)));
-                continue;
-            }
-            let command = codec::decode_command(command, &|digest| layouts.get(digest));
-            window.push((trip, Logged::Other(command.map_err(|e| e.to_string())?)));
+                    &hold.to_command()
+                }
+                Logged::Other(command) => command,
+            };
+            self.apply_command(turn, position, (trip, *number), command, waiter)?;
         }
         Ok(())
     }
@@ -156,6 +109,7 @@ impl Shard {
             }
         }
         look_after(trip, number, &mut self.expiry, &mut self.journal);
+        self.measures.expired_holds += u64::from(trip.map().swept()) * u64::from(turn.own);
         let (has, at) = (Load::of(trip.map()), trip.map().clock());
         self.directory.load_changed(had, has);
         if let Some(waiter) = waiter.take() {

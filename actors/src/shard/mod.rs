@@ -12,6 +12,7 @@ mod audit;
 mod forget;
 mod handle;
 mod lapse;
+mod lookahead;
 mod prefetch;
 mod read;
 mod readers;

@@ -56,6 +56,28 @@ async fn only_a_trip_that_has_said_no_is_asked_before_the_log() {
     assert_eq!(audit.violations, Vec::<String>::new());
 }
 
+/// Commands are read, and their trips looked for, some turns before their own.
+#[tokio::test]
+async fn an_entry_of_any_length_is_applied_in_order_also_where_it_opens_its_trip() {
+    let rig = Rig::new(DEADLINE).await;
+    rig.log.may_answer.store(false, Ordering::SeqCst);
+    for count in 0..20 {
+        let open = std::iter::once(CommandBody::Open(Arc::new(trip())));
+        let bodies = open.chain((0..count).map(|n| hold_of_number(n / 5)));
+        let before = rig.entries();
+        let answers = rig.ask_together(&format!("trip-{count}"), NEVER, (1..).zip(bodies)).await;
+        assert_eq!(rig.entries(), before + 1);
+        for (n, answer) in answers[1..].iter().enumerate() {
+            let is_first = n % 5 == 0;
+            assert_eq!(
+                (is_held(answer), is_taken(answer)),
+                (is_first, !is_first),
+                "{n} of {count}"
+            );
+        }
+    }
+}
+
 /// An entry that does not decode would stop every replica of the shard, again at each start.
 #[tokio::test]
 async fn what_cannot_be_read_back_never_enters_the_log_however_little_the_leader_may_answer() {

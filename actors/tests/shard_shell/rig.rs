@@ -202,12 +202,27 @@ impl Rig {
         id: u128,
         body: CommandBody,
     ) -> Answer {
-        let (sender, answer) = oneshot::channel();
-        let sink = Arc::new(One(parking_lot::Mutex::new(Some(sender))));
-        let command = Command { id: CommandId::from_u128(id).unwrap(), body };
-        let (trip, waiter) = (TripId::new(trip).unwrap(), Waiter { sink, tag: 0 });
-        self.handle.admit(vec![Ask { trip, command, waiter, resent: false, wanted_until_ms }]);
-        tokio::time::timeout(DEADLINE, answer).await.unwrap().unwrap()
+        self.ask_together(trip, wanted_until_ms, [(id, body)]).await.remove(0)
+    }
+
+    /// Commands that reach the shard in one message.
+    pub(crate) async fn ask_together(
+        &self,
+        trip: &str,
+        wanted_until_ms: u64,
+        commands: impl IntoIterator<Item = (u128, CommandBody)>,
+    ) -> Vec<Answer> {
+        let ask = |(id, body)| {
+            let (sender, answer) = oneshot::channel();
+            let sink = Arc::new(One(parking_lot::Mutex::new(Some(sender))));
+            let command = Command { id: CommandId::from_u128(id).unwrap(), body };
+            let (trip, waiter) = (TripId::new(trip).unwrap(), Waiter { sink, tag: 0 });
+            (Ask { trip, command, waiter, resent: false, wanted_until_ms }, answer)
+        };
+        let (asks, answers): (_, Vec<_>) = commands.into_iter().map(ask).unzip();
+        self.handle.admit(asks);
+        let answers = futures::future::try_join_all(answers);
+        tokio::time::timeout(DEADLINE, answers).await.unwrap().unwrap()
     }
 
     pub(crate) async fn hold(&self, id: u128, seat: &str) -> Answer {

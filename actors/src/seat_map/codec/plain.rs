@@ -79,21 +79,21 @@ impl<'a> LoggedHold<'a> {
 
     /// Its id, if it is one.
     #[inline(always)]
-    pub(in crate::seat_map) fn id(&self) -> Option<HoldId> {
+    fn id(&self) -> Option<HoldId> {
         let id: [u8; 16] = self.head[1..17].try_into().expect("16 bytes");
         HoldId::new(id).ok()
     }
 
     /// Its legs, if there are any.
     #[inline(always)]
-    pub(in crate::seat_map) fn legs(&self) -> Option<Legs> {
+    fn legs(&self) -> Option<Legs> {
         let stop = |at: usize| u16::from_le_bytes([self.head[at], self.head[at + 1]]);
         Legs::new(stop(20), stop(22)).ok()
     }
 
     /// Its seats.
     #[inline(always)]
-    pub(in crate::seat_map) fn seats(&self) -> impl Iterator<Item = SeatNo> {
+    fn seats(&self) -> impl Iterator<Item = SeatNo> {
         self.seats.iter().map(|seat| SeatNo::new(u32::from_le_bytes(*seat)))
     }
 

@@ -1,0 +1,146 @@
+//! The commands of an entry, read ahead of their turns, so that what they touch is in the cache by then.
+//!
+//! A command's memory is a chain: its trip's name leads to a cell, that to the trip, that to its tables, those to a
+//! record. Before each turn every command that waits here follows one more link. So memory works while the processor
+//! decides, and is never asked for more at once than it can have on its way: software-pipelined prefetching (Chen et al.,
+//! "Improving Hash Join Performance through Prefetching", ICDE 2004).
+
+use crate::directory::Directory;
+use crate::entry::EntryReader;
+use crate::ids::Timestamp;
+use crate::seat_map::codec::{self, LoggedHold};
+use crate::seat_map::{Coming, Command, PlainHold, SeatMap};
+use crate::trip::guarded;
+
+/// Steps from when a command is read to its turn: one for each link.
+const LEAD_STEPS: usize = 6;
+
+/// Places of the ring.
+const PLACES: usize = (LEAD_STEPS + 1).next_power_of_two();
+
+/// Gives the commands of an entry in their order.
+pub(super) struct Lookahead<'a> {
+    reader: EntryReader<'a>,
+    /// The log time at which they are applied.
+    at: Timestamp,
+    /// What was read in each of the last steps; nothing before the entry's beginning and behind its end.
+    ring: [Option<Upcoming<'a>>; PLACES],
+    /// Steps so far.
+    steps: usize,
+}
+
+/// A command that was read.
+pub(super) struct Upcoming<'a> {
+    /// The name of its trip.
+    pub(super) trip: &'a str,
+    /// The hash of that name.
+    hash: u32,
+    /// The number of its trip. Where there is none, one of the commands just before it may have opened the trip.
+    pub(super) number: Option<u32>,
+    pub(super) command: Logged,
+}
+
+/// A command of the log.
+pub(super) enum Logged {
+    /// The hold of nearly every buyer.
+    Hold(PlainHold),
+    /// Any other.
+    Other(Command),
+}
+
+impl<'a> Lookahead<'a> {
+    pub(super) fn new(reader: EntryReader<'a>, at: Timestamp) -> Self {
+        Self { reader, at, ring: [const { None }; PLACES], steps: 0 }
+    }
+
+    /// The command whose turn it is; none at the end of the entry.
+    ///
+    /// # Errors
+    /// Why this command, or one shortly behind it, cannot be read.
+    #[inline]
+    pub(super) fn next(&mut self, directory: &Directory) -> Result<Option<&Upcoming<'a>>, String> {
+        loop {
+            self.steps += 1;
+            // A defect in a trip shows in its own turn, not here, where it would take all trips along.
+            let _ = guarded(|| self.fetch_state(directory));
+            self.read(directory)?;
+            self.find_trips(directory);
+            if self.steps > LEAD_STEPS {
+                return Ok(self.ring[self.place(LEAD_STEPS)].as_ref());
+            }
+        }
+    }
+
+    /// The place of what was read so many steps ago.
+    #[inline(always)]
+    fn place(&self, age: usize) -> usize {
+        self.steps.wrapping_sub(age) % PLACES
+    }
+
+    /// Reads one more command, and asks for where its trip is looked up.
+    #[inline(always)]
+    fn read(&mut self, directory: &Directory) -> Result<(), String> {
+        let place = &mut self.ring[self.place(0)];
+        *place = None;
+        let Some((trip, bytes)) = self.reader.next().map_err(|bad| bad.0.to_owned())? else {
+            return Ok(());
+        };
+        let hash = directory.prefetch(trip);
+        let upcoming = |command| Some(Upcoming { trip, hash, number: None, command });
+        if let Some(hold) = LoggedHold::find(bytes) {
+            *place = upcoming(Logged::Hold(hold.read().map_err(|bad| bad.to_string())?));
+        } else {
+            let command = codec::decode_command(bytes, &|digest| directory.layouts.get(digest));
+            *place = upcoming(Logged::Other(command.map_err(|bad| bad.to_string())?));
+        }
+        Ok(())
+    }
+
+    /// From a name to its cell, and from there to the trip.
+    #[inline(always)]
+    fn find_trips(&mut self, directory: &Directory) {
+        if let Some(one) = &mut self.ring[self.place(1)] {
+            one.number = directory.candidate(one.hash);
+        }
+        if let Some(one) = &mut self.ring[self.place(2)] {
+            one.number = one.number.and_then(|candidate| directory.find_at(candidate, one.trip));
+            if let Some(trip) = one.number.and_then(|number| directory.active_trip(number)) {
+                trip.prefetch();
+            }
+        }
+    }
+
+    /// From a trip to what the command touches there, and to what expires before it.
+    #[inline(always)]
+    fn fetch_state(&self, directory: &Directory) {
+        if let Some((map, coming)) = self.active(5, directory) {
+            map.prefetch_end(coming);
+            if map.has_due(self.at) {
+                map.prefetch_due_ends(self.at);
+            }
+        }
+        if let Some((map, coming)) = self.active(4, directory) {
+            map.prefetch_record(coming);
+            if map.has_due(self.at) {
+                map.prefetch_due_records(self.at);
+            }
+        }
+        if let Some((map, coming)) = self.active(3, directory) {
+            map.prefetch(coming);
+            if map.has_due(self.at) {
+                map.prefetch_due();
+            }
+        }
+    }
+
+    /// What was read so many steps ago, if its trip is in memory.
+    #[inline(always)]
+    fn active<'b>(&self, age: usize, trips: &'b Directory) -> Option<(&'b SeatMap, Coming<'_>)> {
+        let one = self.ring[self.place(age)].as_ref()?;
+        let coming = match &one.command {
+            Logged::Hold(hold) => Coming::Hold(hold),
+            Logged::Other(command) => Coming::Command(command),
+        };
+        Some((trips.active_trip(one.number?)?.map(), coming))
+    }
+}
