@@ -141,6 +141,7 @@ impl Contestant {
     /// # Errors
     /// When it is not installed, or does not start.
     pub async fn start(system: System, program: &Path) -> Result<Self, Missing> {
+        settle_the_disk();
         let running = match system {
             System::Seatgrid { shards, reserve_mib, passivate_after_s, caller } => {
                 let started =
@@ -292,6 +293,14 @@ impl Contestant {
             Running::NullCall(null) => null.processes(),
         }
     }
+}
+
+/// Flushes what others have written where systems keep their data. The kernel does so by itself up to minutes later,
+/// and all at once: what a build or another system has left would hold up whoever is measured then.
+fn settle_the_disk() {
+    // A folder that cannot be used is told by the system that starts there.
+    #[cfg(target_os = "linux")]
+    let _ = std::fs::File::open(std::env::temp_dir()).map(rustix::fs::syncfs);
 }
 
 /// So many lanes.
