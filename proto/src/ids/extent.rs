@@ -1,6 +1,7 @@
 //! Where a hold lies in time and on the way: moments and legs.
 
 use std::fmt;
+use std::num::NonZeroU32;
 
 use super::{InvalidId, InvalidReason};
 
@@ -42,50 +43,57 @@ impl fmt::Display for Timestamp {
 
 /// A run of legs of a trip, from one stop to a later one: at least one leg by construction. Leg `n`
 /// goes from stop `n` to stop `n + 1`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Legs {
-    from: u16,
-    to: u16,
-}
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Legs(
+    /// Both stops, the first in the high half: of two numbers that are written apart a processor waits to read both.
+    NonZeroU32,
+);
 
 impl Legs {
     /// The legs between two stops, counted from 0; `from` must be smaller than `to`.
+    #[inline]
     pub const fn new(from: u16, to: u16) -> Result<Self, InvalidId> {
         if from >= to {
             let reason = InvalidReason::NoLeg { from, to };
             return Err(InvalidId { field: "legs", reason });
         }
-        Ok(Self { from, to })
+        Ok(Self(NonZeroU32::new((from as u32) << 16 | to as u32).expect("`to` is above `from`")))
     }
 
     /// The stop where the legs begin, counted from 0. It is also the first leg.
     pub const fn from(self) -> u16 {
-        self.from
+        (self.0.get() >> 16) as u16
     }
 
     /// The stop where the legs end, counted from 0. It is one beyond the last leg.
     pub const fn to(self) -> u16 {
-        self.to
+        self.0.get() as u16
     }
 
     /// How many legs: at least 1.
     pub const fn count(self) -> u16 {
-        self.to - self.from
+        self.to() - self.from()
     }
 
     /// Whether both runs have a leg in common.
     pub const fn overlaps(self, other: Self) -> bool {
-        self.from < other.to && other.from < self.to
+        self.from() < other.to() && other.from() < self.to()
     }
 
     /// Whether the run covers this leg.
     pub const fn contains(self, leg: u16) -> bool {
-        self.from <= leg && leg < self.to
+        self.from() <= leg && leg < self.to()
+    }
+}
+
+impl fmt::Debug for Legs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Legs").field("from", &self.from()).field("to", &self.to()).finish()
     }
 }
 
 impl fmt::Display for Legs {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}..{}", self.from, self.to)
+        write!(f, "{}..{}", self.from(), self.to())
     }
 }

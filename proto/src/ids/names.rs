@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::text::Text;
+use super::text::{Text, graphic};
 
 use super::{InvalidId, InvalidReason, MAX_BUYER_ID_BYTES, MAX_TRIP_ID_BYTES};
 
@@ -13,6 +13,7 @@ pub struct TripId(Text);
 
 impl TripId {
     /// Checks the text and takes it as a trip's name.
+    #[inline(always)]
     pub fn new(text: &str) -> Result<Self, InvalidId> {
         if text.is_empty() {
             return Err(InvalidId { field: "trip_id", reason: InvalidReason::Empty });
@@ -34,18 +35,25 @@ pub struct BuyerId(Text);
 
 impl BuyerId {
     /// Checks the text and takes it as a buyer's name.
+    #[inline(always)]
     pub fn new(text: &str) -> Result<Self, InvalidId> {
         check_text("buyer_id", text, MAX_BUYER_ID_BYTES)?;
         Ok(Self(text.into()))
     }
 
     /// As [`BuyerId::new`], for bytes that may be no text; `None` where they are no buyer's name.
-    #[inline]
     pub fn from_utf8(bytes: &[u8]) -> Option<Self> {
-        match graphic(bytes) {
-            Some(text) if text.len() <= MAX_BUYER_ID_BYTES => Some(Self(text.into())),
-            _ => Self::new(std::str::from_utf8(bytes).ok()?).ok(),
-        }
+        let mut buyer = Self::default();
+        buyer.set(bytes).map(|()| buyer)
+    }
+
+    /// Takes another name, in place; `None` where the bytes are no buyer's name.
+    #[inline(always)]
+    #[must_use]
+    pub fn set(&mut self, bytes: &[u8]) -> Option<()> {
+        let checked = |text: &&str| check_characters("buyer_id", text).is_ok();
+        let text = graphic(bytes).or_else(|| std::str::from_utf8(bytes).ok().filter(checked))?;
+        (text.len() <= MAX_BUYER_ID_BYTES).then(|| self.0.set(text))
     }
 
     /// The name as text, empty for the anonymous buyer.
@@ -60,6 +68,7 @@ impl BuyerId {
 }
 
 /// Refuses text that is too long or holds a character that would break a line, a log or a key.
+#[inline(always)]
 fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), InvalidId> {
     if text.len() > max {
         let reason = InvalidReason::TooLong { bytes: text.len(), max };
@@ -68,19 +77,15 @@ fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), Invalid
     if graphic(text.as_bytes()).is_some() {
         return Ok(());
     }
+    check_characters(field, text)
+}
+
+#[cold]
+fn check_characters(field: &'static str, text: &str) -> Result<(), InvalidId> {
     match text.char_indices().find(|(_, c)| c.is_control() || c.is_whitespace()) {
         Some((at, _)) => Err(InvalidId { field, reason: InvalidReason::BadCharacter { at } }),
         None => Ok(()),
     }
-}
-
-/// The text of printable ASCII characters without blanks, as nearly every name is. It looks at every byte, whatever
-/// it has seen: so it looks at many at a time.
-#[expect(unsafe_code, reason = "what is ASCII need not be checked again to be UTF-8")]
-fn graphic(bytes: &[u8]) -> Option<&str> {
-    let is_graphic = bytes.iter().fold(true, |all, byte| all & byte.is_ascii_graphic());
-    // SAFETY: every byte is ASCII.
-    is_graphic.then(|| unsafe { std::str::from_utf8_unchecked(bytes) })
 }
 
 macro_rules! text_id {

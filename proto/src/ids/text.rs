@@ -11,11 +11,42 @@ use std::sync::Arc;
 #[inline]
 #[expect(unsafe_code, reason = "what is ASCII need not be checked again to be UTF-8")]
 pub fn text_of(bytes: &[u8]) -> Option<&str> {
-    if bytes.is_ascii() {
+    if marks(bytes, |word| word) == 0 {
         // SAFETY: every byte is ASCII.
         return Some(unsafe { std::str::from_utf8_unchecked(bytes) });
     }
     std::str::from_utf8(bytes).ok()
+}
+
+/// The text of printable ASCII characters without blanks, as nearly every name is.
+#[inline(always)]
+#[expect(unsafe_code, reason = "what is ASCII need not be checked again to be UTF-8")]
+pub(super) fn graphic(bytes: &[u8]) -> Option<&str> {
+    // The high bit is set beyond ASCII, after `~` plus one, and before `!` minus `!`. Only such bytes carry or borrow.
+    let others = |word: u64| word | word.wrapping_add(each(1)) | word.wrapping_sub(each(b'!'));
+    // SAFETY: every byte is ASCII.
+    (marks(bytes, others) == 0).then(|| unsafe { std::str::from_utf8_unchecked(bytes) })
+}
+
+/// A word with this in each byte.
+const fn each(byte: u8) -> u64 {
+    u64::from_ne_bytes([byte; 8])
+}
+
+/// The high bits that `mark` gives of words which together have all these bytes, some twice, and no others.
+#[inline(always)]
+fn marks(bytes: &[u8], mark: impl Fn(u64) -> u64) -> u64 {
+    let word = |bytes: &[u8; 8]| mark(u64::from_le_bytes(*bytes));
+    let half = |bytes: &[u8; 4]| u64::from(u32::from_le_bytes(*bytes));
+    let marked = if let Some((first, last)) = bytes.first_chunk().zip(bytes.last_chunk()) {
+        let between = bytes[..bytes.len() - 1].as_chunks().0.get(1..).unwrap_or_default();
+        between.iter().fold(word(first) | word(last), |all, bytes| all | word(bytes))
+    } else if let Some((first, last)) = bytes.first_chunk().zip(bytes.last_chunk()) {
+        mark(half(first) | half(last) << 32)
+    } else {
+        bytes.iter().fold(0, |all, &byte| all | mark(each(byte)))
+    };
+    marked & each(0x80)
 }
 
 /// Bytes of a text that is kept in place.
@@ -24,7 +55,7 @@ const IN_PLACE: usize = 20;
 /// Text of up to [`IN_PLACE`] bytes in place; a longer one is shared, so that a clone never copies it.
 #[derive(Clone)]
 pub(super) enum Text {
-    /// The length, and the text with zeros behind it. Two bytes and words: a copy of a single byte and seven others is
+    /// The length, and the text. Two bytes and words: a copy of a single byte and seven others is
     /// read in other pieces than it was written in, and a processor waits for that.
     Short(u16, Chars),
     Long(Arc<str>),
@@ -35,15 +66,24 @@ pub(super) enum Text {
 pub(super) struct Chars([u8; IN_PLACE]);
 
 impl From<&str> for Text {
-    #[inline]
+    #[inline(always)]
     fn from(text: &str) -> Self {
-        let mut chars = [0; IN_PLACE];
-        match chars.get_mut(..text.len()) {
-            Some(place) => {
-                place.copy_from_slice(text.as_bytes());
-                Self::Short(text.len() as u16, Chars(chars))
+        let mut new = Self::default();
+        new.set(text);
+        new
+    }
+}
+
+impl Text {
+    /// Takes another text, in place.
+    #[inline(always)]
+    pub(super) fn set(&mut self, text: &str) {
+        match self {
+            Self::Short(len, chars) if text.len() <= IN_PLACE => {
+                *len = text.len() as u16;
+                chars.0[..text.len()].copy_from_slice(text.as_bytes());
             }
-            None => Self::Long(text.into()),
+            _ => *self = Self::Long(text.into()),
         }
     }
 }
@@ -74,8 +114,9 @@ impl fmt::Debug for Text {
 }
 
 impl Default for Text {
+    #[inline]
     fn default() -> Self {
-        "".into()
+        Self::Short(0, Chars([0; IN_PLACE]))
     }
 }
 
@@ -108,6 +149,21 @@ impl Hash for Text {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_byte_is_seen_at_every_place() {
+        let places = (1..=25).flat_map(|len| (0..len).map(move |at| (len, at)));
+        for ((len, at), others) in places.flat_map(|place| [(place, b'!'), (place, b'~')]) {
+            for byte in 0..=u8::MAX {
+                let mut bytes = vec![others; len];
+                bytes[at] = byte;
+                let text = std::str::from_utf8(&bytes).ok();
+                assert_eq!(text_of(&bytes), text);
+                assert_eq!(graphic(&bytes), text.filter(|_| byte.is_ascii_graphic()));
+                assert_eq!(text.map(Text::from).as_deref(), text);
+            }
+        }
+    }
 
     #[test]
     fn a_text_reads_the_same_in_place_and_shared() {
