@@ -64,17 +64,15 @@ pub(super) fn apply(map: &mut SeatMap, turn: Turn, id: CommandId, commands: &[Co
 /// Whether a command will be done, told before the earlier ones of its batch are: these are certain, too. It is so for
 /// a hold, or the end of a live one, that would be done by itself and has nothing in common with them.
 fn is_certain(map: &SeatMap, at: Timestamp, earlier: &[Command], command: &Command) -> bool {
-    if map.known(at, command).is_some() || map.refuse(at, command).is_err() {
-        return false;
-    }
+    let would_be_done = || map.known(at, command).is_none() && map.refuse(at, command).is_ok();
     let ends_alone = |hold| {
         extend::live(map, at, hold).is_ok()
             && earlier.iter().all(|other| hold_of(&other.body) != Some(hold))
     };
     match &command.body {
-        CommandBody::Hold(hold) => fits_beside(map, earlier, hold),
-        CommandBody::Confirm(confirm) => ends_alone(confirm.hold),
-        CommandBody::Release(release) => ends_alone(release.hold),
+        CommandBody::Hold(hold) => would_be_done() && fits_beside(map, earlier, hold),
+        CommandBody::Confirm(confirm) => would_be_done() && ends_alone(confirm.hold),
+        CommandBody::Release(release) => would_be_done() && ends_alone(release.hold),
         _ => false,
     }
 }
