@@ -11,6 +11,14 @@ pub(crate) fn fetch<T>(place: &T) {
     fetch_at(std::ptr::from_ref(place).cast());
 }
 
+/// As [`fetch`], for an item of a list, or the place where the next one will be.
+#[inline(always)]
+pub(crate) fn fetch_item<T>(list: &[T], at: usize) {
+    if !list.is_empty() {
+        fetch_at(list.as_ptr().wrapping_add(at).cast());
+    }
+}
+
 /// As [`fetch`], for all lines of a value.
 #[inline(always)]
 pub(crate) fn fetch_whole<T>(value: *const T) {

@@ -24,7 +24,8 @@ const GROWTHS: usize = 3;
 /// line.
 ///
 /// A table grows somewhere between half and five eighths of its cells, by chance: trips that sell alike would all
-/// double theirs in the same second otherwise, and ten thousand of them hold everybody up.
+/// double theirs in the same second otherwise, and ten thousand of them hold everybody up. A small one grows at half,
+/// in the same turn and to the same size as its trip's other tables, so that the allocator puts them side by side.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct IdTable {
     /// Their count is a power of two, or zero.
@@ -137,7 +138,7 @@ impl IdTable {
         let cells = self.cells.len();
         // The high bits: the low ones say where the number will be.
         let drawn = (hash >> 16) as usize * cells < (8 * GROWTHS) << 16;
-        drawn || (self.len + 1) * 8 > cells * 5
+        cells < SMALL_CELLS || drawn || (self.len + 1) * 8 > cells * 5
     }
 
     #[cold]

@@ -5,8 +5,8 @@
 
 use proto::ids::Timestamp;
 
-use super::slab::NONE;
-use crate::fetch::fetch;
+use super::slab::{NONE, push_slot};
+use crate::fetch::{fetch, fetch_item};
 
 /// Children of a node: four share a cache line.
 const CHILDREN: usize = 4;
@@ -14,91 +14,89 @@ const CHILDREN: usize = 4;
 /// Holds that are looked at ahead of their end: the earliest, and its children.
 const FIRST_DUE: usize = 1 + CHILDREN;
 
-/// Room for deadlines: at first, and as long as it grows fourfold. Most trips sell some dozen seats, and each
-/// time is a wait for memory.
-const FIRST_ROOM: usize = 4;
-const SMALL_ROOM: usize = 64;
-
 /// The deadlines of all live holds, by slot.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Deadlines {
-    /// Deadline and slot: no node is later than its children.
-    heap: Vec<(Timestamp, u32)>,
-    /// The place in `heap` of every slot, [`NONE`] for slots without a deadline.
-    places: Vec<u32>,
+    /// A row for each slot.
+    rows: Vec<Row>,
+    /// So many rows have a node of the heap: no node is later than its children.
+    len: usize,
     /// The earliest deadline, if there is any.
     earliest: Timestamp,
     /// No deadline is later.
     latest: Timestamp,
 }
 
+/// The n-th node of the heap, and the place of the n-th slot. While a trip fills these are of the same hold, and entering
+/// it touches one line.
+#[derive(Clone, Copy, Debug)]
+struct Row {
+    /// The node's deadline.
+    at: Timestamp,
+    /// The node's slot.
+    slot: u32,
+    /// The row of this slot's node, [`NONE`] if it has no deadline.
+    place: u32,
+}
+
 impl Deadlines {
     /// The earliest deadline.
     #[inline]
     pub(super) fn earliest(&self) -> Option<Timestamp> {
-        if self.heap.is_empty() { None } else { Some(self.earliest) }
+        (self.len > 0).then_some(self.earliest)
     }
 
     /// Asks for the place where the next deadline will be entered.
     #[inline]
     pub(super) fn prefetch(&self) {
-        self.heap.last().into_iter().for_each(fetch);
-        self.places.last().into_iter().for_each(fetch);
+        fetch_item(&self.rows, self.len);
     }
 
     /// Asks for what says which holds are due first.
     #[inline]
     pub(super) fn prefetch_first(&self) {
-        self.heap.iter().take(FIRST_DUE).step_by(CHILDREN).for_each(fetch);
-        self.heap.last().into_iter().for_each(fetch);
+        self.heap().iter().take(FIRST_DUE).step_by(CHILDREN).for_each(fetch);
+        self.heap().last().into_iter().for_each(fetch);
     }
 
     /// Asks for what says where a slot stands.
     #[inline]
     pub(super) fn prefetch_place(&self, slot: u32) {
-        self.places.get(slot as usize).into_iter().for_each(fetch);
+        fetch_item(&self.rows, slot as usize);
     }
 
     /// The slots that are due at `at`, as far as they are the earliest or stand next to it.
     #[inline]
     pub(super) fn first_due(&self, at: Timestamp) -> impl Iterator<Item = u32> + '_ {
-        let due = self.heap.iter().take(FIRST_DUE).filter(move |&&(deadline, _)| deadline <= at);
-        due.map(|&(_, slot)| slot)
+        self.heap().iter().take(FIRST_DUE).filter(move |node| node.at <= at).map(|node| node.slot)
     }
 
     /// How many deadlines there are.
     pub(super) fn len(&self) -> usize {
-        self.heap.len()
+        self.len
     }
 
     /// Every slot that has a deadline, in no order.
     pub(super) fn slots(&self) -> impl Iterator<Item = u32> + '_ {
-        self.heap.iter().map(|&(_, slot)| slot)
+        self.heap().iter().map(|node| node.slot)
     }
 
     /// Sets the deadline of a slot that has none.
     #[inline]
     pub(super) fn insert(&mut self, slot: u32, at: Timestamp) {
-        let index = slot as usize;
-        if self.heap.len() == self.heap.capacity() {
-            self.make_room();
+        while self.rows.len() <= slot as usize {
+            push_slot(&mut self.rows, Row { at, slot: NONE, place: NONE });
         }
-        if self.places.len() <= index {
-            self.places.resize(index + 1, NONE);
-        }
-        assert!(self.places[index] == NONE, "slot {slot} has a deadline already");
-        let place = self.heap.len();
+        assert!(self.rows[slot as usize].place == NONE, "slot {slot} has a deadline already");
+        let place = self.len;
+        self.len += 1;
         if place == 0 || at < self.earliest {
             self.earliest = at;
         }
-        self.heap.push((at, slot));
-        if at >= self.latest {
-            // It stands behind its parent, which need not be looked at.
-            self.latest = at;
-            self.places[index] = u32::try_from(place).expect("as many as holds");
-            return;
-        }
-        self.rise(place);
+        // The latest stands behind its parent, which need not be looked at.
+        let place = if at >= self.latest { place } else { self.rise(place, at) };
+        self.latest = self.latest.max(at);
+        self.set(place, at, slot);
     }
 
     /// Removes the deadline of a slot.
@@ -107,95 +105,90 @@ impl Deadlines {
     /// If it has none.
     #[inline]
     pub(super) fn remove(&mut self, slot: u32) {
-        let place = std::mem::replace(&mut self.places[slot as usize], NONE) as usize;
-        assert!(self.heap[place].1 == slot, "slot {slot} has no deadline");
-        self.heap.swap_remove(place);
-        if place < self.heap.len() {
-            let risen = self.rise(place);
-            self.sink(risen);
+        let place = std::mem::replace(&mut self.rows[slot as usize].place, NONE) as usize;
+        assert!(self.heap()[place].slot == slot, "slot {slot} has no deadline");
+        self.len -= 1;
+        if place < self.len {
+            let last = self.rows[self.len];
+            let place = self.rise(place, last.at);
+            let place = self.sink(place, last.at);
+            self.set(place, last.at, last.slot);
         }
-        match self.heap.first() {
-            Some(&(at, _)) => self.earliest = at,
+        match self.heap().first() {
+            Some(first) => self.earliest = first.at,
             None => self.latest = Timestamp::default(),
         }
     }
 
     /// Takes out a slot that is due at `at`.
     pub(super) fn pop_due(&mut self, at: Timestamp) -> Option<u32> {
-        let &(_, slot) = self.heap.first().filter(|&&(deadline, _)| deadline <= at)?;
+        let slot = self.heap().first().filter(|first| first.at <= at)?.slot;
         self.remove(slot);
         Some(slot)
     }
 
     /// The deadline of a slot.
     pub(super) fn get(&self, slot: u32) -> Option<Timestamp> {
-        let place = *self.places.get(slot as usize)?;
-        self.heap.get(place as usize).map(|&(at, _)| at)
+        let place = self.rows.get(slot as usize)?.place;
+        self.heap().get(place as usize).map(|node| node.at)
     }
 
     /// Whether the heap is in order and every place is right.
     pub(super) fn is_sound(&self) -> bool {
-        let ordered = (1..self.heap.len())
-            .all(|place| self.heap[(place - 1) / CHILDREN].0 <= self.heap[place].0);
-        let placed = (0..self.heap.len()).all(|place| {
-            self.places.get(self.heap[place].1 as usize).is_some_and(|&p| p as usize == place)
+        let heap = self.heap();
+        let ordered =
+            (1..heap.len()).all(|place| heap[(place - 1) / CHILDREN].at <= heap[place].at);
+        let placed = (0..).zip(heap).all(|(place, node)| {
+            self.rows.get(node.slot as usize).is_some_and(|row| row.place == place)
         });
-        let listed = self.places.iter().filter(|&&place| place != NONE).count();
-        let first = self.heap.first().map(|&(at, _)| at);
-        let bounded =
-            first == self.earliest() && self.heap.iter().all(|&(at, _)| at <= self.latest);
-        ordered && placed && bounded && listed == self.heap.len()
+        let listed = self.rows.iter().filter(|row| row.place != NONE).count();
+        let first = heap.first().map(|node| node.at);
+        let bounded = first == self.earliest() && heap.iter().all(|node| node.at <= self.latest);
+        ordered && placed && bounded && listed == heap.len()
     }
 
     /// Bytes on the heap.
     pub(super) fn heap_bytes(&self) -> usize {
-        self.heap.capacity() * size_of::<(Timestamp, u32)>() + self.places.capacity() * 4
+        self.rows.capacity() * size_of::<Row>()
     }
 
-    #[cold]
-    fn make_room(&mut self) {
-        let room = self.heap.len();
-        let more = if room < SMALL_ROOM { (room * 3).max(FIRST_ROOM) } else { room };
-        self.heap.reserve_exact(more);
-        self.places.reserve_exact(more);
-    }
-
-    /// Moves the node up until its parent is not later; says where it came to rest.
     #[inline]
-    fn rise(&mut self, mut place: usize) -> usize {
-        let node = self.heap[place];
-        while place > 0 {
-            let parent = (place - 1) / CHILDREN;
-            if self.heap[parent].0 <= node.0 {
-                break;
-            }
-            self.set(place, self.heap[parent]);
-            place = parent;
-        }
-        self.set(place, node);
-        place
+    fn heap(&self) -> &[Row] {
+        &self.rows[..self.len]
     }
 
-    /// Moves the node down until no child is earlier.
-    fn sink(&mut self, mut place: usize) {
-        let node = self.heap[place];
-        loop {
-            let children = place * CHILDREN + 1..self.heap.len().min(place * CHILDREN + 5);
-            let Some(child) = children.min_by_key(|&child| self.heap[child].0) else { break };
-            if self.heap[child].0 >= node.0 {
-                break;
-            }
-            self.set(place, self.heap[child]);
-            place = child;
+    /// Moves a gap up until its parent is not later than `at`; says where it came to rest.
+    fn rise(&mut self, mut gap: usize, at: Timestamp) -> usize {
+        while gap > 0 && self.rows[(gap - 1) / CHILDREN].at > at {
+            gap = self.fill(gap, (gap - 1) / CHILDREN);
         }
-        self.set(place, node);
+        gap
+    }
+
+    /// Moves a gap down until no child is earlier than `at`; says where it came to rest.
+    fn sink(&mut self, mut gap: usize, at: Timestamp) -> usize {
+        loop {
+            let children = (gap * CHILDREN + 1..self.len).take(CHILDREN);
+            match children.min_by_key(|&child| self.rows[child].at) {
+                Some(child) if self.rows[child].at < at => gap = self.fill(gap, child),
+                _ => return gap,
+            }
+        }
+    }
+
+    /// Moves a node into a gap; gives the gap that it leaves.
+    #[inline]
+    fn fill(&mut self, gap: usize, from: usize) -> usize {
+        self.set(gap, self.rows[from].at, self.rows[from].slot);
+        from
     }
 
     /// Writes a node and remembers its place.
     #[inline]
-    fn set(&mut self, place: usize, node: (Timestamp, u32)) {
-        self.heap[place] = node;
-        self.places[node.1 as usize] = u32::try_from(place).expect("as many as holds");
+    fn set(&mut self, place: usize, at: Timestamp, slot: u32) {
+        let node = &mut self.rows[place];
+        (node.at, node.slot) = (at, slot);
+        self.rows[slot as usize].place = u32::try_from(place).expect("as many as holds");
     }
 }
 

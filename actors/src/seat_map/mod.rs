@@ -101,7 +101,7 @@ pub use layout_check::LayoutFault;
 pub use open::{LatePolicy, Open, Rules, Stop, TripFault};
 pub use pages::{KeptPages, PagesToWrite};
 pub use plain::PlainHold;
-pub use prefetch::Coming;
+pub use prefetch::{Coming, Link};
 pub use record::HoldState;
 pub use refusal::{BatchFault, Blocking, CODES, Class, Refusal, SeatRef, Taken, Winners};
 pub use reply::{Check, Grant, Lateness, Outcome, Places, Reply};

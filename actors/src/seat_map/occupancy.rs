@@ -10,7 +10,7 @@ use proto::ids::{Legs, SeatNo};
 use raft::mutant::{Mutant, planted};
 
 use super::slab::NONE;
-use crate::fetch::fetch;
+use crate::fetch::{fetch, fetch_item};
 
 /// Marks a number beside the bits as the first cell of a list of claims instead of an owner.
 const IS_LIST: u32 = 1 << 31;
@@ -91,11 +91,16 @@ impl Occupancy {
     }
 
     /// Whether the seat is free on all of the legs.
-    #[inline]
+    #[inline(always)]
     pub(super) fn is_free(&self, seat: SeatNo, legs: Legs) -> bool {
         if self.words_per_seat == 1 {
             return self.seats[seat.index() * 2] & short_mask(legs) == 0;
         }
+        self.is_free_in_all_words(seat, legs)
+    }
+
+    #[inline(never)]
+    fn is_free_in_all_words(&self, seat: SeatNo, legs: Legs) -> bool {
         let words = self.words_of(seat);
         let touched = usize::from(legs.from()) / 64..=usize::from(legs.to() - 1) / 64;
         touched.into_iter().all(|word| words[word] & mask(legs, word) == 0)
@@ -143,6 +148,24 @@ impl Occupancy {
     #[inline]
     pub(super) fn prefetch(&self, seat: SeatNo) {
         fetch(&self.seats[self.start_of(seat)]);
+    }
+
+    /// Whether any seat has, or had, more than one claim.
+    #[inline]
+    pub(super) fn has_lists(&self) -> bool {
+        !self.lists.is_empty()
+    }
+
+    /// Asks for a claim in a seat's list, after those before it; with the first, for the cell of a new one.
+    #[inline]
+    pub(super) fn prefetch_claim(&self, seat: SeatNo, nth: usize) {
+        if nth == 0 {
+            fetch_item(&self.lists, self.lists.len().min(self.free as usize));
+        }
+        let Claims::List(first) = self.claims(seat) else { return };
+        let cell = |at: u32| self.lists.get(at as usize);
+        let at = (0..nth).try_fold(first, |at, _| Some(cell(at)?.next));
+        at.and_then(cell).into_iter().for_each(fetch);
     }
 
     /// The claims on a seat, in order of legs.

@@ -21,82 +21,99 @@ pub enum Coming<'a> {
     Command(&'a Command),
 }
 
+/// What is asked for after [`SeatMap::prefetch`], in this order, of the holds that a command is about or that expire
+/// before it. With each comes one more of the claims on a seat that is wanted.
+#[derive(Clone, Copy)]
+pub enum Link {
+    /// What says where their records are.
+    Slot,
+    /// Their records.
+    Record,
+    /// What their end changes.
+    End,
+}
+
 impl SeatMap {
     /// Bytes at the beginning of the state that every hold touches.
     pub(crate) const HOT_BYTES: usize = std::mem::offset_of!(Self, open);
 
-    /// First: what is in places that the state's own lines tell, which should be there by now.
+    /// Asks for what is in places that the state's own lines tell, which should be there by now, for a turn at `at`. Says
+    /// whether there are [`Link`]s to follow from there.
     #[inline]
-    pub fn prefetch(&self, coming: Coming<'_>) {
-        let command = match coming {
-            Coming::Command(command) => command,
+    pub fn prefetch(&self, coming: Coming<'_>, at: Timestamp) -> bool {
+        match coming {
             Coming::Hold(hold) => {
                 self.registry.prefetch(hold.id.into());
                 hold.places.seats().iter().for_each(|&seat| self.prefetch_seat(seat, hold.legs));
-                return self.deadlines.prefetch();
+                self.prefetch_new_record();
             }
-        };
-        self.registry.prefetch(command.id);
-        if let Some(hold) = hold_of(&command.body) {
-            self.registry.prefetch(hold.into());
+            Coming::Command(command) => {
+                self.registry.prefetch(command.id);
+                if let Some(hold) = hold_of(&command.body) {
+                    self.registry.prefetch(hold.into());
+                } else if let CommandBody::Hold(hold) = &command.body {
+                    self.prefetch_seats(&hold.seats, &hold.legs);
+                    self.prefetch_new_record();
+                }
+            }
+        }
+        let ends_holds = coming.about().is_some() || self.has_due(at);
+        if ends_holds {
+            self.deadlines.prefetch_first();
             self.registry.prefetch_memory();
-        } else if let CommandBody::Hold(hold) = &command.body {
-            self.deadlines.prefetch();
-            self.prefetch_seats(&hold.seats, &hold.legs);
+        }
+        ends_holds || self.occupancy.has_lists()
+    }
+
+    /// Follows one more link.
+    #[inline(always)]
+    pub fn prefetch_link(&self, link: Link, coming: Coming<'_>, at: Timestamp) {
+        if let Some(slot) = coming.about().and_then(|hold| self.registry.probable_record(hold)) {
+            self.prefetch_hold(link, slot);
+        }
+        if self.has_due(at) {
+            self.deadlines.first_due(at).for_each(|slot| self.prefetch_hold(link, slot));
+        }
+        if let Coming::Hold(hold) = coming
+            && self.occupancy.has_lists()
+        {
+            let known = hold.places.seats().iter().filter(|&&seat| self.has_seat(seat));
+            known.for_each(|&seat| self.occupancy.prefetch_claim(seat, link as usize));
         }
     }
 
-    /// Then: the record that will be entered, or changed.
-    #[inline]
-    pub fn prefetch_record(&self, coming: Coming<'_>) {
-        match coming.about() {
-            Some(hold) => self.registry.prefetch_record_of(hold),
-            None => self.registry.prefetch_next(),
+    #[inline(always)]
+    fn prefetch_hold(&self, link: Link, slot: u32) {
+        match link {
+            Link::Slot => {
+                self.registry.prefetch_slot(slot);
+                self.deadlines.prefetch_place(slot);
+            }
+            Link::Record => self.registry.prefetch_record(slot),
+            Link::End => {
+                let record = self.registry.record(slot);
+                self.registry.prefetch_end_of(record.id);
+                for &seat in record.places.seats() {
+                    self.prefetch_seat(seat, record.legs);
+                }
+            }
         }
     }
 
-    /// Last: what the end of a hold changes.
-    #[inline]
-    pub fn prefetch_end(&self, coming: Coming<'_>) {
-        let slot = coming.about().and_then(|hold| self.registry.probable_record(hold));
-        let Some(slot) = slot else { return };
-        let record = self.registry.record(slot);
-        self.registry.prefetch_end_of(record.id);
-        self.deadlines.prefetch_place(slot);
-        self.deadlines.prefetch_first();
-        record.places.seats().iter().for_each(|&seat| self.prefetch_seat(seat, record.legs));
+    #[inline(always)]
+    fn prefetch_new_record(&self) {
+        self.registry.prefetch_next();
+        self.deadlines.prefetch();
     }
 
-    /// Whether holds expire before a command has its turn at `at`.
     #[inline]
-    pub fn has_due(&self, at: Timestamp) -> bool {
+    fn has_due(&self, at: Timestamp) -> bool {
         self.deadlines.earliest().is_some_and(|deadline| deadline <= at)
     }
 
-    /// First, where something expires: what says which holds those are.
     #[inline]
-    pub fn prefetch_due(&self) {
-        self.deadlines.prefetch_first();
-        self.registry.prefetch_memory();
-    }
-
-    /// Then: the records of the first of them.
-    #[inline]
-    pub fn prefetch_due_records(&self, at: Timestamp) {
-        for slot in self.deadlines.first_due(at) {
-            self.deadlines.prefetch_place(slot);
-            self.registry.prefetch_record(slot);
-        }
-    }
-
-    /// Last: what their end changes.
-    #[inline]
-    pub fn prefetch_due_ends(&self, at: Timestamp) {
-        for slot in self.deadlines.first_due(at) {
-            let record = self.registry.record(slot);
-            self.registry.prefetch_end_of(record.id);
-            record.places.seats().iter().for_each(|&seat| self.prefetch_seat(seat, record.legs));
-        }
+    fn has_seat(&self, seat: SeatNo) -> bool {
+        seat.index() < self.terms.layout.seats().len()
     }
 
     #[inline]
@@ -118,7 +135,7 @@ impl SeatMap {
 
     #[inline(always)]
     fn prefetch_seat(&self, seat: SeatNo, legs: Legs) {
-        if seat.index() < self.terms.layout.seats().len() && legs.to() <= self.terms.leg_count {
+        if self.has_seat(seat) && legs.to() <= self.terms.leg_count {
             self.occupancy.prefetch(seat);
             self.counters.prefetch(self.terms.layout.zone_of(seat), legs);
         }

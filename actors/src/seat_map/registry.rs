@@ -109,25 +109,22 @@ impl Registry {
         }
     }
 
-    /// Asks for the place where an id would be found, and for what says where a record would be entered.
+    /// Asks for the place where an id would be found.
     #[inline]
     pub(super) fn prefetch(&self, id: CommandId) {
         self.ids.prefetch(hash(id));
-        self.records.prefetch_chunk(None);
     }
 
     /// Asks for the place where a record would be entered.
     #[inline]
     pub(super) fn prefetch_next(&self) {
-        self.records.prefetch(None);
+        self.records.prefetch_next();
     }
 
-    /// Asks for the record of a hold.
+    /// Asks for what says where the record in a slot is.
     #[inline]
-    pub(super) fn prefetch_record_of(&self, id: HoldId) {
-        if let Some(slot) = self.probable_record(id) {
-            self.records.prefetch(Some(slot));
-        }
+    pub(super) fn prefetch_slot(&self, slot: u32) {
+        self.records.prefetch_cell(slot);
     }
 
     /// The record that is probably that of a live hold, found without a look at it.
@@ -140,7 +137,7 @@ impl Registry {
     /// Asks for the record in a slot.
     #[inline]
     pub(super) fn prefetch_record(&self, slot: u32) {
-        self.records.prefetch(Some(slot));
+        self.records.prefetch(slot);
     }
 
     /// Asks for what says where something would be remembered.
@@ -159,7 +156,7 @@ impl Registry {
     /// Adds a live hold, booking or block whose id is not known. Its record is made where it stays.
     #[inline(always)]
     pub(super) fn insert(&mut self, id: CommandId, record: impl FnOnce() -> Record) -> u32 {
-        let slot = self.records.insert_with(record);
+        let slot = self.records.insert(record);
         self.ids.insert(hash(id), slot);
         slot
     }
@@ -210,7 +207,7 @@ impl Registry {
             panic!("only a hold comes back to life")
         };
         self.memory.take_out(place);
-        let slot = self.records.insert(record);
+        let slot = self.records.insert(|| record);
         self.ids.replace(hash, tagged, slot);
         slot
     }

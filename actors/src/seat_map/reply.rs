@@ -129,6 +129,7 @@ pub enum Places {
 
 impl Places {
     /// No place at all.
+    #[inline]
     pub fn none() -> Self {
         Self::Seats(SeatList::new())
     }

@@ -2,57 +2,40 @@
 //!
 //! The numbers depend on the history of the process, not only on the state, so they never show in an
 //! answer, an encoding or a digest.
+//!
+//! Each value is an allocation of its own. So what is stored one after the other lies side by side, in whichever of ten
+//! thousand slabs, or where something has just been taken out: in memory that the processor has at hand. And a slab that
+//! has been emptied keeps only its numbers.
 
-use crate::fetch::fetch_whole;
+use crate::fetch::{fetch_item, fetch_whole};
 
 /// The number that stands for "none".
 pub(super) const NONE: u32 = u32::MAX;
 
-/// Cells that are allocated together: four at first, then as many as there are, at last this many. Cells never
-/// move, so that growing copies nothing and leaves no old storage behind.
-const CHUNK: usize = 64;
-const FIRST_CHUNK: usize = 4;
+/// Room for slots: at first, and as long as it grows fourfold. Most trips sell some dozen seats, and each time is a wait
+/// for memory.
+const FIRST_ROOM: usize = 4;
+const SMALL_ROOM: usize = 64;
 
 /// Numbered storage.
 #[derive(Clone, Debug)]
 pub(super) struct Slab<T> {
-    chunks: Vec<Vec<Cell<T>>>,
+    cells: Vec<Cell<T>>,
     /// The emptied cell to use next, the head of a list through all of them.
     free: u32,
     /// How many values there are.
     len: u32,
-    /// How many cells there are: the number of the next one.
-    next: u32,
 }
 
-/// The chunk of a cell, and its place there.
-#[inline]
-fn place(slot: u32) -> (usize, usize) {
-    const SMALL_CHUNKS: usize = (CHUNK / FIRST_CHUNK).ilog2() as usize;
-    let slot = slot as usize;
-    if slot >= CHUNK {
-        return (SMALL_CHUNKS + slot / CHUNK, slot % CHUNK);
-    }
-    if slot < FIRST_CHUNK {
-        return (0, slot);
-    }
-    // Between those, chunks begin at the powers of two.
-    let doublings = (slot / FIRST_CHUNK).ilog2() as usize;
-    (1 + doublings, slot - (FIRST_CHUNK << doublings))
-}
-
-/// Aligned, so that a value is spread over no more cache lines than it fills.
 #[derive(Clone, Debug)]
-#[repr(align(64))]
-struct Cell<T> {
-    value: Option<T>,
-    /// The next free cell, where this one is free.
-    next: u32,
+enum Cell<T> {
+    Full(Box<T>),
+    Free { next: u32 },
 }
 
 impl<T> Default for Slab<T> {
     fn default() -> Self {
-        Self { chunks: Vec::new(), free: NONE, len: 0, next: 0 }
+        Self { cells: Vec::new(), free: NONE, len: 0 }
     }
 }
 
@@ -62,25 +45,19 @@ impl<T> Slab<T> {
         self.len as usize
     }
 
-    /// Stores a value and says under which number.
-    #[inline]
-    pub(super) fn insert(&mut self, value: T) -> u32 {
-        self.insert_with(|| value)
-    }
-
-    /// Stores a value that is made where it stays.
+    /// Stores a value, which is made where it stays, and says under which number.
     #[inline(always)]
-    pub(super) fn insert_with(&mut self, value: impl FnOnce() -> T) -> u32 {
-        if self.free == NONE {
-            return self.push(value);
-        }
-        let slot = self.free;
-        let cell = self.cell_mut(slot);
-        assert!(cell.value.is_none(), "the free list names a full cell");
-        cell.value = Some(value());
-        self.free = cell.next;
+    pub(super) fn insert(&mut self, value: impl FnOnce() -> T) -> u32 {
+        let full = Cell::Full(Box::write(Box::new_uninit(), value()));
         self.len += 1;
-        slot
+        if self.free == NONE {
+            push_slot(&mut self.cells, full);
+            return self.len - 1;
+        }
+        match std::mem::replace(&mut self.cells[self.free as usize], full) {
+            Cell::Free { next } => std::mem::replace(&mut self.free, next),
+            Cell::Full(_) => panic!("the free list names a full cell"),
+        }
     }
 
     /// Takes a value out.
@@ -89,84 +66,43 @@ impl<T> Slab<T> {
     /// If there is none of this number.
     #[inline]
     pub(super) fn remove(&mut self, slot: u32) -> T {
-        let next = self.free;
-        let cell = self.cell_mut(slot);
-        let value = cell.value.take().expect("a cell is emptied once");
-        cell.next = next;
-        self.free = slot;
+        let free = Cell::Free { next: std::mem::replace(&mut self.free, slot) };
         self.len -= 1;
-        value
-    }
-
-    #[inline]
-    fn first_free(&self) -> u32 {
-        if self.free == NONE { self.next } else { self.free }
-    }
-
-    /// Asks for what says where a value is, or where the next one will be stored.
-    #[inline]
-    pub(super) fn prefetch_chunk(&self, slot: Option<u32>) {
-        if let Some(chunk) = self.chunks.get(place(slot.unwrap_or(self.first_free())).0) {
-            fetch_whole(chunk);
+        match std::mem::replace(&mut self.cells[slot as usize], free) {
+            Cell::Full(value) => *value,
+            Cell::Free { .. } => panic!("a cell is emptied once"),
         }
     }
 
-    /// Asks for the value, or for the place of the next one: after [`Slab::prefetch_chunk`].
+    /// Asks for the cell of the next value.
     #[inline]
-    pub(super) fn prefetch(&self, slot: Option<u32>) {
-        let (chunk, at) = place(slot.unwrap_or(self.first_free()));
-        if let Some(chunk) = self.chunks.get(chunk) {
-            fetch_whole(chunk.as_ptr().wrapping_add(at));
-        }
+    pub(super) fn prefetch_next(&self) {
+        self.prefetch_cell(if self.free == NONE { self.len } else { self.free });
+    }
+
+    /// Asks for what says where a value is.
+    #[inline]
+    pub(super) fn prefetch_cell(&self, slot: u32) {
+        fetch_item(&self.cells, slot as usize);
+    }
+
+    /// Asks for a value: after [`Slab::prefetch_cell`].
+    #[inline]
+    pub(super) fn prefetch(&self, slot: u32) {
+        fetch_whole(&self[slot]);
     }
 
     /// The values with their numbers, in order of the numbers.
     pub(super) fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
-        let cells = (0..).zip(self.chunks.iter().flat_map(|chunk| &**chunk));
-        cells.filter_map(|(slot, cell)| Some((slot, cell.value.as_ref()?)))
+        (0..).zip(&self.cells).filter_map(|(slot, cell)| match cell {
+            Cell::Full(value) => Some((slot, &**value)),
+            Cell::Free { .. } => None,
+        })
     }
 
     /// Bytes on the heap, without what the values own.
     pub(super) fn heap_bytes(&self) -> usize {
-        let cells: usize =
-            self.chunks.iter().map(|chunk| chunk.capacity() * size_of::<Cell<T>>()).sum();
-        cells + self.chunks.capacity() * size_of::<Vec<Cell<T>>>()
-    }
-
-    /// Stores a value behind all others, where nothing has been yet: nobody waits for what was there before.
-    #[inline(always)]
-    fn push(&mut self, value: impl FnOnce() -> T) -> u32 {
-        let slot = self.next;
-        let (chunk, _) = place(slot);
-        if chunk == self.chunks.len() {
-            self.grow();
-        }
-        self.chunks[chunk].push(Cell { value: Some(value()), next: NONE });
-        self.next += 1;
-        self.len += 1;
-        slot
-    }
-
-    /// Adds a chunk without cells.
-    #[cold]
-    fn grow(&mut self) {
-        if self.next == 0 {
-            // Trips with few holds are many: no room for chunks that they will not have.
-            self.chunks.reserve_exact(1);
-        }
-        self.chunks.push(Vec::with_capacity((self.next as usize).clamp(FIRST_CHUNK, CHUNK)));
-    }
-
-    #[inline]
-    fn cell(&self, slot: u32) -> &Cell<T> {
-        let (chunk, at) = place(slot);
-        &self.chunks[chunk][at]
-    }
-
-    #[inline]
-    fn cell_mut(&mut self, slot: u32) -> &mut Cell<T> {
-        let (chunk, at) = place(slot);
-        &mut self.chunks[chunk][at]
+        self.len() * size_of::<T>() + self.cells.capacity() * size_of::<Cell<T>>()
     }
 }
 
@@ -175,15 +111,31 @@ impl<T> std::ops::Index<u32> for Slab<T> {
 
     #[inline]
     fn index(&self, slot: u32) -> &T {
-        self.cell(slot).value.as_ref().expect("who has a number reads a full cell")
+        match &self.cells[slot as usize] {
+            Cell::Full(value) => value,
+            Cell::Free { .. } => panic!("who has a number reads a full cell"),
+        }
     }
 }
 
 impl<T> std::ops::IndexMut<u32> for Slab<T> {
     #[inline]
     fn index_mut(&mut self, slot: u32) -> &mut T {
-        self.cell_mut(slot).value.as_mut().expect("who has a number changes a full cell")
+        match &mut self.cells[slot as usize] {
+            Cell::Full(value) => value,
+            Cell::Free { .. } => panic!("who has a number changes a full cell"),
+        }
     }
+}
+
+/// Adds a row to a table that has one for each slot.
+#[inline(always)]
+pub(super) fn push_slot<T>(table: &mut Vec<T>, row: T) {
+    let room = table.capacity();
+    if table.len() == room && room < SMALL_ROOM {
+        table.reserve_exact((room * 3).max(FIRST_ROOM));
+    }
+    table.push(row);
 }
 
 #[cfg(test)]
@@ -191,16 +143,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cells_follow_each_other_from_chunk_to_chunk() {
+    fn numbers_are_used_again_before_new_ones() {
         let mut slab = Slab::default();
-        let slots: Vec<u32> = (0..300).map(|value| slab.insert(value)).collect();
-        assert_eq!(slots, (0..300).collect::<Vec<_>>());
-        let sizes: Vec<usize> = slab.chunks.iter().map(Vec::capacity).collect();
-        assert_eq!(sizes, [4, 4, 8, 16, 32, 64, 64, 64, 64]);
-        let mut places =
-            sizes.iter().enumerate().flat_map(|(n, &size)| (0..size).map(move |at| (n, at)));
-        assert!((0..300).all(|slot| places.next() == Some(place(slot))));
-        assert_eq!(slab.remove(7), 7);
-        assert_eq!((slab.insert(700), slab[7], slab[299], slab.len()), (7, 700, 299, 300));
+        assert!((0..300).all(|value| slab.insert(|| value) == value));
+        assert_eq!([7, 299].map(|slot| slab.remove(slot)), [7, 299]);
+        assert_eq!(slab.iter().count(), 298);
+        assert_eq!([700, 800, 900].map(|value| slab.insert(|| value)), [299, 7, 300]);
+        assert_eq!((slab[7], slab[8], slab[299], slab.len()), (800, 8, 700, 301));
     }
 }

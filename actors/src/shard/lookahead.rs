@@ -9,11 +9,11 @@ use crate::directory::Directory;
 use crate::entry::EntryReader;
 use crate::ids::Timestamp;
 use crate::seat_map::codec::{self, LoggedHold};
-use crate::seat_map::{Coming, Command, PlainHold, SeatMap};
+use crate::seat_map::{Coming, Command, Link, PlainHold, SeatMap};
 use crate::trip::guarded;
 
 /// Steps from when a command is read to its turn: one for each link.
-const LEAD_STEPS: usize = 6;
+const LEAD_STEPS: usize = 7;
 
 /// Places of the ring.
 const PLACES: usize = (LEAD_STEPS + 1).next_power_of_two();
@@ -37,6 +37,8 @@ pub(super) struct Upcoming<'a> {
     hash: u32,
     /// The number of its trip. Where there is none, one of the commands just before it may have opened the trip.
     pub(super) number: Option<u32>,
+    /// It touches more than its trip's tables.
+    has_links: bool,
     pub(super) command: Logged,
 }
 
@@ -86,9 +88,13 @@ impl<'a> Lookahead<'a> {
             return Ok(());
         };
         let hash = directory.prefetch(trip);
-        let upcoming = |command| Some(Upcoming { trip, hash, number: None, command });
+        let upcoming =
+            |command| Some(Upcoming { trip, hash, number: None, has_links: false, command });
         if let Some(hold) = LoggedHold::find(bytes) {
-            *place = upcoming(Logged::Hold(hold.read().map_err(|bad| bad.to_string())?));
+            *place = upcoming(Logged::Hold(hold.read_head().map_err(|bad| bad.to_string())?));
+            if let Some(Upcoming { command: Logged::Hold(plain), .. }) = place {
+                hold.read_rest(plain).map_err(|bad| bad.to_string())?;
+            }
         } else {
             let command = codec::decode_command(bytes, &|digest| directory.layouts.get(digest));
             *place = upcoming(Logged::Other(command.map_err(|bad| bad.to_string())?));
@@ -112,35 +118,40 @@ impl<'a> Lookahead<'a> {
 
     /// From a trip to what the command touches there, and to what expires before it.
     #[inline(always)]
-    fn fetch_state(&self, directory: &Directory) {
-        if let Some((map, coming)) = self.active(5, directory) {
-            map.prefetch_end(coming);
-            if map.has_due(self.at) {
-                map.prefetch_due_ends(self.at);
-            }
-        }
-        if let Some((map, coming)) = self.active(4, directory) {
-            map.prefetch_record(coming);
-            if map.has_due(self.at) {
-                map.prefetch_due_records(self.at);
-            }
-        }
-        if let Some((map, coming)) = self.active(3, directory) {
-            map.prefetch(coming);
-            if map.has_due(self.at) {
-                map.prefetch_due();
-            }
+    fn fetch_state(&mut self, directory: &Directory) {
+        self.follow(6, Link::End, directory);
+        self.follow(5, Link::Record, directory);
+        self.follow(4, Link::Slot, directory);
+        if let Some(one) = &mut self.ring[self.place(3)]
+            && let Some(map) = one.map(directory)
+        {
+            one.has_links = map.prefetch(one.coming(), self.at);
         }
     }
 
-    /// What was read so many steps ago, if its trip is in memory.
+    /// Follows a link for what was read so many steps ago.
     #[inline(always)]
-    fn active<'b>(&self, age: usize, trips: &'b Directory) -> Option<(&'b SeatMap, Coming<'_>)> {
-        let one = self.ring[self.place(age)].as_ref()?;
-        let coming = match &one.command {
+    fn follow(&self, age: usize, link: Link, directory: &Directory) {
+        if let Some(one @ Upcoming { has_links: true, .. }) = &self.ring[self.place(age)]
+            && let Some(map) = one.map(directory)
+        {
+            map.prefetch_link(link, one.coming(), self.at);
+        }
+    }
+}
+
+impl Upcoming<'_> {
+    /// Its trip's seat map, if that is in memory.
+    #[inline(always)]
+    fn map<'a>(&self, directory: &'a Directory) -> Option<&'a SeatMap> {
+        Some(directory.active_trip(self.number?)?.map())
+    }
+
+    #[inline(always)]
+    fn coming(&self) -> Coming<'_> {
+        match &self.command {
             Logged::Hold(hold) => Coming::Hold(hold),
             Logged::Other(command) => Coming::Command(command),
-        };
-        Some((trips.active_trip(one.number?)?.map(), coming))
+        }
     }
 }

@@ -3,7 +3,8 @@
 //! See [`crate::seat_map::SeatMap::prefetch`] for why, and `lookahead.rs` for the same after the log.
 
 use super::Shard;
-use crate::seat_map::{Coming, Command};
+use crate::ids::Timestamp;
+use crate::seat_map::{Coming, Command, Link};
 use crate::trip::{Trip, guarded};
 
 /// Commands that are prefetched together, at most: enough for their waits to overlap, few enough that
@@ -40,9 +41,14 @@ impl Shard {
         trips.into_iter().flatten().for_each(Trip::prefetch);
         let all = trips.iter().zip(commands.map(Coming::Command));
         let active = all.filter_map(|(trip, coming)| Some(((*trip)?.map(), coming)));
+        // A check lets nothing expire.
+        let at = Timestamp::default();
         let _ = guarded(|| {
-            active.clone().for_each(|(map, coming)| map.prefetch(coming));
-            active.for_each(|(map, coming)| map.prefetch_record(coming));
+            if active.clone().fold(false, |more, (map, coming)| map.prefetch(coming, at) | more) {
+                for link in [Link::Slot, Link::Record] {
+                    active.clone().for_each(|(map, coming)| map.prefetch_link(link, coming, at));
+                }
+            }
         });
     }
 }

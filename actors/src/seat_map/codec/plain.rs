@@ -17,7 +17,7 @@
 use proto::ids::{BuyerId, HoldId, Legs, SeatNo};
 
 use super::{COMMAND_VERSION, DecodeError};
-use crate::seat_map::command::{Command, CommandBody, SeatList, Seats, Span};
+use crate::seat_map::command::{Command, CommandBody, Seats, Span};
 use crate::seat_map::fingerprint;
 use crate::seat_map::plain::PlainHold;
 use crate::seat_map::reply::Places;
@@ -101,23 +101,38 @@ impl<'a> LoggedHold<'a> {
     ///
     /// # Errors
     /// When no version of this program has written it.
-    #[inline(always)]
     pub fn read(self) -> Result<PlainHold, DecodeError> {
-        let invalid = |what| DecodeError::Invalid { what };
-        let seats: SeatList = match self.seats {
-            [seat] => SeatList::one(SeatNo::new(u32::from_le_bytes(*seat))),
-            _ => self.seats().collect(),
-        };
-        if seats.len() > MAX_SEATS || !seats.is_sorted_by(|a, b| a < b) {
-            return Err(invalid("seats"));
-        }
+        let mut hold = self.read_head()?;
+        self.read_rest(&mut hold)?;
+        Ok(hold)
+    }
+
+    /// Reads all but its seats and its buyer.
+    #[inline(always)]
+    pub(crate) fn read_head(self) -> Result<PlainHold, DecodeError> {
         Ok(PlainHold {
             id: self.id().ok_or(invalid("command id"))?,
-            buyer: BuyerId::from_utf8(self.buyer).ok_or(invalid("buyer"))?,
-            places: Places::Seats(seats),
+            buyer: BuyerId::default(),
+            places: Places::none(),
             legs: self.legs().ok_or(invalid("legs"))?,
             ttl_ms: u32::from_le_bytes(self.head[24..28].try_into().expect("4 bytes")),
             fingerprint: u64::from_le_bytes(self.head[28..36].try_into().expect("8 bytes")),
         })
     }
+
+    /// Adds those, where the hold stays: they are written in pieces, and a processor would wait to move them at once.
+    #[inline(always)]
+    pub(crate) fn read_rest(self, hold: &mut PlainHold) -> Result<(), DecodeError> {
+        let ascend = |a: &[u8; 4], b: &[u8; 4]| u32::from_le_bytes(*a) < u32::from_le_bytes(*b);
+        let are_good = self.seats.len() <= MAX_SEATS && self.seats.is_sorted_by(ascend);
+        match &mut hold.places {
+            Places::Seats(seats) if are_good => self.seats().for_each(|seat| seats.push(seat)),
+            _ => return Err(invalid("seats")),
+        }
+        hold.buyer.set(self.buyer).ok_or(invalid("buyer"))
+    }
+}
+
+fn invalid(what: &'static str) -> DecodeError {
+    DecodeError::Invalid { what }
 }

@@ -11,6 +11,7 @@ use proto::ids::{CommandId, LogPosition, Timestamp};
 use super::memory;
 use super::wire::{Reader, invalid, put_grant, put_legs, put_number, put_places, put_text};
 use super::{DecodeError, Layouts, PageStore, Pages, Resolver, open};
+use crate::fetch::fetch_whole;
 use crate::seat_map::SeatMap;
 use crate::seat_map::command::Note;
 use crate::seat_map::layout::ZoneKind;
@@ -33,6 +34,7 @@ pub(super) fn put(out: &mut Vec<u8>, map: &SeatMap, pages: Pages) {
     put_number(out, map.version);
     out.push(u8::from(map.frozen) | u8::from(map.closed) << 1);
     let mut live: Vec<&Record> = map.registry.records().map(|(_, record)| record).collect();
+    live.iter().for_each(|&record| fetch_whole(record));
     live.sort_unstable_by_key(|record| (record.fence, record.id));
     put_number(out, live.len() as u64);
     for record in live {
