@@ -24,6 +24,8 @@ pub enum Fault {
         /// Syncs that succeed before.
         after: u64,
     },
+    /// The next write panics: a defect, rather than a fault of the disk.
+    PanicInWrite,
     /// A read fails.
     FailRead {
         /// Reads that succeed before.
@@ -63,6 +65,10 @@ impl Fault {
                 (doing == Doing::Write, after, Verdict::Keep(*keep))
             }
             Self::FailSync { after } => (doing == Doing::Sync, after, Verdict::Fail),
+            Self::PanicInWrite => {
+                assert!(doing != Doing::Write, "a fault was injected");
+                return Verdict::Go;
+            }
             Self::FailRead { after } => (doing == Doing::Read, after, Verdict::Fail),
             Self::PowerOff { after } => (doing != Doing::Read, after, Verdict::Off),
         };

@@ -62,8 +62,8 @@ pub enum WalError {
         /// What is wrong there.
         damage: Damage,
     },
-    /// The log's own thread died.
-    #[error("the log's thread panicked, probably in a callback")]
+    /// A defect in the log, or in a callback.
+    #[error("the log panicked, or one of its callbacks")]
     Panicked,
     /// The log was closed.
     #[error("the log is closed")]

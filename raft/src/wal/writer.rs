@@ -115,7 +115,7 @@ impl Writer {
                 return true;
             }
         }
-        if let Err(error) = self.flush() {
+        if let Err(error) = guarded(|| self.flush()) {
             self.stop(error, queue);
         }
         true
@@ -141,10 +141,10 @@ impl Writer {
         let (result, put) = match work {
             Work::Ops(ops) => {
                 let mut numbered = (first_serial..).zip(&ops);
-                let put = numbered.try_for_each(|(serial, op)| self.put_op(group, op, serial));
-                (Ok(()), put)
+                let put = || numbered.try_for_each(|(serial, op)| self.put_op(group, op, serial));
+                (Ok(()), guarded(put))
             }
-            Work::Remove => (Ok(()), self.put_removal(group)),
+            Work::Remove => (Ok(()), guarded(|| self.put_removal(group))),
             Work::Fail(failed) => (Err(failed), Ok(())),
         };
         self.waiting.push(Waiting { done, bytes, result });
@@ -308,6 +308,12 @@ impl Writer {
             tell(&self.shared, done, Err(FlushFailed::Stopped(failure.clone())));
         }
     }
+}
+
+/// Does a part of a turn. A panic in it stops the log as a failed flush does, and so the node: its thread would end
+/// otherwise, and nobody who waits would be told.
+fn guarded(work: impl FnOnce() -> Result<(), WalError>) -> Result<(), WalError> {
+    std::panic::catch_unwind(std::panic::AssertUnwindSafe(work)).unwrap_or(Err(WalError::Panicked))
 }
 
 /// Runs a callback. One that panics stops the log, not its thread: the others are still told.

@@ -157,6 +157,18 @@ fn a_callback_that_panics_stops_the_log_and_the_others_are_told() {
 }
 
 #[test]
+fn a_writer_that_panics_stops_the_log_and_who_waits_is_told() {
+    let disk = MemDisk::new();
+    let (wal, _) = open(&disk, small()).unwrap();
+    let (tell, told) = std::sync::mpsc::channel();
+    wal.on_failure(move |error| tell.send(error).unwrap());
+    disk.inject(Fault::PanicInWrite);
+    let failed = wal.submit_wait(1, vec![entry(0, b"a")]);
+    assert!(matches!(failed, Err(FlushFailed::Stopped(_))), "{failed:?}");
+    assert!(matches!(*told.try_recv().unwrap(), WalError::Panicked));
+}
+
+#[test]
 fn a_read_that_fails_is_an_error_of_that_read() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
