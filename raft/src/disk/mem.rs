@@ -56,6 +56,7 @@ struct State {
     off: bool,
     /// Operations so far. Stands for the clock.
     operations: u64,
+    evictions: u64,
     gate_closed: bool,
     hung: usize,
 }
@@ -89,6 +90,11 @@ impl MemDisk {
     /// Operations so far that change the disk or read it.
     pub fn operations(&self) -> u64 {
         self.machine.state.lock().operations
+    }
+
+    /// How often [`DiskFile::evict`] was called.
+    pub fn evictions(&self) -> u64 {
+        self.machine.state.lock().evictions
     }
 
     /// Makes every sync hang until the gate is dropped.
@@ -334,6 +340,10 @@ impl DiskFile for MemFile {
         }
         pages.write(bytes, offset as usize);
         Ok(())
+    }
+
+    fn evict(&self, _bytes: u64) {
+        self.disk.machine.state.lock().evictions += 1;
     }
 
     fn sync_data(&self) -> io::Result<()> {

@@ -83,6 +83,10 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     /// As [`DiskFile::sync_data`], with all that belongs to the file.
     fn sync_all(&self) -> io::Result<()>;
 
+    /// Says that so many bytes from the start, which are synced, will not be read soon: no cache needs to keep them.
+    /// Only a hint.
+    fn evict(&self, _bytes: u64) {}
+
     /// Length in bytes.
     fn size(&self) -> io::Result<u64>;
 

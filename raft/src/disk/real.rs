@@ -163,6 +163,15 @@ impl DiskFile for RealFile {
         self.file.sync_all()
     }
 
+    #[cfg(target_os = "linux")]
+    fn evict(&self, bytes: u64) {
+        // Not the page that the next write goes on with: it would be read back.
+        if let whole @ Some(_) = std::num::NonZeroU64::new(bytes - bytes % PAGE_BYTES as u64) {
+            // What stays in the cache does no harm.
+            let _ = rustix::fs::fadvise(&self.file, 0, whole, rustix::fs::Advice::DontNeed);
+        }
+    }
+
     fn size(&self) -> io::Result<u64> {
         Ok(self.file.metadata()?.len())
     }

@@ -25,6 +25,10 @@ const FILE_PART: u64 = 64;
 /// the write-ahead log's next flush waits for all that the disk has been given.
 const PIECE_BYTES: usize = 512 << 10;
 
+/// Bytes of a snapshot that stay in the system's cache of files, for trips that come back soon. What a rush writes beyond
+/// them is hardly ever read, and would take new memory all the time, which the system then has to take back.
+const CACHED_BYTES: usize = 16 << 20;
+
 /// Bytes that may lie there for nothing, beyond as many as are needed.
 const SLACK_BYTES: u64 = 16 << 20;
 
@@ -66,6 +70,8 @@ struct Files {
     written: Option<u64>,
     /// The end of that file, which is not written yet.
     gathered: Vec<u8>,
+    /// Bytes since the last sync.
+    taken: usize,
     /// What the next sync flushes.
     unsynced: Vec<Arc<dyn DiskFile>>,
 }
@@ -94,7 +100,12 @@ impl Heap {
     /// Writes a value. It is durable after [`Heap::sync`]. After an error nobody may go on with the heap.
     pub(super) fn append(&self, value: &[u8]) -> io::Result<Place> {
         let (place, full_piece) = self.write(value)?;
-        full_piece.map_or(Ok(()), |file| file.sync_data())?;
+        if let Some(file) = full_piece {
+            file.sync_data()?;
+            if self.files.lock().taken > CACHED_BYTES {
+                file.evict(place.at + u64::from(place.bytes));
+            }
+        }
         Ok(place)
     }
 
@@ -102,9 +113,9 @@ impl Heap {
     fn write(&self, value: &[u8]) -> io::Result<(Place, Option<Arc<dyn DiskFile>>)> {
         let mut files = self.files.lock();
         let number = match files.written {
-            Some(number) if !files.is_full(number) => number,
+            // A file ends with a piece.
+            Some(number) if !files.gathered.is_empty() || !files.is_full(number) => number,
             _ => {
-                files.write_gathered()?;
                 let number = files.all.last_key_value().map_or(1, |(last, _)| last + 1);
                 let file = self.disk.create(&path_of(&self.dir, number))?;
                 files.unsynced.push(Arc::clone(&file));
@@ -122,6 +133,7 @@ impl Heap {
         if files.unsynced.is_empty() {
             files.unsynced.push(Arc::clone(&file));
         }
+        files.taken += value.len();
         files.gathered.extend_from_slice(value);
         let full_piece = files.gathered.len() >= PIECE_BYTES;
         if full_piece {
@@ -136,7 +148,7 @@ impl Heap {
             let mut files = self.files.lock();
             files.write_gathered()?;
             // The next snapshot may be far away.
-            files.gathered = Vec::new();
+            (files.gathered, files.taken) = (Vec::new(), 0);
             std::mem::take(&mut files.unsynced)
         };
         if unsynced.is_empty() || planted(Mutant::ForgetsLongRecords) {
@@ -280,6 +292,22 @@ mod tests {
         }
         assert_eq!(heap.read(lost).unwrap(), None);
         assert_eq!(heap.read(Place { at: u64::MAX, ..lost }).unwrap(), None);
+    }
+
+    #[test]
+    fn only_what_a_large_snapshot_writes_leaves_the_cache() {
+        let disk = MemDisk::new();
+        let heap = open(&disk);
+        let snapshot = |pieces| {
+            let before = disk.evictions();
+            for _ in 0..pieces {
+                heap.append(&vec![1; PIECE_BYTES]).unwrap();
+            }
+            heap.sync().unwrap();
+            disk.evictions() - before
+        };
+        let cached = CACHED_BYTES / PIECE_BYTES;
+        assert_eq!([cached, cached + 3, 1].map(snapshot), [0, 3, 0]);
     }
 
     /// The simulator found that the name of a file that a killed process had left was never made durable.
