@@ -173,6 +173,17 @@ impl Results {
         self.absent.extend(later.absent);
         self.absent.sort();
         self.absent.dedup();
+        self.forget_replaced_runs();
+    }
+
+    /// Takes out the runs of which no row is left.
+    fn forget_replaced_runs(&mut self) {
+        for run in (0..self.runs.len()).rev() {
+            if self.rows.iter().all(|row| row.run as usize != run) {
+                self.runs.remove(run);
+                self.rows.iter_mut().for_each(|row| row.run -= u32::from(row.run as usize > run));
+            }
+        }
     }
 
     /// Adds a turn to its row.
@@ -235,6 +246,17 @@ mod tests {
             [vec![2.0], vec![7.0], vec![8.0]]
         );
         assert_eq!(all.rows.iter().map(|row| row.run).collect::<Vec<_>>(), [0, 1, 1]);
+    }
+
+    #[test]
+    fn a_run_goes_with_its_last_row() {
+        let mut all = Results::default();
+        for system in ["a", "b", "a"] {
+            let (rows, runs) = (vec![row(system, &[1.0])], vec![Run::default()]);
+            all.add(Results { rows, runs, ..Results::default() });
+        }
+        let rows: Vec<_> = all.rows.iter().map(|row| (&*row.system, row.run)).collect();
+        assert_eq!((rows, all.runs.len()), (vec![("b", 0), ("a", 1)], 2));
     }
 
     #[test]
