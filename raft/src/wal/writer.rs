@@ -127,10 +127,8 @@ impl Writer {
         while self.step() {}
         self.mark();
         if self.shared.state.lock().failure.is_none() {
-            let flushed = self.active.file.sync_data();
-            if let Err(error) = flushed.map_err(WalError::io("flush", &self.active.path)) {
-                self.shared.fail(error);
-            }
+            let Segment { file, path, .. } = &*self.active;
+            or_stop(&self.shared, || file.sync_data().map_err(WalError::io("flush", path)));
         }
         self.shared.state.lock().segments.clear();
     }
@@ -286,10 +284,10 @@ impl Writer {
         self.marked = true;
         let segment = &self.active;
         let mark = batch::mark(segment.seed, segment.sequence, self.number, self.end as u32);
-        let written = segment.file.write_at(&mark.0, self.end as u64);
-        if let Err(error) = written.map_err(WalError::io("write", &segment.path)) {
-            self.shared.fail(error);
-        }
+        or_stop(&self.shared, || {
+            let written = segment.file.write_at(&mark.0, self.end as u64);
+            written.map_err(WalError::io("write", &segment.path))
+        });
     }
 
     /// Stops the log and tells everybody who waits, in order.
@@ -316,10 +314,17 @@ fn guarded(work: impl FnOnce() -> Result<(), WalError>) -> Result<(), WalError> 
     std::panic::catch_unwind(std::panic::AssertUnwindSafe(work)).unwrap_or(Err(WalError::Panicked))
 }
 
+/// Does what nobody waits for. If it fails or panics, the log stops.
+fn or_stop(shared: &Shared, work: impl FnOnce() -> Result<(), WalError>) {
+    if let Err(error) = guarded(work) {
+        shared.fail(error);
+    }
+}
+
 /// Runs a callback. One that panics stops the log, not its thread: the others are still told.
 fn tell(shared: &Shared, done: Done, result: Result<(), FlushFailed>) {
-    let told = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| done(result)));
-    if told.is_err() {
-        shared.fail(WalError::Panicked);
-    }
+    or_stop(shared, || {
+        done(result);
+        Ok(())
+    });
 }

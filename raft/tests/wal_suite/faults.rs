@@ -169,6 +169,22 @@ fn a_writer_that_panics_stops_the_log_and_who_waits_is_told() {
 }
 
 #[test]
+fn a_panic_while_the_mark_is_written_stops_the_log_and_loses_nothing() {
+    let disk = MemDisk::new();
+    let (wal, _) = open(&disk, small()).unwrap();
+    let (tell, told) = std::sync::mpsc::channel();
+    wal.on_failure(move |error| tell.send(error).unwrap());
+    // The next write after a flush is the mark.
+    let faulty = disk.clone();
+    wal.submit(1, vec![entry(0, b"a")], Box::new(move |_| faulty.inject(Fault::PanicInWrite)));
+    wal.close();
+    assert!(matches!(*told.try_recv().unwrap(), WalError::Panicked));
+    disk.clear_faults();
+    let (wal, _) = open(&disk, small()).unwrap();
+    assert_eq!(wal.entries(1, 0..1, 99).unwrap().len(), 1);
+}
+
+#[test]
 fn a_read_that_fails_is_an_error_of_that_read() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
