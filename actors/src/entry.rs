@@ -28,8 +28,9 @@ pub(crate) struct EntryWriter {
 }
 
 impl EntryWriter {
-    pub(crate) fn new() -> Self {
-        let mut bytes = Vec::with_capacity(4096);
+    /// One that does not move until it has so many bytes.
+    pub(crate) fn with_capacity(bytes: usize) -> Self {
+        let mut bytes = Vec::with_capacity(bytes);
         bytes.resize(HEADER_BYTES, 0);
         Self { bytes, commands: 0 }
     }
@@ -88,7 +89,7 @@ impl EntryWriter {
 
 /// An audit mark: every replica checks itself where it applies this.
 pub(crate) fn audit_mark(at: Timestamp, proposal: u64) -> Bytes {
-    EntryWriter::new().finish(AUDIT, at, proposal)
+    EntryWriter::with_capacity(HEADER_BYTES).finish(AUDIT, at, proposal)
 }
 
 /// What an entry asks for.

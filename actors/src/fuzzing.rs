@@ -84,7 +84,7 @@ pub fn write_record(read: &Read<'_>) -> Vec<u8> {
 /// A log entry as a leader writes it.
 #[must_use]
 pub fn entry(at: Timestamp, proposal: u64, commands: &[(TripId, Command)]) -> Vec<u8> {
-    let mut writer = EntryWriter::new();
+    let mut writer = EntryWriter::with_capacity(0);
     for (trip, command) in commands {
         writer.push(trip, command, Layouts::Inline);
     }

@@ -31,8 +31,9 @@ pub(crate) struct Sequencer {
     waiting_bytes: usize,
     /// Until when the next entry gathers, in microseconds of the clock.
     gathers_until: u64,
-    /// Commands of the last entry, as far as it matters to the next one.
+    /// Commands and bytes of the last entry: the next one will probably be like it.
     last_commands: usize,
+    last_bytes: usize,
 }
 
 struct Filling {
@@ -81,6 +82,7 @@ impl Sequencer {
             waiting_bytes: 0,
             gathers_until: 0,
             last_commands: 0,
+            last_bytes: 0,
         }
     }
 
@@ -129,7 +131,9 @@ impl Sequencer {
     fn begin(&mut self, since_ms: u64) {
         let begun = Begun { number: self.begun, since_ms };
         self.begun += 1;
-        self.filling.push_back(Filling { entry: EntryWriter::new(), waiters: Vec::new(), begun });
+        let entry = EntryWriter::with_capacity(self.last_bytes.next_power_of_two());
+        let waiters = Vec::with_capacity(self.last_commands.next_power_of_two());
+        self.filling.push_back(Filling { entry, waiters, begun });
     }
 
     /// The next entry for the log at a microsecond of the clock, if one is waiting and there is room.
@@ -156,7 +160,7 @@ impl Sequencer {
         let (at, proposed_at_micros) = stamp();
         let busy = entry.commands() >= BUSY_COMMANDS;
         self.gathers_until = if busy { proposed_at_micros + PACE_MICROS } else { 0 };
-        self.last_commands = entry.commands().min(LARGE_ENTRY_COMMANDS);
+        (self.last_commands, self.last_bytes) = (entry.commands(), entry.bytes());
         let proposal = self.launch(begun, Landed { waiters, proposed_at_micros });
         Some((proposal, entry.seal(at, proposal)))
     }
@@ -167,8 +171,8 @@ impl Sequencer {
     /// the time, it would be a small one.
     fn is_worth_an_entry(&self, now_micros: u64) -> bool {
         let under_way: usize = self.in_flight.iter().map(|entry| entry.landed.waiters.len()).sum();
-        let enough =
-            under_way.max(self.last_commands).clamp(MIN_FOLLOWING_COMMANDS, MAX_ENTRY_COMMANDS);
+        let last = self.last_commands.min(LARGE_ENTRY_COMMANDS);
+        let enough = under_way.max(last).clamp(MIN_FOLLOWING_COMMANDS, MAX_ENTRY_COMMANDS);
         let gathered = now_micros >= self.gathers_until;
         self.in_flight.is_empty() && gathered || self.waiting >= enough
     }

@@ -93,18 +93,17 @@ impl Shard {
         let trips = self.directory.cells().len();
         let mut number = from as usize;
         let end = trips.min(number + SNAPSHOT_STEP_TRIPS);
-        let bytes = |records: &[Changed]| -> usize { records.iter().map(Changed::bytes).sum() };
-        while number < end
-            && records.len() < SNAPSHOT_STEP_RECORDS
-            && bytes(&records) < SNAPSHOT_STEP_BYTES
-        {
+        let mut bytes = 0;
+        while number < end && records.len() < SNAPSHOT_STEP_RECORDS && bytes < SNAPSHOT_STEP_BYTES {
             let at = u32::try_from(number).expect("a directory has fewer than 2^32 trips");
+            let before = records.len();
             self.take_trip(at, &mut records);
+            bytes += records[before..].iter().map(Changed::bytes).sum::<usize>();
             number += 1;
         }
         if number < trips {
             let next = u32::try_from(number).expect("a directory has fewer than 2^32 trips");
-            let pause = self.meanwhile.pause(bytes(&records));
+            let pause = self.meanwhile.pause(bytes);
             return RecordStep { records, next: Some(next), pause };
         }
         // Layouts last: every trip given away above has its layout here by now.
