@@ -6,9 +6,9 @@ mod problem;
 mod read;
 
 use prost::bytes::Bytes;
-use prost::encoding::{encoded_len_varint, message};
+use prost::encoding::message;
 
-use crate::fields::{number_bytes, put_bytes, put_number, put_varint};
+use crate::fields::{Nested, put_bytes, put_element, put_number, put_pair};
 use crate::pb::{Code, PipelineReply, SeatState};
 use crate::pipeline::{NUMBER, Replies, USUAL_BYTES};
 
@@ -34,10 +34,6 @@ mod key {
     pub(super) const SEAT: u64 = 1 << 3 | BYTES;
     pub(super) const LEGS: u64 = 2 << 3 | BYTES;
     pub(super) const STATE: u64 = 3 << 3 | VARINT;
-    /// `Legs.from` and `Position.shard`
-    pub(super) const FIRST: u64 = 1 << 3 | VARINT;
-    /// `Legs.to` and `Position.index`
-    pub(super) const SECOND: u64 = 2 << 3 | VARINT;
 }
 
 /// A `PipelineResponse` that is being written.
@@ -68,6 +64,15 @@ impl ReplyWriter {
         self.ended();
     }
 
+    /// Begins a reply, in place of one that was not ended.
+    #[inline(always)]
+    fn begin(&mut self, tag: u32) -> Nested {
+        self.message.truncate(self.end);
+        let reply = Nested::begin(key::REPLIES, &mut self.message);
+        put_number(key::TAG, tag.into(), &mut self.message);
+        reply
+    }
+
     fn ended(&mut self) {
         self.end = self.message.len();
         self.count += 1;
@@ -76,34 +81,24 @@ impl ReplyWriter {
     /// Appends the reply to a hold that is granted: its fence, when it expires (Unix milliseconds), and the shard and the
     /// index at which that was decided. It names no seats.
     pub fn held(&mut self, tag: u32, fence: u64, expires_at_ms: u64, (shard, index): (u32, u64)) {
-        let Self { message, end, .. } = self;
-        message.truncate(*end);
-        // The lengths are not known yet. They take one byte: the longest numbers make 49.
-        message.extend_from_slice(&[key::REPLIES as u8, 0]);
-        put_number(key::TAG, tag.into(), message);
-        message.extend_from_slice(&[key::HELD as u8, 0]);
-        let held = message.len();
+        let reply = self.begin(tag);
+        let message = &mut self.message;
+        let held = Nested::begin(key::HELD, message);
         put_number(key::FENCE, fence, message);
         put_number(key::EXPIRES_AT_MS, expires_at_ms, message);
-        put_pair(key::HELD_POSITION, shard.into(), index, message);
-        let reply = *end + 2;
-        message[reply - 1] = (message.len() - reply) as u8;
-        message[held - 1] = (message.len() - held) as u8;
+        put_pair(key::HELD_POSITION, (shard.into(), index), message);
+        held.end(message);
+        reply.end(message);
         self.ended();
     }
 
     /// Appends the reply to a command that is refused because somebody else has its seats. Its parts are said
     /// in the order of [`SeatsTaken`]'s methods.
     pub fn seats_taken(&mut self, tag: u32) -> SeatsTaken<'_> {
-        let Self { message, end, .. } = self;
-        message.truncate(*end);
-        // The lengths are not known yet. They nearly always take one byte.
-        message.extend_from_slice(&[key::REPLIES as u8, 0]);
-        put_number(key::TAG, tag.into(), message);
-        message.extend_from_slice(&[key::PROBLEM as u8, 0]);
-        let problem = message.len();
-        put_number(key::CODE, Code::SeatTaken as u64, message);
-        SeatsTaken { tag, problem, replies: self }
+        let reply = self.begin(tag);
+        let problem = Nested::begin(key::PROBLEM, &mut self.message);
+        put_number(key::CODE, Code::SeatTaken as u64, &mut self.message);
+        SeatsTaken { reply, problem, replies: self }
     }
 
     /// The message, and the writer is empty again.
@@ -118,9 +113,8 @@ impl ReplyWriter {
 #[derive(Debug)]
 #[must_use = "a refusal counts once it is ended"]
 pub struct SeatsTaken<'a> {
-    tag: u32,
-    /// Where in the message the problem begins.
-    problem: usize,
+    reply: Nested,
+    problem: Nested,
     replies: &'a mut ReplyWriter,
 }
 
@@ -128,17 +122,11 @@ impl SeatsTaken<'_> {
     /// A seat that stands in the way, on the legs between two stops.
     pub fn blocking(&mut self, seat: &str, (from, to): (u32, u32), state: SeatState) {
         let into = &mut self.replies.message;
-        let (from, to, state) = (u64::from(from), u64::from(to), state as u64);
-        let seat_bytes = match seat.len() {
-            0 => 0,
-            bytes => 1 + encoded_len_varint(bytes as u64) + bytes,
-        };
-        let legs_bytes = number_bytes(from) + number_bytes(to);
-        put_varint(key::BLOCKING, into);
-        put_varint((seat_bytes + 2 + legs_bytes + number_bytes(state)) as u64, into);
+        let blocking = Nested::begin(key::BLOCKING, into);
         put_bytes(key::SEAT, seat.as_bytes(), into);
-        put_pair(key::LEGS, from, to, into);
-        put_number(key::STATE, state, into);
+        put_pair(key::LEGS, (from.into(), to.into()), into);
+        put_number(key::STATE, state as u64, into);
+        blocking.end(into);
     }
 
     /// When the first of them may be free again, Unix milliseconds; 0 when that is not known.
@@ -148,47 +136,17 @@ impl SeatsTaken<'_> {
 
     /// A free seat that would do.
     pub fn alternative(&mut self, seat: &str) {
-        let into = &mut self.replies.message;
-        put_varint(key::ALTERNATIVES, into);
-        put_varint(seat.len() as u64, into);
-        into.extend_from_slice(seat.as_bytes());
+        put_element(key::ALTERNATIVES, seat.as_bytes(), &mut self.replies.message);
     }
 
     /// Where that was decided. It is the last part.
-    pub fn end(mut self, shard: u32, index: u64) {
-        let ReplyWriter { message, end, .. } = &mut *self.replies;
-        put_pair(key::POSITION, shard.into(), index, message);
-        let (reply, problem) = (*end + 2, self.problem);
-        let (reply_bytes, problem_bytes) = (message.len() - reply, message.len() - problem);
-        if reply_bytes < 0x80 {
-            (message[reply - 1], message[problem - 1]) = (reply_bytes as u8, problem_bytes as u8);
-        } else {
-            self.make_room();
-        }
+    pub fn end(self, shard: u32, index: u64) {
+        let message = &mut self.replies.message;
+        put_pair(key::POSITION, (shard.into(), index), message);
+        self.problem.end(message);
+        self.reply.end(message);
         self.replies.ended();
     }
-
-    /// Writes the reply anew, with lengths of more than one byte.
-    #[cold]
-    fn make_room(&mut self) {
-        let ReplyWriter { message, end, .. } = &mut *self.replies;
-        let (problem, tag) = (message.split_off(self.problem), u64::from(self.tag));
-        let bytes =
-            number_bytes(tag) + 1 + encoded_len_varint(problem.len() as u64) + problem.len();
-        message.truncate(*end);
-        put_varint(key::REPLIES, message);
-        put_varint(bytes as u64, message);
-        put_number(key::TAG, tag, message);
-        put_bytes(key::PROBLEM, &problem, message);
-    }
-}
-
-/// Appends a message of two numbers.
-fn put_pair(key: u64, first: u64, second: u64, into: &mut Vec<u8>) {
-    put_varint(key, into);
-    put_varint((number_bytes(first) + number_bytes(second)) as u64, into);
-    put_number(key::FIRST, first, into);
-    put_number(key::SECOND, second, into);
 }
 
 #[cfg(test)]

@@ -1,9 +1,7 @@
 //! The commonest command of a pipeline, a hold of seats by their numbers, read and written in place: nothing
 //! is allocated for it. It is a `PipelineCommand` like any other; what this does not read, prost does.
 
-use prost::encoding::{decode_varint, encoded_len_varint};
-
-use crate::fields::{Fields, number_bytes, put_bytes, put_number, put_varint};
+use crate::fields::{Fields, Nested, put_bytes, put_number, put_pair, put_varint};
 
 /// A `HoldRequest` for seats by their numbers, with the fields of its `PipelineCommand`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,110 +40,62 @@ mod key {
     pub(super) const SEAT_NUMBERS: u64 = 5 << 3 | BYTES;
     pub(super) const LEGS: u64 = 6 << 3 | BYTES;
     pub(super) const TTL_MS: u64 = 7 << 3 | VARINT;
-    pub(super) const FROM: u64 = 1 << 3 | VARINT;
-    pub(super) const TO: u64 = 2 << 3 | VARINT;
 }
 
 impl<'a> SeatHold<'a> {
     /// Reads a `PipelineCommand`. `None` where it is another command, or written in a way that encoders do not
     /// write: fields twice, out of order or unknown, or nothing that can be read at all.
     #[must_use]
+    #[inline]
     pub fn read(command: &'a [u8]) -> Option<Self> {
-        let mut hold = Self::default();
-        let mut fields = Fields::of(command);
-        let mut found = false;
-        while let Some(key) = fields.next()? {
-            match key {
-                key::TAG => hold.tag = fields.varint()? as u32,
-                key::HOLD => {
-                    hold.read_hold(fields.bytes()?)?;
-                    found = true;
-                }
-                key::TIMEOUT_MS => hold.timeout_ms = fields.varint()? as u32,
-                key::RESENT => hold.resent = fields.varint()? != 0,
-                _ => return None,
-            }
+        let mut command = Fields::of(command);
+        let tag = command.number(key::TAG)? as u32;
+        let mut request = Fields::of(command.bytes(key::HOLD)?);
+        let hold = Self {
+            tag,
+            trip_id: request.text(key::TRIP_ID)?,
+            hold_id: request.bytes(key::HOLD_ID)?.try_into().ok()?,
+            buyer_id: request.text(key::BUYER_ID)?,
+            packed_seats: request.bytes(key::SEAT_NUMBERS)?,
+            legs: request.pair(key::LEGS)?.map(|(from, to)| (from as u32, to as u32)),
+            ttl_ms: request.number(key::TTL_MS)?,
+            timeout_ms: command.number(key::TIMEOUT_MS)? as u32,
+            resent: command.number(key::RESENT)? != 0,
+        };
+        let mut seats = Fields::of(hold.packed_seats);
+        while seats.end().is_none() {
+            seats.varint()?;
         }
-        found.then_some(hold)
-    }
-
-    fn read_hold(&mut self, hold: &'a [u8]) -> Option<()> {
-        let mut fields = Fields::of(hold);
-        while let Some(key) = fields.next()? {
-            match key {
-                key::TRIP_ID => self.trip_id = fields.text()?,
-                key::HOLD_ID => self.hold_id = fields.bytes()?.try_into().ok()?,
-                key::BUYER_ID => self.buyer_id = fields.text()?,
-                key::SEAT_NUMBERS => {
-                    self.packed_seats = fields.bytes()?;
-                    let mut seats = self.packed_seats;
-                    while !seats.is_empty() {
-                        decode_varint(&mut seats).ok()?;
-                    }
-                }
-                key::LEGS => self.legs = Some(read_legs(fields.bytes()?)?),
-                key::TTL_MS => self.ttl_ms = fields.varint()?,
-                _ => return None,
-            }
-        }
-        Some(())
+        request.end().and(command.end()).map(|()| hold)
     }
 
     /// The seats' numbers.
+    #[inline]
     pub fn seats(&self) -> impl Iterator<Item = u32> + use<'a> {
-        let mut rest = self.packed_seats;
-        std::iter::from_fn(move || {
-            // What does not decode was not read.
-            (!rest.is_empty()).then(|| decode_varint(&mut rest).ok())?.map(|seat| seat as u32)
-        })
+        let mut seats = Fields::of(self.packed_seats);
+        // What does not decode was not read.
+        std::iter::from_fn(move || seats.varint().map(|seat| seat as u32))
     }
 
     /// Appends the `PipelineCommand`'s fields but for those that the stream adds: tag, timeout and whether it
     /// was sent before.
     pub fn write(&self, into: &mut Vec<u8>) {
-        let legs = self.legs.map(|(from, to)| number_bytes(from.into()) + number_bytes(to.into()));
-        let text_bytes = |bytes: usize| match bytes {
-            0 => 0,
-            bytes => 1 + encoded_len_varint(bytes as u64) + bytes,
-        };
-        let bytes = text_bytes(self.trip_id.len())
-            + text_bytes(self.hold_id.len())
-            + text_bytes(self.buyer_id.len())
-            + text_bytes(self.packed_seats.len())
-            + legs.map_or(0, |bytes| 2 + bytes)
-            + number_bytes(self.ttl_ms);
-        put_varint(key::HOLD, into);
-        put_varint(bytes as u64, into);
+        let request = Nested::begin(key::HOLD, into);
         put_bytes(key::TRIP_ID, self.trip_id.as_bytes(), into);
         put_bytes(key::HOLD_ID, &self.hold_id, into);
         put_bytes(key::BUYER_ID, self.buyer_id.as_bytes(), into);
         put_bytes(key::SEAT_NUMBERS, self.packed_seats, into);
-        if let (Some((from, to)), Some(bytes)) = (self.legs, legs) {
-            put_varint(key::LEGS, into);
-            put_varint(bytes as u64, into);
-            put_number(key::FROM, from.into(), into);
-            put_number(key::TO, to.into(), into);
+        if let Some((from, to)) = self.legs {
+            put_pair(key::LEGS, (from.into(), to.into()), into);
         }
         put_number(key::TTL_MS, self.ttl_ms, into);
+        request.end(into);
     }
 }
 
 /// Packs seats' numbers as [`SeatHold::packed_seats`] has them.
 pub fn pack_seats(seats: impl IntoIterator<Item = u32>, into: &mut Vec<u8>) {
     seats.into_iter().for_each(|seat| put_varint(seat.into(), into));
-}
-
-fn read_legs(legs: &[u8]) -> Option<(u32, u32)> {
-    let (mut from, mut to) = (0, 0);
-    let mut fields = Fields::of(legs);
-    while let Some(key) = fields.next()? {
-        match key {
-            key::FROM => from = fields.varint()? as u32,
-            key::TO => to = fields.varint()? as u32,
-            _ => return None,
-        }
-    }
-    Some((from, to))
 }
 
 #[cfg(test)]
@@ -218,20 +168,14 @@ mod tests {
                     damaged[at] ^= 1 << bit;
                     if let Some(hold) = SeatHold::read(&damaged) {
                         let whole = PipelineCommand::decode(damaged.as_slice());
-                        // An id that is left out is not 16 zeroes, and one of zeroes is no id.
-                        if hold.hold_id != [0; 16] {
-                            assert_eq!(whole.as_ref(), Ok(&as_message(&hold)), "byte {at}");
-                        }
+                        assert_eq!(whole, Ok(as_message(&hold)), "byte {at}");
                     }
                 }
             }
             for end in 0..bytes.len() {
                 if let Some(hold) = SeatHold::read(&bytes[..end]) {
                     let whole = PipelineCommand::decode(&bytes[..end]);
-                    assert!(
-                        hold.hold_id == [0; 16] || whole == Ok(as_message(&hold)),
-                        "{end} bytes"
-                    );
+                    assert_eq!(whole, Ok(as_message(&hold)), "{end} bytes");
                 }
             }
         }

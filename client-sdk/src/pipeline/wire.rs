@@ -1,8 +1,7 @@
 //! The stream's messages: requests that are encoded already, replies that are decoded one by one.
 
 use bytes::{Buf, BufMut};
-use prost::encoding::encoded_len_varint;
-use proto::fields::put_varint;
+use proto::fields::{Nested, put_number};
 use proto::pb::pipeline_command::Command;
 use proto::pipeline::Replies;
 use proto::seat_hold::SeatHold;
@@ -10,16 +9,16 @@ use tonic::Status;
 use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
 /// Key of `PipelineRequest.commands`: field 1, length-delimited.
-const COMMANDS_KEY: u8 = 1 << 3 | 2;
+const COMMANDS_KEY: u64 = 1 << 3 | 2;
 
 /// Key of `PipelineCommand.tag`: field 1, varint.
-const TAG_KEY: u8 = 1 << 3;
+const TAG_KEY: u64 = 1 << 3;
 
 /// Key of `PipelineCommand.timeout_ms`: field 16, varint.
-const TIMEOUT_KEY: [u8; 2] = [0x80, 0x01];
+const TIMEOUT_KEY: u64 = 16 << 3;
 
-/// `PipelineCommand.resent`: field 17, varint, true.
-const RESENT: [u8; 3] = [0x88, 0x01, 1];
+/// Key of `PipelineCommand.resent`: field 17, varint.
+const RESENT_KEY: u64 = 17 << 3;
 
 /// Size of the encoder's first buffer, in bytes.
 const BUFFER_BYTES: usize = 64 << 10;
@@ -93,18 +92,12 @@ pub(crate) struct Addition {
 /// Appends one entry of `PipelineRequest.commands` with a body from [`Sendable::encode`]. Fields are in
 /// ascending order: so a node reads the commonest of them in the shortest way.
 pub(crate) fn put_command(added: Addition, body: &[u8], into: &mut Vec<u8>) {
-    let (tag, timeout_ms) = (u64::from(added.tag), u64::from(added.timeout_ms));
-    let resent: &[u8] = if added.resent { &RESENT } else { &[] };
-    let added_bytes = 1 + encoded_len_varint(tag) + 2 + encoded_len_varint(timeout_ms);
-    let entry_bytes = added_bytes + body.len() + resent.len();
-    into.put_u8(COMMANDS_KEY);
-    put_varint(entry_bytes as u64, into);
-    into.put_u8(TAG_KEY);
-    put_varint(tag, into);
-    into.put_slice(body);
-    into.put_slice(&TIMEOUT_KEY);
-    put_varint(timeout_ms, into);
-    into.put_slice(resent);
+    let command = Nested::begin(COMMANDS_KEY, into);
+    put_number(TAG_KEY, added.tag.into(), into);
+    into.extend_from_slice(body);
+    put_number(TIMEOUT_KEY, added.timeout_ms.into(), into);
+    put_number(RESENT_KEY, added.resent.into(), into);
+    command.end(into);
 }
 
 /// Requests are bytes that are encoded already.

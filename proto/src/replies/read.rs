@@ -23,36 +23,32 @@ pub fn read_reply(reply: &[u8]) -> Result<(u32, Option<Answer>), DecodeError> {
 }
 
 /// The shorter way. `None` where it is another reply, or written in a way that encoders do not write.
+#[inline(always)]
 fn short(reply: &[u8]) -> Option<(u32, Answer)> {
     let mut fields = Fields::of(reply);
-    let (mut tag, mut key) = (0, fields.next()??);
-    if key == key::TAG {
-        tag = fields.varint()? as u32;
-        key = fields.next()??;
+    let tag = fields.number(key::TAG)? as u32;
+    let is_held = fields.has(key::HELD);
+    if !is_held && !fields.has(key::PROBLEM) {
+        return None;
     }
-    let bytes = fields.bytes()?;
-    let answer = match key {
-        key::PROBLEM => match Taken::new(bytes) {
-            Some(taken) => Answer::Taken(taken),
-            None => Reply::Problem(problem(bytes)?.into()).into(),
-        },
-        key::HELD => Reply::Held(held(bytes)?).into(),
-        _ => return None,
-    };
-    fields.next()?.is_none().then_some((tag, answer))
+    let bytes = fields.content()?;
+    fields.end()?;
+    if is_held {
+        return Some((tag, Reply::Held(held(bytes)?).into()));
+    }
+    match Taken::new(bytes) {
+        Some(taken) => Some((tag, Answer::Taken(taken))),
+        None => Some((tag, Reply::Problem(problem(bytes)?.into()).into())),
+    }
 }
 
+#[inline(always)]
 fn held(reply: &[u8]) -> Option<HoldResponse> {
-    let (mut fields, mut held) = (Fields::of(reply), HoldResponse::default());
-    while let Some(key) = fields.next()? {
-        match key {
-            key::FENCE => held.fence = fields.varint()?,
-            key::EXPIRES_AT_MS => held.expires_at_ms = fields.varint()?,
-            key::HELD_POSITION => held.position = Some(position(fields.bytes()?)?),
-            _ => return None,
-        }
-    }
-    Some(held)
+    let mut fields = Fields::of(reply);
+    let fence = fields.number(key::FENCE)?;
+    let expires_at_ms = fields.number(key::EXPIRES_AT_MS)?;
+    let position = fields.pair(key::HELD_POSITION)?.map(position);
+    fields.end().map(|()| HoldResponse { fence, expires_at_ms, position, ..Default::default() })
 }
 
 #[cfg(test)]
