@@ -3,38 +3,66 @@
 
 use std::time::{Duration, Instant};
 
-/// Now, a tick or two more or less: at most some 10 ms, where the system keeps such a time, and exactly elsewhere.
-pub(crate) fn about_now() -> Instant {
-    #[cfg(target_os = "linux")]
-    {
-        use std::sync::LazyLock;
-        /// The same moment by both clocks.
-        static START: LazyLock<(Instant, Duration)> =
-            LazyLock::new(|| (Instant::now(), noted(rustix::time::ClockId::MonotonicCoarse)));
-        let (start, noted_then) = *START;
-        start + noted(rustix::time::ClockId::MonotonicCoarse).saturating_sub(noted_then)
+/// Until when an answer is wanted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Deadline {
+    pub(crate) at: Instant,
+    /// What the node is told of it, in milliseconds from now. Never 0, which means for ever.
+    pub(crate) timeout_ms: u32,
+}
+
+impl Deadline {
+    /// A moment, seen from `now`.
+    pub(crate) fn new(at: Instant, now: Instant) -> Self {
+        let left = at.saturating_duration_since(now).as_millis();
+        Self { at, timeout_ms: u32::try_from(left).unwrap_or(u32::MAX).max(1) }
     }
-    #[cfg(not(target_os = "linux"))]
-    Instant::now()
+}
+
+/// Deadlines for commands that all wait equally long. Those within one tick of the system share one.
+#[derive(Debug)]
+pub(crate) struct Patience {
+    length: Duration,
+    /// The last deadline, and the tick in which it was set.
+    last: Option<(Duration, Deadline)>,
+}
+
+impl Patience {
+    pub(crate) fn new(length: Duration) -> Self {
+        Self { length, last: None }
+    }
+
+    /// The deadline of a command that is asked now: at most a tick early, some 10 ms.
+    #[inline]
+    pub(crate) fn deadline(&mut self) -> Deadline {
+        // Only whether it has changed counts, so it does no harm when somebody sets this clock.
+        self.deadline_in(about_unix(), Instant::now)
+    }
+
+    #[inline]
+    fn deadline_in(&mut self, tick: Duration, now: impl FnOnce() -> Instant) -> Deadline {
+        match self.last {
+            Some((set_in, deadline)) if set_in == tick => deadline,
+            _ => {
+                let now = now();
+                self.last.insert((tick, Deadline::new(now + self.length, now))).1
+            }
+        }
+    }
 }
 
 /// About so long after 1970.
 pub(crate) fn about_unix() -> Duration {
     #[cfg(target_os = "linux")]
     {
-        noted(rustix::time::ClockId::RealtimeCoarse)
+        use rustix::time::{ClockId, clock_gettime};
+        Duration::try_from(clock_gettime(ClockId::RealtimeCoarse)).unwrap_or_default()
     }
     #[cfg(not(target_os = "linux"))]
     {
         use std::time::{SystemTime, UNIX_EPOCH};
         SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
     }
-}
-
-/// What a clock showed at the last tick; nothing where it stands before its beginning.
-#[cfg(target_os = "linux")]
-fn noted(clock: rustix::time::ClockId) -> Duration {
-    Duration::try_from(rustix::time::clock_gettime(clock)).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -47,13 +75,24 @@ mod tests {
     const ABOUT: Duration = Duration::from_millis(500);
 
     #[test]
-    fn both_clocks_go_with_the_exact_ones() {
-        for pause in [0, 30, 60] {
-            std::thread::sleep(Duration::from_millis(pause));
-            let (about, exact) = (about_now(), Instant::now());
-            assert!(exact < about + ABOUT && about < exact + ABOUT);
-            let exact = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-            assert!(exact.abs_diff(about_unix()) < ABOUT);
+    fn the_clock_goes_with_the_exact_one() {
+        let exact = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
+        assert!(exact.abs_diff(about_unix()) < ABOUT);
+    }
+
+    #[test]
+    fn a_deadline_is_set_once_in_a_tick_wherever_the_clock_is_set_to() {
+        let (start, ms) = (Instant::now(), Duration::from_millis);
+        let mut patience = Patience::new(ms(100));
+        for (tick, now, at) in [(50, 0, 100), (50, 3, 100), (54, 4, 104), (1, 8, 108)] {
+            let deadline = patience.deadline_in(ms(tick), || start + ms(now));
+            assert_eq!(deadline, Deadline { at: start + ms(at), timeout_ms: 100 });
         }
+    }
+
+    #[test]
+    fn a_deadline_that_has_passed_does_not_mean_for_ever() {
+        let at = Instant::now();
+        assert_eq!(Deadline::new(at, at + ABOUT).timeout_ms, 1);
     }
 }

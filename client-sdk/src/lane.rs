@@ -12,6 +12,7 @@ pub use proto::replies::{Answer, Taken};
 
 use crate::attempt::{held_back, too_large};
 use crate::call::Shared;
+use crate::clock::Patience;
 use crate::line;
 use crate::node::Node;
 pub use crate::pipeline::{Completion, Lost, Sendable};
@@ -28,6 +29,7 @@ use crate::topology::KnownLeaders;
 pub struct Lane {
     shared: Arc<Shared>,
     leaders: KnownLeaders<Node>,
+    patience: Patience,
     queue: Arc<LaneQueue>,
     /// The lane's place on the stream to the leader, by shard.
     places: Vec<u32>,
@@ -55,6 +57,7 @@ impl Lane {
         static NEXT: AtomicUsize = AtomicUsize::new(0);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
         Self {
+            patience: Patience::new(shared.options.attempt_timeout),
             shared,
             leaders: KnownLeaders::default(),
             queue: Arc::default(),
@@ -95,7 +98,7 @@ impl Lane {
         token: u64,
     ) -> bool {
         let command = command.into();
-        let (topology, patience) = (&self.shared.topology, self.shared.options.attempt_timeout);
+        let (topology, deadline) = (&self.shared.topology, self.patience.deadline());
         let any;
         let (node, at) = match self.leaders.of(topology, shard) {
             Some(leader) => (leader, shard.get() as usize),
@@ -109,7 +112,7 @@ impl Lane {
         if at >= self.places.len() {
             self.places.resize(at + 1, 0);
         }
-        match pipe.submit_to_lane(command, patience, &self.queue, &mut self.places[at], token) {
+        match pipe.submit_to_lane(command, deadline, &self.queue, &mut self.places[at], token) {
             Ok(()) => {
                 self.in_flight += 1;
                 true

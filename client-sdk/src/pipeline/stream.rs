@@ -7,7 +7,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::{Context, Poll, Waker};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use futures::Stream;
 use parking_lot::Mutex;
@@ -25,16 +25,13 @@ use super::lanes::LaneQueue;
 use super::slots::{Lost, Outcome, Slots, Waiter};
 use super::throttle::{Answered, Throttle};
 use super::wire::{Addition, Sendable, put_command};
-use crate::clock::about_now;
+use crate::clock::Deadline;
 
 /// Commands in one message: more would make the first of them wait for the encoding of the last.
 const MAX_COMMANDS_PER_MESSAGE: usize = 1_024;
 
 /// A message that has reached this size is closed, in bytes: HTTP/2 windows must hold several.
 const MAX_MESSAGE_BYTES: usize = 256 << 10;
-
-/// Room that a new message starts with, in bytes.
-const MESSAGE_BYTES: usize = 4 << 10;
 
 /// Replies that are read before the stream is locked for them: they fit the first-level cache.
 const REPLIES_AT_A_TIME: usize = 64;
@@ -77,6 +74,8 @@ struct State {
     throttle: Throttle,
     /// Messages that wait to be sent, oldest first; commands are added to the last.
     messages: VecDeque<Message>,
+    /// Bytes of the last one that was sent: a new one has room for as many.
+    usual_bytes: usize,
     /// The transport, when it has asked for a message and there was none.
     sender: Option<Waker>,
     /// The present opening of the stream; a sender of an earlier one gets nothing.
@@ -112,6 +111,7 @@ impl Pipe {
             slots: Slots::default(),
             throttle: Throttle::new(Instant::now()),
             messages: VecDeque::new(),
+            usual_bytes: 0,
             sender: None,
             opening: 0,
             sent: false,
@@ -135,7 +135,7 @@ impl Pipe {
         deadline: Instant,
     ) -> Result<Pending, NotTaken> {
         let command = Sendable::from(command).sent_before(resent);
-        let tag = self.put(command, Asker::Task, Instant::now(), deadline)?;
+        let tag = self.put(command, Asker::Task, Deadline::new(deadline, Instant::now()))?;
         Ok(Pending { pipe: self.clone(), tag: Some(tag) })
     }
 
@@ -144,21 +144,19 @@ impl Pipe {
     pub(crate) fn submit_to_lane(
         &self,
         command: Sendable<'_>,
-        patience: Duration,
+        deadline: Deadline,
         lane: &Arc<LaneQueue>,
         place: &mut u32,
         token: u64,
     ) -> Result<(), NotTaken> {
-        let (asker, now) = (Asker::Lane { lane, place, token }, about_now());
-        self.put(command, asker, now, now + patience).map(drop)
+        self.put(command, Asker::Lane { lane, place, token }, deadline).map(drop)
     }
 
     fn put(
         &self,
         command: Sendable<'_>,
         asker: Asker<'_>,
-        now: Instant,
-        deadline: Instant,
+        deadline: Deadline,
     ) -> Result<u32, NotTaken> {
         // What may have been carried out before wants to know, and what is no hold ends one.
         let resent = command.sent_before;
@@ -166,16 +164,14 @@ impl Pipe {
         if new && self.holds_back.load(Ordering::Relaxed) && !self.offer() {
             return Err(NotTaken::HeldBack);
         }
-        let left = deadline.saturating_duration_since(now).as_millis();
-        let timeout_ms = u32::try_from(left).unwrap_or(u32::MAX).max(1);
-        let added = Addition { tag: 0, timeout_ms, resent };
+        let added = Addition { tag: 0, timeout_ms: deadline.timeout_ms, resent };
         SCRATCH.with_borrow_mut(|body| {
             body.clear();
             command.encode(body);
             if body.len() > MAX_COMMAND_BYTES {
                 return Err(NotTaken::TooLarge { bytes: body.len() });
             }
-            let (tag, sender, idle) = self.append(body, added, asker, deadline)?;
+            let (tag, sender, idle) = self.append(body, added, asker, deadline.at)?;
             match sender {
                 Some(sender) => sender.wake(),
                 None if idle => self.work.notify_one(),
@@ -219,7 +215,7 @@ impl Pipe {
                 && message.bytes.len() + body.len() < MAX_MESSAGE_BYTES
         };
         if !state.messages.back().is_some_and(fits) {
-            let bytes = Vec::with_capacity(MESSAGE_BYTES.max(body.len() + 16));
+            let bytes = Vec::with_capacity(state.usual_bytes.next_power_of_two());
             state.messages.push_back(Message { bytes, commands: 0 });
         }
         let message = state.messages.back_mut().expect("one was pushed if there was none");
@@ -427,6 +423,7 @@ impl Stream for Outgoing {
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
+        state.usual_bytes = first.bytes.len().min(MAX_MESSAGE_BYTES);
         let message = state.messages.pop_front();
         state.sent = true;
         Poll::Ready(message.map(|message| message.bytes))
@@ -435,6 +432,8 @@ impl Stream for Outgoing {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use futures::FutureExt as _;
     use futures::StreamExt as _;
     use prost::Message as _;
