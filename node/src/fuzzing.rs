@@ -17,7 +17,7 @@ use crate::wire::{Routed, TripParts};
 /// When it cannot be read; inside, what the client is told.
 pub fn incoming(command: &[u8]) -> Result<Result<(TripId, Command), Problem>, DecodeError> {
     let read = crate::wire::Incoming::read(command)?;
-    Ok(read.routed.map(|routed| (routed.trip, routed.command)))
+    Ok(read.routed.map(|routed| (routed.trip, routed.command)).map_err(|problem| *problem))
 }
 
 /// Checks every field of a request, as for a command that came from a client.

@@ -151,7 +151,7 @@ impl Reader {
                     let asks = by_shard.entry(shard);
                     asks.or_insert_with(|| Vec::with_capacity(usual)).push(ask);
                 }
-                Err(problem) => refused.push(tagged(tag, Reply::Problem(problem.into()))),
+                Err(problem) => refused.push(tagged(tag, Reply::Problem(problem))),
             }
         }
         for (shard, asks) in by_shard {
@@ -167,25 +167,25 @@ impl Reader {
         command: Incoming,
         followed: bool,
         sample: &mut Option<Instant>,
-    ) -> Result<(ShardId, Ask), Problem> {
+    ) -> Result<(ShardId, Ask), Box<Problem>> {
         let routed = command.routed?;
         let hold = if followed { line::arrived(&routed) } else { None };
         let met = self.faults.meet(&routed);
         if met == Some(Met::Overloaded) {
-            return Err(overloaded());
+            return Err(overloaded().into());
         }
         if !self.in_flight.enter() {
             self.traffic.window_refused();
             if let Some(hold) = hold {
                 line::replied(hold, Failure::Overloaded.code());
             }
-            return Err(Problem {
+            return Err(Box::new(Problem {
                 retry_after_ms: OVERLOAD_RETRY_MS,
                 ..Problem::new(
                     Code::Overloaded,
                     format!("{PIPELINE_WINDOW} commands of this stream wait for their answers"),
                 )
-            });
+            }));
         }
         let shard = self.shards.of(&routed.trip).handle.shard();
         if let Some(hold) = hold {

@@ -13,7 +13,8 @@ pub(crate) struct Incoming {
     pub(crate) tag: u32,
     pub(crate) timeout_ms: u32,
     pub(crate) resent: bool,
-    pub(crate) routed: Result<Routed, Problem>,
+    /// The problem is in a box: it is larger than a command, and its room would be moved with each.
+    pub(crate) routed: Result<Routed, Box<Problem>>,
 }
 
 impl Incoming {
@@ -28,7 +29,7 @@ impl Incoming {
         let PipelineCommand { tag, timeout_ms, resent, command } =
             PipelineCommand::decode(command)?;
         let command = command.ok_or_else(|| Problem::invalid("command", "it is empty"));
-        Ok(Self { tag, timeout_ms, resent, routed: command.and_then(route) })
+        Ok(Self { tag, timeout_ms, resent, routed: command.and_then(route).map_err(Box::new) })
     }
 }
 
