@@ -154,22 +154,23 @@ impl Measured {
         Duration::from_nanos(self.latency_ns.value_at_quantile(quantile))
     }
 
-    fn note(&mut self, answer: Answer, latency: Duration, slice: Option<usize>) {
+    /// Counts so many equal answers that took equally long.
+    fn note(&mut self, answer: Answer, count: u64, latency: Duration, slice: Option<usize>) {
         match answer {
-            Answer::Held => self.held += 1,
-            Answer::Taken => self.taken += 1,
-            Answer::Ended => self.ended += 1,
+            Answer::Held => self.held += count,
+            Answer::Taken => self.taken += count,
+            Answer::Ended => self.ended += count,
             Answer::Failed => {
-                self.failed += 1;
+                self.failed += count;
                 return;
             }
         }
         let ns = u64::try_from(latency.as_nanos()).unwrap_or(MAX_LATENCY_NS);
-        self.latency_ns.saturating_record(ns.max(1));
+        self.latency_ns.saturating_record_n(ns.max(1), count);
         if let Some(slice) = slice {
             let slice = self.slice(slice);
-            slice.answered += 1;
-            slice.latency_ns.saturating_record(ns.max(1));
+            slice.answered += count;
+            slice.latency_ns.saturating_record_n(ns.max(1), count);
         }
     }
 
@@ -339,8 +340,19 @@ impl Course {
                     },
                 }
                 let now = Instant::now();
+                let (in_time, slice) = (now >= from && now < end, course.slice_at(now - from));
+                let kind = |&(token, answer): &(u32, Answer)| (asked[token as usize].0, answer);
+                for alike in answers.chunk_by(|a, b| kind(a) == kind(b)) {
+                    let (since, answer) = kind(&alike[0]);
+                    // Whoever arrived in time counts, in a closed loop whoever was answered after the warm-up, however
+                    // late the answer is: leaving the slow ones out would flatter.
+                    if if pace.is_some() { since >= from } else { now >= from } {
+                        measured.note(answer, alike.len() as u64, now - since, slice);
+                        last = now;
+                    }
+                }
                 for (token, answer) in answers.drain(..) {
-                    let (since, ask) = asked[token as usize];
+                    let (_, ask) = asked[token as usize];
                     if answer != Answer::Failed {
                         asks.answered(&ask);
                         measured.in_all += 1;
@@ -357,14 +369,7 @@ impl Course {
                         }
                         None => idle.push(token),
                     }
-                    let in_time = now >= from && now < end;
                     measured.in_time += u64::from(in_time && answer != Answer::Failed);
-                    // Whoever arrived in time counts, in a closed loop whoever was answered after the warm-up, however
-                    // late the answer is: leaving the slow ones out would flatter.
-                    if if pace.is_some() { since >= from } else { now >= from } {
-                        measured.note(answer, now - since, course.slice_at(now - from));
-                        last = now;
-                    }
                 }
             }
             let until = if sold_out { last.min(end) } else { end };
@@ -425,6 +430,30 @@ mod tests {
         assert_eq!((measured.answered(), measured.in_all), (expected, expected));
         assert!(measured.in_time < expected / 3, "{}", measured.in_time);
         assert!(measured.latency(0.9) > duration * 3, "{:?}", measured.latency(0.9));
+    }
+
+    /// Answers all that was asked at once: yes for the first five seats.
+    struct Together(Vec<(u32, Answer)>);
+
+    impl Lane for Together {
+        fn ask(&mut self, ask: &Ask, token: u32) {
+            self.0.push((token, if ask.first < 5 { Answer::Held } else { Answer::Taken }));
+        }
+
+        async fn answers(&mut self, into: &mut Vec<(u32, Answer)>) -> io::Result<()> {
+            into.append(&mut self.0);
+            Ok(())
+        }
+    }
+
+    #[tokio::test]
+    async fn each_of_those_who_are_answered_together_counts() {
+        let (workload, long) = (Workload { trips: 1, ..Workload::spread(1) }, MAX_DRAIN);
+        let course = Course::closed(workload, 16, long);
+        let course = Course { warmup: Duration::ZERO, slice: Some(long), ..course };
+        let measured = course.run(vec![Together(Vec::new())]).await.expect("it answers");
+        assert_eq!((measured.held, measured.taken, measured.latency_ns.len()), (5, 45, 50));
+        assert_eq!((measured.slices[0].answered, measured.slices[0].latency_ns.len()), (50, 50));
     }
 
     #[tokio::test]
