@@ -219,10 +219,15 @@ impl Alone {
         Self { handle, tape, applied: 0, _dir: dir }
     }
 
-    /// What was proposed, once the commands before have been looked at.
+    /// What is proposed next. Fewer commands than went with the last entry gather for a moment first.
     async fn proposed(&self) -> Vec<Bytes> {
-        let _ = self.handle.audit(0).await;
-        std::mem::take(&mut *self.tape.0.lock())
+        loop {
+            let _ = self.handle.audit(0).await;
+            let entries = std::mem::take(&mut *self.tape.0.lock());
+            if !entries.is_empty() {
+                return entries;
+            }
+        }
     }
 
     async fn apply(&mut self, entries: &[Bytes]) {
