@@ -221,12 +221,15 @@ impl Alone {
 
     /// What is proposed next. Fewer commands than went with the last entry gather for a moment first.
     async fn proposed(&self) -> Vec<Bytes> {
+        const PATIENCE: Duration = Duration::from_secs(10);
+        let begun = Instant::now();
         loop {
             let _ = self.handle.audit(0).await;
             let entries = std::mem::take(&mut *self.tape.0.lock());
             if !entries.is_empty() {
                 return entries;
             }
+            assert!(begun.elapsed() < PATIENCE, "the shard proposes nothing");
         }
     }
 
