@@ -133,7 +133,7 @@ impl Node {
         Identity { cluster_id: cluster_id.clone(), node_id: id, shards: shard_count }
             .claim(data_dir)
             .map_err(StartError::Identity)?;
-        // What can fail for good comes before the log is open: who starts again would find it locked.
+        // What can fail for good comes before the log is read, which takes its time.
         let faults = Arc::new(faults(config)?);
         let [peer, client, admin] = [&member.peer, &member.client, &member.admin]
             .map(|address| Address::reserve(*address.get_ref()));
@@ -193,11 +193,8 @@ impl Node {
             faults,
             started: Instant::now(),
             draining: drains,
-            closing: closed_signal.clone(),
+            closing: closed_signal,
         };
-        let clients = client_services(&state)?;
-        serve(&mut servers, &Handle::current(), clients, client, closed_signal.clone())?;
-        serve_admin(&mut servers, state.clone(), admin, closed_signal)?;
         let after = u64::from(*config.storage.snapshot_after_mib.get_ref()) << 20;
         let nodes = config.endpoints();
         let turn =
@@ -205,7 +202,21 @@ impl Node {
         tasks.spawn(snapshots::keep_writing(shards, raft.wal().clone(), after, turn));
         stop_when_the_log_fails(&raft, failed);
         let _threads = threads;
-        Ok(Self { state, raft, supervisor, servers, tasks, failures, draining, closing, _threads })
+        let mut node =
+            Self { state, raft, supervisor, servers, tasks, failures, draining, closing, _threads };
+        if let Err(error) = node.listen(client, admin) {
+            // Replicas and actors would go on by themselves, and who starts again would find the log locked.
+            node.stop().await;
+            return Err(error);
+        }
+        Ok(node)
+    }
+
+    /// Serves clients and operators.
+    fn listen(&mut self, client: Address, admin: Address) -> Result<(), StartError> {
+        let (clients, closing) = (client_services(&self.state)?, self.closing.subscribe());
+        serve(&mut self.servers, &Handle::current(), clients, client, closing.clone())?;
+        serve_admin(&mut self.servers, self.state.clone(), admin, closing)
     }
 
     /// Completes when something broke that only a restart of the process mends; says what.
@@ -220,10 +231,14 @@ impl Node {
     }
 
     /// Hands leadership over, lets open calls end, and stops. Everything acknowledged is on disk.
-    pub async fn drain_and_stop(mut self) {
+    pub async fn drain_and_stop(self) {
         self.draining.send_replace(true);
         info!(node = self.state.id, "draining");
         drain::hand_leadership_over(&self.state.shards).await;
+        self.stop().await;
+    }
+
+    async fn stop(mut self) {
         // Nobody listens any more: then the servers have ended by themselves.
         let _ = self.closing.send(true);
         self.raft.peers().close();
@@ -330,7 +345,8 @@ fn client_services(state: &NodeState) -> Result<Router, StartError> {
         .add_service(reflection().build_v1alpha().map_err(failed)?))
 }
 
-/// An address that is ours, and refuses connections until somebody serves there.
+/// An address on which nobody listened when it was reserved. It refuses connections until we serve there, and until then another
+/// program can still take it.
 struct Address {
     address: SocketAddr,
     socket: TcpSocket,

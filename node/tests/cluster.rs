@@ -145,6 +145,21 @@ async fn a_node_that_missed_everything_catches_up_from_a_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_loses_a_port_while_it_starts_leaves_its_data_unlocked() {
+    let mut cluster = Cluster::start().await;
+    cluster.stop_node(2).await;
+    // Two may have an address as long as neither listens: the second one fails when all shards run already.
+    let member = &mut cluster.config.cluster.nodes[1];
+    let admin = std::mem::replace(&mut member.admin, member.client.clone());
+    let refused = cluster.try_start_node(2).await.unwrap_err();
+    assert!(matches!(refused, StartError::Listen { .. }), "{refused}");
+    cluster.config.cluster.nodes[1].admin = admin;
+    cluster.start_node(2).await;
+    cluster.wait_until_led().await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_whose_port_was_taken_starts_once_it_is_free() {
     let mut cluster = Cluster::start().await;
     cluster.stop_node(2).await;
