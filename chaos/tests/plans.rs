@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Output};
 use std::time::{Duration, Instant};
 
+use node::ports::Ports;
 use serde_json::Value;
 
 fn chaos(arguments: &[&str]) -> Output {
@@ -81,13 +82,17 @@ fn a_node_that_had_died_by_itself_is_told_though_a_fault_kills_it() {
 }
 
 /// A node that somebody else has started, until this is dropped.
-struct Staging(std::process::Child);
+struct Staging {
+    node: std::process::Child,
+    _ports: Ports,
+}
 
 impl Staging {
     #[expect(clippy::disallowed_methods, reason = "a real process takes real time")]
     fn start(folder: &std::path::Path) -> (Self, String, String) {
-        let listeners = [(); 3].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
-        let [client, peer, admin] = listeners.map(|listener| listener.local_addr().unwrap());
+        let ports = Ports::claim(3).unwrap();
+        let [client, peer, admin] =
+            [0, 1, 2].map(|n| format!("127.0.0.1:{}", ports.all().start + n));
         let token = folder.join("token");
         std::fs::write(&token, "a token that nobody guesses\n").unwrap();
         let config = folder.join("staging.toml");
@@ -102,9 +107,9 @@ impl Staging {
             .stderr(std::process::Stdio::null())
             .spawn()
             .unwrap();
-        let staging = Self(node);
+        let staging = Self { node, _ports: ports };
         let deadline = Instant::now() + Duration::from_secs(30);
-        while std::net::TcpStream::connect(client).is_err() {
+        while std::net::TcpStream::connect(&client).is_err() {
             assert!(Instant::now() < deadline, "the node does not listen");
             std::thread::sleep(Duration::from_millis(50));
         }
@@ -115,8 +120,8 @@ impl Staging {
 impl Drop for Staging {
     fn drop(&mut self) {
         // It may have ended.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+        let _ = self.node.kill();
+        let _ = self.node.wait();
     }
 }
 

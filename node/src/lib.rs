@@ -16,6 +16,8 @@ mod faults;
 pub mod fuzzing;
 mod identity;
 mod node;
+#[doc(hidden)]
+pub mod ports;
 mod service;
 pub mod shards;
 mod snapshots;

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use client_sdk::ids::ShardId;
 use client_sdk::{Client, Error, Faults, Options, pb};
+use node::ports::Ports;
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
@@ -17,7 +18,6 @@ use super::fault::Fault;
 use super::machine::Machine;
 use super::network::{CLIENTS, Flow, Network, Party};
 use super::plan::Plan;
-use super::ports::Ports;
 use super::process::Process;
 use crate::sim::chance::Chance;
 
@@ -112,7 +112,7 @@ impl Cluster {
             return Err(io::Error::new(io::ErrorKind::NotFound, why));
         }
         let ports = Ports::claim(3 * plan.nodes as u16)?;
-        let mut addresses = ports.all()?.map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
+        let mut addresses = ports.all().map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
         let mut address = || addresses.next().expect("so many were claimed");
         let members: Vec<Member> = (1..=plan.nodes)
             .map(|id| Member { id, client: address(), peer: address(), admin: address() })

@@ -27,7 +27,6 @@ pub mod nemesis;
 pub mod network;
 mod ordered;
 pub mod plan;
-mod ports;
 pub mod process;
 mod process_fault;
 pub mod run;

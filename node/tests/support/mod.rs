@@ -2,7 +2,6 @@
 
 #![allow(dead_code, clippy::unwrap_used)]
 
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -11,6 +10,7 @@ use proto::pb::cluster_client::ClusterClient;
 use proto::pb::inventory_client::InventoryClient;
 use proto::pb::{self, Code, Problem};
 use proto::ring::shard_of;
+use seatgrid_node::ports::Ports;
 use seatgrid_node::{Config, Node, StartError};
 use tokio::runtime::{Builder, Runtime};
 use tonic::transport::Channel;
@@ -29,6 +29,7 @@ pub(crate) struct Cluster {
     dir: tempfile::TempDir,
     nodes: Vec<Option<Node>>,
     mortal: Option<(u64, Mortal)>,
+    _ports: Ports,
 }
 
 /// A runtime with everything that one node does. When it is dropped all of it ends where it stands, as with a
@@ -51,7 +52,8 @@ impl Cluster {
     /// Starts three nodes with more lines in their configuration.
     pub(crate) async fn with_settings(settings: &str) -> Self {
         let mut text = format!("{settings}\n{PATIENT}[cluster]\nid = \"test\"\nshards = 3\n");
-        let ports = free_ports(9);
+        let claimed = Ports::claim(9).unwrap();
+        let ports: Vec<u16> = claimed.all().collect();
         for n in 0..3 {
             text += &format!(
                 "[[cluster.nodes]]\nid = {}\nclient = \"127.0.0.1:{}\"\npeer = \"127.0.0.1:{}\"\n\
@@ -67,7 +69,7 @@ impl Cluster {
         config.telemetry.log_filter = "off".into();
         seatgrid_node::telemetry::start_logging(&config.telemetry);
         let (dir, nodes) = (tempfile::tempdir().unwrap(), vec![None, None, None]);
-        let mut cluster = Self { config, dir, nodes, mortal: None };
+        let mut cluster = Self { config, dir, nodes, mortal: None, _ports: claimed };
         for id in 1..=3 {
             cluster.start_node(id).await;
         }
@@ -308,12 +310,6 @@ async fn start(config: &Config, id: u64, dir: &Path, deadline: Instant) -> Node 
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
-}
-
-fn free_ports(count: usize) -> Vec<u16> {
-    let listeners: Vec<TcpListener> =
-        (0..count).map(|_| TcpListener::bind("127.0.0.1:0").unwrap()).collect();
-    listeners.iter().map(|l| l.local_addr().unwrap().port()).collect()
 }
 
 /// A trip of two legs with rows of four seats, 1A 1B 1C 1D, 2A ...
