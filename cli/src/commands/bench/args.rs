@@ -57,6 +57,9 @@ pub(crate) struct Args {
     /// Leave what is on sale alone for so long before anybody asks: see --passivate-after-s
     #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = duration)]
     pub(super) rest: Duration,
+    /// Wait so long after a Seatgrid cluster has ended: a virtual machine that gives its memory back slows whoever comes next
+    #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = duration)]
+    pub(super) cool_down: Duration,
     /// Holds of a batch, for seatgrid-batch
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..=64))]
     batch: u16,

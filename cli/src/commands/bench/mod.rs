@@ -74,6 +74,9 @@ async fn measure(args: &Args) -> Result<Results, Failure> {
             let caller = system.caller(args.loads[0]);
             let told = missing.iter().map(|why| format!("{}, {caller}: {why}", system.name()));
             results.absent.extend(told);
+            if matches!(system, System::Seatgrid { .. }) {
+                tokio::time::sleep(args.cool_down).await;
+            }
             bar.inc(each);
         }
     }
