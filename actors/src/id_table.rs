@@ -5,7 +5,7 @@
 //! What is taken out is closed up (Knuth, *The Art of Computer Programming* 3, 6.4, algorithm R), so that
 //! nothing is left over from it.
 
-use crate::fetch::fetch;
+use crate::fetch::fetch_item;
 
 /// The number of a free cell.
 const NONE: u32 = u32::MAX;
@@ -16,6 +16,9 @@ const FIRST_CELLS: usize = 8;
 /// A table of fewer cells grows fourfold: most trips sell some dozen seats, and each new table is a wait for
 /// memory.
 const SMALL_CELLS: usize = 128;
+
+/// Cells that nearly every lookup gets by with.
+const USUAL_PROBE: usize = 4;
 
 /// How many growths are expected between half and five eighths of the cells: 95 in 100 tables grow in between.
 const GROWTHS: usize = 3;
@@ -48,12 +51,12 @@ impl IdTable {
         self.len
     }
 
-    /// Asks for the line in which a lookup begins.
+    /// Asks for the lines in which a lookup begins and usually ends.
     #[inline]
     pub(crate) fn prefetch(&self, hash: u32) {
-        if let Some(cell) = self.cells.get(self.home(hash)) {
-            fetch(cell);
-        }
+        let home = self.home(hash);
+        fetch_item(&self.cells, home);
+        fetch_item(&self.cells, home + USUAL_PROBE - 1);
     }
 
     /// The number under a hash that is the right one.

@@ -1,7 +1,7 @@
 //! The commands of an entry, read ahead of their turns, so that what they touch is in the cache by then.
 //!
 //! A command's memory is a chain: its trip's name leads to a cell, that to the trip, that to its tables, those to a
-//! record. Before each turn every command that waits here follows one more link. So memory works while the processor
+//! record. Every other turn a command that waits here follows one more link. So memory works while the processor
 //! decides, and is never asked for more at once than it can have on its way: software-pipelined prefetching (Chen et al.,
 //! "Improving Hash Join Performance through Prefetching", ICDE 2004).
 
@@ -12,8 +12,14 @@ use crate::seat_map::codec::{self, LoggedHold};
 use crate::seat_map::{Coming, Command, Link, PlainHold, SeatMap};
 use crate::trip::guarded;
 
-/// Steps from when a command is read to its turn: one for each link.
-const LEAD_STEPS: usize = 7;
+/// Steps from one link to the next: memory can take longer than one turn does.
+const STEPS_A_LINK: usize = 2;
+
+/// Links from when a command is read to its turn.
+const LINKS: usize = 7;
+
+/// The same in steps.
+const LEAD_STEPS: usize = LINKS * STEPS_A_LINK;
 
 /// Places of the ring.
 const PLACES: usize = (LEAD_STEPS + 1).next_power_of_two();
@@ -68,15 +74,15 @@ impl<'a> Lookahead<'a> {
             self.read(directory)?;
             self.find_trips(directory);
             if self.steps > LEAD_STEPS {
-                return Ok(self.ring[self.place(LEAD_STEPS)].as_ref());
+                return Ok(self.ring[self.place(LINKS)].as_ref());
             }
         }
     }
 
-    /// The place of what was read so many steps ago.
+    /// The place of what was read so many links ago.
     #[inline(always)]
     fn place(&self, age: usize) -> usize {
-        self.steps.wrapping_sub(age) % PLACES
+        self.steps.wrapping_sub(age * STEPS_A_LINK) % PLACES
     }
 
     /// Reads one more command, and asks for where its trip is looked up.
@@ -129,7 +135,7 @@ impl<'a> Lookahead<'a> {
         }
     }
 
-    /// Follows a link for what was read so many steps ago.
+    /// Follows a link for what was read so many links ago.
     #[inline(always)]
     fn follow(&self, age: usize, link: Link, directory: &Directory) {
         if let Some(one @ Upcoming { has_links: true, .. }) = &self.ring[self.place(age)]
