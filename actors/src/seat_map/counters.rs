@@ -31,17 +31,13 @@ impl Counters {
     /// Counts places as taken.
     #[inline]
     pub(super) fn add(&mut self, zone: ZoneNo, legs: Legs, class: Class, count: u32) {
-        for cell in self.cells_of(zone, legs, class) {
-            *cell += count;
-        }
+        change_each(self.cells_of(zone, legs, class), |cell| *cell += count);
     }
 
     /// Counts places as free.
     #[inline]
     pub(super) fn subtract(&mut self, zone: ZoneNo, legs: Legs, class: Class, count: u32) {
-        for cell in self.cells_of(zone, legs, class) {
-            *cell -= count;
-        }
+        change_each(self.cells_of(zone, legs, class), |cell| *cell -= count);
     }
 
     /// Asks for the counters that a hold changes, at both ends.
@@ -79,5 +75,14 @@ impl Counters {
     fn cells_of(&mut self, zone: ZoneNo, legs: Legs, class: Class) -> &mut [u32] {
         let start = class as usize * self.stride + zone.index() * self.leg_count;
         &mut self.cells[start + usize::from(legs.from())..start + usize::from(legs.to())]
+    }
+}
+
+/// One leg is counted without a loop: of a short loop compilers make masked vector stores, which some processors take long for.
+#[inline(always)]
+fn change_each(cells: &mut [u32], change: impl Fn(&mut u32)) {
+    match cells {
+        [cell] => change(cell),
+        cells => cells.iter_mut().for_each(change),
     }
 }
