@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use benches::results::Results;
 use serde_json::Value;
 
 fn seatgrid(arguments: &[&str]) -> Output {
@@ -47,6 +48,22 @@ fn every_way_to_ask_is_measured_and_told() {
     let told = seatgrid(&["bench", "--save", &save, "--only-report", "--markdown", &again]);
     assert!(told.status.success());
     assert_eq!(std::fs::read_to_string(&again).unwrap(), text);
+}
+
+#[test]
+fn sizes_take_turns() {
+    let work = ["bench", "--systems", "null", "--trips", "3,7", "--trip-seats", "40,8"];
+    let how = ["--loads", "1x1", "--rounds", "2", "--duration", "50ms", "-o", "json"];
+    let results = json(&seatgrid(&[&work[..], &how].concat()));
+    let results: Results = serde_json::from_value(results).unwrap();
+    let mut turns = Vec::new();
+    for row in &results.rows {
+        let size = row.size.unwrap();
+        turns.extend(row.turns.iter().map(|turn| (turn.spans[0].0, (size.trips, size.seats))));
+    }
+    turns.sort_by(|a, b| a.0.total_cmp(&b.0));
+    let order: Vec<_> = turns.into_iter().map(|(_, size)| size).collect();
+    assert_eq!(order, [(3, 40), (7, 8), (7, 8), (3, 40)]);
 }
 
 #[test]
@@ -104,7 +121,7 @@ fn whoever_ends_a_run_ends_its_servers() {
 
 #[test]
 fn more_than_a_client_can_keep_is_refused_before_anything_is_started() {
-    let output = seatgrid(&["bench", "--trips", "2000000", "--trip-seats", "200000"]);
+    let output = seatgrid(&["bench", "--trips", "1,2000000", "--trip-seats", "200000"]);
     assert_eq!(output.status.code(), Some(2));
     let text = String::from_utf8(output.stderr).unwrap();
     assert!(text.contains("--trips times --trip-seats may be at most 100000000 holds"), "{text}");
@@ -112,6 +129,10 @@ fn more_than_a_client_can_keep_is_refused_before_anything_is_started() {
     assert_eq!(output.status.code(), Some(2));
     let text = String::from_utf8(output.stderr).unwrap();
     assert!(text.contains("--duration divided by --slice may be at most 1000"), "{text}");
+    let output = seatgrid(&["bench", "--trips", "1,2,3", "--trip-seats", "4,5"]);
+    assert_eq!(output.status.code(), Some(2));
+    let text = String::from_utf8(output.stderr).unwrap();
+    assert!(text.contains("--trips has 3 numbers and --trip-seats 2"), "{text}");
     let output = seatgrid(&["bench", "--loads", "0x4"]);
     assert_eq!(output.status.code(), Some(2));
     assert!(String::from_utf8(output.stderr).unwrap().contains("LANESxDEPTH"));

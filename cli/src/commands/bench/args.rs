@@ -48,12 +48,12 @@ pub(crate) struct Args {
     /// Tell what happens in pieces of so long, with memory, disk and how much each changes
     #[arg(long, value_name = "DURATION", value_parser = positive_duration)]
     pub(super) slice: Option<Duration>,
-    /// Trips that are on sale; as many as the workload has unless given
-    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=2_000_000))]
-    trips: Option<u32>,
-    /// Seats of a trip; as many as the workload has unless given
-    #[arg(long, value_parser = clap::value_parser!(u32).range(4..=200_000))]
-    trip_seats: Option<u32>,
+    /// Trips that are on sale; as many as the workload has unless given. Several numbers take turns
+    #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=2_000_000))]
+    trips: Vec<u32>,
+    /// Seats of a trip; as many as the workload has unless given. Several numbers take turns, each with its own of --trips
+    #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u32).range(4..=200_000))]
+    trip_seats: Vec<u32>,
     /// Leave what is on sale alone for so long before anybody asks: see --passivate-after-s
     #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = duration)]
     pub(super) rest: Duration,
@@ -180,33 +180,54 @@ impl Which {
     }
 }
 
+/// A system with what it has on sale: each of these has a turn in every round.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Entrant {
+    pub(super) system: System,
+    pub(super) workload: Workload,
+    /// How much is on sale, where it is not the workload's own size.
+    pub(super) size: Option<Size>,
+}
+
 impl Args {
-    /// The systems that take turns.
-    pub(super) fn systems(&self) -> Vec<System> {
+    /// Who takes turns: every system with every size.
+    pub(super) fn entrants(&self) -> Vec<Entrant> {
         use clap::ValueEnum as _;
         let wanted = if self.systems.is_empty() { Which::value_variants() } else { &self.systems };
-        wanted.iter().flat_map(|which| which.systems(self)).collect()
+        let (own, sizes) = (self.workload(), self.sizes());
+        let entrant = |system, size: Option<Size>| {
+            let workload =
+                size.map_or(own, |Size { trips, seats }| Workload { trips, seats, ..own });
+            Entrant { system, workload, size }
+        };
+        let systems = wanted.iter().flat_map(|which| which.systems(self));
+        systems.flat_map(|system| sizes.iter().map(move |&size| entrant(system, size))).collect()
     }
 
-    /// What they are asked for.
-    pub(super) fn workload(&self) -> Workload {
-        let own = match self.workload {
+    /// What they are asked for, in its own size.
+    fn workload(&self) -> Workload {
+        match self.workload {
             What::Hot => Workload::hot(self.seats),
             What::Spread => Workload::spread(self.seats),
             What::Life => Workload::life(self.seats),
             What::Legs => Workload::legs(self.seats),
             What::Turnover => Workload::turnover(self.seats),
             What::Lapse => Workload::lapse(self.seats),
-        };
-        let (trips, seats) =
-            (self.trips.unwrap_or(own.trips), self.trip_seats.unwrap_or(own.seats));
-        Workload { trips, seats, ..own }
+        }
     }
 
-    /// How much is on sale, where it is not the workload's own size.
-    pub(super) fn size(&self) -> Option<Size> {
-        let Workload { trips, seats, .. } = self.workload();
-        (self.trips.is_some() || self.trip_seats.is_some()).then_some(Size { trips, seats })
+    /// `--trips` and `--trip-seats` in pairs, in which a single number goes with all others; one `None` without either.
+    fn sizes(&self) -> Vec<Option<Size>> {
+        let own = self.workload();
+        let nth = |given: &[u32], n: usize| given.get(n).or(given.first()).copied();
+        let size = |n| Size {
+            trips: nth(&self.trips, n).unwrap_or(own.trips),
+            seats: nth(&self.trip_seats, n).unwrap_or(own.seats),
+        };
+        match self.trips.len().max(self.trip_seats.len()) {
+            0 => vec![None],
+            count => (0..count).map(size).map(Some).collect(),
+        }
     }
 
     /// What is wrong with the settings together.
@@ -215,7 +236,13 @@ impl Args {
         if slices.is_some_and(|slices| slices > f64::from(MAX_SLICES)) {
             return Some(format!("--duration divided by --slice may be at most {MAX_SLICES}"));
         }
-        let places = self.workload().capacity();
+        let (trips, seats) = (self.trips.len(), self.trip_seats.len());
+        if trips.min(seats) > 1 && trips != seats {
+            return Some(format!(
+                "--trips has {trips} numbers and --trip-seats {seats}: give as many of each, or one for all"
+            ));
+        }
+        let places = self.entrants().iter().map(|entrant| entrant.workload.capacity()).max()?;
         (places > MAX_HOLDS).then(|| {
             format!("--trips times --trip-seats may be at most {MAX_HOLDS} holds, not {places}")
         })

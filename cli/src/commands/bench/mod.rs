@@ -18,6 +18,7 @@ use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::output::progress;
 pub(crate) use args::Args;
+use args::Entrant;
 use table::Table;
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
@@ -60,17 +61,18 @@ fn load(path: &Path) -> Result<Results, Failure> {
 async fn measure(args: &Args) -> Result<Results, Failure> {
     let program = std::env::current_exe()?;
     let _awake = args.awake.then(|| keep_awake("--awake")).transpose()?;
-    let systems = args.systems();
+    let entrants = args.entrants();
     let mut results = Results { runs: vec![origin::this_run()], ..Results::default() };
     let each = courses(args, None).len() as u64;
-    let turns = systems.len() as u64 * each * u64::from(args.rounds);
+    let turns = entrants.len() as u64 * each * u64::from(args.rounds);
     let bar = progress(turns, "{wide_bar} {pos}/{len} turns, {eta} left");
     for round in 0..args.rounds {
         // Who begins changes from round to round: a machine that becomes faster or slower is not always the same ones'.
-        let first = round as usize % systems.len().max(1);
-        for system in systems[first..].iter().chain(&systems[..first]) {
+        let first = round as usize % entrants.len().max(1);
+        for entrant in entrants[first..].iter().chain(&entrants[..first]) {
+            let system = &entrant.system;
             // One after the other: what idles costs time, too.
-            let missing = take_turns(args, &program, (system, round), &mut results).await;
+            let missing = take_turns(args, &program, (entrant, round), &mut results).await;
             let caller = system.caller(args.loads[0]);
             let told = missing.iter().map(|why| format!("{}, {caller}: {why}", system.name()));
             results.absent.extend(told);
@@ -91,10 +93,11 @@ async fn measure(args: &Args) -> Result<Results, Failure> {
 async fn take_turns(
     args: &Args,
     program: &Path,
-    (system, round): (&System, u32),
+    (entrant, round): (&Entrant, u32),
     results: &mut Results,
 ) -> Vec<String> {
-    if let Some(complaint) = system.complaint(&args.workload()) {
+    let Entrant { system, workload, .. } = entrant;
+    if let Some(complaint) = system.complaint(workload) {
         return vec![complaint.to_owned()];
     }
     let courses = courses(args, Some(system));
@@ -114,7 +117,7 @@ async fn take_turns(
             },
         };
         let (slice, rest, seed) = (args.slice, args.rest, round.into());
-        let course = Course::closed(args.workload(), load.depth, args.duration);
+        let course = Course::closed(*workload, load.depth, args.duration);
         let course = Course { arrivals, rest, slice, seed, ..course };
         let turn = match contestant.turn(load.lanes, course).await {
             Ok(turn) => Turn { round, ..turn },
@@ -123,7 +126,7 @@ async fn take_turns(
                 continue;
             }
         };
-        let row = row(args, system, (load, arrivals));
+        let row = row(args, entrant, (load, arrivals));
         let name = format!("{}, {}", row.system, row.caller);
         let mut configuration: Vec<String> =
             contestant.version().map(str::to_owned).into_iter().collect();
@@ -148,14 +151,14 @@ fn courses(args: &Args, system: Option<&System>) -> Vec<(Load, Arrivals)> {
     }
 }
 
-fn row(args: &Args, system: &System, (load, arrivals): (Load, Arrivals)) -> Row {
-    let workload = args.workload();
+fn row(args: &Args, entrant: &Entrant, (load, arrivals): (Load, Arrivals)) -> Row {
+    let &Entrant { system, workload, size } = entrant;
     Row {
         run: 0,
         workload: workload.name().to_owned(),
         per_hold: workload.per_hold,
         legs: workload.legs,
-        size: args.size(),
+        size,
         system: system.name(),
         caller: system.caller(load).to_owned(),
         rate: match arrivals {

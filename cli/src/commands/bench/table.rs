@@ -48,8 +48,9 @@ fn cells(row: &Row) -> [String; 13] {
     let rate = row.figure(|turn| turn.per_second);
     let ms = |of: fn(&Turn) -> f64| format!("{:.2}", row.figure(of).median / 1e3);
     let us = |of: fn(&Turn) -> f64| format!("{:.1}", row.figure(of).median);
+    let size = row.size.map(|size| format!(", {}×{} seats", size.trips, size.seats));
     [
-        row.system.clone(),
+        row.system.clone() + &size.unwrap_or_default(),
         row.caller.clone(),
         format!("{}×{}", row.load.lanes, row.load.depth),
         row.rate.map_or(String::new(), |rate| format!("{rate:.0}")),
