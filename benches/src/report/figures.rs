@@ -64,6 +64,11 @@ pub(super) fn ends(spread: &Spread, write: impl Fn(f64) -> String) -> String {
     format!("{}–{}", write(spread.least), write(spread.most))
 }
 
+/// A median, and behind it the ends in brackets.
+pub(super) fn with_ends(spread: &Spread, write: fn(f64) -> String) -> String {
+    format!("{} [{}]", write(spread.median), ends(spread, write))
+}
+
 /// A count that fits an axis.
 pub(super) fn short(value: f64) -> String {
     let trim = |text: String| match text.contains('.') {

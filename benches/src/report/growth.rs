@@ -1,25 +1,35 @@
 //! How cost and memory grow with what is on sale, and what a long run changes.
 
-use super::figures::{count, fine_percent, mib, ms, signed_percent, three};
-use super::tables::{Cell, Table, cell, costs, rates, table, who, words_table};
+use super::figures::{count, fine_percent, mib, ms, signed_percent, three, times, with_ends};
+use super::sections::ratio_of;
+use super::tables::{
+    Cell, Table, cell, costs, or_dash, processor_us, rates, table, who, words_table,
+};
 use crate::contest::{Slice, Turn};
 use crate::results::{Results, Row, Size, Trend, trend};
 
 /// Points of a long run that are written down, at most.
 const POINTS: usize = 12;
 
-/// Rows of other sizes than the workload's own, the smallest first. None where there is none.
+/// Rows of other sizes than the workload's own, run after run, in each the smallest first. None where there is none.
 pub(super) fn growth(results: &Results) -> Option<Table> {
     let sized = results.rows.iter().filter(|row| row.size.is_some() && !row.is_long());
     let mut rows: Vec<&Row> = sized.filter(|row| !row.turns.is_empty()).collect();
-    let key = |row: &Row| (row.workload.clone(), row.size, row.system.clone());
-    rows.sort_by_key(|row| key(row));
+    rows.sort_by_key(|row| (row.run, row.size));
     let size = |row: &Row| row.size.unwrap_or_default();
     let mut cells: Vec<Cell<'_>> = vec![
         cell("trips", move |row| count(size(row).trips.into())),
         cell("seats a trip", move |row| count(size(row).seats.into())),
     ];
     cells.extend(who());
+    cells.push(cell("workload", |row| row.workload.clone()));
+    cells.push(cell("run", |row| (row.run + 1).to_string()));
+    cells.push(cell("µs ÷ the run's first", |row| {
+        let first =
+            rows.iter().find(|first| first.run == row.run).filter(|first| !first.is_of(row));
+        let ratio = first.and_then(|first| ratio_of(processor_us, row, first));
+        or_dash(ratio, |ratio| with_ends(&ratio, times))
+    }));
     cells.extend(rates());
     cells.extend(costs());
     let told = |bytes: Option<f64>| bytes.map_or("–".to_owned(), three);
@@ -52,11 +62,32 @@ fn a_hold(row: &Row) -> Option<f64> {
         .then(|| row.figure(|turn| grown(turn) / turn.granted.max(1) as f64).median)
 }
 
-/// Each long run: what it came to on the whole, and at some moments.
+/// Each long run: the medians of its rounds where it has several, and what each came to on the whole and at some moments.
 pub(super) fn long_runs(results: &Results) -> Vec<Table> {
     let long = results.rows.iter().filter(|row| row.is_long());
-    long.flat_map(|row| row.turns.iter().flat_map(|turn| [whole(row, turn), points(turn)]))
-        .collect()
+    long.flat_map(|row| {
+        let each = row.turns.iter().flat_map(|turn| [whole(row, turn), points(turn)]);
+        medians(row).into_iter().chain(each)
+    })
+    .collect()
+}
+
+/// What all rounds of a long run came to; none of a single one.
+fn medians(row: &Row) -> Option<Table> {
+    let cells = [
+        cell("answers/s", |row| with_ends(&row.figure(|turn| turn.per_second), count)),
+        cell("p50 ms", |row| with_ends(&row.figure(|turn| turn.p50_us), ms)),
+        cell("p99 ms", |row| with_ends(&row.figure(|turn| turn.p99_us), ms)),
+        cell("p99.9 ms", |row| with_ends(&row.figure(|turn| turn.p999_us), ms)),
+    ];
+    let caption = format!("Medians of {} long runs: {}", row.turns.len(), subject(row));
+    (row.turns.len() > 1).then(|| table(caption, &cells, &[row]))
+}
+
+/// Who was asked for what in a long run.
+fn subject(row: &Row) -> String {
+    let rate = row.rate.map_or(String::new(), |rate| format!(", {} asked/s", count(rate)));
+    format!("{}, {}{rate}", row.system, row.workload)
 }
 
 type Quantity = (&'static str, fn(&Slice) -> f64, fn(f64) -> String);
@@ -78,11 +109,9 @@ fn quantities(turn: &Turn) -> impl Iterator<Item = &'static Quantity> {
 
 fn whole(row: &Row, turn: &Turn) -> Table {
     let end = turn.slices.last().map_or(0.0, |slice| slice.end_s);
-    let rate = row.rate.map_or(String::new(), |rate| format!(", {} asked/s", count(rate)));
     let caption = format!(
-        "A long run: {}, {}{rate}, {} minutes in pieces of {} s; over all of it p50 {} ms, p99 {} ms, p99.9 {} ms",
-        row.system,
-        row.workload,
+        "A long run: {}, {} minutes in pieces of {} s; over all of it p50 {} ms, p99 {} ms, p99.9 {} ms",
+        subject(row),
         three(end / 60.0),
         three(end / turn.slices.len().max(1) as f64),
         ms(turn.p50_us),
@@ -159,6 +188,34 @@ mod tests {
         let place = table.columns.iter().position(|column| column.name == "bytes a trip at rest");
         let place = place.expect("one trip rested");
         assert_eq!([&table.lines[0].cells[place], &table.lines[1].cells[place]], ["400", "–"]);
+    }
+
+    #[test]
+    fn a_cost_is_compared_round_by_round_and_only_within_its_run() {
+        let mut results = Results::default();
+        for (run, trips, server_us) in
+            [(1, 5, [2.0; 3]), (0, 20, [4.0, 6.0, 28.0]), (0, 10, [2.0, 6.0, 8.0])]
+        {
+            let size = Some(Size { trips, seats: 50 });
+            let mut row = Row { run, size, ..row("Seatgrid", 1, &[100.0; 3]) };
+            row.turns.iter_mut().zip(server_us).for_each(|(turn, us)| turn.server_us = us);
+            results.note(row);
+        }
+        let table = growth(&results).expect("there are sizes");
+        let place = table.columns.iter().position(|column| column.name.starts_with("µs ÷"));
+        let place = place.expect("costs are compared");
+        let ratios: Vec<_> = table.lines.iter().map(|line| &line.cells[place]).collect();
+        // Each turn has 2 µs of the client: 6 of 4, 8 of 8 and 30 of 10.
+        assert_eq!(ratios, ["–", "1.50× [1.00×–3.00×]", "–"]);
+    }
+
+    #[test]
+    fn several_long_runs_are_told_together_first() {
+        let mut row = row("Seatgrid", 1, &[100.0, 300.0, 200.0]);
+        row.turns.iter_mut().for_each(|turn| turn.slices = vec![Slice::default()]);
+        let tables = long_runs(&Results { rows: vec![row], ..Results::default() });
+        assert_eq!(tables.len(), 1 + 3 * 2);
+        assert_eq!(tables[0].lines[0].cells[0], "200 [100–300]");
     }
 
     #[test]

@@ -147,9 +147,14 @@ fn fastest<'a>(rows: impl IntoIterator<Item = &'a Row>) -> Option<&'a Row> {
 /// How many times as much ours is, round by round: a machine that becomes faster or slower is so for both. None where
 /// they had no round together in which the other answered.
 pub(super) fn ratio(ours: &Row, other: &Row) -> Option<Spread> {
+    ratio_of(|turn| turn.per_second, ours, other)
+}
+
+/// The same of any figure.
+pub(super) fn ratio_of(figure: fn(&Turn) -> f64, ours: &Row, other: &Row) -> Option<Spread> {
     let beside = |ours: &Turn| {
-        let other = other.turns.iter().find(|other| other.round == ours.round)?;
-        (other.per_second > 0.0).then(|| ours.per_second / other.per_second)
+        let other = figure(other.turns.iter().find(|other| other.round == ours.round)?);
+        (other > 0.0).then(|| figure(ours) / other)
     };
     let ratios: Vec<f64> = ours.turns.iter().filter_map(beside).collect();
     (!ratios.is_empty()).then(|| Spread::of(ratios))

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::figures::{count, ends, fine_percent, mib, ms, percent, three, times};
+use super::figures::{count, ends, fine_percent, mib, ms, percent, three, times, with_ends};
 use super::sections::{Section, Series, is_ours, ratio, throughput};
 use crate::contest::Turn;
 use crate::results::{Row, Run, Spread};
@@ -31,7 +31,7 @@ pub(super) struct Table {
 }
 
 /// Columns that have words; all others have numbers.
-const WORDS: [&str; 6] = ["system", "asked by", "date", "commit", "machine", "command"];
+const WORDS: [&str; 7] = ["workload", "system", "asked by", "date", "commit", "machine", "command"];
 
 /// What one cell of a row says, by its column.
 pub(super) type Cell<'a> = (&'static str, Box<dyn Fn(&Row) -> String + 'a>);
@@ -73,10 +73,16 @@ pub(super) fn costs() -> Vec<Cell<'static>> {
         cell("p99.9 ms", |row| ms(row.figure(|turn| turn.p999_us).median)),
         cell("server µs", |row| three(row.figure(|turn| turn.server_us).median)),
         cell("client µs", |row| three(row.figure(|turn| turn.client_us).median)),
+        cell("µs in all", |row| with_ends(&row.figure(processor_us), three)),
         cell("MiB", |row| mib(memory(row).median)),
         cell("stolen", stolen),
         cell("failed", |row| count(row.turns.iter().map(|turn| turn.failed as f64).sum())),
     ]
+}
+
+/// Processor time of all processes for each answer, in microseconds.
+pub(super) fn processor_us(turn: &Turn) -> f64 {
+    turn.server_us + turn.client_us
 }
 
 /// What the host took; unknown where a turn was measured before that was looked at.
@@ -95,7 +101,7 @@ fn beside(ours: Option<&Row>, row: &Row) -> Option<Spread> {
     ours.filter(|_| !is_ours(&row.system)).and_then(|ours| ratio(ours, row))
 }
 
-fn or_dash(ratio: Option<Spread>, write: impl Fn(Spread) -> String) -> String {
+pub(super) fn or_dash(ratio: Option<Spread>, write: impl Fn(Spread) -> String) -> String {
     ratio.map_or("–".to_owned(), write)
 }
 

@@ -58,7 +58,9 @@ pub(super) fn terms() -> Vec<(&'static str, String)> {
         ),
         (
             "server µs, client µs",
-            "processor time of all servers, and of the caller, for each answer.".to_owned(),
+            "processor time of all servers, and of the caller, for each answer. “µs in all” is the median of their sum \
+             in each turn, with the least and the most."
+                .to_owned(),
         ),
         (
             "MiB",
