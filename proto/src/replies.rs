@@ -13,7 +13,7 @@ use crate::pb::{Code, PipelineReply, SeatState};
 use crate::pipeline::{NUMBER, Replies, USUAL_BYTES};
 
 pub use self::answer::{Answer, Taken};
-pub use self::read::read_reply;
+pub use self::read::{read_reply, read_reply_into};
 
 /// Keys on the wire: the number of a field and the kind of what follows.
 mod key {

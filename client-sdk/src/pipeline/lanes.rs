@@ -127,13 +127,19 @@ impl Lanes {
     }
 
     /// Takes an answer, which the lane has after the next [`Self::hand_over`].
-    pub(crate) fn answer(&mut self, place: u32, completion: Completion) {
+    #[inline(always)]
+    pub(crate) fn answer(
+        &mut self,
+        place: u32,
+        completion: impl FnOnce() -> Completion,
+    ) -> &Completion {
         let known = &mut self.known[place as usize];
         known.in_flight -= 1;
         if known.done.is_empty() {
             self.answered.push(place);
         }
-        known.done.push(completion);
+        known.done.extend(std::iter::once_with(completion));
+        known.done.last().expect("one was added")
     }
 
     /// Gives each lane its answers, and adds whom to wake.
@@ -153,7 +159,7 @@ mod tests {
     use super::*;
 
     fn answer(lanes: &mut Lanes, place: u32, token: u64) {
-        lanes.answer(place, Completion { token, outcome: Err(Lost::Broken) });
+        lanes.answer(place, || Completion { token, outcome: Err(Lost::Broken) });
     }
 
     fn tokens(lane: &LaneQueue) -> Vec<u64> {

@@ -124,8 +124,14 @@ impl Slots {
     }
 
     /// Hands an answer to whoever waits for `tag`; to a lane with the next [`Lanes::hand_over`]. Answers that nobody
-    /// waits for are dropped: they are late, or repeated.
-    pub(crate) fn complete(&mut self, tag: u32, outcome: Outcome, wake: &mut Vec<Waker>) {
+    /// waits for are dropped: they are late, or repeated. It is asked for when its place is known, so that it is moved once.
+    #[inline(always)]
+    pub(crate) fn complete(
+        &mut self,
+        tag: u32,
+        outcome: impl FnOnce() -> Outcome,
+        wake: &mut Vec<Waker>,
+    ) {
         let number = tag & (MAX_SLOTS as u32 - 1);
         if self.waiting(tag) {
             self.finish(number, outcome, wake);
@@ -139,24 +145,24 @@ impl Slots {
         })
     }
 
-    fn finish(&mut self, number: u32, outcome: Outcome, wake: &mut Vec<Waker>) {
+    #[inline(always)]
+    fn finish(&mut self, number: u32, outcome: impl FnOnce() -> Outcome, wake: &mut Vec<Waker>) {
         let entry = &mut self.entries[number as usize];
-        let slot = std::mem::replace(&mut entry.slot, Slot::Free { next: NO_SLOT });
-        let Slot::Waiting { waiter, .. } = slot else {
+        let Slot::Waiting { waiter, .. } = &mut entry.slot else {
             unreachable!("only a waiting slot finishes")
         };
         self.in_flight -= 1;
-        let answered = is_answered(&outcome);
-        match waiter {
-            Waiter::Task(waker) => {
-                entry.slot = Slot::Done(outcome);
-                wake.extend(waker);
+        match *waiter {
+            Waiter::Task(ref mut waker) => {
+                wake.extend(waker.take());
+                entry.slot = Slot::Done(outcome());
             }
             Waiter::Lane(place, token) => {
-                self.lanes.answer(place, Completion { token, outcome });
+                let done = self.lanes.answer(place, || Completion { token, outcome: outcome() });
+                let answered = is_answered(&done.outcome);
                 self.give_back(number, answered);
             }
-            Waiter::Gone => self.give_back(number, answered),
+            Waiter::Gone => self.give_back(number, is_answered(&outcome())),
         }
     }
 
@@ -241,7 +247,7 @@ impl Slots {
         for number in 0..self.entries.len() {
             if matches!(&self.entries[number].slot, Slot::Waiting { deadline, .. } if due(*deadline))
             {
-                self.finish(number as u32, Err(lost), wake);
+                self.finish(number as u32, || Err(lost), wake);
             }
         }
         self.lanes.hand_over(wake);
@@ -277,7 +283,7 @@ mod tests {
         let a = slots.take(Waiter::Task(None), now).unwrap();
         let b = slots.take(Waiter::Task(None), now).unwrap();
         assert!(poll(&mut slots, a).is_pending());
-        slots.complete(b, reply(), &mut wake);
+        slots.complete(b, reply, &mut wake);
         assert!(poll(&mut slots, a).is_pending());
         assert!(poll(&mut slots, b).is_ready());
         assert_eq!(slots.in_flight(), 1);
@@ -287,12 +293,12 @@ mod tests {
     fn a_repeated_answer_is_dropped_even_when_the_slot_is_in_use_again() {
         let (mut slots, mut wake, now) = (Slots::default(), Vec::new(), Instant::now());
         let first = slots.take(Waiter::Task(None), now).unwrap();
-        slots.complete(first, reply(), &mut wake);
-        slots.complete(first, Err(Lost::Broken), &mut wake);
+        slots.complete(first, reply, &mut wake);
+        slots.complete(first, || Err(Lost::Broken), &mut wake);
         assert!(matches!(poll(&mut slots, first), Poll::Ready(Ok(_))));
         let second = slots.take(Waiter::Task(None), now).unwrap();
         assert_eq!(first & (MAX_SLOTS as u32 - 1), second & (MAX_SLOTS as u32 - 1));
-        slots.complete(first, reply(), &mut wake);
+        slots.complete(first, reply, &mut wake);
         assert!(poll(&mut slots, second).is_pending());
     }
 
@@ -302,7 +308,7 @@ mod tests {
         let tag = slots.take(Waiter::Task(None), now).unwrap();
         slots.abandon(tag);
         assert_eq!(slots.in_flight(), 1);
-        slots.complete(tag, reply(), &mut wake);
+        slots.complete(tag, reply, &mut wake);
         assert_eq!(slots.in_flight(), 0);
         assert_eq!(slots.take(Waiter::Gone, now).unwrap() & 1, 0, "the slot is used again");
     }
@@ -326,7 +332,7 @@ mod tests {
         for _ in 0..2 << GENERATION_BITS {
             let tag = slots.take(Waiter::Gone, now).unwrap();
             assert_ne!(tag, overdue);
-            slots.complete(tag, reply(), &mut wake);
+            slots.complete(tag, reply, &mut wake);
         }
         let others: Vec<u32> =
             (1..MAX_SLOTS).map(|_| slots.take(Waiter::Gone, now).unwrap()).collect();
@@ -354,7 +360,7 @@ mod tests {
                 slots.take(Waiter::Lane(place, token), now).unwrap()
             })
             .collect();
-        slots.complete(tags[2], reply(), &mut wake);
+        slots.complete(tags[2], reply, &mut wake);
         slots.fail_all(Lost::Broken, &mut wake);
         let mut done = Vec::new();
         lane.drain(&mut done);

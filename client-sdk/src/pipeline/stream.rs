@@ -18,7 +18,7 @@ use proto::pb::Code;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pipeline::Replies;
-use proto::replies::{Answer, read_reply};
+use proto::replies::{Answer, read_reply_into};
 use tokio::sync::Notify;
 
 use super::lanes::LaneQueue;
@@ -246,34 +246,35 @@ impl Pipe {
         replies: Replies,
         wake: &mut Vec<Waker>,
     ) -> Result<(), DecodeError> {
-        let mut replies = replies.pieces().map(|reply| read_reply(reply?));
-        let mut read = Vec::with_capacity(REPLIES_AT_A_TIME);
+        let mut read = [const { (0, None) }; REPLIES_AT_A_TIME];
         let (mut count, mut done) = (0, Ok(()));
-        loop {
-            while read.len() < REPLIES_AT_A_TIME
-                && let Some(reply) = replies.next()
-            {
-                match reply {
-                    Ok(reply) => read.push(reply),
-                    Err(error) => done = Err(error),
+        for reply in replies.pieces() {
+            let (tag, answer) = &mut read[count % REPLIES_AT_A_TIME];
+            match reply.and_then(|reply| read_reply_into(reply, answer)) {
+                Ok(its) => *tag = its,
+                Err(error) => {
+                    done = Err(error);
+                    continue;
                 }
             }
-            if read.is_empty() {
-                break;
+            count += 1;
+            if count % REPLIES_AT_A_TIME == 0 {
+                self.hand_out(&mut read, wake);
             }
-            count += read.len();
-            self.hand_out(&mut read, wake);
+        }
+        if count % REPLIES_AT_A_TIME > 0 {
+            self.hand_out(&mut read[..count % REPLIES_AT_A_TIME], wake);
         }
         self.wake_all(count, wake);
         done
     }
 
     /// Hands replies to those who wait, and adds whom to wake.
-    fn hand_out(&self, replies: &mut Vec<(u32, Option<Answer>)>, wake: &mut Vec<Waker>) {
+    fn hand_out(&self, replies: &mut [(u32, Option<Answer>)], wake: &mut Vec<Waker>) {
         let (mut answered, mut refused) = (Answered::default(), 0);
         let mut state = self.state.lock();
-        for (tag, answer) in replies.drain(..) {
-            let (is_hold, is_done) = match &answer {
+        for (tag, answer) in replies {
+            let (is_hold, is_done) = match &*answer {
                 Some(Answer::Taken(_) | Answer::Reply(Reply::Held(_))) => (true, true),
                 Some(Answer::Reply(Reply::Problem(problem))) => {
                     refused += u64::from(problem.code() == Code::Overloaded);
@@ -285,7 +286,7 @@ impl Pipe {
             answered.holds += u64::from(is_hold);
             answered.all += u64::from(is_done);
             // A reply without content is of a newer kind than this client knows.
-            state.slots.complete(tag, answer.ok_or(Lost::Broken), wake);
+            state.slots.complete(*tag, || answer.take().ok_or(Lost::Broken), wake);
         }
         state.slots.lanes.hand_over(wake);
         let under_way = state.slots.in_flight();
@@ -437,7 +438,7 @@ mod tests {
     use futures::FutureExt as _;
     use futures::StreamExt as _;
     use prost::Message as _;
-    use proto::pb::{HoldRequest, PipelineRequest};
+    use proto::pb::{self, HoldRequest, PipelineRequest};
 
     use super::*;
 
@@ -464,5 +465,25 @@ mod tests {
         let _second = ask();
         assert_eq!(take(), Some(2));
         assert_eq!(take(), None);
+    }
+
+    /// More than are read at a time, with one that cannot be read, and one of an unknown kind where another's answer has been.
+    #[test]
+    fn each_reply_of_a_message_reaches_who_waits_for_it() {
+        let (pipe, deadline) = (Arc::new(Pipe::new(256)), Instant::now() + Duration::from_secs(5));
+        let ask = |_| pipe.submit(&Command::Hold(HoldRequest::default()), false, deadline).unwrap();
+        let waiting: Vec<Pending> = (0..2 * REPLIES_AT_A_TIME + 3).map(ask).collect();
+        let held = |fence| Some(Reply::Held(pb::HoldResponse { fence, ..Default::default() }));
+        let of = |n: u64| held(n).filter(|_| n != REPLIES_AT_A_TIME as u64 - 1);
+        let replies = (0..).zip(&waiting).map(|(n, one)| (one.tag.unwrap(), of(n)));
+        let replies = std::iter::once((u32::MAX, held(7))).chain(replies);
+        let replies: Replies =
+            replies.map(|(tag, reply)| pb::PipelineReply { tag, reply }).collect();
+        let message = bytes::Bytes::from([&[0x0a, 1, 0xff], replies.as_bytes()].concat());
+        assert!(pipe.deliver(message.into(), &mut Vec::new()).is_err());
+        for (n, one) in (0..).zip(waiting) {
+            let outcome = one.now_or_never().expect("it is answered");
+            assert_eq!(outcome.map(Answer::into_reply), of(n).ok_or(Lost::Broken));
+        }
     }
 }

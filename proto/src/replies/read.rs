@@ -15,16 +15,26 @@ use crate::pb::{HoldResponse, PipelineReply, pipeline_reply::Reply};
 /// # Errors
 /// When the bytes are none. All of them are checked, also what is decoded later.
 pub fn read_reply(reply: &[u8]) -> Result<(u32, Option<Answer>), DecodeError> {
-    if let Some((tag, answer)) = short(reply) {
-        return Ok((tag, Some(answer)));
+    let mut answer = None;
+    read_reply_into(reply, &mut answer).map(|tag| (tag, answer))
+}
+
+/// As [`read_reply`], with the answer written where it stays: a processor waits to move what it has just written in pieces.
+///
+/// # Errors
+/// As [`read_reply`]; `into` is as it was then.
+pub fn read_reply_into(reply: &[u8], into: &mut Option<Answer>) -> Result<u32, DecodeError> {
+    if let Some(tag) = short(reply, into) {
+        return Ok(tag);
     }
     let PipelineReply { tag, reply } = PipelineReply::decode(reply)?;
-    Ok((tag, reply.map(Answer::Reply)))
+    *into = reply.map(Answer::Reply);
+    Ok(tag)
 }
 
 /// The shorter way. `None` where it is another reply, or written in a way that encoders do not write.
 #[inline(always)]
-fn short(reply: &[u8]) -> Option<(u32, Answer)> {
+fn short(reply: &[u8], into: &mut Option<Answer>) -> Option<u32> {
     let mut fields = Fields::of(reply);
     let tag = fields.number(key::TAG)? as u32;
     let is_held = fields.has(key::HELD);
@@ -34,12 +44,13 @@ fn short(reply: &[u8]) -> Option<(u32, Answer)> {
     let bytes = fields.content()?;
     fields.end()?;
     if is_held {
-        return Some((tag, Reply::Held(held(bytes)?).into()));
+        *into = Some(Reply::Held(held(bytes)?).into());
+    } else if let Some(taken) = Taken::new(bytes) {
+        *into = Some(Answer::Taken(taken));
+    } else {
+        *into = Some(Reply::Problem(problem(bytes)?.into()).into());
     }
-    match Taken::new(bytes) {
-        Some(taken) => Some((tag, Answer::Taken(taken))),
-        None => Some((tag, Reply::Problem(problem(bytes)?.into()).into())),
-    }
+    Some(tag)
 }
 
 #[inline(always)]
@@ -100,8 +111,8 @@ mod tests {
     #[test]
     fn the_commonest_are_read_in_the_short_way_as_prost_reads_them() {
         for reply in replies() {
-            let read =
-                short(&reply.encode_to_vec()).map(|(tag, answer)| whole((tag, Some(answer))));
+            let mut answer = None;
+            let read = short(&reply.encode_to_vec(), &mut answer).map(|tag| whole((tag, answer)));
             assert_eq!(read, Some(reply));
         }
     }
@@ -117,7 +128,7 @@ mod tests {
         ];
         for reply in others.map(|reply| PipelineReply { tag: 7, reply }) {
             let bytes = reply.encode_to_vec();
-            assert!(short(&bytes).is_none());
+            assert!(short(&bytes, &mut None).is_none());
             assert_eq!(read_reply(&bytes).map(whole), Ok(reply));
         }
     }

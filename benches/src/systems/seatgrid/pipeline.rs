@@ -68,9 +68,8 @@ impl Lane for PipelineLane {
             }
             self.wait().await;
             let mut done = std::mem::take(&mut self.done);
-            for completion in done.drain(..) {
-                self.take(&completion, into);
-            }
+            done.iter().for_each(|completion| self.take(completion, into));
+            done.clear();
             self.done = done;
         }
         Ok(())
