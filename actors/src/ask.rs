@@ -51,6 +51,11 @@ impl Waiter {
 pub trait AnswerSink: Send + Sync + 'static {
     /// Takes the answer to the question `tag`.
     fn answer(&self, tag: u32, answer: Answer);
+
+    /// Takes all of these answers, each with the tag of its question.
+    fn answer_all(&self, answers: &mut dyn Iterator<Item = (u32, Answer)>) {
+        answers.for_each(|(tag, answer)| self.answer(tag, answer));
+    }
 }
 
 /// What became of a command.

@@ -22,6 +22,7 @@ pub mod limits;
 pub mod line;
 pub mod machine;
 pub mod measures;
+mod outbox;
 mod record;
 pub mod seat_map;
 mod sequencer;

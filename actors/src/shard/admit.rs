@@ -95,16 +95,16 @@ impl Shard {
             }
             Way::Propose => {
                 let times = (turn.monotonic_ms, ask.max_wait_ms());
-                let Ask { trip, command, waiter, .. } = ask;
-                let layouts = self.layouts_for(&command);
-                let waiter = match self.answer_early(turn.now, &trip, &command) {
+                let Ask { ref trip, ref command, waiter, .. } = ask;
+                let layouts = self.layouts_for(command);
+                let waiter = match self.answer_early(turn.now, trip, command) {
                     Some(answer) => {
                         waiter.answer(answer);
                         None
                     }
                     None => Some(waiter),
                 };
-                let pushed = self.sequencer.push(times, &trip, &command, layouts, waiter);
+                let pushed = self.sequencer.push(times, trip, command, layouts, waiter);
                 if let Err((Some(waiter), failure)) = pushed {
                     self.answer(kind(&command.body), waiter, Answer::Failed(failure));
                 }
@@ -124,10 +124,11 @@ impl Shard {
         Some(decided(&map, position, command, outcome))
     }
 
-    /// Counts an answer and lets it go.
+    /// Counts an answer. It leaves by the end of the turn.
+    #[inline(always)]
     pub(super) fn answer(&mut self, kind: usize, waiter: Waiter, answer: Answer) {
         self.measures.answered(kind, &answer);
-        waiter.answer(answer);
+        self.outbox.put(waiter, answer);
     }
 
     /// All legs of a trip, if a command for it is a hold that goes into the log without a check.

@@ -53,6 +53,7 @@ use crate::limits::{MAX_JOURNAL_CHANGES, MAX_MAILBOX_COMMANDS};
 use crate::line;
 use crate::machine::Restored;
 use crate::measures::Measures;
+use crate::outbox::Outbox;
 use crate::seat_map::Journal;
 use crate::sequencer::Sequencer;
 
@@ -178,6 +179,8 @@ pub(crate) struct Shard {
     stamps_known_in: u64,
     directory: Directory,
     sequencer: Sequencer,
+    /// Empty between turns.
+    outbox: Outbox,
     /// It will be told when what waits has gathered.
     gathering: bool,
     lapse: Lapse,
@@ -229,6 +232,7 @@ impl Actor for ShardActor {
             stamps_known_in: 0,
             directory: Directory::new(args.snapshots),
             sequencer: Sequencer::new(args.first_proposal),
+            outbox: Outbox::default(),
             gathering: false,
             lapse: Lapse::default(),
             expiry: Expiry::default(),
@@ -257,7 +261,9 @@ impl Actor for ShardActor {
         message: ShardMessage,
         shard: &mut Shard,
     ) -> Result<(), ActorProcessingErr> {
-        shard.turn(message)?;
+        let done = shard.turn(message);
+        shard.outbox.send();
+        done?;
         shard.propose().await;
         Ok(())
     }
@@ -334,6 +340,7 @@ impl Shard {
             };
             if log.propose(leadership.term, payload, Box::new(failed)).await.is_err() {
                 self.failed(proposal, ProposeError::Unknown);
+                self.outbox.send();
             }
         }
         self.gather();

@@ -59,11 +59,14 @@ struct Waiting {
 }
 
 impl Waiting {
-    fn push(&mut self, answer: Tagged) {
-        if self.answers.capacity() == 0 {
+    /// Says whether they are the first.
+    fn add(&mut self, answers: impl Iterator<Item = Tagged>) -> bool {
+        let first = self.answers.is_empty();
+        if first {
             self.answers.reserve(self.usual);
         }
-        self.answers.push(answer);
+        self.answers.extend(answers);
+        first
     }
 
     fn take(&mut self) -> Vec<Tagged> {
@@ -98,11 +101,12 @@ impl Queue {
 
 impl AnswerSink for Gathering {
     fn answer(&self, tag: u32, answer: Answer) {
-        let first = {
-            let mut waiting = self.queue.waiting.lock();
-            waiting.push((self.shard, tag, answer));
-            waiting.answers.len() == 1
-        };
+        self.answer_all(&mut std::iter::once((tag, answer)));
+    }
+
+    fn answer_all(&self, answers: &mut dyn Iterator<Item = (u32, Answer)>) {
+        let tagged = answers.map(|(tag, answer)| (self.shard, tag, answer));
+        let first = self.queue.waiting.lock().add(tagged);
         if first {
             self.queue.filled.notify_one();
         }
