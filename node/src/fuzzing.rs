@@ -16,7 +16,7 @@ use crate::wire::{Routed, TripParts};
 /// # Errors
 /// When it cannot be read; inside, what the client is told.
 pub fn incoming(command: &[u8]) -> Result<Result<(TripId, Command), Problem>, DecodeError> {
-    let read = crate::wire::Incoming::read(command)?;
+    let read = crate::wire::Incoming::read(command, |read| read)?;
     Ok(read.routed.map(|routed| (routed.trip, routed.command)).map_err(|problem| *problem))
 }
 

@@ -13,6 +13,9 @@ use crate::fetch::fetch_whole;
 /// The end of a chain.
 pub(super) const NOWHERE: u64 = u64::MAX;
 
+/// Changes from when a place is asked for until it is written: memory takes longer than one hold does.
+const FETCHED_AHEAD: usize = 4;
+
 /// The last changes of some trips. A pointer, so that lending it moves little; a journal without a
 /// place of its own gets one at its first change. A clone is empty: what a copy of a trip goes through
 /// is not what the trip went through.
@@ -102,7 +105,7 @@ impl Ring {
         }
         self.go_to(number + 1, self.at + 1);
         // What is there has to be read before it is replaced, and was written long ago.
-        if let Some(place) = self.entries.get(self.at) {
+        if let Some(place) = self.entries.get(self.at + FETCHED_AHEAD) {
             fetch_whole(place);
         }
         self.oldest = self.oldest.max(self.next.saturating_sub(self.limit));

@@ -27,7 +27,7 @@ use crate::faults::{Faults, Late, Met, overloaded};
 use crate::shards::Shards;
 use crate::status::{NodeState, closed};
 use crate::traffic::{OpenPipeline, Timed, Traffic};
-use crate::wire::Incoming;
+use crate::wire::{Incoming, Routed};
 
 /// Answers in one message, at most.
 const MAX_REPLIES_PER_MESSAGE: usize = 2_048;
@@ -111,6 +111,28 @@ struct Reader {
 /// Refusals of commands, or why the rest of the stream cannot be read.
 type Refused = Result<Vec<pb::PipelineReply>, Status>;
 
+/// The commands of one message, while it is read.
+struct Intake {
+    /// Whether somebody follows holds.
+    followed: bool,
+    /// When it came, in milliseconds of the clock.
+    now_ms: u64,
+    /// The same, until its first command is let in: that is the sample of how long answers take.
+    sample: Option<Instant>,
+    /// Commands that a shard will probably get.
+    usual: usize,
+    /// Those that were let in.
+    by_shard: BTreeMap<ShardId, Vec<Ask>>,
+    /// The answers to the others.
+    refused: Vec<pb::PipelineReply>,
+}
+
+impl Intake {
+    fn refuse(&mut self, tag: u32, problem: Box<Problem>) {
+        self.refused.push(tagged(tag, Reply::Problem(problem)));
+    }
+}
+
 impl Reader {
     async fn run(self, mut requests: Inbound) {
         while let Some(request) = requests.next().await {
@@ -129,48 +151,65 @@ impl Reader {
     /// Hands commands to their shards; gives the answers to those that went nowhere. Of a message that cannot
     /// be read to its end none is carried out.
     fn admit(&self, commands: Commands) -> Refused {
-        let followed = is_followed();
-        let now_ms = self.clock.monotonic_ms();
-        // The first command of a message is the sample of how long answers take.
-        let mut sample = Some(Instant::now());
-        let mut refused = Vec::new();
-        let mut by_shard: BTreeMap<ShardId, Vec<Ask>> = BTreeMap::new();
-        // No more than the window are let in.
-        let usual = commands.usual_count().min(PIPELINE_WINDOW) / self.shards.count().max(1);
-        for command in commands.pieces() {
-            let command = command.and_then(Incoming::read).map_err(|error| {
-                self.in_flight.leave(by_shard.values().map(Vec::len).sum());
-                unreadable(&error).into_status()
-            })?;
-            let (tag, timeout_ms) = (command.tag, command.timeout_ms);
-            match self.ask(command, followed, &mut sample) {
-                Ok((shard, mut ask)) => {
-                    if timeout_ms > 0 {
-                        ask.wanted_until_ms = now_ms.saturating_add(timeout_ms.into());
-                    }
-                    let asks = by_shard.entry(shard);
-                    asks.or_insert_with(|| Vec::with_capacity(usual)).push(ask);
-                }
-                Err(problem) => refused.push(tagged(tag, Reply::Problem(problem))),
-            }
+        let mut intake = Intake {
+            followed: is_followed(),
+            now_ms: self.clock.monotonic_ms(),
+            sample: Some(Instant::now()),
+            // No more than the window are let in.
+            usual: commands.usual_count().min(PIPELINE_WINDOW) / self.shards.count().max(1),
+            by_shard: BTreeMap::new(),
+            refused: Vec::new(),
+        };
+        let read = commands.pieces().try_for_each(|command| {
+            Incoming::read(
+                command?,
+                #[inline(always)]
+                |command| self.take(command, &mut intake),
+            )
+        });
+        if let Err(error) = read {
+            self.in_flight.leave(intake.by_shard.values().map(Vec::len).sum());
+            return Err(unreadable(&error).into_status());
         }
-        for (shard, asks) in by_shard {
+        for (shard, asks) in intake.by_shard {
             if let Some(shard) = self.shards.get(shard.get()) {
                 shard.handle.admit(asks);
             }
         }
-        Ok(refused)
+        Ok(intake.refused)
     }
 
-    fn ask(
+    /// Puts a command with those of its shard, or refuses it. It is large, and moved once: to its place.
+    #[inline(always)]
+    fn take(&self, command: Incoming, intake: &mut Intake) {
+        let Incoming { tag, timeout_ms, resent, routed } = command;
+        let routed = match routed {
+            Ok(routed) => routed,
+            Err(problem) => return intake.refuse(tag, problem),
+        };
+        let (shard, waiter) = match self.let_in(tag, &routed, intake) {
+            Ok(let_in) => let_in,
+            Err(problem) => return intake.refuse(tag, problem),
+        };
+        let wanted_until_ms =
+            if timeout_ms > 0 { intake.now_ms.saturating_add(timeout_ms.into()) } else { NEVER };
+        let asks = intake.by_shard.entry(shard).or_insert_with(|| Vec::with_capacity(intake.usual));
+        asks.extend(std::iter::once_with(
+            #[inline(always)]
+            || Ask { trip: routed.trip, command: routed.command, waiter, resent, wanted_until_ms },
+        ));
+    }
+
+    /// Lets a command in: gives its shard, and who waits for its answer.
+    #[inline(always)]
+    fn let_in(
         &self,
-        command: Incoming,
-        followed: bool,
-        sample: &mut Option<Instant>,
-    ) -> Result<(ShardId, Ask), Box<Problem>> {
-        let routed = command.routed?;
-        let hold = if followed { line::arrived(&routed) } else { None };
-        let met = self.faults.meet(&routed);
+        tag: u32,
+        routed: &Routed,
+        intake: &mut Intake,
+    ) -> Result<(ShardId, Waiter), Box<Problem>> {
+        let hold = if intake.followed { line::arrived(routed) } else { None };
+        let met = self.faults.meet(routed);
         if met == Some(Met::Overloaded) {
             return Err(overloaded().into());
         }
@@ -189,11 +228,11 @@ impl Reader {
         }
         let shard = self.shards.of(&routed.trip).handle.shard();
         if let Some(hold) = hold {
-            line::routed(hold, &routed, shard);
-            self.queue.followed.add(command.tag, hold);
+            line::routed(hold, routed, shard);
+            self.queue.followed.add(tag, hold);
         }
         let sink = Arc::clone(&self.sinks[shard.get() as usize]);
-        let sink: Arc<dyn AnswerSink> = match sample.take() {
+        let sink: Arc<dyn AnswerSink> = match intake.sample.take() {
             Some(since) => Arc::new(Timed { sink, since, traffic: Arc::clone(&self.traffic) }),
             None => sink,
         };
@@ -205,15 +244,7 @@ impl Reader {
                 queue: Arc::clone(&self.queue),
             }),
         };
-        let waiter = Waiter { sink, tag: command.tag };
-        let ask = Ask {
-            trip: routed.trip,
-            command: routed.command,
-            waiter,
-            resent: command.resent,
-            wanted_until_ms: NEVER,
-        };
-        Ok((shard, ask))
+        Ok((shard, Waiter { sink, tag }))
     }
 }
 

@@ -18,14 +18,20 @@ pub(crate) struct Incoming {
 }
 
 impl Incoming {
-    /// Reads a `PipelineCommand`.
-    pub(crate) fn read(command: &[u8]) -> Result<Self, DecodeError> {
+    /// Reads a `PipelineCommand`, and gives it to `take`: a processor would wait to move it out of here.
+    #[inline(always)]
+    pub(crate) fn read<T>(command: &[u8], take: impl FnOnce(Self) -> T) -> Result<T, DecodeError> {
         if let Some(hold) = SeatHold::read(command)
             && let Some(routed) = seat_hold(&hold)
         {
             let SeatHold { tag, timeout_ms, resent, .. } = hold;
-            return Ok(Self { tag, timeout_ms, resent, routed: Ok(routed) });
+            return Ok(take(Self { tag, timeout_ms, resent, routed: Ok(routed) }));
         }
+        Self::decode(command).map(take)
+    }
+
+    #[inline(never)]
+    fn decode(command: &[u8]) -> Result<Self, DecodeError> {
         let PipelineCommand { tag, timeout_ms, resent, command } =
             PipelineCommand::decode(command)?;
         let command = command.ok_or_else(|| Problem::invalid("command", "it is empty"));
@@ -34,6 +40,7 @@ impl Incoming {
 }
 
 /// The shorter way of [`route`]. What is wrong with a hold that is not good is told by the longer one.
+#[inline(always)]
 fn seat_hold(hold: &SeatHold<'_>) -> Option<Routed> {
     let trip = TripId::new(hold.trip_id).ok()?;
     let id = HoldId::new(hold.hold_id).ok()?;

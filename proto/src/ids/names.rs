@@ -53,7 +53,7 @@ impl BuyerId {
     pub fn set(&mut self, bytes: &[u8]) -> Option<()> {
         let checked = |text: &&str| check_characters("buyer_id", text).is_ok();
         let text = graphic(bytes).or_else(|| std::str::from_utf8(bytes).ok().filter(checked))?;
-        (text.len() <= MAX_BUYER_ID_BYTES).then(|| self.0.set(text))
+        (text.len() <= MAX_BUYER_ID_BYTES).then(|| self.0 = text.into())
     }
 
     /// The name as text, empty for the anonymous buyer.

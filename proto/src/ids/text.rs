@@ -65,25 +65,41 @@ pub(super) enum Text {
 #[repr(align(4))]
 pub(super) struct Chars([u8; IN_PLACE]);
 
-impl From<&str> for Text {
+impl Chars {
+    /// At most [`IN_PLACE`] bytes, put together in registers: a copy of any length is a call, and goes through memory.
     #[inline(always)]
-    fn from(text: &str) -> Self {
-        let mut new = Self::default();
-        new.set(text);
-        new
+    fn of(bytes: &[u8]) -> Self {
+        let from = |at: usize| first_word(bytes.get(at..).unwrap_or_default()).to_le_bytes();
+        let mut chars = [0; IN_PLACE];
+        chars[..8].copy_from_slice(&from(0));
+        chars[8..16].copy_from_slice(&from(8));
+        chars[16..].copy_from_slice(&from(16)[..IN_PLACE - 16]);
+        Self(chars)
     }
 }
 
-impl Text {
-    /// Takes another text, in place.
+/// The first eight bytes, the first one lowest, with zeros for those that are missing. Fewer are read in pieces that overlap.
+#[inline(always)]
+fn first_word(bytes: &[u8]) -> u64 {
+    let half = |bytes: &[u8; 4]| u64::from(u32::from_le_bytes(*bytes));
+    let byte = |at: usize| u64::from(bytes[at]) << (8 * at);
+    if let Some(word) = bytes.first_chunk() {
+        u64::from_le_bytes(*word)
+    } else if let Some((first, last)) = bytes.first_chunk().zip(bytes.last_chunk()) {
+        half(first) | half(last) << (8 * (bytes.len() - 4))
+    } else if bytes.is_empty() {
+        0
+    } else {
+        byte(0) | byte(bytes.len() / 2) | byte(bytes.len() - 1)
+    }
+}
+
+impl From<&str> for Text {
     #[inline(always)]
-    pub(super) fn set(&mut self, text: &str) {
-        match self {
-            Self::Short(len, chars) if text.len() <= IN_PLACE => {
-                *len = text.len() as u16;
-                chars.0[..text.len()].copy_from_slice(text.as_bytes());
-            }
-            _ => *self = Self::Long(text.into()),
+    fn from(text: &str) -> Self {
+        match text.len() {
+            len @ ..=IN_PLACE => Self::Short(len as u16, Chars::of(text.as_bytes())),
+            _ => Self::Long(text.into()),
         }
     }
 }

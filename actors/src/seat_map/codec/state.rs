@@ -33,7 +33,8 @@ pub(super) fn put(out: &mut Vec<u8>, map: &SeatMap, pages: Pages) {
     put_number(out, map.position.packed());
     put_number(out, map.version);
     out.push(u8::from(map.frozen) | u8::from(map.closed) << 1);
-    let mut live: Vec<&Record> = map.registry.records().map(|(_, record)| record).collect();
+    let mut live: Vec<&Record> = Vec::with_capacity(map.registry.record_count());
+    live.extend(map.registry.records().map(|(_, record)| record));
     live.iter().for_each(|&record| fetch_whole(record));
     live.sort_unstable_by_key(|record| (record.fence, record.id));
     put_number(out, live.len() as u64);
