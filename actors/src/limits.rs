@@ -41,7 +41,8 @@ pub const DOUBTS_AFTER_A_NO: u8 = 16;
 /// Commands that may wait in a shard for their entry; one more is answered `OVERLOADED`.
 pub const MAX_WAITING_COMMANDS: usize = 65_536;
 
-/// Answers that leave a shard together, at most: they fit the first-level cache, and the first waits for some microseconds.
+/// Answers that leave a shard together, at most: they fit the first-level cache. The first waits until the others are
+/// decided, or until the turn ends.
 pub(crate) const MAX_OUTBOX_ANSWERS: usize = 64;
 
 /// Bytes of commands that may wait in a shard for their entry.
