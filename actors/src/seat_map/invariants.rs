@@ -141,7 +141,7 @@ fn check_seats(map: &SeatMap) -> Result<(), Violation> {
         }
     }
     for (seat, owners) in (0..).map(SeatNo::new).zip(owners.chunks(leg_count)) {
-        let words = map.occupancy.words_of(seat);
+        let words: Vec<_> = map.occupancy.words_of(seat).collect();
         let bit = |leg: usize| words[leg / 64] >> (leg % 64) & 1 == 1;
         let stray = (leg_count..words.len() * 64).any(bit);
         if stray || owners.iter().enumerate().any(|(leg, owner)| bit(leg) != owner.is_some()) {

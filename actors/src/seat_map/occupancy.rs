@@ -3,6 +3,9 @@
 //! The bits answer "is it free?" in a nanosecond; the claims answer "who has it?" when it is not. A seat
 //! that one alone has, as on a trip of one leg, has its claim beside its bits; only more claims on one
 //! seat make a list.
+//!
+//! A trip has no table of seats until the first one is taken: most trips of a timetable wait for weeks for their first
+//! buyer, and he need not wait for memory that nobody has touched since.
 
 use std::ops::Range;
 
@@ -22,9 +25,11 @@ pub(super) struct Occupancy {
     words_per_seat: u16,
     /// Legs of the trip.
     leg_count: u16,
+    /// Seats of the trip.
+    seat_count: u32,
     /// The first free cell of `lists`, or [`NONE`].
     free: u32,
-    /// For each seat its bits, set where someone has it, and then its [`Claims`], packed.
+    /// For each seat its bits, set where someone has it, and then its [`Claims`], packed. Empty until one is taken.
     seats: Box<[u64]>,
     /// The claims on seats that have more than one: lists in order of legs, and one list of free cells.
     lists: Vec<Cell>,
@@ -86,29 +91,30 @@ impl Occupancy {
     /// All seats free on all legs.
     pub(super) fn new(seats: usize, leg_count: u16) -> Self {
         let words_per_seat = leg_count.div_ceil(64);
-        let seats = vec![0; seats * (usize::from(words_per_seat) + 1)].into();
-        Self { words_per_seat, leg_count, free: NONE, seats, lists: Vec::new() }
+        let seat_count = u32::try_from(seats).expect("seats are numbered in 32 bits");
+        let (seats, lists) = (Box::default(), Vec::new());
+        Self { words_per_seat, leg_count, seat_count, free: NONE, seats, lists }
     }
 
     /// Whether the seat is free on all of the legs.
     #[inline(always)]
     pub(super) fn is_free(&self, seat: SeatNo, legs: Legs) -> bool {
         if self.words_per_seat == 1 {
-            return self.seats[seat.index() * 2] & short_mask(legs) == 0;
+            return self.word(seat.index() * 2) & short_mask(legs) == 0;
         }
         self.is_free_in_all_words(seat, legs)
     }
 
     #[inline(never)]
     fn is_free_in_all_words(&self, seat: SeatNo, legs: Legs) -> bool {
-        let words = self.words_of(seat);
+        let start = self.start_of(seat);
         let touched = usize::from(legs.from()) / 64..=usize::from(legs.to() - 1) / 64;
-        touched.into_iter().all(|word| words[word] & mask(legs, word) == 0)
+        touched.into_iter().all(|word| self.word(start + word) & mask(legs, word) == 0)
     }
 
     /// How many of these seats are free on all of the legs.
     pub(super) fn count_free(&self, seats: Range<u32>, legs: Legs) -> u32 {
-        if self.words_per_seat == 1 {
+        if self.words_per_seat == 1 && !self.seats.is_empty() {
             let mask = short_mask(legs);
             let (pairs, _) = self.seats.as_chunks::<2>();
             let pairs = &pairs[seats.start as usize..seats.end as usize];
@@ -118,20 +124,20 @@ impl Occupancy {
     }
 
     /// The words of a seat.
-    pub(super) fn words_of(&self, seat: SeatNo) -> &[u64] {
-        &self.seats[self.start_of(seat)..][..usize::from(self.words_per_seat)]
+    pub(super) fn words_of(&self, seat: SeatNo) -> impl Iterator<Item = u64> {
+        (self.start_of(seat)..).take(self.words_per_seat.into()).map(|at| self.word(at))
     }
 
     /// Whether the seat is free on one leg.
     fn is_leg_free(&self, seat: SeatNo, leg: u16) -> bool {
-        self.words_of(seat)[usize::from(leg) / 64] >> (leg % 64) & 1 == 0
+        self.word(self.start_of(seat) + usize::from(leg) / 64) >> (leg % 64) & 1 == 0
     }
 
     /// How many legs in a row around `legs` the seat is free on, `legs` included, given that it is
     /// free on them.
     pub(super) fn free_run(&self, seat: SeatNo, legs: Legs) -> u16 {
         if self.words_per_seat == 1 {
-            let word = self.seats[seat.index() * 2];
+            let word = self.word(seat.index() * 2);
             let before = word << (63 - legs.from()) << 1;
             let before = (before.leading_zeros() as u16).min(legs.from());
             let after = if legs.to() == 64 { 0 } else { word >> legs.to() };
@@ -147,7 +153,7 @@ impl Occupancy {
     /// Asks for what taking a seat reads.
     #[inline]
     pub(super) fn prefetch(&self, seat: SeatNo) {
-        fetch(&self.seats[self.start_of(seat)]);
+        fetch_item(&self.seats, self.start_of(seat));
     }
 
     /// Whether any seat has, or had, more than one claim.
@@ -190,6 +196,9 @@ impl Occupancy {
     #[inline]
     pub(super) fn take(&mut self, seat: SeatNo, legs: Legs, owner: u32) {
         assert!(self.is_free(seat, legs), "seat {seat} is taken on {legs}");
+        if self.seats.is_empty() {
+            self.make_table();
+        }
         self.flip(seat, legs);
         let claim = Claim { owner, legs };
         let claims = match self.claims(seat) {
@@ -224,6 +233,18 @@ impl Occupancy {
     /// Bytes on the heap.
     pub(super) fn heap_bytes(&self) -> usize {
         size_of_val(&*self.seats) + self.lists.capacity() * size_of::<Cell>()
+    }
+
+    /// Makes the table of seats, all of them free.
+    #[cold]
+    fn make_table(&mut self) {
+        self.seats = vec![0; self.start_of(SeatNo::new(self.seat_count))].into();
+    }
+
+    /// A word of the table, or what it will begin with.
+    #[inline(always)]
+    fn word(&self, at: usize) -> u64 {
+        if self.seats.is_empty() { 0 } else { self.seats[at] }
     }
 
     /// Enters a claim into a list; gives the list's first cell.
@@ -281,7 +302,7 @@ impl Occupancy {
 
     #[inline]
     fn claims(&self, seat: SeatNo) -> Claims {
-        Claims::unpack(self.seats[self.start_of(seat) + usize::from(self.words_per_seat)])
+        Claims::unpack(self.word(self.start_of(seat) + usize::from(self.words_per_seat)))
     }
 
     #[inline]
@@ -365,6 +386,26 @@ mod tests {
                         assert_eq!(occupancy.free_run(seat, asked), run, "{asked} of {leg_count}");
                     }
                 }
+            }
+        }
+    }
+
+    #[test]
+    fn a_trip_without_a_table_is_as_one_whose_seats_were_all_given_back() {
+        for leg_count in [1, 5, 64, 130] {
+            let (new, whole) = (Occupancy::new(9, leg_count), legs(0, leg_count));
+            let mut used = new.clone();
+            used.take(SeatNo::new(8), whole, 3);
+            used.give_back(SeatNo::new(8), whole, 3);
+            assert!(new.heap_bytes() == 0 && used.heap_bytes() > 0);
+            let last = legs(leg_count - 1, leg_count);
+            let seen = |occupancy: &Occupancy, seat| {
+                let words: Vec<_> = occupancy.words_of(seat).collect();
+                let free = (occupancy.is_free(seat, whole), occupancy.free_run(seat, last));
+                (words, free, occupancy.claims_on(seat).count(), occupancy.count_free(2..9, last))
+            };
+            for seat in (0..9).map(SeatNo::new) {
+                assert_eq!(seen(&new, seat), seen(&used, seat), "seat {seat}, {leg_count} legs");
             }
         }
     }
