@@ -20,6 +20,9 @@ use crate::fetch::{fetch, fetch_whole};
 /// Bytes for which a page has room when something is added to it.
 const ROOM_BYTES: usize = 96;
 
+/// Bytes for which a trip's first page has room: the end of a hold, and the answer to the command that ended it.
+const FIRST_ROOM_BYTES: usize = 2 * ROOM_BYTES;
+
 /// The largest piece of memory that the next page takes over from the one before it, in bytes.
 const MAX_REUSED_BYTES: usize = 4 * ROOM_BYTES * PAGE_ENTRIES;
 
@@ -221,7 +224,8 @@ impl Memory {
     /// Begins the next page, also when the last one is not full, for who restores pages.
     #[cold]
     pub(super) fn begin_page(&mut self) {
-        let content = self.pages.back_mut().map_or_else(Vec::new, Page::seal);
+        let first = || Vec::with_capacity(FIRST_ROOM_BYTES);
+        let content = self.pages.back_mut().map_or_else(first, Page::seal);
         if self.pages.is_empty() {
             // Trips where little ends are many.
             self.pages.reserve_exact(1);

@@ -204,10 +204,11 @@ impl Shard {
             return Ok(Some(Answer::Decided { outcome, position, layout: None }));
         };
         let id = TripId::new(trip).map_err(|e| e.to_string())?;
-        let open = Arc::new(Open {
-            layout: self.directory.layouts.intern(&open.layout),
-            ..Open::clone(open)
-        });
+        let layout = self.directory.layouts.intern(&open.layout);
+        let open = match Arc::ptr_eq(&layout, &open.layout) {
+            true => Arc::clone(open),
+            false => Arc::new(Open { layout, ..Open::clone(open) }),
+        };
         let opened = guarded(|| SeatMap::open(at, position, command.id, &open));
         Ok(Some(match opened {
             Ok(Ok(mut map)) => {

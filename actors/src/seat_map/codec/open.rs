@@ -50,8 +50,12 @@ pub(super) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Ope
         return invalid("digest of the layout");
     }
     let title = reader.text(MAX_TITLE_BYTES, "title")?.into();
-    let stops = reader.count(MAX_LEGS + 1, "number of stops")?;
-    let stops = (0..stops).map(|_| get_stop(reader)).collect::<Result<_, _>>()?;
+    let count = reader.count(MAX_LEGS + 1, "number of stops")?;
+    // No more room than they need: the trip keeps them.
+    let mut stops = Vec::with_capacity(count);
+    for _ in 0..count {
+        stops.push(get_stop(reader)?);
+    }
     let rules = Rules {
         sale_opens_at: reader.moment()?,
         sale_closes_at: reader.moment()?,
@@ -64,7 +68,7 @@ pub(super) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Ope
         hold_cap_ms: reader.number()?,
         late: get_late(reader.byte()?)?,
     };
-    Ok(Open { title, stops, layout, rules })
+    Ok(Open { title, stops: stops.into(), layout, rules })
 }
 
 fn get_stop(reader: &mut Reader<'_>) -> Result<Stop, DecodeError> {
