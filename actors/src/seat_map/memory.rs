@@ -20,8 +20,9 @@ use crate::fetch::{fetch, fetch_whole};
 /// Bytes for which a page has room when something is added to it.
 const ROOM_BYTES: usize = 96;
 
-/// Bytes for which a trip's first page has room: the end of a hold, and the answer to the command that ended it.
-const FIRST_ROOM_BYTES: usize = 2 * ROOM_BYTES;
+/// Bytes for which a trip's first page has room: its first few holds end there. To move it later is a wait for memory, and
+/// leaves a hole for which the next trip waits.
+const FIRST_ROOM_BYTES: usize = 4 * ROOM_BYTES;
 
 /// The largest piece of memory that the next page takes over from the one before it, in bytes.
 const MAX_REUSED_BYTES: usize = 4 * ROOM_BYTES * PAGE_ENTRIES;
