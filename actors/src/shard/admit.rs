@@ -3,7 +3,7 @@
 use raft::mutant::{Mutant, planted};
 
 use super::Shard;
-use super::prefetch::PREFETCH_WINDOW;
+use super::prefetch::{PREFETCH_WINDOW, find_trips};
 use crate::ask::{Answer, Ask, Failure, Waiter};
 use crate::ids::{Legs, LogPosition, Timestamp, TripId};
 use crate::line;
@@ -64,7 +64,7 @@ impl Shard {
         let mut asks = asks.into_iter();
         while !asks.as_slice().is_empty() {
             let window = asks.as_slice().iter().take(PREFETCH_WINDOW);
-            let numbers = self.find_trips(window.clone().map(|ask| ask.trip.as_str()));
+            let numbers = find_trips(&self.directory, window.clone().map(|ask| ask.trip.as_str()));
             // What nobody looks at is not fetched.
             let mut asked = numbers;
             for (ask, number) in window.clone().zip(&mut asked) {

@@ -1,10 +1,11 @@
 //! The commands of an entry, read ahead of their turns, so that what they touch is in the cache by then.
 //!
-//! A command's memory is a chain: its trip's name leads to a cell, that to the trip, that to its tables, those to a
+//! A command's memory is a chain: its trip (`finder.rs`) leads to its tables, those to a
 //! record. Every other turn a command that waits here follows one more link. So memory works while the processor
 //! decides, and is never asked for more at once than it can have on its way: software-pipelined prefetching (Chen et al.,
 //! "Improving Hash Join Performance through Prefetching", ICDE 2004).
 
+use super::finder::{Finder, Found};
 use crate::directory::Directory;
 use crate::entry::EntryReader;
 use crate::ids::Timestamp;
@@ -16,7 +17,7 @@ use crate::trip::guarded;
 const STEPS_A_LINK: usize = 2;
 
 /// Links from when a command is read to its turn.
-const LINKS: usize = 7;
+const LINKS: usize = 5;
 
 /// The same in steps.
 const LEAD_STEPS: usize = LINKS * STEPS_A_LINK;
@@ -26,7 +27,7 @@ const PLACES: usize = (LEAD_STEPS + 1).next_power_of_two();
 
 /// Gives the commands of an entry in their order.
 pub(super) struct Lookahead<'a> {
-    reader: EntryReader<'a>,
+    finder: Finder<'a>,
     /// The log time at which they are applied.
     at: Timestamp,
     /// What was read in each of the last steps; nothing before the entry's beginning and behind its end.
@@ -39,8 +40,6 @@ pub(super) struct Lookahead<'a> {
 pub(super) struct Upcoming<'a> {
     /// The name of its trip.
     pub(super) trip: &'a str,
-    /// The hash of that name.
-    hash: u32,
     /// The number of its trip. Where there is none, one of the commands just before it may have opened the trip.
     pub(super) number: Option<u32>,
     /// It touches more than its trip's tables.
@@ -58,7 +57,7 @@ pub(super) enum Logged {
 
 impl<'a> Lookahead<'a> {
     pub(super) fn new(reader: EntryReader<'a>, at: Timestamp) -> Self {
-        Self { reader, at, ring: [const { None }; PLACES], steps: 0 }
+        Self { finder: Finder::new(reader), at, ring: [const { None }; PLACES], steps: 0 }
     }
 
     /// The command whose turn it is; none at the end of the entry.
@@ -72,7 +71,6 @@ impl<'a> Lookahead<'a> {
             // A defect in a trip shows in its own turn, not here, where it would take all trips along.
             let _ = guarded(|| self.fetch_state(directory));
             self.read(directory)?;
-            self.find_trips(directory);
             if self.steps > LEAD_STEPS {
                 return Ok(self.ring[self.place(LINKS)].as_ref());
             }
@@ -85,17 +83,18 @@ impl<'a> Lookahead<'a> {
         self.steps.wrapping_sub(age * STEPS_A_LINK) % PLACES
     }
 
-    /// Reads one more command, and asks for where its trip is looked up.
+    /// Reads one more command, and asks for its trip.
     #[inline(always)]
     fn read(&mut self, directory: &Directory) -> Result<(), String> {
         let place = &mut self.ring[self.place(0)];
         *place = None;
-        let Some((trip, bytes)) = self.reader.next().map_err(|bad| bad.0.to_owned())? else {
+        let Some(Found { trip, number, bytes }) = self.finder.next(directory)? else {
             return Ok(());
         };
-        let hash = directory.prefetch(trip);
-        let upcoming =
-            |command| Some(Upcoming { trip, hash, number: None, has_links: false, command });
+        if let Some(trip) = number.and_then(|number| directory.active_trip(number)) {
+            trip.prefetch();
+        }
+        let upcoming = |command| Some(Upcoming { trip, number, has_links: false, command });
         if let Some(hold) = LoggedHold::find(bytes) {
             *place = upcoming(Logged::Hold(hold.read_head().map_err(|bad| bad.to_string())?));
             if let Some(Upcoming { command: Logged::Hold(plain), .. }) = place {
@@ -108,27 +107,13 @@ impl<'a> Lookahead<'a> {
         Ok(())
     }
 
-    /// From a name to its cell, and from there to the trip.
-    #[inline(always)]
-    fn find_trips(&mut self, directory: &Directory) {
-        if let Some(one) = &mut self.ring[self.place(1)] {
-            one.number = directory.candidate(one.hash);
-        }
-        if let Some(one) = &mut self.ring[self.place(2)] {
-            one.number = one.number.and_then(|candidate| directory.find_at(candidate, one.trip));
-            if let Some(trip) = one.number.and_then(|number| directory.active_trip(number)) {
-                trip.prefetch();
-            }
-        }
-    }
-
     /// From a trip to what the command touches there, and to what expires before it.
     #[inline(always)]
     fn fetch_state(&mut self, directory: &Directory) {
-        self.follow(6, Link::End, directory);
-        self.follow(5, Link::Record, directory);
-        self.follow(4, Link::Slot, directory);
-        if let Some(one) = &mut self.ring[self.place(3)]
+        self.follow(4, Link::End, directory);
+        self.follow(3, Link::Record, directory);
+        self.follow(2, Link::Slot, directory);
+        if let Some(one) = &mut self.ring[self.place(1)]
             && let Some(map) = one.map(directory)
         {
             one.has_links = map.prefetch(one.coming(), self.at);

@@ -9,6 +9,7 @@
 mod admit;
 mod apply;
 mod audit;
+mod finder;
 mod forget;
 mod handle;
 mod lapse;

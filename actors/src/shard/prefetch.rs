@@ -3,6 +3,8 @@
 //! See [`crate::seat_map::SeatMap::prefetch`] for why, and `lookahead.rs` for the same after the log.
 
 use super::Shard;
+use crate::directory::Directory;
+use crate::fetch::fetch;
 use crate::ids::Timestamp;
 use crate::seat_map::{Coming, Command, Link};
 use crate::trip::{Trip, guarded};
@@ -14,22 +16,25 @@ pub(super) const PREFETCH_WINDOW: usize = 32;
 /// The numbers of the trips of a window's commands; none for those that were not there yet.
 pub(super) type Numbers = [Option<u32>; PREFETCH_WINDOW];
 
-impl Shard {
-    /// Finds the trips of these names.
-    pub(super) fn find_trips<'a>(&self, names: impl Iterator<Item = &'a str> + Clone) -> Numbers {
-        let (mut hashes, mut numbers) = ([0; PREFETCH_WINDOW], [None; PREFETCH_WINDOW]);
-        for (name, hash) in names.clone().zip(&mut hashes) {
-            *hash = self.directory.prefetch(name);
-        }
-        for (hash, number) in hashes.into_iter().zip(&mut numbers).take(names.clone().count()) {
-            *number = self.directory.candidate(hash);
-        }
-        for (name, number) in names.zip(&mut numbers) {
-            *number = number.and_then(|candidate| self.directory.find_at(candidate, name));
-        }
-        numbers
+/// Finds the trips of these names.
+pub(super) fn find_trips<'a>(
+    directory: &Directory,
+    names: impl Iterator<Item = &'a str> + Clone,
+) -> Numbers {
+    let (mut hashes, mut numbers) = ([0; PREFETCH_WINDOW], [None; PREFETCH_WINDOW]);
+    for (name, hash) in names.clone().zip(&mut hashes) {
+        *hash = directory.prefetch(name);
     }
+    for (hash, number) in hashes.into_iter().zip(&mut numbers).take(names.clone().count()) {
+        *number = directory.candidate(hash);
+    }
+    for (name, number) in names.zip(&mut numbers) {
+        *number = number.and_then(|candidate| directory.find_at(candidate, name));
+    }
+    numbers
+}
 
+impl Shard {
     /// Prefetches what the check of commands looks at, where their trips are active. A defect in a trip shows in its own
     /// turn, not here, where it would take all trips along.
     pub(super) fn fetch_trips<'a>(
@@ -38,6 +43,8 @@ impl Shard {
         numbers: &Numbers,
     ) {
         let trips = numbers.map(|number| self.directory.active_trip(number?));
+        // The first lines right behind each other, so that their pages are looked for together.
+        trips.into_iter().flatten().for_each(fetch);
         trips.into_iter().flatten().for_each(Trip::prefetch);
         let all = trips.iter().zip(commands.map(Coming::Command));
         let active = all.filter_map(|(trip, coming)| Some(((*trip)?.map(), coming)));
