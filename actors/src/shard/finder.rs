@@ -68,3 +68,63 @@ impl<'a> Finder<'a> {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+    use std::sync::Arc;
+
+    use raft::disk::MemDisk;
+    use raft::snapshot::{MemSnapshots, SnapshotStore};
+
+    use super::*;
+    use crate::directory::Slot;
+    use crate::entry::EntryWriter;
+    use crate::ids::{CommandId, Timestamp, TripId};
+    use crate::seat_map::codec::Layouts;
+    use crate::seat_map::{Command, CommandBody};
+    use crate::trip::Recorded;
+
+    fn trip(n: u32) -> TripId {
+        TripId::new(&format!("trip-{n}")).unwrap()
+    }
+
+    /// Has every other trip.
+    fn directory() -> Directory {
+        let disk = Arc::new(MemDisk::new());
+        let store = SnapshotStore::in_memory(MemSnapshots::new(), disk, Path::new("/snapshots"));
+        let mut directory = Directory::new(store.shard(0, |_| true).unwrap());
+        for n in 0..100 {
+            directory.add(trip(2 * n), Slot::Fenced("".into(), Recorded::No));
+        }
+        directory
+    }
+
+    /// A command for each of the first trips.
+    fn entry(count: u32) -> Vec<u8> {
+        let command = Command { id: CommandId::from_u128(1).unwrap(), body: CommandBody::Freeze };
+        let mut writer = EntryWriter::with_capacity(0);
+        for n in 0..count {
+            writer.push(&trip(n), &command, Layouts::ByDigest);
+        }
+        writer.seal(Timestamp::default(), 1).to_vec()
+    }
+
+    fn find(entry: &[u8], directory: &Directory) -> Result<Vec<(String, Option<u32>)>, String> {
+        let mut finder = Finder::new(EntryReader::new(entry).unwrap());
+        let all = std::iter::from_fn(|| finder.next(directory).transpose());
+        all.map(|found| found.map(|found| (found.trip.to_owned(), found.number))).collect()
+    }
+
+    #[test]
+    fn an_entry_is_read_to_its_very_end_wherever_a_window_ends() {
+        let directory = directory();
+        for count in 0..=3 * PREFETCH_WINDOW as u32 + 1 {
+            let mut entry = entry(count);
+            let expected = (0..count).map(|n| (trip(n).to_string(), (n % 2 == 0).then_some(n / 2)));
+            assert_eq!(find(&entry, &directory), Ok(expected.collect()), "{count} commands");
+            entry.push(0);
+            assert!(find(&entry, &directory).is_err(), "a byte behind {count} commands");
+        }
+    }
+}
