@@ -14,18 +14,31 @@ const CLASSES: usize = 4;
 /// Classes times zones times legs. A hold counts on all its legs in one class, so these stand together.
 #[derive(Clone, Debug)]
 pub(super) struct Counters {
-    leg_count: usize,
+    leg_count: u32,
     /// Cells of one class.
-    stride: usize,
-    cells: Box<[u32]>,
+    stride: u32,
+    cells: Cells,
+}
+
+/// Where the counters are. Apart from their trip they are one more page of memory for each hold to wait for.
+#[derive(Clone, Debug)]
+enum Cells {
+    /// Those of a trip with one zone and one leg.
+    InPlace(Taken),
+    /// Those of any other.
+    Apart(Box<[u32]>),
 }
 
 impl Counters {
     /// Nothing taken anywhere.
     pub(super) fn new(zones: usize, leg_count: u16) -> Self {
-        let leg_count = usize::from(leg_count);
-        let stride = zones * leg_count;
-        Self { leg_count, stride, cells: vec![0; stride * CLASSES].into() }
+        let stride = zones * usize::from(leg_count);
+        let cells = match stride {
+            1 => Cells::InPlace([0; CLASSES]),
+            _ => Cells::Apart(vec![0; stride * CLASSES].into()),
+        };
+        let stride = u32::try_from(stride).expect("zones and legs are counted in 16 bits");
+        Self { leg_count: leg_count.into(), stride, cells }
     }
 
     /// Counts places as taken.
@@ -43,15 +56,15 @@ impl Counters {
     /// Asks for the counters that a hold changes, at both ends.
     #[inline]
     pub(super) fn prefetch(&self, zone: ZoneNo, legs: Legs) {
-        let cells = &self.cells[zone.index() * self.leg_count..];
+        let Cells::Apart(cells) = &self.cells else { return };
+        let cells = &cells[self.start_of(0, zone)..];
         fetch(&cells[usize::from(legs.from())]);
         fetch(&cells[usize::from(legs.to() - 1)]);
     }
 
     /// What is taken of a zone on one leg.
     pub(super) fn on_leg(&self, zone: ZoneNo, leg: u16) -> Taken {
-        let at = zone.index() * self.leg_count + usize::from(leg);
-        std::array::from_fn(|class| self.cells[class * self.stride + at])
+        std::array::from_fn(|class| self.cells()[self.start_of(class, zone) + usize::from(leg)])
     }
 
     /// The most places taken on any of the legs.
@@ -63,18 +76,34 @@ impl Counters {
 
     /// Every counter, to compare.
     pub(super) fn cells(&self) -> &[u32] {
-        &self.cells
+        match &self.cells {
+            Cells::InPlace(cells) => cells,
+            Cells::Apart(cells) => cells,
+        }
     }
 
     /// Bytes on the heap.
     pub(super) fn heap_bytes(&self) -> usize {
-        size_of_val(&*self.cells)
+        match &self.cells {
+            Cells::InPlace(_) => 0,
+            Cells::Apart(cells) => size_of_val(&**cells),
+        }
+    }
+
+    /// The cell of a zone's first leg in a class.
+    #[inline]
+    fn start_of(&self, class: usize, zone: ZoneNo) -> usize {
+        class * self.stride as usize + zone.index() * self.leg_count as usize
     }
 
     #[inline]
     fn cells_of(&mut self, zone: ZoneNo, legs: Legs, class: Class) -> &mut [u32] {
-        let start = class as usize * self.stride + zone.index() * self.leg_count;
-        &mut self.cells[start + usize::from(legs.from())..start + usize::from(legs.to())]
+        let start = self.start_of(class as usize, zone);
+        let cells: &mut [u32] = match &mut self.cells {
+            Cells::InPlace(cells) => cells,
+            Cells::Apart(cells) => cells,
+        };
+        &mut cells[start + usize::from(legs.from())..start + usize::from(legs.to())]
     }
 }
 
