@@ -9,14 +9,14 @@ use crate::limits::DOUBTS_AFTER_A_NO;
 /// What a shard knows of a trip without a look at it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Trust {
-    /// All its legs, once a command was checked.
+    /// All its legs, once it was opened or a command was checked.
     legs: Option<Legs>,
     /// So many commands have yet to be found good before a hold is not checked.
     doubts: u8,
 }
 
 impl Trust {
-    /// A check has found nothing wrong, on a trip with these legs.
+    /// A trip with these legs was opened, or a check there has found nothing wrong.
     #[inline]
     pub(crate) fn found_good(&mut self, legs: Legs) {
         *self = Self { legs: Some(legs), doubts: self.doubts.saturating_sub(1) };

@@ -215,9 +215,11 @@ impl Shard {
                 map.hand_over_changes(&mut self.journal);
                 let outcome = Ok(map.opened());
                 let answer = Answer::Decided { outcome, position, layout: None };
+                let legs = map.legs();
                 let mut trip = Trip::new(map);
                 trip.touched_at_tick = self.tick;
-                self.directory.add(id, Slot::Active(Box::new(trip)));
+                let number = self.directory.add(id, Slot::Active(Box::new(trip)));
+                self.directory.cell_mut(number).trust.found_good(legs);
                 answer
             }
             Ok(Err(refusal)) => Answer::Decided { outcome: Err(refusal), position, layout: None },
