@@ -5,7 +5,6 @@ use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp};
 use raft::mutant::{Mutant, planted};
 
 use super::change::{Change, ChangeKind};
-use super::deadlines::Deadlines;
 use super::record::{Extra, HoldState, Record};
 use super::refusal::Class;
 use super::reply::Places;
@@ -85,11 +84,6 @@ impl SeatMap {
         self.registry.record_mut(slot).state = end;
         self.note(at, pos, kind, slot, places);
         self.registry.finish(slot, at);
-        // A trip whose buyers have all left may wait long for the next. Its tables are at hand now, and serve another trip.
-        if self.registry.record_count() == 0 {
-            self.occupancy.shrink();
-            self.deadlines = Deadlines::default();
-        }
     }
 
     /// Marks places, which are free, as taken by a live record.

@@ -5,7 +5,7 @@
 //! seat make a list.
 //!
 //! A trip has no table of seats until the first one is taken: most trips of a timetable wait for weeks for their first
-//! buyer, and he need not wait for memory that nobody has touched since. A small table goes again with the last claim.
+//! buyer, and he need not wait for memory that nobody has touched since.
 
 use std::ops::Range;
 
@@ -17,10 +17,6 @@ use crate::fetch::{fetch, fetch_item};
 
 /// Marks a number beside the bits as the first cell of a list of claims instead of an owner.
 const IS_LIST: u32 = 1 << 31;
-
-/// The largest table that goes when all seats are free, in bytes: that of 128 seats. To make it again takes less than a wait
-/// for memory.
-const MAX_DROPPED_BYTES: usize = 2 << 10;
 
 /// Seats times legs.
 #[derive(Clone, Debug)]
@@ -118,10 +114,7 @@ impl Occupancy {
 
     /// How many of these seats are free on all of the legs.
     pub(super) fn count_free(&self, seats: Range<u32>, legs: Legs) -> u32 {
-        if self.seats.is_empty() {
-            return seats.len() as u32;
-        }
-        if self.words_per_seat == 1 {
+        if self.words_per_seat == 1 && !self.seats.is_empty() {
             let mask = short_mask(legs);
             let (pairs, _) = self.seats.as_chunks::<2>();
             let pairs = &pairs[seats.start as usize..seats.end as usize];
@@ -237,21 +230,13 @@ impl Occupancy {
         self.flip(seat, more.filter(|_| planted(Mutant::FreesALegTooMany)).unwrap_or(legs));
     }
 
-    /// All seats are free: gives back the memory that is soon had again.
-    pub(super) fn shrink(&mut self) {
-        (self.lists, self.free) = (Vec::new(), NONE);
-        if size_of_val(&*self.seats) <= MAX_DROPPED_BYTES {
-            self.seats = Box::default();
-        }
-    }
-
     /// Bytes on the heap.
     pub(super) fn heap_bytes(&self) -> usize {
         size_of_val(&*self.seats) + self.lists.capacity() * size_of::<Cell>()
     }
 
     /// Makes the table of seats, all of them free.
-    #[inline(never)]
+    #[cold]
     fn make_table(&mut self) {
         self.seats = vec![0; self.start_of(SeatNo::new(self.seat_count))].into();
     }
@@ -421,21 +406,6 @@ mod tests {
             };
             for seat in (0..9).map(SeatNo::new) {
                 assert_eq!(seen(&new, seat), seen(&used, seat), "seat {seat}, {leg_count} legs");
-            }
-        }
-    }
-
-    #[test]
-    fn only_a_small_table_goes_and_seats_are_taken_again_as_before() {
-        for (seats, stays) in [(128, 0), (129, 129 * 16)] {
-            let (mut occupancy, seat) = (Occupancy::new(seats, 2), SeatNo::new(7));
-            let claims = [0, 1].map(|leg| Claim { owner: leg.into(), legs: legs(leg, leg + 1) });
-            for _ in 0..2 {
-                claims.iter().for_each(|claim| occupancy.take(seat, claim.legs, claim.owner));
-                assert!(occupancy.claims_on(seat).eq(claims));
-                claims.iter().for_each(|claim| occupancy.give_back(seat, claim.legs, claim.owner));
-                occupancy.shrink();
-                assert_eq!(occupancy.heap_bytes(), stays, "{seats} seats");
             }
         }
     }

@@ -5,7 +5,7 @@
 //!
 //! Each value is an allocation of its own. So what is stored one after the other lies side by side, in whichever of ten
 //! thousand slabs, or where something has just been taken out: in memory that the processor has at hand. And a slab that
-//! has been emptied keeps nothing.
+//! has been emptied keeps only its numbers.
 
 use crate::fetch::{fetch_item, fetch_whole};
 
@@ -68,13 +68,10 @@ impl<T> Slab<T> {
     pub(super) fn remove(&mut self, slot: u32) -> T {
         let free = Cell::Free { next: std::mem::replace(&mut self.free, slot) };
         self.len -= 1;
-        let Cell::Full(value) = std::mem::replace(&mut self.cells[slot as usize], free) else {
-            panic!("a cell is emptied once")
-        };
-        if self.len == 0 {
-            *self = Self::default();
+        match std::mem::replace(&mut self.cells[slot as usize], free) {
+            Cell::Full(value) => *value,
+            Cell::Free { .. } => panic!("a cell is emptied once"),
         }
-        *value
     }
 
     /// Asks for the cell of the next value.
