@@ -5,7 +5,7 @@
 
 use proto::ids::Timestamp;
 
-use super::slab::{NONE, push_slot};
+use super::slab::{BySlot, NONE, heap_bytes, push_slot};
 use crate::fetch::{fetch, fetch_item};
 
 /// Children of a node: four share a cache line.
@@ -18,7 +18,7 @@ const FIRST_DUE: usize = 1 + CHILDREN;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Deadlines {
     /// A row for each slot.
-    rows: Vec<Row>,
+    rows: BySlot<Row>,
     /// So many rows have a node of the heap: no node is later than its children.
     len: usize,
     /// The earliest deadline, if there is any.
@@ -149,7 +149,7 @@ impl Deadlines {
 
     /// Bytes on the heap.
     pub(super) fn heap_bytes(&self) -> usize {
-        self.rows.capacity() * size_of::<Row>()
+        heap_bytes(&self.rows)
     }
 
     #[inline]

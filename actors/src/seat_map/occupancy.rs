@@ -4,10 +4,10 @@
 //! that one alone has, as on a trip of one leg, has its claim beside its bits; only more claims on one
 //! seat make a list.
 //!
-//! A trip has no table of seats until the first one is taken: most trips of a timetable wait for weeks for their first
-//! buyer, and he need not wait for memory that nobody has touched since.
+//! A trip has no table of seats until it has two claims at once: most trips of a timetable wait for weeks for their first
+//! buyers, who need not wait for memory that nobody has touched since.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use proto::ids::{Legs, SeatNo};
 use raft::mutant::{Mutant, planted};
@@ -29,8 +29,10 @@ pub(super) struct Occupancy {
     seat_count: u32,
     /// The first free cell of `lists`, or [`NONE`].
     free: u32,
-    /// For each seat its bits, set where someone has it, and then its [`Claims`], packed. Empty until one is taken.
+    /// For each seat its bits, set where someone has it, and then its [`Claims`], packed. Empty until there are two claims.
     seats: Box<[u64]>,
+    /// The claim of a trip without that table.
+    only: Option<(SeatNo, Claim)>,
     /// The claims on seats that have more than one: lists in order of legs, and one list of free cells.
     lists: Vec<Cell>,
 }
@@ -93,7 +95,7 @@ impl Occupancy {
         let words_per_seat = leg_count.div_ceil(64);
         let seat_count = u32::try_from(seats).expect("seats are numbered in 32 bits");
         let (seats, lists) = (Box::default(), Vec::new());
-        Self { words_per_seat, leg_count, seat_count, free: NONE, seats, lists }
+        Self { words_per_seat, leg_count, seat_count, free: NONE, seats, only: None, lists }
     }
 
     /// Whether the seat is free on all of the legs.
@@ -108,13 +110,17 @@ impl Occupancy {
     #[inline(never)]
     fn is_free_in_all_words(&self, seat: SeatNo, legs: Legs) -> bool {
         let start = self.start_of(seat);
-        let touched = usize::from(legs.from()) / 64..=usize::from(legs.to() - 1) / 64;
-        touched.into_iter().all(|word| self.word(start + word) & mask(legs, word) == 0)
+        words_touched(legs).all(|word| self.word(start + word) & mask(legs, word) == 0)
     }
 
     /// How many of these seats are free on all of the legs.
     pub(super) fn count_free(&self, seats: Range<u32>, legs: Legs) -> u32 {
-        if self.words_per_seat == 1 && !self.seats.is_empty() {
+        if self.seats.is_empty() {
+            let taken =
+                |(seat, _): (SeatNo, _)| seats.contains(&seat.get()) && !self.is_free(seat, legs);
+            return seats.len() as u32 - u32::from(self.only.is_some_and(taken));
+        }
+        if self.words_per_seat == 1 {
             let mask = short_mask(legs);
             let (pairs, _) = self.seats.as_chunks::<2>();
             let pairs = &pairs[seats.start as usize..seats.end as usize];
@@ -196,11 +202,15 @@ impl Occupancy {
     #[inline]
     pub(super) fn take(&mut self, seat: SeatNo, legs: Legs, owner: u32) {
         assert!(self.is_free(seat, legs), "seat {seat} is taken on {legs}");
+        let claim = Claim { owner, legs };
         if self.seats.is_empty() {
-            self.make_table();
+            let Some(first) = self.only.take() else {
+                self.only = Some((seat, claim));
+                return;
+            };
+            self.make_table(first);
         }
         self.flip(seat, legs);
-        let claim = Claim { owner, legs };
         let claims = match self.claims(seat) {
             Claims::None => Claims::One(claim),
             Claims::One(other) => {
@@ -220,6 +230,9 @@ impl Occupancy {
     /// If the owner does not have it on exactly these legs.
     pub(super) fn give_back(&mut self, seat: SeatNo, legs: Legs, owner: u32) {
         let claim = Claim { owner, legs };
+        if self.only.take_if(|only| *only == (seat, claim)).is_some() {
+            return;
+        }
         let claims = match self.claims(seat) {
             Claims::One(one) if one == claim => Claims::None,
             Claims::List(first) => self.strike(first, claim),
@@ -235,16 +248,28 @@ impl Occupancy {
         size_of_val(&*self.seats) + self.lists.capacity() * size_of::<Cell>()
     }
 
-    /// Makes the table of seats, all of them free.
+    /// Makes the table of seats, with the claim that there is.
     #[cold]
-    fn make_table(&mut self) {
+    fn make_table(&mut self, (seat, claim): (SeatNo, Claim)) {
         self.seats = vec![0; self.start_of(SeatNo::new(self.seat_count))].into();
+        self.flip(seat, claim.legs);
+        self.set_claims(seat, Claims::One(claim));
     }
 
-    /// A word of the table, or what it will begin with.
+    /// A word of the table, or what it would be.
     #[inline(always)]
     fn word(&self, at: usize) -> u64 {
-        if self.seats.is_empty() { 0 } else { self.seats[at] }
+        if self.seats.is_empty() { self.word_without_table(at) } else { self.seats[at] }
+    }
+
+    #[inline(never)]
+    fn word_without_table(&self, at: usize) -> u64 {
+        let Some((seat, claim)) = self.only else { return 0 };
+        match at.wrapping_sub(self.start_of(seat)) {
+            word if word == usize::from(self.words_per_seat) => Claims::One(claim).pack(),
+            word if words_touched(claim.legs).contains(&word) => mask(claim.legs, word),
+            _ => 0,
+        }
     }
 
     /// Enters a claim into a list; gives the list's first cell.
@@ -329,10 +354,16 @@ impl Occupancy {
             self.seats[start] ^= short_mask(legs);
             return;
         }
-        for word in usize::from(legs.from()) / 64..=usize::from(legs.to() - 1) / 64 {
+        for word in words_touched(legs) {
             self.seats[start + word] ^= mask(legs, word);
         }
     }
+}
+
+/// The words of a seat in which the legs have bits.
+#[inline]
+fn words_touched(legs: Legs) -> RangeInclusive<usize> {
+    usize::from(legs.from()) / 64..=usize::from(legs.to() - 1) / 64
 }
 
 /// The bits of legs that lie within the first 64.
@@ -390,24 +421,45 @@ mod tests {
         }
     }
 
+    /// All that can be seen of nine seats on some legs.
+    fn seen(occupancy: &Occupancy, asked: Legs) -> impl PartialEq + std::fmt::Debug + use<> {
+        let of_seat = |seat: u32| {
+            let (free, seat) = (occupancy.count_free(seat..9, asked), SeatNo::new(seat));
+            let run = occupancy.is_free(seat, asked).then(|| occupancy.free_run(seat, asked));
+            let words: Vec<_> = occupancy.words_of(seat).collect();
+            (free, run, words, occupancy.claims_on(seat).collect::<Vec<_>>())
+        };
+        (0..9).map(of_seat).collect::<Vec<_>>()
+    }
+
     #[test]
-    fn a_trip_without_a_table_is_as_one_whose_seats_were_all_given_back() {
+    fn a_trip_without_a_table_is_as_one_with_it() {
         for leg_count in [1, 5, 64, 130] {
-            let (new, whole) = (Occupancy::new(9, leg_count), legs(0, leg_count));
+            let (mut new, whole) = (Occupancy::new(9, leg_count), legs(0, leg_count));
             let mut used = new.clone();
-            used.take(SeatNo::new(8), whole, 3);
-            used.give_back(SeatNo::new(8), whole, 3);
-            assert!(new.heap_bytes() == 0 && used.heap_bytes() > 0);
-            let last = legs(leg_count - 1, leg_count);
-            let seen = |occupancy: &Occupancy, seat| {
-                let words: Vec<_> = occupancy.words_of(seat).collect();
-                let free = (occupancy.is_free(seat, whole), occupancy.free_run(seat, last));
-                (words, free, occupancy.claims_on(seat).count(), occupancy.count_free(2..9, last))
+            let two = [0, 8].map(SeatNo::new);
+            two.iter().for_each(|&seat| used.take(seat, whole, 3));
+            two.iter().for_each(|&seat| used.give_back(seat, whole, 3));
+            let spans = [whole, legs(0, 1), legs(leg_count - 1, leg_count)];
+            let are_alike = |new: &Occupancy, used: &Occupancy| {
+                assert!(new.heap_bytes() == 0 && used.heap_bytes() > 0);
+                spans.iter().for_each(|&asked| assert_eq!(seen(new, asked), seen(used, asked)));
             };
-            for seat in (0..9).map(SeatNo::new) {
-                assert_eq!(seen(&new, seat), seen(&used, seat), "seat {seat}, {leg_count} legs");
+            for (seat, taken) in [0, 4, 8].map(SeatNo::new).into_iter().zip(spans) {
+                [&mut new, &mut used].into_iter().for_each(|one| one.take(seat, taken, 7));
+                are_alike(&new, &used);
+                [&mut new, &mut used].into_iter().for_each(|one| one.give_back(seat, taken, 7));
+                are_alike(&new, &used);
             }
         }
+    }
+
+    #[test]
+    #[should_panic(expected = "is given back by")]
+    fn the_only_claim_is_not_given_back_by_another() {
+        let mut occupancy = Occupancy::new(9, 1);
+        occupancy.take(SeatNo::new(4), legs(0, 1), 7);
+        occupancy.give_back(SeatNo::new(4), legs(0, 1), 8);
     }
 
     #[test]

@@ -7,20 +7,24 @@
 //! thousand slabs, or where something has just been taken out: in memory that the processor has at hand. And a slab that
 //! has been emptied keeps only its numbers.
 
+use smallvec::SmallVec;
+
 use crate::fetch::{fetch_item, fetch_whole};
 
 /// The number that stands for "none".
 pub(super) const NONE: u32 = u32::MAX;
 
-/// Room for slots: at first, and as long as it grows fourfold. Most trips sell some dozen seats, and each time is a wait
-/// for memory.
-const FIRST_ROOM: usize = 4;
+/// Room for slots grows fourfold up to so many. Most trips sell some dozen seats, and each time is a wait for memory.
 const SMALL_ROOM: usize = 64;
+
+/// A table with a row for each slot. The first row takes the place of what would say where the rows are: a trip's first hold
+/// allocates none.
+pub(super) type BySlot<T> = SmallVec<[T; 1]>;
 
 /// Numbered storage.
 #[derive(Clone, Debug)]
 pub(super) struct Slab<T> {
-    cells: Vec<Cell<T>>,
+    cells: BySlot<Cell<T>>,
     /// The emptied cell to use next, the head of a list through all of them.
     free: u32,
     /// How many values there are.
@@ -35,7 +39,7 @@ enum Cell<T> {
 
 impl<T> Default for Slab<T> {
     fn default() -> Self {
-        Self { cells: Vec::new(), free: NONE, len: 0 }
+        Self { cells: BySlot::new(), free: NONE, len: 0 }
     }
 }
 
@@ -102,7 +106,7 @@ impl<T> Slab<T> {
 
     /// Bytes on the heap, without what the values own.
     pub(super) fn heap_bytes(&self) -> usize {
-        self.len() * size_of::<T>() + self.cells.capacity() * size_of::<Cell<T>>()
+        self.len() * size_of::<T>() + heap_bytes(&self.cells)
     }
 }
 
@@ -130,12 +134,17 @@ impl<T> std::ops::IndexMut<u32> for Slab<T> {
 
 /// Adds a row to a table that has one for each slot.
 #[inline(always)]
-pub(super) fn push_slot<T>(table: &mut Vec<T>, row: T) {
+pub(super) fn push_slot<T>(table: &mut BySlot<T>, row: T) {
     let room = table.capacity();
     if table.len() == room && room < SMALL_ROOM {
-        table.reserve_exact((room * 3).max(FIRST_ROOM));
+        table.reserve_exact(room * 3);
     }
     table.push(row);
+}
+
+/// Bytes that such a table has on the heap.
+pub(super) fn heap_bytes<T>(table: &BySlot<T>) -> usize {
+    if table.spilled() { table.capacity() * size_of::<T>() } else { 0 }
 }
 
 #[cfg(test)]
