@@ -14,6 +14,9 @@ const CHILDREN: usize = 4;
 /// Holds that are looked at ahead of their end: the earliest, and its children.
 const FIRST_DUE: usize = 1 + CHILDREN;
 
+/// Nodes among which a gap sinks at first: three levels of the heap.
+const TOP: usize = FIRST_DUE + CHILDREN * CHILDREN;
+
 /// The deadlines of all live holds, by slot.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Deadlines {
@@ -52,10 +55,10 @@ impl Deadlines {
         fetch_item(&self.rows, self.len);
     }
 
-    /// Asks for what says which holds are due first.
+    /// Asks for what says which holds are due first, and which take their places.
     #[inline]
     pub(super) fn prefetch_first(&self) {
-        self.heap().iter().take(FIRST_DUE).step_by(CHILDREN).for_each(fetch);
+        self.heap().iter().take(TOP).step_by(CHILDREN).for_each(fetch);
         self.heap().last().into_iter().for_each(fetch);
     }
 

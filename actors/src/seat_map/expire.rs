@@ -3,6 +3,7 @@
 
 use proto::ids::{LogPosition, Timestamp};
 use raft::mutant::{Mutant, planted};
+use smallvec::SmallVec;
 
 use super::change::ChangeKind;
 use super::command::ExpireNow;
@@ -29,7 +30,7 @@ pub(super) fn sweep(map: &mut SeatMap, at: Timestamp, pos: LogPosition) -> u32 {
 fn sweep_due(map: &mut SeatMap, at: Timestamp, pos: LogPosition) -> u32 {
     let at = if planted(Mutant::ExpiresEarly) { at.plus_ms(1_000) } else { at };
     map.registry.forget_old(at);
-    let mut due: Vec<u32> = std::iter::from_fn(|| map.deadlines.pop_due(at)).collect();
+    let mut due: SmallVec<[u32; 8]> = std::iter::from_fn(|| map.deadlines.pop_due(at)).collect();
     due.sort_unstable_by_key(|&slot| {
         let record = map.registry.record(slot);
         (record.deadline, record.fence, record.id)

@@ -28,6 +28,7 @@ mod attributes;
 mod batch;
 mod block;
 mod blocking;
+mod boxed;
 mod buyers;
 mod cancel;
 mod canonical;

@@ -102,7 +102,7 @@ impl SeatMap {
 
     #[inline(always)]
     fn prefetch_new_record(&self) {
-        self.registry.prefetch_next();
+        self.prefetch_hold(Link::Slot, self.registry.next_slot());
         self.deadlines.prefetch();
     }
 

@@ -6,11 +6,13 @@ use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
 use raft::mutant::{Mutant, planted};
 
 use super::answer::Answer;
+use super::boxed::Boxed;
 use super::codec::finished::{self, Finished};
 use super::limits::{MAX_PAGES, MAX_REMEMBERED, MIN_REMEMBER_MS, PAGE_ENTRIES, REMEMBER_MS};
 use super::memory::{Entry, Memory, Place};
 use super::record::Record;
 use super::slab::{NONE, Slab};
+use crate::fetch::fetch_whole;
 use crate::id_table::IdTable;
 
 /// Marks a number in the table of ids as a place in the memory instead of a record's slot.
@@ -25,7 +27,7 @@ pub(super) struct Registry {
     /// From id to the slot of a record, or to a place in the memory when marked.
     ids: IdTable,
     /// Live holds, bookings and blocks.
-    records: Slab<Record>,
+    records: Slab<Boxed>,
     /// What is finished.
     memory: Memory,
 }
@@ -72,7 +74,7 @@ impl Registry {
 
     /// Every live record with its slot. The order says nothing: sort before it shows.
     pub(super) fn records(&self) -> impl Iterator<Item = (u32, &Record)> {
-        self.records.iter()
+        self.records.iter().map(|(slot, record)| (slot, &**record))
     }
 
     /// How many live records there are.
@@ -101,7 +103,7 @@ impl Registry {
     #[inline]
     pub(super) fn find_hold(&self, id: HoldId, at: Timestamp) -> Option<Found<'_>> {
         match self.find(id.into(), at)? {
-            Known::Live(slot) => Some(Found { slot, record: Cow::Borrowed(&self.records[slot]) }),
+            Known::Live(slot) => Some(Found { slot, record: Cow::Borrowed(self.record(slot)) }),
             Known::Finished(entry) => match entry.read() {
                 Finished::Record(record) => Some(Found { slot: NONE, record: Cow::Owned(record) }),
                 Finished::Command { .. } => None,
@@ -115,16 +117,16 @@ impl Registry {
         self.ids.prefetch(hash(id));
     }
 
-    /// Asks for the place where a record would be entered.
+    /// The slot that the next record will have.
     #[inline]
-    pub(super) fn prefetch_next(&self) {
-        self.records.prefetch_next();
+    pub(super) fn next_slot(&self) -> u32 {
+        self.records.next_slot()
     }
 
     /// Asks for what says where the record in a slot is.
     #[inline]
     pub(super) fn prefetch_slot(&self, slot: u32) {
-        self.records.prefetch_cell(slot);
+        self.records.prefetch(slot);
     }
 
     /// The record that is probably that of a live hold, found without a look at it.
@@ -134,10 +136,10 @@ impl Registry {
         (tagged & IS_FINISHED == 0).then_some(tagged)
     }
 
-    /// Asks for the record in a slot.
+    /// Asks for the record in a slot: after [`Registry::prefetch_slot`].
     #[inline]
     pub(super) fn prefetch_record(&self, slot: u32) {
-        self.records.prefetch(slot);
+        fetch_whole(self.record(slot));
     }
 
     /// Asks for what says where something would be remembered.
@@ -156,7 +158,7 @@ impl Registry {
     /// Adds a live hold, booking or block whose id is not known. Its record is made where it stays.
     #[inline(always)]
     pub(super) fn insert(&mut self, id: CommandId, record: impl FnOnce() -> Record) -> u32 {
-        let slot = self.records.insert(record);
+        let slot = self.records.insert(Boxed::new(record));
         self.ids.insert(hash(id), slot);
         slot
     }
@@ -178,7 +180,7 @@ impl Registry {
 
     /// Moves a live hold, booking or block, whose state says how it ended, to the finished ones.
     pub(super) fn finish(&mut self, slot: u32, at: Timestamp) {
-        let record = self.records.remove(slot);
+        let record = self.records.remove(slot).into_record();
         let id = record.id.into();
         let what = Finished::Record(record);
         let place = self.memory.append(at, |out| finished::put(out, at, &what));
@@ -207,7 +209,7 @@ impl Registry {
             panic!("only a hold comes back to life")
         };
         self.memory.take_out(place);
-        let slot = self.records.insert(|| record);
+        let slot = self.records.insert(Boxed::new(|| record));
         self.ids.replace(hash, tagged, slot);
         slot
     }
@@ -232,7 +234,8 @@ impl Registry {
 
     /// Bytes on the heap, without what records own.
     pub(super) fn heap_bytes(&self) -> usize {
-        self.ids.heap_bytes() + self.records.heap_bytes() + self.memory.heap_bytes()
+        let records = self.records.heap_bytes() + self.records.len() * size_of::<Record>();
+        self.ids.heap_bytes() + records + self.memory.heap_bytes()
     }
 
     /// Forgets the oldest page beyond a limit: one by one, each would be looked for by itself.

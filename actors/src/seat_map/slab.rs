@@ -2,14 +2,10 @@
 //!
 //! The numbers depend on the history of the process, not only on the state, so they never show in an
 //! answer, an encoding or a digest.
-//!
-//! Each value is an allocation of its own. So what is stored one after the other lies side by side, in whichever of ten
-//! thousand slabs, or where something has just been taken out: in memory that the processor has at hand. And a slab that
-//! has been emptied keeps only its numbers.
 
 use smallvec::SmallVec;
 
-use crate::fetch::{fetch_item, fetch_whole};
+use crate::fetch::fetch_item;
 
 /// The number that stands for "none".
 pub(super) const NONE: u32 = u32::MAX;
@@ -33,7 +29,7 @@ pub(super) struct Slab<T> {
 
 #[derive(Clone, Debug)]
 enum Cell<T> {
-    Full(Box<T>),
+    Full(T),
     Free { next: u32 },
 }
 
@@ -49,10 +45,10 @@ impl<T> Slab<T> {
         self.len as usize
     }
 
-    /// Stores a value, which is made where it stays, and says under which number.
+    /// Stores a value, and says under which number.
     #[inline(always)]
-    pub(super) fn insert(&mut self, value: impl FnOnce() -> T) -> u32 {
-        let full = Cell::Full(Box::write(Box::new_uninit(), value()));
+    pub(super) fn insert(&mut self, value: T) -> u32 {
+        let full = Cell::Full(value);
         self.len += 1;
         if self.free == NONE {
             push_slot(&mut self.cells, full);
@@ -73,40 +69,34 @@ impl<T> Slab<T> {
         let free = Cell::Free { next: std::mem::replace(&mut self.free, slot) };
         self.len -= 1;
         match std::mem::replace(&mut self.cells[slot as usize], free) {
-            Cell::Full(value) => *value,
+            Cell::Full(value) => value,
             Cell::Free { .. } => panic!("a cell is emptied once"),
         }
     }
 
-    /// Asks for the cell of the next value.
+    /// The number that the next value will have.
     #[inline]
-    pub(super) fn prefetch_next(&self) {
-        self.prefetch_cell(if self.free == NONE { self.len } else { self.free });
+    pub(super) fn next_slot(&self) -> u32 {
+        if self.free == NONE { self.len } else { self.free }
     }
 
-    /// Asks for what says where a value is.
-    #[inline]
-    pub(super) fn prefetch_cell(&self, slot: u32) {
-        fetch_item(&self.cells, slot as usize);
-    }
-
-    /// Asks for a value: after [`Slab::prefetch_cell`].
+    /// Asks for a value.
     #[inline]
     pub(super) fn prefetch(&self, slot: u32) {
-        fetch_whole(&self[slot]);
+        fetch_item(&self.cells, slot as usize);
     }
 
     /// The values with their numbers, in order of the numbers.
     pub(super) fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
         (0..).zip(&self.cells).filter_map(|(slot, cell)| match cell {
-            Cell::Full(value) => Some((slot, &**value)),
+            Cell::Full(value) => Some((slot, value)),
             Cell::Free { .. } => None,
         })
     }
 
     /// Bytes on the heap, without what the values own.
     pub(super) fn heap_bytes(&self) -> usize {
-        self.len() * size_of::<T>() + heap_bytes(&self.cells)
+        heap_bytes(&self.cells)
     }
 }
 
@@ -154,10 +144,10 @@ mod tests {
     #[test]
     fn numbers_are_used_again_before_new_ones() {
         let mut slab = Slab::default();
-        assert!((0..300).all(|value| slab.insert(|| value) == value));
+        assert!((0..300).all(|value| slab.insert(value) == value));
         assert_eq!([7, 299].map(|slot| slab.remove(slot)), [7, 299]);
-        assert_eq!(slab.iter().count(), 298);
-        assert_eq!([700, 800, 900].map(|value| slab.insert(|| value)), [299, 7, 300]);
+        assert_eq!((slab.iter().count(), slab.next_slot()), (298, 299));
+        assert_eq!([700, 800, 900].map(|value| slab.insert(value)), [299, 7, 300]);
         assert_eq!((slab[7], slab[8], slab[299], slab.len()), (800, 8, 700, 301));
     }
 }
