@@ -108,6 +108,10 @@ pub const EXPIRY_PAUSE_MS: u64 = 10;
 /// How long an expiry that was proposed may take before it is proposed again.
 pub const EXPIRY_RETRY_MS: u64 = 2_000;
 
+/// How long a follower keeps a deadline that has passed, in milliseconds of log time. So it looks at a busy trip once a minute, and
+/// as a new leader has no more than a minute's deadlines to go through.
+pub const FOLLOWER_EXPIRY_LAG_MS: u64 = 60_000;
+
 /// Trips that are looked at in one tick for what they have to forget.
 pub const FORGET_STEP_TRIPS: usize = 4_096;
 
@@ -165,4 +169,5 @@ const _: () = {
     assert!(MAX_ENTRY_COMMANDS <= MAX_WAITING_COMMANDS);
     assert!(MAX_COMMAND_BYTES <= MAX_WAITING_BYTES);
     assert!(MAX_WAIT_MS < MAX_WAIT_AGAIN_MS);
+    assert!(EXPIRY_RETRY_MS + EXPIRY_GRACE_MS <= FOLLOWER_EXPIRY_LAG_MS);
 };

@@ -12,7 +12,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use raft::mutant::{Mutant, planted};
 use raft::snapshot::Parts;
 
-use crate::fetch::fetch_first;
+use crate::fetch::{fetch, fetch_first};
 use crate::ids::{LogPosition, Timestamp};
 use crate::record::{self, BadRecord};
 use crate::seat_map::{
@@ -104,6 +104,13 @@ impl Trip {
     #[inline]
     pub(crate) fn prefetch(&self) {
         fetch_first(self, std::mem::offset_of!(Self, map) + SeatMap::HOT_BYTES);
+    }
+
+    /// Asks for the deadline that it is registered under, and for the one that it has.
+    #[inline]
+    pub(crate) fn prefetch_deadline(&self) {
+        fetch(&self.registered);
+        self.map.prefetch_deadline();
     }
 
     /// The seat map, for reading.

@@ -11,6 +11,7 @@ use super::SeatMap;
 use super::answer::hold_of;
 use super::command::{Command, CommandBody, Seats, Span};
 use super::plain::PlainHold;
+use crate::fetch::fetch_whole;
 
 /// A command that has its turn soon.
 #[derive(Clone, Copy)]
@@ -63,6 +64,12 @@ impl SeatMap {
             self.registry.prefetch_memory();
         }
         ends_holds || self.occupancy.has_lists()
+    }
+
+    /// Asks for what [`SeatMap::next_deadline`] reads.
+    #[inline]
+    pub(crate) fn prefetch_deadline(&self) {
+        fetch_whole(&self.deadlines);
     }
 
     /// Follows one more link.

@@ -9,6 +9,7 @@
 mod admit;
 mod apply;
 mod audit;
+mod expire;
 mod finder;
 mod forget;
 mod handle;
@@ -128,6 +129,8 @@ pub struct Counts {
     pub active: usize,
     /// Holds that have not ended, of active trips.
     pub live_holds: usize,
+    /// Deadlines under which trips will be looked at, also outdated ones.
+    pub deadlines: usize,
     /// Bytes of memory of what has ended, of active trips.
     pub remembered_bytes: usize,
     /// How long it is remembered now, in milliseconds: a day, or less where it takes more memory than it may.

@@ -1,4 +1,4 @@
-//! Bringing the trips of a batch into the cache before the first of its commands is checked.
+//! Bringing trips into the cache before the first of them is looked at: those of a batch of commands, and those that are due.
 //!
 //! See [`crate::seat_map::SeatMap::prefetch`] for why, and `lookahead.rs` for the same after the log.
 
@@ -35,6 +35,13 @@ pub(super) fn find_trips<'a>(
 }
 
 impl Shard {
+    /// Prefetches what says when something of these trips is due.
+    pub(super) fn fetch_deadlines(&self, numbers: &[u32]) {
+        numbers.iter().for_each(|&number| fetch(&self.directory.cells()[number as usize]));
+        let trips = numbers.iter().filter_map(|&number| self.directory.active_trip(number));
+        trips.for_each(Trip::prefetch_deadline);
+    }
+
     /// Prefetches what the check of commands looks at, where their trips are active. A defect in a trip shows in its own
     /// turn, not here, where it would take all trips along.
     pub(super) fn fetch_trips<'a>(

@@ -83,6 +83,7 @@ impl Shard {
             trips: self.directory.cells().len(),
             active: self.directory.active(),
             live_holds: self.directory.load().live_holds,
+            deadlines: self.expiry.len(),
             remembered_bytes: self.directory.load().remembered_bytes,
             remember_ms: REMEMBER_MS.min(self.now().ms_since(self.forgetting.before())),
             fenced: self.directory.fenced(),

@@ -1,13 +1,9 @@
-//! What happens by itself: expiry, forgetting (`forget.rs`), time marks, watchers that fell behind, passivation.
+//! What happens by itself: expiry (`expire.rs`), forgetting (`forget.rs`), time marks, watchers that fell behind, passivation.
 
-use std::time::Duration;
-
-use super::{Shard, ShardMessage};
+use super::Shard;
 use crate::directory::Slot;
-use crate::ids::{CommandId, Timestamp};
-use crate::limits::{
-    EXPIRY_GRACE_MS, EXPIRY_PAUSE_MS, EXPIRY_RETRY_MS, EXPIRY_STEP, PASSIVATION_STEP, TIME_MARK_MS,
-};
+use crate::ids::CommandId;
+use crate::limits::{PASSIVATION_STEP, TIME_MARK_MS};
 use crate::seat_map::codec::Layouts;
 use crate::seat_map::{Command, CommandBody};
 
@@ -20,6 +16,8 @@ impl Shard {
             self.expire();
             self.forget();
             self.mark_time();
+        } else {
+            self.drop_old_deadlines();
         }
         self.catch_watchers_up();
         self.passivate_idle_trips();
@@ -31,51 +29,6 @@ impl Shard {
             self.measures.leader_changes += u64::from(self.leader.is_some());
             self.leader = leader;
         }
-    }
-
-    /// Goes on with what is due, if this replica still leads.
-    pub(super) fn go_on_expiring(&mut self) {
-        self.expiring = false;
-        if self.leadership().leads {
-            self.expire();
-        }
-    }
-
-    /// Proposes to expire some of what is due. Where anything was, more soon will be: it has another turn then.
-    fn expire(&mut self) {
-        if self.expiring {
-            return;
-        }
-        let until = self.now().as_unix_ms().saturating_sub(EXPIRY_GRACE_MS);
-        let until = Timestamp::from_unix_ms(until);
-        for _ in 0..EXPIRY_STEP {
-            let Some((registered_for, number)) = self.expiry.due(until) else { break };
-            self.expire_trip(until, registered_for, number);
-            self.expiring = true;
-        }
-        if !self.expiring {
-            return;
-        }
-        let pause = Duration::from_millis(EXPIRY_PAUSE_MS);
-        self.myself.send_after(pause, || ShardMessage::GoOnExpiring);
-    }
-
-    /// Proposes to expire what is due of a trip, if anything has been since `until`. It comes up again later in case
-    /// the proposal is lost.
-    fn expire_trip(&mut self, until: Timestamp, registered_for: Timestamp, number: u32) {
-        let cell = self.directory.cell_mut(number);
-        let Slot::Active(trip) = &mut cell.slot else { return };
-        if trip.registered != Some(registered_for) {
-            return;
-        }
-        trip.registered = None;
-        let Some(deadline) = trip.map().next_deadline() else { return };
-        if deadline > until {
-            return self.expiry.register(number, &mut trip.registered, deadline);
-        }
-        let retry = until.plus_ms(EXPIRY_RETRY_MS);
-        self.expiry.register(number, &mut trip.registered, retry);
-        self.propose_upkeep(number as usize, CommandBody::Expire);
     }
 
     /// Proposes what a trip has to do by itself. It is not missed when the shard is full: the trip comes up again.

@@ -4,9 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use seatgrid_actors::ask::{Answer, Failure};
+use seatgrid_actors::ask::{Answer, Failure, NEVER};
 use seatgrid_actors::clock::Clock as _;
-use seatgrid_actors::limits::MAX_VACANCY_MS;
+use seatgrid_actors::ids::CommandId;
+use seatgrid_actors::limits::{FOLLOWER_EXPIRY_LAG_MS, MAX_VACANCY_MS};
+use seatgrid_actors::seat_map::{CommandBody, Release};
 
 use super::rig::*;
 
@@ -16,6 +18,30 @@ async fn a_follower_says_who_leads_and_answers_nothing() {
     rig.log.leads.store(false, Ordering::SeqCst);
     let answer = rig.hold(1, "1A").await;
     assert!(matches!(answer, Answer::Failed(Failure::NotLeader { leader: Some(7) })), "{answer:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_drops_deadlines_that_are_over_and_keeps_those_that_it_may_have_to_see_to() {
+    let rig = Rig::new(DEADLINE).await;
+    let open = async |name| rig.ask_trip(name, NEVER, 99, CommandBody::Open(trip().into())).await;
+    open("overdue").await;
+    assert!(is_held(&rig.ask_trip("overdue", NEVER, 1, hold_of("1A")).await));
+    assert!(is_held(&rig.hold(1, "1A").await));
+    let hold = CommandId::from_u128(1).unwrap().into();
+    rig.ask(2, CommandBody::Release(Release { hold })).await;
+    rig.hands.0.store(60_000 + FOLLOWER_EXPIRY_LAG_MS, Ordering::SeqCst);
+    open("much-later").await;
+    // Its clock runs ahead while it follows.
+    rig.log.leads.store(false, Ordering::SeqCst);
+    rig.hands.0.fetch_add(10 * FOLLOWER_EXPIRY_LAG_MS, Ordering::SeqCst);
+    let entries = rig.entries();
+    assert_eq!(rig.handle.count().await.deadlines, 2);
+    rig.wait_for("one is dropped", async |rig| rig.handle.count().await.deadlines == 1).await;
+    assert_eq!((rig.handle.count().await.live_holds, rig.entries()), (1, entries));
+
+    rig.hands.0.fetch_sub(10 * FOLLOWER_EXPIRY_LAG_MS, Ordering::SeqCst);
+    rig.log.leads.store(true, Ordering::SeqCst);
+    rig.wait_for("the hold expires", async |rig| rig.handle.count().await.live_holds == 0).await;
 }
 
 /// A shard that has lost its leader a moment ago, and somebody who asks it for a seat.

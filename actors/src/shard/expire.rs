@@ -1,0 +1,79 @@
+//! Holds whose time has come: the leader proposes their end, some at a time.
+
+use std::time::Duration;
+
+use super::prefetch::PREFETCH_WINDOW;
+use super::{Shard, ShardMessage};
+use crate::directory::Slot;
+use crate::ids::Timestamp;
+use crate::limits::{
+    EXPIRY_GRACE_MS, EXPIRY_PAUSE_MS, EXPIRY_RETRY_MS, EXPIRY_STEP, FOLLOWER_EXPIRY_LAG_MS,
+};
+use crate::seat_map::CommandBody;
+
+impl Shard {
+    /// Goes on with what is due, if this replica still leads.
+    pub(super) fn go_on_expiring(&mut self) {
+        self.expiring = false;
+        if self.leadership().leads {
+            self.expire();
+        }
+    }
+
+    /// Proposes to expire some of what is due. Where anything was, more soon will be: it has another turn then.
+    pub(super) fn expire(&mut self) {
+        if self.expiring {
+            return;
+        }
+        let propose = |shard: &mut Self, trip| shard.propose_upkeep(trip, CommandBody::Expire);
+        self.expiring = self.look_at_deadlines(before(self.now(), EXPIRY_GRACE_MS), propose);
+        if self.expiring {
+            let pause = Duration::from_millis(EXPIRY_PAUSE_MS);
+            self.myself.send_after(pause, || ShardMessage::GoOnExpiring);
+        }
+    }
+
+    /// What a follower does instead: it proposes nothing, but must not keep every deadline that has passed. It goes by the log's
+    /// time, not by its own clock, so that nothing is put off for which it could come to lead.
+    pub(super) fn drop_old_deadlines(&mut self) {
+        self.look_at_deadlines(before(self.clock.newest(), FOLLOWER_EXPIRY_LAG_MS), |_, _| {});
+    }
+
+    /// Looks at up to [`EXPIRY_STEP`] trips that are registered for `until` or earlier, and tells the numbers of those in which
+    /// something has been due since then. Says whether it has looked at any.
+    fn look_at_deadlines(&mut self, until: Timestamp, tell: impl Fn(&mut Self, usize)) -> bool {
+        let mut left = EXPIRY_STEP;
+        while let Some((registered_for, mut trips)) = self.expiry.due(until, left) {
+            left -= trips.len();
+            trips.sort_unstable();
+            for window in trips.chunks(PREFETCH_WINDOW) {
+                self.fetch_deadlines(window);
+                for &number in window {
+                    if self.register_anew(until, registered_for, number) {
+                        tell(self, number as usize);
+                    }
+                }
+            }
+        }
+        left < EXPIRY_STEP
+    }
+
+    /// Registers a trip whose turn has come for its next deadline. Says whether something of it has been due since `until`: then it
+    /// comes up again soon, in case a proposal is lost.
+    fn register_anew(&mut self, until: Timestamp, registered_for: Timestamp, number: u32) -> bool {
+        let Slot::Active(trip) = &mut self.directory.cell_mut(number).slot else { return false };
+        if trip.registered != Some(registered_for) {
+            return false;
+        }
+        trip.registered = None;
+        let Some(deadline) = trip.map().next_deadline() else { return false };
+        let is_due = deadline <= until;
+        let next = if is_due { until.plus_ms(EXPIRY_RETRY_MS) } else { deadline };
+        self.expiry.register(number, &mut trip.registered, next);
+        is_due
+    }
+}
+
+fn before(moment: Timestamp, ms: u64) -> Timestamp {
+    Timestamp::from_unix_ms(moment.as_unix_ms().saturating_sub(ms))
+}
