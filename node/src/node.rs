@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use actors::clock::Clock;
 use actors::machine::ShardMachine;
 use actors::shard::{ShardHandle, ShardSettings};
+use futures::future::BoxFuture;
 use proto::ids::{NodeId, ShardId, TripId};
 use proto::limits::{CONNECTION_WINDOW_BYTES, FRAME_BYTES, STREAM_WINDOW_BYTES};
 use proto::{pb, ring};
@@ -126,7 +127,16 @@ impl Node {
     ///
     /// # Errors
     /// See [`StartError`].
-    pub async fn start(config: &Config, id: u64, data_dir: &Path) -> Result<Self, StartError> {
+    pub fn start<'a>(
+        config: &'a Config,
+        id: u64,
+        data_dir: &'a Path,
+    ) -> BoxFuture<'a, Result<Self, StartError>> {
+        // An `async fn` is compiled in each program that awaits it, and this one brings all of openraft along.
+        Box::pin(Self::bring_up(config, id, data_dir))
+    }
+
+    async fn bring_up(config: &Config, id: u64, data_dir: &Path) -> Result<Self, StartError> {
         let member = config.member(id).ok_or(StartError::UnknownNode(id))?;
         let shard_count = *config.cluster.shards.get_ref();
         let cluster_id = config.cluster.id.clone();
