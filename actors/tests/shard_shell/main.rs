@@ -56,6 +56,22 @@ async fn only_a_trip_that_has_said_no_is_asked_before_the_log() {
     assert_eq!(audit.violations, Vec::<String>::new());
 }
 
+/// Among very many trips nearly every hold is a trip's first one.
+#[tokio::test]
+async fn a_trip_is_trusted_from_its_opening_and_the_log_refuses_what_the_check_would() {
+    let rig = Rig::new(DEADLINE).await;
+    let refusal = async |id| {
+        let before = rig.entries();
+        match rig.ask(id, hold_of_number(4)).await {
+            Answer::Decided { outcome: Err(refusal), .. } => (refusal, rig.entries() - before),
+            other => panic!("a fifth of four seats: {other:?}"),
+        }
+    };
+    let ((by_the_log, first), (by_the_check, second)) = (refusal(1).await, refusal(2).await);
+    assert_eq!((first, second), (1, 0), "entries");
+    assert_eq!(by_the_log, by_the_check);
+}
+
 /// Commands are read, and their trips looked for, some turns before their own.
 #[tokio::test]
 async fn an_entry_of_any_length_is_applied_in_order_also_where_it_opens_its_trip() {
