@@ -75,19 +75,18 @@ pub struct Size {
     pub seats: u32,
 }
 
-/// How much a figure changes from the first piece to the last, as a share of its mean.
+/// How fast a figure changes during a turn, in its own unit a minute.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Trend {
-    /// Along the line that fits best (least squares).
-    pub change: f64,
-    /// The standard error of the change.
+    /// Of the line that fits best (least squares).
+    pub slope: f64,
+    /// The slope's standard error, were the pieces independent of each other.
     pub error: f64,
 }
 
-/// The trend of a figure; none of fewer than three pieces, or where all are 0.
+/// The trend of a figure; none of fewer than three pieces.
 #[must_use]
 pub fn trend(slices: &[Slice], of: impl Fn(&Slice) -> f64) -> Option<Trend> {
-    let [first, _, .., last] = slices else { return None };
     let count = slices.len() as f64;
     let mean = |of: &dyn Fn(&Slice) -> f64| slices.iter().map(of).sum::<f64>() / count;
     let (time, figure) = (mean(&|slice| slice.end_s), mean(&of));
@@ -96,9 +95,8 @@ pub fn trend(slices: &[Slice], of: impl Fn(&Slice) -> f64) -> Option<Trend> {
     let slope = both / square;
     let left = |s: &Slice| of(s) - figure - slope * (s.end_s - time);
     let left: f64 = slices.iter().map(|slice| left(slice).powi(2)).sum();
-    let share = (last.end_s - first.end_s) / figure;
-    let (change, error) = (slope * share, (left / (count - 2.0) / square).sqrt() * share);
-    (change.is_finite() && error.is_finite()).then_some(Trend { change, error })
+    let error = (left / (count - 2.0) / square).sqrt();
+    (slices.len() > 2).then_some(Trend { slope: slope * 60.0, error: error * 60.0 })
 }
 
 /// The middle of some figures, and their ends.
@@ -225,6 +223,24 @@ mod tests {
         assert_eq!(Spread::of([]), Spread::default());
         let spread = Spread { least: 1.0, median: 3.0, most: 9.0 };
         assert_eq!(Spread::of([9.0, 1.0, 3.0]), spread);
+    }
+
+    #[test]
+    fn a_trend_is_a_slope_a_minute_with_what_is_left_beside_it() {
+        let of = |figures: &[f64]| {
+            let slice = |(per_second, n)| Slice {
+                end_s: f64::from(n) * 30.0,
+                per_second,
+                ..Slice::default()
+            };
+            let slices: Vec<_> = figures.iter().copied().zip(1..).map(slice).collect();
+            let round = |figure: f64| (figure * 1e3).round() / 1e3;
+            trend(&slices, |slice| slice.per_second).map(|it| (round(it.slope), round(it.error)))
+        };
+        assert_eq!(of(&[9.0, 6.0, 3.0]), Some((-6.0, 0.0)));
+        // Off the mean by -1, 2 and -1, at -0.5, 0 and 0.5 minutes: the root of 6 / 0.5.
+        assert_eq!(of(&[1.0, 4.0, 1.0]), Some((0.0, 3.464)));
+        assert_eq!(of(&[1.0, 4.0]), None);
     }
 
     #[test]

@@ -54,9 +54,9 @@ pub(super) fn fine_percent(share: f64) -> String {
     format!("{:.1} %", share * 100.0)
 }
 
-/// A share with its sign, in percent.
-pub(super) fn signed_percent(share: f64) -> String {
-    format!("{:+.1} %", share * 100.0)
+/// Three digits that mean something, and a sign.
+pub(super) fn signed(value: f64) -> String {
+    format!("{}{}", if value < 0.0 { '-' } else { '+' }, three(value.abs()))
 }
 
 /// From the least to the most.
@@ -100,6 +100,7 @@ mod tests {
         assert_eq!((count(1_234_567.4), count(12.0)), ("1,234,567".to_owned(), "12".to_owned()));
         let shown = [0.0123, 1.234, 12.34, 123.4, 1_234.5].map(three);
         assert_eq!(shown, ["0.012", "1.23", "12.3", "123", "1,234"]);
+        assert_eq!([-1_234.5, -0.5, 12.34].map(signed), ["-1,234", "-0.500", "+12.3"]);
         assert_eq!([0.987, 14.21, 142.0].map(times), ["0.99×", "14.2×", "142×"]);
         let shown = [0.0, 500.0, 20_000.0, 2_500.0, 1_250_000.0].map(short);
         assert_eq!(shown, ["0", "500", "20 k", "2.5 k", "1.25 M"]);

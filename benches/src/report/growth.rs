@@ -1,15 +1,17 @@
 //! How cost and memory grow with what is on sale, and what a long run changes.
 
-use super::figures::{count, fine_percent, mib, ms, signed_percent, three, times, with_ends};
+use super::figures::{count, ms, signed, three, times, with_ends};
 use super::sections::ratio_of;
 use super::tables::{
     Cell, Table, cell, costs, or_dash, processor_us, rates, table, who, words_table,
 };
 use crate::contest::{Slice, Turn};
-use crate::results::{Results, Row, Size, Trend, trend};
+use crate::results::{Results, Row, Size, Spread, Trend, trend};
 
 /// Points of a long run that are written down, at most.
 const POINTS: usize = 12;
+
+const MIB: f64 = 1024.0 * 1024.0;
 
 /// Rows of other sizes than the workload's own, run after run, in each the smallest first. None where there is none.
 pub(super) fn growth(results: &Results) -> Option<Table> {
@@ -90,16 +92,17 @@ fn subject(row: &Row) -> String {
     format!("{}, {}{rate}", row.system, row.workload)
 }
 
+/// A name with its unit, what a piece has of that, and how it is written.
 type Quantity = (&'static str, fn(&Slice) -> f64, fn(f64) -> String);
 
 const QUANTITIES: [Quantity; 7] = [
     ("answers/s", |slice| slice.per_second, count),
-    ("p50 ms", |slice| slice.p50_us, ms),
-    ("p99 ms", |slice| slice.p99_us, ms),
-    ("p99.9 ms", |slice| slice.p999_us, ms),
-    ("memory MiB", |slice| slice.server_bytes as f64, mib),
-    ("disk MiB", |slice| slice.disk_bytes as f64, mib),
-    ("stolen", |slice| slice.stolen.unwrap_or(f64::NAN), fine_percent),
+    ("p50 ms", |slice| slice.p50_us / 1e3, three),
+    ("p99 ms", |slice| slice.p99_us / 1e3, three),
+    ("p99.9 ms", |slice| slice.p999_us / 1e3, three),
+    ("memory MiB", |slice| slice.server_bytes as f64 / MIB, count),
+    ("disk MiB", |slice| slice.disk_bytes as f64 / MIB, count),
+    ("stolen %", |slice| slice.stolen.unwrap_or(f64::NAN) * 100.0, three),
 ];
 
 /// What is known of a long run.
@@ -120,18 +123,16 @@ fn whole(row: &Row, turn: &Turn) -> Table {
     );
     let later = &turn.slices[turn.slices.len() / 2..];
     let lines = quantities(turn).map(|(name, of, write)| {
-        let figures = turn.slices.iter().map(of);
-        let least = figures.clone().fold(f64::INFINITY, f64::min);
-        let most = figures.fold(0.0, f64::max);
+        let Spread { least, median, most } = Spread::of(turn.slices.iter().map(of));
         let slope = |slices| {
-            trend(slices, of).map_or("–".to_owned(), |Trend { change, error }| {
-                format!("{} ± {}", signed_percent(change), three(error * 100.0))
+            trend(slices, of).map_or("–".to_owned(), |Trend { slope, error }| {
+                format!("{} ± {}", signed(slope), three(error))
             })
         };
-        vec![(*name).to_owned(), write(least), write(most), slope(&turn.slices), slope(later)]
+        let [least, median, most] = [least, median, most].map(write);
+        vec![(*name).to_owned(), least, median, most, slope(&turn.slices), slope(later)]
     });
-    let columns =
-        ["figure", "least", "most", "change from beginning to end", "within the second half"];
+    let columns = ["figure", "least", "median", "most", "slope a minute", "in the second half"];
     words_table(caption, &columns, lines.collect())
 }
 
@@ -224,7 +225,7 @@ mod tests {
         let slice = |n: u32| Slice {
             end_s: f64::from(n) * 10.0,
             per_second: 1_000.0,
-            server_bytes: (100 + u64::from(n)) << 20,
+            server_bytes: (100 + u64::from(n.min(18))) << 20,
             ..Slice::default()
         };
         row.turns[0].slices = (1..=36).map(slice).collect();
@@ -232,9 +233,9 @@ mod tests {
         results.note(row);
         let tables = long_runs(&results);
         let whole = text(&tables[0]);
-        assert_eq!(whole[0], "answers/s 1,000 1,000 +0.0 % ± 0.000 +0.0 % ± 0.000");
-        // 35 MiB more than at the beginning, of 118.5 in the mean.
-        assert_eq!(whole[4], "memory MiB 101 136 +29.5 % ± 0.000 +13.3 % ± 0.000");
+        assert_eq!(whole[0], "answers/s 1,000 1,000 1,000 +0.000 ± 0.000 +0.000 ± 0.000");
+        // A MiB in ten seconds, until 118 are reached.
+        assert_eq!(whole[4], "memory MiB 101 118 118 +2.87 ± 0.257 +0.000 ± 0.000");
         assert_eq!(tables[1].lines.len(), POINTS);
     }
 }

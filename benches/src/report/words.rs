@@ -68,6 +68,13 @@ pub(super) fn terms() -> Vec<(&'static str, String)> {
                 .to_owned(),
         ),
         (
+            "slope",
+            "by how much a figure of a long run changes in a minute, in its own unit: the line that fits the pieces \
+             best, ± its standard error. A piece resembles its neighbours, so that the true error is larger. A run \
+             begins with an empty cluster, whose memory and disk fill first."
+                .to_owned(),
+        ),
+        (
             "stolen",
             "the share of the processors' time that the host of the virtual machine gave to others \
              although it was wanted. Nobody is answered meanwhile: 1 % is enough for a long p99."
