@@ -283,4 +283,16 @@ mod tests {
         let read: Results = serde_json::from_str(&text).expect("and read");
         assert!(read.rows[0].is_of(&all.rows[0]) && read.rows[0].turns[0].server_bytes == 6);
     }
+
+    /// With another last bit a figure may be rounded the other way, and a report that is written again would differ.
+    #[test]
+    fn figures_come_back_to_their_last_bit() {
+        let rates: Vec<f64> = (1..1000).map(|answers| f64::from(answers) / 0.007).collect();
+        let text = serde_json::to_string(&row("a", &rates)).expect("figures are written");
+        let read: Row = serde_json::from_str(&text).expect("and read");
+        assert_eq!(read.turns.len(), rates.len());
+        for (turn, rate) in read.turns.iter().zip(rates) {
+            assert_eq!(turn.per_second.to_bits(), rate.to_bits(), "{rate}");
+        }
+    }
 }

@@ -35,8 +35,6 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         all.add(results.0);
         if let Some(path) = &args.save {
             std::fs::write(path, serde_json::to_string_pretty(&all).map_err(io::Error::from)?)?;
-            // A number may come back with another last bit, and be rounded the other way: reports are always of the file.
-            all = load(path)?;
         }
     }
     if let Some(path) = &args.report {
