@@ -108,6 +108,7 @@ impl NodeState {
             status: self.status().await,
             ready: self.is_ready(),
             wal: self.wal.stats(),
+            snapshots: self.shards.iter().map(|it| it.replica.status().snapshots_written).sum(),
             faults: self.faults.list().len(),
             shards,
         }

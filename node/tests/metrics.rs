@@ -101,3 +101,31 @@ async fn followers_count(cluster: &Cluster) {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn snapshots_and_purged_segments_are_counted() {
+    let cluster = Cluster::with_settings("[storage]\nsegment_mib = 1").await;
+    let written = async || sum(&cluster, "seatgrid_snapshots_written_total").await;
+    let purged = async || sum(&cluster, "seatgrid_wal_purged_segments_total").await;
+    let deadline = Instant::now() + DEADLINE;
+    let mut trips = 0;
+    let mut open = async |seats: u32| {
+        assert!(Instant::now() < deadline, "{trips} trips, and no segment is purged");
+        trips += 1;
+        cluster.open(&format!("trip-{trips}"), seats + 4 * trips).await;
+    };
+    // Each has a layout of its own, which goes into the log.
+    while sum(&cluster, "seatgrid_wal_segments").await < 4.0 {
+        open(8_000).await;
+    }
+    assert_eq!((written().await, purged().await), (0.0, 0.0));
+
+    cluster.snapshot(&[1, 2, 3]).await;
+    assert_eq!((written().await, purged().await), (9.0, 0.0), "three shards on three nodes");
+    // The log is purged up to the last snapshot but one, and a shard without news writes none.
+    while purged().await == 0.0 {
+        open(0).await;
+        cluster.snapshot(&[1, 2, 3]).await;
+    }
+    cluster.stop().await;
+}

@@ -45,6 +45,8 @@ pub struct ReplicaStatus {
     pub snapshot_index: u64,
     /// Index of the last purged entry.
     pub purged_index: u64,
+    /// Snapshots that [`Replica::write_snapshot`] has written since the replica started.
+    pub snapshots_written: u64,
     /// The voters of the shard with their peer addresses.
     pub voters: BTreeMap<u64, String>,
 }
@@ -60,6 +62,7 @@ struct Inner<M: Machine> {
     raft: Group<M>,
     log: LogStore,
     snapshots: ShardSnapshots,
+    snapshots_written: AtomicU64,
     lease: Duration,
     /// The term in which leadership is being handed over: no more answers from memory in it.
     handing_over: AtomicU64,
@@ -107,6 +110,7 @@ impl<M: Machine> Replica<M> {
                 raft,
                 log,
                 snapshots,
+                snapshots_written: AtomicU64::new(0),
                 lease,
                 handing_over,
                 may_vote,
@@ -247,6 +251,7 @@ impl<M: Machine> Replica<M> {
             applied_index: metrics.last_applied.map_or(0, |id| id.index),
             snapshot_index: metrics.snapshot.map_or(0, |id| id.index),
             purged_index: metrics.purged.map_or(0, |id| id.index),
+            snapshots_written: self.inner.snapshots_written.load(Ordering::Relaxed),
             voters: membership.voter_ids().map(|id| (id, addr(id))).collect(),
         }
     }
@@ -316,6 +321,7 @@ impl<M: Machine> Replica<M> {
         let newer = |m: &RaftMetrics<TypeConfig>| m.snapshot.map(|id| id.index) > before;
         let metrics = raft.wait(Some(timeout)).metrics(newer, "a newer snapshot").await;
         let metrics = metrics.map_err(|_| Stopped)?;
+        self.inner.snapshots_written.fetch_add(1, Ordering::Relaxed);
         if let Some(before) = before {
             raft.trigger().purge_log(before).await.map_err(|_| Stopped)?;
         }

@@ -20,6 +20,8 @@ pub(crate) struct Reading {
     pub(crate) status: pb::GetStatusResponse,
     pub(crate) ready: bool,
     pub(crate) wal: WalStats,
+    /// Snapshots that all replicas have written.
+    pub(crate) snapshots: u64,
     /// Faults that are ordered now.
     pub(crate) faults: usize,
     /// Every shard by its number.
@@ -39,6 +41,7 @@ impl Reading {
         gauge!("seatgrid_wal_flush_seconds_max").set(wal.flush_time_max.as_secs_f64());
         gauge!("seatgrid_wal_queued_bytes").set(wal.queued_bytes as f64);
         gauge!("seatgrid_wal_segments").set(wal.segments as f64);
+        counter!("seatgrid_wal_purged_segments_total").absolute(wal.segments_recycled);
     }
 
     fn node(&self, traffic: &Traffic) {
@@ -48,6 +51,7 @@ impl Reading {
         gauge!("seatgrid_ready").set(f64::from(u8::from(self.ready)));
         gauge!("seatgrid_faults_ordered").set(self.faults as f64);
         gauge!("seatgrid_pipelines_open").set(traffic.pipelines() as f64);
+        counter!("seatgrid_snapshots_written_total").absolute(self.snapshots);
     }
 
     fn replicas(&self) {
@@ -183,4 +187,9 @@ pub(crate) fn describe() {
     describe_gauge!("seatgrid_wal_flush_seconds_max", "Longest flush.");
     describe_gauge!("seatgrid_wal_queued_bytes", "Bytes that wait for their flush.");
     describe_gauge!("seatgrid_wal_segments", "Segment files of the log.");
+    describe_counter!(
+        "seatgrid_wal_purged_segments_total",
+        "Segments that nobody needed any more."
+    );
+    describe_counter!("seatgrid_snapshots_written_total", "Snapshots of the node's replicas.");
 }
