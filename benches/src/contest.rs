@@ -17,7 +17,7 @@ use crate::systems::null::Null;
 use crate::systems::null_call::NullCall;
 use crate::systems::postgres::{Postgres, Way};
 use crate::systems::redis::{Asking, Redis};
-use crate::systems::seatgrid::Seatgrid;
+use crate::systems::seatgrid::{Seatgrid, Upkeep};
 use crate::watch::{Sample, Watch};
 use crate::work::{Kind, Workload};
 
@@ -86,6 +86,9 @@ pub struct Turn {
     /// What was measured in pieces, where that was asked for.
     #[serde(default)]
     pub slices: Vec<Slice>,
+    /// What Seatgrid did beside answering, the warm-up included; only of a turn in pieces.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upkeep: Option<Upkeep>,
     /// From when to when it was measured, in seconds since 1970: once for each inventory.
     #[serde(default)]
     pub spans: Vec<(f64, f64)>,
@@ -244,6 +247,7 @@ impl Contestant {
     async fn sell<L: Lane>(&self, course: &Course, lanes: Vec<L>) -> io::Result<Pass> {
         let processes = self.processes();
         let asks = course.asks(lanes.len() as u32);
+        let upkeep_before = self.upkeep(course).await?;
         let from_unix_s = unix_s() + course.warmup.as_secs_f64();
         let (server, client) = (cost::of_trees(&processes), cost::own());
         let before = Processors::now();
@@ -259,7 +263,17 @@ impl Contestant {
         let samples = watch.map(Watch::end).unwrap_or_default();
         let spans = vec![(from_unix_s, from_unix_s + measured.time.as_secs_f64())];
         let opened_bytes = server.0.resident_bytes;
-        Ok(Pass { opened_bytes, measured, server, client, processors, samples, spans })
+        let upkeep = self.upkeep(course).await?.zip(upkeep_before);
+        let upkeep = upkeep.map(|(after, before)| after.since(before));
+        Ok(Pass { opened_bytes, measured, server, client, processors, samples, upkeep, spans })
+    }
+
+    /// What Seatgrid has done beside answering so far, where a course is told in pieces.
+    async fn upkeep(&self, course: &Course) -> io::Result<Option<Upkeep>> {
+        match (&self.running, course.slice) {
+            (Running::Seatgrid(seatgrid, _), Some(_)) => seatgrid.upkeep().await.map(Some),
+            _ => Ok(None),
+        }
     }
 
     /// What it says of its version, in a line; nothing of what belongs to this program.
@@ -324,6 +338,7 @@ struct Pass {
     /// Before it, and from then to its end.
     processors: (Processors, Processors),
     samples: Vec<Sample>,
+    upkeep: Option<Upkeep>,
     spans: Vec<(f64, f64)>,
 }
 
@@ -340,7 +355,8 @@ impl Pass {
     }
 
     fn turn(self, course: &Course) -> Turn {
-        let Self { opened_bytes, measured, server, client, processors, samples, spans } = self;
+        let Self { opened_bytes, measured, server, client, processors, samples, upkeep, spans } =
+            self;
         let answers = measured.in_all.max(1) as f64;
         let each = |(before, after): Costs| {
             after.processor.saturating_sub(before.processor).as_secs_f64() * 1e6 / answers
@@ -366,6 +382,7 @@ impl Pass {
             server_bytes: server.1.resident_bytes,
             stolen: Some(processors.1.stolen()),
             slices: slices(course, &measured, processors.0, &samples),
+            upkeep,
             spans,
         }
     }

@@ -79,6 +79,8 @@ fn a_long_run_is_told_in_pieces() {
         assert!(slice["server_bytes"].as_u64() > Some(1 << 20), "{slice}");
         assert!(slice["disk_bytes"].as_u64() > Some(1 << 10), "{slice}");
     }
+    let none = serde_json::json!({"snapshots": 0, "purged_segments": 0, "expired_holds": 0});
+    assert_eq!(turn["upkeep"], none, "the nodes' metrics were read, and it is too early for any");
 }
 
 #[test]

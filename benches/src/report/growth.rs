@@ -7,6 +7,7 @@ use super::tables::{
 };
 use crate::contest::{Slice, Turn};
 use crate::results::{Results, Row, Size, Spread, Trend, trend};
+use crate::systems::seatgrid::Upkeep;
 
 /// Points of a long run that are written down, at most.
 const POINTS: usize = 12;
@@ -113,13 +114,14 @@ fn quantities(turn: &Turn) -> impl Iterator<Item = &'static Quantity> {
 fn whole(row: &Row, turn: &Turn) -> Table {
     let end = turn.slices.last().map_or(0.0, |slice| slice.end_s);
     let caption = format!(
-        "A long run: {}, {} minutes in pieces of {} s; over all of it p50 {} ms, p99 {} ms, p99.9 {} ms",
+        "A long run: {}, {} minutes in pieces of {} s; over all of it p50 {} ms, p99 {} ms, p99.9 {} ms{}",
         subject(row),
         three(end / 60.0),
         three(end / turn.slices.len().max(1) as f64),
         ms(turn.p50_us),
         ms(turn.p99_us),
         ms(turn.p999_us),
+        turn.upkeep.map_or_else(String::new, meanwhile),
     );
     let later = &turn.slices[turn.slices.len() / 2..];
     let lines = quantities(turn).map(|(name, of, write)| {
@@ -134,6 +136,15 @@ fn whole(row: &Row, turn: &Turn) -> Table {
     });
     let columns = ["figure", "least", "median", "most", "slope a minute", "in the second half"];
     words_table(caption, &columns, lines.collect())
+}
+
+/// How a caption goes on where it is known what was done beside answering.
+fn meanwhile(Upkeep { snapshots, purged_segments, expired_holds }: Upkeep) -> String {
+    let [snapshots, purged, expired] =
+        [snapshots, purged_segments, expired_holds].map(|number| count(number as f64));
+    format!(
+        "; snapshots written: {snapshots}, log segments purged: {purged}, holds expired: {expired}"
+    )
 }
 
 /// Some moments of a long run.
@@ -217,6 +228,15 @@ mod tests {
         let tables = long_runs(&Results { rows: vec![row], ..Results::default() });
         assert_eq!(tables.len(), 1 + 3 * 2);
         assert_eq!(tables[0].lines[0].cells[0], "200 [100–300]");
+    }
+
+    #[test]
+    fn upkeep_is_told_only_where_it_was_counted() {
+        let row = row("Seatgrid", 1, &[100.0]);
+        let caption = |upkeep| whole(&row, &Turn { upkeep, ..Turn::default() }).caption;
+        let upkeep = Upkeep { snapshots: 7, purged_segments: 30, expired_holds: 1_500 };
+        let told = "; snapshots written: 7, log segments purged: 30, holds expired: 1,500";
+        assert_eq!(caption(Some(upkeep)), caption(None) + told);
     }
 
     #[test]

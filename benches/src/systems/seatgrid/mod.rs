@@ -5,8 +5,10 @@ mod batch;
 mod leaders;
 mod pipeline;
 mod unary;
+mod upkeep;
 
 use std::io;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -23,6 +25,7 @@ use tempfile::TempDir;
 use self::batch::BatchLane;
 pub use self::pipeline::PipelineLane;
 pub use self::unary::UnaryLane;
+pub use self::upkeep::Upkeep;
 use super::Missing;
 use super::ports::Ports;
 use super::server::{START_TIMEOUT, Server};
@@ -46,6 +49,7 @@ const MIN_WINDOW: usize = 64;
 pub struct Seatgrid {
     server: Server,
     endpoints: Vec<String>,
+    admins: [SocketAddr; 3],
     client: Client,
     /// Inventories that were opened: each has trips of its own.
     epoch: u32,
@@ -77,6 +81,7 @@ impl Seatgrid {
     ) -> io::Result<Self> {
         let (folder, ports) = (tempfile::tempdir()?, Ports::take(&PORTS)?);
         let first = ports.address(0).port();
+        let admins = [200, 201, 202].map(|offset| ports.address(offset));
         let mut command = Command::new(program);
         command.args(["dev", "--no-samples", "--no-restart", "--dir", "data", "--port"]);
         command.arg(first.to_string()).args(["--shards", &shards.to_string()]);
@@ -91,7 +96,7 @@ impl Seatgrid {
         }
         let options = Options::default().deadline(START_TIMEOUT);
         let client = Client::connect(&endpoints, options).await.map_err(io::Error::other)?;
-        Ok(Self { server, endpoints, client, epoch: 0, folder })
+        Ok(Self { server, endpoints, admins, client, epoch: 0, folder })
     }
 
     /// Its processes.
@@ -133,6 +138,14 @@ impl Seatgrid {
     pub async fn write_snapshots(&self) -> io::Result<()> {
         let written = self.endpoints.iter().map(|endpoint| self.client.snapshot_now(endpoint));
         futures::future::try_join_all(written).await.map(drop).map_err(io::Error::other)
+    }
+
+    /// What it has done beside answering since its start.
+    ///
+    /// # Errors
+    /// When a node does not tell.
+    pub async fn upkeep(&self) -> io::Result<Upkeep> {
+        Upkeep::of_nodes(&self.admins).await
     }
 
     /// Lanes of the SDK with so many requests in flight on each, over a client of their own.
