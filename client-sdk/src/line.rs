@@ -23,6 +23,7 @@ pub(crate) fn ends<T>(span: &Span, answer: &Result<T, Error>) {
 }
 
 /// A lane offers a command to a pipeline. One that the pipeline has no room for is offered again.
+#[inline]
 pub(crate) fn offered(shard: ShardId, command: Sendable<'_>) {
     if span_enabled!(target: TARGET, Level::TRACE) {
         trace_offer(shard, command);

@@ -8,7 +8,7 @@ mod read;
 use prost::bytes::Bytes;
 use prost::encoding::message;
 
-use crate::fields::{Nested, put_bytes, put_element, put_number, put_pair};
+use crate::fields::{ROOM_BYTES, Writer, append};
 use crate::pb::{Code, PipelineReply, SeatState};
 use crate::pipeline::{NUMBER, Replies, USUAL_BYTES};
 
@@ -40,8 +40,6 @@ mod key {
 #[derive(Debug, Default)]
 pub struct ReplyWriter {
     message: Vec<u8>,
-    /// Where the last whole reply ends: what follows is one that was begun.
-    end: usize,
     count: usize,
 }
 
@@ -54,99 +52,98 @@ impl ReplyWriter {
 
     /// Makes room for so many more.
     pub fn reserve(&mut self, replies: usize) {
-        self.message.reserve(replies * USUAL_BYTES);
+        self.message.reserve(replies * USUAL_BYTES + ROOM_BYTES);
     }
 
     /// Appends a reply.
     pub fn push(&mut self, reply: &PipelineReply) {
-        self.message.truncate(self.end);
         message::encode(NUMBER, reply, &mut self.message);
-        self.ended();
+        self.count += 1;
     }
 
-    /// Begins a reply, in place of one that was not ended.
+    /// Appends a reply of the kind with this key, whose fields `write` writes.
     #[inline(always)]
-    fn begin(&mut self, tag: u32) -> Nested {
-        self.message.truncate(self.end);
-        let reply = Nested::begin(key::REPLIES, &mut self.message);
-        put_number(key::TAG, tag.into(), &mut self.message);
-        reply
-    }
-
-    fn ended(&mut self) {
-        self.end = self.message.len();
+    fn write(&mut self, tag: u32, kind: u64, write: impl Fn(&mut Writer<'_>)) {
+        append(
+            &mut self.message,
+            #[inline(always)]
+            |into| {
+                let reply = into.begin(key::REPLIES);
+                into.number(key::TAG, tag.into());
+                let content = into.begin(kind);
+                write(into);
+                into.end(content);
+                into.end(reply);
+            },
+        );
         self.count += 1;
     }
 
     /// Appends the reply to a hold that is granted: its fence, when it expires (Unix milliseconds), and the shard and the
     /// index at which that was decided. It names no seats.
     pub fn held(&mut self, tag: u32, fence: u64, expires_at_ms: u64, (shard, index): (u32, u64)) {
-        let reply = self.begin(tag);
-        let message = &mut self.message;
-        let held = Nested::begin(key::HELD, message);
-        put_number(key::FENCE, fence, message);
-        put_number(key::EXPIRES_AT_MS, expires_at_ms, message);
-        put_pair(key::HELD_POSITION, (shard.into(), index), message);
-        held.end(message);
-        reply.end(message);
-        self.ended();
+        self.write(
+            tag,
+            key::HELD,
+            #[inline(always)]
+            move |into| {
+                into.number(key::FENCE, fence);
+                into.number(key::EXPIRES_AT_MS, expires_at_ms);
+                into.pair(key::HELD_POSITION, (shard.into(), index));
+            },
+        );
     }
 
-    /// Appends the reply to a command that is refused because somebody else has its seats. Its parts are said
-    /// in the order of [`SeatsTaken`]'s methods.
-    pub fn seats_taken(&mut self, tag: u32) -> SeatsTaken<'_> {
-        let reply = self.begin(tag);
-        let problem = Nested::begin(key::PROBLEM, &mut self.message);
-        put_number(key::CODE, Code::SeatTaken as u64, &mut self.message);
-        SeatsTaken { reply, problem, replies: self }
+    /// Appends the reply to a command that is refused because somebody else has its seats.
+    #[inline]
+    pub fn seats_taken<Name, Blocking, Alternatives>(
+        &mut self,
+        tag: u32,
+        taken: SeatsTaken<Blocking, Alternatives>,
+    ) where
+        Name: AsRef<str>,
+        Blocking: Iterator<Item = (Name, (u32, u32), SeatState)> + Clone,
+        Alternatives: Iterator<Item = Name> + Clone,
+    {
+        self.write(
+            tag,
+            key::PROBLEM,
+            #[inline(always)]
+            move |into| {
+                into.number(key::CODE, Code::SeatTaken as u64);
+                for (seat, (from, to), state) in taken.blocking.clone() {
+                    let blocking = into.begin(key::BLOCKING);
+                    into.bytes(key::SEAT, seat.as_ref().as_bytes());
+                    into.pair(key::LEGS, (from.into(), to.into()));
+                    into.number(key::STATE, state as u64);
+                    into.end(blocking);
+                }
+                into.number(key::RETRY_AT_MS, taken.retry_at_ms);
+                for seat in taken.alternatives.clone() {
+                    into.element(key::ALTERNATIVES, seat.as_ref().as_bytes());
+                }
+                into.pair(key::POSITION, (taken.position.0.into(), taken.position.1));
+            },
+        );
     }
 
     /// The message, and the writer is empty again.
     pub fn finish(&mut self) -> Replies {
-        let Self { mut message, end, .. } = std::mem::take(self);
-        message.truncate(end);
-        Bytes::from(message).into()
+        Bytes::from(std::mem::take(self).message).into()
     }
 }
 
-/// A refusal that is being written.
+/// A refusal because somebody else has the seats, for [`ReplyWriter::seats_taken`].
 #[derive(Debug)]
-#[must_use = "a refusal counts once it is ended"]
-pub struct SeatsTaken<'a> {
-    reply: Nested,
-    problem: Nested,
-    replies: &'a mut ReplyWriter,
-}
-
-impl SeatsTaken<'_> {
-    /// A seat that stands in the way, on the legs between two stops.
-    pub fn blocking(&mut self, seat: &str, (from, to): (u32, u32), state: SeatState) {
-        let into = &mut self.replies.message;
-        let blocking = Nested::begin(key::BLOCKING, into);
-        put_bytes(key::SEAT, seat.as_bytes(), into);
-        put_pair(key::LEGS, (from.into(), to.into()), into);
-        put_number(key::STATE, state as u64, into);
-        blocking.end(into);
-    }
-
+pub struct SeatsTaken<Blocking, Alternatives> {
+    /// The seats that stand in the way: each one's name, the stops between which it does, and its state.
+    pub blocking: Blocking,
     /// When the first of them may be free again, Unix milliseconds; 0 when that is not known.
-    pub fn retry_at_ms(&mut self, at_ms: u64) {
-        put_number(key::RETRY_AT_MS, at_ms, &mut self.replies.message);
-    }
-
-    /// A free seat that would do.
-    pub fn alternative(&mut self, seat: &str) {
-        put_element(key::ALTERNATIVES, seat.as_bytes(), &mut self.replies.message);
-    }
-
-    /// Where that was decided. It is the last part.
-    pub fn end(self, shard: u32, index: u64) {
-        let message = &mut self.replies.message;
-        put_pair(key::POSITION, (shard.into(), index), message);
-        self.problem.end(message);
-        self.reply.end(message);
-        self.replies.ended();
-    }
+    pub retry_at_ms: u64,
+    /// The names of free seats that would do.
+    pub alternatives: Alternatives,
+    /// The shard and the index at which that was decided.
+    pub position: (u32, u64),
 }
 
 #[cfg(test)]
@@ -180,15 +177,13 @@ mod tests {
     }
 
     fn write(replies: &mut ReplyWriter, tag: u32, problem: &Problem) {
-        let mut taken = replies.seats_taken(tag);
-        for seat in &problem.blocking {
+        let blocking = problem.blocking.iter().map(|seat| {
             let legs = seat.legs.expect("every seat has legs here");
-            taken.blocking(&seat.seat, (legs.from, legs.to), seat.state());
-        }
-        taken.retry_at_ms(problem.retry_at_ms);
-        problem.alternatives.iter().for_each(|seat| taken.alternative(seat));
-        let position = problem.position.expect("a position");
-        taken.end(position.shard, position.index);
+            (&seat.seat, (legs.from, legs.to), seat.state())
+        });
+        let (retry_at_ms, alternatives) = (problem.retry_at_ms, problem.alternatives.iter());
+        let position = problem.position.map(|at| (at.shard, at.index)).expect("a position");
+        replies.seats_taken(tag, SeatsTaken { blocking, retry_at_ms, alternatives, position });
     }
 
     #[test]
@@ -236,21 +231,5 @@ mod tests {
         }
         let whole = PipelineResponse { replies: all };
         assert_eq!((replies.count(), replies.finish().as_bytes()), (4, &*whole.encode_to_vec()));
-    }
-
-    #[test]
-    fn a_refusal_that_is_not_ended_leaves_nothing_behind() {
-        let (mut replies, reply) = (ReplyWriter::default(), PipelineReply::default());
-        let begin = |replies: &mut ReplyWriter| drop(replies.seats_taken(7));
-        begin(&mut replies);
-        replies.push(&reply);
-        begin(&mut replies);
-        write(&mut replies, 8, &problem(&[], 0, &[]));
-        begin(&mut replies);
-        let refused = Reply::Problem(problem(&[], 0, &[]).into());
-        let whole = PipelineResponse {
-            replies: vec![reply, PipelineReply { tag: 8, reply: Some(refused) }],
-        };
-        assert_eq!((replies.count(), replies.finish().as_bytes()), (2, &*whole.encode_to_vec()));
     }
 }

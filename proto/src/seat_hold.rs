@@ -1,7 +1,7 @@
 //! The commonest command of a pipeline, a hold of seats by their numbers, read and written in place: nothing
 //! is allocated for it. It is a `PipelineCommand` like any other; what this does not read, prost does.
 
-use crate::fields::{Fields, Nested, put_bytes, put_number, put_pair, put_varint};
+use crate::fields::{Fields, Writer, put_varint};
 
 /// A `HoldRequest` for seats by their numbers, with the fields of its `PipelineCommand`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -77,19 +77,29 @@ impl<'a> SeatHold<'a> {
         std::iter::from_fn(move || seats.varint().map(|seat| seat as u32))
     }
 
-    /// Appends the `PipelineCommand`'s fields but for those that the stream adds: tag, timeout and whether it
+    /// The most that [`SeatHold::write`] writes, in bytes.
+    #[must_use]
+    #[inline]
+    pub fn max_bytes(&self) -> usize {
+        // Four keys with lengths of five digits, the id, the legs, and the life with its key.
+        const FIXED: usize = 4 * 6 + 18 + 14 + 11;
+        FIXED + self.trip_id.len() + self.buyer_id.len() + self.packed_seats.len()
+    }
+
+    /// Writes the `PipelineCommand`'s fields but for those that the stream adds: tag, timeout and whether it
     /// was sent before.
-    pub fn write(&self, into: &mut Vec<u8>) {
-        let request = Nested::begin(key::HOLD, into);
-        put_bytes(key::TRIP_ID, self.trip_id.as_bytes(), into);
-        put_bytes(key::HOLD_ID, &self.hold_id, into);
-        put_bytes(key::BUYER_ID, self.buyer_id.as_bytes(), into);
-        put_bytes(key::SEAT_NUMBERS, self.packed_seats, into);
+    #[inline(always)]
+    pub fn write(&self, into: &mut Writer<'_>) {
+        let request = into.begin(key::HOLD);
+        into.bytes(key::TRIP_ID, self.trip_id.as_bytes());
+        into.bytes(key::HOLD_ID, &self.hold_id);
+        into.bytes(key::BUYER_ID, self.buyer_id.as_bytes());
+        into.bytes(key::SEAT_NUMBERS, self.packed_seats);
         if let Some((from, to)) = self.legs {
-            put_pair(key::LEGS, (from.into(), to.into()), into);
+            into.pair(key::LEGS, (from.into(), to.into()));
         }
-        put_number(key::TTL_MS, self.ttl_ms, into);
-        request.end(into);
+        into.number(key::TTL_MS, self.ttl_ms);
+        into.end(request);
     }
 }
 
@@ -126,6 +136,7 @@ mod tests {
             command(vec![0, 127, 128, u32::MAX], legs(3, 4), 0, ""),
             command(vec![7; 200], legs(0, 0), 1, "bo"),
             command(vec![], legs(0, 70_000), u64::MAX, "é"),
+            command(vec![1; 130], legs(u32::MAX, u32::MAX), u64::MAX, &"x".repeat(130)),
         ]
     }
 
@@ -151,7 +162,8 @@ mod tests {
             let hold = SeatHold::read(&bytes).expect("it is a hold by numbers");
             assert_eq!(as_message(&hold), message);
             let mut written = Vec::new();
-            hold.write(&mut written);
+            crate::fields::append(&mut written, |into| hold.write(into));
+            assert!(written.len() <= hold.max_bytes());
             let bare = PipelineCommand { command: message.command, ..Default::default() };
             assert_eq!(written, bare.encode_to_vec());
         }

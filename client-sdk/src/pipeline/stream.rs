@@ -1,6 +1,5 @@
 //! One pipeline stream as its callers see it.
 
-use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::future::Future;
 use std::pin::Pin;
@@ -13,6 +12,7 @@ use futures::Stream;
 use parking_lot::Mutex;
 use prost::DecodeError;
 use proto::code::{Retry, meaning};
+use proto::fields::ROOM_BYTES;
 use proto::limits::MAX_REQUEST_BYTES;
 use proto::pb::Code;
 use proto::pb::pipeline_command::Command;
@@ -24,7 +24,7 @@ use tokio::sync::Notify;
 use super::lanes::LaneQueue;
 use super::slots::{Lost, Outcome, Slots, Waiter};
 use super::throttle::{Answered, Throttle};
-use super::wire::{Addition, Sendable, put_command};
+use super::wire::{Addition, Body, Sendable, put_command};
 use crate::clock::Deadline;
 
 /// Commands in one message: more would make the first of them wait for the encoding of the last.
@@ -99,11 +99,6 @@ enum Asker<'a> {
     Lane { lane: &'a Arc<LaneQueue>, place: &'a mut u32, token: u64 },
 }
 
-thread_local! {
-    /// Where commands are encoded before the stream is locked.
-    static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
-}
-
 impl Pipe {
     /// A stream with room for `window` commands in flight.
     pub(crate) fn new(window: usize) -> Self {
@@ -165,11 +160,9 @@ impl Pipe {
             return Err(NotTaken::HeldBack);
         }
         let added = Addition { tag: 0, timeout_ms: deadline.timeout_ms, resent };
-        SCRATCH.with_borrow_mut(|body| {
-            body.clear();
-            command.encode(body);
-            if body.len() > MAX_COMMAND_BYTES {
-                return Err(NotTaken::TooLarge { bytes: body.len() });
+        command.with_body(|body| {
+            if body.max_bytes() > MAX_COMMAND_BYTES {
+                return Err(NotTaken::TooLarge { bytes: body.max_bytes() });
             }
             let (tag, sender, idle) = self.append(body, added, asker, deadline.at)?;
             match sender {
@@ -192,7 +185,7 @@ impl Pipe {
 
     fn append(
         &self,
-        body: &[u8],
+        body: Body<'_>,
         added: Addition,
         asker: Asker<'_>,
         deadline: Instant,
@@ -212,10 +205,10 @@ impl Pipe {
         let idle = state.messages.is_empty();
         let fits = |message: &Message| {
             message.commands < MAX_COMMANDS_PER_MESSAGE
-                && message.bytes.len() + body.len() < MAX_MESSAGE_BYTES
+                && message.bytes.len() + body.max_bytes() < MAX_MESSAGE_BYTES
         };
         if !state.messages.back().is_some_and(fits) {
-            let bytes = Vec::with_capacity(state.usual_bytes.next_power_of_two());
+            let bytes = Vec::with_capacity((state.usual_bytes + ROOM_BYTES).next_power_of_two());
             state.messages.push_back(Message { bytes, commands: 0 });
         }
         let message = state.messages.back_mut().expect("one was pushed if there was none");

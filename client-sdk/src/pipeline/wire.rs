@@ -1,7 +1,9 @@
 //! The stream's messages: requests that are encoded already, replies that are decoded one by one.
 
+use std::cell::RefCell;
+
 use bytes::{Buf, BufMut};
-use proto::fields::{Nested, put_number};
+use proto::fields::append;
 use proto::pb::pipeline_command::Command;
 use proto::pipeline::Replies;
 use proto::seat_hold::SeatHold;
@@ -69,11 +71,37 @@ impl Sendable<'_> {
         }
     }
 
-    /// Appends its encoding without what the stream adds to it.
-    pub(crate) fn encode(self, into: &mut Vec<u8>) {
+    /// Does something with what it says, which is without what the stream adds to it.
+    #[inline]
+    pub(crate) fn with_body<T>(self, work: impl FnOnce(Body<'_>) -> T) -> T {
+        thread_local! {
+            /// Where commands are encoded before the stream is locked.
+            static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+        }
         match self.what {
-            What::Any(command) => command.encode(into),
-            What::Seats(hold) => hold.write(into),
+            What::Seats(hold) => work(Body::Seats(hold)),
+            What::Any(command) => SCRATCH.with_borrow_mut(|bytes| {
+                bytes.clear();
+                command.encode(bytes);
+                work(Body::Encoded(bytes))
+            }),
+        }
+    }
+}
+
+/// A command that is ready to be put into a message. A hold of seats is written there about as soon as it would be copied.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Body<'a> {
+    Encoded(&'a [u8]),
+    Seats(&'a SeatHold<'a>),
+}
+
+impl Body<'_> {
+    /// The most that it takes in a message, in bytes.
+    pub(crate) fn max_bytes(self) -> usize {
+        match self {
+            Self::Encoded(bytes) => bytes.len(),
+            Self::Seats(hold) => hold.max_bytes(),
         }
     }
 }
@@ -89,15 +117,24 @@ pub(crate) struct Addition {
     pub(crate) resent: bool,
 }
 
-/// Appends one entry of `PipelineRequest.commands` with a body from [`Sendable::encode`]. Fields are in
-/// ascending order: so a node reads the commonest of them in the shortest way.
-pub(crate) fn put_command(added: Addition, body: &[u8], into: &mut Vec<u8>) {
-    let command = Nested::begin(COMMANDS_KEY, into);
-    put_number(TAG_KEY, added.tag.into(), into);
-    into.extend_from_slice(body);
-    put_number(TIMEOUT_KEY, added.timeout_ms.into(), into);
-    put_number(RESENT_KEY, added.resent.into(), into);
-    command.end(into);
+/// Appends one entry of `PipelineRequest.commands`. Fields are in ascending order: so a node reads the commonest of
+/// them in the shortest way.
+pub(crate) fn put_command(added: Addition, body: Body<'_>, into: &mut Vec<u8>) {
+    append(
+        into,
+        #[inline(always)]
+        move |into| {
+            let command = into.begin(COMMANDS_KEY);
+            into.number(TAG_KEY, added.tag.into());
+            match body {
+                Body::Encoded(bytes) => into.encoded(bytes),
+                Body::Seats(hold) => hold.write(into),
+            }
+            into.number(TIMEOUT_KEY, added.timeout_ms.into());
+            into.number(RESENT_KEY, added.resent.into());
+            into.end(command);
+        },
+    );
 }
 
 /// Requests are bytes that are encoded already.
@@ -167,10 +204,8 @@ mod tests {
         let commands = [(1, Command::Hold(hold)), (0x0fff_ffff, Command::Release(release))];
         let mut message = Vec::new();
         for (tag, command) in &commands {
-            let mut body = Vec::new();
-            Sendable::from(command).encode(&mut body);
             let added = Addition { tag: *tag, timeout_ms: 300, resent: *tag == 1 };
-            put_command(added, &body, &mut message);
+            Sendable::from(command).with_body(|body| put_command(added, body, &mut message));
         }
         let read = PipelineRequest::decode(message.as_slice()).unwrap();
         let expected = commands.map(|(tag, command)| PipelineCommand {
@@ -206,9 +241,9 @@ mod tests {
         };
         for sendable in [Sendable::from(&command), Sendable::from(&borrowed)] {
             for resent in [false, true] {
-                let (mut body, mut message) = (Vec::new(), Vec::new());
-                sendable.encode(&mut body);
-                put_command(Addition { tag: 9, timeout_ms: 300, resent }, &body, &mut message);
+                let mut message = Vec::new();
+                let added = Addition { tag: 9, timeout_ms: 300, resent };
+                sendable.with_body(|body| put_command(added, body, &mut message));
                 let commands = Commands::from(Bytes::from(message));
                 let read = commands.pieces().next().and_then(Result::ok).and_then(SeatHold::read);
                 let expected = SeatHold { tag: 9, timeout_ms: 300, resent, ..borrowed };

@@ -9,7 +9,7 @@ use actors::seat_map::{Class, Layout, Refusal, Taken};
 use actors::shard::ReadFailure;
 use proto::ids::{Legs, SeatNo};
 use proto::pb::{self, Code, LeaderHint, Problem};
-use proto::replies::ReplyWriter;
+use proto::replies::{ReplyWriter, SeatsTaken};
 
 use super::reply::Origin;
 
@@ -22,6 +22,7 @@ pub(super) fn legs_out(legs: Legs) -> pb::Legs {
     pb::Legs { from: legs.from().into(), to: legs.to().into() }
 }
 
+#[inline]
 pub(super) fn seat_name(layout: Option<&Layout>, seat: SeatNo) -> Cow<'_, str> {
     let named = layout.and_then(|layout| layout.seat(seat));
     named.map_or_else(|| seat.to_string().into(), |spec| Cow::Borrowed(&*spec.name))
@@ -146,17 +147,14 @@ pub(crate) fn put_taken(
     layout: Option<&Layout>,
     origin: Origin,
 ) {
-    let mut refusal = replies.seats_taken(tag);
-    for b in &*taken.blocking {
-        let legs = (b.legs.from().into(), b.legs.to().into());
-        refusal.blocking(&seat_name(layout, b.seat), legs, state(b.state));
-    }
-    refusal.retry_at_ms(taken.retry_at.map_or(0, |at| at.as_unix_ms()));
-    for &seat in &*taken.alternatives {
-        refusal.alternative(&seat_name(layout, seat));
-    }
+    let blocking = taken.blocking.iter().map(move |b| {
+        (seat_name(layout, b.seat), (b.legs.from().into(), b.legs.to().into()), state(b.state))
+    });
+    let retry_at_ms = taken.retry_at.map_or(0, |at| at.as_unix_ms());
+    let alternatives = taken.alternatives.iter().map(move |&seat| seat_name(layout, seat));
     let pb::Position { shard, index } = origin.wire();
-    refusal.end(shard, index);
+    let position = (shard, index);
+    replies.seats_taken(tag, SeatsTaken { blocking, retry_at_ms, alternatives, position });
 }
 
 /// What the system could not do. `hint` knows the leader's address.

@@ -66,7 +66,6 @@ fn held(reply: &[u8]) -> Option<HoldResponse> {
 mod tests {
     use super::super::answer::MAX_TAKEN_BYTES;
     use super::*;
-    use crate::fields::put_bytes;
     use crate::pb::{
         BlockingSeat, Code, LeaderHint, Legs, Position, Problem, ReleaseResponse, SeatState,
     };
@@ -101,6 +100,10 @@ mod tests {
             .zip(replies)
             .map(|(n, reply)| PipelineReply { tag: n * 300, reply: Some(reply) })
             .collect()
+    }
+
+    fn put_bytes(key: u64, bytes: &[u8], into: &mut Vec<u8>) {
+        crate::fields::append(into, |into| into.bytes(key, bytes));
     }
 
     /// As prost has it.

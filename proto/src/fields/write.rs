@@ -1,0 +1,265 @@
+//! Writing a message by hand.
+//!
+//! Whoever appends to a `Vec` field by field looks at its capacity and stores its length each time. Here room for a whole
+//! message is made once, and the place in it stays in a register. What does not fit is only counted, as by C's `snprintf`,
+//! and written again where there is enough.
+
+use super::{PAIR, two_digits};
+
+/// Room that [`append`] takes behind what is there, in bytes: nearly every command and every reply fits.
+pub const ROOM_BYTES: usize = 160;
+
+/// Bytes of a word. A number is written as a whole one, so that there has to be room for one more behind a message.
+const WORD_BYTES: usize = 8;
+
+/// Bits of a number whose digits fit a word.
+const WORD_BITS: usize = 7 * WORD_BYTES;
+
+/// The bit of each digit in a word that says that another follows.
+const CONTINUED: u64 = 0x8080_8080_8080_8080;
+
+/// Appends a number in base 128, the lowest digit first. Most have one digit.
+#[inline]
+pub fn put_varint(number: u64, into: &mut Vec<u8>) {
+    if number < 0x80 {
+        into.push(number as u8);
+    } else {
+        put_long_varint(number, into);
+    }
+}
+
+fn put_long_varint(number: u64, into: &mut Vec<u8>) {
+    if number >> WORD_BITS != 0 {
+        return prost::encoding::encode_varint(number, into);
+    }
+    let ((word, count), start) = (digits(number), into.len());
+    // As many bytes every time: that is one store, and no call.
+    into.extend_from_slice(&word.to_le_bytes());
+    into.truncate(start + count);
+}
+
+/// The digits of a number of up to [`WORD_BITS`], one a byte, the lowest first, and how many they are.
+#[inline(always)]
+fn digits(number: u64) -> (u64, usize) {
+    let more = (number | 1).ilog2() as usize / 7;
+    // All at once, by halves of halves.
+    let halves = number & 0x0fff_ffff | (number & 0x00ff_ffff_f000_0000) << 4;
+    let quarters = halves & 0x0000_3fff_0000_3fff | (halves & 0x0fff_c000_0fff_c000) << 2;
+    let spread = quarters & 0x007f_007f_007f_007f | (quarters & 0x3f80_3f80_3f80_3f80) << 1;
+    (spread | CONTINUED & ((1 << (8 * more)) - 1), 1 + more)
+}
+
+/// Appends the fields that `write` writes. It is called once more where they are more than fit [`ROOM_BYTES`], and has to
+/// write the same then.
+#[inline(always)]
+pub fn append(into: &mut Vec<u8>, write: impl Fn(&mut Writer<'_>)) {
+    let start = into.len();
+    into.extend_from_slice(&[0; ROOM_BYTES]);
+    let mut writer = Writer { room: &mut into[start..][..ROOM_BYTES], at: 0 };
+    write(&mut writer);
+    let length = writer.at;
+    if length + WORD_BYTES > ROOM_BYTES {
+        into.resize(start + length + WORD_BYTES, 0);
+        write_again(&mut into[start..], write);
+    }
+    into.truncate(start + length);
+}
+
+#[cold]
+#[inline(never)]
+fn write_again(room: &mut [u8], write: impl Fn(&mut Writer<'_>)) {
+    let mut writer = Writer { room, at: 0 };
+    write(&mut writer);
+    assert_eq!(writer.at + WORD_BYTES, writer.room.len(), "the same is written twice");
+}
+
+/// Writes fields, one behind the other: see [`append`].
+#[derive(Debug)]
+pub struct Writer<'a> {
+    room: &'a mut [u8],
+    /// Where the next byte belongs; it may be beyond the room.
+    at: usize,
+}
+
+/// A message within another one that is being written. Its length is filled in at its end: it nearly always takes one
+/// byte, and nobody has to count ahead.
+#[derive(Debug)]
+#[must_use = "it has no length until it is ended"]
+pub struct Nested {
+    /// Where its fields begin.
+    start: usize,
+}
+
+impl Writer<'_> {
+    /// A number with its key; nothing where it is zero.
+    #[inline(always)]
+    pub fn number(&mut self, key: u64, number: u64) {
+        if number != 0 {
+            self.head(key, number);
+        }
+    }
+
+    /// Bytes with their key; nothing where there are none.
+    #[inline(always)]
+    pub(crate) fn bytes(&mut self, key: u64, bytes: &[u8]) {
+        if !bytes.is_empty() {
+            self.element(key, bytes);
+        }
+    }
+
+    /// An element of a list with its key, also an empty one.
+    #[inline(always)]
+    pub(crate) fn element(&mut self, key: u64, bytes: &[u8]) {
+        self.head(key, bytes.len() as u64);
+        self.encoded(bytes);
+    }
+
+    /// A message of two numbers with its key.
+    #[inline(always)]
+    pub(crate) fn pair(&mut self, key: u64, (first, second): (u64, u64)) {
+        let pair = self.begin(key);
+        self.number(PAIR.0, first);
+        self.number(PAIR.1, second);
+        self.end(pair);
+    }
+
+    /// Bytes as they are, such as fields that prost has encoded.
+    #[inline(always)]
+    pub fn encoded(&mut self, bytes: &[u8]) {
+        if let Some(room) = self.room.get_mut(self.at..self.at + bytes.len()) {
+            room.copy_from_slice(bytes);
+        }
+        self.at += bytes.len();
+    }
+
+    /// The key of a message. What is written from now on are its fields.
+    #[inline(always)]
+    pub fn begin(&mut self, key: u64) -> Nested {
+        self.head(key, 0);
+        Nested { start: self.at }
+    }
+
+    /// Ends a message, after those that were begun within it.
+    #[inline(always)]
+    pub fn end(&mut self, Nested { start }: Nested) {
+        let length = self.at - start;
+        if length >= 0x80 {
+            self.at += put_long_length(self.room, start, length);
+        } else if let Some(digit) = self.room.get_mut(start - 1) {
+            *digit = length as u8;
+        }
+    }
+
+    /// A key, and a number or a length.
+    #[inline(always)]
+    fn head(&mut self, key: u64, number: u64) {
+        if key < 0x80 && number < 0x80 {
+            return self.encoded(&[key as u8, number as u8]);
+        }
+        self.varint(key);
+        self.varint(number);
+    }
+
+    #[inline(always)]
+    fn varint(&mut self, mut number: u64) {
+        if number >> WORD_BITS != 0 {
+            self.encoded(&(digits(number & ((1 << WORD_BITS) - 1)).0 | CONTINUED).to_le_bytes());
+            number >>= WORD_BITS;
+        }
+        match number {
+            ..0x80 => self.encoded(&[number as u8]),
+            0x80..0x4000 => self.encoded(&two_digits(number)),
+            _ => {
+                let (word, count) = digits(number);
+                self.encoded(&word.to_le_bytes());
+                self.at -= WORD_BYTES - count;
+            }
+        }
+    }
+}
+
+/// Moves the fields at `start` behind a length of several bytes; says by how many. It borrows no [`Writer`], so that
+/// those stay in registers.
+#[cold]
+fn put_long_length(room: &mut [u8], start: usize, length: usize) -> usize {
+    let (word, count) = digits(length as u64);
+    if let Some(message) = room.get_mut(start - 1..start - 1 + count + length) {
+        message.copy_within(1..=length, count);
+        message[..count].copy_from_slice(&word.to_le_bytes()[..count]);
+    }
+    count - 1
+}
+
+#[cfg(test)]
+mod tests {
+    use prost::encoding::{bytes, encode_varint, uint64};
+
+    use super::super::Fields;
+    use super::*;
+
+    /// What is appended behind a byte that was there.
+    fn written(write: impl Fn(&mut Writer<'_>)) -> Vec<u8> {
+        let mut all = vec![7];
+        append(&mut all, write);
+        assert_eq!(all.remove(0), 7);
+        all
+    }
+
+    fn edges() -> impl Iterator<Item = u64> {
+        (0..64).flat_map(|bit| [(1 << bit) - 1, 1 << bit, u64::MAX >> bit])
+    }
+
+    #[test]
+    fn a_number_is_written_as_prost_writes_it() {
+        for number in edges() {
+            let (mut ours, mut theirs) = (vec![7], vec![7]);
+            put_varint(number, &mut ours);
+            encode_varint(number, &mut theirs);
+            assert_eq!(ours, theirs, "{number}");
+            assert_eq!(written(|writer| writer.varint(number)), theirs[1..], "{number}");
+            assert_eq!(Fields::of(&ours[1..]).varint(), Some(number));
+            // The next one is not read along with it.
+            ours.extend([0xff; 9]);
+            let mut fields = Fields::of(&ours[1..]);
+            assert_eq!((fields.varint(), fields.rest.len()), (Some(number), 9));
+        }
+    }
+
+    #[test]
+    fn a_field_is_written_as_prost_writes_it_and_found_under_its_key_only() {
+        for field in [1, 15, 16, 17, 2_047] {
+            for number in [1, 127, 128, 16_383, 16_384, u64::MAX] {
+                let (key, mut theirs) = (u64::from(field) << 3, Vec::new());
+                let ours = written(|writer| writer.number(key, number));
+                uint64::encode(field, &number, &mut theirs);
+                assert_eq!(ours, theirs);
+                let mut fields = Fields::of(&ours);
+                assert_eq!((fields.number(key ^ 0x100), fields.end()), (Some(0), None));
+                assert_eq!((fields.number(key), fields.end()), (Some(number), Some(())));
+            }
+        }
+    }
+
+    /// A number of each length ends at each place around the end of the room, too.
+    #[test]
+    fn messages_within_each_other_get_their_lengths_however_long_they_are() {
+        let short = (0..2 * ROOM_BYTES).flat_map(|length| (0..10).map(move |more| (length, more)));
+        for (length, more) in short.chain((16_365..16_390).chain([1 << 21]).map(|long| (long, 0))) {
+            let content: Vec<u8> = (0..length).map(|at| at as u8).collect();
+            let number = 1 << (7 * more);
+            let ours = written(|writer| {
+                let outer = writer.begin(1 << 3 | 2);
+                let inner = writer.begin(16 << 3 | 2);
+                writer.encoded(&content);
+                writer.end(inner);
+                writer.number(17 << 3, number);
+                writer.end(outer);
+            });
+            let (mut inner, mut theirs) = (Vec::new(), Vec::new());
+            bytes::encode(16, &content, &mut inner);
+            uint64::encode(17, &number, &mut inner);
+            bytes::encode(1, &inner, &mut theirs);
+            assert!(ours == theirs, "{length} bytes and {number}");
+        }
+    }
+}
