@@ -140,7 +140,7 @@ const FLOOD: u32 = 3 * PIPELINE_WINDOW as u32;
 /// would take if anything of them piled up, far more than what allocators keep.
 const FLOOD_MEMORY_BYTES: u64 = 512 << 20;
 
-/// Sends a flood in one message; gives how many commands were refused for want of room.
+/// Sends a flood in one message; gives how many commands were refused for want of room in the window.
 async fn flood(cluster: &Cluster, node: u64) -> usize {
     let command = |tag| pb::PipelineCommand {
         tag,
@@ -158,7 +158,7 @@ async fn flood(cluster: &Cluster, node: u64) -> usize {
             if let Some(Reply::Problem(problem)) = reply.reply
                 && problem.code() == Code::Overloaded
             {
-                overloaded += 1;
+                overloaded += usize::from(problem.message.contains("of this stream"));
                 assert!(problem.retry_after_ms > 0);
             }
         }
@@ -177,7 +177,8 @@ async fn a_flood_is_answered_to_the_last_command() {
     let cluster = Cluster::start().await;
     cluster.open("trip", 8).await;
     let before = resident_bytes(&cluster).await;
-    assert!(flood(&cluster, 1).await > 0, "what is beyond the window is refused");
+    let beyond = FLOOD as usize - PIPELINE_WINDOW;
+    assert_eq!(flood(&cluster, 1).await, beyond, "what is beyond the window is refused");
     // Of all nodes at once, for one of them leads.
     tokio::join!(flood(&cluster, 1), flood(&cluster, 2), flood(&cluster, 3));
     let after = resident_bytes(&cluster).await;

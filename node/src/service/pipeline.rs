@@ -74,18 +74,19 @@ fn shard_id(number: usize) -> ShardId {
     ShardId::new(u32::try_from(number).expect("shards are bounded by the config"))
 }
 
-/// Commands of a stream that wait for their answers: never more than [`PIPELINE_WINDOW`].
+/// Commands of a stream that wait for their answers: never more than [`PIPELINE_WINDOW`]. Only the stream's reader lets
+/// any in, so that room which it has seen stays until it does.
 #[derive(Default)]
 struct Window(AtomicUsize);
 
 impl Window {
-    /// Lets a command in, if there is room.
-    fn enter(&self) -> bool {
-        let room = self.0.fetch_add(1, Ordering::Relaxed) < PIPELINE_WINDOW;
-        if !room {
-            self.0.fetch_sub(1, Ordering::Relaxed);
-        }
-        room
+    /// How many more may be let in.
+    fn room(&self) -> usize {
+        PIPELINE_WINDOW - self.0.load(Ordering::Relaxed)
+    }
+
+    fn enter(&self, commands: usize) {
+        self.0.fetch_add(commands, Ordering::Relaxed);
     }
 
     fn leave(&self, commands: usize) {
@@ -121,6 +122,8 @@ struct Intake {
     sample: Option<Instant>,
     /// Commands that a shard will probably get.
     usual: usize,
+    /// How many were let in. They enter the window together.
+    count: usize,
     /// Those that were let in.
     by_shard: BTreeMap<ShardId, Vec<Ask>>,
     /// The answers to the others.
@@ -157,6 +160,7 @@ impl Reader {
             sample: Some(Instant::now()),
             // No more than the window are let in.
             usual: commands.usual_count().min(PIPELINE_WINDOW) / self.shards.count().max(1),
+            count: 0,
             by_shard: BTreeMap::new(),
             refused: Vec::new(),
         };
@@ -167,10 +171,8 @@ impl Reader {
                 |command| self.take(command, &mut intake),
             )
         });
-        if let Err(error) = read {
-            self.in_flight.leave(intake.by_shard.values().map(Vec::len).sum());
-            return Err(unreadable(&error).into_status());
-        }
+        read.map_err(|error| unreadable(&error).into_status())?;
+        self.in_flight.enter(intake.count);
         for (shard, asks) in intake.by_shard {
             if let Some(shard) = self.shards.get(shard.get()) {
                 shard.handle.admit(asks);
@@ -213,7 +215,7 @@ impl Reader {
         if met == Some(Met::Overloaded) {
             return Err(overloaded().into());
         }
-        if !self.in_flight.enter() {
+        if intake.count >= self.in_flight.room() {
             self.traffic.window_refused();
             if let Some(hold) = hold {
                 line::replied(hold, Failure::Overloaded.code());
@@ -226,6 +228,7 @@ impl Reader {
                 )
             }));
         }
+        intake.count += 1;
         let shard = self.shards.of(&routed.trip).handle.shard();
         if let Some(hold) = hold {
             line::routed(hold, routed, shard);
@@ -320,22 +323,6 @@ mod tests {
     use super::*;
     use crate::clock::SystemClock;
     use futures::FutureExt as _;
-
-    #[test]
-    fn no_more_commands_wait_than_the_window_has_room_for() {
-        let window = Window::default();
-        let enter = || (0..PIPELINE_WINDOW).filter(|_| window.enter()).count();
-        let entered: usize = std::thread::scope(|scope| {
-            let threads: Vec<_> = (0..4).map(|_| scope.spawn(enter)).collect();
-            threads.into_iter().map(|thread| thread.join().unwrap()).sum()
-        });
-        assert!(entered <= PIPELINE_WINDOW, "{entered}");
-        while window.enter() {}
-        window.leave(3);
-        assert_eq!((0..10).filter(|_| window.enter()).count(), 3);
-        window.leave(PIPELINE_WINDOW);
-        assert!(window.is_empty());
-    }
 
     #[test]
     fn a_client_that_reads_no_refusals_is_not_read_any_further() {
