@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
 use crate::lane::{Answer, Lane};
-use crate::pace::{self, Metronome};
+use crate::pace::{self, Metronome, nanos};
 use crate::work::{Ask, Asks, Kind, Workload};
 
 /// Latencies are told apart up to this, in nanoseconds.
@@ -154,8 +154,8 @@ impl Measured {
         Duration::from_nanos(self.latency_ns.value_at_quantile(quantile))
     }
 
-    /// Counts so many equal answers that took equally long.
-    fn note(&mut self, answer: Answer, count: u64, latency: Duration, slice: Option<usize>) {
+    /// Counts so many equal answers that took equally long, in nanoseconds.
+    fn note(&mut self, answer: Answer, count: u64, ns: u64, slice: Option<usize>) {
         match answer {
             Answer::Held => self.held += count,
             Answer::Taken => self.taken += count,
@@ -165,7 +165,6 @@ impl Measured {
                 return;
             }
         }
-        let ns = u64::try_from(latency.as_nanos()).unwrap_or(MAX_LATENCY_NS);
         self.latency_ns.saturating_record_n(ns.max(1), count);
         if let Some(slice) = slice {
             let slice = self.slice(slice);
@@ -295,18 +294,20 @@ impl Course {
     ) -> impl Future<Output = io::Result<(Measured, L)>> + Send + use<L> {
         let course = *self;
         async move {
-            let (from, end) = (begin + course.warmup, begin + course.warmup + course.duration);
+            // All moments are nanoseconds from the beginning.
+            let clock = || nanos(begin.elapsed());
+            let (from, end) = (nanos(course.warmup), nanos(course.warmup + course.duration));
             let mut measured = Measured::nothing();
             let mut idle: Vec<u32> = (0..course.depth).rev().collect();
-            let mut asked = vec![(begin, Ask::default()); course.depth as usize];
+            let mut asked = vec![(0, Ask::default()); course.depth as usize];
             let (mut answers, mut sold_out, mut last) = (Vec::new(), false, from);
             loop {
-                let now = Instant::now();
+                let now = clock();
                 while !sold_out && !idle.is_empty() {
                     let since = match &mut pace {
                         None if now < end => now,
                         None => break,
-                        Some((arrivals, _)) => match arrivals.due(now.min(end)) {
+                        Some((arrivals, _)) => match arrivals.due_ns(now.min(end)) {
                             Some(arrived) => arrived,
                             None => break,
                         },
@@ -325,9 +326,9 @@ impl Course {
                     break;
                 }
                 if let Some((arrivals, _)) = &mut pace
-                    && now >= end + MAX_DRAIN
+                    && now >= end.saturating_add(nanos(MAX_DRAIN))
                 {
-                    let unasked = std::iter::from_fn(|| arrivals.due(end)).count();
+                    let unasked = std::iter::from_fn(|| arrivals.due_ns(end)).count();
                     measured.failed += (waiting + unasked) as u64;
                     break;
                 }
@@ -339,8 +340,9 @@ impl Course {
                         () = tick.notified() => {}
                     },
                 }
-                let now = Instant::now();
-                let (in_time, slice) = (now >= from && now < end, course.slice_at(now - from));
+                let now = clock();
+                let in_time = now >= from && now < end;
+                let slice = course.slice_at(Duration::from_nanos(now.saturating_sub(from)));
                 let kind = |&(token, answer): &(u32, Answer)| (asked[token as usize].0, answer);
                 for alike in answers.chunk_by(|a, b| kind(a) == kind(b)) {
                     let (since, answer) = kind(&alike[0]);
@@ -373,7 +375,7 @@ impl Course {
                 }
             }
             let until = if sold_out { last.min(end) } else { end };
-            measured.time = (until - from).max(Duration::from_nanos(1));
+            measured.time = Duration::from_nanos((until - from).max(1));
             measured.sold_out = sold_out;
             Ok((measured, lane))
         }

@@ -19,8 +19,10 @@ const ARRIVALS_PER_TICK: f64 = 25.0;
 /// One worker's arrivals: a Poisson process.
 #[derive(Debug)]
 pub struct Arrivals {
-    next: Instant,
-    mean: Duration,
+    start: Instant,
+    /// When the next one comes, in nanoseconds from the start.
+    next_ns: f64,
+    mean_ns: f64,
     rng: SmallRng,
 }
 
@@ -28,26 +30,30 @@ impl Arrivals {
     /// So many arrivals a second from `start` on.
     #[must_use]
     pub fn new(start: Instant, per_second: f64, seed: u64) -> Self {
-        let mean = Duration::from_secs_f64(1.0 / per_second);
-        Self { next: start, mean, rng: SmallRng::seed_from_u64(seed) }
-    }
-
-    /// How long it is from `now` until the next.
-    #[must_use]
-    pub fn rest(&self, now: Instant) -> Duration {
-        self.next.saturating_duration_since(now)
+        Self { start, next_ns: 0.0, mean_ns: 1e9 / per_second, rng: SmallRng::seed_from_u64(seed) }
     }
 
     /// The intended moment of an arrival that is due at `now`; call until there is none.
     pub fn due(&mut self, now: Instant) -> Option<Instant> {
-        if self.next > now {
+        let intended_ns = self.due_ns(nanos(now.checked_duration_since(self.start)?))?;
+        Some(self.start + Duration::from_nanos(intended_ns))
+    }
+
+    /// As [`Arrivals::due`], in nanoseconds from the start, which are much cheaper to reckon with.
+    pub(crate) fn due_ns(&mut self, now_ns: u64) -> Option<u64> {
+        let intended_ns = self.next_ns as u64;
+        if intended_ns > now_ns {
             return None;
         }
-        let intended = self.next;
         let even: f64 = self.rng.random();
-        self.next += self.mean.mul_f64(-(1.0 - even).ln());
-        Some(intended)
+        self.next_ns -= self.mean_ns * (1.0 - even).ln();
+        Some(intended_ns)
     }
+}
+
+/// A time in nanoseconds, up to some 584 years.
+pub(crate) fn nanos(time: Duration) -> u64 {
+    u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
 }
 
 /// A thread that wakes workers at every tick.

@@ -21,7 +21,8 @@ pub struct PipelineLane {
     flying: Vec<Option<Flying>>,
     /// The hold that each token had last.
     holds: Vec<HoldId>,
-    waiting: Vec<u32>,
+    /// What has yet to be sent, in the order in which it was asked.
+    waiting: VecDeque<u32>,
     /// What is asked again only after a while; in the order in which it was put off.
     put_off: VecDeque<(tokio::time::Instant, u32)>,
     done: Vec<Completion>,
@@ -56,15 +57,15 @@ impl Lane for PipelineLane {
             }
         };
         self.flying[token as usize] = Some(Flying { what, troubled_since: None });
-        self.waiting.push(token);
+        self.waiting.push_back(token);
     }
 
     async fn answers(&mut self, into: &mut Vec<(u32, Answer)>) -> io::Result<()> {
         let before = into.len();
         while into.len() == before {
-            while let Some(&token) = self.waiting.last() {
+            while let Some(&token) = self.waiting.front() {
                 self.send(token).await;
-                self.waiting.pop();
+                self.waiting.pop_front();
             }
             self.wait().await;
             let mut done = std::mem::take(&mut self.done);
@@ -85,7 +86,7 @@ impl PipelineLane {
             epoch,
             flying: (0..depth).map(|_| None).collect(),
             holds: (0..depth).map(|_| new_hold_id()).collect(),
-            waiting: Vec::new(),
+            waiting: VecDeque::new(),
             put_off: VecDeque::new(),
             done: Vec::new(),
             words: Words::default(),
@@ -103,7 +104,7 @@ impl PipelineLane {
             () = self.lane.completed(&mut self.done), if any => {}
             () = tokio::time::sleep_until(due) => {
                 self.put_off.pop_front();
-                self.waiting.push(token);
+                self.waiting.push_back(token);
             }
         }
     }
@@ -126,7 +127,7 @@ impl PipelineLane {
             Advice::Again { after, .. } if !after.is_zero() => {
                 self.put_off.push_back((tokio::time::Instant::now() + after, token));
             }
-            _ => self.waiting.push(token),
+            _ => self.waiting.push_back(token),
         }
     }
 
