@@ -11,6 +11,7 @@
 
 use bytes::{BufMut as _, Bytes};
 
+use crate::fetch::{fetch_to_read, fetch_to_write};
 use crate::ids::{Timestamp, TripId, text_of};
 use crate::seat_map::Command;
 use crate::seat_map::codec::{self, Layouts};
@@ -44,6 +45,7 @@ impl EntryWriter {
 
     /// Adds a command; gives the bytes that it takes. A layout goes along as `layouts` says.
     pub(crate) fn push(&mut self, trip: &TripId, command: &Command, layouts: Layouts) -> usize {
+        fetch_to_write(&self.bytes);
         let before = self.bytes.len();
         let id = trip.as_str().as_bytes();
         self.bytes.put_u16_le(u16::try_from(id.len()).expect("a trip id is at most 128 bytes"));
@@ -166,6 +168,7 @@ impl<'a> EntryReader<'a> {
             };
         }
         self.left -= 1;
+        fetch_to_read(self.rest);
         let cut = || BadEntry("a command is cut off");
         let (length, rest) = self.rest.split_first_chunk::<2>().ok_or_else(cut)?;
         let (trip, rest) =

@@ -38,6 +38,33 @@ pub(crate) fn fetch_first<T>(value: *const T, bytes: usize) {
     }
 }
 
+/// For who reads a list in its order: asks for what it will have read [`AHEAD_BYTES`] later. `rest` has yet to be read, and a
+/// step takes up to two lines. A processor does that by itself only while little else is fetched.
+#[inline(always)]
+pub(crate) fn fetch_to_read<T>(rest: &[T]) {
+    if size_of_val(rest) > AHEAD_BYTES {
+        fetch_ahead(rest.as_ptr().cast());
+    }
+}
+
+/// As [`fetch_to_read`], for who appends to a list. Nothing waits for a write to memory that is far away, until something
+/// that was written after it is read in other pieces.
+#[inline(always)]
+pub(crate) fn fetch_to_write<T>(list: &Vec<T>) {
+    if (list.capacity() - list.len()) * size_of::<T>() > AHEAD_BYTES {
+        fetch_ahead(list.as_ptr_range().end.cast());
+    }
+}
+
+#[inline(always)]
+fn fetch_ahead(place: *const u8) {
+    fetch_at(place.wrapping_add(AHEAD_BYTES));
+    fetch_at(place.wrapping_add(AHEAD_BYTES + LINE_BYTES));
+}
+
+/// How far ahead a list is fetched: a window of commands of the log, which are looked at in one go (`shard/finder.rs`).
+const AHEAD_BYTES: usize = 3 << 10;
+
 /// Bytes of a cache line on the machines that there are.
 pub(crate) const LINE_BYTES: usize = 64;
 

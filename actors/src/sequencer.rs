@@ -6,6 +6,7 @@ use bytes::Bytes;
 
 use crate::ask::{Failure, Waiter};
 use crate::entry::{self, EntryWriter};
+use crate::fetch::fetch_to_write;
 use crate::ids::{Timestamp, TripId};
 use crate::limits::{
     BUSY_COMMANDS, LARGE_ENTRY_COMMANDS, MAX_COMMAND_BYTES, MAX_ENTRIES_IN_FLIGHT, MAX_ENTRY_BYTES,
@@ -113,6 +114,7 @@ impl Sequencer {
             return Err((waiter, Failure::TooLarge));
         }
         filling.waiters.push(waiter);
+        fetch_to_write(&filling.waiters);
         self.waiting += 1;
         self.waiting_bytes += bytes;
         Ok(())

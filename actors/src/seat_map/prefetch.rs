@@ -20,6 +20,8 @@ pub enum Coming<'a> {
     Hold(&'a PlainHold),
     /// Any other command.
     Command(&'a Command),
+    /// Any command that is only checked: it makes no record.
+    Check(&'a Command),
 }
 
 /// What is asked for after [`SeatMap::prefetch`], in this order, of the holds that a command is about or that expire
@@ -48,13 +50,15 @@ impl SeatMap {
                 hold.places.seats().iter().for_each(|&seat| self.prefetch_seat(seat, hold.legs));
                 self.prefetch_new_record();
             }
-            Coming::Command(command) => {
+            Coming::Command(command) | Coming::Check(command) => {
                 self.registry.prefetch(command.id);
                 if let Some(hold) = hold_of(&command.body) {
                     self.registry.prefetch(hold.into());
                 } else if let CommandBody::Hold(hold) = &command.body {
                     self.prefetch_seats(&hold.seats, &hold.legs);
-                    self.prefetch_new_record();
+                    if matches!(coming, Coming::Command(_)) {
+                        self.prefetch_new_record();
+                    }
                 }
             }
         }
@@ -155,7 +159,7 @@ impl Coming<'_> {
     fn about(self) -> Option<HoldId> {
         match self {
             Self::Hold(_) => None,
-            Self::Command(command) => hold_of(&command.body),
+            Self::Command(command) | Self::Check(command) => hold_of(&command.body),
         }
     }
 }

@@ -5,6 +5,7 @@ use raft::mutant::{Mutant, planted};
 use super::Shard;
 use super::prefetch::{PREFETCH_WINDOW, find_trips};
 use crate::ask::{Answer, Ask, Failure, Waiter};
+use crate::fetch::fetch_whole;
 use crate::ids::{Legs, LogPosition, Timestamp, TripId};
 use crate::line;
 use crate::measures::{UNKNOWN, kind};
@@ -73,7 +74,11 @@ impl Shard {
             if asked.iter().any(Option::is_some) {
                 self.fetch_trips(window.map(|ask| &ask.command), &asked);
             }
-            for (ask, number) in asks.by_ref().take(PREFETCH_WINDOW).zip(numbers) {
+            for number in numbers {
+                if let Some(ask) = asks.as_slice().get(PREFETCH_WINDOW) {
+                    fetch_whole(ask);
+                }
+                let Some(ask) = asks.next() else { break };
                 self.admit_one(&turn, ask, number);
             }
         }

@@ -13,6 +13,7 @@ use crate::ask::{Answer, Failure, Waiter};
 use crate::directory::{Load, Slot};
 use crate::entry::{EntryReader, Kind};
 use crate::expiry::Expiry;
+use crate::fetch::fetch_to_read;
 use crate::ids::{LogIndex, LogPosition, Timestamp, TripId};
 use crate::line::{self, hold_of};
 use crate::measures::{HOLD, kind};
@@ -66,6 +67,7 @@ impl Shard {
             let position = LogPosition::new(LogIndex::new(entry.index), slot);
             slot += 1;
             let mut waiter = waiters.next().flatten();
+            fetch_to_read(waiters.as_slice());
             let command = match command {
                 Logged::Hold(hold) => {
                     if let Some(number) = *number

@@ -53,7 +53,7 @@ impl Shard {
         // The first lines right behind each other, so that their pages are looked for together.
         trips.into_iter().flatten().for_each(fetch);
         trips.into_iter().flatten().for_each(Trip::prefetch);
-        let all = trips.iter().zip(commands.map(Coming::Command));
+        let all = trips.iter().zip(commands.map(Coming::Check));
         let active = all.filter_map(|(trip, coming)| Some(((*trip)?.map(), coming)));
         // A check lets nothing expire.
         let at = Timestamp::default();
