@@ -51,7 +51,13 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
     let config = read_config(&args.config)?;
     allow_all_files();
     node::telemetry::start_logging(&config.telemetry);
-    memory::reserve(args.reserve_mib.unwrap_or(*config.memory.reserve_mib.get_ref()));
+    memory::reserve(args.reserve_mib.unwrap_or(*config.memory.reserve_mib.get_ref())).map_err(
+        |error| {
+            let failure =
+                Failure::with_exit(Exit::Failed, format!("memory.reserve_mib: no thread: {error}"));
+            failure.hint("a node needs more threads than it is allowed: see `ulimit -u`")
+        },
+    )?;
     let awake = *config.processor.awake.get_ref();
     let _awake = awake.then(|| keep_awake("processor.awake")).transpose()?;
     let started = Node::start(&config, args.id, &args.data_dir).await;
