@@ -109,6 +109,8 @@ fn keep_what_is_freed() {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Instant;
+
     use super::*;
 
     fn field(file: &str, place: usize) -> usize {
@@ -124,6 +126,17 @@ mod tests {
         taken.push(touched(Vec::with_capacity(STEP_BYTES)));
         // Even in large pages a step has sixteen.
         faults() - before >= 8
+    }
+
+    fn a_thread_keeps_the_margin() -> bool {
+        let threads = std::fs::read_dir("/proc/self/task").expect("this is Linux").flatten();
+        // Those of other tests end meanwhile.
+        let mut stats =
+            threads.filter_map(|task| std::fs::read_to_string(task.path().join("stat")).ok());
+        stats.any(|stat| {
+            stat.split_once(" (margin) ")
+                .is_some_and(|(_, fields)| fields.split(' ').nth(16) == Some("19"))
+        })
     }
 
     // One test: the allocator is the whole process's.
@@ -150,5 +163,13 @@ mod tests {
         let before = resident();
         (0..100).for_each(|_| margin.renew());
         assert!(resident() < before + 4 * STEP_BYTES, "a margin grows by itself");
+
+        drop(taken);
+        reserve(MARGIN_FROM_MIB).expect("a thread can be started");
+        let deadline = Instant::now() + Duration::from_secs(30);
+        while !a_thread_keeps_the_margin() {
+            assert!(Instant::now() < deadline, "no thread keeps the margin and gives way");
+            thread::yield_now();
+        }
     }
 }
