@@ -8,6 +8,7 @@
 mod admin;
 pub mod clock;
 pub mod config;
+mod connection;
 mod detours;
 mod drain;
 mod faults;

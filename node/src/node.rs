@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use actors::clock::Clock;
 use actors::machine::ShardMachine;
 use actors::shard::{ShardHandle, ShardSettings};
+use futures::TryStreamExt as _;
 use futures::future::BoxFuture;
 use proto::ids::{NodeId, ShardId, TripId};
 use proto::limits::{CONNECTION_WINDOW_BYTES, FRAME_BYTES, STREAM_WINDOW_BYTES};
@@ -29,6 +30,7 @@ use tracing::{info, warn};
 
 use crate::clock::SystemClock;
 use crate::config::Config;
+use crate::connection::Connection;
 use crate::detours::Detours;
 use crate::faults::{Faults, Token};
 use crate::identity::Identity;
@@ -393,7 +395,7 @@ fn serve(
     let address = at.address;
     let _entered = on.enter();
     // `Server::tcp_nodelay` does not reach sockets that come from outside: it is set here.
-    let incoming = TcpIncoming::from(at.listen()?).with_nodelay(Some(true));
+    let incoming = TcpIncoming::from(at.listen()?).with_nodelay(Some(true)).map_ok(Connection::new);
     let served = async move {
         let served = services.serve_with_incoming_shutdown(incoming, closed(closing)).await;
         if let Err(error) = served {

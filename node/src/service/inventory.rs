@@ -18,6 +18,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::answers::{One, encode};
 use super::{line, pipeline};
+use crate::connection::OpenCall;
 use crate::faults::{self, LONGEST_SILENCE, Met};
 use crate::status::NodeState;
 use crate::wire::question::{self, Look, Question};
@@ -36,9 +37,12 @@ impl InventoryService {
         Self { node }
     }
 
-    /// Sends a command to its trip and waits for the answer. `resent`: see [`Ask`].
-    async fn ask(&self, wire: Wire, resent: bool) -> Result<Reply, Status> {
+    /// Sends a command to its trip and waits for the answer.
+    async fn ask(&self, mut request: Request<Wire>) -> Result<Reply, Status> {
         let came = Instant::now();
+        let open = OpenCall::of(&mut request);
+        debug_assert!(open.is_some(), "a caller comes over a `Connection`");
+        let (resent, wire) = (is_resent(&request), request.into_inner());
         let routed = wire::route(wire).map_err(Problem::into_status)?;
         let hold = if is_followed() { line::arrived(&routed) } else { None };
         let met = self.node.faults.meet(&routed);
@@ -114,8 +118,7 @@ macro_rules! unary {
             Self: 'async_trait,
         {
             Box::pin(async move {
-                let resent = is_resent(&request);
-                match self.ask(Wire::$wire(request.into_inner().into()), resent).await? {
+                match self.ask(request.map(|body| Wire::$wire(body.into()))).await? {
                     Reply::$reply(response) => Ok(Response::new(response)),
                     _ => Err(mixed_up()),
                 }
@@ -147,8 +150,7 @@ impl Inventory for InventoryService {
         &self,
         request: Request<pb::HoldBestRequest>,
     ) -> Result<Response<pb::HoldBestResponse>, Status> {
-        let resent = is_resent(&request);
-        match self.ask(Wire::HoldBest(request.into_inner()), resent).await? {
+        match self.ask(request.map(Wire::HoldBest)).await? {
             Reply::Held(held) => Ok(Response::new(pb::HoldBestResponse { held: Some(held) })),
             _ => Err(mixed_up()),
         }
@@ -158,8 +160,7 @@ impl Inventory for InventoryService {
         &self,
         request: Request<pb::HoldQuantityRequest>,
     ) -> Result<Response<pb::HoldQuantityResponse>, Status> {
-        let resent = is_resent(&request);
-        match self.ask(Wire::HoldQuantity(request.into_inner()), resent).await? {
+        match self.ask(request.map(Wire::HoldQuantity)).await? {
             Reply::Held(held) => Ok(Response::new(pb::HoldQuantityResponse { held: Some(held) })),
             _ => Err(mixed_up()),
         }
@@ -169,9 +170,9 @@ impl Inventory for InventoryService {
         &self,
         request: Request<Streaming<pb::OpenTripStreamRequest>>,
     ) -> Result<Response<pb::OpenTripStreamResponse>, Status> {
-        let resent = is_resent(&request);
-        let trip = gather_trip(request.into_inner()).await?;
-        match self.ask(Wire::OpenTrip(trip.into()), resent).await? {
+        let (metadata, extensions, parts) = request.into_parts();
+        let trip = Wire::OpenTrip(gather_trip(parts).await?.into());
+        match self.ask(Request::from_parts(metadata, extensions, trip)).await? {
             Reply::Opened(opened) => {
                 Ok(Response::new(pb::OpenTripStreamResponse { opened: Some(opened) }))
             }
