@@ -62,6 +62,7 @@ mod unanswered;
 mod watch;
 mod wire_layout;
 
+pub use proto::hold_end::{Ending, HoldEnd};
 pub use proto::seat_hold::{SeatHold, pack_seats};
 pub use proto::{code, ids, pb};
 

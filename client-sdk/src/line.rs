@@ -37,7 +37,7 @@ fn trace_offer(shard: ShardId, command: Sendable<'_>) {
         What::Any(Command::Hold(hold)) => (&hold.hold_id[..], hold.trip_id.as_str()),
         What::Any(Command::HoldBest(hold)) => (&hold.hold_id[..], hold.trip_id.as_str()),
         What::Any(Command::HoldQuantity(hold)) => (&hold.hold_id[..], hold.trip_id.as_str()),
-        What::Any(_) => return,
+        What::Any(_) | What::End(_) => return,
     };
     // One that is not valid is refused by the node.
     if let Ok(hold) = HoldId::from_slice(hold) {

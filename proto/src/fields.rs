@@ -110,6 +110,17 @@ fn long_varint(mut bytes: &[u8]) -> Option<(u64, &[u8])> {
     Some((decode_varint(&mut bytes).ok()?, bytes))
 }
 
+/// A message cut off at each byte, and with each bit flipped.
+#[cfg(test)]
+pub(crate) fn damaged(bytes: &[u8]) -> impl Iterator<Item = Vec<u8>> {
+    let ends = (0..bytes.len()).map(|end| bytes[..end].to_vec());
+    ends.chain((0..bytes.len() * 8).map(|bit| {
+        let mut damaged = bytes.to_vec();
+        damaged[bit / 8] ^= 1 << (bit % 8);
+        damaged
+    }))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -11,6 +11,7 @@ use prost::encoding::{
 };
 use prost::{DecodeError, Message};
 
+use crate::fields::{Fields, Writer};
 use crate::pb::{PipelineCommand, PipelineReply};
 
 /// The number of `PipelineRequest.commands` and of `PipelineResponse.replies`.
@@ -30,6 +31,56 @@ pub type Commands = Elements<PipelineCommand>;
 
 /// A `PipelineResponse`, not decoded.
 pub type Replies = Elements<PipelineReply>;
+
+/// What a stream adds to a command: the other fields of a `PipelineCommand`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Addition {
+    /// Tells its answer apart.
+    pub tag: u32,
+    /// How long that is wanted, in milliseconds; 0: however long it takes.
+    pub timeout_ms: u32,
+    /// It has been sent before.
+    pub resent: bool,
+}
+
+impl Addition {
+    /// Keys on the wire, all of numbers.
+    const TAG: u64 = 1 << 3;
+    const TIMEOUT_MS: u64 = 16 << 3;
+    const RESENT: u64 = 17 << 3;
+
+    /// That of a message.
+    #[must_use]
+    pub fn of(&PipelineCommand { tag, timeout_ms, resent, .. }: &PipelineCommand) -> Self {
+        Self { tag, timeout_ms, resent }
+    }
+
+    /// Reads a `PipelineCommand` whose command `read` reads. `None`: it is left to prost.
+    #[inline(always)]
+    pub(crate) fn read_around<'a, T>(
+        message: &'a [u8],
+        read: impl FnOnce(&mut Fields<'a>) -> Option<T>,
+    ) -> Option<(Self, T)> {
+        let mut fields = Fields::of(message);
+        let tag = fields.number(Self::TAG)? as u32;
+        let command = read(&mut fields)?;
+        let timeout_ms = fields.number(Self::TIMEOUT_MS)? as u32;
+        let resent = fields.number(Self::RESENT)? != 0;
+        fields.end().map(|()| (Self { tag, timeout_ms, resent }, command))
+    }
+
+    /// Writes one entry of `PipelineRequest.commands`, whose command `write` writes. Fields are in ascending order: so a
+    /// node reads the commonest commands in the shortest way.
+    #[inline(always)]
+    pub fn write_around(self, into: &mut Writer<'_>, write: impl FnOnce(&mut Writer<'_>)) {
+        let command = into.begin(KEY.into());
+        into.number(Self::TAG, self.tag.into());
+        write(into);
+        into.number(Self::TIMEOUT_MS, self.timeout_ms.into());
+        into.number(Self::RESENT, self.resent.into());
+        into.end(command);
+    }
+}
 
 /// A message whose only field is a list, as its bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]

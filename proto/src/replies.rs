@@ -1,5 +1,5 @@
-//! The replies of a pipeline, written one after the other. The commonest, that seats are held and that somebody else has
-//! them, are written in place: nothing is allocated for them.
+//! The replies of a pipeline, written one after the other. The commonest, that seats are held, bought or given back and that
+//! somebody else has them, are written in place: nothing is allocated for them.
 
 mod answer;
 mod problem;
@@ -23,6 +23,8 @@ mod key {
     pub(super) const TAG: u64 = 1 << 3 | VARINT;
     pub(super) const PROBLEM: u64 = 2 << 3 | BYTES;
     pub(super) const HELD: u64 = 3 << 3 | BYTES;
+    pub(super) const CONFIRMED: u64 = 6 << 3 | BYTES;
+    pub(super) const RELEASED: u64 = 7 << 3 | BYTES;
     pub(super) const CODE: u64 = 1 << 3 | VARINT;
     pub(super) const BLOCKING: u64 = 4 << 3 | BYTES;
     pub(super) const RETRY_AT_MS: u64 = 5 << 3 | VARINT;
@@ -31,6 +33,9 @@ mod key {
     pub(super) const FENCE: u64 = 1 << 3 | VARINT;
     pub(super) const EXPIRES_AT_MS: u64 = 2 << 3 | VARINT;
     pub(super) const HELD_POSITION: u64 = 4 << 3 | BYTES;
+    pub(super) const ENDED_POSITION: u64 = 1 << 3 | BYTES;
+    pub(super) const REACQUIRED: u64 = 2 << 3 | VARINT;
+    pub(super) const CONFIRMED_FENCE: u64 = 3 << 3 | VARINT;
     pub(super) const SEAT: u64 = 1 << 3 | BYTES;
     pub(super) const LEGS: u64 = 2 << 3 | BYTES;
     pub(super) const STATE: u64 = 3 << 3 | VARINT;
@@ -94,6 +99,37 @@ impl ReplyWriter {
         );
     }
 
+    /// Appends the reply to a confirm that is carried out: the booking's fence, whether its places had to be taken again, and
+    /// the shard and the index at which that was decided.
+    pub fn confirmed(
+        &mut self,
+        tag: u32,
+        fence: u64,
+        reacquired: bool,
+        (shard, index): (u32, u64),
+    ) {
+        self.write(
+            tag,
+            key::CONFIRMED,
+            #[inline(always)]
+            move |into| {
+                into.pair(key::ENDED_POSITION, (shard.into(), index));
+                into.number(key::REACQUIRED, reacquired.into());
+                into.number(key::CONFIRMED_FENCE, fence);
+            },
+        );
+    }
+
+    /// Appends the reply to a release that is carried out: the shard and the index at which that was decided.
+    pub fn released(&mut self, tag: u32, (shard, index): (u32, u64)) {
+        self.write(
+            tag,
+            key::RELEASED,
+            #[inline(always)]
+            move |into| into.pair(key::ENDED_POSITION, (shard.into(), index)),
+        );
+    }
+
     /// Appends the reply to a command that is refused because somebody else has its seats.
     #[inline]
     pub fn seats_taken<Name, Blocking, Alternatives>(
@@ -152,8 +188,8 @@ mod tests {
 
     use super::*;
     use crate::pb::{
-        BlockingSeat, HoldResponse, Legs, PipelineResponse, Position, Problem,
-        pipeline_reply::Reply,
+        BlockingSeat, ConfirmResponse, HoldResponse, Legs, PipelineResponse, Position, Problem,
+        ReleaseResponse, pipeline_reply::Reply,
     };
 
     fn problem(
@@ -212,6 +248,24 @@ mod tests {
         let whole = PipelineResponse { replies: all };
         assert_eq!(replies.finish().as_bytes(), whole.encode_to_vec());
         assert_eq!((replies.count(), replies.finish().as_bytes()), (0, [].as_slice()));
+    }
+
+    #[test]
+    fn the_end_of_a_hold_that_is_written_in_place_is_what_prost_writes() {
+        let (mut replies, mut all) = (ReplyWriter::default(), Vec::new());
+        for (tag, fence) in [(0, 0), (1, 1), (300, 1 << 40), (u32::MAX, u64::MAX)] {
+            let (shard, index, reacquired) = (tag / 2, fence / 3, tag % 2 == 1);
+            replies.confirmed(tag, fence, reacquired, (shard, index));
+            replies.released(tag, (shard, index));
+            let position = Some(Position { shard, index });
+            let confirmed = Reply::Confirmed(ConfirmResponse { position, reacquired, fence });
+            let released = Reply::Released(ReleaseResponse { position });
+            all.extend(
+                [confirmed, released].map(|reply| PipelineReply { tag, reply: Some(reply) }),
+            );
+        }
+        let whole = PipelineResponse { replies: all };
+        assert_eq!((replies.count(), replies.finish().as_bytes()), (8, &*whole.encode_to_vec()));
     }
 
     #[test]

@@ -172,22 +172,11 @@ mod tests {
     /// Whatever it reads, prost reads the same.
     #[test]
     fn damaged_in_any_byte_it_reads_the_same_or_nothing() {
-        for message in commands() {
-            let bytes = message.encode_to_vec();
-            for at in 0..bytes.len() {
-                for bit in 0..8 {
-                    let mut damaged = bytes.clone();
-                    damaged[at] ^= 1 << bit;
-                    if let Some(hold) = SeatHold::read(&damaged) {
-                        let whole = PipelineCommand::decode(damaged.as_slice());
-                        assert_eq!(whole, Ok(as_message(&hold)), "byte {at}");
-                    }
-                }
-            }
-            for end in 0..bytes.len() {
-                if let Some(hold) = SeatHold::read(&bytes[..end]) {
-                    let whole = PipelineCommand::decode(&bytes[..end]);
-                    assert_eq!(whole, Ok(as_message(&hold)), "{end} bytes");
+        for bytes in commands().iter().map(PipelineCommand::encode_to_vec) {
+            for damaged in crate::fields::damaged(&bytes) {
+                if let Some(hold) = SeatHold::read(&damaged) {
+                    let whole = PipelineCommand::decode(damaged.as_slice());
+                    assert_eq!(whole, Ok(as_message(&hold)), "{damaged:?}");
                 }
             }
         }

@@ -45,7 +45,7 @@ impl SeatMap {
                 default_to(&mut pay.window_ms, rules.payment_window_ms);
             }
             CommandBody::Confirm(confirm) => {
-                confirm.late.get_or_insert(rules.late);
+                confirm.late.get_or_insert(terms.late);
             }
             CommandBody::Cancel(cancel) => self.canonical_part(&mut cancel.part)?,
             CommandBody::Swap(swap) => {

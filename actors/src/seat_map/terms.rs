@@ -1,4 +1,4 @@
-//! What every hold is checked against: the part of a trip's rules that is kept with the state, because
+//! What every hold and its confirm are checked against: the part of a trip's rules that is kept with the state, because
 //! the trip as it was put on sale lies a few cache misses away.
 
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use proto::ids::{Legs, Timestamp};
 
 use super::layout::Layout;
-use super::open::Open;
+use super::open::{LatePolicy, Open};
 
 /// The terms of sale, as [`Open`] has them.
 #[derive(Clone, PartialEq)]
@@ -29,6 +29,8 @@ pub(super) struct Terms {
     pub(super) leg_count: u16,
     /// Whether people can board and alight at every stop, as nearly always.
     pub(super) serves_all_stops: bool,
+    /// What a confirm that does not say wants done if its hold has expired.
+    pub(super) late: LatePolicy,
 }
 
 impl Terms {
@@ -46,6 +48,7 @@ impl Terms {
             max_seats_per_buyer: rules.max_seats_per_buyer,
             leg_count: open.leg_count(),
             serves_all_stops: open.stops.iter().all(|stop| stop.boarding && stop.alighting),
+            late: rules.late,
         }
     }
 

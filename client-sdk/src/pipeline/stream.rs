@@ -17,14 +17,14 @@ use proto::limits::MAX_REQUEST_BYTES;
 use proto::pb::Code;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
-use proto::pipeline::Replies;
+use proto::pipeline::{Addition, Replies};
 use proto::replies::{Answer, read_reply_into};
 use tokio::sync::Notify;
 
 use super::lanes::LaneQueue;
 use super::slots::{Lost, Outcome, Slots, Waiter};
 use super::throttle::{Answered, Throttle};
-use super::wire::{Addition, Body, Sendable, put_command};
+use super::wire::{Body, Sendable, put_command};
 use crate::clock::Deadline;
 
 /// Commands in one message: more would make the first of them wait for the encoding of the last.

@@ -4,28 +4,17 @@ use std::cell::RefCell;
 
 use bytes::{Buf, BufMut};
 use proto::fields::append;
+use proto::hold_end::HoldEnd;
 use proto::pb::pipeline_command::Command;
-use proto::pipeline::Replies;
+use proto::pipeline::{Addition, Replies};
 use proto::seat_hold::SeatHold;
 use tonic::Status;
 use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
-/// Key of `PipelineRequest.commands`: field 1, length-delimited.
-const COMMANDS_KEY: u64 = 1 << 3 | 2;
-
-/// Key of `PipelineCommand.tag`: field 1, varint.
-const TAG_KEY: u64 = 1 << 3;
-
-/// Key of `PipelineCommand.timeout_ms`: field 16, varint.
-const TIMEOUT_KEY: u64 = 16 << 3;
-
-/// Key of `PipelineCommand.resent`: field 17, varint.
-const RESENT_KEY: u64 = 17 << 3;
-
 /// Size of the encoder's first buffer, in bytes.
 const BUFFER_BYTES: usize = 64 << 10;
 
-/// A command as its caller has it: any, or a hold of seats by their numbers, for which nothing is allocated.
+/// A command as its caller has it: any, or one for which nothing is allocated, a [`SeatHold`] or a [`HoldEnd`].
 #[derive(Clone, Copy, Debug)]
 pub struct Sendable<'a> {
     pub(crate) what: What<'a>,
@@ -38,6 +27,7 @@ pub(crate) enum What<'a> {
     Any(&'a Command),
     /// Its tag, its timeout and whether it was sent before are the stream's.
     Seats(&'a SeatHold<'a>),
+    End(&'a HoldEnd<'a>),
 }
 
 impl<'a> From<&'a Command> for Sendable<'a> {
@@ -49,6 +39,12 @@ impl<'a> From<&'a Command> for Sendable<'a> {
 impl<'a> From<&'a SeatHold<'a>> for Sendable<'a> {
     fn from(hold: &'a SeatHold<'a>) -> Self {
         Self { what: What::Seats(hold), sent_before: false }
+    }
+}
+
+impl<'a> From<&'a HoldEnd<'a>> for Sendable<'a> {
+    fn from(end: &'a HoldEnd<'a>) -> Self {
+        Self { what: What::End(end), sent_before: false }
     }
 }
 
@@ -68,6 +64,7 @@ impl Sendable<'_> {
                 Command::Hold(_) | Command::HoldBest(_) | Command::HoldQuantity(_)
             ),
             What::Seats(_) => true,
+            What::End(_) => false,
         }
     }
 
@@ -80,6 +77,7 @@ impl Sendable<'_> {
         }
         match self.what {
             What::Seats(hold) => work(Body::Seats(hold)),
+            What::End(end) => work(Body::End(end)),
             What::Any(command) => SCRATCH.with_borrow_mut(|bytes| {
                 bytes.clear();
                 command.encode(bytes);
@@ -89,11 +87,12 @@ impl Sendable<'_> {
     }
 }
 
-/// A command that is ready to be put into a message. A hold of seats is written there about as soon as it would be copied.
+/// A command that is ready to be put into a message. A hold of seats, or its end, is written there about as soon as it would be copied.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Body<'a> {
     Encoded(&'a [u8]),
     Seats(&'a SeatHold<'a>),
+    End(&'a HoldEnd<'a>),
 }
 
 impl Body<'_> {
@@ -102,37 +101,26 @@ impl Body<'_> {
         match self {
             Self::Encoded(bytes) => bytes.len(),
             Self::Seats(hold) => hold.max_bytes(),
+            Self::End(end) => end.max_bytes(),
         }
     }
 }
 
-/// What the stream adds to a command.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Addition {
-    /// Tells its answer apart.
-    pub(crate) tag: u32,
-    /// How long that is wanted, in milliseconds.
-    pub(crate) timeout_ms: u32,
-    /// It has been sent before.
-    pub(crate) resent: bool,
-}
-
-/// Appends one entry of `PipelineRequest.commands`. Fields are in ascending order: so a node reads the commonest of
-/// them in the shortest way.
+/// Appends one entry of `PipelineRequest.commands`.
 pub(crate) fn put_command(added: Addition, body: Body<'_>, into: &mut Vec<u8>) {
     append(
         into,
         #[inline(always)]
         move |into| {
-            let command = into.begin(COMMANDS_KEY);
-            into.number(TAG_KEY, added.tag.into());
-            match body {
-                Body::Encoded(bytes) => into.encoded(bytes),
-                Body::Seats(hold) => hold.write(into),
-            }
-            into.number(TIMEOUT_KEY, added.timeout_ms.into());
-            into.number(RESENT_KEY, added.resent.into());
-            into.end(command);
+            added.write_around(
+                into,
+                #[inline(always)]
+                |into| match body {
+                    Body::Encoded(bytes) => into.encoded(bytes),
+                    Body::Seats(hold) => hold.write(into),
+                    Body::End(end) => end.write(into),
+                },
+            );
         },
     );
 }
@@ -215,6 +203,21 @@ mod tests {
             command: Some(command),
         });
         assert_eq!(read.commands, expected);
+    }
+
+    #[test]
+    fn the_end_of_a_hold_is_read_in_the_short_way() {
+        let (trip_id, hold_id) = ("trip-1".into(), vec![7; 16].into());
+        let release = ReleaseRequest { trip_id, hold_id, command_id: vec![8; 16].into() };
+        let (command, borrowed) = (Command::Release(release.clone()), HoldEnd::from(&release));
+        for sendable in [Sendable::from(&command), Sendable::from(&borrowed)] {
+            let mut message = Vec::new();
+            let added = Addition { tag: 9, timeout_ms: 300, resent: true };
+            sendable.with_body(|body| put_command(added, body, &mut message));
+            let commands = Commands::from(Bytes::from(message));
+            let read = commands.pieces().next().and_then(Result::ok).and_then(HoldEnd::read);
+            assert_eq!(read, Some((added, borrowed)));
+        }
     }
 
     /// However it was given to a stream, and whether or not it was sent before.

@@ -27,7 +27,7 @@ pub fn run(mut bytes: &[u8]) {
     request.commands.into_iter().filter_map(|command| command.command).for_each(route);
 }
 
-/// A node reads the commonest command in a way of its own: it comes to the same.
+/// A node reads the commonest commands in a way of its own: it comes to the same.
 fn the_short_way_is_the_long_one(piece: &[u8]) {
     let short = node::fuzzing::incoming(piece).expect("it was read above");
     let command = pb::PipelineCommand::decode(piece).expect("it was read above").command;

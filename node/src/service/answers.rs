@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::ask::{Answer, AnswerSink};
-use actors::seat_map::{self, Refusal};
+use actors::seat_map::{self, Lateness, Refusal};
 use parking_lot::Mutex;
 use proto::ids::ShardId;
 use proto::pb::{self, Problem, pipeline_reply::Reply};
@@ -138,6 +138,17 @@ pub(super) fn put(into: &mut ReplyWriter, shards: &Shards, (shard, tag, answer):
             let expires_at_ms = grant.expires_at.as_unix_ms();
             into.held(tag, grant.fence.get(), expires_at_ms, (shard.get(), position.packed()));
         }
+        Answer::Decided {
+            outcome: Ok(seat_map::Reply::Confirmed { fence, late, .. }),
+            position,
+            ..
+        } => {
+            let reacquired = *late == Lateness::Reacquired;
+            into.confirmed(tag, fence.get(), reacquired, (shard.get(), position.packed()));
+        }
+        Answer::Decided { outcome: Ok(seat_map::Reply::Released { .. }), position, .. } => {
+            into.released(tag, (shard.get(), position.packed()));
+        }
         Answer::Decided { outcome: Err(Refusal::SeatsTaken(taken)), position, layout } => {
             let origin = Origin { shard, position: *position };
             wire::put_taken(into, tag, taken, layout.as_deref(), origin);
@@ -200,6 +211,15 @@ mod tests {
                 places: Places::Seats([SeatNo::new(1)].as_slice().into()),
             };
             check(Ok(seat_map::Reply::Held(grant)), layout);
+        }
+    }
+
+    #[test]
+    fn ends_of_holds_that_are_written_in_place_are_the_reply() {
+        let hold = HoldId::from_u128(47).expect("an id");
+        check(Ok(seat_map::Reply::Released { hold }), None);
+        for late in [Lateness::InTime, Lateness::Reacquired] {
+            check(Ok(seat_map::Reply::Confirmed { hold, fence: Fence::new(9), late }), None);
         }
     }
 

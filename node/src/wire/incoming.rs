@@ -3,10 +3,12 @@
 use actors::ids::{BuyerId, HoldId, SeatNo, TripId};
 use actors::seat_map::{Command, CommandBody, Hold, Seats};
 use prost::{DecodeError, Message as _};
+use proto::hold_end::HoldEnd;
 use proto::pb::{Legs, PipelineCommand, Problem};
+use proto::pipeline::Addition;
 use proto::seat_hold::SeatHold;
 
-use super::request::{Routed, legs, route};
+use super::request::{Routed, hold_end, legs, route};
 
 /// A command with what the stream adds to it.
 pub(crate) struct Incoming {
@@ -32,6 +34,13 @@ impl Incoming {
 
     #[inline(never)]
     fn decode(command: &[u8]) -> Result<Self, DecodeError> {
+        // What is wrong with one that is not good is told by the longer way.
+        if let Some((Addition { tag, timeout_ms, resent }, end)) = HoldEnd::read(command)
+            && let Ok(trip) = TripId::new(end.trip_id)
+            && let Ok(command) = hold_end(&end)
+        {
+            return Ok(Self { tag, timeout_ms, resent, routed: Ok(Routed { trip, command }) });
+        }
         let PipelineCommand { tag, timeout_ms, resent, command } =
             PipelineCommand::decode(command)?;
         let command = command.ok_or_else(|| Problem::invalid("command", "it is empty"));

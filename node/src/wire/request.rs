@@ -9,6 +9,7 @@ use actors::seat_map::{
     HoldBest, HoldQuantity, LatePolicy, Note, Part, Release, SeatList, Seats, Span, Stock, Swap,
     Unblock, ZoneRef,
 };
+use proto::hold_end::{Ending, HoldEnd};
 use proto::limits::{MAX_BATCH_COMMANDS, MAX_DECODED_LIST_BYTES};
 use proto::pb::{self, Code, Problem, pipeline_command::Command as Wire};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
@@ -69,8 +70,8 @@ fn command(wire: Wire) -> Result<Command, Problem> {
         Wire::HoldQuantity(r) => hold_quantity(r),
         Wire::Extend(r) => extend(&r),
         Wire::BeginPayment(r) => begin_payment(&r),
-        Wire::Confirm(r) => confirm(&r),
-        Wire::Release(r) => release(&r),
+        Wire::Confirm(r) => hold_end(&HoldEnd::from(&r)),
+        Wire::Release(r) => hold_end(&HoldEnd::from(&r)),
         Wire::Cancel(r) => cancel(r),
         Wire::Swap(r) => swap(r),
         Wire::Block(r) => block(r),
@@ -135,26 +136,31 @@ fn begin_payment(r: &pb::BeginPaymentRequest) -> Result<Command, Problem> {
     Ok(Command { id, body: CommandBody::BeginPayment(body) })
 }
 
-fn confirm(r: &pb::ConfirmRequest) -> Result<Command, Problem> {
-    let hold = hold_id(&r.hold_id)?;
-    let body = Confirm { hold, fence: fence(r.fence), late: late_policy(r.late())? };
-    let id = match r.command_id.is_empty() {
-        true => derived(&asked_of_confirm(r), Kind::Confirm),
-        false => command_id(&r.command_id)?,
+/// A confirm or a release.
+#[inline]
+pub(super) fn hold_end(end: &HoldEnd<'_>) -> Result<Command, Problem> {
+    let hold = hold_id(end.hold_id)?;
+    let Ending::Confirm { fence: number, late } = end.ending else {
+        let id = command_id_or(end.command_id, hold, Kind::Release)?;
+        return Ok(Command { id, body: CommandBody::Release(Release { hold }) });
+    };
+    let policy = late_policy(pb::LatePolicy::try_from(late).unwrap_or_default())?;
+    let body = Confirm { hold, fence: fence(number), late: policy };
+    let id = match end.command_id.is_empty() {
+        true => derived(&asked_of_confirm(hold, number, late), Kind::Confirm),
+        false => command_id(end.command_id)?,
     };
     Ok(Command { id, body: CommandBody::Confirm(body) })
 }
 
 /// What tells one confirm from another: one that asks for something else, such as a late hold to be taken again, is another
 /// command, and is not told what the first one was.
-fn asked_of_confirm(r: &pb::ConfirmRequest) -> Vec<u8> {
-    [&r.hold_id[..], &r.fence.to_be_bytes(), &r.late.to_be_bytes()].concat()
-}
-
-fn release(r: &pb::ReleaseRequest) -> Result<Command, Problem> {
-    let hold = hold_id(&r.hold_id)?;
-    let id = command_id_or(&r.command_id, hold, Kind::Release)?;
-    Ok(Command { id, body: CommandBody::Release(Release { hold }) })
+fn asked_of_confirm(hold: HoldId, fence: u64, late: i32) -> [u8; 28] {
+    let mut asked = [0; 28];
+    asked[..16].copy_from_slice(hold.as_bytes());
+    asked[16..24].copy_from_slice(&fence.to_be_bytes());
+    asked[24..].copy_from_slice(&late.to_be_bytes());
+    asked
 }
 
 fn cancel(r: pb::CancelRequest) -> Result<Command, Problem> {

@@ -1,5 +1,5 @@
-//! Replies of a pipeline, read one after the other. The two commonest, a hold that was granted and one whose
-//! seats somebody else has, are read straight from the bytes; what this does not read, prost does.
+//! Replies of a pipeline, read one after the other. The commonest, that seats are held, bought or given back and that
+//! somebody else has them, are read straight from the bytes; what this does not read, prost does.
 
 use prost::{DecodeError, Message as _};
 
@@ -7,7 +7,9 @@ use super::answer::{Answer, Taken};
 use super::key;
 use super::problem::{position, problem};
 use crate::fields::Fields;
-use crate::pb::{HoldResponse, PipelineReply, pipeline_reply::Reply};
+use crate::pb::{
+    ConfirmResponse, HoldResponse, PipelineReply, ReleaseResponse, pipeline_reply::Reply,
+};
 
 /// Reads a `PipelineReply`: the tag of a command and its answer, `None` where that is of a kind that this
 /// version does not know.
@@ -37,18 +39,18 @@ pub fn read_reply_into(reply: &[u8], into: &mut Option<Answer>) -> Result<u32, D
 fn short(reply: &[u8], into: &mut Option<Answer>) -> Option<u32> {
     let mut fields = Fields::of(reply);
     let tag = fields.number(key::TAG)? as u32;
-    let is_held = fields.has(key::HELD);
-    if !is_held && !fields.has(key::PROBLEM) {
-        return None;
-    }
+    let kinds = [key::HELD, key::PROBLEM, key::CONFIRMED, key::RELEASED];
+    let kind = kinds.into_iter().find(|&kind| fields.has(kind))?;
     let bytes = fields.content()?;
     fields.end()?;
-    if is_held {
-        *into = Some(Reply::Held(held(bytes)?).into());
-    } else if let Some(taken) = Taken::new(bytes) {
-        *into = Some(Answer::Taken(taken));
-    } else {
-        *into = Some(Reply::Problem(problem(bytes)?.into()).into());
+    match kind {
+        key::HELD => *into = Some(Reply::Held(held(bytes)?).into()),
+        key::CONFIRMED => *into = Some(Reply::Confirmed(confirmed(bytes)?).into()),
+        key::RELEASED => *into = Some(Reply::Released(released(bytes)?).into()),
+        _ => match Taken::new(bytes) {
+            Some(taken) => *into = Some(Answer::Taken(taken)),
+            None => *into = Some(Reply::Problem(problem(bytes)?.into()).into()),
+        },
     }
     Some(tag)
 }
@@ -62,12 +64,28 @@ fn held(reply: &[u8]) -> Option<HoldResponse> {
     fields.end().map(|()| HoldResponse { fence, expires_at_ms, position, ..Default::default() })
 }
 
+#[inline(always)]
+fn confirmed(reply: &[u8]) -> Option<ConfirmResponse> {
+    let mut fields = Fields::of(reply);
+    let position = fields.pair(key::ENDED_POSITION)?.map(position);
+    let reacquired = fields.number(key::REACQUIRED)? != 0;
+    let fence = fields.number(key::CONFIRMED_FENCE)?;
+    fields.end().map(|()| ConfirmResponse { position, reacquired, fence })
+}
+
+#[inline(always)]
+fn released(reply: &[u8]) -> Option<ReleaseResponse> {
+    let mut fields = Fields::of(reply);
+    let position = fields.pair(key::ENDED_POSITION)?.map(position);
+    fields.end().map(|()| ReleaseResponse { position })
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::answer::MAX_TAKEN_BYTES;
     use super::*;
     use crate::pb::{
-        BlockingSeat, Code, LeaderHint, Legs, Position, Problem, ReleaseResponse, SeatState,
+        BlockingSeat, CancelResponse, Code, LeaderHint, Legs, Position, Problem, SeatState,
     };
 
     fn taken(blocking: usize, alternatives: usize) -> Problem {
@@ -96,6 +114,13 @@ mod tests {
         let problems = [taken(1, 0), taken(2, 3), taken(16, 4), taken(0, 1), Problem::default()];
         let replies = problems.map(|problem| Reply::Problem(problem.into())).into_iter();
         let replies = replies.chain([0, 1_790_000_000_000].map(|at| Reply::Held(held(at))));
+        let position = Some(Position { shard: 3, index: 12_345 << 16 });
+        let replies = replies.chain([
+            Reply::Confirmed(ConfirmResponse { position, reacquired: true, fence: 7 << 20 }),
+            Reply::Confirmed(ConfirmResponse::default()),
+            Reply::Released(ReleaseResponse { position }),
+            Reply::Released(ReleaseResponse::default()),
+        ]);
         (0..)
             .zip(replies)
             .map(|(n, reply)| PipelineReply { tag: n * 300, reply: Some(reply) })
@@ -126,7 +151,7 @@ mod tests {
         let others = [
             Some(Reply::Problem(Box::new(Problem { leader, ..taken(1, 1) }))),
             Some(Reply::Held(HoldResponse { seats: vec!["1A".into()], ..Default::default() })),
-            Some(Reply::Released(ReleaseResponse::default())),
+            Some(Reply::Cancelled(CancelResponse::default())),
             None,
         ];
         for reply in others.map(|reply| PipelineReply { tag: 7, reply }) {
@@ -189,14 +214,7 @@ mod tests {
     #[test]
     fn damaged_in_any_byte_they_are_read_as_prost_reads_them() {
         for reply in replies() {
-            let bytes = reply.encode_to_vec();
-            let ends = (0..bytes.len()).map(|end| bytes[..end].to_vec());
-            let flips = (0..bytes.len() * 8).map(|bit| {
-                let mut damaged = bytes.clone();
-                damaged[bit / 8] ^= 1 << (bit % 8);
-                damaged
-            });
-            for damaged in ends.chain(flips) {
+            for damaged in crate::fields::damaged(&reply.encode_to_vec()) {
                 let expected = PipelineReply::decode(damaged.as_slice());
                 assert_eq!(read_reply(&damaged).map(whole), expected);
             }

@@ -4,11 +4,12 @@ use std::collections::VecDeque;
 use std::io;
 use std::time::Instant;
 
-use client_sdk::ids::{HoldId, ShardId, TripId};
-use client_sdk::pb::pipeline_command::Command as Wire;
-use client_sdk::{Advice, Client, Completion, SeatHold, new_hold_id, pack_seats};
+use client_sdk::ids::{CommandId, HoldId, ShardId, TripId};
+use client_sdk::{
+    Advice, Client, Completion, Ending, HoldEnd, SeatHold, new_command_id, new_hold_id, pack_seats,
+};
 
-use super::{PATIENCE, request, settled, trip_name};
+use super::{PATIENCE, settled, trip_name};
 use crate::lane::{Answer, Lane};
 use crate::work::{Ask, Step};
 
@@ -31,32 +32,20 @@ pub struct PipelineLane {
 
 /// What is asked until it is answered.
 struct Flying {
-    what: What,
+    ask: Ask,
+    /// The id of a command that ends a hold.
+    end: Option<CommandId>,
     /// When it was first not answered.
     troubled_since: Option<Instant>,
 }
 
-enum What {
-    /// A hold of seats.
-    Hold(Ask),
-    /// The end of one.
-    End(Box<(ShardId, Wire)>),
-}
-
 impl Lane for PipelineLane {
     fn ask(&mut self, ask: &Ask, token: u32) {
-        let hold = &mut self.holds[token as usize];
-        let what = match ask.step {
-            Step::Hold => {
-                *hold = new_hold_id();
-                What::Hold(*ask)
-            }
-            Step::Confirm | Step::Release => {
-                let (trip, request) = request(self.epoch, ask, *hold);
-                What::End(Box::new((self.client.shard_of(&trip), request.into_wire())))
-            }
-        };
-        self.flying[token as usize] = Some(Flying { what, troubled_since: None });
+        let end = (ask.step != Step::Hold).then(new_command_id);
+        if end.is_none() {
+            self.holds[token as usize] = new_hold_id();
+        }
+        self.flying[token as usize] = Some(Flying { ask: *ask, end, troubled_since: None });
         self.waiting.push_back(token);
     }
 
@@ -110,14 +99,12 @@ impl PipelineLane {
     }
 
     async fn send(&mut self, token: u32) {
-        match self.flying[token as usize].as_ref().map(|flying| &flying.what) {
-            Some(What::Hold(ask)) => {
-                let shard = self.words.say(&self.client, self.epoch, ask);
-                let hold = self.words.hold(ask, self.holds[token as usize]);
-                self.lane.submit(shard, &hold, token.into()).await;
-            }
-            Some(What::End(end)) => self.lane.submit(end.0, &end.1, token.into()).await,
-            None => {}
+        let Some(Flying { ask, end, .. }) = &self.flying[token as usize] else { return };
+        let shard = self.words.turn_to(&self.client, self.epoch, ask.trip);
+        let hold = &self.holds[token as usize];
+        match end {
+            None => self.lane.submit(shard, &self.words.hold(ask, *hold), token.into()).await,
+            Some(id) => self.lane.submit(shard, &self.words.end(ask, hold, id), token.into()).await,
         }
     }
 
@@ -149,7 +136,7 @@ impl PipelineLane {
     }
 }
 
-/// The words of a hold, written where those of the one before were.
+/// The words of a command, written where those of the one before were.
 #[derive(Default)]
 struct Words {
     /// The number of the trip, and its shard. Who sells one trip has its name ready.
@@ -160,19 +147,13 @@ struct Words {
 }
 
 impl Words {
-    /// Gives the shard of the trip.
-    fn say(&mut self, client: &Client, epoch: u32, ask: &Ask) -> ShardId {
-        self.buyer.clear();
-        self.seats.clear();
-        self.buyer.push_str(itoa::Buffer::new().format(ask.buyer));
-        pack_seats(ask.seats(), &mut self.seats);
-        match self.last {
-            Some((trip, shard)) if trip == ask.trip => shard,
-            _ => self.turn_to(client, epoch, ask.trip),
-        }
-    }
-
+    /// Says a trip's name, and gives its shard.
     fn turn_to(&mut self, client: &Client, epoch: u32, trip: u32) -> ShardId {
+        if let Some((last, shard)) = self.last
+            && last == trip
+        {
+            return shard;
+        }
         self.trip.clear();
         trip_name(epoch, trip, &mut self.trip);
         let name = TripId::new(&self.trip).expect("a short word is a trip id");
@@ -181,7 +162,19 @@ impl Words {
         shard
     }
 
-    fn hold(&self, ask: &Ask, hold: HoldId) -> SeatHold<'_> {
+    fn end<'a>(&'a self, ask: &Ask, hold: &'a HoldId, id: &'a CommandId) -> HoldEnd<'a> {
+        let ending = match ask.step {
+            Step::Confirm => Ending::Confirm { fence: 0, late: 0 },
+            Step::Hold | Step::Release => Ending::Release,
+        };
+        HoldEnd { trip_id: &self.trip, hold_id: hold.as_bytes(), command_id: id.as_bytes(), ending }
+    }
+
+    fn hold(&mut self, ask: &Ask, hold: HoldId) -> SeatHold<'_> {
+        self.buyer.clear();
+        self.seats.clear();
+        self.buyer.push_str(itoa::Buffer::new().format(ask.buyer));
+        pack_seats(ask.seats(), &mut self.seats);
         SeatHold {
             trip_id: &self.trip,
             hold_id: *hold.as_bytes(),

@@ -1,0 +1,204 @@
+//! What follows nearly every hold on a pipeline, its confirm or its release, read and written in place: nothing is
+//! allocated for it. It is a `PipelineCommand` like any other; what this does not read, prost does.
+
+use crate::fields::{Fields, Writer};
+use crate::pb::{ConfirmRequest, ReleaseRequest};
+use crate::pipeline::Addition;
+
+/// A `ConfirmRequest` or a `ReleaseRequest` that borrows what it names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct HoldEnd<'a> {
+    /// The trip's name.
+    pub trip_id: &'a str,
+    /// The hold's id: 16 bytes.
+    pub hold_id: &'a [u8],
+    /// The command's id: 16 bytes. Empty: the node derives one from the rest.
+    pub command_id: &'a [u8],
+    /// How the hold ends.
+    pub ending: Ending,
+}
+
+/// How a hold ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// It becomes a booking.
+    Confirm {
+        /// The fence that it was granted with; 0: whichever it has.
+        fence: u64,
+        /// What happens if it has expired: a `LatePolicy`; 0: as the trip says.
+        late: i32,
+    },
+    /// Its places are given back.
+    Release,
+}
+
+/// Keys on the wire: the number of a field and the kind of what follows.
+mod key {
+    const VARINT: u64 = 0;
+    const BYTES: u64 = 2;
+    pub(super) const CONFIRM: u64 = 7 << 3 | BYTES;
+    pub(super) const RELEASE: u64 = 8 << 3 | BYTES;
+    pub(super) const TRIP_ID: u64 = 1 << 3 | BYTES;
+    pub(super) const HOLD_ID: u64 = 2 << 3 | BYTES;
+    pub(super) const COMMAND_ID: u64 = 3 << 3 | BYTES;
+    pub(super) const FENCE: u64 = 4 << 3 | VARINT;
+    pub(super) const LATE: u64 = 5 << 3 | VARINT;
+}
+
+impl<'a> HoldEnd<'a> {
+    /// Reads a `PipelineCommand`. `None` where it is another command, or written in a way that encoders do not
+    /// write: fields twice, out of order or unknown, or nothing that can be read at all.
+    #[must_use]
+    #[inline]
+    pub fn read(command: &'a [u8]) -> Option<(Addition, Self)> {
+        Addition::read_around(command, |command| {
+            let confirms = command.has(key::CONFIRM);
+            if !confirms && !command.has(key::RELEASE) {
+                return None;
+            }
+            let mut request = Fields::of(command.content()?);
+            let end = Self {
+                trip_id: request.text(key::TRIP_ID)?,
+                hold_id: request.bytes(key::HOLD_ID)?,
+                command_id: request.bytes(key::COMMAND_ID)?,
+                ending: match confirms {
+                    true => Ending::Confirm {
+                        fence: request.number(key::FENCE)?,
+                        late: request.number(key::LATE)? as i32,
+                    },
+                    false => Ending::Release,
+                },
+            };
+            request.end().map(|()| end)
+        })
+    }
+
+    /// The most that [`HoldEnd::write`] writes, in bytes.
+    #[must_use]
+    #[inline]
+    pub fn max_bytes(&self) -> usize {
+        // Four keys with lengths of five digits, and two numbers with their keys.
+        const FIXED: usize = 4 * 6 + 2 * 11;
+        FIXED + self.trip_id.len() + self.hold_id.len() + self.command_id.len()
+    }
+
+    /// Writes the `PipelineCommand`'s fields but for the stream's [`Addition`].
+    #[inline]
+    pub fn write(&self, into: &mut Writer<'_>) {
+        let request = into.begin(match self.ending {
+            Ending::Confirm { .. } => key::CONFIRM,
+            Ending::Release => key::RELEASE,
+        });
+        into.bytes(key::TRIP_ID, self.trip_id.as_bytes());
+        into.bytes(key::HOLD_ID, self.hold_id);
+        into.bytes(key::COMMAND_ID, self.command_id);
+        if let Ending::Confirm { fence, late } = self.ending {
+            into.number(key::FENCE, fence);
+            into.number(key::LATE, i64::from(late).cast_unsigned());
+        }
+        into.end(request);
+    }
+}
+
+impl<'a> From<&'a ConfirmRequest> for HoldEnd<'a> {
+    fn from(request: &'a ConfirmRequest) -> Self {
+        let ConfirmRequest { trip_id, hold_id, command_id, fence, late } = request;
+        let ending = Ending::Confirm { fence: *fence, late: *late };
+        Self { trip_id, hold_id, command_id, ending }
+    }
+}
+
+impl<'a> From<&'a ReleaseRequest> for HoldEnd<'a> {
+    fn from(ReleaseRequest { trip_id, hold_id, command_id }: &'a ReleaseRequest) -> Self {
+        Self { trip_id, hold_id, command_id, ending: Ending::Release }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use prost::Message as _;
+
+    use super::*;
+    use crate::pb::{CancelRequest, PipelineCommand, pipeline_command::Command};
+
+    fn commands() -> Vec<PipelineCommand> {
+        let confirm = |trip: &str, id_bytes, fence, late| {
+            let (hold_id, command_id) = (vec![9; 16].into(), vec![3; id_bytes].into());
+            Command::Confirm(ConfirmRequest {
+                trip_id: trip.into(),
+                hold_id,
+                command_id,
+                fence,
+                late,
+            })
+        };
+        let release = |trip: &str, id_bytes| {
+            let (hold_id, command_id) = (vec![9; 16].into(), vec![3; id_bytes].into());
+            Command::Release(ReleaseRequest { trip_id: trip.into(), hold_id, command_id })
+        };
+        let commands = [
+            confirm("coach-101", 16, 7 << 20, 2),
+            confirm("é", 0, 0, 0),
+            confirm(&"x".repeat(130), 130, u64::MAX, -1),
+            Command::Confirm(ConfirmRequest::default()),
+            release("coach-101", 16),
+            release("", 0),
+            Command::Release(ReleaseRequest::default()),
+        ];
+        let whole = |(n, command): (u32, Command)| PipelineCommand {
+            tag: n * 100,
+            timeout_ms: n / 2 * 5_000,
+            resent: n % 2 == 1,
+            command: Some(command),
+        };
+        (0..).zip(commands).map(whole).collect()
+    }
+
+    /// What there is to read in a message as prost has it.
+    fn borrowed(message: &PipelineCommand) -> Option<(Addition, HoldEnd<'_>)> {
+        let end = match message.command.as_ref()? {
+            Command::Confirm(confirm) => confirm.into(),
+            Command::Release(release) => release.into(),
+            _ => return None,
+        };
+        Some((Addition::of(message), end))
+    }
+
+    #[test]
+    fn it_reads_and_writes_what_prost_does() {
+        for message in commands() {
+            let bytes = message.encode_to_vec();
+            let (added, end) = HoldEnd::read(&bytes).expect("it ends a hold");
+            assert_eq!(Some((added, end)), borrowed(&message));
+            let mut written = Vec::new();
+            crate::fields::append(&mut written, |into| end.write(into));
+            assert!(written.len() <= end.max_bytes());
+            let bare = PipelineCommand { command: message.command, ..Default::default() };
+            assert_eq!(written, bare.encode_to_vec());
+        }
+    }
+
+    /// Whatever it reads, prost reads the same.
+    #[test]
+    fn damaged_in_any_byte_it_reads_the_same_or_nothing() {
+        for bytes in commands().iter().map(PipelineCommand::encode_to_vec) {
+            for damaged in crate::fields::damaged(&bytes) {
+                if let Some(read) = HoldEnd::read(&damaged) {
+                    let whole =
+                        PipelineCommand::decode(damaged.as_slice()).expect("prost reads it");
+                    assert_eq!(borrowed(&whole), Some(read), "{damaged:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn other_commands_are_left_to_prost() {
+        for command in [Some(Command::Cancel(CancelRequest::default())), None] {
+            let other = PipelineCommand { tag: 1, command, ..Default::default() };
+            assert_eq!(HoldEnd::read(&other.encode_to_vec()), None);
+        }
+        let twice = [commands()[0].encode_to_vec(), commands()[4].encode_to_vec()].concat();
+        assert_eq!(HoldEnd::read(&twice), None);
+    }
+}
