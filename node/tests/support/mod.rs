@@ -204,11 +204,7 @@ impl Cluster {
                     Ok(answer) => return Ok(answer.into_inner()),
                     Err(status) => {
                         let problem = Problem::from_status(&status);
-                        let passing = matches!(
-                            problem.code(),
-                            Code::NotLeader | Code::Unavailable | Code::UnknownOutcome
-                        ) || status.code() == GrpcCode::Unavailable;
-                        if !passing {
+                        if !passes(&status) {
                             return Err(problem);
                         }
                         assert!(Instant::now() < deadline, "still {problem:?}");
@@ -274,9 +270,7 @@ impl Cluster {
         let topology = self.cluster_client(self.running()[0]).await;
         let topology = topology.clone().get_topology(pb::GetTopologyRequest {}).await.unwrap();
         for shard in topology.into_inner().shards {
-            let mut leader = self.cluster_client(shard.leader).await;
-            let request = pb::StartAuditRequest { shard: shard.shard };
-            let index = leader.start_audit(request).await.unwrap().into_inner().index;
+            let index = self.start_audit(shard.shard).await;
             let mut digests = Vec::new();
             for id in self.running() {
                 let audit = self.audit_of(id, shard.shard, index).await;
@@ -284,6 +278,23 @@ impl Cluster {
                 digests.push((audit.digest, audit.trips));
             }
             assert!(digests.windows(2).all(|p| p[0] == p[1]), "shard {}: {digests:?}", shard.shard);
+        }
+    }
+
+    /// Asks whoever leads the shard by now; gives the index of the audit's mark.
+    async fn start_audit(&self, shard: u32) -> u64 {
+        let deadline = Instant::now() + DEADLINE;
+        loop {
+            for id in self.running() {
+                let mut client = self.cluster_client(id).await;
+                match client.start_audit(pb::StartAuditRequest { shard }).await {
+                    Ok(started) => return started.into_inner().index,
+                    Err(status) => {
+                        assert!(passes(&status) && Instant::now() < deadline, "{status:?}");
+                    }
+                }
+            }
+            tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
 
@@ -299,6 +310,13 @@ impl Cluster {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     }
+}
+
+/// Whether a call may succeed later, or on another node.
+fn passes(status: &Status) -> bool {
+    let code = Problem::from_status(status).code();
+    matches!(code, Code::NotLeader | Code::Unavailable | Code::UnknownOutcome)
+        || status.code() == GrpcCode::Unavailable
 }
 
 /// Starts a node as soon as its earlier life is over: its listeners may still be closing.
