@@ -24,6 +24,20 @@ fn hold(change: impl FnOnce(&mut pb::HoldRequest)) -> Wire {
     Wire::Hold(request)
 }
 
+fn confirm(change: impl FnOnce(&mut pb::ConfirmRequest)) -> Wire {
+    let (trip_id, hold_id) = ("trip".to_owned(), vec![5; 16].into());
+    let mut request = pb::ConfirmRequest { trip_id, hold_id, ..Default::default() };
+    change(&mut request);
+    Wire::Confirm(request)
+}
+
+fn release(change: impl FnOnce(&mut pb::ReleaseRequest)) -> Wire {
+    let (trip_id, hold_id) = ("trip".to_owned(), vec![5; 16].into());
+    let mut request = pb::ReleaseRequest { trip_id, hold_id, ..Default::default() };
+    change(&mut request);
+    Wire::Release(request)
+}
+
 fn open(change: impl FnOnce(&mut pb::OpenTripRequest)) -> Wire {
     let mut request = trip_of("other", 4);
     change(&mut request);
@@ -62,6 +76,11 @@ fn shapes() -> Vec<Case> {
         ("a life of 1 ms", hold(|r| r.ttl_ms = 1), Ttl, "ttl_ms"),
         ("a life of ten years", hold(|r| r.ttl_ms = 315_360_000_000), Ttl, "ttl_ms"),
         ("a life without end", hold(|r| r.ttl_ms = u64::MAX), Ttl, "ttl_ms"),
+        ("a confirm without a trip", confirm(|r| r.trip_id.clear()), Argument, "trip_id"),
+        ("a confirm without a hold", confirm(|r| r.hold_id.clear()), Argument, "hold_id"),
+        ("a short id", confirm(|r| r.command_id = vec![1; 15].into()), Argument, "command_id"),
+        ("a release of zero", release(|r| r.hold_id = vec![0; 16].into()), Argument, "hold_id"),
+        ("a long id", release(|r| r.command_id = vec![1; 17].into()), Argument, "command_id"),
         ("no seat at all", quantity(0), Code::InvalidQuantity, "quantity"),
         ("a billion seats", quantity(1_000_000_000), Code::InvalidQuantity, "quantity"),
         ("no layout", open(|r| r.layout = None), Argument, "layout"),
