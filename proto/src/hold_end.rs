@@ -161,7 +161,8 @@ mod tests {
             Command::Release(release) => release.into(),
             _ => return None,
         };
-        Some((Addition::of(message), end))
+        let PipelineCommand { tag, timeout_ms, resent, .. } = *message;
+        Some((Addition { tag, timeout_ms, resent }, end))
     }
 
     #[test]

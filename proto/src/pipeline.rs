@@ -45,15 +45,9 @@ pub struct Addition {
 
 impl Addition {
     /// Keys on the wire, all of numbers.
-    const TAG: u64 = 1 << 3;
-    const TIMEOUT_MS: u64 = 16 << 3;
-    const RESENT: u64 = 17 << 3;
-
-    /// That of a message.
-    #[must_use]
-    pub fn of(&PipelineCommand { tag, timeout_ms, resent, .. }: &PipelineCommand) -> Self {
-        Self { tag, timeout_ms, resent }
-    }
+    pub(crate) const TAG: u64 = 1 << 3;
+    pub(crate) const TIMEOUT_MS: u64 = 16 << 3;
+    pub(crate) const RESENT: u64 = 17 << 3;
 
     /// Reads a `PipelineCommand` whose command `read` reads. `None`: it is left to prost.
     #[inline(always)]

@@ -2,6 +2,7 @@
 //! is allocated for it. It is a `PipelineCommand` like any other; what this does not read, prost does.
 
 use crate::fields::{Fields, Writer, put_varint};
+use crate::pipeline::Addition;
 
 /// A `HoldRequest` for seats by their numbers, with the fields of its `PipelineCommand`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -30,10 +31,7 @@ pub struct SeatHold<'a> {
 mod key {
     const VARINT: u64 = 0;
     const BYTES: u64 = 2;
-    pub(super) const TAG: u64 = 1 << 3 | VARINT;
     pub(super) const HOLD: u64 = 2 << 3 | BYTES;
-    pub(super) const TIMEOUT_MS: u64 = 16 << 3 | VARINT;
-    pub(super) const RESENT: u64 = 17 << 3 | VARINT;
     pub(super) const TRIP_ID: u64 = 1 << 3 | BYTES;
     pub(super) const HOLD_ID: u64 = 2 << 3 | BYTES;
     pub(super) const BUYER_ID: u64 = 3 << 3 | BYTES;
@@ -49,7 +47,7 @@ impl<'a> SeatHold<'a> {
     #[inline]
     pub fn read(command: &'a [u8]) -> Option<Self> {
         let mut command = Fields::of(command);
-        let tag = command.number(key::TAG)? as u32;
+        let tag = command.number(Addition::TAG)? as u32;
         let mut request = Fields::of(command.bytes(key::HOLD)?);
         let hold = Self {
             tag,
@@ -59,8 +57,8 @@ impl<'a> SeatHold<'a> {
             packed_seats: request.bytes(key::SEAT_NUMBERS)?,
             legs: request.pair(key::LEGS)?.map(|(from, to)| (from as u32, to as u32)),
             ttl_ms: request.number(key::TTL_MS)?,
-            timeout_ms: command.number(key::TIMEOUT_MS)? as u32,
-            resent: command.number(key::RESENT)? != 0,
+            timeout_ms: command.number(Addition::TIMEOUT_MS)? as u32,
+            resent: command.number(Addition::RESENT)? != 0,
         };
         let mut seats = Fields::of(hold.packed_seats);
         while seats.end().is_none() {
