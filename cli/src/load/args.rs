@@ -27,12 +27,15 @@ pub(crate) struct Args {
     /// Buyers that arrive each second, in the open mode.
     #[arg(long, value_parser = value::count)]
     pub(crate) rate: Option<u64>,
-    /// What buyers do.
-    #[arg(long, value_enum, default_value_t = Workload::Life)]
-    pub(crate) workload: Workload,
-    /// The trips: a trip's id, or what their ids begin with.
-    #[arg(long, default_value = "", value_name = "ID|PREFIX")]
-    pub(crate) trips: String,
+    /// What buyers do [default: life].
+    ///
+    /// Without --workload, --trips, --confirm and --release, every hold is released and all seats
+    /// stay for sale. With any of them, the run can book seats permanently.
+    #[arg(long, value_enum)]
+    workload: Option<Workload>,
+    /// The trips: a trip's id, or what their ids begin with [default: all trips].
+    #[arg(long, value_name = "ID|PREFIX")]
+    pub(crate) trips: Option<String>,
     /// At most so many trips.
     #[arg(long, default_value_t = 10_000)]
     pub(crate) max_trips: usize,
@@ -45,12 +48,14 @@ pub(crate) struct Args {
     /// Whether buyers ride all the way.
     #[arg(long, value_enum, default_value_t = LegChoice::All)]
     pub(crate) legs: LegChoice,
-    /// Of a hundred holds so many are confirmed, in the workloads life and hot.
-    #[arg(long, default_value_t = 20, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100))]
-    pub(crate) confirm: u8,
-    /// Of a hundred holds so many are released; the others are left to expire.
-    #[arg(long, default_value_t = 75, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100))]
-    pub(crate) release: u8,
+    /// Percentage of holds to confirm in the life and hot workloads [default: 20 with --workload,
+    /// --trips or --release, otherwise 0].
+    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100))]
+    confirm: Option<u8>,
+    /// Percentage of holds to release; the rest expire [default: 75 with --workload, --trips or
+    /// --confirm, otherwise 100].
+    #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100))]
+    release: Option<u8>,
     /// Life of a hold.
     #[arg(long, default_value = "60s", value_parser = value::duration)]
     pub(crate) ttl: Duration,
@@ -130,10 +135,31 @@ pub(crate) enum LegChoice {
     Random,
 }
 
+/// Percentages of holds that are confirmed and released. The rest expire.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Mix {
+    pub(crate) confirm: u8,
+    pub(crate) release: u8,
+}
+
 impl Args {
+    /// The selected workload, or the default.
+    pub(crate) fn workload(&self) -> Workload {
+        self.workload.unwrap_or(Workload::Life)
+    }
+
+    /// Bookings are permanent and sell out small trips in milliseconds, so a run makes none unless
+    /// a flag selects its trips or its workload.
+    pub(crate) fn mix(&self) -> Mix {
+        match (&self.trips, self.workload, self.confirm, self.release) {
+            (None, None, None, None) => Mix { confirm: 0, release: 100 },
+            _ => Mix { confirm: self.confirm.unwrap_or(20), release: self.release.unwrap_or(75) },
+        }
+    }
+
     /// How buyers choose their seat, where not given: as the workload is meant.
     pub(crate) fn pick(&self) -> Pick {
-        self.pick.unwrap_or(match self.workload {
+        self.pick.unwrap_or(match self.workload() {
             Workload::HoldOnly | Workload::Life => Pick::Fresh,
             Workload::Hot | Workload::Refusal => Pick::Random,
         })
@@ -141,7 +167,8 @@ impl Args {
 
     /// What is wrong with the settings together.
     pub(crate) fn complaint(&self) -> Option<&'static str> {
-        if self.confirm + self.release > 100 {
+        let Mix { confirm, release } = self.mix();
+        if confirm + release > 100 {
             return Some("--confirm and --release together are more than a hundred percent");
         }
         if self.buyers == 0 || self.outstanding == Some(0) || self.rate == Some(0) {

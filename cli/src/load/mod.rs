@@ -4,6 +4,7 @@ pub(crate) mod args;
 mod buyer;
 mod history;
 pub(crate) mod ledger;
+mod outcome;
 mod pieces;
 mod report;
 mod stock;
@@ -48,10 +49,10 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let options = Options { streams_per_node: args.streams, window: WINDOW, ..Options::default() };
     let client = context.client_with(options).await?;
     let mut trips = read_trips(&client, &args).await?;
-    if args.workload == Workload::Hot {
+    if args.workload() == Workload::Hot {
         trips.truncate(1);
     }
-    if args.workload == Workload::Refusal {
+    if args.workload() == Workload::Refusal {
         sell_first_seats(&client, &mut trips).await?;
     }
     let seats: u64 = trips.iter().map(|trip| u64::from(trip.seats)).sum();
@@ -74,17 +75,20 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let mut tasks: JoinSet<Tally> = JoinSet::new();
     workers.into_iter().for_each(|worker| drop(tasks.spawn(worker.run())));
     let tally = follow(&course, tasks).await?;
+    let ended = Instant::now().min(course.end);
     drop(metronome);
     for file in [records.ledger, records.history].into_iter().flatten() {
         file.finish()?;
     }
-    let ended = Instant::now().min(course.end);
-    let report = Report::new(&tally, ended.saturating_duration_since(course.measured_from));
+    let interrupted = course.interrupted.load(Ordering::Relaxed);
+    let sold_out = ended < course.end && !interrupted && outcome::all_seats_taken(&tally);
+    let measured = ended.saturating_duration_since(course.measured_from);
+    let report = Report::new(&tally, measured, sold_out);
     context.print(&report)?;
-    if course.interrupted.load(Ordering::Relaxed) {
+    if interrupted {
         Err(Failure::interrupted())
     } else if report.is_empty() {
-        Err(Failure::with_exit(Exit::Unavailable, "nothing was answered"))
+        Err(outcome::nothing_measured(&tally, sold_out))
     } else {
         Ok(())
     }
@@ -189,14 +193,15 @@ async fn follow(course: &Course, mut tasks: JoinSet<Tally>) -> Result<Tally, Fai
 
 /// The trips that are meant: one, or all whose ids begin so.
 async fn read_trips(client: &Client, args: &Args) -> Result<Vec<Trip>, Failure> {
-    if let Ok(id) = TripId::new(&args.trips) {
+    let prefix = args.trips.as_deref().unwrap_or_default();
+    if let Ok(id) = TripId::new(prefix) {
         match read_trip(client, id, args.pick()).await {
             Ok(trip) => return Ok(vec![trip]),
             Err(Error::Refused(_)) => {}
             Err(error) => return Err(error.into()),
         }
     }
-    let found = client.list_trips(&args.trips, args.max_trips).await?;
+    let found = client.list_trips(prefix, args.max_trips).await?;
     let mut names = found.into_iter().filter_map(|trip| TripId::new(&trip.trip_id).ok());
     let (mut trips, pick) = (Vec::new(), args.pick());
     let mut readers = JoinSet::new();

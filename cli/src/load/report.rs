@@ -24,6 +24,8 @@ pub(crate) struct Report {
     failed: u64,
     abandoned: u64,
     starved: u64,
+    /// The run ended early because no free seat was left.
+    sold_out: bool,
     per_second: Vec<u64>,
 }
 
@@ -56,7 +58,7 @@ impl Latencies {
 }
 
 impl Report {
-    pub(crate) fn new(tally: &Tally, measured: Duration) -> Self {
+    pub(crate) fn new(tally: &Tally, measured: Duration, sold_out: bool) -> Self {
         let seconds = measured.as_secs_f64().max(0.001);
         let commands: Vec<Latencies> = Kind::ALL
             .into_iter()
@@ -75,11 +77,12 @@ impl Report {
             failed: tally.failed,
             abandoned: tally.abandoned,
             starved: tally.starved,
+            sold_out,
             per_second: tally.per_second.clone(),
         }
     }
 
-    /// Whether nothing was answered at all.
+    /// Whether no command was answered after the warm-up.
     pub(crate) fn is_empty(&self) -> bool {
         self.commands.is_empty()
     }
@@ -117,6 +120,7 @@ impl Show for Report {
             ("failed", nonzero(self.failed)),
             ("abandoned", nonzero(self.abandoned)),
             ("no seat left", nonzero(self.starved)),
+            ("ended early", if self.sold_out { "sold out".to_owned() } else { String::new() }),
         ]);
         format!("{}\n\n{tail}", table_text(&latencies))
     }
@@ -148,7 +152,7 @@ mod tests {
             tally.answered(Kind::Held, Duration::from_micros(us), Duration::ZERO);
         }
         tally.refused(Code::SeatTaken);
-        let report = Report::new(&tally, Duration::from_secs(1));
+        let report = Report::new(&tally, Duration::from_secs(1), false);
         let text = report.text();
         assert!(text.contains("100 µs") && text.contains("2.00 ms"), "{text}");
         assert!(text.contains("throughput  3 commands/s"), "{text}");

@@ -1,6 +1,6 @@
 //! What was counted and measured.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client_sdk::pb::Code;
@@ -52,6 +52,10 @@ pub(crate) struct Tally {
     pub(crate) abandoned: u64,
     /// Times that no seat was left to ask for.
     pub(crate) starved: u64,
+    /// Commands answered during the warm-up.
+    pub(crate) warmup_answers: u64,
+    /// Refusal codes seen during the warm-up.
+    pub(crate) warmup_refusals: BTreeSet<Code>,
     /// Successes in each second since the beginning.
     pub(crate) per_second: Vec<u64>,
 }
@@ -69,6 +73,8 @@ impl Default for Tally {
             failed: 0,
             abandoned: 0,
             starved: 0,
+            warmup_answers: 0,
+            warmup_refusals: BTreeSet::new(),
             per_second: Vec::new(),
         }
     }
@@ -128,6 +134,8 @@ impl Tally {
         self.failed += other.failed;
         self.abandoned += other.abandoned;
         self.starved += other.starved;
+        self.warmup_answers += other.warmup_answers;
+        self.warmup_refusals.extend(&other.warmup_refusals);
         if self.per_second.len() < other.per_second.len() {
             self.per_second.resize(other.per_second.len(), 0);
         }

@@ -14,7 +14,7 @@ use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use tokio::sync::Notify;
 
-use super::args::{Args, Workload};
+use super::args::{Args, Mix, Workload};
 use super::buyer::{Buyer, Ids, Stage};
 use super::history::{self, Call, Ended};
 use super::ledger::{Entry, Op, Pen};
@@ -244,8 +244,8 @@ impl Worker {
     }
 
     fn next_stage(&mut self) -> Option<Stage> {
-        let Args { workload, confirm, release, .. } = self.course.args;
-        if matches!(workload, Workload::HoldOnly | Workload::Refusal) {
+        let Mix { confirm, release } = self.course.args.mix();
+        if matches!(self.course.args.workload(), Workload::HoldOnly | Workload::Refusal) {
             return None;
         }
         let dice: u8 = self.rng.random_range(0..100);
@@ -271,6 +271,8 @@ impl Worker {
         let (stage, place) = (buyer.stage, buyer.place);
         if now >= self.course.measured_from {
             self.tally.refused(code);
+        } else {
+            self.tally.warmup_refusals.insert(code);
         }
         if stage == Stage::Hold {
             self.measure(Kind::Refused, latency, now);
@@ -320,6 +322,8 @@ impl Worker {
         if now >= self.course.measured_from {
             let since = now.saturating_duration_since(self.course.measured_from);
             self.tally.answered(kind, latency, since);
+        } else {
+            self.tally.warmup_answers += 1;
         }
     }
 
