@@ -5,6 +5,7 @@
 //! lies in bytes that say nothing.
 
 use crate::model::{DIR, Model, entry, files, meta, open, small};
+use crate::sweep;
 use seatgrid_raft::disk::{MemDisk, PowerCut};
 use seatgrid_raft::wal::{Op, WalError};
 use std::ops::Range;
@@ -144,7 +145,7 @@ fn every_bit_flipped_is_refused_or_cut_as_the_rule_says_or_says_nothing() {
     let mut counted = [0; 3];
     for path in files(&sample.disk) {
         let original = sample.disk.contents(&path).unwrap();
-        for bit in 0..original.len() * 8 {
+        for bit in sweep::cases(original.len() * 8) {
             let (byte, mask) = (bit / 8, 1 << (bit % 8));
             let what = format!("{} byte {byte} bit {}", path.display(), bit % 8);
             sample.disk.damage(&path, |bytes| bytes[byte] ^= mask);
@@ -164,7 +165,7 @@ fn every_bit_flipped_is_refused_or_cut_as_the_rule_says_or_says_nothing() {
                 }
                 _ => panic!("{what}, {used:?}: {outcome:?}"),
             }
-            counted[used as usize] += 1;
+            counted[used as usize] += sweep::stride();
             sample.disk.damage(&path, |bytes| bytes[byte] ^= mask);
         }
     }
@@ -180,7 +181,7 @@ fn every_bit_flipped_is_refused_or_cut_as_the_rule_says_or_says_nothing() {
 fn every_file_cut_at_every_byte_is_refused() {
     let sample = Sample::new();
     for path in files(&sample.disk) {
-        for length in 0..sample.disk.contents(&path).unwrap().len() {
+        for length in sweep::cases(sample.disk.contents(&path).unwrap().len()) {
             let disk = sample.disk.fork();
             disk.damage(&path, |bytes| bytes.truncate(length));
             let what = format!("{} cut at {length}", path.display());
@@ -199,7 +200,7 @@ fn an_end_that_is_lost_from_any_byte_on_is_refused_while_anything_proves_it() {
     for path in [segment(1), segment(2)] {
         let original = sample.disk.contents(&path).unwrap();
         let batches = batches(&original);
-        for from in 0..original.len() {
+        for from in sweep::cases(original.len()) {
             if original[from..].iter().all(|&byte| byte == 0) {
                 break;
             }

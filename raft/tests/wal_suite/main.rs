@@ -12,3 +12,5 @@ mod power_cut;
 mod real_disk;
 mod recycling;
 mod story;
+#[path = "../sweep/mod.rs"]
+mod sweep;

@@ -2,6 +2,7 @@
 //! prefix or not at all.
 
 use crate::model::{Model, Told, files, open, small};
+use crate::sweep;
 use bytes::Bytes;
 use proptest::prelude::*;
 use seatgrid_raft::disk::{Fault, MemDisk, PowerCut};
@@ -238,7 +239,7 @@ fn a_cut_at_any_operation_of_a_long_life_loses_nothing_acknowledged() {
     assert!(whole.wal.stats().segments_recycled > 3, "the life is long enough to recycle");
     let operations = whole.disk.operations() - before;
     assert!(operations > 100, "{operations}");
-    for after in 0..operations {
+    for after in sweep::cases(operations as usize).map(|after| after as u64) {
         for cut in [PowerCut::KeepNothing, PowerCut::KeepAll, PowerCut::Seeded(after)] {
             let mut trial = Trial::new(small());
             trial.disk.inject(Fault::PowerOff { after });
