@@ -1,0 +1,7 @@
+//! Tests of the benchmark drivers.
+
+#![allow(clippy::unwrap_used)]
+
+mod etcd;
+mod null;
+mod peers;

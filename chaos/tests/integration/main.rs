@@ -1,0 +1,15 @@
+//! Tests of the simulator, the history verifier and their commands.
+
+#![allow(clippy::unwrap_used)]
+
+mod histories;
+
+mod plans;
+mod seeds;
+mod shrink;
+mod sim_command;
+#[path = "../../../raft/tests/sweep/mod.rs"]
+mod sweep;
+mod verify;
+mod verify_command;
+mod verify_rules;

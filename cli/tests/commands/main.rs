@@ -1,0 +1,17 @@
+//! Tests that run the `seatgrid` binary.
+
+#![allow(clippy::unwrap_used)]
+
+extern crate client_sdk as seatgrid_client_sdk;
+extern crate node as seatgrid_node;
+
+#[path = "../../../client-sdk/tests/fake/mod.rs"]
+mod fake;
+#[path = "../../../node/tests/support/mod.rs"]
+mod support;
+
+mod bad_input;
+mod bench;
+mod exit_codes;
+mod load_and_check;
+mod load_inventory;

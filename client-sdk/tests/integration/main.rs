@@ -1,0 +1,13 @@
+//! Tests of layout parsing, and of the client against a fake node.
+
+#![allow(clippy::unwrap_used)]
+
+#[path = "../fake/mod.rs"]
+mod fake;
+
+mod guard_and_watch;
+mod layout_formats;
+mod layout_refusals;
+mod layout_samples;
+mod overload;
+mod pipeline;
