@@ -2,6 +2,7 @@
 
 use proto::ids::{Fence, HoldId, Timestamp, TripId};
 use proto::pb;
+use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 
 use crate::client::Client;
@@ -29,6 +30,12 @@ macro_rules! answer {
 }
 
 impl Client {
+    /// Sends a command in its wire form to the leader of `trip`, with the same pipelining and
+    /// retries as the typed methods. Meant for gateways that translate another protocol.
+    pub async fn execute(&self, trip: &TripId, command: &Command) -> Result<Reply, Error> {
+        self.shared.execute(self.shard_of(trip), command).await
+    }
+
     /// Holds named seats, all or none.
     pub async fn hold(&self, request: Hold) -> Result<Held, Error> {
         let (trip, hold, seats) = (request.trip.clone(), request.id, request.seats.clone());

@@ -98,10 +98,20 @@ impl Client {
         prefix: &str,
         limit: usize,
     ) -> Result<Vec<pb::TripSummary>, Error> {
+        self.list_trips_after(prefix, "", limit).await
+    }
+
+    /// Like [`Client::list_trips`], starting after the trip id `after`.
+    pub async fn list_trips_after(
+        &self,
+        prefix: &str,
+        after: &str,
+        limit: usize,
+    ) -> Result<Vec<pb::TripSummary>, Error> {
         let mut found: BTreeMap<String, pb::TripSummary> = BTreeMap::new();
         let mut outcome = Err(Error::Unavailable { message: "no node answered".into() });
         for node in self.shared.topology.nodes() {
-            match self.list_node(&node, prefix, limit).await {
+            match self.list_node(&node, prefix, after, limit).await {
                 Ok(trips) => {
                     outcome = Ok(());
                     for trip in trips {
@@ -121,10 +131,11 @@ impl Client {
         &self,
         node: &Arc<Node>,
         prefix: &str,
+        after: &str,
         limit: usize,
     ) -> Result<Vec<pb::TripSummary>, Error> {
         let mut trips = Vec::new();
-        let mut page_token = String::new();
+        let mut page_token = after.to_owned();
         while trips.len() < limit {
             let request = pb::ListTripsRequest {
                 page_size: MAX_PAGE_SIZE
