@@ -264,8 +264,13 @@ impl Config {
             let line = span.map_or(0, |span| line_of(text, span.start));
             ConfigError { path: path.to_owned(), line, reason }
         };
-        let config: Self =
-            toml::from_str(text).map_err(|e| error(e.span(), e.message().to_owned()))?;
+        let config = toml::de::DeTable::parse(text)
+            .and_then(|mut table| {
+                // `seatgrid edge` reads and validates its own section.
+                table.get_mut().remove("edge");
+                Self::deserialize(toml::de::Deserializer::from(table))
+            })
+            .map_err(|e| error(e.span(), e.message().to_owned()))?;
         let checked = config.check().map_err(|(span, reason)| error(Some(span), reason));
         checked.map(|()| config)
     }
