@@ -5,8 +5,8 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 
 use crate::commands::{
-    bench, block, booking, capacity, cluster, completions, dev, fault, hold, import, layout, node,
-    sale, seat, trip, watch,
+    api_key, bench, block, booking, capacity, cluster, completions, dev, edge, fault, hold, import,
+    layout, node, publish, saga, sale, seat, trip, user, watch,
 };
 use crate::output::Output;
 use crate::{check, load, value};
@@ -27,14 +27,14 @@ pub(crate) struct Cli {
 /// What every command understands.
 #[derive(Debug, Args)]
 pub(crate) struct Global {
-    /// Addresses of one or more nodes; the others are learned from them.
+    /// Addresses of one or more nodes; the others are learned from them. Default: ports 7001 to
+    /// 7003 of 127.0.0.1.
     #[arg(
         long,
         global = true,
         env = "SEATGRID_ENDPOINTS",
         value_delimiter = ',',
         value_parser = value::endpoint,
-        default_value = "http://127.0.0.1:7001,http://127.0.0.1:7002,http://127.0.0.1:7003",
         value_name = "URL,…"
     )]
     pub(crate) endpoints: Vec<String>,
@@ -103,10 +103,20 @@ pub(crate) enum Command {
     },
     /// Audit a cluster: replicas agree, seats add up, nothing acknowledged is lost.
     Check(check::Args),
-    /// Start a cluster for trying things out.
+    /// Start a local cluster and shop with sample trips.
     Dev(dev::Args),
     /// Run one node of a cluster.
     Node(node::Args),
+    /// Serve the HTTP API and the web shop.
+    Edge(edge::Args),
+    /// Inspect, retry and reconcile checkout jobs.
+    Saga(saga::Args),
+    /// Manage accounts of the shop.
+    #[command(subcommand)]
+    User(user::UserCommand),
+    /// Manage keys of the HTTP inventory API.
+    #[command(subcommand)]
+    ApiKey(api_key::ApiKeyCommand),
     /// Write a completion script for a shell.
     Completions(completions::Args),
 }
@@ -118,6 +128,8 @@ pub(crate) enum TripCommand {
     /// Open the trips of a timetable.
     #[command(subcommand)]
     Import(import::ImportCommand),
+    /// Price trips and put them on sale in the shop.
+    Publish(publish::Args),
     /// List trips.
     List(trip::ListArgs),
     /// Show a trip and, on request, its seats.

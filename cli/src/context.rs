@@ -13,13 +13,19 @@ use crate::output::{Output, Show};
 #[derive(Clone, Debug)]
 pub(crate) struct Context {
     pub(crate) endpoints: Vec<String>,
+    /// Whether the user chose `endpoints`, which then override a configuration file.
+    pub(crate) endpoints_given: bool,
     pub(crate) output: Output,
     pub(crate) timeout: Duration,
 }
 
 impl From<Global> for Context {
-    fn from(Global { endpoints, output, timeout }: Global) -> Self {
-        Self { endpoints, output, timeout }
+    fn from(Global { mut endpoints, output, timeout }: Global) -> Self {
+        let endpoints_given = !endpoints.is_empty();
+        if !endpoints_given {
+            endpoints.extend((7001..=7003).map(|port| format!("http://127.0.0.1:{port}")));
+        }
+        Self { endpoints, endpoints_given, output, timeout }
     }
 }
 

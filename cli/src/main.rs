@@ -89,6 +89,7 @@ fn start(cli: Cli) -> Result<(), Failure> {
             // These end in their own way when they are interrupted.
             Command::Dev(args) => commands::dev::run(args).await,
             Command::Node(args) => commands::node::run(args).await,
+            Command::Edge(args) => commands::edge::run(&context, args).await,
             Command::Load(args) => load::run(&context, args).await,
             command => tokio::select! {
                 // Listened for before a command starts servers: they must not outlive it.

@@ -1,5 +1,6 @@
 //! The commands: one file for each noun.
 
+pub(crate) mod api_key;
 pub(crate) mod bench;
 pub(crate) mod block;
 pub(crate) mod booking;
@@ -7,16 +8,20 @@ pub(crate) mod capacity;
 pub(crate) mod cluster;
 pub(crate) mod completions;
 pub(crate) mod dev;
+pub(crate) mod edge;
 pub(crate) mod fault;
 pub(crate) mod hold;
 pub(crate) mod import;
 pub(crate) mod layout;
 pub(crate) mod node;
+pub(crate) mod publish;
 pub(crate) mod rules;
+pub(crate) mod saga;
 pub(crate) mod sale;
 pub(crate) mod seat;
 pub(crate) mod seat_drawing;
 pub(crate) mod trip;
+pub(crate) mod user;
 pub(crate) mod watch;
 
 use crate::args::{Command, TripCommand};
@@ -31,6 +36,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Trip(TripCommand::List(args)) => trip::list(context, args).await,
         Command::Trip(TripCommand::Show(args)) => trip::show(context, args).await,
         Command::Trip(TripCommand::Watch(args)) => watch::run(context, args).await,
+        Command::Trip(TripCommand::Publish(args)) => publish::run(context, args).await,
         Command::Layout(args) => layout::run(context, args),
         Command::Hold(args) => hold::run(context, args).await,
         Command::Extend(args) => booking::extend(context, args).await,
@@ -53,6 +59,10 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Completions(args) => completions::run(args),
         Command::Dev(args) => dev::run(args).await,
         Command::Node(args) => node::run(args).await,
+        Command::Edge(args) => edge::run(context, args).await,
+        Command::Saga(args) => saga::run(context, args).await,
+        Command::User(args) => user::run(context, args).await,
+        Command::ApiKey(args) => api_key::run(context, args).await,
         Command::Load(args) => crate::load::run(context, args).await,
     }
 }

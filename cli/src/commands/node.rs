@@ -41,7 +41,7 @@ impl Args {
 
 /// Lets the node have as many files open as the system would let it: connections count as files, and usually a program
 /// begins with 1,024. Where that is refused it has what it began with.
-fn allow_all_files() {
+pub(super) fn allow_all_files() {
     let files = Resource::Nofile;
     let limit = getrlimit(files);
     let _ = setrlimit(files, Rlimit { current: limit.maximum, ..limit });

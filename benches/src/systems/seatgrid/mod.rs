@@ -85,6 +85,8 @@ impl Seatgrid {
         let mut command = Command::new(program);
         command.args(["dev", "--no-samples", "--no-restart", "--dir", "data", "--port"]);
         command.arg(first.to_string()).args(["--shards", &shards.to_string()]);
+        // Not the flag: the program may be an older release that lacks it.
+        command.env("SEATGRID_DEV_NO_EDGE", "true");
         command.args(["--reserve-mib", &reserve_mib.to_string()]);
         command.args(["--passivate-after-s", &passivate_after_s.to_string()]);
         let server = Server::start(&mut command, folder.path(), ports)?;

@@ -1,4 +1,7 @@
-//! `seatgrid dev`: a cluster of three nodes on this machine, with trips to try it on.
+//! `seatgrid dev`: a cluster of three nodes on this machine, with a shop and sample trips.
+
+mod samples;
+mod shop;
 
 use std::fmt::Write as _;
 use std::fs;
@@ -7,9 +10,9 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use client_sdk::layout::Layout;
-use client_sdk::{Client, OpenTrip, Options};
+use client_sdk::{Client, Options};
 use proto::ids::TripId;
+use tokio::net::TcpListener;
 use tokio::process::{Child, Command};
 use tokio::task::JoinSet;
 
@@ -23,28 +26,6 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A node that died is started again after so long.
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
-
-/// Sample trips: id, title, layout, stops.
-const SAMPLES: [(&str, &str, &str, &[&str]); 3] = [
-    (
-        "coach-101",
-        "Coach 101 to the coast",
-        include_str!("../../../samples/layouts/coach-50.json"),
-        &["Central", "Riverside", "Coast"],
-    ),
-    (
-        "night-7",
-        "Night train 7",
-        include_str!("../../../samples/layouts/night-train-sleeper.json"),
-        &["North", "Lakes", "Forest", "Hills", "South"],
-    ),
-    (
-        "concert-1",
-        "Evening concert",
-        include_str!("../../../samples/layouts/hall-1000.json"),
-        &["doors", "end"],
-    ),
-];
 
 /// Run three nodes on this machine, with sample trips. Ctrl-C stops them; the data stays.
 #[derive(Debug, clap::Args)]
@@ -61,6 +42,12 @@ pub(crate) struct Args {
     /// The first node's port for clients; others follow. Peers use 100 more, admin 200 more.
     #[arg(long, default_value_t = 7001)]
     port: u16,
+    /// Port of the shop and the HTTP API. Default: 8080, or a free port if that is taken.
+    #[arg(long)]
+    http_port: Option<u16>,
+    /// Run the nodes without the shop and the HTTP API.
+    #[arg(long, env = "SEATGRID_DEV_NO_EDGE", conflicts_with = "http_port")]
+    no_edge: bool,
     /// Do not open sample trips.
     #[arg(long)]
     no_samples: bool,
@@ -80,6 +67,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) async fn run(args: Args) -> Result<(), Failure> {
+    let listener = (!args.no_edge).then(|| shop::listen(args.http_port)).transpose()?;
     let config = write_config(&args)?;
     let mut nodes = JoinSet::new();
     // The nodes share the machine: more threads than cores would only take turns.
@@ -92,7 +80,7 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
         nodes.spawn(runner.keep_running(!args.no_restart, stopped.clone()));
     }
     let finished = tokio::select! {
-        served = serve(&args) => served,
+        served = serve(&args, listener) => served,
         () = node::told_to_stop(false) => Ok(()),
     };
     eprintln!("stopping");
@@ -103,14 +91,16 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
 }
 
 /// Waits for leaders, opens the samples, says where everything is, and then waits for ever.
-async fn serve(args: &Args) -> Result<(), Failure> {
+async fn serve(args: &Args, listener: Option<TcpListener>) -> Result<(), Failure> {
     let endpoints: Vec<String> =
         (0..args.nodes).map(|n| format!("http://127.0.0.1:{}", args.port + n)).collect();
     let options = Options::default().deadline(READY_TIMEOUT);
     let client = Client::connect(&endpoints, options).await?;
-    if !args.no_samples {
-        open_samples(&client).await?;
-    }
+    let trips = if args.no_samples { Vec::new() } else { samples::open(&client).await? };
+    let shop = match listener {
+        Some(listener) => Some(shop::start(&args.dir, &endpoints, listener, &trips).await?),
+        None => None,
+    };
     println!("A cluster of {} nodes is up. Its data is in {}.\n", args.nodes, args.dir.display());
     for (id, endpoint) in (1..).zip(&endpoints) {
         let log = log_path(&args.dir, id);
@@ -121,23 +111,19 @@ async fn serve(args: &Args) -> Result<(), Failure> {
         );
     }
     if !args.no_samples {
-        println!("\n  trips    {}", SAMPLES.map(|(id, ..)| id).join("  "));
+        println!("\n  trips    {}", Vec::from_iter(trips.iter().map(TripId::as_str)).join("  "));
+    }
+    if let Some((_, summary)) = &shop {
+        println!("\n{summary}");
     }
     println!("\nTry it in another terminal:\n");
     println!("  seatgrid trip show coach-101");
     println!("  seatgrid hold coach-101 1A 1B --buyer alice");
     println!("\nCtrl-C stops the nodes and keeps the data.");
-    std::future::pending().await
-}
-
-async fn open_samples(client: &Client) -> Result<(), Failure> {
-    for (id, title, layout, stops) in SAMPLES {
-        let trip = TripId::new(id).map_err(|e| Failure::new(e.to_string()))?;
-        let layout = Layout::parse(id, layout)?;
-        let open = OpenTrip::new(&trip, &layout).title(title).stop_names(stops.iter().copied());
-        client.open_trip(open).await?;
+    if let Some((server, _)) = shop {
+        server.run(std::future::pending()).await;
     }
-    Ok(())
+    std::future::pending().await
 }
 
 /// The configuration of a new cluster; that of an old one stays as it is.

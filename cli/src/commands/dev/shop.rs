@@ -1,0 +1,121 @@
+//! The edge of `seatgrid dev`: sandbox payments, e-mail as files, and generated credentials.
+
+use std::fs;
+use std::io::Write as _;
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::Path;
+
+use client_sdk::{Client, Options};
+use edge::{Database, Password, Role, Scope, Server, User};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+use proto::ids::TripId;
+use tokio::net::TcpListener;
+use tracing_subscriber::EnvFilter;
+
+use super::samples;
+use crate::commands::edge::{bind, read_config};
+use crate::commands::user::generate_password;
+use crate::failure::Failure;
+
+const DEFAULT_PORT: u16 = 8080;
+const ADMIN_EMAIL: &str = "admin@seatgrid.test";
+const URL_SYNTAX: &AsciiSet = &CONTROLS.add(b'%').add(b'?').add(b'#').add(b' ');
+
+pub(super) fn listen(port: Option<u16>) -> Result<TcpListener, Failure> {
+    let on = |port| bind(([127, 0, 0, 1], port).into());
+    match port {
+        Some(port) => on(port).map_err(|failure| failure.hint("choose another --http-port")),
+        None => on(DEFAULT_PORT).or_else(|_| on(0)),
+    }
+}
+
+/// Sets the shop up, and returns its server with the lines that describe it.
+pub(super) async fn start(
+    dir: &Path,
+    endpoints: &[String],
+    listener: TcpListener,
+    trips: &[TripId],
+) -> Result<(Server, String), Failure> {
+    start_logging(&dir.join("edge.log"))?;
+    let file = dir.join("edge.toml");
+    fs::write(&file, config_text(&fs::canonicalize(dir)?, endpoints))?;
+    let client = Client::connect(endpoints, Options::default()).await?;
+    let server = Server::new(read_config(Some(&file))?, client, listener).await?;
+    let (operator, url) = (server.operator(), server.url());
+    let file = dir.join("credentials.env");
+    let Credentials { admin, password, api_key } =
+        credentials(&operator.database(), &file, &url).await?;
+    samples::publish(&operator, &admin, trips).await?;
+    let summary = [
+        format!("  shop     {url}  (sandbox payments; e-mails in {})", dir.join("mail").display()),
+        format!("  API      {url}/swagger"),
+        format!(
+            "  admin    {ADMIN_EMAIL}  password {}",
+            password.as_deref().unwrap_or("unchanged")
+        ),
+        format!("  API key  {api_key}"),
+        format!("           saved in {}", file.display()),
+    ];
+    Ok((server, summary.join("\n")))
+}
+
+fn start_logging(path: &Path) -> Result<(), Failure> {
+    let log = fs::File::options().create(true).append(true).open(path)?;
+    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
+    tracing_subscriber::fmt().with_env_filter(filter).with_ansi(false).with_writer(log).init();
+    Ok(())
+}
+
+fn config_text(dir: &Path, endpoints: &[String]) -> String {
+    let dir = dir.to_string_lossy();
+    let database_url = format!("sqlite://{}/edge.db", utf8_percent_encode(&dir, URL_SYNTAX));
+    let (directory, endpoints) = (format!("{dir}/mail"), endpoints.to_vec());
+    let table = toml::toml! {
+        [edge]
+        endpoints = endpoints
+        database_url = database_url
+        payments.provider = "sandbox"
+        rate_limits.scale = 10
+        email.from = "Seatgrid <shop@seatgrid.test>"
+        email.directory = directory
+    };
+    format!("# Rewritten by `seatgrid dev`. Override with SEATGRID_EDGE__* variables.\n{table}")
+}
+
+struct Credentials {
+    admin: User,
+    /// `None` if the credentials file was deleted.
+    password: Option<String>,
+    api_key: String,
+}
+
+/// Creates the admin and an API key for a new database, and saves them with the current URL.
+async fn credentials(database: &Database, file: &Path, url: &str) -> Result<Credentials, Failure> {
+    let text = fs::read_to_string(file).unwrap_or_default();
+    let saved = |name: &str| {
+        let value = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
+        value.filter(|value| !value.is_empty()).map(str::to_owned)
+    };
+    let (admin, password, api_key) = match database.find_user(ADMIN_EMAIL).await? {
+        Some(admin) => (admin, saved("SEATGRID_ADMIN_PASSWORD"), saved("SEATGRID_API_KEY")),
+        None => {
+            let password = generate_password();
+            let plain = Password::Plain(password.clone());
+            let admin = database.create_user(ADMIN_EMAIL, "Admin", plain, Role::Admin).await?;
+            (admin, Some(password), None)
+        }
+    };
+    let api_key = match api_key {
+        Some(key) => key,
+        None => database.create_api_key("dev", Scope::Manage).await?.key,
+    };
+    let text = format!(
+        "SEATGRID_URL={url}\nSEATGRID_API_KEY={api_key}\nSEATGRID_ADMIN_EMAIL={ADMIN_EMAIL}\n\
+         SEATGRID_ADMIN_PASSWORD={}\n",
+        password.as_deref().unwrap_or_default()
+    );
+    let mut output =
+        fs::File::options().write(true).create(true).truncate(true).mode(0o600).open(file)?;
+    output.write_all(text.as_bytes())?;
+    Ok(Credentials { admin, password, api_key })
+}

@@ -1,0 +1,97 @@
+//! `seatgrid edge`, and the `--config` option of the commands that use the edge's database.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use client_sdk::Client;
+use edge::{Config, Database, Operator, Server};
+
+use super::node::allow_all_files;
+use crate::context::Context;
+use crate::failure::Failure;
+
+const DEFAULT_FILE: &str = "cluster.toml";
+const MAX_FILE_BYTES: u64 = 1 << 20;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ConfigArg {
+    /// File with the edge's settings. Default: cluster.toml, if it exists.
+    #[arg(long, env = "SEATGRID_CONFIG", value_name = "FILE", global = true)]
+    config: Option<PathBuf>,
+}
+
+impl ConfigArg {
+    fn path(&self) -> Option<&Path> {
+        self.config.as_deref().or(Some(Path::new(DEFAULT_FILE)).filter(|path| path.exists()))
+    }
+
+    /// Opens the database, creating it if necessary.
+    pub(super) async fn create_database(&self) -> Result<Database, Failure> {
+        Ok(Database::open(&read_config(self.path())?).await?)
+    }
+
+    pub(super) async fn database(&self) -> Result<Database, Failure> {
+        Ok(Database::open(&self.with_existing_database()?).await?)
+    }
+
+    pub(super) async fn operator(&self, context: &Context) -> Result<(Operator, Client), Failure> {
+        let config = self.with_existing_database()?;
+        let client = connect(context, &config).await?;
+        Ok((Operator::connect(config, client.clone()).await?, client))
+    }
+
+    fn with_existing_database(&self) -> Result<Config, Failure> {
+        let config = read_config(self.path())?;
+        let hint = "pass the edge's --config; for `seatgrid dev` that is edge.toml in its --dir";
+        Database::ensure_exists(&config).map_err(|error| Failure::from(error).hint(hint))?;
+        Ok(config)
+    }
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    config: ConfigArg,
+    /// Address to serve HTTP on. Overrides edge.listen.
+    #[arg(long, value_name = "IP:PORT")]
+    listen: Option<SocketAddr>,
+}
+
+pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
+    let config = read_config(args.config.path())?;
+    // A file that also configures nodes sets the log format for the edge.
+    let nodes = args.config.path().and_then(|path| node::Config::read(path).ok());
+    node::telemetry::start_logging(&nodes.map(|nodes| nodes.telemetry).unwrap_or_default());
+    let listener = bind(args.listen.unwrap_or(config.listen))
+        .map_err(|failure| failure.hint("choose another address with --listen"))?;
+    let client = connect(context, &config).await?;
+    let server = Server::new(config, client, listener).await?;
+    eprintln!("edge is listening on {}; press Ctrl-C to stop it", server.url());
+    server.run(node::told_to_stop(false)).await;
+    Ok(())
+}
+
+pub(super) fn bind(address: SocketAddr) -> Result<tokio::net::TcpListener, Failure> {
+    allow_all_files();
+    Server::bind(address)
+        .map_err(|error| Failure::new(format!("cannot listen on {address}: {error}")))
+}
+
+pub(super) fn read_config(path: Option<&Path>) -> Result<Config, Failure> {
+    let source = path.map_or("environment".into(), Path::to_string_lossy);
+    let text = path.map(|path| node::text_file::read(path, MAX_FILE_BYTES)).transpose();
+    let text = text.map_err(|error| Failure::usage(format!("{source}: {error}")))?;
+    let env = std::env::vars_os()
+        .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    Config::parse(&text.unwrap_or_default(), env).map_err(|error| {
+        Failure::usage(format!("{source}: {error}"))
+            .hint("docs/EDGE.md lists every key; SEATGRID_EDGE__* variables override the file")
+    })
+}
+
+async fn connect(context: &Context, config: &Config) -> Result<Client, Failure> {
+    if context.endpoints_given || config.endpoints.is_empty() {
+        return context.client().await;
+    }
+    Context { endpoints: config.endpoints.clone(), ..context.clone() }.client().await
+}

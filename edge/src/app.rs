@@ -1,0 +1,55 @@
+//! The state shared by handlers and background workers.
+
+use std::sync::Arc;
+
+use client_sdk::Client;
+use tokio_util::sync::CancellationToken;
+
+use crate::auth::Authenticator;
+use crate::catalog::cache::ShowCache;
+use crate::checkout::writer::BookingWriter;
+use crate::cluster::Cluster;
+use crate::config::Config;
+use crate::error::Result;
+use crate::inventory::cache::TripCache;
+use crate::inventory::feed::Feeds;
+use crate::notifications::Notifier;
+use crate::payments::Provider;
+use crate::store::Store;
+
+pub(crate) type App = Arc<Services>;
+
+pub(crate) struct Services {
+    pub(crate) config: Config,
+    pub(crate) store: Store,
+    pub(crate) cluster: Cluster,
+    pub(crate) trips: TripCache,
+    pub(crate) feeds: Feeds,
+    pub(crate) shows: ShowCache,
+    pub(crate) auth: Authenticator,
+    pub(crate) booking_writer: BookingWriter,
+    pub(crate) provider: Option<Provider>,
+    pub(crate) notifier: Notifier,
+    /// Ends change streams and job workers.
+    pub(crate) shutdown: CancellationToken,
+}
+
+impl Services {
+    pub(crate) async fn new(config: Config, client: Client) -> Result<App> {
+        let store = Store::open(&config).await?;
+        let cluster = Cluster::new(client.clone());
+        Ok(Arc::new(Self {
+            trips: TripCache::new(cluster.clone()),
+            feeds: Feeds::new(client),
+            shows: ShowCache::new(store.clone()),
+            auth: Authenticator::new(&config, &store).await?,
+            booking_writer: BookingWriter::spawn(store.clone()),
+            provider: Provider::new(&config, &store)?,
+            notifier: Notifier::new(&config)?,
+            shutdown: CancellationToken::new(),
+            config,
+            store,
+            cluster,
+        }))
+    }
+}

@@ -1,0 +1,92 @@
+//! Extractors that state what a route requires of its caller.
+
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+
+use super::api_keys::ApiKey;
+use super::users::Role;
+use crate::error::{Code, Error, Result};
+use crate::time::Time;
+
+/// The user behind a verified access token.
+pub(crate) struct Principal {
+    pub(crate) id: String,
+    pub(crate) role: Role,
+    pub(super) session: String,
+    pub(super) expires_at: Time,
+}
+
+impl Principal {
+    pub(crate) fn is_admin_or(&self, owner: &str) -> bool {
+        self.role == Role::Admin || self.id == owner
+    }
+}
+
+#[derive(Clone)]
+pub(crate) enum Caller {
+    /// No valid credentials. Protected routes answer with this error.
+    Anonymous(Error),
+    User(Arc<Principal>),
+    Key(Arc<ApiKey>),
+}
+
+impl Caller {
+    pub(crate) fn id(&self) -> Option<&str> {
+        match self {
+            Self::Anonymous(_) => None,
+            Self::User(user) => Some(&user.id),
+            Self::Key(key) => Some(&key.id),
+        }
+    }
+
+    pub(crate) fn user(&self) -> Option<&Principal> {
+        if let Self::User(user) = self { Some(user) } else { None }
+    }
+
+    fn require_role(self, role: Role) -> Result<Arc<Principal>> {
+        match self {
+            Self::Anonymous(error) => Err(error),
+            Self::User(user) if user.role >= role => Ok(user),
+            _ => {
+                Err(Code::FORBIDDEN.error(format!("this route needs a token with the role {role}")))
+            }
+        }
+    }
+
+    fn require_key(self) -> Result<Arc<ApiKey>> {
+        match self {
+            Self::Anonymous(error) => Err(error),
+            Self::Key(key) => Ok(key),
+            Self::User(_) => Err(Code::FORBIDDEN.error("this route needs an API key")),
+        }
+    }
+}
+
+/// Any user.
+pub(crate) struct SignedIn(pub(crate) Arc<Principal>);
+/// An organizer or an admin.
+pub(crate) struct Organizer(pub(crate) Arc<Principal>);
+pub(crate) struct Admin(pub(crate) Arc<Principal>);
+/// An API key of any scope.
+pub(crate) struct Reader(pub(crate) Arc<ApiKey>);
+
+macro_rules! extractor {
+    ($type:ty, $check:expr) => {
+        impl<S: Sync> FromRequestParts<S> for $type {
+            type Rejection = Error;
+
+            async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self> {
+                let caller = parts.extensions.get::<Caller>().cloned();
+                caller.ok_or_else(|| Error::internal("route is outside the API")).and_then($check)
+            }
+        }
+    };
+}
+
+extractor!(Caller, Ok);
+extractor!(SignedIn, |caller| caller.require_role(Role::User).map(Self));
+extractor!(Organizer, |caller| caller.require_role(Role::Organizer).map(Self));
+extractor!(Admin, |caller| caller.require_role(Role::Admin).map(Self));
+extractor!(Reader, |caller| caller.require_key().map(Self));

@@ -1,0 +1,109 @@
+//! Accounts and credentials. The gateway identifies the caller; extractors enforce access.
+
+mod access;
+mod account_routes;
+mod admin_routes;
+pub(crate) mod api_keys;
+mod credentials;
+mod oidc;
+pub(crate) mod password;
+pub(crate) mod reset;
+mod sessions;
+pub(crate) mod signing;
+pub(crate) mod users;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::HeaderMap;
+use axum::http::header::AUTHORIZATION;
+use moka::future::Cache;
+
+pub(crate) use self::access::{Admin, Caller, Organizer, Principal, Reader, SignedIn};
+use self::credentials::Credentials;
+use self::oidc::Oidc;
+use crate::config::Config;
+use crate::error::{Code, Error, Result};
+use crate::http::{Routes, header};
+use crate::ids;
+use crate::store::Store;
+
+/// Verifying a signature costs more than the rest of a request, so results are cached. Expiry and
+/// revocation are still checked on every request.
+const VERIFIED_TOKENS: u64 = 100_000;
+const VERIFIED_TTL: Duration = Duration::from_secs(60);
+
+pub(crate) fn routes() -> Routes {
+    account_routes::routes().merge(admin_routes::routes())
+}
+
+pub(crate) fn bearer(headers: &HeaderMap) -> Option<&str> {
+    let (scheme, token) = header(headers, AUTHORIZATION)?.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
+}
+
+fn invalid_token() -> Error {
+    Code::UNAUTHORIZED.error("the token is invalid, expired or revoked")
+}
+
+pub(crate) struct Authenticator {
+    pub(crate) credentials: Credentials,
+    oidc: Option<Oidc>,
+    verified: Cache<String, Arc<Principal>>,
+}
+
+impl Authenticator {
+    pub(crate) async fn new(config: &Config, store: &Store) -> Result<Self> {
+        signing::ensure_key(store).await?;
+        Ok(Self {
+            credentials: Credentials::load(store).await?,
+            oidc: config.oidc.as_ref().map(|oidc| Oidc::new(oidc, store)).transpose()?,
+            verified: Cache::builder()
+                .max_capacity(VERIFIED_TOKENS)
+                .time_to_live(VERIFIED_TTL)
+                .build(),
+        })
+    }
+
+    pub(crate) async fn identify(&self, headers: &HeaderMap) -> Caller {
+        let identified = match bearer(headers).or_else(|| header(headers, "x-api-key")) {
+            None => Err(Code::UNAUTHORIZED.error("send credentials as Authorization: Bearer")),
+            Some(key) if key.starts_with(api_keys::PREFIX) => self.api_key(key).await,
+            Some(token) => self.user(token).await,
+        };
+        identified.unwrap_or_else(Caller::Anonymous)
+    }
+
+    /// Whether a key that opened a stream has not been revoked since.
+    pub(crate) fn is_active(&self, key: &api_keys::ApiKey) -> bool {
+        self.credentials.current().api_keys.contains_key(&key.hash)
+    }
+
+    async fn api_key(&self, key: &str) -> Result<Caller> {
+        let hash = ids::hash(key);
+        let found = self.credentials.find(|known| known.api_keys.get(&hash).cloned()).await?;
+        found.map(Caller::Key).ok_or_else(|| Code::UNAUTHORIZED.error("the API key is not valid"))
+    }
+
+    async fn user(&self, token: &str) -> Result<Caller> {
+        let user = match self.verified.get(token).await {
+            Some(user) => user,
+            None => Box::pin(self.verify(token)).await?,
+        };
+        if user.expires_at.has_passed()
+            || self.credentials.current().revoked.contains(&user.session)
+        {
+            return Err(invalid_token());
+        }
+        Ok(Caller::User(user))
+    }
+
+    async fn verify(&self, token: &str) -> Result<Arc<Principal>> {
+        let user = Arc::new(match &self.oidc {
+            Some(oidc) if oidc.claims_issuer(token) => oidc.verify(token).await?,
+            _ => sessions::verify(&self.credentials, token).await?,
+        });
+        self.verified.insert(token.to_owned(), user.clone()).await;
+        Ok(user)
+    }
+}

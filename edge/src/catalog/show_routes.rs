@@ -1,0 +1,150 @@
+//! Routes for browsing shows and for putting trips on sale.
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::Response;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::pricing::Price;
+use super::shows::{self, Offer, ShowFilter, ShowView};
+use crate::app::App;
+use crate::auth::Admin;
+use crate::config::ProviderName;
+use crate::error::{Code, Result};
+use crate::http::{Created, Data, Json, Page, Paging, Path, Query, Routes};
+use crate::inventory::cache::{Audience, Detail, ReadQuery};
+use crate::inventory::feed::{self, Cursor};
+use crate::inventory::views::Trip;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(get_shop))
+        .routes(routes!(list_shows, publish_trip))
+        .routes(routes!(get_show))
+        .routes(routes!(list_zones))
+        .routes(routes!(get_show_seats))
+        .routes(routes!(watch_show))
+}
+
+#[derive(Serialize, ToSchema)]
+struct Shop {
+    name: String,
+    time_zone: String,
+    payment_provider: Option<ProviderName>,
+    stripe_publishable_key: Option<String>,
+}
+
+/// Read the shop's public settings
+#[utoipa::path(get, path = "/api/v1/shop", responses((status = 200, body = Data<Shop>)))]
+async fn get_shop(State(app): State<App>) -> Result<Data<Shop>> {
+    let config = &app.config;
+    Ok(Data::from(Shop {
+        name: config.shop_name.clone(),
+        time_zone: config.time_zone()?.iana_name().unwrap_or("UTC").to_owned(),
+        payment_provider: config.payments.provider,
+        stripe_publishable_key: config.stripe.as_ref().and_then(|s| s.publishable_key.clone()),
+    }))
+}
+
+/// List upcoming shows by start time
+#[utoipa::path(get, path = "/api/v1/shows", params(ShowFilter, Paging),
+    responses((status = 200, body = Page<ShowView>)))]
+async fn list_shows(
+    State(app): State<App>,
+    Query(filter): Query<ShowFilter>,
+    Query(paging): Query<Paging>,
+) -> Result<Page<ShowView>> {
+    app.shows.list(&filter, paging).await
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct PublishRequest {
+    trip_id: String,
+    #[schema(example = "EUR")]
+    currency: String,
+    prices: Vec<Price>,
+    #[serde(default)]
+    waiting_room: bool,
+}
+
+/// Put an existing trip on sale
+#[utoipa::path(post, path = "/api/v1/shows", security(("token" = ["admin"])),
+    responses((status = 201, body = Data<ShowView>)))]
+async fn publish_trip(
+    State(app): State<App>,
+    _: Admin,
+    Json(body): Json<PublishRequest>,
+) -> Result<Created<ShowView>> {
+    let offer = Offer::new(&body.currency, body.prices, body.waiting_room)?;
+    let show = shows::publish(&app, &body.trip_id.parse()?, &offer, None).await?;
+    let show = show.ok_or_else(|| Code::CONFLICT.error("the trip is on sale already"))?;
+    Ok(Created(ShowView::from(&show)))
+}
+
+/// Read a show
+#[utoipa::path(get, path = "/api/v1/shows/{id}", responses((status = 200, body = Data<ShowView>)))]
+async fn get_show(State(app): State<App>, Path(id): Path<String>) -> Result<Data<ShowView>> {
+    Ok(ShowView::from(&*app.shows.published(&id).await?).into())
+}
+
+#[derive(Serialize, ToSchema)]
+struct Zone {
+    name: String,
+    general_admission: bool,
+    /// The price of one ticket between the given stops.
+    price: i64,
+    total: u32,
+    available: u32,
+}
+
+/// List a show's zones with prices and availability
+#[utoipa::path(get, path = "/api/v1/shows/{id}/zones", params(ReadQuery),
+    responses((status = 200, body = Data<Vec<Zone>>)))]
+async fn list_zones(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    Query(query): Query<ReadQuery>,
+) -> Result<Data<Vec<Zone>>> {
+    let show = app.shows.published(&id).await?;
+    let legs = show.terms.legs(query.legs()?)?;
+    let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await?;
+    let totals = read.trip.zones.iter().map(|zone| zone.totals.unwrap_or_default());
+    let zones = show.terms.zones.iter().zip(totals).map(|(zone, totals)| Zone {
+        name: zone.name.clone(),
+        general_admission: zone.general_admission,
+        price: zone.price(legs.count()),
+        total: totals.capacity,
+        available: totals.free,
+    });
+    Ok(Vec::from_iter(zones).into())
+}
+
+/// Read a show's seat map
+#[utoipa::path(get, path = "/api/v1/shows/{id}/seats", params(ReadQuery),
+    responses((status = 200, body = Data<Trip>), (status = 304)))]
+async fn get_show_seats(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    Query(query): Query<ReadQuery>,
+    headers: HeaderMap,
+) -> Result<Response> {
+    let show = app.shows.published(&id).await?;
+    let read = app.trips.get(&show.trip_id, query, Detail::Seats, Audience::Public).await?;
+    Ok(read.respond(&headers))
+}
+
+/// Stream a show's seat changes
+#[utoipa::path(get, path = "/api/v1/shows/{id}/changes", params(Cursor),
+    responses((status = 200, body = String, content_type = "text/event-stream")))]
+async fn watch_show(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    Query(cursor): Query<Cursor>,
+    headers: HeaderMap,
+) -> Result<Response> {
+    let show = app.shows.published(&id).await?;
+    feed::stream(app, &show.trip_id, cursor.or_header(&headers)?, None).await
+}

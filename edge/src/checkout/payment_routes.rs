@@ -1,0 +1,119 @@
+//! Routes for a user's payments.
+
+use axum::extract::State;
+use serde::Deserialize;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::booking_routes::cancel_as;
+use super::bookings::{self, Booking};
+use super::saga;
+use crate::app::App;
+use crate::auth::SignedIn;
+use crate::error::{Code, Error, Result};
+use crate::http::{Accepted, Created, Data, Empty, Json, Path, Routes};
+use crate::payments::Provider;
+use crate::payments::records::{self as payments, Payment};
+use crate::payments::sandbox::SandboxOutcome;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(create_payment))
+        .routes(routes!(create_order))
+        .routes(routes!(get_payment))
+        .routes(routes!(refund_payment))
+        .routes(routes!(pay_in_sandbox))
+}
+
+/// A payment whose owner passes `allowed`, with its booking.
+async fn get_if(app: &App, id: &str, allowed: impl Fn(&str) -> bool) -> Result<(Payment, Booking)> {
+    let payment = payments::get(&app.store.reader, id).await?;
+    let booking = bookings::get(&app.store, payment.booking_id).await?;
+    if allowed(&booking.user_id) {
+        Ok((payment, booking))
+    } else {
+        Err(Error::not_found("payment"))
+    }
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct PaymentRequest {
+    booking_id: String,
+}
+
+/// Start paying for a reservation
+#[utoipa::path(post, path = "/api/v1/payments", security(("token" = [])),
+    responses((status = 201, body = Data<Payment>)))]
+async fn create_payment(
+    State(app): State<App>,
+    SignedIn(user): SignedIn,
+    Json(body): Json<PaymentRequest>,
+) -> Result<Created<Payment>> {
+    let booking = bookings::get_if(&app.store, &body.booking_id, |owner| user.id == owner).await?;
+    saga::start_payment(&app, &booking).await.map(Created)
+}
+
+/// Start paying for a reservation (alias of /api/v1/payments)
+#[utoipa::path(post, path = "/v1/orders", security(("token" = [])),
+    responses((status = 201, body = Data<Payment>)))]
+async fn create_order(
+    app: State<App>,
+    user: SignedIn,
+    body: Json<PaymentRequest>,
+) -> Result<Created<Payment>> {
+    create_payment(app, user, body).await
+}
+
+/// Read a payment
+#[utoipa::path(get, path = "/api/v1/payments/{id}", security(("token" = [])),
+    responses((status = 200, body = Data<Payment>)))]
+async fn get_payment(
+    State(app): State<App>,
+    SignedIn(user): SignedIn,
+    Path(id): Path<String>,
+) -> Result<Data<Payment>> {
+    Ok(get_if(&app, &id, |owner| user.is_admin_or(owner)).await?.0.into())
+}
+
+/// Refund a payment in full and cancel its booking
+#[utoipa::path(post, path = "/api/v1/payments/{id}/refund", security(("token" = [])),
+    responses((status = 200, body = Data<Payment>)))]
+async fn refund_payment(
+    State(app): State<App>,
+    SignedIn(user): SignedIn,
+    Path(id): Path<String>,
+    Json(_body): Json<Empty>,
+) -> Result<Data<Payment>> {
+    let (payment, booking) = get_if(&app, &id, |owner| user.is_admin_or(owner)).await?;
+    if !payment.status.is_captured() {
+        return Err(Code::CONFLICT.error("the payment has not been captured"));
+    }
+    if payment.status.pays_for_seats() {
+        cancel_as(&app, &user, &booking).await?;
+    }
+    Ok(payments::get(&app.store.reader, &id).await?.into())
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct SandboxRequest {
+    outcome: SandboxOutcome,
+}
+
+/// Simulate the buyer's bank (sandbox provider only; no money moves)
+#[utoipa::path(post, path = "/api/v1/payments/{id}/sandbox", security(("token" = [])),
+    responses((status = 202, body = Data<Empty>)))]
+async fn pay_in_sandbox(
+    State(app): State<App>,
+    SignedIn(user): SignedIn,
+    Path(id): Path<String>,
+    Json(body): Json<SandboxRequest>,
+) -> Result<Accepted> {
+    let (payment, _) = get_if(&app, &id, |owner| user.id == owner).await?;
+    let Ok(Provider::Sandbox(sandbox)) = Provider::of(&app, &payment) else {
+        return Err(Error::not_found("sandbox payment"));
+    };
+    sandbox.pay(&payment, body.outcome).await?;
+    Ok(Accepted)
+}

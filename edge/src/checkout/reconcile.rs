@@ -1,0 +1,136 @@
+//! Reconciliation: compares the provider, the database and the cluster.
+
+use std::collections::HashMap;
+
+use client_sdk::pb::HoldState;
+use serde::Serialize;
+
+use super::bookings::{self, BookingStatus};
+use super::saga;
+use crate::app::App;
+use crate::error::Result;
+use crate::payments::records::{self as payments, Payment, PaymentStatus};
+use crate::payments::{Capture, Provider};
+use crate::store::jobs::{self, JobKind};
+use crate::store::sql;
+use crate::time::Time;
+
+/// The findings of one reconciliation run.
+#[derive(Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Reconciliation {
+    /// The number of payments compared.
+    pub checked: u64,
+    /// Differences whose repair was started.
+    pub repaired: Vec<String>,
+    /// Differences that need an operator.
+    pub unresolved: Vec<String>,
+}
+
+impl Reconciliation {
+    pub(crate) fn log(&self) {
+        self.repaired.iter().for_each(|finding| tracing::info!(finding, "reconciled"));
+        self.unresolved.iter().for_each(|finding| tracing::error!(finding, "cannot reconcile"));
+        metrics::gauge!("reconciliation_unresolved").set(self.unresolved.len() as f64);
+    }
+
+    fn record(&mut self, payment: &Payment, finding: Result<Finding>) {
+        let line =
+            |text: &str| format!("payment {}, booking {}: {text}", payment.id, payment.booking_id);
+        match finding {
+            Ok(Finding::Consistent) => {}
+            Ok(Finding::Repaired(text)) => self.repaired.push(line(text)),
+            Ok(Finding::Unresolved(text)) => self.unresolved.push(line(text)),
+            Err(error) => self.unresolved.push(line(&error.to_string())),
+        }
+    }
+}
+
+enum Finding {
+    Consistent,
+    Repaired(&'static str),
+    Unresolved(&'static str),
+}
+
+pub(crate) async fn run(app: &App) -> Result<Reconciliation> {
+    let provider = Provider::current(app)?;
+    let since = Time::now().minus_s(app.config.saga.reconcile_window_s);
+    let mut captures: HashMap<String, Capture> = provider.captures(since).await?;
+    let mut report = Reconciliation::default();
+    let select = "SELECT * FROM payments WHERE provider = $1 AND (created_at, id) > ($2, $3)
+        ORDER BY created_at, id LIMIT 500";
+    let mut after = (since, String::new());
+    loop {
+        let page = sql!(select, provider.name(), after.0, after.1);
+        let page: Vec<Payment> = page.all(&app.store.reader).await?;
+        let Some(last) = page.last() else { break };
+        after = (last.created_at, last.id.clone());
+        for payment in &page {
+            let capture = payment.transaction_id.as_ref().and_then(|id| captures.remove(id));
+            report.checked += 1;
+            report.record(payment, against_provider(app, payment, capture).await);
+            report.record(payment, against_cluster(app, payment).await);
+        }
+    }
+    for (intent, _) in captures.iter().filter(|(_, capture)| **capture == Capture::Kept) {
+        if payments::by_intent(&app.store, intent).await?.is_none() {
+            report.unresolved.push(format!("{intent} is captured but missing from the database"));
+        }
+    }
+    for kind in [JobKind::SyncPayment, JobKind::RefundPayment] {
+        let revived = jobs::retry(&app.store, None, Some(kind)).await?;
+        if revived > 0 {
+            report.repaired.push(format!("dead {kind} jobs queued again: {revived}"));
+        }
+    }
+    Ok(report)
+}
+
+async fn against_provider(
+    app: &App,
+    payment: &Payment,
+    listed: Option<Capture>,
+) -> Result<Finding> {
+    use PaymentStatus::{Failed, Pending, Refunded, Success};
+    let Some(intent) = &payment.transaction_id else { return Ok(Finding::Consistent) };
+    let provider = Provider::of(app, payment)?;
+    // The listing is older than the row, so the provider is asked again before raising an alarm.
+    let repair = match (payment.status, listed) {
+        (Pending | Failed, Some(_)) => "captured at the provider but not recorded",
+        (Success, Some(Capture::Refunded)) => "refunded at the provider; booking cancelled",
+        (Success, None) if !provider.retrieve(intent).await?.is_captured() => {
+            return Ok(Finding::Unresolved("confirmed but not captured at the provider"));
+        }
+        (Refunded, Some(Capture::Kept))
+            if provider.refunded_amount(intent).await?
+                < provider.retrieve(intent).await?.amount =>
+        {
+            return Ok(Finding::Unresolved("the refund has failed at the provider"));
+        }
+        _ => return Ok(Finding::Consistent),
+    };
+    saga::sync_payment(app, &payment.id).await?;
+    Ok(Finding::Repaired(repair))
+}
+
+async fn against_cluster(app: &App, payment: &Payment) -> Result<Finding> {
+    let booking = bookings::get(&app.store, payment.booking_id).await?;
+    if booking.payment_id.as_ref() != Some(&payment.id) {
+        return Ok(Finding::Consistent);
+    }
+    let show = app.shows.get(&booking.show_id).await?;
+    let hold = app.cluster.find_hold(&show.trip_id, booking.id).await?;
+    Ok(match (booking.status, hold.map(|hold| (hold.state(), booking.matches(&hold)))) {
+        (BookingStatus::Confirmed, Some((HoldState::Confirmed, true))) => Finding::Consistent,
+        (BookingStatus::Confirmed, Some((HoldState::Cancelled, _))) => {
+            saga::cancel_booking(app, booking.id).await?;
+            Finding::Repaired("cancelled in the cluster; refund started")
+        }
+        (BookingStatus::Confirmed, _) => Finding::Unresolved("missing or changed in the cluster"),
+        (_, Some((HoldState::Confirmed, _))) if booking.has_ended() => {
+            saga::release_seats(app, booking.id).await?;
+            Finding::Repaired("ended but still sold in the cluster; seats released")
+        }
+        _ => Finding::Consistent,
+    })
+}

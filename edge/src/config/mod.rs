@@ -1,0 +1,186 @@
+//! The `[edge]` section and its environment overrides. `docs/EDGE.md` describes every key.
+
+mod sections;
+
+use std::net::SocketAddr;
+
+use jiff::tz::TimeZone;
+use secrecy::SecretString;
+use serde::Deserialize;
+
+pub(crate) use self::sections::*;
+use crate::error::{Code, Error, Result};
+
+const ENV_PREFIX: &str = "SEATGRID_EDGE__";
+const LIST_KEYS: [&str; 3] = ["endpoints", "http.trusted_proxies", "http.cors_origins"];
+
+/// The settings of an edge process.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Config {
+    /// The address to serve HTTP on.
+    pub listen: SocketAddr,
+    /// URLs of cluster nodes.
+    pub endpoints: Vec<String>,
+    public_url: Option<String>,
+    time_zone: String,
+    pub(crate) database_url: SecretString,
+    pub(crate) shop_name: String,
+    pub(crate) http: Http,
+    pub(crate) rate_limits: RateLimits,
+    pub(crate) auth: Auth,
+    pub(crate) oidc: Option<Oidc>,
+    pub(crate) checkout: Checkout,
+    pub(crate) payments: Payments,
+    pub(crate) stripe: Option<Stripe>,
+    pub(crate) saga: Saga,
+    pub(crate) email: Option<Email>,
+    pub(crate) sms: Option<Sms>,
+    pub(crate) notifications: Notifications,
+    pub(crate) waiting_room: WaitingRoom,
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        Self {
+            listen: ([127, 0, 0, 1], 8080).into(),
+            endpoints: Vec::new(),
+            public_url: None,
+            time_zone: "UTC".into(),
+            database_url: "sqlite://seatgrid-data/edge.db".into(),
+            shop_name: "Seatgrid".into(),
+            http: Http::default(),
+            rate_limits: RateLimits::default(),
+            auth: Auth::default(),
+            oidc: None,
+            checkout: Checkout::default(),
+            payments: Payments::default(),
+            stripe: None,
+            saga: Saga::default(),
+            email: None,
+            sms: None,
+            notifications: Notifications::default(),
+            waiting_room: WaitingRoom::default(),
+        }
+    }
+}
+
+/// The parts of `cluster.toml` that the edge reads.
+#[derive(Deserialize)]
+struct File {
+    #[serde(default)]
+    edge: Config,
+    cluster: Option<ClusterSection>,
+}
+
+#[derive(Deserialize)]
+struct ClusterSection {
+    nodes: Vec<NodeSection>,
+}
+
+#[derive(Deserialize)]
+struct NodeSection {
+    client: String,
+}
+
+impl Config {
+    /// Reads the `[edge]` section of a TOML document and applies `SEATGRID_EDGE__*` variables.
+    ///
+    /// # Errors
+    /// If a key is unknown or a value is invalid.
+    pub fn parse(toml: &str, env: impl IntoIterator<Item = (String, String)>) -> Result<Self> {
+        let File { mut edge, cluster } = merge(toml, env)
+            .map_err(|error| Code::VALIDATION_ERROR.error(error.to_string().trim_end()))?;
+        if let Some(cluster) = cluster.filter(|_| edge.endpoints.is_empty()) {
+            edge.endpoints
+                .extend(cluster.nodes.iter().map(|node| format!("http://{}", node.client)));
+        }
+        edge.time_zone()?;
+        edge.check_urls()?;
+        Ok(edge)
+    }
+
+    fn check_urls(&self) -> Result<()> {
+        let is_http = |url: &str| {
+            reqwest::Url::parse(url).is_ok_and(|url| matches!(url.scheme(), "http" | "https"))
+        };
+        for (key, url) in [
+            ("edge.public_url", self.public_url.as_ref()),
+            ("edge.oidc.jwks_url", self.oidc.as_ref().map(|oidc| &oidc.jwks_url)),
+            (
+                "edge.stripe.api_url",
+                self.stripe.as_ref().and_then(|stripe| stripe.api_url.as_ref()),
+            ),
+            ("edge.sms.api_url", self.sms.as_ref().and_then(|sms| sms.api_url.as_ref())),
+        ] {
+            if url.is_some_and(|url| !is_http(url)) {
+                return Err(Error::invalid(key, "must be an http:// or https:// URL"));
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn public_url(&self) -> String {
+        match &self.public_url {
+            Some(url) => url.trim_end_matches('/').to_owned(),
+            None => format!("http://{}", self.listen),
+        }
+    }
+
+    pub(crate) fn time_zone(&self) -> Result<TimeZone> {
+        TimeZone::get(&self.time_zone)
+            .map_err(|_| Error::invalid("edge.time_zone", "must be a name such as Europe/Berlin"))
+    }
+}
+
+fn merge(
+    toml: &str,
+    env: impl IntoIterator<Item = (String, String)>,
+) -> Result<File, config::ConfigError> {
+    let file = config::File::from_str(toml, config::FileFormat::Toml);
+    let mut builder = config::Config::builder().add_source(file);
+    // `config::Environment` splits lists only if it also guesses types, which would turn the phone
+    // number +15550100 into an integer.
+    for (name, text) in env {
+        let Some(key) = name.strip_prefix(ENV_PREFIX) else { continue };
+        let key = key.to_ascii_lowercase().replace("__", ".");
+        let value: config::Value = if LIST_KEYS.contains(&key.as_str()) {
+            Vec::from_iter(text.split(',').map(str::trim).filter(|item| !item.is_empty())).into()
+        } else {
+            text.into()
+        };
+        builder = builder.set_override(format!("edge.{key}"), value)?;
+    }
+    builder.build()?.try_deserialize()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_environment_overrides_the_file() {
+        let file = "\u{feff}[edge.sms]\r\naccount_sid = 'a'\r\nauth_token = 'hidden'\r\nfrom = 'x'";
+        let env = [("SMS__FROM", "+15550100"), ("ENDPOINTS", "a, b"), ("SAGA__MAX_RETRIES", "7")];
+        let env = env.map(|(key, value)| (format!("{ENV_PREFIX}{key}"), value.to_owned()));
+        let config = Config::parse(file, env).unwrap();
+        assert!(!format!("{config:?}").contains("hidden"));
+        assert_eq!(config.sms.unwrap().from, "+15550100");
+        assert_eq!(config.endpoints, ["a", "b"]);
+        assert_eq!(config.saga.max_retries, 7);
+    }
+
+    #[test]
+    fn errors_name_the_key() {
+        for (line, key) in [
+            ("lisen = 'x'", "lisen"),
+            ("time_zone = 'Mars'", "time_zone"),
+            ("public_url = 'shop.example'", "public_url"),
+            ("http.timeout_ms = 0", "timeout_ms"),
+        ] {
+            let error = Config::parse(&format!("[edge]\n{line}"), []).unwrap_err().to_string();
+            assert!(error.contains(key), "{error}");
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! Finds the client's address behind trusted proxies.
+
+use std::net::{IpAddr, SocketAddr};
+
+use ipnet::IpNet;
+
+use crate::error::{Error, Result};
+
+pub(super) fn parse_proxies(entries: &[String]) -> Result<Vec<IpNet>> {
+    let parse = |entry: &String| {
+        entry.parse().or_else(|_| entry.parse::<IpAddr>().map(IpNet::from)).map_err(|_| {
+            let reason = format!("{entry:?} is neither an address nor a CIDR range");
+            Error::invalid("edge.http.trusted_proxies", reason)
+        })
+    };
+    entries.iter().map(parse).collect()
+}
+
+/// Walks `X-Forwarded-For` from the right while the sender is trusted. Entries further left come
+/// from the client and may be forged.
+pub(crate) fn resolve<'a>(
+    peer: IpAddr,
+    forwarded: impl DoubleEndedIterator<Item = &'a str>,
+    trusted: &[IpNet],
+) -> IpAddr {
+    let mut client = peer.to_canonical();
+    for hop in forwarded.flat_map(|line| line.split(',')).rev().map(str::trim) {
+        match hop.parse().or_else(|_| hop.parse().map(|socket: SocketAddr| socket.ip())) {
+            Ok(hop) if trusted.iter().any(|net| net.contains(&client)) => {
+                client = hop.to_canonical()
+            }
+            _ => break,
+        }
+    }
+    client
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_trusted_hops_are_followed() {
+        let trusted = super::parse_proxies(&["10.0.0.0/8".into()]).unwrap();
+        for (peer, header, client) in [
+            ("192.0.2.1", "192.0.2.9", "192.0.2.1"),
+            ("10.0.0.1", "192.0.2.8, 192.0.2.9:443, 10.0.0.2", "192.0.2.9"),
+            ("::ffff:10.0.0.1", "192.0.2.9", "192.0.2.9"),
+            ("10.0.0.1", "192.0.2.9, unknown", "10.0.0.1"),
+        ] {
+            let found = super::resolve(peer.parse().unwrap(), [header].into_iter(), &trusted);
+            assert_eq!(found.to_string(), client);
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! The middleware around every route: authentication, limits, common headers, logs and metrics.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::body::{Body, HttpBody as _};
+use axum::extract::{ConnectInfo, MatchedPath, Request, State};
+use axum::http::{HeaderMap, HeaderValue};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use client_sdk::pb;
+use futures::StreamExt as _;
+use ipnet::IpNet;
+use tokio::time::timeout;
+
+use super::envelope::Cause;
+use super::headers::{REQUEST_ID, SecurityHeaders};
+use super::rate_limit::RateLimits;
+use super::telemetry::RequestMetrics;
+use super::{client_address, header};
+use crate::app::App;
+use crate::error::{Code, Error, Result};
+
+const MAX_REQUEST_ID_BYTES: usize = 128;
+
+pub(super) struct Gateway {
+    app: App,
+    proxies: Vec<IpNet>,
+    rate_limits: RateLimits,
+    security: SecurityHeaders,
+    metrics: RequestMetrics,
+}
+
+pub(super) async fn handle(
+    State(gateway): State<Arc<Gateway>>,
+    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let started = Instant::now();
+    let (id, method) = (request_id(request.headers()), request.method().clone());
+    let matched = request.extensions().get::<MatchedPath>().cloned();
+    let route = matched.as_ref().map_or("unmatched", MatchedPath::as_str);
+    let mut response = gateway.run(peer.ip(), route, request, next).await.into_response();
+    let status = response.status().as_u16();
+    match response.extensions().get() {
+        Some(Cause(cause)) => {
+            tracing::warn!(request_id = ?id, %method, route, status, cause, "request failed");
+        }
+        None => tracing::debug!(request_id = ?id, %method, route, status, "request"),
+    }
+    gateway.security.apply(route, response.headers_mut());
+    response.headers_mut().insert(REQUEST_ID, id);
+    gateway.metrics.record(&method, route, status, started.elapsed());
+    response
+}
+
+impl Gateway {
+    pub(super) fn new(app: &App) -> Result<Self> {
+        Ok(Self {
+            app: app.clone(),
+            proxies: client_address::parse_proxies(&app.config.http.trusted_proxies)?,
+            rate_limits: RateLimits::new(&app.config.rate_limits),
+            security: SecurityHeaders::new(&app.config),
+            metrics: RequestMetrics::new(),
+        })
+    }
+
+    async fn run(
+        &self,
+        peer: IpAddr,
+        route: &str,
+        mut request: Request,
+        next: Next,
+    ) -> Result<Response> {
+        let settings = &self.app.config.http;
+        if request.uri().path_and_query().is_some_and(|url| url.as_str().contains("%00")) {
+            return Err(Error::invalid("url", "must not contain NUL characters"));
+        }
+        if route.starts_with("/api/") || route.starts_with("/v1/") {
+            let caller = self.app.auth.identify(request.headers()).await;
+            let forwarded = request.headers().get_all("x-forwarded-for").into_iter();
+            let forwarded = forwarded.map(|value| value.to_str().unwrap_or(""));
+            let address = client_address::resolve(peer, forwarded, &self.proxies);
+            self.rate_limits.check(request.method(), route, &caller, address)?;
+            request.extensions_mut().insert(caller);
+        }
+        if !request.body().is_end_stream() {
+            let read = buffer(std::mem::take(request.body_mut()), settings.max_body_bytes);
+            *request.body_mut() = timeout(settings.timeout(), read)
+                .await
+                .map_err(|_| Code::REQUEST_TIMEOUT.error("the body did not arrive in time"))??;
+        }
+        timeout(settings.timeout(), next.run(request)).await.map_err(|_| Error::timed_out())
+    }
+}
+
+fn request_id(headers: &HeaderMap) -> HeaderValue {
+    match header(headers, REQUEST_ID) {
+        Some(id) if (1..=MAX_REQUEST_ID_BYTES).contains(&id.len()) => headers[REQUEST_ID].clone(),
+        _ => client_sdk::new_command_id().to_string().try_into().expect("a UUID is ASCII"),
+    }
+}
+
+async fn buffer(body: Body, limit: usize) -> Result<Body> {
+    let too_large =
+        || Code::from(pb::Code::TooLarge).error(format!("the body exceeds {limit} bytes"));
+    if body.size_hint().lower() > limit as u64 {
+        return Err(too_large());
+    }
+    let (mut chunks, mut bytes) = (body.into_data_stream(), Vec::new());
+    while let Some(chunk) = chunks.next().await {
+        bytes.extend_from_slice(&chunk.map_err(|error| Error::invalid("body", error))?);
+        if bytes.len() > limit {
+            return Err(too_large());
+        }
+    }
+    Ok(bytes.into())
+}

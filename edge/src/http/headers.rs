@@ -1,0 +1,83 @@
+//! Security and CORS response headers.
+
+use std::time::Duration;
+
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
+use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
+
+use crate::config::{Config, ProviderName};
+use crate::error::{Error, Result};
+
+pub(super) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
+pub(super) const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
+
+const BASE_POLICY: &str =
+    "default-src 'self'; img-src 'self' data:; base-uri 'none'; frame-ancestors 'none'";
+const STRIPE_POLICY: &str = "; script-src 'self' https://js.stripe.com https://*.js.stripe.com; \
+    frame-src https://js.stripe.com https://*.js.stripe.com https://hooks.stripe.com; \
+    connect-src 'self' https://api.stripe.com";
+const SWAGGER_POLICY: &str = "; style-src 'self' 'unsafe-inline'";
+
+static FIXED: [(HeaderName, HeaderValue); 6] = [
+    (
+        header::STRICT_TRANSPORT_SECURITY,
+        HeaderValue::from_static("max-age=31536000; includeSubDomains"),
+    ),
+    (header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
+    (header::X_FRAME_OPTIONS, HeaderValue::from_static("DENY")),
+    (header::X_XSS_PROTECTION, HeaderValue::from_static("1; mode=block")),
+    (header::REFERRER_POLICY, HeaderValue::from_static("strict-origin")),
+    (header::CACHE_CONTROL, HeaderValue::from_static("no-store")),
+];
+
+pub(super) struct SecurityHeaders {
+    shop_policy: HeaderValue,
+    swagger_policy: HeaderValue,
+}
+
+impl SecurityHeaders {
+    pub(super) fn new(config: &Config) -> Self {
+        let policy =
+            |extra| format!("{BASE_POLICY}{extra}").try_into().expect("policies are ASCII");
+        let stripe = config.payments.provider == Some(ProviderName::Stripe);
+        Self {
+            shop_policy: policy(if stripe { STRIPE_POLICY } else { "" }),
+            swagger_policy: policy(SWAGGER_POLICY),
+        }
+    }
+
+    pub(super) fn apply(&self, route: &str, headers: &mut HeaderMap) {
+        for (name, value) in &FIXED {
+            headers.entry(name).or_insert_with(|| value.clone());
+        }
+        let policy = match route {
+            "/" => self.shop_policy.clone(),
+            _ if route.starts_with("/swagger") => self.swagger_policy.clone(),
+            _ => const { HeaderValue::from_static(BASE_POLICY) },
+        };
+        headers.insert(header::CONTENT_SECURITY_POLICY, policy);
+    }
+}
+
+pub(super) fn cors(origins: &[String]) -> Result<Option<CorsLayer>> {
+    let parse = |text: &String| {
+        let origin = reqwest::Url::parse(text).ok().map(|url| url.origin());
+        let origin = origin.filter(|origin| origin.is_tuple());
+        origin.and_then(|origin| origin.ascii_serialization().try_into().ok()).ok_or_else(|| {
+            let reason = format!("{text:?} is not an origin such as https://shop.example");
+            Error::invalid("edge.http.cors_origins", reason)
+        })
+    };
+    let allowed = match origins {
+        [] => return Ok(None),
+        [only] if only == "*" => AllowOrigin::any(),
+        _ => AllowOrigin::list(origins.iter().map(parse).collect::<Result<Vec<_>>>()?),
+    };
+    let layer = CorsLayer::new()
+        .allow_origin(allowed)
+        .allow_methods([Method::GET, Method::POST, Method::PUT, Method::DELETE])
+        .allow_headers(AllowHeaders::mirror_request())
+        .expose_headers([header::ETAG, header::RETRY_AFTER, header::DATE, REQUEST_ID, REPLAYED])
+        .max_age(Duration::from_secs(600));
+    Ok(Some(layer))
+}

@@ -1,0 +1,61 @@
+//! Probes and the metrics endpoint.
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use metrics::gauge;
+use secrecy::ExposeSecret as _;
+use utoipa_axum::routes;
+
+use super::{Data, Empty, Routes, telemetry};
+use crate::app::App;
+use crate::checkout::bookings;
+use crate::error::{Code, Result};
+use crate::store::jobs::{self, JobState};
+use crate::store::sql;
+use crate::{auth, ids};
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(healthz)).routes(routes!(readyz)).routes(routes!(get_metrics))
+}
+
+/// Check that the process is running
+#[utoipa::path(get, path = "/healthz", responses((status = 200, body = Data<Empty>)))]
+async fn healthz() -> Data<Empty> {
+    Empty {}.into()
+}
+
+/// Check the database and the cluster
+#[utoipa::path(get, path = "/readyz", responses((status = 200, body = Data<Empty>)))]
+async fn readyz(State(app): State<App>) -> Result<Data<Empty>> {
+    sql!("SELECT 1").execute(&app.store.reader).await?;
+    let topology = app.cluster.client.topology().await?;
+    if topology.shards.iter().all(|shard| shard.leader == 0) {
+        return Err(Code::UNAVAILABLE.error("no shard has a leader"));
+    }
+    Ok(Empty {}.into())
+}
+
+/// Read Prometheus metrics
+#[utoipa::path(get, path = "/metrics", responses((status = 200, body = String)))]
+async fn get_metrics(State(app): State<App>, headers: HeaderMap) -> Result<String> {
+    // Comparing hashes reveals nothing about the token through timing.
+    if let Some(token) = &app.config.http.metrics_token
+        && auth::bearer(&headers).map(ids::hash) != Some(ids::hash(token.expose_secret()))
+    {
+        return Err(Code::UNAUTHORIZED.error("the metrics token is missing or wrong"));
+    }
+    if let Err(error) = update_gauges(&app).await {
+        tracing::warn!(%error, "cannot update database gauges");
+    }
+    Ok(telemetry::render())
+}
+
+async fn update_gauges(app: &App) -> Result<()> {
+    gauge!("upstream_watches").set(app.feeds.len() as f64);
+    gauge!("active_reservations").set(bookings::count_active(&app.store).await? as f64);
+    gauge!("dlq_size").set(jobs::count_due(&app.store, JobState::Dead).await? as f64);
+    let lag = jobs::count_due(&app.store, JobState::Pending).await? as f64;
+    gauge!("outbox_lag").set(lag);
+    gauge!("kafka_consumer_lag").set(lag);
+    Ok(())
+}

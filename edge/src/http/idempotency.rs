@@ -1,0 +1,118 @@
+//! The `Idempotency-Key` header, and stored responses for writes that the cluster cannot replay.
+
+use axum::body::to_bytes;
+use axum::extract::{FromRequestParts, Request, State};
+use axum::http::header::CONTENT_TYPE;
+use axum::http::request::Parts;
+use axum::http::{HeaderValue, StatusCode};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use client_sdk::ids::CommandId;
+use serde_json::Value;
+
+use super::headers::REPLAYED;
+use crate::app::App;
+use crate::auth::Caller;
+use crate::error::{Code, Error, Result};
+use crate::ids;
+use crate::store::{row, sql};
+use crate::time::Time;
+
+const RETENTION_S: u32 = 86_400;
+
+pub(crate) struct IdempotencyKey(Option<String>);
+
+impl IdempotencyKey {
+    /// The command id that this key stands for when `owner` sends it.
+    pub(crate) fn command_id(&self, owner: &str) -> Option<CommandId> {
+        self.0.as_ref().map(|key| ids::derive(&["idempotency", owner, key]))
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for IdempotencyKey {
+    type Rejection = Error;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self> {
+        let Some(value) = parts.headers.get("idempotency-key") else { return Ok(Self(None)) };
+        // The IETF draft quotes the key; most clients do not.
+        match value.to_str().map(|key| key.trim_matches('"')) {
+            Ok(key) if (1..=255).contains(&key.len()) => Ok(Self(Some(key.to_owned()))),
+            _ => Err(Error::invalid("Idempotency-Key", "must be 1 to 255 ASCII characters")),
+        }
+    }
+}
+
+pub(crate) fn mark_replayed(response: impl IntoResponse) -> Response {
+    ([(REPLAYED, HeaderValue::from_static("true"))], response).into_response()
+}
+
+struct Stored {
+    fingerprint: String,
+    status: Option<u16>,
+    body: Option<String>,
+}
+row!(Stored: fingerprint, status, body);
+
+/// Runs a user's write once per key, and answers retries with the stored response.
+pub(super) async fn replay(
+    State(app): State<App>,
+    key: IdempotencyKey,
+    request: Request,
+    next: Next,
+) -> Result<Response> {
+    let id = match request.extensions().get() {
+        Some(Caller::User(user)) if !request.method().is_safe() => key.command_id(&user.id),
+        _ => None,
+    };
+    let Some(id) = id else { return Ok(next.run(request).await) };
+    // A task of its own records the response even if the client disconnects.
+    tokio::spawn(run_once(app, id.to_string(), request, next)).await.map_err(Error::internal)?
+}
+
+async fn run_once(app: App, id: String, request: Request, next: Next) -> Result<Response> {
+    let (parts, body) = request.into_parts();
+    let body = to_bytes(body, usize::MAX).await.map_err(Error::internal)?;
+    // Whitespace and key order do not make a different request.
+    let mut json: Value = serde_json::from_slice(&body).unwrap_or_else(|_| ids::hash(&body).into());
+    json.sort_all_objects();
+    let fingerprint = ids::hash(format!("{} {} {json}", parts.method, parts.uri.path()));
+    if !claim(&app, &id, &fingerprint).await? {
+        return stored_response(&app, &id, &fingerprint).await;
+    }
+    let handled = next.run(Request::from_parts(parts, body.into()));
+    let handled = tokio::time::timeout(app.config.http.timeout(), handled).await;
+    let (parts, body) = handled.map_err(|_| Error::timed_out())?.into_parts();
+    let body = to_bytes(body, usize::MAX).await.map_err(Error::internal)?;
+    let record = if parts.status.is_success() {
+        let update =
+            "UPDATE idempotency_keys SET status = $2, body = $3, expires_at = $4 WHERE id = $1";
+        let text = str::from_utf8(&body).map_err(Error::internal)?;
+        sql!(update, id, parts.status.as_u16(), text, Time::now().plus_s(RETENTION_S))
+    } else {
+        sql!("DELETE FROM idempotency_keys WHERE id = $1 AND status IS NULL", id)
+    };
+    record.execute(&app.store.writer).await?;
+    Ok(Response::from_parts(parts, body.into()))
+}
+
+/// Claims the key for one request timeout, so that a crash does not block it for good.
+async fn claim(app: &App, id: &str, fingerprint: &str) -> Result<bool> {
+    let upsert = "INSERT INTO idempotency_keys (id, fingerprint, expires_at) VALUES ($1, $2, $3)
+        ON CONFLICT (id) DO UPDATE SET fingerprint = $2, expires_at = $3, status = NULL, body = NULL
+        WHERE idempotency_keys.expires_at < $4";
+    let now = Time::now();
+    let until = now.plus_ms(app.config.http.timeout_ms.get().into());
+    Ok(sql!(upsert, id, fingerprint, until, now).execute(&app.store.writer).await? == 1)
+}
+
+async fn stored_response(app: &App, id: &str, fingerprint: &str) -> Result<Response> {
+    let select = sql!("SELECT * FROM idempotency_keys WHERE id = $1", id);
+    match select.optional::<Stored>(&app.store.reader).await? {
+        Some(stored) if stored.fingerprint != fingerprint => Err(Error::key_reused()),
+        Some(Stored { status: Some(status), body: Some(body), .. }) => {
+            let status = StatusCode::from_u16(status).map_err(Error::internal)?;
+            Ok(mark_replayed((status, [(CONTENT_TYPE, "application/json")], body)))
+        }
+        _ => Err(Code::IDEMPOTENCY_IN_FLIGHT.error("a request with this key is still running")),
+    }
+}

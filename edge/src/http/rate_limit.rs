@@ -1,0 +1,111 @@
+//! Rate limits by route class and caller.
+
+use std::net::IpAddr;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use axum::http::Method;
+use governor::clock::Clock as _;
+use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
+
+use crate::auth::Caller;
+use crate::config::{self, Rate};
+use crate::error::{Code, Result};
+
+/// Idle callers are dropped after this many checks, which bounds memory.
+const CHECKS_PER_SWEEP: u32 = 1 << 16;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+enum Key {
+    Address(IpAddr),
+    Account(String),
+}
+
+struct Limiter {
+    buckets: DefaultKeyedRateLimiter<Key>,
+    checks: AtomicU32,
+}
+
+/// `None` means unlimited.
+pub(super) struct RateLimits {
+    login: Option<Limiter>,
+    register: Option<Limiter>,
+    reserve: Option<Limiter>,
+    order: Option<Limiter>,
+    cancel: Option<Limiter>,
+    queue: Option<Limiter>,
+    browse: Option<Limiter>,
+    general: Option<Limiter>,
+    gateway: Option<Limiter>,
+}
+
+impl RateLimits {
+    pub(super) fn new(config: &config::RateLimits) -> Self {
+        let limiter = |rate: Rate| {
+            let quota = Quota::per_minute(rate.per_minute.saturating_mul(config.scale))
+                .allow_burst(rate.burst.saturating_mul(config.scale));
+            config.enabled.then(|| Limiter { buckets: RateLimiter::keyed(quota), checks: 0.into() })
+        };
+        Self {
+            login: limiter(config.login),
+            register: limiter(config.register),
+            reserve: limiter(config.reserve),
+            order: limiter(config.order),
+            cancel: limiter(config.cancel),
+            queue: limiter(config.queue),
+            browse: limiter(config.browse),
+            general: limiter(config.general),
+            gateway: config.gateway.and_then(limiter),
+        }
+    }
+
+    pub(super) fn check(
+        &self,
+        method: &Method,
+        route: &str,
+        caller: &Caller,
+        address: IpAddr,
+    ) -> Result<()> {
+        let route = route.strip_prefix("/api/v1").unwrap_or(route);
+        let under = |prefixes: &[&str]| prefixes.iter().any(|prefix| route.starts_with(prefix));
+        let (limiter, account) = match (route, caller.id()) {
+            ("/auth/login" | "/auth/forgot-password" | "/auth/reset-password", _) => {
+                (&self.login, None)
+            }
+            ("/auth/register", _) => (&self.register, None),
+            // The provider sends every buyer's events from a few addresses.
+            ("/webhooks/stripe", _) => return Ok(()),
+            (_, id) if method.is_safe() && under(&["/shows", "/events", "/shop"]) => {
+                (&self.browse, id)
+            }
+            (_, None) => (&self.general, None),
+            ("/bookings/reserve" | "/v1/inventory/lock", id) => (&self.reserve, id),
+            ("/payments" | "/v1/orders", id) => (&self.order, id),
+            ("/bookings/{id}/cancel" | "/payments/{id}/refund", id) => (&self.cancel, id),
+            ("/queue/status", id) => (&self.queue, id),
+            (_, id) if matches!(caller, Caller::Key(_)) && under(&["/trips"]) => {
+                (&self.gateway, id)
+            }
+            (_, id) => (&self.general, id),
+        };
+        let Some(limiter) = limiter else { return Ok(()) };
+        limiter.check(&match (account, address) {
+            (Some(id), _) => Key::Account(id.to_owned()),
+            // One IPv6 subscriber has at least a /64.
+            (None, IpAddr::V6(v6)) => Key::Address(IpAddr::V6((v6.to_bits() >> 64 << 64).into())),
+            (None, v4) => Key::Address(v4),
+        })
+    }
+}
+
+impl Limiter {
+    fn check(&self, key: &Key) -> Result<()> {
+        if self.checks.fetch_add(1, Ordering::Relaxed).is_multiple_of(CHECKS_PER_SWEEP) {
+            self.buckets.retain_recent();
+        }
+        self.buckets.check_key(key).map_err(|denied| {
+            let seconds = denied.wait_time_from(self.buckets.clock().now()).as_secs() + 1;
+            let message = format!("too many requests; retry in {seconds} s");
+            Code::RATE_LIMITED.error(message).detail("retry_after_s", seconds)
+        })
+    }
+}

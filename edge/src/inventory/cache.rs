@@ -1,0 +1,163 @@
+//! A short-lived cache of trip reads. Concurrent misses share one call to the cluster.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use axum::http::HeaderMap;
+use axum::response::Response;
+use client_sdk::ids::{Legs, TripId};
+use client_sdk::{TripView, pb};
+use moka::future::Cache;
+use serde::Deserialize;
+use tokio::time::Instant;
+use utoipa::IntoParams;
+
+use super::{holds, views};
+use crate::cluster::Cluster;
+use crate::error::Result;
+use crate::http::{Data, Tagged};
+use crate::store::columns::to_json;
+
+const TTL: Duration = Duration::from_millis(250);
+/// Limits the reads that `min_version` can cause.
+const MIN_RELOAD_INTERVAL: Duration = Duration::from_millis(50);
+/// Bounds the cache at roughly 250 MB. An entry counts as its seats plus `ENTRY_WEIGHT`.
+const MAX_SEATS: u64 = 1_000_000;
+const ENTRY_WEIGHT: u32 = 16;
+const WRITE_COUNTERS: usize = 1024;
+
+#[derive(Clone, Copy, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ReadQuery {
+    /// Index of the boarding stop.
+    from_stop: Option<u16>,
+    /// Index of the alighting stop.
+    to_stop: Option<u16>,
+    /// Skips a cached result older than this version.
+    min_version: Option<u64>,
+}
+
+impl ReadQuery {
+    pub(super) fn at_least(min_version: Option<u64>) -> Self {
+        Self { min_version, ..Self::default() }
+    }
+
+    pub(crate) fn legs(self) -> Result<Option<Legs>> {
+        holds::legs(self.from_stop, self.to_stop)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Detail {
+    Totals,
+    Seats,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Audience {
+    /// Sees no hold or buyer ids, and shares cached reads however busy the trip is.
+    Public,
+    /// Reads its own writes.
+    Gateway,
+}
+
+pub(crate) struct CachedTrip {
+    pub(crate) trip: pb::GetTripResponse,
+    started: Instant,
+    json: OnceLock<Tagged>,
+}
+
+impl CachedTrip {
+    pub(crate) fn respond(&self, request: &HeaderMap) -> Response {
+        let encode = || Tagged::new(to_json(&Data::from(views::Trip::from(&self.trip))).into());
+        self.json.get_or_init(encode).respond(request, "application/json")
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Key {
+    trip: TripId,
+    legs: Option<Legs>,
+    detail: Detail,
+    writes: Option<u64>,
+    newer_than: Option<Instant>,
+}
+
+pub(crate) struct TripCache {
+    cluster: Cluster,
+    reads: Cache<Key, Arc<CachedTrip>>,
+    /// Gateway writes by trip hash. The count is part of the key, so a write bypasses older reads.
+    writes: Box<[AtomicU64]>,
+    /// General-admission zones by trip. A trip's layout never changes.
+    standing_zones: Cache<TripId, Arc<[String]>>,
+}
+
+impl TripCache {
+    pub(crate) fn new(cluster: Cluster) -> Self {
+        let weight = |_: &Key, read: &Arc<CachedTrip>| ENTRY_WEIGHT + read.trip.seats.len() as u32;
+        Self {
+            cluster,
+            reads: Cache::builder()
+                .time_to_live(TTL)
+                .weigher(weight)
+                .max_capacity(MAX_SEATS)
+                .build(),
+            writes: (0..WRITE_COUNTERS).map(|_| AtomicU64::new(0)).collect(),
+            standing_zones: Cache::new(MAX_SEATS / u64::from(ENTRY_WEIGHT)),
+        }
+    }
+
+    pub(crate) async fn get(
+        &self,
+        trip: &TripId,
+        query: ReadQuery,
+        detail: Detail,
+        audience: Audience,
+    ) -> Result<Arc<CachedTrip>> {
+        let writes =
+            (audience == Audience::Gateway).then(|| self.writes(trip).load(Ordering::SeqCst));
+        let mut key =
+            Key { trip: trip.clone(), legs: query.legs()?, detail, writes, newer_than: None };
+        let called = Instant::now();
+        // Callers that find the same read too old share its successor. A read that started after
+        // this call is current, whatever version was asked for.
+        loop {
+            let read = self.reads.try_get_with_by_ref(&key, self.load(&key)).await?;
+            if Some(read.trip.version) >= query.min_version || read.started >= called {
+                return Ok(read);
+            }
+            tokio::time::sleep_until(read.started + MIN_RELOAD_INTERVAL).await;
+            key.newer_than = Some(read.started);
+        }
+    }
+
+    async fn load(&self, key: &Key) -> Result<Arc<CachedTrip>> {
+        let started = Instant::now();
+        let view = TripView { seats: key.detail == Detail::Seats, legs: key.legs, stale: false };
+        let trip = self.cluster.call(&key.trip, |client| client.trip(&key.trip, view)).await?;
+        Ok(Arc::new(CachedTrip { trip, started, json: OnceLock::new() }))
+    }
+
+    pub(super) async fn is_general_admission(&self, trip: &TripId, zone: &str) -> Result<bool> {
+        let load = async {
+            let read = self.cluster.call(trip, |client| client.trip(trip, TripView::default()));
+            let standing = read.await?.zones.into_iter().filter(|zone| zone.general_admission);
+            Result::<_>::Ok(standing.map(|zone| zone.zone).collect())
+        };
+        Ok(self
+            .standing_zones
+            .try_get_with_by_ref(trip, load)
+            .await?
+            .iter()
+            .any(|name| name == zone))
+    }
+
+    pub(super) fn record_write(&self, trip: &TripId) {
+        self.writes(trip).fetch_add(1, Ordering::SeqCst);
+    }
+
+    fn writes(&self, trip: &TripId) -> &AtomicU64 {
+        &self.writes[xxhash_rust::xxh3::xxh3_64(trip.as_str().as_bytes()) as usize % WRITE_COUNTERS]
+    }
+}

@@ -1,0 +1,132 @@
+//! Payment providers. The buyer pays the provider directly, so no card data reaches the edge.
+
+pub(crate) mod records;
+pub(crate) mod sandbox;
+pub(crate) mod signature;
+mod stripe;
+pub(crate) mod webhook;
+
+use std::collections::HashMap;
+
+use self::records::Payment;
+use self::sandbox::Sandbox;
+use self::stripe::Stripe;
+use crate::app::App;
+use crate::config::{Config, ProviderName};
+use crate::error::{Code, Error, Result};
+use crate::store::Store;
+use crate::store::jobs::Progress;
+use crate::time::Time;
+
+/// The provider's side of a payment.
+pub(crate) struct Intent {
+    id: String,
+    client_secret: Option<String>,
+    pub(crate) amount: i64,
+    currency: String,
+    pub(crate) state: IntentState,
+}
+
+pub(crate) enum IntentState {
+    Open,
+    /// The buyer may still try again on the same intent.
+    Failed(String),
+    Captured,
+}
+
+impl Intent {
+    pub(crate) fn is_captured(&self) -> bool {
+        matches!(self.state, IntentState::Captured)
+    }
+
+    pub(crate) fn matches(&self, payment: &Payment) -> bool {
+        self.amount == payment.amount && self.currency.eq_ignore_ascii_case(&payment.currency)
+    }
+}
+
+/// What became of captured money.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Capture {
+    Kept,
+    Refunded,
+}
+
+pub(crate) enum Provider {
+    Stripe(Stripe),
+    Sandbox(Sandbox),
+}
+
+impl Provider {
+    pub(crate) fn new(config: &Config, store: &Store) -> Result<Option<Self>> {
+        match (config.payments.provider, &config.stripe) {
+            (None, _) => Ok(None),
+            (Some(ProviderName::Sandbox), _) => Ok(Some(Self::Sandbox(Sandbox(store.clone())))),
+            (Some(ProviderName::Stripe), Some(keys)) => Ok(Some(Self::Stripe(Stripe::new(keys)?))),
+            (Some(ProviderName::Stripe), None) => {
+                Err(Error::invalid("edge.stripe", "secret_key and webhook_secret are required"))
+            }
+        }
+    }
+
+    pub(crate) fn current(app: &App) -> Result<&Self> {
+        app.provider
+            .as_ref()
+            .ok_or_else(|| Code::UNAVAILABLE.error("no payment provider is configured"))
+    }
+
+    /// The provider that took this payment.
+    pub(crate) fn of<'a>(app: &'a App, payment: &Payment) -> Result<&'a Self> {
+        app.provider.as_ref().filter(|provider| provider.name() == payment.provider).ok_or_else(
+            || {
+                Code::UNAVAILABLE
+                    .error(format!("the provider {} is not configured", payment.provider))
+            },
+        )
+    }
+
+    pub(crate) fn name(&self) -> ProviderName {
+        match self {
+            Self::Stripe(_) => ProviderName::Stripe,
+            Self::Sandbox(_) => ProviderName::Sandbox,
+        }
+    }
+
+    /// Idempotent by payment id.
+    pub(crate) async fn create(&self, payment: &Payment) -> Result<Intent> {
+        match self {
+            Self::Stripe(stripe) => stripe.create(payment).await,
+            Self::Sandbox(sandbox) => sandbox.create(payment).await,
+        }
+    }
+
+    pub(crate) async fn retrieve(&self, intent: &str) -> Result<Intent> {
+        match self {
+            Self::Stripe(stripe) => stripe.retrieve(intent).await,
+            Self::Sandbox(sandbox) => sandbox.retrieve(intent).await,
+        }
+    }
+
+    /// The sum of a captured intent's refunds that have not failed.
+    pub(crate) async fn refunded_amount(&self, intent: &str) -> Result<i64> {
+        match self {
+            Self::Stripe(stripe) => stripe.refunded_amount(intent).await,
+            Self::Sandbox(sandbox) => sandbox.refunded_amount(intent).await,
+        }
+    }
+
+    /// Refunds whatever is not refunded yet.
+    pub(crate) async fn refund(&self, intent: &str) -> Result<Progress> {
+        match self {
+            Self::Stripe(stripe) => stripe.refund(intent).await,
+            Self::Sandbox(sandbox) => sandbox.refund(intent).await,
+        }
+    }
+
+    /// The captured intents that Seatgrid created since the given time, by id.
+    pub(crate) async fn captures(&self, since: Time) -> Result<HashMap<String, Capture>> {
+        match self {
+            Self::Stripe(stripe) => stripe.captures(since).await,
+            Self::Sandbox(sandbox) => sandbox.captures(since).await,
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Accepts connections and shuts down gracefully.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::ConnectInfo;
+use axum::serve::Listener;
+use client_sdk::Client;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::server::graceful::GracefulShutdown;
+use tokio::net::{TcpListener, TcpSocket};
+use tokio::sync::Semaphore;
+use tower::ServiceExt as _;
+
+use crate::app::{App, Services};
+use crate::config::{Config, ProviderName};
+use crate::error::{Error, Result};
+use crate::operator::Operator;
+use crate::{http, workers};
+
+/// How long running requests and jobs may take after the stop signal.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_HEADER_BYTES: usize = 64 << 10;
+/// Room for the burst of connections when a sale opens.
+const LISTEN_BACKLOG: u32 = 4096;
+
+/// An edge process that is ready to serve.
+#[non_exhaustive]
+pub struct Server {
+    app: App,
+    router: axum::Router,
+    listener: TcpListener,
+}
+
+impl Server {
+    /// Opens a listening socket for [`Server::new`].
+    ///
+    /// # Errors
+    /// If the address is in use or not local.
+    pub fn bind(address: SocketAddr) -> std::io::Result<TcpListener> {
+        let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        socket.set_reuseaddr(true)?;
+        // Accepted connections inherit this.
+        socket.set_nodelay(true)?;
+        socket.bind(address)?;
+        socket.listen(LISTEN_BACKLOG)
+    }
+
+    /// Opens the database and sets up the providers.
+    ///
+    /// # Errors
+    /// If a setting is invalid or the database is unavailable.
+    pub async fn new(mut config: Config, client: Client, listener: TcpListener) -> Result<Self> {
+        config.listen = listener.local_addr().map_err(Error::internal)?;
+        match config.payments.provider {
+            None => tracing::warn!("edge.payments.provider is not set; buyers cannot pay"),
+            Some(ProviderName::Sandbox) => tracing::warn!("sandbox payments: no money is taken"),
+            Some(ProviderName::Stripe) => {}
+        }
+        if config.email.is_none() {
+            tracing::warn!("[edge.email] is not set; confirmations and resets are not sent");
+        }
+        let app = Services::new(config, client).await?;
+        Ok(Self { router: http::router(&app)?, app, listener })
+    }
+
+    /// The URL of the listening socket.
+    #[must_use]
+    pub fn url(&self) -> String {
+        format!("http://{}", self.app.config.listen)
+    }
+
+    /// Administrative access to this server's database and cluster.
+    #[must_use]
+    pub fn operator(&self) -> Operator {
+        Operator(self.app.clone())
+    }
+
+    /// Serves until `stop` completes, then lets running requests and jobs finish.
+    pub async fn run(mut self, stop: impl Future<Output = ()>) {
+        let workers = workers::spawn(&self.app);
+        let connections = GracefulShutdown::new();
+        tokio::select! {
+            () = self.accept(&connections) => {}
+            () = stop => {}
+        }
+        drop(self.listener);
+        self.app.shutdown.cancel();
+        let drained = futures::future::join(connections.shutdown(), workers.join_all());
+        if tokio::time::timeout(DRAIN_TIMEOUT, drained).await.is_err() {
+            tracing::warn!("stopped with requests or jobs still running");
+        }
+    }
+
+    /// Used instead of `axum::serve`, which has no header timeout or connection limit.
+    async fn accept(&mut self, connections: &GracefulShutdown) {
+        let settings = &self.app.config.http;
+        let slots = Arc::new(Semaphore::new(settings.max_connections.get() as usize));
+        let mut http = http1::Builder::new();
+        http.timer(TokioTimer::new()).header_read_timeout(settings.timeout());
+        http.max_buf_size(MAX_HEADER_BYTES);
+        while let Ok(slot) = slots.clone().acquire_owned().await {
+            let (stream, peer) = Listener::accept(&mut self.listener).await;
+            let router = self.router.clone();
+            let service = service_fn(move |mut request: hyper::Request<_>| {
+                request.extensions_mut().insert(ConnectInfo(peer));
+                router.clone().oneshot(request)
+            });
+            let connection =
+                connections.watch(http.serve_connection(TokioIo::new(stream), service));
+            tokio::spawn(async move {
+                if let Err(error) = connection.await {
+                    tracing::debug!(%error, %peer, "connection closed");
+                }
+                drop(slot);
+            });
+        }
+    }
+}

@@ -1,0 +1,128 @@
+//! The SQL database: connection pools, migrations and transactions.
+
+pub(crate) mod columns;
+pub(crate) mod jobs;
+pub(crate) mod maintenance;
+mod statement;
+
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, io};
+
+use secrecy::ExposeSecret as _;
+use sqlx::any::AnyPoolOptions;
+use sqlx::migrate::{Migration, MigrationType, Migrator};
+use sqlx::sqlite::SqliteConnectOptions;
+use sqlx::{AnyPool, Executor as _, SqlSafeStr as _};
+use tokio::sync::watch;
+
+pub(crate) use self::columns::{row, text_enum};
+pub(crate) use self::statement::{Row, Statement, sql};
+use crate::config::Config;
+use crate::error::{Error, Result};
+
+pub(crate) type Transaction = sqlx::Transaction<'static, sqlx::Any>;
+
+/// Applied in order. A released migration is never edited.
+const MIGRATIONS: [(&str, &str); 1] =
+    [("initial", include_str!("../../migrations/0001_initial.sql"))];
+
+/// `synchronous = FULL` makes commits survive a power cut in WAL mode.
+const SQLITE_SETUP: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
+    PRAGMA cache_size = -65536; PRAGMA wal_autocheckpoint = 16384; PRAGMA temp_store = MEMORY;";
+
+const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(5);
+const POSTGRES_CONNECTIONS: u32 = 16;
+const SQLITE_READERS: u32 = 4;
+
+#[derive(Clone)]
+pub(crate) struct Store {
+    pub(crate) reader: AnyPool,
+    /// One connection on SQLite, so that writers queue here instead of polling the file lock.
+    pub(crate) writer: AnyPool,
+    pub(crate) is_sqlite: bool,
+    /// Wakes this process's job workers ahead of their next poll.
+    new_jobs: watch::Sender<()>,
+}
+
+impl Store {
+    /// Connects and migrates. A missing SQLite file is created.
+    pub(crate) async fn open(config: &Config) -> Result<Self> {
+        sqlx::any::install_default_drivers();
+        let url = config.database_url.expose_secret();
+        let options = AnyPoolOptions::new().acquire_timeout(ACQUIRE_TIMEOUT);
+        let failed = |error| Error::unavailable("the database (edge.database_url)", error);
+        let file = sqlite_file(config)?;
+        let (writer, reader) = if let Some(file) = &file {
+            create_private(file)
+                .map_err(|error| invalid_url(format!("{}: {error}", file.display())))?;
+            let options = options.test_before_acquire(false).after_connect(|connection, _| {
+                Box::pin(async move { connection.execute(SQLITE_SETUP).await.map(drop) })
+            });
+            let writer = options.clone().max_connections(1).connect(url).await.map_err(failed)?;
+            (writer, options.max_connections(SQLITE_READERS).connect_lazy(url)?)
+        } else {
+            let pool = options.max_connections(POSTGRES_CONNECTIONS).connect(url).await;
+            pool.map(|pool| (pool.clone(), pool)).map_err(failed)?
+        };
+        migrator().run(&writer).await.map_err(|error| invalid_url(error.to_string()))?;
+        Ok(Self { reader, writer, is_sqlite: file.is_some(), new_jobs: watch::Sender::new(()) })
+    }
+
+    /// Begins a write transaction. Using the pools while it is open can deadlock.
+    pub(crate) async fn begin(&self) -> Result<Transaction> {
+        let statement = if self.is_sqlite { "BEGIN IMMEDIATE" } else { "BEGIN" };
+        let pool = self.writer.clone();
+        // A client disconnect cancels its handler. The task lets BEGIN finish, so that a connection
+        // never returns to the pool inside an untracked transaction.
+        let begun = tokio::spawn(async move { pool.begin_with(statement).await });
+        Ok(begun.await.map_err(Error::internal)??)
+    }
+
+    /// Commits a transaction that may have enqueued jobs.
+    pub(crate) async fn commit_jobs(&self, tx: Transaction) -> Result<()> {
+        tx.commit().await?;
+        self.new_jobs.send_replace(());
+        Ok(())
+    }
+
+    pub(crate) fn watch_jobs(&self) -> watch::Receiver<()> {
+        self.new_jobs.subscribe()
+    }
+}
+
+/// The database file, or `None` for PostgreSQL.
+pub(crate) fn sqlite_file(config: &Config) -> Result<Option<PathBuf>> {
+    let url = config.database_url.expose_secret();
+    match url.split_once(':') {
+        Some(("postgres" | "postgresql", _)) => Ok(None),
+        Some(("sqlite", rest)) if !rest.contains(":memory:") && !rest.contains("mode=memory") => {
+            let options = url.parse::<SqliteConnectOptions>();
+            let options = options.map_err(|error| invalid_url(error.to_string()))?;
+            Ok(Some(options.get_filename().to_owned()))
+        }
+        _ => Err(invalid_url("must be sqlite://FILE or postgres://HOST/DATABASE".into())),
+    }
+}
+
+fn invalid_url(reason: String) -> Error {
+    Error::invalid("edge.database_url", reason)
+}
+
+/// The database holds signing keys, so only its owner may read it. An existing file is not opened:
+/// closing it would drop SQLite's POSIX locks in this process.
+fn create_private(file: &Path) -> io::Result<()> {
+    file.parent().map_or(Ok(()), fs::create_dir_all)?;
+    match fs::File::options().write(true).create_new(true).mode(0o600).open(file) {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
+        _ => Ok(()),
+    }
+}
+
+fn migrator() -> Migrator {
+    let migrations = (1..).zip(MIGRATIONS).map(|(version, (name, text))| {
+        Migration::new(version, name.into(), MigrationType::Simple, text.into_sql_str(), false)
+    });
+    Migrator::with_migrations(migrations.collect())
+}

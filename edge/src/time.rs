@@ -1,0 +1,82 @@
+//! Timestamps: Unix milliseconds in SQL and RFC 3339 in JSON.
+
+use std::fmt;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
+/// A point in time, in RFC 3339 format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, utoipa::ToSchema)]
+#[schema(value_type = String, format = DateTime)]
+#[non_exhaustive]
+pub struct Time(pub(crate) i64);
+
+impl Time {
+    pub(crate) fn now() -> Self {
+        Self(Timestamp::now().as_millisecond())
+    }
+
+    /// Converts a protobuf time, in which zero means unknown.
+    pub(crate) fn from_wire(unix_ms: u64) -> Option<Self> {
+        (unix_ms > 0).then(|| Self(0).plus_ms(unix_ms))
+    }
+
+    pub(crate) fn to_wire(time: Option<Self>) -> u64 {
+        time.map_or(0, |time| time.0.max(1).unsigned_abs())
+    }
+
+    pub(crate) fn plus_ms(self, ms: u64) -> Self {
+        Self(self.0.saturating_add_unsigned(ms))
+    }
+
+    pub(crate) fn plus_s(self, seconds: u32) -> Self {
+        self.plus_ms(u64::from(seconds) * 1000)
+    }
+
+    pub(crate) fn minus_s(self, seconds: u32) -> Self {
+        Self(self.0 - i64::from(seconds) * 1000)
+    }
+
+    pub(crate) fn from_unix_s(seconds: i64) -> Self {
+        Self(seconds.saturating_mul(1000))
+    }
+
+    pub(crate) fn unix_s(self) -> i64 {
+        self.0 / 1000
+    }
+
+    pub(crate) fn has_passed(self) -> bool {
+        self <= Self::now()
+    }
+
+    pub(crate) fn timestamp(self) -> Timestamp {
+        Timestamp::from_millisecond(self.0).unwrap_or(Timestamp::MAX)
+    }
+}
+
+impl From<client_sdk::ids::Timestamp> for Time {
+    fn from(time: client_sdk::ids::Timestamp) -> Self {
+        Self(0).plus_ms(time.as_unix_ms())
+    }
+}
+
+impl fmt::Display for Time {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.timestamp().fmt(f)
+    }
+}
+
+impl Serialize for Time {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Time {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match String::deserialize(deserializer)?.parse::<Timestamp>() {
+            Ok(time) if time >= Timestamp::UNIX_EPOCH => Ok(Self(time.as_millisecond())),
+            _ => Err(de::Error::custom("expected a time after 1970, such as 2030-01-31T19:30:00Z")),
+        }
+    }
+}
