@@ -1,0 +1,92 @@
+// Requests to the shop API, with retries where they are safe.
+
+import { sleep, synchronize } from "./clock.js";
+
+/** @import { Envelope } from "./types.js" */
+/** @typedef {{body?: object, headers?: Record<string, string>, key?: string}} RequestOptions */
+
+export const API_ROOT = "/api/v1";
+export const TIMEOUT_MS = 20_000;
+const MAX_ATTEMPTS = 3;
+/** A longer Retry-After is shown to the user instead of being waited out. */
+const MAX_RETRY_WAIT_MS = 3000;
+
+export class ApiError extends Error {
+  /**
+   * @param {{code: string, message?: string, details?: {field?: string}}} error
+   * @param {Response} [response] Absent if the API did not answer.
+   */
+  constructor({ code, message, details }, response) {
+    super(message);
+    this.code = code;
+    this.field = details?.field;
+    this.outcomeUnknown = !response || response.status >= 500;
+    this.retryAfterMs = 1000 * (Number(response?.headers.get("Retry-After")) || 1);
+  }
+}
+
+/** @param {unknown} error @param {...string} codes */
+export function hasCode(error, ...codes) {
+  return error instanceof ApiError && codes.includes(error.code);
+}
+
+/**
+ * A rejection handler that turns the given codes into null.
+ * @param {...string} codes
+ */
+export function ignoring(...codes) {
+  return (/** @type {unknown} */ error) => {
+    if (hasCode(error, ...codes)) return null;
+    throw error;
+  };
+}
+
+/** Unlike `crypto.randomUUID`, this also works on plain HTTP. */
+export function newIdempotencyKey() {
+  return crypto.getRandomValues(new Uint32Array(4)).join("-");
+}
+
+/**
+ * @param {string} method
+ * @param {string} path
+ * @param {RequestOptions} [options] `key` is the Idempotency-Key.
+ * @returns {Promise<Envelope<any>>}
+ */
+export async function request(method, path, options = {}) {
+  const repeatable = method === "GET" || options.key !== undefined;
+  for (let attempt = 1; ; attempt++) {
+    const result = await send(method, path, options);
+    if (!(result instanceof ApiError)) return result;
+    const retry =
+      hasCode(result, "RATE_LIMITED", "IDEMPOTENCY_IN_FLIGHT") ||
+      (repeatable && result.outcomeUnknown);
+    if (!retry || attempt === MAX_ATTEMPTS || result.retryAfterMs > MAX_RETRY_WAIT_MS) throw result;
+    await sleep(result.retryAfterMs);
+  }
+}
+
+/**
+ * @param {string} method
+ * @param {string} path
+ * @param {RequestOptions} options
+ * @returns {Promise<Envelope<unknown> | ApiError>}
+ */
+async function send(method, path, { body, headers, key }) {
+  try {
+    const response = await fetch(API_ROOT + path, {
+      method,
+      headers: {
+        ...headers,
+        ...(body && { "Content-Type": "application/json" }),
+        ...(key && { "Idempotency-Key": key }),
+      },
+      body: JSON.stringify(body),
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    });
+    synchronize(response);
+    const envelope = await response.json();
+    return response.ok ? envelope : new ApiError(envelope.error, response);
+  } catch {
+    return new ApiError({ code: "NETWORK" });
+  }
+}

@@ -1,0 +1,89 @@
+// The signed-in user's tokens, shared by all tabs, and requests that carry them.
+
+import { sleep } from "./clock.js";
+import { ApiError, ignoring, newIdempotencyKey, request } from "./http.js";
+import { acquireLease, releaseLease } from "./refresh-lease.js";
+
+/** @import { RequestOptions } from "./http.js" */
+/** @import { Session } from "./types.js" */
+
+const STORAGE_KEY = "seatgrid.session";
+const LEASE_POLL_MS = 200;
+
+/** @returns {Session | null} */
+function storedSession() {
+  return JSON.parse(localStorage.getItem(STORAGE_KEY) ?? "null");
+}
+
+export function currentUser() {
+  return storedSession()?.user;
+}
+
+/** @param {Session | null} session */
+export function storeSession(session) {
+  localStorage.setItem(STORAGE_KEY, JSON.stringify(session));
+  // The browser notifies only the other tabs.
+  dispatchEvent(new StorageEvent("storage"));
+}
+
+/**
+ * Calls `listener` after a sign-in or sign-out in any tab.
+ * @param {() => void} listener
+ */
+export function onUserChange(listener) {
+  let id = currentUser()?.id;
+  addEventListener("storage", () => {
+    if (id === currentUser()?.id) return;
+    id = currentUser()?.id;
+    listener();
+  });
+}
+
+/**
+ * Sends a request as the signed-in user, refreshing the access token if it is refused.
+ * @param {string} method
+ * @param {string} path
+ * @param {RequestOptions} [options]
+ */
+export async function userRequest(method, path, options = {}) {
+  /** @param {Session | null} session */
+  const send = async (session) => {
+    if (!session) throw new ApiError({ code: "UNAUTHORIZED", message: "Please sign in again." });
+    const headers = { ...options.headers, Authorization: `Bearer ${session.access_token}` };
+    return request(method, path, { ...options, headers });
+  };
+  const session = storedSession();
+  const response = await send(session).catch(ignoring("UNAUTHORIZED"));
+  if (response) return response;
+  if (session) await refresh(session);
+  return send(storedSession());
+}
+
+/**
+ * A write with its own idempotency key.
+ * @param {string} path
+ * @param {object} [body]
+ */
+export function userCommand(path, body = {}) {
+  return userRequest("POST", path, { body, key: newIdempotencyKey() });
+}
+
+/**
+ * Using a refresh token twice revokes the session, so one caller refreshes and the others wait.
+ * @param {Session} stale
+ */
+async function refresh({ access_token, refresh_token }) {
+  const unchanged = () => storedSession()?.refresh_token === refresh_token;
+  while (unchanged() && !(await acquireLease(access_token))) await sleep(LEASE_POLL_MS);
+  if (!unchanged()) return;
+  try {
+    const body = { refresh_token };
+    const renewed = await request("POST", "/auth/refresh", { body }).catch(
+      ignoring("UNAUTHORIZED"),
+    );
+    if (unchanged()) storeSession(renewed?.data ?? null);
+  } catch (error) {
+    await releaseLease();
+    throw error;
+  }
+}

@@ -1,0 +1,63 @@
+// The checkout of an unpaid booking: review, payment, and another attempt after a decline.
+
+import { ignoring } from "../api/http.js";
+import { currentUser, userCommand } from "../api/session.js";
+import { shop } from "../api/shop.js";
+import { countdown } from "../ui/countdown.js";
+import { h } from "../ui/dom.js";
+import { alertBox } from "../ui/errors.js";
+import { confirmButton, form, submitButton } from "../ui/form.js";
+import { iconNote } from "../ui/icons.js";
+import { sandboxForm } from "./sandbox.js";
+import { stripeForm } from "./stripe.js";
+
+/** @import { Booking, Payment } from "../api/types.js" */
+/** @import { ViewContext } from "../ui/polled-view.js" */
+
+const STEPS = ["Seats", "Review", "Payment"];
+
+/** @param {Booking} booking @param {Payment | null} payment @param {ViewContext} context */
+export function paymentCard(booking, payment, context) {
+  const release = () => userCommand(`/bookings/${booking.id}/cancel`).then(context.reload);
+  return h(
+    "div",
+    "card stack",
+    steps(payment ? "Payment" : "Review"),
+    h("h1", {}, payment ? "Pay for your tickets" : "Review your order"),
+    booking.expires_at && countdown("Reserved for you", booking.expires_at, context.signal),
+    paymentStep(booking, payment, context),
+    iconNote("refund", "Cancel for a full refund until the start time."),
+    h("hr"),
+    confirmButton("Cancel reservation", "Your tickets go back on sale.", release),
+  );
+}
+
+/** @param {Booking} booking @param {Payment | null} payment @param {ViewContext} context */
+function paymentStep({ id }, payment, { reload, signal }) {
+  if (!shop.payment_provider) return alertBox("This shop is not accepting payments at the moment.");
+  if (
+    payment?.status === "pending" &&
+    payment.transaction_id &&
+    payment.provider === shop.payment_provider
+  ) {
+    // These refusals are outcomes, which the reloaded booking shows.
+    const outcomes = ignoring("PAYMENT_FAILED", "RESERVATION_EXPIRED", "BOOKING_CANCELLED");
+    const confirm = () => userCommand(`/bookings/${id}/confirm`).catch(outcomes).then(reload);
+    return payment.provider === "stripe"
+      ? stripeForm(payment, confirm, signal)
+      : sandboxForm(payment, confirm);
+  }
+  const start = () => userCommand("/payments", { booking_id: id }).then(reload);
+  if (payment?.status === "failed") {
+    const reason = payment.failed_reason ?? "The payment failed.";
+    return form(start, alertBox(`${reason} You have not been charged.`), submitButton("Try again"));
+  }
+  const account = h("dl", {}, h("dt", {}, "Booking as"), h("dd", {}, currentUser()?.email));
+  return form(start, account, submitButton("Continue to payment"));
+}
+
+/** @param {string} current */
+function steps(current) {
+  const items = STEPS.map((step) => h("li", { "aria-current": step === current && "step" }, step));
+  return h("ol", { class: "steps", "aria-label": "Checkout steps" }, ...items);
+}

@@ -1,0 +1,52 @@
+// Entry point: the route table, and the header and footer around every page.
+
+import { currentUser, onUserChange } from "./api/session.js";
+import { loadShop, shop } from "./api/shop.js";
+import { forgotPage, registerPage, resetPage, signInPage } from "./pages/auth.js";
+import { bookingPage } from "./pages/booking.js";
+import { bookingsPage } from "./pages/bookings.js";
+import { catalogPage } from "./pages/catalog.js";
+import { errorPage } from "./pages/error.js";
+import { profilePage } from "./pages/profile.js";
+import { queuePage } from "./pages/queue.js";
+import { showPage } from "./pages/show.js";
+import { display, renderRoute, signInLink } from "./router.js";
+import { byId, fill, h } from "./ui/dom.js";
+
+/** @type {import("./router.js").Route[]} */
+const ROUTES = [
+  { path: /^\/?$/, page: catalogPage },
+  { path: /^\/shows\/([\w-]+)$/, page: showPage },
+  { path: /^\/queue\/([\w-]+)$/, page: queuePage, access: "user" },
+  { path: /^\/bookings$/, page: bookingsPage, access: "user" },
+  { path: /^\/bookings\/([\w-]+)$/, page: bookingPage, access: "user" },
+  { path: /^\/profile$/, page: profilePage, access: "user" },
+  { path: /^\/sign-in$/, page: signInPage, access: "guest" },
+  { path: /^\/register$/, page: registerPage, access: "guest" },
+  { path: /^\/forgot$/, page: forgotPage },
+  { path: /^\/reset$/, page: resetPage },
+];
+
+function render() {
+  /** @param {string} label @param {string} href */
+  const link = (label, href) =>
+    h("a", { href, "aria-current": href === location.hash && "page" }, label);
+  fill(
+    byId("navigation"),
+    link("My bookings", "#/bookings"),
+    currentUser() ? link("Profile", "#/profile") : link("Sign in", signInLink()),
+  );
+  renderRoute(ROUTES);
+}
+
+try {
+  await loadShop();
+  fill(byId("shop-name"), shop.name);
+  fill(byId("time-zone"), `All times are in the ${shop.time_zone.replaceAll("_", " ")} time zone.`);
+  byId("sandbox").hidden = shop.payment_provider !== "sandbox";
+  addEventListener("hashchange", render);
+  onUserChange(render);
+  render();
+} catch (error) {
+  display(errorPage(error));
+}

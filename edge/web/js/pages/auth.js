@@ -1,0 +1,94 @@
+// Sign-in, registration and password reset. Once a session is stored, the router follows `next`.
+
+import { request } from "../api/http.js";
+import { storeSession } from "../api/session.js";
+import { emailField, nameField, newPasswordField } from "../ui/account-fields.js";
+import { fill, h } from "../ui/dom.js";
+import { field, form, submitButton } from "../ui/form.js";
+import { formPage } from "../ui/layout.js";
+
+/** @import { PageContext } from "../router.js" */
+
+/** @param {PageContext} context */
+export function signInPage({ query }) {
+  const password = field("Password", {
+    name: "password",
+    type: "password",
+    autocomplete: "current-password",
+    required: true,
+  });
+  return formPage(
+    "Sign in",
+    "Sign in to reserve seats and manage your bookings.",
+    query.has("reset") && h("p", "notice success", "Your password has been changed."),
+    form(
+      (body) => startSession("/auth/login", body),
+      emailField(),
+      password,
+      submitButton("Sign in"),
+    ),
+    alternative("", "Forgot your password?", `#/forgot?${query}`),
+    h("hr"),
+    alternative("New here? ", "Create an account", `#/register?${query}`),
+  );
+}
+
+/** @param {PageContext} context */
+export function registerPage({ query }) {
+  return formPage(
+    "Create an account",
+    "Your confirmations go to the address you enter here.",
+    form(
+      (body) => startSession("/auth/register", body),
+      nameField(),
+      emailField(),
+      newPasswordField("Password"),
+      submitButton("Create account"),
+    ),
+    alternative("Already registered? ", "Sign in", `#/sign-in?${query}`),
+  );
+}
+
+/** @param {PageContext} context */
+export function forgotPage({ query }) {
+  const status = h("p", { class: "notice success", role: "status" });
+  /** @param {Record<string, string>} body */
+  const submit = async (body) => {
+    await request("POST", "/auth/forgot-password", { body });
+    fill(status, `If ${body.email} has an account, a link is on its way. It is valid for an hour.`);
+  };
+  return formPage(
+    "Reset your password",
+    "We will e-mail you a link to choose a new one.",
+    status,
+    form(submit, emailField(), submitButton("Send link")),
+    alternative("", "Back to sign in", `#/sign-in?${query}`),
+  );
+}
+
+/** @param {PageContext} context */
+export function resetPage({ query }) {
+  /** @param {Record<string, string>} values */
+  const submit = async ({ password }) => {
+    const body = { token: query.get("token") ?? "", password };
+    await request("POST", "/auth/reset-password", { body });
+    storeSession(null);
+    location.replace("#/sign-in?reset");
+  };
+  return formPage(
+    "Choose a new password",
+    "You will be signed out on all devices.",
+    form(submit, newPasswordField("New password"), submitButton("Change password")),
+    alternative("Link expired? ", "Request a new one", "#/forgot"),
+  );
+}
+
+/** @param {string} path @param {object} body */
+async function startSession(path, body) {
+  storeSession((await request("POST", path, { body })).data);
+}
+
+/** @param {string} question @param {string} label @param {string} href */
+function alternative(question, label, href) {
+  return h("p", "centered muted", question, h("a", { href }, label));
+}

@@ -1,0 +1,44 @@
+// The user's bookings, newest first.
+
+import { userRequest } from "../api/session.js";
+import { placeOf, statusBadge } from "../checkout/ticket.js";
+import { h } from "../ui/dom.js";
+import { count, joined, money, timeOfDay } from "../ui/format.js";
+import { dateTile, emptyList, pager } from "../ui/layout.js";
+
+/** @import { Booking, Envelope } from "../api/types.js" */
+
+/** @param {import("../router.js").PageContext} context */
+export async function bookingsPage({ query }) {
+  const page = Number(query.get("page")) || 1;
+  /** @type {Envelope<Booking[]>} */
+  const { data: bookings, meta } = await userRequest("GET", `/bookings?page=${page}`);
+  const list = bookings.length
+    ? h("ul", "listings", ...bookings.map(listing))
+    : emptyList("ticket", "No bookings yet", "Find tickets");
+  return h(
+    "div",
+    "container page stack",
+    h("h1", {}, "My bookings"),
+    list,
+    pager(meta, "/bookings", query),
+  );
+}
+
+/** @param {Booking} booking */
+function listing(booking) {
+  const link = h("a", { href: `#/bookings/${booking.id}` }, booking.title);
+  const details = joined(
+    timeOfDay(booking.departs_at),
+    count(booking.quantity, "ticket"),
+    booking.seats.join(", ") || booking.zone,
+  );
+  return h(
+    "li",
+    "card listing",
+    dateTile(booking.departs_at),
+    h("div", "listing-title", h("h2", {}, link), statusBadge(booking)),
+    h("p", "listing-detail", h("strong", {}, placeOf(booking)), details),
+    h("p", "listing-price", h("strong", {}, money(booking.amount, booking.currency))),
+  );
+}

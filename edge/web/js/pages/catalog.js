@@ -1,0 +1,108 @@
+// The list of trips and events.
+
+import { request } from "../api/http.js";
+import { h } from "../ui/dom.js";
+import { field, form, submitButton } from "../ui/form.js";
+import { count, dayBounds, duration, money, timeOfDay } from "../ui/format.js";
+import { iconNote } from "../ui/icons.js";
+import { dateTile, emptyList, pager } from "../ui/layout.js";
+
+/** @import { Envelope, Show } from "../api/types.js" */
+
+/** @param {import("../router.js").PageContext} context */
+export async function catalogPage({ query }) {
+  /** @type {Envelope<Show[]>} */
+  const { data: shows, meta } = await request("GET", `/shows?${filter(query)}`);
+  const heading = h(
+    "div",
+    "spread",
+    h("h2", {}, "Upcoming trips and events"),
+    h("p", "muted", count(meta.total, "result")),
+  );
+  const results = shows.length
+    ? [heading, h("ul", "listings", ...shows.map(listing)), pager(meta, "/", query)]
+    : [emptyList("search", "No trips or events found", "Clear the search")];
+  return h("div", {}, searchHeader(query), h("div", "container page stack", ...results));
+}
+
+/** @param {URLSearchParams} query */
+function filter(query) {
+  const { q = "", date = "", page = "1" } = Object.fromEntries(query);
+  const search = new URLSearchParams({ q, page, per_page: "10" });
+  if (Date.parse(date) > 0) {
+    const [start, end] = dayBounds(date);
+    search.set("starts_after", start);
+    search.set("starts_before", end);
+  }
+  return search;
+}
+
+/** @param {URLSearchParams} query */
+function searchHeader(query) {
+  const search = form(
+    (values) => location.assign(`#/?${new URLSearchParams(values)}`),
+    field("Where to, or what to see?", {
+      name: "q",
+      type: "search",
+      maxlength: 200,
+      placeholder: "Stations, event or venue",
+      value: query.get("q"),
+    }),
+    field("Date", { name: "date", type: "date", max: "2999-12-31", value: query.get("date") }),
+    submitButton("Search"),
+  );
+  const benefits = h(
+    "div",
+    "benefits",
+    iconNote("ticket", "Pick your seat on a live map"),
+    iconNote("clock", "Held for you while you pay"),
+    iconNote("refund", "Full refund until the start time"),
+  );
+  return h(
+    "div",
+    "hero",
+    h(
+      "div",
+      "container stack",
+      h("h1", {}, "Find your seat"),
+      h("div", { class: "card search", role: "search" }, search),
+      benefits,
+    ),
+  );
+}
+
+/** @param {Show} show */
+function listing(show) {
+  const title = h(
+    "div",
+    "listing-title",
+    h("h3", {}, h("a", { href: `#/shows/${show.id}` }, show.title)),
+    h(
+      "p",
+      "muted",
+      show.event_id ? "Event " : `${count(show.stops.length, "stop")} `,
+      show.waiting_room && h("span", "badge warning", "Waiting room"),
+    ),
+  );
+  const price = h(
+    "p",
+    "listing-price",
+    h("small", {}, "from "),
+    h("strong", {}, money(show.min_price, show.currency)),
+  );
+  return h("li", "card listing", dateTile(show.starts_at), title, schedule(show), price);
+}
+
+/** @param {Show} show */
+function schedule({ event_id, venue, stops, starts_at, ends_at }) {
+  /** @param {string | null} time @param {string} place */
+  const point = (time, place) => h("p", {}, h("strong", {}, timeOfDay(time)), place);
+  if (event_id) return h("div", "listing-detail", point(starts_at, venue));
+  return h(
+    "div",
+    "listing-detail journey",
+    point(starts_at, stops[0].name),
+    h("small", {}, duration(starts_at, ends_at) || "to"),
+    point(ends_at, stops[stops.length - 1].name),
+  );
+}

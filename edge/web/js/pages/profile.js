@@ -1,0 +1,39 @@
+// The user's details, and signing out.
+
+import { storeSession, userRequest } from "../api/session.js";
+import { nameField } from "../ui/account-fields.js";
+import { fill, h } from "../ui/dom.js";
+import { field, form, submitButton } from "../ui/form.js";
+import { formPage } from "../ui/layout.js";
+
+export async function profilePage() {
+  /** @type {import("../api/types.js").User} */
+  const user = (await userRequest("GET", "/auth/me")).data;
+  const status = h("p", { class: "notice success", role: "status" });
+  /** @param {Record<string, string>} values */
+  const save = async ({ full_name, phone }) => {
+    fill(status);
+    const body = { full_name, phone: phone.replace(/[\s()-]/g, "") };
+    await userRequest("PUT", "/auth/me", { body });
+    fill(status, `Saved. Thank you, ${full_name}.`);
+  };
+  const phone = field(
+    "Mobile number (optional)",
+    { name: "phone", type: "tel", autocomplete: "tel", value: user.phone },
+    "For text messages about your bookings. Start with + and the country code.",
+  );
+  return formPage(
+    "Your profile",
+    `Signed in as ${user.email}`,
+    status,
+    form(save, nameField(user.full_name), phone, submitButton("Save changes")),
+    h("a", { class: "centered", href: "#/forgot" }, "Change password"),
+    h("hr"),
+    form(signOut, submitButton("Sign out", "secondary")),
+  );
+}
+
+/** Removes the tokens from this device even if the server cannot be reached. */
+async function signOut() {
+  await userRequest("POST", "/auth/logout", { body: {} }).finally(() => storeSession(null));
+}

@@ -1,0 +1,110 @@
+// The waiting room.
+
+import { request } from "../api/http.js";
+import { queuePlace } from "../api/queue.js";
+import { userCommand } from "../api/session.js";
+import { countdown } from "../ui/countdown.js";
+import { h, setText } from "../ui/dom.js";
+import { confirmButton, field, form, linkButton, submitButton } from "../ui/form.js";
+import { dateAndTime, joined } from "../ui/format.js";
+import { statusCard } from "../ui/layout.js";
+import { polledView } from "../ui/polled-view.js";
+
+/** @import { QueuePlace, Show } from "../api/types.js" */
+/** @import { ViewContext } from "../ui/polled-view.js" */
+
+/** @param {import("../router.js").PageContext} context */
+export async function queuePage({ id, query, signal }) {
+  /** @type {Show} */
+  const show = (await request("GET", `/shows/${id}`)).data;
+  if (!show.waiting_room && !signal.aborted) location.replace(`#/shows/${id}`);
+  const number = h("strong");
+  const position = h("p", { class: "queue-position", role: "status" }, "Your position ", number);
+  const room = { show_id: id, position, quantity: Number(query.get("quantity")) || 1 };
+  const view = await polledView(
+    {
+      load: async () => {
+        const place = await queuePlace(id);
+        setText(number, place?.position.toLocaleString() ?? "");
+        return place;
+      },
+      key: (place) => place?.status ?? "",
+      isSettled: (place) => !place || ["expired", "closed"].includes(place.status),
+      render: (place, context) => placeCard(place, room, context),
+    },
+    signal,
+  );
+  const heading = h(
+    "div",
+    "centered",
+    h("a", { href: `#/shows/${id}` }, show.title),
+    h("p", "muted", joined(show.venue, dateAndTime(show.starts_at))),
+  );
+  return h("div", "container page narrow stack", heading, view);
+}
+
+/**
+ * @param {QueuePlace | null} place
+ * @param {{show_id: string, position: HTMLElement, quantity: number}} room
+ * @param {ViewContext} context
+ */
+function placeCard(place, { show_id, position, quantity }, { reload, signal }) {
+  const join = joinForm(show_id, quantity, reload);
+  const leave = confirmButton("Leave the queue", "If you join again, you start at the back.", () =>
+    userCommand("/queue/leave", { show_id }).then(reload),
+  );
+  switch (place?.status) {
+    case "waiting":
+      return statusCard(
+        "clock",
+        "You are in the queue",
+        "This page updates by itself. Reloading it does not lose your place.",
+        position,
+        leave,
+      );
+    case "admitted":
+      return statusCard(
+        "check",
+        "It is your turn",
+        "Choose and reserve your tickets now.",
+        place.expires_at && countdown("Time to choose", place.expires_at, signal),
+        linkButton("Choose seats", `#/shows/${show_id}`),
+      );
+    case "sold_out":
+      return statusCard(
+        "ticket",
+        "Sold out",
+        "You keep your place, and we let you in if tickets are returned.",
+        position,
+        leave,
+      );
+    case "closed":
+      return statusCard(
+        "lock",
+        "This sale has ended",
+        "Tickets can no longer be reserved.",
+        linkButton("Find other tickets", "#/"),
+      );
+    case "expired":
+      return statusCard("clock", "Your turn has expired", "You can join the queue again.", join);
+    default:
+      return statusCard("ticket", "Waiting room", "Buyers are let in in order of arrival.", join);
+  }
+}
+
+/** @param {string} show_id @param {number} value @param {() => Promise<void>} reload */
+function joinForm(show_id, value, reload) {
+  return form(
+    ({ quantity }) =>
+      userCommand("/queue/join", { show_id, quantity: Number(quantity) }).then(reload),
+    field("How many tickets do you need?", {
+      name: "quantity",
+      type: "number",
+      min: 1,
+      max: 10,
+      required: true,
+      value,
+    }),
+    submitButton("Join the queue"),
+  );
+}

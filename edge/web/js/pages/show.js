@@ -1,0 +1,76 @@
+// A trip or performance: stops, seat map, prices and the buyer's selection.
+
+import { request } from "../api/http.js";
+import { queuePlace } from "../api/queue.js";
+import { currentUser, userRequest } from "../api/session.js";
+import { Availability } from "../show/availability.js";
+import { followChanges } from "../show/changes.js";
+import { seatPicker } from "../show/seat-picker.js";
+import { Selection } from "../show/selection.js";
+import { initialLegs, scheduleLine, stopPicker } from "../show/stops.js";
+import { selectionSummary } from "../show/summary.js";
+import { zoneList } from "../show/zones.js";
+import { countdown } from "../ui/countdown.js";
+import { h } from "../ui/dom.js";
+import { backLink } from "../ui/layout.js";
+
+/** @import { Booking, Show } from "../api/types.js" */
+
+/** @param {import("../router.js").PageContext} context */
+export async function showPage({ id, signal }) {
+  /** @type {Show} */
+  const show = (await request("GET", `/shows/${id}`)).data;
+  const [availability, place, pending] = await Promise.all([
+    Availability.load(show, initialLegs(show)),
+    show.waiting_room && currentUser() ? queuePlace(id) : null,
+    currentUser() && pendingNotice(id),
+  ]);
+  const selection = new Selection(availability);
+  const pass = place?.queue_token ?? null;
+  const connection = followChanges(availability, signal);
+  const seated = availability.map.seats.length > 0;
+  const main = h(
+    "div",
+    "stack",
+    !show.event_id && show.stops.length > 2 && stopPicker(availability),
+    seated ? seatPicker(selection, connection, signal) : zoneList(selection),
+  );
+  return h(
+    "div",
+    "container page stack",
+    backLink("All trips and events", "#/"),
+    h("div", {}, h("h1", {}, show.title), scheduleLine(availability)),
+    pending,
+    pass && place?.expires_at && countdown("Time to choose", place.expires_at, signal),
+    h(
+      "div",
+      "show",
+      main,
+      h(
+        "div",
+        "stack sidebar",
+        seated && zoneList(selection),
+        selectionSummary(selection, pass, signal),
+      ),
+    ),
+  );
+}
+
+/**
+ * Leads back to the checkout, since the user's own seats appear as taken.
+ * @param {string} id
+ */
+async function pendingNotice(id) {
+  /** @type {Booking[]} */
+  const bookings = (await userRequest("GET", "/bookings/pending")).data;
+  const booking = bookings.find(({ show_id }) => show_id === id);
+  return (
+    booking &&
+    h(
+      "p",
+      "notice info",
+      "You have a reservation awaiting payment. ",
+      h("a", { href: `#/bookings/${booking.id}` }, "Go to checkout"),
+    )
+  );
+}

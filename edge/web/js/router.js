@@ -1,0 +1,67 @@
+// Hash routing. A page's signal is aborted when the page is replaced.
+
+import { currentUser } from "./api/session.js";
+import { shop } from "./api/shop.js";
+import { errorPage, notFoundPage } from "./pages/error.js";
+import { byId, fill, focusHeading } from "./ui/dom.js";
+
+/** @typedef {{id: string, query: URLSearchParams, signal: AbortSignal}} PageContext */
+/**
+ * @typedef {object} Route
+ * @property {RegExp} path Its first group is the page's `id`.
+ * @property {(context: PageContext) => HTMLElement | Promise<HTMLElement>} page
+ * @property {"user" | "guest"} [access]
+ */
+
+let controller = new AbortController();
+
+/** @param {Route[]} routes */
+export async function renderRoute(routes) {
+  controller.abort();
+  controller = new AbortController();
+  const { signal } = controller;
+  const { path, query } = parseLocation();
+  const route = routes.find((candidate) => candidate.path.test(path));
+  if (!route) return display(notFoundPage());
+  if (route.access === "user" && !currentUser()) return location.replace(signInLink());
+  if (route.access === "guest" && currentUser()) {
+    return location.replace(`#${query.get("next") ?? "/"}`);
+  }
+  byId("page").setAttribute("aria-busy", "true");
+  let content;
+  try {
+    content = await route.page({ id: route.path.exec(path)?.[1] ?? "", query, signal });
+  } catch (error) {
+    content = errorPage(error);
+  }
+  if (!signal.aborted) display(content);
+}
+
+/** @param {HTMLElement} content */
+export function display(content) {
+  fill(byId("page"), content);
+  byId("page").removeAttribute("aria-busy");
+  scrollTo(0, 0);
+  announcePage(content);
+}
+
+/**
+ * Names the tab after the page's heading and moves the focus there.
+ * @param {HTMLElement} page
+ */
+export function announcePage(page) {
+  document.title = `${page.querySelector("h1")?.textContent} · ${shop.name}`;
+  focusHeading(page);
+}
+
+/** A link to the sign-in page that leads back to the current page. */
+export function signInLink() {
+  const { path, query } = parseLocation();
+  const here = ["/forgot", "/reset"].includes(path) ? "/" : location.hash.slice(1);
+  return `#/sign-in?${new URLSearchParams({ next: query.get("next") ?? here })}`;
+}
+
+function parseLocation() {
+  const [path, ...query] = location.hash.slice(1).split("?");
+  return { path, query: new URLSearchParams(query.join("?")) };
+}

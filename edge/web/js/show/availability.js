@@ -1,0 +1,107 @@
+// A show's seat map and prices between two stops.
+
+import { hasPassed } from "../api/clock.js";
+import { request } from "../api/http.js";
+import { dateAndTime, money } from "../ui/format.js";
+import { Observable } from "./observable.js";
+
+/** @import { SeatMap, Show } from "../api/types.js" */
+/** @typedef {{from_stop: number, to_stop: number}} Legs */
+/** @typedef {{name: string, price: number}} Price */
+
+/** The number of `.zone-N` rules in seat-map.css. */
+const ZONE_COLORS = 6;
+
+export class Availability extends Observable {
+  #requestedLegs;
+
+  /** @param {Show} show @param {Legs} legs */
+  static async load(show, legs) {
+    const path = `/shows/${show.id}/zones?${legsQuery(legs)}`;
+    const [map, prices] = await Promise.all([fetchMap(show, legs, 0), request("GET", path)]);
+    return new Availability(show, legs, map, prices.data);
+  }
+
+  /** @param {Show} show @param {Legs} legs @param {SeatMap} map @param {Price[]} prices */
+  constructor(show, legs, map, prices) {
+    super();
+    this.show = show;
+    this.legs = this.#requestedLegs = legs;
+    this.map = map;
+    this.seats = seatsByName(map);
+    this.prices = prices;
+  }
+
+  /** @param {Legs} legs */
+  async setLegs(legs) {
+    this.#requestedLegs = legs;
+    const { map, prices } = await Availability.load(this.show, legs);
+    if (legs !== this.#requestedLegs) return;
+    this.legs = legs;
+    this.prices = prices;
+    this.#setMap(map);
+  }
+
+  /** @param {number} minVersion */
+  async refresh(minVersion) {
+    const { legs } = this;
+    const map = await fetchMap(this.show, legs, minVersion);
+    if (legs === this.legs && map.version > this.map.version) this.#setMap(map);
+  }
+
+  /** @param {SeatMap} map */
+  #setMap(map) {
+    this.map = map;
+    this.seats = seatsByName(map);
+    this.notify();
+  }
+
+  /** @param {string} zone */
+  price(zone) {
+    return this.prices.find(({ name }) => name === zone)?.price ?? 0;
+  }
+
+  /** @param {string} zone */
+  priceText(zone, quantity = 1) {
+    return money(this.price(zone) * quantity, this.show.currency);
+  }
+
+  /** @param {string} zone */
+  free(zone) {
+    return this.map.zones.find(({ name }) => name === zone)?.totals.free ?? 0;
+  }
+
+  /** @param {string} zone */
+  colorClass(zone) {
+    return `zone-${this.map.zones.findIndex(({ name }) => name === zone) % ZONE_COLORS}`;
+  }
+
+  /** Why tickets cannot be reserved now, or an empty string. */
+  get saleNotice() {
+    const { closed, frozen, rules, totals } = this.map;
+    const { departure } = this.show.stops[this.legs.from_stop];
+    if (closed || hasPassed(rules.sale_closes_at) || hasPassed(departure))
+      return "Sales have ended.";
+    if (rules.sale_opens_at && !hasPassed(rules.sale_opens_at)) {
+      return `On sale from ${dateAndTime(rules.sale_opens_at)}.`;
+    }
+    if (frozen) return "Sales are paused.";
+    return totals.free === 0 ? "No tickets are available right now." : "";
+  }
+}
+
+/** @param {Legs} legs */
+function legsQuery({ from_stop, to_stop }) {
+  return `from_stop=${from_stop}&to_stop=${to_stop}`;
+}
+
+/** @param {Show} show @param {Legs} legs @param {number} version @returns {Promise<SeatMap>} */
+async function fetchMap(show, legs, version) {
+  const path = `/shows/${show.id}/seats?${legsQuery(legs)}&min_version=${version}`;
+  return (await request("GET", path)).data;
+}
+
+/** @param {SeatMap} map */
+function seatsByName(map) {
+  return new Map(map.seats.map((seat) => [seat.name, seat]));
+}

@@ -1,0 +1,106 @@
+// Choosing where to board and alight.
+
+import { hasPassed } from "../api/clock.js";
+import { fill, h, setText } from "../ui/dom.js";
+import { alertBox, describeError } from "../ui/errors.js";
+import { labelled } from "../ui/form.js";
+import { dateAndTime, duration, joined, timeOfDay } from "../ui/format.js";
+
+/** @import { Show } from "../api/types.js" */
+/** @import { Availability, Legs } from "./availability.js" */
+
+/** @param {Show} show */
+const storageKey = (show) => `seatgrid.stops.${show.id}`;
+
+/**
+ * The stops last chosen in this tab, or the longest journey.
+ * @param {Show} show
+ */
+export function initialLegs(show) {
+  const saved = JSON.parse(sessionStorage.getItem(storageKey(show)) ?? "{}");
+  return validLegs(show, saved.from_stop, saved.to_stop);
+}
+
+/** @param {Availability} availability */
+export function scheduleLine(availability) {
+  const line = h("p", "muted");
+  availability.subscribe(() => {
+    const { show, legs } = availability;
+    const [from, to] = [show.stops[legs.from_stop], show.stops[legs.to_stop]];
+    const place = show.event_id ? show.venue : `${from.name} → ${to.name}`;
+    setText(line, joined(place, dateAndTime(from.departure), duration(from.departure, to.arrival)));
+  });
+  return line;
+}
+
+/** @param {Availability} availability */
+export function stopPicker(availability) {
+  const { show } = availability;
+  const [from, to] = ["from", "to"].map((name) => h("select", { name, onchange }));
+  const [line, alert] = [h("div", "legs"), alertBox()];
+
+  function draw() {
+    const { from_stop, to_stop } = availability.legs;
+    fill(from, ...options(show, boardingStops(show), "departure")).value = `${from_stop}`;
+    fill(to, ...options(show, alightingStops(show, from_stop), "arrival")).value = `${to_stop}`;
+    const legs = show.stops.slice(1).map((_, leg) => leg >= from_stop && leg < to_stop);
+    fill(line, ...legs.map((travelled) => h("span", { class: travelled && "travelled" })));
+  }
+
+  async function onchange() {
+    const legs = validLegs(show, Number(from.value), Number(to.value));
+    fill(alert);
+    try {
+      await availability.setLegs(legs);
+      if (availability.legs !== legs) return;
+      sessionStorage.setItem(storageKey(show), JSON.stringify(legs));
+    } catch (error) {
+      fill(alert, describeError(error));
+    }
+    draw();
+  }
+
+  draw();
+  return h(
+    "div",
+    "card stack",
+    alert,
+    h("div", "stop-fields", labelled("From", from), labelled("To", to)),
+    line,
+  );
+}
+
+/**
+ * Replaces a stop that cannot be used with the first or last one that can.
+ * @param {Show} show
+ * @param {number} from
+ * @param {number} to
+ * @returns {Legs}
+ */
+function validLegs(show, from, to) {
+  const origins = boardingStops(show);
+  const from_stop = origins.includes(from) ? from : (origins[0] ?? 0);
+  const destinations = alightingStops(show, from_stop);
+  const to_stop = destinations.includes(to) ? to : (destinations.at(-1) ?? show.stops.length - 1);
+  return { from_stop, to_stop };
+}
+
+/** @param {Show} show */
+function boardingStops({ stops }) {
+  const last = stops.findLastIndex((stop) => !stop.no_alighting);
+  return [...stops.keys()].filter(
+    (index) => index < last && !stops[index].no_boarding && !hasPassed(stops[index].departure),
+  );
+}
+
+/** @param {Show} show @param {number} from */
+function alightingStops({ stops }, from) {
+  return [...stops.keys()].filter((index) => index > from && !stops[index].no_alighting);
+}
+
+/** @param {Show} show @param {number[]} indexes @param {"arrival" | "departure"} time */
+function options({ stops }, indexes, time) {
+  return indexes.map((value) =>
+    h("option", { value }, joined(timeOfDay(stops[value][time]), stops[value].name)),
+  );
+}

@@ -1,0 +1,57 @@
+// The selected tickets, their total, and the button that reserves them.
+
+import { ignoring } from "../api/http.js";
+import { currentUser } from "../api/session.js";
+import { signInLink } from "../router.js";
+import { fill, h, setText } from "../ui/dom.js";
+import { form, submitButton } from "../ui/form.js";
+import { count, joined, money } from "../ui/format.js";
+
+/** @import { Selection } from "./selection.js" */
+
+/** @param {Selection} selection @param {string | null} pass @param {AbortSignal} signal */
+export function selectionSummary(selection, pass, signal) {
+  const { availability } = selection;
+  const { show } = availability;
+  const mustQueue = show.waiting_room && !pass;
+  const notice = h("p", { class: "notice warning", role: "status" });
+  const [items, size, total] = [h("ul", "line-items"), h("span"), h("strong")];
+  const submit = submitButton(mustQueue ? "Join the waiting room" : "Reserve");
+
+  async function proceed() {
+    const queue = `#/queue/${show.id}?quantity=${selection.size}`;
+    if (mustQueue) return location.assign(queue);
+    if (!currentUser()) return location.assign(signInLink());
+    const booking = await selection.reserve(pass).catch(ignoring("QUEUE_REQUIRED"));
+    if (!signal.aborted) location.assign(booking ? `#/bookings/${booking.id}` : queue);
+  }
+
+  selection.subscribe(() => {
+    setText(notice, selection.notice || availability.saleNotice);
+    setText(size, count(selection.size, "ticket"));
+    setText(total, money(selection.total, show.currency));
+    fill(items, ...lineItems(selection));
+    submit.disabled = !mustQueue && selection.size === 0;
+  });
+  const totalLine = h("p", { class: "spread total", role: "status" }, size, total);
+  return h(
+    "section",
+    { class: "card stack summary", "aria-label": "Your selection" },
+    h("h2", {}, "Your selection"),
+    notice,
+    items,
+    form(proceed, h("div", "stack summary-action", totalLine, submit)),
+  );
+}
+
+/** @param {Selection} selection */
+function lineItems({ availability, choice, seats, size }) {
+  /** @param {string} label @param {string} price */
+  const item = (label, price) => h("li", "spread", h("span", {}, label), h("span", {}, price));
+  const { zone, quantity } = choice;
+  if (size === 0) return [h("li", "muted", "Nothing selected yet.")];
+  if (quantity) return [item(`${quantity} × ${zone}`, availability.priceText(zone, quantity))];
+  return seats.map((seat) =>
+    item(joined(`Seat ${seat.name}`, seat.zone), availability.priceText(seat.zone)),
+  );
+}

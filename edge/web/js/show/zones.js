@@ -1,0 +1,48 @@
+// Prices by zone, with a quantity for general admission or the best available seats.
+
+import { assign, h, setText } from "../ui/dom.js";
+import { joined } from "../ui/format.js";
+import { iconButton } from "../ui/icons.js";
+
+/** @import { Selection } from "./selection.js" */
+
+/** @param {Selection} selection */
+export function zoneList(selection) {
+  const { zones, seats } = selection.availability.map;
+  const hint = seats.length > 0 && "Or add tickets here for the best available seats.";
+  return h(
+    "section",
+    "card stack",
+    h("div", {}, h("h2", {}, "Prices"), h("small", {}, hint)),
+    h("ul", "stack", ...zones.map((zone) => zoneRow(zone, selection))),
+  );
+}
+
+/** @param {import("../api/types.js").Zone} zone @param {Selection} selection */
+function zoneRow({ name, general_admission }, selection) {
+  const { availability } = selection;
+  const [title, stock, quantity] = [h("strong"), h("small"), h("span")];
+  const fewer = iconButton("minus", `Remove a ticket: ${name}`, () =>
+    selection.changeQuantity(name, -1),
+  );
+  const more = iconButton("plus", `Add a ticket: ${name}`, () => selection.changeQuantity(name, 1));
+  selection.subscribe(() => {
+    const [free, chosen] = [availability.free(name), selection.quantityIn(name)];
+    setText(title, joined(name, availability.priceText(name)));
+    setText(
+      stock,
+      joined(free ? `${free} left` : "None left", general_admission && "no fixed seat"),
+    );
+    setText(quantity, `${chosen}`);
+    // A natively disabled button would lose the keyboard focus.
+    assign(fewer, { "aria-disabled": chosen === 0 });
+    assign(more, { "aria-disabled": chosen >= free });
+  });
+  return h(
+    "li",
+    "zone",
+    h("span", `swatch ${availability.colorClass(name)}`),
+    h("p", {}, title, stock),
+    h("div", "stepper", fewer, quantity, more),
+  );
+}

@@ -1,0 +1,48 @@
+// What buyers are told about a failure.
+
+import { ApiError } from "../api/http.js";
+import { h } from "./dom.js";
+import { count } from "./format.js";
+
+/** @type {Record<string, string>} */
+const MESSAGES = {
+  EMAIL_TAKEN: "An account with this e-mail address already exists. Sign in instead.",
+  INSUFFICIENT_STOCK: "There are not enough tickets left. Choose fewer, or another category.",
+  MAX_PER_USER_EXCEEDED: "Together with your other bookings, this exceeds the ticket limit.",
+  NETWORK: "We could not reach the shop. Check your connection and try again.",
+  RESERVATION_EXPIRED: "This reservation has expired.",
+  SEAT_TAKEN: "Another buyer has just reserved one of these seats. Please choose again.",
+};
+
+/** @type {Record<string, string>} */
+const FIELDS = {
+  email: "The e-mail address",
+  full_name: "The name",
+  password: "The password",
+  phone: "The mobile number",
+  token: "This link",
+};
+
+/** @param {unknown} error */
+export function describeError(error) {
+  if (!(error instanceof ApiError)) return error instanceof Error ? error.message : `${error}`;
+  const { code, field = "", message } = error;
+  if (code in MESSAGES) return MESSAGES[code];
+  const retry = `Please try again in ${count(error.retryAfterMs / 1000, "second")}.`;
+  if (code === "RATE_LIMITED") return `Too many attempts. ${retry}`;
+  if (error.outcomeUnknown) return "The shop is unavailable right now. Please try again shortly.";
+  return sentence(field in FIELDS ? message.replace(`${field}:`, FIELDS[field]) : message);
+}
+
+/** @param {string} text */
+function sentence(text) {
+  return text.replace(/^./, (first) => first.toUpperCase()).replace(/\.?$/, ".");
+}
+
+/**
+ * A live region that takes no space while it is empty.
+ * @param {string} [text]
+ */
+export function alertBox(text) {
+  return h("p", { class: "notice danger", role: "alert" }, text);
+}

@@ -1,0 +1,103 @@
+// Forms that show their progress and their errors.
+
+import { ApiError } from "../api/http.js";
+import { assign, fill, h } from "./dom.js";
+import { alertBox, describeError } from "./errors.js";
+
+/** @import { AttributeValue, Child } from "./dom.js" */
+
+/**
+ * @param {(values: Record<string, string>) => Promise<unknown> | void} submit
+ * @param {...Child} children
+ */
+export function form(submit, ...children) {
+  const alert = alertBox();
+  const element = h("form", "stack", alert, ...children);
+  element.addEventListener("submit", async (event) => {
+    event.preventDefault();
+    if (element.classList.contains("busy")) return;
+    element.classList.add("busy");
+    fill(alert);
+    try {
+      const entries = [...new FormData(element, event.submitter)];
+      await submit(Object.fromEntries(entries.map(([name, value]) => [name, `${value}`])));
+    } catch (error) {
+      fill(alert, describeError(error));
+      const input = error instanceof ApiError && element.elements.namedItem(error.field ?? "");
+      if (input instanceof HTMLInputElement) assign(input, { "aria-invalid": true }).focus();
+    } finally {
+      element.classList.remove("busy");
+    }
+  });
+  return element;
+}
+
+/**
+ * @param {string} label
+ * @param {HTMLInputElement | HTMLSelectElement} control
+ * @param {string} [hint]
+ */
+export function labelled(label, control, hint) {
+  const id = `field-${control.name}`;
+  const oninput = () => control.removeAttribute("aria-invalid");
+  assign(control, { id, oninput, "aria-describedby": hint && `${id}-hint` });
+  return h(
+    "div",
+    "field",
+    h("label", { for: id }, label),
+    control,
+    hint && h("small", { id: `${id}-hint` }, hint),
+  );
+}
+
+/**
+ * @param {string} label
+ * @param {Record<string, AttributeValue>} attributes
+ * @param {string} [hint]
+ */
+export function field(label, attributes, hint) {
+  return labelled(label, h("input", attributes), hint);
+}
+
+/** @param {string} label @param {"primary" | "destructive" | "secondary"} [kind] */
+export function submitButton(label, kind = "primary") {
+  return h("button", `button ${kind}`, label);
+}
+
+/** @param {string} label @param {() => void} onclick */
+export function button(label, onclick) {
+  return h("button", { class: "button secondary", type: "button", onclick }, label);
+}
+
+/** @param {string} label @param {string} href @param {"primary" | "secondary"} [kind] */
+export function linkButton(label, href, kind = "primary") {
+  return h("a", { class: `button ${kind}`, href }, label);
+}
+
+/**
+ * A button that asks before it does something irreversible.
+ * @param {string} label
+ * @param {string} consequence
+ * @param {() => Promise<unknown>} action
+ */
+export function confirmButton(label, consequence, action) {
+  const dialog = h("dialog", { class: "card", "aria-label": label });
+  const close = () => dialog.close();
+  const choices = h(
+    "div",
+    "actions",
+    button("Go back", close),
+    submitButton(`Yes, ${label.toLowerCase()}`, "destructive"),
+  );
+  fill(
+    dialog,
+    form(
+      () => action().then(close),
+      h("h2", {}, `${label}?`),
+      h("p", "muted", consequence),
+      choices,
+    ),
+  );
+  const opener = h("button", { class: "button quiet", onclick: () => dialog.showModal() }, label);
+  return h("div", "centered", opener, dialog);
+}

@@ -1,0 +1,86 @@
+// Prices and times as text. Times are in the shop's time zone.
+
+import { shop } from "../api/shop.js";
+
+const LOCALE = navigator.languages.find((tag) => /^en-[A-Z]{2}$/.test(tag)) ?? "en-GB";
+const DAY_MS = 86_400_000;
+
+/** ISO 4217 exponents other than 2. Intl's digits differ from these, for example for IDR. */
+const EXPONENTS = [
+  { digits: 0, codes: "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XOF XPF" },
+  { digits: 3, codes: "BHD IQD JOD KWD LYD OMR TND" },
+  { digits: 4, codes: "CLF UYW" },
+];
+
+/** @param {number} amount In minor units. @param {string} currency */
+export function money(amount, currency) {
+  const digits = EXPONENTS.find(({ codes }) => codes.includes(currency))?.digits ?? 2;
+  return (amount / 10 ** digits).toLocaleString(LOCALE, {
+    style: "currency",
+    currency,
+    minimumFractionDigits: digits,
+  });
+}
+
+/** @param {number} number @param {string} noun */
+export function count(number, noun) {
+  return `${number.toLocaleString(LOCALE)} ${noun}${number === 1 ? "" : "s"}`;
+}
+
+/**
+ * Joins the parts that are present.
+ * @param {...(string | false | null | undefined)} parts
+ */
+export function joined(...parts) {
+  return parts.filter(Boolean).join(" · ");
+}
+
+/** @param {string | null} time @param {Intl.DateTimeFormatOptions} fields */
+export function datePart(time, fields) {
+  return time ? new Date(time).toLocaleString(LOCALE, { ...fields, timeZone: shop.time_zone }) : "";
+}
+
+/** @param {string | null} time */
+export function timeOfDay(time) {
+  return datePart(time, { timeStyle: "short" });
+}
+
+/** @param {string | null} time */
+export function dateAndTime(time) {
+  const date = datePart(time, {
+    weekday: "short",
+    day: "numeric",
+    month: "short",
+    year: "numeric",
+  });
+  return joined(date, timeOfDay(time));
+}
+
+/** @param {string | null} start @param {string | null} end */
+export function duration(start, end) {
+  if (!start || !end) return "";
+  const minutes = Math.round((Date.parse(end) - Date.parse(start)) / 60_000);
+  return minutes < 60 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+}
+
+/**
+ * The instants at which a day starts and ends in the shop.
+ * @param {string} date YYYY-MM-DD
+ */
+export function dayBounds(date) {
+  return [Date.parse(date), Date.parse(date) + DAY_MS].map((midnight) => {
+    // The offset can change around midnight, so the offsets before and after are both tried.
+    const starts = [-DAY_MS, DAY_MS].map((shift) => midnight - utcOffsetMs(midnight + shift));
+    const valid = starts.filter((start) => start + utcOffsetMs(start) >= midnight);
+    return new Date(Math.min(...valid)).toISOString();
+  });
+}
+
+/** @param {number} instant */
+function utcOffsetMs(instant) {
+  const text = new Date(instant).toLocaleString("en", {
+    timeZone: shop.time_zone,
+    timeZoneName: "longOffset",
+  });
+  return -Date.parse(`1970-01-01T00:00${/[+-]\d\d:\d\d/.exec(text)?.[0] ?? "Z"}`);
+}
