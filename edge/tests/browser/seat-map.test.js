@@ -1,0 +1,127 @@
+// The seat map: layouts, legs, quantities and keyboard use.
+
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { PHONE } from "./buyer.js";
+import { useShop } from "./fixture.js";
+import { ROOT, eventually, sampleLayout } from "./shop.js";
+
+const { shop, visit } = useShop();
+
+test("every seat of every sample layout is drawn once, in a place of its own", async (t) => {
+  const buyer = await visit(t, "/");
+  const { page } = buyer;
+  for (const title of readdirSync(join(ROOT, "samples/layouts"))) {
+    const show = await shop.newShow({ title, layout: await sampleLayout(title) });
+    await page.goto(`/#/shows/${show.id}`);
+    await page.getByRole("heading", { name: title, level: 1 }).waitFor();
+    await page.locator(".deck-plan").waitFor();
+    const decks = await page.getByRole("radio").all();
+    const drawn = [];
+    for (const deck of decks.length > 0 ? decks : [null]) {
+      await deck?.check();
+      const seats = await page
+        .getByRole("checkbox")
+        .evaluateAll((all) =>
+          all.map((seat) => [seat.getAttribute("transform"), seat.ariaLabel.split(",")[0]]),
+        );
+      drawn.push(...new Map(seats).values());
+    }
+    const { seats } = await shop.api(`/shows/${show.id}/seats`);
+    assert.deepEqual(drawn.sort(), seats.map(({ name }) => `Seat ${name}`).sort(), title);
+  }
+});
+
+test("a berth held for the first legs is on sale for the others", async (t) => {
+  const show = await shop.show("night-7");
+  await shop.hold(show, { seats: ["301-1L"], from_stop: 0, to_stop: 2 });
+  const buyer = await visit(t, `/shows/${show.id}`);
+  await buyer.seat("301-1L", { disabled: true }).waitFor();
+  await buyer.page.getByLabel("From").selectOption({ value: "2" });
+  await buyer.seat("301-1L, Sleeper, €109.00, lower berth").click();
+  await buyer.audit("sleeper");
+  await buyer.page.getByLabel("From").selectOption({ value: "1" });
+  await buyer.assertSees("No longer available: 301-1L.");
+});
+
+test("a hall sells standing tickets by quantity", async (t) => {
+  const show = await shop.show("concert-1");
+  const buyer = await visit(t, `/shows/${show.id}`, { session: await shop.register() });
+  await buyer.press("Zoom in");
+  await buyer.seat("S-P40").click();
+  await buyer.press("Zoom out");
+  await buyer.page.getByRole("radio", { name: "Balcony" }).check();
+  await buyer.audit("hall");
+  await buyer.press("Add a ticket: Standing");
+  await buyer.assertSees("Your earlier selection was replaced");
+  await buyer.press("Add a ticket: Standing");
+  await buyer.press("Reserve");
+  await buyer.pay();
+  await buyer.assertSees("2 tickets · Standing");
+  await buyer.assertSees("€50.00");
+});
+
+test("best available assigns seats in the zone, up to the ticket limit", async (t) => {
+  const layout = await sampleLayout("double-deck-coach.json");
+  const show = await shop.newShow({ layout, rules: { max_seats_per_buyer: 2 } });
+  const buyer = await visit(t, `/shows/${show.id}`, { session: await shop.register() });
+  for (let press = 0; press < 3; press++) await buyer.press("Add a ticket: Panorama");
+  await buyer.assertSees("You can book up to 2 tickets");
+  await buyer.audit("double-deck");
+  await buyer.press("Reserve");
+  await buyer.assertSees(/^U1[A-D], U1[A-D]$/);
+});
+
+test("a ticket can be bought with the keyboard alone", async (t) => {
+  const show = await shop.newShow();
+  const buyer = await visit(t, `/shows/${show.id}`, {
+    session: await shop.register(),
+    viewport: PHONE,
+  });
+  const focusAfter = async (key) => {
+    await buyer.page.keyboard.press(key);
+    return buyer.page.evaluate(
+      () => document.activeElement.ariaLabel ?? document.activeElement.textContent,
+    );
+  };
+  await buyer.seat("1A").waitFor();
+  const moves = [
+    ["Tab", "1A"],
+    ["End", "13B"],
+    ["Home", "1A"],
+    ["ArrowUp", "1A"],
+    ["ArrowDown", "2A"],
+    ["ArrowRight", "2B"],
+    ["ArrowRight", "2C"],
+    ["Space", "2C"],
+  ];
+  for (const [key, seat] of moves) assert.match(await focusAfter(key), RegExp(`^Seat ${seat},`));
+
+  await shop.hold(show, { seats: ["2B"] });
+  await buyer.seat("2B", { disabled: true }).waitFor();
+  await focusAfter("ArrowLeft");
+  assert.match(await focusAfter("Space"), /^Seat 2B, Standard, reserved/);
+  assert.doesNotMatch(await focusAfter("Tab"), /^Seat/);
+  for (const label of ["Reserve", "Continue to payment", "Pay €20.00 (sandbox)"]) {
+    await eventually(`the focus on ${label}`, async () => (await focusAfter("Tab")) === label);
+    await buyer.page.keyboard.press("Enter");
+  }
+  await buyer.assertSees("Booking confirmed");
+  assert.equal(await buyer.page.locator(":focus").textContent(), "Booking confirmed");
+  await buyer.assertSees(/^2C$/);
+});
+
+test("the map catches up after its stream could not connect", async (t) => {
+  const show = await shop.newShow();
+  const buyer = await visit(t, "/");
+  await buyer.page.route("**/changes", (route) => route.abort());
+  await buyer.page.goto(`/#/shows/${show.id}`);
+  await buyer.assertSees("Reconnecting");
+  await shop.hold(show, { seats: ["1A"] });
+  await buyer.page.unrouteAll();
+  await buyer.seat("1A", { disabled: true }).waitFor();
+  await buyer.assertSees(/^Live$/);
+});
