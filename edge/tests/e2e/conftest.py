@@ -1,0 +1,100 @@
+"""Fixtures. `shop` is shared within a file; `new_shop` starts a private one."""
+
+from contextlib import ExitStack, closing, contextmanager
+
+import pytest
+
+pytest.register_assert_rewrite("harness")
+
+from harness.databases import Sqlite, postgres_server  # noqa: E402
+from harness.processes import Cluster  # noqa: E402
+from harness.provider import localstripe_server  # noqa: E402
+from harness.shop import Shop  # noqa: E402
+
+
+@pytest.fixture(scope="session")
+def run_cluster(tmp_path_factory):
+    @contextmanager
+    def run(nodes=1, **options):
+        cluster = Cluster(tmp_path_factory.mktemp("cluster"), nodes)
+        try:
+            cluster.start(**options)
+            yield cluster
+        finally:
+            cluster.stop()
+
+    return run
+
+
+@pytest.fixture(scope="session")
+def postgres():
+    with postgres_server() as server:
+        yield server
+
+
+@pytest.fixture(scope="session")
+def new_database(request, tmp_path_factory):
+    def create(backend):
+        if backend == "sqlite":
+            return Sqlite(tmp_path_factory.mktemp("sqlite") / "edge.db")
+        return request.getfixturevalue("postgres").create_database()
+
+    return create
+
+
+@pytest.fixture(scope="session")
+def run_shop(tmp_path_factory, run_cluster, new_database):
+    with run_cluster() as shared_cluster, localstripe_server() as stripe_url:
+
+        @contextmanager
+        def run(backend="sqlite", cluster=shared_cluster, **settings):
+            directory = tmp_path_factory.mktemp("shop")
+            with closing(Shop(directory, cluster, new_database(backend), stripe_url)) as shop:
+                yield shop.start(**settings)
+
+        yield run
+
+
+@pytest.fixture
+def new_shop(run_shop):
+    with ExitStack() as stack:
+        yield lambda *args, **settings: stack.enter_context(run_shop(*args, **settings))
+
+
+@pytest.fixture(scope="module")
+def sqlite_shop(run_shop):
+    with run_shop("sqlite") as shop:
+        yield shop
+
+
+@pytest.fixture(scope="module")
+def postgres_shop(run_shop):
+    """Two edge processes: requests go to the first, webhooks to the second."""
+    with run_shop("postgres", edges=2) as shop:
+        yield shop
+
+
+@pytest.fixture(params=["sqlite", "postgres"])
+def backend(request):
+    return request.param
+
+
+@pytest.fixture
+def shop(request, backend):
+    return request.getfixturevalue(f"{backend}_shop")
+
+
+@pytest.fixture
+def trip(sqlite_shop):
+    return sqlite_shop.trip()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item):
+    """Adds the end of the most recently written edge logs to a failure report."""
+    report = yield
+    if report.failed and (factory := item.funcargs.get("tmp_path_factory")):
+        logs = factory.getbasetemp().glob("shop[0-9]*/edge-*.log")
+        for log in sorted(logs, key=lambda log: log.stat().st_mtime)[-2:]:
+            report.sections.append((str(log), "\n".join(log.read_text().splitlines()[-15:])))
+    return report

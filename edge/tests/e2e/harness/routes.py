@@ -1,0 +1,212 @@
+"""The expected access rule and a valid request for every route."""
+
+import re
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from harness.client import ok, unique
+from harness.order import Order
+from harness.shop import LAYOUT, PASSWORD, PRICES, address, performance
+
+# Callers. "owner" has the role `user` and owns the booking; "host" organizes the event.
+MANAGE = {"manage key"}
+BOOK = MANAGE | {"book key"}
+READ = BOOK | {"read key"}
+ADMIN = {"admin"}
+OWNER = {"owner"}
+HOST = ADMIN | {"host"}
+ORGANIZERS = HOST | {"other organizer"}
+USERS = ORGANIZERS | OWNER | {"other user"}
+UNAUTHENTICATED = {"anonymous", "revoked admin", "deleted key"}
+PUBLIC = USERS | READ | UNAUTHENTICATED
+
+
+class Resources:
+    """Creates the objects that one request refers to, on first use."""
+
+    def __init__(self, shop, owner, caller):
+        self.shop, self.owner, self.caller = shop, owner, caller
+
+    @cached_property
+    def inventory(self):
+        return self.shop.trip()
+
+    @cached_property
+    def order(self):
+        return Order(self.shop, user=self.owner)
+
+    def trip(self):
+        return self.inventory.id
+
+    def seat(self):
+        return self.inventory.hold("1A")["seats"][0]
+
+    def hold(self):
+        return self.inventory.hold("1B")["hold_id"]
+
+    def confirmed_hold(self):
+        hold = self.inventory.hold("1C")
+        ok(self.inventory.command(hold, "confirm"))
+        return hold["hold_id"]
+
+    def block(self):
+        return ok(self.inventory.post("blocks", seats=["1D"], reason="crew"), 201)["block_id"]
+
+    def slug(self):
+        return self.shop.organizer.event()["slug"]
+
+    def show(self, **fields):
+        return self.shop.organizer.show(self.shop.organizer.event(), **fields)["id"]
+
+    def queue(self):
+        return self.show(waiting_room=True)
+
+    def joined_queue(self):
+        show = self.queue()
+        self.caller.post("queue/join", show_id=show)
+        return show
+
+    def booking(self):
+        return self.order.booking["id"]
+
+    def payment(self):
+        return self.order.begin().payment["id"]
+
+    def captured_payment(self):
+        ok(self.owner.post(f"payments/{self.payment()}/sandbox", outcome="succeed"), 202)
+        return self.order.await_payment("success")["id"]
+
+    def paid_booking(self):
+        self.captured_payment()
+        return self.booking()
+
+    def user(self):
+        return self.shop.user().id
+
+    def email(self):
+        return self.owner.email
+
+    def refresh_token(self):
+        return self.shop.user().session["refresh_token"]
+
+    def key(self):
+        return ok(self.shop.admin.post("admin/api-keys", name="spare", scope="read"), 201)["id"]
+
+    def new_name(self):
+        return unique("new")
+
+    def new_email(self):
+        return address()
+
+    def fill(self, value):
+        """Replaces each `{name}` in a text with the result of the method `name`."""
+        if not isinstance(value, str):
+            return value
+        return re.sub(r"{(\w+)}", lambda match: getattr(self, match[1])(), value)
+
+
+@dataclass(frozen=True)
+class Rule:
+    route: str
+    allowed: set
+    fields: dict = field(default_factory=dict)
+    # For a public route whose real credential is in the request: the statuses without it.
+    refusals: tuple = ()
+
+    @property
+    def key(self):
+        method, path = self.route.split()
+        return route_key(method, path if path.startswith("/") else f"/api/v1/{path}")
+
+    def request(self, resources):
+        method, path = resources.fill(self.route).split()
+        fields = {name: resources.fill(value) for name, value in self.fields.items()}
+        return {"method": method, "path": path, "params" if method == "GET" else "json": fields}
+
+
+def route_key(method, path):
+    return f"{method.upper()} {re.sub(r'{[^}]+}', '{}', path)}"
+
+
+def operations(shop):
+    """The edge's OpenAPI operations by route key."""
+    return {
+        route_key(method, path): operation | {"method": method, "path": path}
+        for path, item in shop.public.get("/openapi.json").json()["paths"].items()
+        for method, operation in item.items()
+    }
+
+
+SEATS = {"seats": ["2A"]}
+ACCOUNT = {"email": "{new_email}", "password": PASSWORD, "full_name": "Test Buyer"}
+RULES = [
+    Rule("GET /healthz", PUBLIC),
+    Rule("GET /readyz", PUBLIC),
+    Rule("GET /metrics", PUBLIC),
+    Rule("GET /.well-known/jwks.json", PUBLIC),
+    Rule("GET trips", READ),
+    Rule("POST trips", MANAGE, {"trip_id": "{new_name}", "layout": LAYOUT}),
+    Rule("GET trips/{trip}", READ),
+    Rule("GET trips/{trip}/seats", READ),
+    Rule("GET trips/{trip}/seats/{seat}", READ),
+    Rule("GET trips/{trip}/changes", READ),
+    Rule("POST trips/{trip}/holds", BOOK, SEATS),
+    Rule("GET trips/{trip}/holds/{hold}", READ),
+    Rule("POST trips/{trip}/holds/{hold}/extend", BOOK, {"ttl_ms": 900_000}),
+    Rule("POST trips/{trip}/holds/{hold}/begin-payment", BOOK),
+    Rule("POST trips/{trip}/holds/{hold}/confirm", BOOK),
+    Rule("POST trips/{trip}/holds/{hold}/release", BOOK),
+    Rule("POST trips/{trip}/holds/{confirmed_hold}/cancel", BOOK),
+    Rule("POST trips/{trip}/holds/{hold}/swap", BOOK, {"give": ["1B"], "take": ["2A"]}),
+    Rule("POST trips/{trip}/blocks", MANAGE, SEATS | {"reason": "crew"}),
+    Rule("POST trips/{trip}/blocks/{block}/unblock", MANAGE),
+    Rule("POST trips/{trip}/sale", MANAGE, {"action": "freeze"}),
+    Rule("POST trips/{trip}/batch", BOOK, {"commands": [{"command": "hold", "body": SEATS}]}),
+    Rule("POST auth/register", PUBLIC, ACCOUNT),
+    Rule("POST auth/login", PUBLIC, {"email": "{email}", "password": PASSWORD}),
+    Rule("POST auth/refresh", PUBLIC, {"refresh_token": "{refresh_token}"}),
+    Rule("POST auth/logout", USERS),
+    Rule("POST auth/forgot-password", PUBLIC, {"email": "{new_email}"}),
+    Rule("POST auth/reset-password", PUBLIC, {"token": "x", "password": PASSWORD}, (400,)),
+    Rule("GET auth/me", USERS),
+    Rule("PUT auth/me", USERS, {"full_name": "{new_name}"}),
+    Rule("GET shop", PUBLIC),
+    Rule("GET events", PUBLIC),
+    Rule("POST events", ORGANIZERS, {"slug": "{new_name}", "name": "Concert"}),
+    Rule("GET events/{slug}", PUBLIC),
+    Rule("PUT events/{slug}", HOST, {"name": "Renamed"}),
+    Rule("DELETE events/{slug}", HOST),
+    Rule("GET events/{slug}/shows", PUBLIC),
+    Rule("POST events/{slug}/shows", HOST, performance()),
+    Rule("GET shows", PUBLIC),
+    Rule("POST shows", ADMIN, {"trip_id": "{trip}", "currency": "EUR", "prices": PRICES}),
+    Rule("GET shows/{show}", PUBLIC),
+    Rule("GET shows/{show}/zones", PUBLIC),
+    Rule("GET shows/{show}/seats", PUBLIC),
+    Rule("GET shows/{show}/changes", PUBLIC),
+    Rule("POST bookings/reserve", USERS, SEATS | {"show_id": "{show}"}),
+    Rule("POST /v1/inventory/lock", USERS, SEATS | {"show_id": "{show}"}),
+    Rule("GET bookings", USERS),
+    Rule("GET bookings/pending", USERS),
+    Rule("GET bookings/{paid_booking}", OWNER | ADMIN),
+    Rule("POST bookings/{paid_booking}/confirm", OWNER),
+    Rule("POST bookings/{booking}/cancel", OWNER | ADMIN),
+    Rule("POST payments", OWNER, {"booking_id": "{booking}"}),
+    Rule("POST /v1/orders", OWNER, {"booking_id": "{booking}"}),
+    Rule("GET payments/{payment}", OWNER | ADMIN),
+    Rule("POST payments/{payment}/sandbox", OWNER, {"outcome": "succeed"}),
+    Rule("POST payments/{captured_payment}/refund", OWNER | ADMIN),
+    Rule("POST webhooks/stripe", PUBLIC, refusals=(400, 404)),
+    Rule("POST queue/join", USERS, {"show_id": "{queue}"}),
+    Rule("GET queue/status", USERS, {"show_id": "{joined_queue}"}),
+    Rule("POST queue/leave", USERS, {"show_id": "{joined_queue}"}),
+    Rule("POST queue/bypass", HOST, {"show_id": "{queue}", "user_id": "{user}"}),
+    Rule("GET admin/users", ADMIN),
+    Rule("PUT admin/users/{user}/role", ADMIN, {"role": "organizer"}),
+    Rule("DELETE admin/users/{user}/sessions", ADMIN),
+    Rule("GET admin/api-keys", ADMIN),
+    Rule("POST admin/api-keys", ADMIN, {"name": "gateway", "scope": "read"}),
+    Rule("DELETE admin/api-keys/{key}", ADMIN),
+    Rule("POST admin/signing-keys/rotate", ADMIN),
+    Rule("GET admin/deliveries", ADMIN),
+]

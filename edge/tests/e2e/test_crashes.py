@@ -1,0 +1,171 @@
+"""Aborts the edge at every checkout step, then audits provider, database and cluster.
+
+With SQLite the process restarts. With PostgreSQL a second process finishes the work.
+"""
+
+import signal
+from contextlib import contextmanager, suppress
+
+import httpx
+import pytest
+
+from harness.client import ok
+from harness.order import Order, await_idle
+from harness.shop import SHORT_HOLDS
+from harness.waiting import DEADLINE_S, until
+
+CONFIRM_POINTS = [
+    "webhook_recorded",
+    "provider_read",
+    "capture_recorded",
+    "seats_confirmed",
+    "booking_confirmed",
+    "message_sent",
+]
+REFUND_POINTS = ["refund_sent", "refund_recorded"]
+
+
+@pytest.fixture
+def shop(new_shop, backend):
+    edges = 2 if backend == "postgres" else 1
+    return new_shop(backend, edges=edges, saga={"step_timeout_ms": 1000, "max_retries": 6})
+
+
+@contextmanager
+def crash_at(shop, point):
+    """The body must take `shop.edge` to the crash point. Recovery needs no further request."""
+    await_idle(shop)
+    shop.other_edge.kill()
+    shop.edge.restart(SEATGRID_CRASH_AT=point)
+    with suppress(httpx.TransportError):
+        yield
+    assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
+    shop.other_edge.start()
+    await_idle(shop)
+    if shop.edge is not shop.other_edge:
+        shop.edge.start()
+
+
+def capture_after_decline(order):
+    """Returns the events of both steps in reverse order, undelivered."""
+    stripe = order.shop.stripe
+    stripe.decline(order.payment)
+    failed = stripe.event(order.payment, "payment_intent.payment_failed")
+    return [stripe.event(order.capture().payment), failed]
+
+
+def deliver_twice(shop, events):
+    for edge in (shop.edge, shop.other_edge):
+        for event in events:
+            shop.stripe.deliver(edge, event)
+
+
+def assert_reconciled(shop):
+    captured = {i["id"] for i in shop.stripe.intents() if i["status"] == "succeeded"}
+    settled = shop.db.query("SELECT * FROM payments WHERE status IN ('success', 'refunded')")
+    assert {payment["transaction_id"] for payment in settled} == captured
+    assert shop.jobs("--dead") == []
+    assert shop.cli("saga", "reconcile")["repaired"] == []
+
+
+def test_crash_after_the_hold(shop):
+    show, user = shop.show(), shop.user()
+    with crash_at(shop, "hold_granted"):
+        user.keyed("k").reserve(show, "1A")
+    assert ok(user.get("bookings")) == []
+    shop.await_taken(show, {"1A": "held"})
+    order = Order(shop, show, user, key="k")
+    deliver_twice(shop, capture_after_decline(order.begin()))
+    order.assert_booked()
+    assert_reconciled(shop)
+
+
+@pytest.mark.parametrize("point", ["payment_begun", "payment_recorded", "intent_created"])
+def test_crash_while_starting_a_payment(shop, point):
+    order = Order(shop)
+    with crash_at(shop, point):
+        order.begin()
+    assert order.begin().payment["attempt"] == 1
+    # With one idempotency key, Stripe itself creates one intent.
+    assert len({key for call, key in shop.stripe.calls if call == "POST /v1/payment_intents"}) == 1
+    deliver_twice(shop, capture_after_decline(order))
+    order.assert_booked()
+    assert_reconciled(shop)
+
+
+@pytest.mark.parametrize("point", CONFIRM_POINTS)
+def test_crash_while_confirming(shop, point):
+    order = Order(shop).begin()
+    events = capture_after_decline(order)
+    with crash_at(shop, point):
+        shop.stripe.deliver(shop.edge, events[0])
+    order.assert_booked()
+    deliver_twice(shop, events)
+    order.assert_booked()
+    if point == "message_sent":
+        assert len(shop.mail.to(order.user.email)) >= 2
+    assert_reconciled(shop)
+
+
+@pytest.mark.parametrize("point", ["cancel_recorded", "seats_released", *REFUND_POINTS])
+def test_crash_while_cancelling(shop, point):
+    order = Order(shop).begin()
+    events = capture_after_decline(order)
+    ok(order.confirm())
+    with crash_at(shop, point):
+        order.cancel()
+    order.assert_refunded()
+    rival = Order(shop, order.show).buy()
+    deliver_twice(shop, [shop.stripe.event(order.payment, "charge.refunded"), *events])
+    order.assert_refunded()
+    assert len(order.message_ids()) == 2
+    rival.assert_booked()
+    assert_reconciled(shop)
+
+
+@pytest.mark.parametrize(
+    ("point", "resold"),
+    [("seats_confirmed", False), ("capture_recorded", True), ("refund_sent", True)],
+)
+def test_crash_during_a_late_payment(shop, point, resold):
+    order = Order(shop, shop.show(rules=SHORT_HOLDS)).begin().expire()
+    if resold:
+        Order(shop, order.show).buy()
+    with crash_at(shop, point):
+        events = capture_after_decline(order)
+        deliver_twice(shop, events)
+    deliver_twice(shop, events)
+    if resold:
+        order.assert_refunded("expired")
+    else:
+        order.assert_booked()
+    assert_reconciled(shop)
+
+
+@pytest.mark.parametrize("canceller", ["buyer", "operator"])
+def test_cancel_between_the_clusters_confirm_and_its_record(shop, canceller):
+    order = Order(shop).begin()
+    events = capture_after_decline(order)
+    shop.other_edge.kill()
+    shop.edge.restart(SEATGRID_CRASH_AT="seats_confirmed")
+    with suppress(httpx.TransportError):
+        shop.stripe.deliver(shop.edge, events[0])
+    assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
+    if canceller == "operator":
+        shop.cluster.cli("cancel", order.show["trip_id"], order.owners()[0]["hold"])
+    for edge in shop.edges:
+        edge.start()
+    if canceller == "buyer":
+        ok(order.cancel())
+    deliver_twice(shop, events)
+    order.assert_refunded("cancelled" if canceller == "buyer" else "expired")
+    assert_reconciled(shop)
+
+
+def test_idempotency_key_of_a_crashed_request_is_released(new_shop, backend):
+    shop = new_shop(backend, http={"timeout_ms": 2000})
+    order = Order(shop)
+    user = order.user.keyed()
+    with crash_at(shop, "intent_created"):
+        user.pay(order.booking)
+    ok(until(lambda: user.pay(order.booking), lambda response: response.status_code != 409), 201)

@@ -1,0 +1,132 @@
+"""Checks on every route of /openapi.json: the access matrix and malformed bodies."""
+
+import json
+from contextlib import contextmanager
+
+import pytest
+import schemathesis
+
+from harness.client import invalid, ok, refused
+from harness.order import await_idle
+from harness.routes import OWNER, PUBLIC, RULES, UNAUTHENTICATED, USERS, Resources, operations
+
+# Background tasks write to these tables at any time.
+VOLATILE = {"schedules", "queues", "queue_entries"}
+
+
+@pytest.fixture(scope="module")
+def shop(run_shop):
+    with run_shop(payments={"provider": "sandbox"}, http={"max_body_bytes": 10_000}) as shop:
+        yield shop
+
+
+@pytest.fixture(scope="module")
+def documented(shop):
+    return operations(shop)
+
+
+@pytest.fixture(scope="module")
+def schema(shop):
+    return schemathesis.openapi.from_dict(shop.public.get("/openapi.json").json())
+
+
+@pytest.fixture(scope="module")
+def callers(shop):
+    revoked = shop.staff("admin")
+    ok(revoked.post("auth/logout"))
+    deleted = ok(shop.admin.post("admin/api-keys", name="old", scope="manage"), 201)
+    ok(shop.admin.delete(f"admin/api-keys/{deleted['id']}"))
+    return {
+        "anonymous": shop.public,
+        "revoked admin": revoked,
+        "deleted key": shop.public.bearer(deleted["key"]),
+        "owner": shop.user(),
+        "other user": shop.user(),
+        "host": shop.organizer,
+        "other organizer": shop.staff("organizer"),
+        "admin": shop.admin,
+    } | {f"{s} key": shop.public.bearer(shop.api_key(s)) for s in ("read", "book", "manage")}
+
+
+@contextmanager
+def unchanged(resources):
+    def state():
+        await_idle(resources.shop)
+        seat_map = ok(resources.inventory.get("seats"))
+        tables = resources.shop.db.dump()
+        return {name: tables[name] for name in tables.keys() - VOLATILE}, seat_map
+
+    before = state()
+    yield
+    assert state() == before
+
+
+def send(client, request):
+    with client.stream(**request) as response:
+        if "event-stream" not in response.headers["Content-Type"]:
+            response.read()
+        return response
+
+
+def denial(rule, name):
+    if name in UNAUTHENTICATED:
+        return 401, "UNAUTHORIZED"
+    if name in USERS and rule.allowed >= OWNER:
+        return 404, "NOT_FOUND"
+    return 403, "FORBIDDEN"
+
+
+def for_rules(rules):
+    return pytest.mark.parametrize("rule", rules, ids=lambda rule: rule.route)
+
+
+def test_every_route_has_a_rule(documented):
+    assert set(documented) == {rule.key for rule in RULES}
+
+
+@for_rules([rule for rule in RULES if rule.allowed != PUBLIC])
+def test_denied_callers(shop, callers, documented, rule):
+    assert documented[rule.key]["security"]
+    resources = Resources(shop, callers["owner"], callers["owner"])
+    request = rule.request(resources)
+    with unchanged(resources):
+        for name in sorted(PUBLIC - rule.allowed):
+            response = send(callers[name], request)
+            assert response.is_client_error, f"{name} is allowed"
+            refused(response, *denial(rule, name))
+
+
+@for_rules(RULES)
+def test_allowed_callers(shop, callers, documented, schema, rule):
+    operation = documented[rule.key]
+    for name in sorted(rule.allowed):
+        caller = callers[name]
+        if rule.route == "POST auth/logout":
+            caller = shop.staff(caller.session["user"]["role"])
+        response = send(caller, rule.request(Resources(shop, callers["owner"], caller)))
+        if rule.refusals:
+            assert response.status_code in rule.refusals, name
+            continue
+        assert response.is_success, f"{name}: {response.text}"
+        assert str(response.status_code) in operation["responses"]
+        if response.headers["Content-Type"] == "application/json":
+            schema[operation["path"]][operation["method"]].validate_response(response)
+
+
+@for_rules([rule for rule in RULES if rule.fields and not rule.route.startswith("GET")])
+def test_malformed_bodies_change_nothing(shop, callers, rule):
+    caller = callers[min(rule.allowed)]
+    resources = Resources(shop, callers["owner"], caller)
+    method, path, fields = rule.request(resources).values()
+    valid = json.dumps(fields)
+
+    def send_body(content, media_type="application/json"):
+        return caller.header("Content-Type", media_type).request(method, path, content=content)
+
+    with unchanged(resources):
+        for content in (valid[:-1], valid + "x", "[]", "null", b"\xff\xfe", '{"a":' * 1500):
+            invalid(send_body(content))
+        for name in [*fields, "unknown_field"]:
+            assert send_body(json.dumps(fields | {name: -1.5})).status_code == 400, name
+        refused(send_body(valid, "text/plain"), 415, "UNSUPPORTED_MEDIA_TYPE")
+        refused(send_body(valid + " " * 10_000), 413, "TOO_LARGE")
