@@ -201,9 +201,10 @@ impl From<sqlx::Error> for Error {
     }
 }
 
-/// SQLITE_BUSY, or PostgreSQL's classes for connection, rollback, resource and shutdown errors.
+/// SQLITE_BUSY, or PostgreSQL's classes for connection, rollback, resource, state and shutdown.
 fn is_transient(code: &str) -> bool {
-    code == "5" || code.len() == 5 && ["08", "40", "53", "57"].iter().any(|c| code.starts_with(c))
+    code == "5"
+        || code.len() == 5 && ["08", "40", "53", "55", "57"].iter().any(|c| code.starts_with(c))
 }
 
 /// Caches share one error between the callers that waited for the same load.

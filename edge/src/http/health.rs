@@ -9,7 +9,7 @@ use utoipa_axum::routes;
 use super::{Data, Empty, Routes, telemetry};
 use crate::app::App;
 use crate::checkout::bookings;
-use crate::error::{Code, Result};
+use crate::error::{Code, Error, Result};
 use crate::store::jobs::{self, JobState};
 use crate::store::sql;
 use crate::{auth, ids};
@@ -27,7 +27,8 @@ async fn healthz() -> Data<Empty> {
 /// Check the database and the cluster
 #[utoipa::path(get, path = "/readyz", responses((status = 200, body = Data<Empty>)))]
 async fn readyz(State(app): State<App>) -> Result<Data<Empty>> {
-    sql!("SELECT 1").execute(&app.store.reader).await?;
+    let probe = sql!("SELECT 1").execute(&app.store.reader).await;
+    probe.map_err(|error| Error::unavailable("the database", error))?;
     let topology = app.cluster.client.topology().await?;
     if topology.shards.iter().all(|shard| shard.leader == 0) {
         return Err(Code::UNAVAILABLE.error("no shard has a leader"));

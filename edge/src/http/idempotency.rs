@@ -36,8 +36,13 @@ impl<S: Sync> FromRequestParts<S> for IdempotencyKey {
         let Some(value) = parts.headers.get("idempotency-key") else { return Ok(Self(None)) };
         // The IETF draft quotes the key; most clients do not.
         match value.to_str().map(|key| key.trim_matches('"')) {
-            Ok(key) if (1..=255).contains(&key.len()) => Ok(Self(Some(key.to_owned()))),
-            _ => Err(Error::invalid("Idempotency-Key", "must be 1 to 255 ASCII characters")),
+            Ok(key) if (1..=255).contains(&key.len()) && !key.contains('\t') => {
+                Ok(Self(Some(key.to_owned())))
+            }
+            _ => Err(Error::invalid(
+                "Idempotency-Key",
+                "must be 1 to 255 printable ASCII characters",
+            )),
         }
     }
 }

@@ -16,6 +16,7 @@ use sqlx::migrate::{Migration, MigrationType, Migrator};
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{AnyPool, Executor as _, SqlSafeStr as _};
 use tokio::sync::watch;
+use tokio::task::spawn_blocking;
 
 pub(crate) use self::columns::{row, text_enum};
 pub(crate) use self::statement::{Row, Statement, sql};
@@ -54,9 +55,13 @@ impl Store {
         let options = AnyPoolOptions::new().acquire_timeout(ACQUIRE_TIMEOUT);
         let failed = |error| Error::unavailable("the database (edge.database_url)", error);
         let file = sqlite_file(config)?;
-        let (writer, reader) = if let Some(file) = &file {
-            create_private(file)
-                .map_err(|error| invalid_url(format!("{}: {error}", file.display())))?;
+        let _lock = match file.clone() {
+            Some(file) => {
+                Some(spawn_blocking(move || prepare(&file)).await.map_err(Error::internal)??)
+            }
+            None => None,
+        };
+        let (writer, reader) = if file.is_some() {
             let options = options.test_before_acquire(false).after_connect(|connection, _| {
                 Box::pin(async move { connection.execute(SQLITE_SETUP).await.map(drop) })
             });
@@ -108,6 +113,14 @@ pub(crate) fn sqlite_file(config: &Config) -> Result<Option<PathBuf>> {
 
 fn invalid_url(reason: String) -> Error {
     Error::invalid("edge.database_url", reason)
+}
+
+/// Creates the file and takes the migration lock, which sqlx has only for PostgreSQL.
+fn prepare(file: &Path) -> Result<fs::File> {
+    create_private(file)
+        .and_then(|()| fs::File::create(file.with_added_extension("lock")))
+        .and_then(|lock| lock.lock().map(|()| lock))
+        .map_err(|error| invalid_url(format!("{}: {error}", file.display())))
 }
 
 /// The database holds signing keys, so only its owner may read it. An existing file is not opened:
