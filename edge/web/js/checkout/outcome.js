@@ -41,7 +41,7 @@ function confirmedCard({ id, amount, currency, departs_at }, { reload }) {
   return statusCard(
     "check",
     "Booking confirmed",
-    "Thank you! You can find your tickets under My bookings at any time.",
+    "Thank you! Your tickets are saved under My bookings.",
     h(
       "div",
       "actions",

@@ -7,6 +7,7 @@ import { countdown } from "../ui/countdown.js";
 import { h } from "../ui/dom.js";
 import { alertBox } from "../ui/errors.js";
 import { confirmButton, form, submitButton } from "../ui/form.js";
+import { count, money } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
 import { sandboxForm } from "./sandbox.js";
 import { stripeForm } from "./stripe.js";
@@ -26,14 +27,14 @@ export function paymentCard(booking, payment, context) {
     h("h1", {}, payment ? "Pay for your tickets" : "Review your order"),
     booking.expires_at && countdown("Reserved for you", booking.expires_at, context.signal),
     paymentStep(booking, payment, context),
-    iconNote("refund", "Cancel for a full refund until the start time."),
+    iconNote("refund", "Full refund until the start time."),
     h("hr"),
     confirmButton("Cancel reservation", "Your tickets go back on sale.", release),
   );
 }
 
 /** @param {Booking} booking @param {Payment | null} payment @param {ViewContext} context */
-function paymentStep({ id }, payment, { reload, signal }) {
+function paymentStep({ id, quantity, amount, currency }, payment, { reload, signal }) {
   if (!shop.payment_provider) return alertBox("This shop is not accepting payments at the moment.");
   if (
     payment?.status === "pending" &&
@@ -53,7 +54,9 @@ function paymentStep({ id }, payment, { reload, signal }) {
     return form(start, alertBox(`${reason} You have not been charged.`), submitButton("Try again"));
   }
   const account = h("dl", {}, h("dt", {}, "Booking as"), h("dd", {}, currentUser()?.email));
-  return form(start, account, submitButton("Continue to payment"));
+  const price = h("strong", {}, money(amount, currency));
+  const total = h("p", "spread total", count(quantity, "ticket"), price);
+  return form(start, account, total, submitButton("Continue to payment"));
 }
 
 /** @param {string} current */

@@ -37,7 +37,7 @@ export function signInPage({ query }) {
 export function registerPage({ query }) {
   return formPage(
     "Create an account",
-    "Your confirmations go to the address you enter here.",
+    "Keep all your tickets in one place.",
     form(
       (body) => startSession("/auth/register", body),
       nameField(),

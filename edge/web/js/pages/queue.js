@@ -88,7 +88,7 @@ function placeCard(place, { show_id, position, quantity }, { reload, signal }) {
     case "expired":
       return statusCard("clock", "Your turn has expired", "You can join the queue again.", join);
     default:
-      return statusCard("ticket", "Waiting room", "Buyers are let in in order of arrival.", join);
+      return statusCard("ticket", "Waiting room", "Buyers are admitted in order of arrival.", join);
   }
 }
 

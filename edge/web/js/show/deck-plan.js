@@ -34,6 +34,7 @@ export class DeckPlan {
   #seats = [];
   #selection;
   #caption;
+  #captioned = "";
   #tabStop;
 
   /**
@@ -47,6 +48,7 @@ export class DeckPlan {
     this.sideways = sideways;
     this.#selection = selection;
     this.#caption = caption;
+    setText(caption, "Select a seat to see its details.");
     const labelled = deck.rows.some((row) => row.label) ? 1 : 0;
     const places = deck.width + labelled;
     /** @param {number} row @param {number} place */
@@ -96,6 +98,7 @@ export class DeckPlan {
         "aria-disabled": taken,
         "aria-label": describe(seat, prices.get(seat.zone)),
       });
+      if (name === this.#captioned) setText(this.#caption, describe(seat, prices.get(seat.zone)));
     }
   }
 
@@ -108,7 +111,10 @@ export class DeckPlan {
       ...seatShapes(label, attributes, this.sideways),
     );
     const seat = { name, x, y, element };
-    const showCaption = () => setText(this.#caption, element.getAttribute("aria-label") ?? "");
+    const showCaption = () => {
+      this.#captioned = name;
+      setText(this.#caption, element.getAttribute("aria-label") ?? "");
+    };
     this.#seats.push(seat);
     return assign(element, {
       onclick: () => this.#selection.toggleSeat(name),

@@ -23,11 +23,7 @@ export function seatPicker(selection, connection, signal) {
   const preferred = selection.seats[0] ?? map.seats.find((seat) => seat.state === "free");
   let deck = decks.find(({ seats }) => seats.includes(preferred?.name)) ?? decks[0];
   const viewport = h("div", `map-viewport ${isVenue ? "venue" : "vehicle"}`);
-  const caption = h(
-    "small",
-    { class: "map-caption", "aria-hidden": true },
-    "Select a seat to see its details.",
-  );
+  const caption = h("small", { class: "map-caption", "aria-hidden": true });
   const zoom = button("Zoom in", () => setZoom(!viewport.classList.contains("zoomed")));
   /** @type {DeckPlan | undefined} */
   let plan;
@@ -69,10 +65,10 @@ export function seatPicker(selection, connection, signal) {
     h("div", "spread", h("h2", {}, "Choose your seats"), connection),
     decks.length > 1 &&
       h("div", { class: "decks", role: "radiogroup", "aria-label": "Area" }, ...options),
+    h("div", "spread", legend(selection), zoom),
     isVenue && h("p", "venue-front", "Front"),
     viewport,
     caption,
-    h("div", "spread", legend(selection), zoom),
   );
 }
 
@@ -104,12 +100,17 @@ function legend({ availability }) {
   const entry = (look, label) => h("li", {}, h("span", `swatch ${look}`), label);
   const { zones, seats } = availability.map;
   const seated = zones.filter((zone) => !zone.general_admission);
-  return h(
-    "ul",
-    { class: "legend", "aria-label": "Legend" },
-    ...seated.map(({ name }) => entry(availability.colorClass(name), name)),
-    entry("selected", "Selected"),
-    entry("taken", "Taken"),
-    seats.some((seat) => seat.attributes.includes("accessible")) && entry("dot", "Accessible"),
+  const list = h("ul", { class: "legend", "aria-label": "Legend" });
+  availability.subscribe(() =>
+    fill(
+      list,
+      ...seated.map(({ name }) =>
+        entry(availability.colorClass(name), `${name} ${availability.priceText(name)}`),
+      ),
+      entry("selected", "Selected"),
+      entry("taken", "Taken"),
+      seats.some((seat) => seat.attributes.includes("accessible")) && entry("dot", "Accessible"),
+    ),
   );
+  return list;
 }

@@ -1,7 +1,7 @@
 // Choosing where to board and alight.
 
 import { hasPassed } from "../api/clock.js";
-import { fill, h, setText } from "../ui/dom.js";
+import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { labelled } from "../ui/form.js";
 import { dateAndTime, duration, joined, timeOfDay } from "../ui/format.js";
@@ -23,12 +23,13 @@ export function initialLegs(show) {
 
 /** @param {Availability} availability */
 export function scheduleLine(availability) {
-  const line = h("p", "muted");
+  const line = h("p", "schedule muted");
   availability.subscribe(() => {
     const { show, legs } = availability;
     const [from, to] = [show.stops[legs.from_stop], show.stops[legs.to_stop]];
     const place = show.event_id ? show.venue : `${from.name} → ${to.name}`;
-    setText(line, joined(place, dateAndTime(from.departure), duration(from.departure, to.arrival)));
+    const time = joined(dateAndTime(from.departure), duration(from.departure, to.arrival));
+    fill(line, place && h("strong", {}, place), time);
   });
   return line;
 }

@@ -17,6 +17,9 @@ export function selectionSummary(selection, pass, signal) {
   const notice = h("p", { class: "notice warning", role: "status" });
   const [items, size, total] = [h("ul", "line-items"), h("span"), h("strong")];
   const submit = submitButton(mustQueue ? "Join the waiting room" : "Reserve");
+  const totalLine = h("p", { class: "spread total", role: "status" }, size, total);
+  const action = form(proceed, h("div", "stack summary-action", totalLine, submit));
+  let { choice } = selection;
 
   async function proceed() {
     const queue = `#/queue/${show.id}?quantity=${selection.size}`;
@@ -27,20 +30,22 @@ export function selectionSummary(selection, pass, signal) {
   }
 
   selection.subscribe(() => {
+    // A refusal is shown until the buyer chooses again.
+    if (choice !== selection.choice && !selection.notice) action.reset();
+    choice = selection.choice;
     setText(notice, selection.notice || availability.saleNotice);
     setText(size, count(selection.size, "ticket"));
     setText(total, money(selection.total, show.currency));
     fill(items, ...lineItems(selection));
     submit.disabled = !mustQueue && selection.size === 0;
   });
-  const totalLine = h("p", { class: "spread total", role: "status" }, size, total);
   return h(
     "section",
     { class: "card stack summary", "aria-label": "Your selection" },
     h("h2", {}, "Your selection"),
     notice,
     items,
-    form(proceed, h("div", "stack summary-action", totalLine, submit)),
+    action,
   );
 }
 

@@ -9,7 +9,7 @@ import { iconButton } from "../ui/icons.js";
 /** @param {Selection} selection */
 export function zoneList(selection) {
   const { zones, seats } = selection.availability.map;
-  const hint = seats.length > 0 && "Or add tickets here for the best available seats.";
+  const hint = seats.length > 0 && "Add tickets here to get the best available seats.";
   return h(
     "section",
     "card stack",

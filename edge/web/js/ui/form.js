@@ -13,6 +13,11 @@ import { alertBox, describeError } from "./errors.js";
 export function form(submit, ...children) {
   const alert = alertBox();
   const element = h("form", "stack", alert, ...children);
+  element.addEventListener("reset", () => fill(alert));
+  // The second half of a double click could land on the next step's button, such as Pay.
+  element.addEventListener("click", (event) => {
+    if (event.detail > 1 && event.target instanceof HTMLButtonElement) event.preventDefault();
+  });
   element.addEventListener("submit", async (event) => {
     event.preventDefault();
     if (element.classList.contains("busy")) return;
