@@ -10,7 +10,7 @@ use client_sdk::layout::Layout;
 use client_sdk::pb::pipeline_command::Command;
 use client_sdk::pb::pipeline_reply::Reply;
 use client_sdk::pb::{self, Code};
-use client_sdk::{Advice, Answer, Client, Completion, Lane, wire_layout};
+use client_sdk::{Advice, Answer, Client, Completion, Lane, Options, wire_layout};
 use jiff::civil::Date;
 use proto::code::meaning;
 use serde::Serialize;
@@ -21,8 +21,12 @@ use crate::failure::{Exit, Failure};
 use crate::gtfs::{self, Shift, TripInstance};
 use crate::output::{Show, pairs, progress, table, table_text};
 
-/// Trips in flight.
-const OUTSTANDING: usize = 256;
+/// Limits on the work in flight. Opening a trip takes time in proportion to its layout.
+const MAX_TRIPS_IN_FLIGHT: usize = 256;
+const MAX_PLACES_IN_FLIGHT: usize = 16_384;
+
+/// Longer than the SDK's default: resending layouts to a busy node only adds to its backlog.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A trip that could not be opened within this time is given up.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -105,7 +109,8 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
         return Err(Failure::usage("--days must be at least 1"));
     }
     let layout = wire_layout(&Layout::read(&args.layout)?);
-    let client = context.client().await?;
+    let options = Options { attempt_timeout: ATTEMPT_TIMEOUT, ..Options::default() };
+    let client = context.client_with(options).await?;
     context.output.say("reading the feed");
     let feed = gtfs::read(&args.feed)?;
     context.output.say(&format!("times are in {}", feed.time_zone()));
@@ -136,7 +141,9 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     let requests = instances.map(|instance| request(instance, &layout, rules));
     let bar = progress(found, "{pos}/{len} trips  {per_sec}  {wide_bar} {eta}");
     let started = Instant::now();
-    open_all(&client, requests, &mut account, || bar.inc(1)).await?;
+    let places: usize = layout.rows.iter().map(|row| row.places.len()).sum();
+    let in_flight = (MAX_PLACES_IN_FLIGHT / places.max(1)).clamp(1, MAX_TRIPS_IN_FLIGHT);
+    open_all(&client, requests, in_flight, &mut account, || bar.inc(1)).await?;
     account.seconds = started.elapsed().as_secs_f64();
     bar.finish_and_clear();
     context.print(&account)?;
@@ -178,12 +185,13 @@ struct Opening {
 async fn open_all(
     client: &Client,
     mut requests: impl Iterator<Item = pb::OpenTripRequest>,
+    in_flight: usize,
     account: &mut Account,
     mut step: impl FnMut(),
 ) -> Result<(), Failure> {
     let mut lane = client.lane();
-    let mut slots: Vec<Option<Opening>> = (0..OUTSTANDING).map(|_| None).collect();
-    let mut free: Vec<usize> = (0..OUTSTANDING).collect();
+    let mut slots: Vec<Option<Opening>> = (0..in_flight).map(|_| None).collect();
+    let mut free: Vec<usize> = (0..in_flight).collect();
     let mut waiting: VecDeque<(Instant, usize)> = VecDeque::new();
     let mut done: Vec<Completion> = Vec::new();
     loop {
@@ -204,7 +212,7 @@ async fn open_all(
                 submit(client, &mut lane, opening, slot).await;
             }
         }
-        if free.len() == OUTSTANDING {
+        if free.len() == in_flight {
             return Ok(());
         }
         match waiting.front() {
