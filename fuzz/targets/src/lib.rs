@@ -8,6 +8,7 @@
 
 pub mod cluster_toml;
 pub mod command;
+pub mod edge_text;
 pub mod entry;
 pub mod history;
 pub mod identity;
@@ -66,6 +67,7 @@ macro_rules! targets {
 pub const TARGETS: &[Target] = targets![
     cluster_toml,
     command,
+    edge_text,
     entry,
     history,
     identity,

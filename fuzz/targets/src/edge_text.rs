@@ -1,0 +1,40 @@
+//! The edge's text parsers: prices, `Stripe-Signature`, `X-Forwarded-For` and `[edge]`.
+//!
+//! A price round-trips, no signature is valid for a body that contains it, and text that a client
+//! puts before its proxy's entry never changes its address.
+
+use std::net::IpAddr;
+
+use edge::{Config, fuzzing, money};
+
+use crate::Seed;
+
+/// Feeds the bytes to each parser.
+pub fn run(bytes: &[u8]) {
+    let Ok(text) = str::from_utf8(bytes) else { return };
+    for currency in ["EUR", "JPY", "KWD"] {
+        if let Ok(amount) = money::parse(text, currency) {
+            let formatted = money::format(amount.into(), currency).expect("the currency is known");
+            assert_eq!(
+                money::parse(formatted.trim_end_matches(currency), currency).ok(),
+                Some(amount)
+            );
+        }
+    }
+    assert!(!fuzzing::stripe_signature("secret", text, bytes, 100));
+    let (proxy, client) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([192, 0, 2, 1]));
+    fuzzing::forwarded_for(proxy, text);
+    assert_eq!(fuzzing::forwarded_for(proxy, &format!("{text},{client}")), client);
+    let _ = Config::parse(text, []);
+}
+
+/// One input per parser.
+#[must_use]
+pub fn seeds() -> Vec<Seed> {
+    vec![
+        ("price", "19.90".into()),
+        ("signature", "t=100,v1=00ff,v0=00".into()),
+        ("forwarded", "[2001:db8::1]:443, 10.0.0.1".into()),
+        ("config", "edge.http.timeout_ms = 5".into()),
+    ]
+}
