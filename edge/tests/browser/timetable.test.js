@@ -96,3 +96,11 @@ test("search pages through one day in the shop's time zone", async (t) => {
   await buyer.assertSees("No trips or events found");
   await buyer.audit("no-results");
 });
+
+test("Swagger UI lists the routes without network access", async (t) => {
+  const reader = await visit(t, "/");
+  await reader.page.goto("/swagger");
+  await reader.page.getByText("Hold seats, all or none").click();
+  await reader.page.getByText("Idempotency-Key").waitFor();
+  assert.equal(await reader.page.locator(".errors-wrapper").count(), 0);
+});
