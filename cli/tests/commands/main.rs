@@ -12,6 +12,8 @@ mod support;
 
 mod bad_input;
 mod bench;
+mod dev_process;
 mod exit_codes;
 mod load_and_check;
 mod load_inventory;
+mod shop;

@@ -1,0 +1,118 @@
+//! The README's examples and a purchase on `seatgrid dev`. `edge/tests` has the full suites.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::dev_process::{BINARY, Dev, DevPorts};
+
+struct Api {
+    url: String,
+    token: String,
+}
+
+impl Api {
+    fn new(dev: &Dev, token: &str) -> Self {
+        Self { url: dev.printed("shop"), token: token.to_owned() }
+    }
+
+    /// Sends a POST if there is a body. Returns the envelope's data or error.
+    async fn call(&self, path: &str, body: Value, status: u16) -> Value {
+        let client = reqwest::Client::builder().no_proxy().build().unwrap();
+        let url = format!("{}/api/v1{path}", self.url);
+        let request = if body.is_null() { client.get(url) } else { client.post(url).json(&body) };
+        let response = request.bearer_auth(&self.token).send().await.unwrap();
+        let found = response.status();
+        let mut body: Value = response.json().await.unwrap();
+        assert_eq!(found, status, "{path}: {body}");
+        body[if found.is_success() { "data" } else { "error" }].take()
+    }
+
+    async fn get(&self, path: &str) -> Value {
+        self.call(path, Value::Null, 200).await
+    }
+}
+
+async fn wait_for_mail(dir: &Path, subject: &str) {
+    let arrived = || {
+        let mut files =
+            fs::read_dir(dir.join("seatgrid-data/mail")).into_iter().flatten().flatten();
+        files.any(|file| fs::read_to_string(file.path()).is_ok_and(|text| text.contains(subject)))
+    };
+    let mut poll = tokio::time::interval(Duration::from_millis(50));
+    let wait = async {
+        while !arrived() {
+            poll.tick().await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), wait).await.expect(subject);
+}
+
+#[tokio::test]
+async fn the_readme_examples_work_and_leave_seats_for_sale() {
+    let readme = include_str!("../../../README.md");
+    let mut blocks = readme.split("```sh\n").skip(1).map(|rest| rest.split_once("```").unwrap().0);
+    // The test's own binary takes the place of the first block's release build.
+    assert!(blocks.next().unwrap().starts_with("cargo run --release -p seatgrid-cli -- dev  "));
+    let (dir, ports) = (tempfile::tempdir().unwrap(), DevPorts::claim());
+    fs::create_dir_all(dir.path().join("target/release")).unwrap();
+    symlink(BINARY, dir.path().join("target/release/seatgrid")).unwrap();
+    symlink(concat!(env!("CARGO_MANIFEST_DIR"), "/../samples"), dir.path().join("samples"))
+        .unwrap();
+    let dev = Dev::start(dir.path(), &ports);
+
+    let output = Command::new("bash")
+        .args(["-euxc", &String::from_iter(blocks)])
+        .env("SEATGRID_ENDPOINTS", format!("http://127.0.0.1:{}", ports.first))
+        .env("no_proxy", "127.0.0.1")
+        .current_dir(&dir)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+
+    let api = Api::new(&dev, &dev.printed("API key"));
+    let coach = api.get("/trips/coach-101").await;
+    assert_eq!(coach["totals"]["sold"], 2);
+    assert!(coach["totals"]["free"].as_u64() > Some(0), "{coach}");
+    assert_eq!(api.get("/trips/coach-101/seats/3A").await["owners"][0]["state"], "held");
+    assert_eq!(api.get("/shows?q=gedser").await[0]["min_price"], 1490);
+}
+
+#[tokio::test]
+async fn a_ticket_is_bought_survives_a_restart_and_is_refunded() {
+    let (dir, ports) = (tempfile::tempdir().unwrap(), DevPorts::claim());
+    let dev = Dev::start(dir.path(), &ports);
+    let account =
+        json!({"email": "buyer@example.com", "password": "long enough", "full_name": "B"});
+    let session = Api::new(&dev, "").call("/auth/register", account, 201).await;
+    let api = Api::new(&dev, session["access_token"].as_str().unwrap());
+    let seats =
+        json!({"trip_id": "coach-101", "seats": ["4A", "4B"], "from_stop": 1, "to_stop": 2});
+    let booking = api.call("/bookings/reserve", seats.clone(), 201).await;
+    assert_eq!(booking["amount"], 2 * 1290);
+    let payment = api.call("/payments", json!({"booking_id": booking["id"]}), 201).await;
+    let booking = format!("/bookings/{}", booking["id"].as_str().unwrap());
+    let payment = format!("/payments/{}", payment["id"].as_str().unwrap());
+    api.call(&format!("{booking}/confirm"), json!({}), 402).await;
+    api.call(&format!("{payment}/sandbox"), json!({"outcome": "succeed"}), 202).await;
+    wait_for_mail(dir.path(), "Booking confirmed").await;
+
+    let credentials = |dev: &Dev| ["API key", "password", "trips"].map(|label| dev.printed(label));
+    let before = credentials(&dev);
+    drop(dev);
+    let dev = Dev::start(dir.path(), &ports);
+    assert_eq!(credentials(&dev), before);
+    let api = Api::new(&dev, &api.token);
+    assert_eq!(api.get(&booking).await["status"], "confirmed");
+    assert_eq!(api.call("/bookings/reserve", seats.clone(), 409).await["code"], "SEAT_TAKEN");
+
+    api.call(&format!("{booking}/cancel"), json!({}), 200).await;
+    wait_for_mail(dir.path(), "Payment refunded").await;
+    assert_eq!(api.get(&payment).await["status"], "refunded");
+    api.call("/bookings/reserve", seats, 201).await;
+    api.call(&format!("{booking}/confirm"), json!({}), 410).await;
+}
