@@ -15,8 +15,8 @@ from harness.shop import Shop  # noqa: E402
 @pytest.fixture(scope="session")
 def run_cluster(tmp_path_factory):
     @contextmanager
-    def run(nodes=1, **options):
-        cluster = Cluster(tmp_path_factory.mktemp("cluster"), nodes)
+    def run(**options):
+        cluster = Cluster(tmp_path_factory.mktemp("cluster"))
         try:
             cluster.start(**options)
             yield cluster

@@ -237,6 +237,7 @@ def test_min_version_skips_another_edges_cache(postgres_shop):
     trip = postgres_shop.trip()
     remote = Trip(trip.gateway.at(postgres_shop.other_edge), trip.id)
     for seat in ("1A", "1B", "1C"):
-        version = ok(remote.get("seats"))["version"]
+        version = ok(trip.get("seats"))["version"]
+        assert seat not in remote.taken()
         trip.hold(seat)
         assert seat in remote.taken(min_version=version + 1)

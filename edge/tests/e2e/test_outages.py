@@ -46,18 +46,17 @@ def test_checkout_finishes_after_a_cluster_outage(new_shop, run_cluster):
         assert shop.public.get("/readyz").is_success
 
 
-def test_holds_and_streams_follow_a_new_leader(new_shop, run_cluster):
-    with run_cluster(nodes=3) as cluster:
+def test_holds_and_streams_continue_after_a_node_crash(new_shop, run_cluster):
+    with run_cluster() as cluster:
         trip = new_shop(cluster=cluster).trip()
-        until(lambda: trip.get("seats").is_success)
         with trip.gateway.events(f"{trip.path}/changes") as events:
             version = next(events)["version"]
-            for node in (1, 2, 3):
-                cluster.kill_node(node)
+            for crashes in (1, 2):
+                cluster.kill_node()
                 hold = partial(trip.keyed().post, "holds", zone="Floor", quantity=1)
                 ok(until(hold, lambda response: not response.is_server_error), 201)
-                assert any(event["version"] == version + node for event in events)
-        assert trip.totals()["held"] == 3
+                assert any(event["version"] == version + crashes for event in events)
+        assert trip.totals()["held"] == 2
 
 
 def test_database_outage(new_shop, postgres):

@@ -62,8 +62,9 @@ def test_dead_sync_job_of_an_old_payment(shop):
 def test_refund_made_at_the_provider(shop):
     order = Order(shop).buy()
     shop.stripe.refund(order.payment)
-    reconcile(shop, repaired=1)
+    assert "refunded at the provider" in shop.cli("saga", "reconcile")["repaired"][0]
     order.assert_refunded()
+    reconcile(shop)
 
 
 def test_booking_cancelled_in_the_cluster(shop):

@@ -24,7 +24,7 @@ CATALOG = "^/api/v1/(events|shows)"
 
 
 def existing_ids(shop):
-    """Path parameters of real objects, so that generated bodies get past the lookup."""
+    """Settings with ids of real objects, so that generated requests get past the lookup."""
     real = Resources(shop, shop.admin, shop.admin)
     by_prefix = {
         "trips": {name: getattr(real, name)() for name in ("trip", "seat", "hold", "block")},
@@ -34,13 +34,15 @@ def existing_ids(shop):
         "payments": {"id": real.payment()},
         "admin/users": {"id": real.user()},
     }
-    return [
+    operations = [
         {
             "include-path-regex": f"^/api/v1/{prefix}/",
             "parameters": {f"path.{name}": value for name, value in values.items()},
         }
         for prefix, values in by_prefix.items()
     ]
+    fields = {"body.show_id": real.show(), "body.booking_id": real.booking()}
+    return {"operations": operations, "parameters": fields}
 
 
 @pytest.mark.parametrize(
@@ -52,7 +54,7 @@ def test_schemathesis(new_shop, tmp_path, paths):
     # PostgreSQL is the stricter database about types and text.
     shop = new_shop("postgres", payments={"provider": "sandbox"})
     caller, probe = (shop.gateway, "trips") if paths == INVENTORY else (shop.admin, "admin/users")
-    config = {"headers": caller.headers, "operations": existing_ids(shop)}
+    config = {"headers": caller.headers} | existing_ids(shop)
     (tmp_path / "schemathesis.toml").write_text(tomli_w.dumps(config))
     options = {
         "include-path-regex": paths,

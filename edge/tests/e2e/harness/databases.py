@@ -73,7 +73,9 @@ def postgres_server():
         command = [programs / "postgres", "-Ddata", "-F", "-k", "", "-N200", *address]
         with subprocess.Popen(command, **options) as server:
             try:
-                until(lambda: subprocess.call([programs / "pg_isready", "-q", *address]) == 0)
+                until(
+                    lambda: subprocess.call([programs / "pg_isready", "-qUpostgres", *address]) == 0
+                )
                 yield Postgres(port)
             finally:
                 server.send_signal(signal.SIGQUIT)
