@@ -42,14 +42,14 @@ impl RaftConfig {
     /// in which followers refuse to vote, so that clocks may run at rates a tenth apart.
     #[must_use]
     pub fn lease(&self) -> Duration {
-        (self.election_timeout_max * 9 / 10) - self.shared_for()
+        (self.election_timeout_max * 9 / 10) - self.ack_reuse_window()
     }
 
     /// How long a new leader takes what a follower answered to stand for what it is asked next. openraft
     /// counts each as a sign that the follower hears the leader at the time of the question: the lease is
     /// so much shorter. Long enough for the rounds of a search on a machine that stalls, short beside the
     /// lease.
-    pub(crate) fn shared_for(&self) -> Duration {
+    pub(crate) fn ack_reuse_window(&self) -> Duration {
         (self.election_timeout_max / 5).min(Duration::from_millis(25))
     }
 
@@ -117,10 +117,10 @@ pub(crate) mod tests {
             let config = config(Duration::from_millis(ms));
             // A follower refuses to vote for as long after it was heard; what it said may be older by
             // as much as it is shared, and its clock a tenth faster.
-            let heard = config.election_timeout_max - config.shared_for();
+            let heard = config.election_timeout_max - config.ack_reuse_window();
             assert!(config.lease() + config.election_timeout_max / 10 <= heard, "{ms} ms");
             assert!(config.lease() >= config.election_timeout_max / 2, "{ms} ms: hardly a lease");
-            assert!(config.shared_for() > Duration::ZERO, "{ms} ms");
+            assert!(config.ack_reuse_window() > Duration::ZERO, "{ms} ms");
         }
     }
 }

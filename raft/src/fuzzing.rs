@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::codec::{self, CodecError};
+use crate::log::codec::{self, CodecError};
 pub use crate::snapshot::fuzzing::{
     encode_value, encode_with_parts, has_parts, head, manifest, manifest_of, value,
 };

@@ -7,34 +7,26 @@
 
 #![warn(missing_docs)]
 
-mod codec;
 pub mod config;
+mod deprecated;
 pub mod disk;
+mod election;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
 pub mod fuzzing;
 pub mod group;
-mod heir;
-mod log_store;
-#[cfg(test)]
-mod log_suite;
+mod log;
 pub mod machine;
-mod memory;
 pub mod mutant;
 pub mod network;
 pub mod node;
-mod promise;
-mod pulse;
 pub mod runtime;
-mod shard_log;
-mod silence;
 pub mod snapshot;
-mod successor;
 mod types;
 pub mod wal;
 
 pub use config::RaftConfig;
+pub use group::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};
 pub use group::{Replica, ReplicaStatus};
 pub use machine::{Committed, Machine, MachineFailed};
 pub use node::{OpenError, RaftNode};
-pub use shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};

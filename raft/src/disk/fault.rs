@@ -40,7 +40,7 @@ pub enum Fault {
 
 /// What an operation is, when faults are matched with it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Doing {
+pub(super) enum OpKind {
     Read,
     Write,
     Sync,
@@ -58,19 +58,19 @@ pub(super) enum Verdict {
 
 impl Fault {
     /// Counts one operation. A fault that is not `Go` has struck and is spent.
-    pub(super) fn strike(&mut self, doing: Doing) -> Verdict {
+    pub(super) fn strike(&mut self, kind: OpKind) -> Verdict {
         let (counts, after, verdict) = match self {
-            Self::FailWrite { after } => (doing == Doing::Write, after, Verdict::Fail),
+            Self::FailWrite { after } => (kind == OpKind::Write, after, Verdict::Fail),
             Self::ShortWrite { after, keep } => {
-                (doing == Doing::Write, after, Verdict::Keep(*keep))
+                (kind == OpKind::Write, after, Verdict::Keep(*keep))
             }
-            Self::FailSync { after } => (doing == Doing::Sync, after, Verdict::Fail),
+            Self::FailSync { after } => (kind == OpKind::Sync, after, Verdict::Fail),
             Self::PanicInWrite => {
-                assert!(doing != Doing::Write, "a fault was injected");
+                assert!(kind != OpKind::Write, "a fault was injected");
                 return Verdict::Go;
             }
-            Self::FailRead { after } => (doing == Doing::Read, after, Verdict::Fail),
-            Self::PowerOff { after } => (doing != Doing::Read, after, Verdict::Off),
+            Self::FailRead { after } => (kind == OpKind::Read, after, Verdict::Fail),
+            Self::PowerOff { after } => (kind != OpKind::Read, after, Verdict::Off),
         };
         if !counts {
             return Verdict::Go;

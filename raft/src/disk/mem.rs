@@ -1,8 +1,8 @@
 //! A disk in memory, for tests and for the simulator: it fails on request and can lose its power.
 
-use super::fault::{Doing, Fault, SyncGate, Verdict};
+use super::fault::{Fault, OpKind, SyncGate, Verdict};
 use super::names::{Copies, NameChange, Names};
-use super::pages::{Choices, Fate, Pages};
+use super::pages::{Pages, SplitMix64, UnsyncedPolicy};
 use super::{Disk, DiskFile, LockGuard};
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::collections::BTreeSet;
@@ -160,12 +160,12 @@ impl MemDisk {
         let mut state = self.machine.state.lock();
         state.off = true;
         let (mut fate, kept) = match cut {
-            PowerCut::KeepNothing => (Fate::Lost, 0),
-            PowerCut::KeepAll => (Fate::Kept, state.renaming.len()),
+            PowerCut::KeepNothing => (UnsyncedPolicy::Lost, 0),
+            PowerCut::KeepAll => (UnsyncedPolicy::Kept, state.renaming.len()),
             PowerCut::Seeded(seed) => {
-                let mut choices = Choices(seed);
+                let mut choices = SplitMix64(seed);
                 let kept = choices.below(state.renaming.len() + 1);
-                (Fate::Chosen(choices), kept)
+                (UnsyncedPolicy::Chosen(choices), kept)
             }
         };
         let mut names = state.flushed_names.clone();
@@ -184,7 +184,7 @@ impl MemDisk {
     }
 
     /// Lets one operation through, or fails it.
-    fn admit(&self, doing: Doing) -> io::Result<(MutexGuard<'_, State>, Verdict)> {
+    fn admit(&self, kind: OpKind) -> io::Result<(MutexGuard<'_, State>, Verdict)> {
         let mut state = self.machine.state.lock();
         state.operations += 1;
         if state.off {
@@ -195,7 +195,7 @@ impl MemDisk {
             if verdict != Verdict::Go {
                 return true;
             }
-            verdict = fault.strike(doing);
+            verdict = fault.strike(kind);
             verdict == Verdict::Go
         });
         match verdict {
@@ -203,13 +203,13 @@ impl MemDisk {
                 state.off = true;
                 Err(io::Error::other("the power went off"))
             }
-            Verdict::Fail if doing != Doing::Sync => Err(io::Error::other("injected fault")),
+            Verdict::Fail if kind != OpKind::Sync => Err(io::Error::other("injected fault")),
             verdict => Ok((state, verdict)),
         }
     }
 
     fn change_name(&self, change: NameChange) -> io::Result<()> {
-        let (mut state, _) = self.admit(Doing::Naming)?;
+        let (mut state, _) = self.admit(OpKind::Naming)?;
         change.apply(&mut state.names);
         state.renaming.push(change);
         Ok(())
@@ -237,7 +237,7 @@ impl State {
 
 impl Disk for MemDisk {
     fn open(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>> {
-        let (state, _) = self.admit(Doing::Read)?;
+        let (state, _) = self.admit(OpKind::Read)?;
         let pages = state.names.get(path).cloned();
         drop(state);
         pages.map(|pages| self.file(pages)).ok_or_else(|| io::ErrorKind::NotFound.into())
@@ -264,7 +264,7 @@ impl Disk for MemDisk {
     }
 
     fn list(&self, dir: &Path) -> io::Result<Vec<String>> {
-        let (state, _) = self.admit(Doing::Read)?;
+        let (state, _) = self.admit(OpKind::Read)?;
         if !state.dirs.contains(dir) {
             return Err(io::ErrorKind::NotFound.into());
         }
@@ -273,7 +273,7 @@ impl Disk for MemDisk {
     }
 
     fn sync_dir(&self, dir: &Path) -> io::Result<()> {
-        let (mut state, verdict) = self.admit(Doing::Sync)?;
+        let (mut state, verdict) = self.admit(OpKind::Sync)?;
         if verdict != Verdict::Go {
             return Err(io::Error::other("injected fault"));
         }
@@ -286,13 +286,13 @@ impl Disk for MemDisk {
     }
 
     fn create_dir_all(&self, dir: &Path) -> io::Result<()> {
-        let (mut state, _) = self.admit(Doing::Naming)?;
+        let (mut state, _) = self.admit(OpKind::Naming)?;
         state.dirs.extend(dir.ancestors().map(Path::to_path_buf));
         Ok(())
     }
 
     fn lock(&self, path: &Path) -> io::Result<Option<LockGuard>> {
-        let (mut state, _) = self.admit(Doing::Read)?;
+        let (mut state, _) = self.admit(OpKind::Read)?;
         if !state.locks.insert(path.to_path_buf()) {
             return Ok(None);
         }
@@ -325,12 +325,12 @@ struct MemFile {
 
 impl DiskFile for MemFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-        let _state = self.disk.admit(Doing::Read)?;
+        let _state = self.disk.admit(OpKind::Read)?;
         self.pages.lock().read(buffer, offset as usize)
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        let (state, verdict) = self.disk.admit(Doing::Write)?;
+        let (state, verdict) = self.disk.admit(OpKind::Write)?;
         let growth = (offset + bytes.len() as u64).saturating_sub(self.pages.lock().len() as u64);
         state.has_room(growth)?;
         let mut pages = self.pages.lock();
@@ -347,7 +347,7 @@ impl DiskFile for MemFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        let (mut state, verdict) = self.disk.admit(Doing::Sync)?;
+        let (mut state, verdict) = self.disk.admit(OpKind::Sync)?;
         while state.gate_closed && !state.off {
             state.hung += 1;
             self.disk.machine.gate.notify_all();
@@ -370,12 +370,12 @@ impl DiskFile for MemFile {
     }
 
     fn size(&self) -> io::Result<u64> {
-        let _state = self.disk.admit(Doing::Read)?;
+        let _state = self.disk.admit(OpKind::Read)?;
         Ok(self.pages.lock().len() as u64)
     }
 
     fn set_size(&self, bytes: u64) -> io::Result<()> {
-        let (state, _) = self.disk.admit(Doing::Write)?;
+        let (state, _) = self.disk.admit(OpKind::Write)?;
         let growth = bytes.saturating_sub(self.pages.lock().len() as u64);
         state.has_room(growth)?;
         self.pages.lock().set_len(bytes as usize);

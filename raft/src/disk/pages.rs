@@ -9,9 +9,9 @@ const MAX_VERSIONS: usize = 4;
 
 /// A small generator of choices (splitmix64): the same seed makes the same choices for ever.
 #[derive(Debug, Clone)]
-pub(super) struct Choices(pub(super) u64);
+pub(super) struct SplitMix64(pub(super) u64);
 
-impl Choices {
+impl SplitMix64 {
     /// A number below `bound`, which is not zero.
     pub(super) fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
@@ -24,11 +24,11 @@ impl Choices {
 
 /// What a power cut does to sectors that were written and not flushed.
 #[derive(Debug, Clone)]
-pub(super) enum Fate {
+pub(super) enum UnsyncedPolicy {
     Lost,
     Kept,
     /// Each sector becomes any version that it had since the last flush.
-    Chosen(Choices),
+    Chosen(SplitMix64),
 }
 
 /// A file's bytes.
@@ -108,17 +108,17 @@ impl Pages {
     }
 
     /// What a power cut leaves.
-    pub(super) fn after_power_cut(&self, fate: &mut Fate) -> Self {
+    pub(super) fn after_power_cut(&self, fate: &mut UnsyncedPolicy) -> Self {
         let mut left = self.flushed.clone();
         match fate {
-            Fate::Lost => {}
-            Fate::Kept => {
+            UnsyncedPolicy::Lost => {}
+            UnsyncedPolicy::Kept => {
                 left.resize(self.view.len(), 0);
                 for (sector, versions) in &self.dirty {
                     put(&mut left, *sector, versions.last());
                 }
             }
-            Fate::Chosen(choices) => {
+            UnsyncedPolicy::Chosen(choices) => {
                 if left.len() != self.view.len() && choices.below(2) == 1 {
                     left.resize(self.view.len(), 0);
                 }
@@ -154,8 +154,8 @@ mod tests {
         pages.flush();
         pages.write(&[2; 600], 0);
         assert_eq!(pages.view(), [2; 600]);
-        assert_eq!(pages.after_power_cut(&mut Fate::Lost).view(), [1; 600]);
-        assert_eq!(pages.after_power_cut(&mut Fate::Kept).view(), [2; 600]);
+        assert_eq!(pages.after_power_cut(&mut UnsyncedPolicy::Lost).view(), [1; 600]);
+        assert_eq!(pages.after_power_cut(&mut UnsyncedPolicy::Kept).view(), [2; 600]);
     }
 
     #[test]
@@ -165,7 +165,7 @@ mod tests {
         pages.flush();
         pages.write(&[2; 1024], 0);
         let torn = |seed| {
-            let left = pages.after_power_cut(&mut Fate::Chosen(Choices(seed)));
+            let left = pages.after_power_cut(&mut UnsyncedPolicy::Chosen(SplitMix64(seed)));
             (left.view()[0], left.view()[512])
         };
         let seen: std::collections::BTreeSet<_> = (0..64).map(torn).collect();
@@ -181,6 +181,6 @@ mod tests {
         pages.forget_dirty();
         pages.flush();
         assert_eq!(pages.view(), [2; 512]);
-        assert_eq!(pages.after_power_cut(&mut Fate::Kept).view(), [1; 512]);
+        assert_eq!(pages.after_power_cut(&mut UnsyncedPolicy::Kept).view(), [1; 512]);
     }
 }

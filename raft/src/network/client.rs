@@ -25,26 +25,26 @@ use tokio::sync::broadcast;
 use tokio::time::Instant;
 use tracing::warn;
 
-use super::alarm::Alarm;
+use super::commit_piggyback::CommitPiggyback;
+use super::lazy_timer::LazyTimer;
 use super::link::{Link, Session};
-use super::riding::Riding;
-use super::shared::Shared;
-use super::snapshot_parts::send_snapshot;
-use super::vanguard::Vanguard;
+use super::match_probe::MatchProbe;
+use super::snapshot_sender::send_snapshot;
+use super::thrifty_replication::ThriftyQuorum;
 use super::{LinkError, Transport};
-use crate::codec;
-use crate::heir::{LOSSES, Loss};
-use crate::log_store::LogStore;
+use crate::election::fast_failover::{DISCONNECT_QUEUE_LEN, Disconnect};
+use crate::log::codec;
+use crate::log::store::LogStore;
 use crate::machine::OpenSnapshot;
 use crate::mutant::{Mutant, planted};
 use crate::types::{AppendRequest, AppendResult, TypeConfig, Vote};
 use crate::wal::GroupId;
 
 /// How long a request waits for a peer that is not connected.
-pub(super) const AWAY_PATIENCE: Duration = Duration::from_millis(50);
+pub(super) const CONNECT_WAIT: Duration = Duration::from_millis(50);
 
 /// Pause before a peer that could not take a request is tried again: its shards may be starting.
-const REFUSED_PAUSE: Duration = Duration::from_millis(20);
+const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 
 /// How long a vote may take before the candidate goes on without it.
 const VOTE_TIMEOUT: Duration = Duration::from_millis(500);
@@ -59,19 +59,19 @@ pub struct Links {
     transport: Arc<dyn Transport>,
     links: Mutex<BTreeMap<u64, Arc<Link>>>,
     /// Told of every link that breaks.
-    losses: broadcast::Sender<Loss>,
+    disconnects: broadcast::Sender<Disconnect>,
 }
 
 impl Links {
     /// No links yet; each starts when a group first needs it.
     pub fn new(cluster_id: String, node_id: u64, transport: Arc<dyn Transport>) -> Arc<Self> {
-        let (links, losses) = (Mutex::default(), broadcast::Sender::new(LOSSES));
-        Arc::new(Self { cluster_id, node_id, transport, links, losses })
+        let (links, disconnects) = (Mutex::default(), broadcast::Sender::new(DISCONNECT_QUEUE_LEN));
+        Arc::new(Self { cluster_id, node_id, transport, links, disconnects })
     }
 
     /// The streams to peers that break from now on.
-    pub(crate) fn losses(&self) -> broadcast::Receiver<Loss> {
-        self.losses.subscribe()
+    pub(crate) fn disconnects(&self) -> broadcast::Receiver<Disconnect> {
+        self.disconnects.subscribe()
     }
 
     /// What a peer's replica of a group remembers; `None` when it does not answer.
@@ -96,7 +96,8 @@ impl Links {
 
     fn link(&self, peer: u64, addr: &str) -> Arc<Link> {
         let mut links = self.links.lock();
-        let start = || Link::start(peer, addr, Arc::clone(&self.transport), self.losses.clone());
+        let start =
+            || Link::start(peer, addr, Arc::clone(&self.transport), self.disconnects.clone());
         Arc::clone(links.entry(peer).or_insert_with(start))
     }
 }
@@ -110,9 +111,9 @@ pub struct GroupNetwork {
     /// The group's log here.
     pub(crate) log: LogStore,
     /// See [`RaftConfig::shared_for`](crate::config::RaftConfig::shared_for).
-    pub(crate) shared_for: Duration,
+    pub(crate) ack_reuse_window: Duration,
     /// Who is served first.
-    pub(crate) vanguard: Arc<Vanguard>,
+    pub(crate) quorum: Arc<ThriftyQuorum>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
@@ -125,8 +126,8 @@ impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
             addr: node.addr.clone(),
             target,
             log: self.log.clone(),
-            shared: Shared::new(self.shared_for),
-            shared_for: self.shared_for,
+            probe: MatchProbe::new(self.ack_reuse_window),
+            ack_reuse_window: self.ack_reuse_window,
             envelope: pb::Envelope {
                 cluster_id: self.links.cluster_id.clone(),
                 from: self.links.node_id,
@@ -134,9 +135,9 @@ impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
                 group: self.group,
             },
             refusal: None,
-            alarm: Alarm::default(),
-            vanguard: Arc::clone(&self.vanguard),
-            rest: Alarm::default(),
+            timer: LazyTimer::default(),
+            quorum: Arc::clone(&self.quorum),
+            delay_timer: LazyTimer::default(),
         }
     }
 }
@@ -148,16 +149,16 @@ pub struct PeerClient {
     addr: String,
     target: u64,
     log: LogStore,
-    shared: Shared,
-    shared_for: Duration,
+    probe: MatchProbe,
+    ack_reuse_window: Duration,
     envelope: pb::Envelope,
     /// Why the peer takes nothing, once that has been logged.
     refusal: Option<String>,
     /// For requests that wait for the next one.
-    alarm: Alarm,
-    vanguard: Arc<Vanguard>,
+    timer: LazyTimer,
+    quorum: Arc<ThriftyQuorum>,
     /// For the end of a rest.
-    rest: Alarm,
+    delay_timer: LazyTimer,
 }
 
 fn unreachable(error: &LinkError) -> RpcError {
@@ -170,7 +171,10 @@ fn broken() -> RpcError {
 
 impl PeerClient {
     /// Reads an answer. Why a peer takes nothing is logged once: it is asked again many times a second.
-    fn heard(&mut self, answer: Option<pb::ReplicateResponse>) -> Result<AppendResult, RpcError> {
+    fn handle_response(
+        &mut self,
+        answer: Option<pb::ReplicateResponse>,
+    ) -> Result<AppendResult, RpcError> {
         let refusal = match &answer {
             Some(pb::ReplicateResponse { result: Some(Answer::Error(why)), .. }) => Some(why),
             Some(_) => None,
@@ -200,13 +204,13 @@ impl PeerClient {
 }
 
 /// What a session is doing.
-struct Running<'s, S> {
+struct AppendStream<'s, S> {
     client: &'s mut PeerClient,
     session: Session,
     input: S,
-    riding: Riding,
+    piggyback: CommitPiggyback,
     /// Until when no more requests are asked for: see `vanguard.rs`.
-    rests_until: Option<Instant>,
+    delayed_until: Option<Instant>,
     /// Requests sent whose answer has not come.
     waiting: usize,
     /// No more requests follow.
@@ -214,7 +218,7 @@ struct Running<'s, S> {
     failed: bool,
 }
 
-impl<S: Stream<Item = AppendRequest> + Unpin> Running<'_, S> {
+impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
     /// Sends requests as they come until the next answer. One that rides with the next has none of its own:
     /// openraft takes the answer to a later request for those before it.
     async fn next(&mut self) -> Option<Result<AppendResult, RpcError>> {
@@ -223,7 +227,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Running<'_, S> {
                 return None;
             }
             if self.drained
-                && let Some(last) = self.riding.take()
+                && let Some(last) = self.piggyback.take()
                 && let Err(result) = self.send(last).await
             {
                 return Some(result);
@@ -231,44 +235,44 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Running<'_, S> {
             if self.drained && self.waiting == 0 {
                 return None;
             }
-            let (held_until, rests) = (self.riding.until(), self.rests_until.is_some());
+            let (held_until, delayed) = (self.piggyback.until(), self.delayed_until.is_some());
             tokio::select! {
                 biased;
                 answer = self.session.answer() => {
-                    let result = self.client.heard(answer);
+                    let result = self.client.handle_response(answer);
                     self.waiting = self.waiting.saturating_sub(1);
                     self.failed = !matches!(result, Ok(Ok(_)));
                     if !self.failed {
-                        self.client.vanguard.answered(self.client.target);
+                        self.client.quorum.answered(self.client.target);
                     }
                     return Some(result);
                 }
-                () = self.client.rest.until(self.rests_until), if rests => {
-                    self.rests_until = None;
+                () = self.client.delay_timer.until(self.delayed_until), if delayed => {
+                    self.delayed_until = None;
                 }
-                request = self.input.next(), if !self.drained && !rests => match request {
+                request = self.input.next(), if !self.drained && !delayed => match request {
                     None => self.drained = true,
                     Some(request) => {
-                        let PeerClient { vanguard, target, .. } = &*self.client;
-                        self.rests_until = vanguard.rest_after(&request, *target);
-                        if let Err(result) = self.ask_what_is_shared(&request).await {
+                        let PeerClient { quorum, target, .. } = &*self.client;
+                        self.delayed_until = quorum.delay_after(&request, *target);
+                        if let Err(result) = self.probe_match(&request).await {
                             self.failed = true;
                             return Some(result);
                         }
                         if self.waiting == 0
-                            && let Some(has) = self.client.shared.answer(&request)
+                            && let Some(has) = self.client.probe.answer(&request)
                         {
                             return Some(Ok(Ok(Some(has))));
                         }
-                        if let Some(request) = self.riding.pass(request)
+                        if let Some(request) = self.piggyback.pass(request)
                             && let Err(result) = self.send(request).await
                         {
                             return Some(result);
                         }
                     }
                 },
-                () = self.client.alarm.until(held_until) => {
-                    if let Some(request) = self.riding.take()
+                () = self.client.timer.until(held_until) => {
+                    if let Some(request) = self.piggyback.take()
                         && let Err(result) = self.send(request).await
                     {
                         return Some(result);
@@ -290,30 +294,30 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Running<'_, S> {
     }
 }
 
-impl<S> Running<'_, S> {
+impl<S> AppendStream<'_, S> {
     /// Asks once in a leadership what the follower shares. `Err`: what openraft is to be told.
-    async fn ask_what_is_shared(
+    async fn probe_match(
         &mut self,
         request: &AppendRequest,
     ) -> Result<(), Result<AppendResult, RpcError>> {
         if self.waiting > 0 {
             return Ok(());
         }
-        let PeerClient { shared, log, .. } = &mut *self.client;
-        let Some(last) = shared.question(request, log) else { return Ok(()) };
-        let question = AppendRequest {
+        let PeerClient { probe, log, .. } = &mut *self.client;
+        let Some(last) = probe.next_probe(request, log) else { return Ok(()) };
+        let next_probe = AppendRequest {
             vote: request.vote,
             prev_log_id: Some(last),
             entries: Vec::new(),
             leader_commit: None,
         };
         let asked = Instant::now();
-        if !self.session.send(self.client.frame(question)).await {
+        if !self.session.send(self.client.frame(next_probe)).await {
             return Err(Err(broken()));
         }
         let answer = self.session.answer().await;
-        match self.client.heard(answer) {
-            Ok(Ok(_)) => self.client.shared.has(last, asked),
+        match self.client.handle_response(answer) {
+            Ok(Ok(_)) => self.client.probe.has(last, asked),
             // It has to be looked for, in a new session: a conflict ends one.
             Ok(Err(StreamAppendError::Conflict(_))) => {
                 self.session = self.client.link.open().ok_or_else(|| Err(broken()))?;
@@ -372,16 +376,25 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                 first = input.next().await;
                 drained = first.is_none();
                 // A new leader must not wait longer than the connection takes.
-                session = self.link.open_within(AWAY_PATIENCE).await;
+                session = self.link.open_within(CONNECT_WAIT).await;
             }
             let Some(session) = session else {
                 return Err(unreachable(&LinkError(format!("{} is not connected", self.addr))));
             };
-            let (riding, rests_until, waiting) = (Riding::new(self.shared_for), None, 0);
+            let (piggyback, delayed_until, waiting) =
+                (CommitPiggyback::new(self.ack_reuse_window), None, 0);
             let (client, input) = (self, futures::stream::iter(first).chain(input));
             let failed = false;
-            let running =
-                Running { client, session, input, riding, rests_until, waiting, drained, failed };
+            let running = AppendStream {
+                client,
+                session,
+                input,
+                piggyback,
+                delayed_until,
+                waiting,
+                drained,
+                failed,
+            };
             let answers = futures::stream::unfold(running, |mut running| async move {
                 running.next().await.map(|answer| (answer, running))
             });
@@ -444,7 +457,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
     }
 
     fn backoff(&self) -> Option<Backoff> {
-        Some(Backoff::new(std::iter::repeat(REFUSED_PAUSE)))
+        Some(Backoff::new(std::iter::repeat(RETRY_BACKOFF)))
     }
 }
 

@@ -14,24 +14,24 @@ use proto::pb;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use super::client::{AWAY_PATIENCE, GroupNetwork, Links, PeerClient};
-use super::vanguard::{REST, Vanguard};
+use super::client::{CONNECT_WAIT, GroupNetwork, Links, PeerClient};
+use super::thrifty_replication::{BATCH_DELAY, ThriftyQuorum};
 use super::{Inbound, LinkError, Transport};
 use crate::disk::MemDisk;
-use crate::log_store::LogStore;
+use crate::log::store::LogStore;
 use crate::types::{AppendRequest, Entry, EntryPayload, Vote, log_id};
 use crate::wal::{Options, Wal};
 
 /// A network without anybody else, or whose peer comes after a while and has nothing.
 #[derive(Debug, Default)]
-pub(crate) struct Away {
+pub(crate) struct OfflineTransport {
     /// When the peer comes.
     pub(crate) back_after: Option<Duration>,
     /// What it says all the same when it is asked what it remembers.
     pub(crate) remembers: Option<pb::RecallResponse>,
 }
 
-impl Transport for Away {
+impl Transport for OfflineTransport {
     fn replicate(
         &self,
         _: &str,
@@ -91,14 +91,23 @@ impl Transport for Away {
 
 /// A client of a peer that is away, for good or for a while.
 async fn client(back_after: Option<Duration>) -> PeerClient {
-    client_of(2, back_after, Arc::new(Vanguard::of(0, &[2, 3]))).await
+    client_of(2, back_after, Arc::new(ThriftyQuorum::of(0, &[2, 3]))).await
 }
 
-async fn client_of(peer: u64, back_after: Option<Duration>, vanguard: Arc<Vanguard>) -> PeerClient {
-    let links = Links::new("cluster".to_owned(), 1, Arc::new(Away { back_after, remembers: None }));
+async fn client_of(
+    peer: u64,
+    back_after: Option<Duration>,
+    quorum: Arc<ThriftyQuorum>,
+) -> PeerClient {
+    let links = Links::new(
+        "cluster".to_owned(),
+        1,
+        Arc::new(OfflineTransport { back_after, remembers: None }),
+    );
     let opened = Wal::open(Arc::new(MemDisk::new()), Path::new("wal"), Options::default());
     let log = LogStore::new(opened.expect("a new log opens").0, 0);
-    let mut network = GroupNetwork { links, group: 0, log, shared_for: Duration::ZERO, vanguard };
+    let mut network =
+        GroupNetwork { links, group: 0, log, ack_reuse_window: Duration::ZERO, quorum };
     network.new_client(peer, &BasicNode::new("nowhere")).await
 }
 
@@ -129,7 +138,7 @@ async fn a_peer_that_is_away_is_not_tried_again_without_a_pause() {
     let began = Instant::now();
     let appended = client.stream_append(request_after_a_pause(), RPCOption::new(PAUSE)).await;
     assert!(matches!(appended, Err(RPCError::Unreachable(_))));
-    assert_eq!(began.elapsed(), PAUSE + AWAY_PATIENCE);
+    assert_eq!(began.elapsed(), PAUSE + CONNECT_WAIT);
 }
 
 /// Who is elected asks at once, and its connections may be as young as its leadership.
@@ -155,17 +164,17 @@ async fn a_peer_that_came_back_during_the_pause_is_sent_the_request() {
 
 /// Nor does openraft pause where it makes no request because it has just heard of an earlier error.
 #[tokio::test(start_paused = true)]
-async fn nor_without_a_request() {
+async fn an_empty_request_stream_still_waits_for_the_connection() {
     let mut client = client(None).await;
     let began = Instant::now();
     let appended = client.stream_append(no_request(), RPCOption::new(PAUSE)).await;
     assert!(matches!(appended, Err(RPCError::Unreachable(_))));
-    assert_eq!(began.elapsed(), AWAY_PATIENCE);
+    assert_eq!(began.elapsed(), CONNECT_WAIT);
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_makes_no_request_is_not_asked_twice_when_the_peer_comes_back() {
-    let mut client = client(Some(AWAY_PATIENCE / 2)).await;
+async fn an_ended_request_stream_is_not_polled_after_reconnecting() {
+    let mut client = client(Some(CONNECT_WAIT / 2)).await;
     let appended = client.stream_append(no_request(), RPCOption::new(PAUSE)).await;
     let Ok(mut answers) = appended else { panic!("the peer is connected") };
     assert!(answers.next().await.is_none());
@@ -181,10 +190,10 @@ fn no_request() -> impl Stream<Item = AppendRequest> + Send + Unpin + 'static {
 async fn one_of_two_followers_is_sent_small_entries_together() {
     let mut asked_after = Vec::new();
     for peer in [2, 3] {
-        let vanguard = Arc::new(Vanguard::of(0, &[2, 3]));
-        let mut client = client_of(peer, Some(Duration::ZERO), Arc::clone(&vanguard)).await;
+        let quorum = Arc::new(ThriftyQuorum::of(0, &[2, 3]));
+        let mut client = client_of(peer, Some(Duration::ZERO), Arc::clone(&quorum)).await;
         tokio::time::advance(PAUSE).await;
-        [2, 3].into_iter().for_each(|peer| vanguard.answered(peer));
+        [2, 3].into_iter().for_each(|peer| quorum.answered(peer));
         let (began, (tell, told)) = (Instant::now(), std::sync::mpsc::channel());
         let requests = (1..=2).map(move |index| {
             tell.send(began.elapsed()).unwrap();
@@ -199,5 +208,5 @@ async fn one_of_two_followers_is_sent_small_entries_together() {
     }
     asked_after.sort();
     assert_eq!(asked_after[0], Duration::ZERO);
-    assert!((REST..2 * REST).contains(&asked_after[1]), "{asked_after:?}");
+    assert!((BATCH_DELAY..2 * BATCH_DELAY).contains(&asked_after[1]), "{asked_after:?}");
 }

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use tracing::{debug, info};
 
 use super::{Inbound, LINK_QUEUE_FRAMES, Transport};
-use crate::heir::Loss;
+use crate::election::fast_failover::Disconnect;
 
 /// Pause before connecting again, so that a dead peer costs little and a restarted one is found soon.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(20);
@@ -31,16 +31,16 @@ pub struct Link {
     peer: u64,
     addr: String,
     next_session: AtomicU64,
-    up: Mutex<Option<Up>>,
+    connection: Mutex<Option<Connection>>,
     /// Told when it is connected.
     came_up: Notify,
     /// Told when it breaks.
-    losses: broadcast::Sender<Loss>,
+    disconnects: broadcast::Sender<Disconnect>,
 }
 
 /// A connected stream.
 #[derive(Debug)]
-struct Up {
+struct Connection {
     out: mpsc::Sender<pb::ReplicateRequest>,
     sessions: BTreeMap<u64, Answers>,
 }
@@ -59,15 +59,15 @@ impl Link {
         peer: u64,
         addr: &str,
         transport: Arc<dyn Transport>,
-        losses: broadcast::Sender<Loss>,
+        disconnects: broadcast::Sender<Disconnect>,
     ) -> Arc<Self> {
         let link = Arc::new(Self {
             peer,
             addr: addr.to_owned(),
             next_session: AtomicU64::new(1),
-            up: Mutex::new(None),
+            connection: Mutex::new(None),
             came_up: Notify::new(),
-            losses,
+            disconnects,
         });
         tokio::spawn(keep_connected(Arc::downgrade(&link), transport));
         link
@@ -75,16 +75,16 @@ impl Link {
 
     /// Opens a session, or `None` while the peer cannot be reached.
     pub fn open(self: &Arc<Self>) -> Option<Session> {
-        let mut up = self.up.lock();
-        let up = up.as_mut()?;
+        let mut connection = self.connection.lock();
+        let connection = connection.as_mut()?;
         let number = self.next_session.fetch_add(1, Ordering::Relaxed);
         let (tx, answers) = mpsc::unbounded_channel();
-        up.sessions.insert(number, tx);
-        Some(Session { link: Arc::clone(self), number, out: up.out.clone(), answers })
+        connection.sessions.insert(number, tx);
+        Some(Session { link: Arc::clone(self), number, out: connection.out.clone(), answers })
     }
 
     /// Opens a session as soon as the peer is connected, or `None` when it is not within `patience`.
-    pub async fn open_within(self: &Arc<Self>, patience: Duration) -> Option<Session> {
+    pub async fn open_within(self: &Arc<Self>, timeout: Duration) -> Option<Session> {
         let connected = async {
             loop {
                 let came_up = self.came_up.notified();
@@ -94,18 +94,18 @@ impl Link {
                 came_up.await;
             }
         };
-        tokio::time::timeout(patience, connected).await.ok()
+        tokio::time::timeout(timeout, connected).await.ok()
     }
 
     fn connected(&self, out: mpsc::Sender<pb::ReplicateRequest>) {
         info!(peer = self.peer, addr = self.addr, "connected to peer");
-        *self.up.lock() = Some(Up { out, sessions: BTreeMap::new() });
+        *self.connection.lock() = Some(Connection { out, sessions: BTreeMap::new() });
         self.came_up.notify_waiters();
     }
 
     fn answer(&self, response: pb::ReplicateResponse) {
-        if let Some(up) = self.up.lock().as_ref()
-            && let Some(session) = up.sessions.get(&response.session)
+        if let Some(connection) = self.connection.lock().as_ref()
+            && let Some(session) = connection.sessions.get(&response.session)
         {
             // A session that is gone does not want its answers any more.
             let _ = session.send(response);
@@ -113,10 +113,10 @@ impl Link {
     }
 
     fn disconnected(&self, why: &str) {
-        if self.up.lock().take().is_some() {
+        if self.connection.lock().take().is_some() {
             info!(peer = self.peer, addr = self.addr, why, "lost the connection to peer");
             // It fails where no replica follows anybody.
-            let _ = self.losses.send(Loss { peer: self.peer, at: Instant::now() });
+            let _ = self.disconnects.send(Disconnect { peer: self.peer, at: Instant::now() });
         }
     }
 }
@@ -169,8 +169,8 @@ impl Session {
 
 impl Drop for Session {
     fn drop(&mut self) {
-        if let Some(up) = self.link.up.lock().as_mut() {
-            up.sessions.remove(&self.number);
+        if let Some(connection) = self.link.connection.lock().as_mut() {
+            connection.sessions.remove(&self.number);
         }
         let end = pb::ReplicateRequest { session: self.number, end: true, ..Default::default() };
         // When the queue is full the peer learns of the end from the next session of the group.

@@ -5,19 +5,19 @@
 //! answers the other side, [`shared`] saves a new leader round trips, [`riding`] saves half of all messages, [`vanguard`]
 //! some of those whose answer nobody waits for.
 
-mod alarm;
 pub mod client;
 #[cfg(test)]
 pub(crate) mod client_tests;
+mod commit_piggyback;
 pub mod grpc;
+mod lazy_timer;
 pub mod link;
+pub(crate) mod match_probe;
 pub mod peer;
 #[cfg(test)]
 mod peer_tests;
-mod riding;
-pub(crate) mod shared;
-mod snapshot_parts;
-pub(crate) mod vanguard;
+mod snapshot_sender;
+pub(crate) mod thrifty_replication;
 
 use std::fmt;
 

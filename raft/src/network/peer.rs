@@ -14,8 +14,8 @@ use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::{ReceiverStream, UnboundedReceiverStream};
 
 use super::{Inbound, LINK_QUEUE_FRAMES, LinkError};
-use crate::codec;
 use crate::group::Replica;
+use crate::log::codec;
 use crate::machine::{Machine, open_view};
 use crate::mutant::{Mutant, planted};
 use crate::snapshot::{Manifest, SnapshotError, SnapshotView, SnapshotWriter};
@@ -50,7 +50,7 @@ impl<M: Machine> PeerHandler<M> {
 
     /// The replica that a message is for. A message for another node or cluster is refused: a node that
     /// was set up with the wrong address must not disturb this one.
-    fn addressed(&self, envelope: Option<&pb::Envelope>) -> Result<Replica<M>, LinkError> {
+    fn route(&self, envelope: Option<&pb::Envelope>) -> Result<Replica<M>, LinkError> {
         let envelope = envelope.ok_or_else(|| LinkError("the message has no envelope".into()))?;
         if envelope.cluster_id != self.cluster_id || envelope.to != self.node_id {
             return Err(LinkError(format!(
@@ -78,7 +78,7 @@ impl<M: Machine> PeerHandler<M> {
         mut inbound: Inbound<pb::ReplicateRequest>,
         answers: mpsc::Sender<pb::ReplicateResponse>,
     ) {
-        let mut sessions: BTreeMap<u64, Serving<M>> = BTreeMap::new();
+        let mut sessions: BTreeMap<u64, InboundSession<M>> = BTreeMap::new();
         let mut closing = self.closing.subscribe();
         loop {
             let frame = tokio::select! {
@@ -95,10 +95,10 @@ impl<M: Machine> PeerHandler<M> {
             }
             let serving = match sessions.entry(session) {
                 Entry::Occupied(open) => open.into_mut(),
-                Entry::Vacant(new) => match self.addressed(frame.envelope.as_ref()) {
+                Entry::Vacant(new) => match self.route(frame.envelope.as_ref()) {
                     Ok(replica) => {
                         let requests = start_session(replica.clone(), session, answers.clone());
-                        new.insert(Serving { replica, requests })
+                        new.insert(InboundSession { replica, requests })
                     }
                     Err(error) => {
                         refuse(&answers, session, error).await;
@@ -107,8 +107,8 @@ impl<M: Machine> PeerHandler<M> {
                 },
             };
             match read_request(frame) {
-                Ok(request) if !serving.replica.listens_to(request.vote.leader_id.term) => {
-                    refuse(&answers, session, not_listening()).await;
+                Ok(request) if !serving.replica.accepts_term(request.vote.leader_id.term) => {
+                    refuse(&answers, session, term_rejected()).await;
                 }
                 // A session whose replica has gone ends by itself.
                 Ok(request) => drop(serving.requests.send(request)),
@@ -122,12 +122,12 @@ impl<M: Machine> PeerHandler<M> {
     /// # Errors
     /// When the message is not for this node, or the replica may not vote.
     pub async fn vote(&self, request: pb::VoteRequest) -> Result<pb::VoteResponse, LinkError> {
-        let replica = self.addressed(request.envelope.as_ref())?;
+        let replica = self.route(request.envelope.as_ref())?;
         if !replica.may_vote() {
             return Err(LinkError("the replica is being rebuilt and may not vote yet".into()));
         }
         // A leader who hands over does not count on its lease any more.
-        if replica.promise().holds() && !request.leadership_transfer {
+        if replica.startup_lease().is_active() && !request.leadership_transfer {
             return Err(LinkError("a leader may still count on this replica".into()));
         }
         let vote = request.vote.ok_or_else(|| LinkError("the request has no vote".into()))?;
@@ -157,12 +157,12 @@ impl<M: Machine> PeerHandler<M> {
         &self,
         request: pb::HandOverRequest,
     ) -> Result<pb::HandOverResponse, LinkError> {
-        let replica = self.addressed(request.envelope.as_ref())?;
+        let replica = self.route(request.envelope.as_ref())?;
         let from =
             request.from_leader.ok_or_else(|| LinkError("the request has no vote".into()))?;
         let from = codec::vote_from_wire(from);
-        if !replica.listens_to(from.leader_id.term) {
-            return Err(not_listening());
+        if !replica.accepts_term(from.leader_id.term) {
+            return Err(term_rejected());
         }
         let last = request.last.map(codec::log_id_from_wire);
         let rpc = TransferLeaderRequest::new(from, request.to, last);
@@ -180,8 +180,8 @@ impl<M: Machine> PeerHandler<M> {
     /// # Errors
     /// When the message is not for this node.
     pub fn recall(&self, request: &pb::RecallRequest) -> Result<pb::RecallResponse, LinkError> {
-        let replica = self.addressed(request.envelope.as_ref())?;
-        let (term, last_index) = replica.newest();
+        let replica = self.route(request.envelope.as_ref())?;
+        let (term, last_index) = replica.term_and_last_index();
         let (blank, whole) = (replica.is_blank(), replica.may_vote());
         Ok(pb::RecallResponse { blank, whole, term, last_index })
     }
@@ -199,11 +199,11 @@ impl<M: Machine> PeerHandler<M> {
         let Some(pb::install_snapshot_request::Part::Header(header)) = first else {
             return Err(LinkError("a snapshot begins with its header".into()));
         };
-        let replica = self.addressed(header.envelope.as_ref())?;
+        let replica = self.route(header.envelope.as_ref())?;
         let vote = header.vote.ok_or_else(|| LinkError("the snapshot has no vote".into()))?;
         let vote = codec::vote_from_wire(vote);
-        if !replica.listens_to(vote.leader_id.term) {
-            return Err(not_listening());
+        if !replica.accepts_term(vote.leader_id.term) {
+            return Err(term_rejected());
         }
         let view = staged_view(&replica, header, parts).await?;
         let snapshot = open_view(view).map_err(|e| LinkError(e.to_string()))?;
@@ -214,12 +214,12 @@ impl<M: Machine> PeerHandler<M> {
 }
 
 /// A session that is open.
-struct Serving<M: Machine> {
+struct InboundSession<M: Machine> {
     replica: Replica<M>,
     requests: mpsc::UnboundedSender<AppendRequest>,
 }
 
-fn not_listening() -> LinkError {
+fn term_rejected() -> LinkError {
     LinkError("the replica is being rebuilt and does not listen to a leader of this term".into())
 }
 
@@ -232,7 +232,7 @@ async fn staged_view<M: Machine>(
     let snapshots = replica.snapshots();
     let failed = |error: SnapshotError| {
         // The peer would send it again, and a second flush may succeed and save nothing.
-        if !error.is_of_the_input() {
+        if !error.is_invalid_input() {
             snapshots.stop(&error);
         }
         LinkError(error.to_string())
@@ -296,7 +296,7 @@ fn start_session<M: Machine>(
         let mut results = std::pin::pin!(results);
         while let Some(result) = results.next().await {
             if !matches!(result, Ok(Err(StreamAppendError::HigherVote(_))) | Err(_)) {
-                replica.pulse().hear();
+                replica.heartbeats().record_leader_contact();
             }
             let result = match result {
                 Ok(result) => write_answer(result),

@@ -11,22 +11,26 @@ use proto::pb;
 use tokio::time::timeout;
 
 use super::LinkError;
-use super::client_tests::Away;
-use crate::codec;
+use super::client_tests::OfflineTransport;
 use crate::config::tests::alone;
 use crate::disk::{MemDisk, RealDisk};
 use crate::group::Replica;
+use crate::group::shard_log::ShardLog as _;
+use crate::log::codec;
 use crate::machine::tests::Number;
 use crate::node::RaftNode;
 use crate::node::tests::drive;
-use crate::shard_log::ShardLog as _;
 use crate::snapshot::{MAX_PARTS, MemSnapshots};
 use crate::types::{Membership, log_id};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 fn open(dir: &Path) -> RaftNode<Number> {
-    let opened = RaftNode::open(alone(dir), Arc::new(RealDisk::new()), Arc::new(Away::default()));
+    let opened = RaftNode::open(
+        alone(dir),
+        Arc::new(RealDisk::new()),
+        Arc::new(OfflineTransport::default()),
+    );
     opened.expect("a new folder opens").0
 }
 
@@ -39,11 +43,11 @@ async fn lead(node: &RaftNode<Number>, machine: Arc<Number>) -> Replica<Number> 
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    timeout(PATIENCE, remembers).await.expect("alone it has nothing to ask for");
-    let founded = replica.found(BTreeMap::from([(1, "here".to_owned())])).await;
+    timeout(TIMEOUT, remembers).await.expect("alone it has nothing to ask for");
+    let founded = replica.initialize(BTreeMap::from([(1, "here".to_owned())])).await;
     founded.expect("it is founded");
     while !replica.leadership().may_answer {
-        let moved = timeout(PATIENCE, replica.leadership_moves()).await;
+        let moved = timeout(TIMEOUT, replica.leadership_moves()).await;
         moved.expect("the only voter leads at once");
     }
     replica
@@ -88,7 +92,7 @@ async fn a_snapshot_older_than_the_state_here_leaves_no_record() {
     send(&node, 0).await.expect("it is taken");
 
     // The core does one thing after the other: this comes after whatever it did with the snapshot.
-    assert_eq!(replica.write_snapshot(PATIENCE).await.expect("it is written"), applied);
+    assert_eq!(replica.write_snapshot(TIMEOUT).await.expect("it is written"), applied);
     let stored = replica.snapshots().current().expect("a snapshot");
     assert_eq!(stored.generation(), 1, "nothing was stored before");
     assert_eq!(machine.0.load(Ordering::Relaxed), 48);
@@ -132,7 +136,7 @@ async fn a_snapshot_with_parts_that_no_record_can_have_is_refused_and_the_next_o
 #[tokio::test]
 async fn a_snapshot_whose_flush_failed_is_not_taken_again() {
     let (disk, trees) = (Arc::new(MemDisk::new()), MemSnapshots::new());
-    let away = Arc::new(Away::default());
+    let away = Arc::new(OfflineTransport::default());
     let opened = RaftNode::open_simulated(alone(Path::new("/node")), disk, away, trees.clone());
     let node = opened.expect("a new node opens").0;
     tokio::spawn(drive(node.wal().clone()));
@@ -140,7 +144,7 @@ async fn a_snapshot_whose_flush_failed_is_not_taken_again() {
 
     trees.fail_syncs(1);
     send(&node, 900).await.expect_err("the flush fails");
-    let why = timeout(PATIENCE, replica.failed()).await.expect("the node is to stop");
+    let why = timeout(TIMEOUT, replica.failed()).await.expect("the node is to stop");
     assert!(why.contains("injected fault"), "{why}");
     send(&node, 900).await.expect_err("the store has stopped");
     assert!(replica.snapshots().current().is_none());

@@ -12,11 +12,11 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 /// Times that tasks are polled between two looks at the clock.
-const POLLS_PER_LOOK: u32 = 1 << 14;
+const POLLS_PER_CHECK: u32 = 1 << 14;
 
 /// Looks in a row that find the clock where it was before: then tasks wake each other without end. A cluster
 /// that is busy polls some hundred times a millisecond.
-const MAX_LOOKS: u32 = 64;
+const MAX_STALLED_CHECKS: u32 = 64;
 
 thread_local! {
     /// The gate of the task that runs now.
@@ -70,14 +70,14 @@ impl Gate {
     /// Closes the gate when the clock stands still for too many polls.
     fn watch(&self) {
         let polls = POLLS.get() + 1;
-        POLLS.set(polls % POLLS_PER_LOOK);
-        if polls < POLLS_PER_LOOK {
+        POLLS.set(polls % POLLS_PER_CHECK);
+        if polls < POLLS_PER_CHECK {
             return;
         }
         let now = Instant::now();
         let looks = SEEN.get().filter(|(at, _)| *at == now).map_or(0, |(_, looks)| looks + 1);
         SEEN.set(Some((now, looks)));
-        if looks >= MAX_LOOKS {
+        if looks >= MAX_STALLED_CHECKS {
             self.close();
             self.1.notify_one();
         }
@@ -112,15 +112,15 @@ impl<F: Future> Future for Gated<F> {
             return Poll::Pending;
         }
         drop(state);
-        let _before = Behind(CURRENT.replace(Some(self.gate.clone())));
+        let _before = RestoreGate(CURRENT.replace(Some(self.gate.clone())));
         self.future.as_mut().poll(context)
     }
 }
 
 /// Puts back the gate of whoever polled, even if the future panics.
-struct Behind(Option<Gate>);
+struct RestoreGate(Option<Gate>);
 
-impl Drop for Behind {
+impl Drop for RestoreGate {
     fn drop(&mut self) {
         CURRENT.set(self.0.take());
     }

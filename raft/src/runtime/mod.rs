@@ -17,36 +17,38 @@ use openraft::impls::TokioRuntime;
 use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _, TryRng};
 
+#[allow(deprecated)]
+pub use crate::deprecated::Chance;
 pub use gate::{Gate, Gated};
 pub use watch::OrderedWatch;
 
 thread_local! {
     /// Where this thread's random numbers come from, if from a seed.
-    static CHANCE: RefCell<Option<StdRng>> = const { RefCell::new(None) };
+    static SEEDED_RNG: RefCell<Option<StdRng>> = const { RefCell::new(None) };
 
     /// Once asked for, this thread lets others go first. Where the system refuses that, it works like them.
-    static STEPPED_BACK: () = {
+    static LOW_PRIORITY: () = {
         // Linux has this number for each thread, whatever POSIX says.
         #[cfg(target_os = "linux")]
-        let _ = rustix::process::nice(STEPS_BACK);
+        let _ = rustix::process::nice(NICE_INCREMENT);
     };
 }
 
 /// How far threads that write and read snapshots step back, as `nice` counts: beside one other that is busy they get a
 /// tenth of a processor.
 #[cfg(target_os = "linux")]
-const STEPS_BACK: i32 = 10;
+const NICE_INCREMENT: i32 = 10;
 
 /// Makes this thread a simulator's: from now on every random number that the log draws on it follows
 /// from `seed`, and nothing is done on another thread.
 pub fn simulate(seed: u64) {
-    CHANCE.set(Some(StdRng::seed_from_u64(seed)));
+    SEEDED_RNG.set(Some(StdRng::seed_from_u64(seed)));
 }
 
 /// Whether this thread is a simulator's.
 #[must_use]
 pub fn is_simulated() -> bool {
-    CHANCE.with_borrow(Option::is_some)
+    SEEDED_RNG.with_borrow(Option::is_some)
 }
 
 /// Does what may block and may wait: on a thread that lets others go first, or at once in a simulator.
@@ -60,7 +62,7 @@ pub async fn blocking<T: Send + 'static>(
         return Ok(work());
     }
     let work = || {
-        STEPPED_BACK.with(|()| ());
+        LOW_PRIORITY.with(|()| ());
         work()
     };
     tokio::task::spawn_blocking(work).await
@@ -68,18 +70,18 @@ pub async fn blocking<T: Send + 'static>(
 
 /// Random numbers: the system's, or those that follow from the thread's seed.
 #[derive(Debug, Default)]
-pub struct Chance;
+pub struct RuntimeRng;
 
-impl Chance {
+impl RuntimeRng {
     fn draw<T>(from_seed: impl FnOnce(&mut StdRng) -> T, from_system: impl FnOnce() -> T) -> T {
-        CHANCE.with_borrow_mut(|chance| match chance {
+        SEEDED_RNG.with_borrow_mut(|rng| match rng {
             Some(seeded) => from_seed(seeded),
             None => from_system(),
         })
     }
 }
 
-impl TryRng for Chance {
+impl TryRng for RuntimeRng {
     type Error = Infallible;
 
     fn try_next_u32(&mut self) -> Result<u32, Infallible> {
@@ -112,7 +114,7 @@ impl AsyncRuntime for Runtime {
     type Instant = <TokioRuntime as AsyncRuntime>::Instant;
     type TimeoutError = tokio::time::error::Elapsed;
     type Timeout<R, T: Future<Output = R> + Send> = tokio::time::Timeout<T>;
-    type ThreadLocalRng = Chance;
+    type ThreadLocalRng = RuntimeRng;
     type Mpsc = <TokioRuntime as AsyncRuntime>::Mpsc;
     type Watch = OrderedWatch;
     type Oneshot = <TokioRuntime as AsyncRuntime>::Oneshot;
@@ -155,8 +157,8 @@ impl AsyncRuntime for Runtime {
         join_error.is_panic()
     }
 
-    fn thread_rng() -> Chance {
-        Chance
+    fn thread_rng() -> RuntimeRng {
+        RuntimeRng
     }
 
     fn new(threads: usize) -> Self {
@@ -182,11 +184,11 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[tokio::test]
-    async fn what_blocks_steps_back_and_nobody_else_does() {
+    async fn only_blocking_work_runs_at_low_priority() {
         let nice = || rustix::process::getpriority_process(None).unwrap();
         let before = nice();
         for _ in 0..2 {
-            assert_eq!(blocking(nice).await.unwrap(), (before + STEPS_BACK).min(19));
+            assert_eq!(blocking(nice).await.unwrap(), (before + NICE_INCREMENT).min(19));
         }
         assert_eq!(nice(), before);
     }
@@ -196,7 +198,7 @@ mod tests {
         let draw = || {
             std::thread::spawn(|| {
                 simulate(7);
-                [Chance.next_u64(), Chance.next_u64()]
+                [RuntimeRng.next_u64(), RuntimeRng.next_u64()]
             })
         };
         assert_eq!(draw().join().unwrap(), draw().join().unwrap());

@@ -52,13 +52,13 @@ impl Blocks {
             state.first_keys.insert(block?.0.to_vec());
         }
         let blocks = Self { stored, state: Arc::new(RwLock::new(state)), changing: Arc::default() };
-        blocks.put_in_order()?;
+        blocks.repair()?;
         Ok(blocks)
     }
 
     /// Removes from each block what does not count: it would, once the next block is empty and goes. Where keys are damaged, they
     /// have their order again.
-    fn put_in_order(&self) -> sled::Result<()> {
+    fn repair(&self) -> sled::Result<()> {
         let state = self.state.read();
         for first in &state.first_keys {
             let stored = self.stored.get(first)?.unwrap_or_default();
@@ -87,7 +87,7 @@ impl Blocks {
     }
 
     fn change(&self, key: &[u8], value: Option<IVec>) -> sled::Result<()> {
-        let _turn = self.changing.lock();
+        let _write_lock = self.changing.lock();
         let are_many = {
             let mut state = self.state.write();
             state.bytes += key.len() + value.as_ref().map_or(0, |value| value.len());
@@ -128,7 +128,7 @@ impl Blocks {
     }
 
     pub(super) fn clear(&self) -> sled::Result<()> {
-        let _turn = self.changing.lock();
+        let _write_lock = self.changing.lock();
         self.stored.clear()?;
         *self.state.write() = State::new();
         Ok(())
@@ -136,7 +136,7 @@ impl Blocks {
 
     /// Gives sled what was changed. A flush makes it durable.
     pub(super) fn write(&self) -> sled::Result<()> {
-        let _turn = self.changing.lock();
+        let _write_lock = self.changing.lock();
         self.write_changes()
     }
 

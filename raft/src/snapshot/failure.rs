@@ -13,7 +13,7 @@ pub(super) struct Failure {
 }
 
 impl Failure {
-    pub(super) fn happens(&self, why: String) {
+    pub(super) fn set(&self, why: String) {
         if self.why.set(why).is_ok() {
             self.happened.notify_waiters();
         }

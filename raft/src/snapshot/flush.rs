@@ -37,7 +37,7 @@ mod tests {
     use super::CALLS;
 
     #[test]
-    fn sled_flushes_by_it() {
+    fn sled_calls_the_override() {
         let dir = tempfile::tempdir().unwrap();
         let (store, _) = SnapshotStore::open(dir.path()).unwrap();
         let before = CALLS.load(Ordering::Relaxed);

@@ -1,26 +1,26 @@
 //! Doors to how manifests and records look inside sled.
 
-use super::heap::Place;
+use super::heap::Location;
 use super::parts::Part;
-use super::record::{self, Manifest, Tally};
+use super::record::{self, Digest, Manifest};
 
 /// Reads a manifest and writes it again.
 #[must_use]
 pub fn manifest(bytes: &[u8]) -> Option<Vec<u8>> {
     record::decode_manifest(bytes)
-        .map(|(manifest, tally)| record::encode_manifest(&manifest, tally))
+        .map(|(manifest, digest)| record::encode_manifest(&manifest, digest))
 }
 
 /// The bytes of a manifest over so many keys.
 #[must_use]
 pub fn manifest_of(manifest: &Manifest, keys: u64, sum: u64) -> Vec<u8> {
-    record::encode_manifest(manifest, Tally { keys: Some(keys), sum })
+    record::encode_manifest(manifest, Digest { keys: Some(keys), sum })
 }
 
 /// Reads a sled value under its key, or the head of a long one, and writes it again.
 #[must_use]
 pub fn value(sled_key: &[u8], stored: &[u8]) -> Option<Vec<u8>> {
-    if let Some(place) = record::place_of(stored) {
+    if let Some(place) = record::location_of(stored) {
         return Some(record::encode_head(&record::join_head(stored, &[]), place));
     }
     Some(match record::decode_value(sled_key, stored).ok()? {
@@ -34,7 +34,7 @@ pub fn value(sled_key: &[u8], stored: &[u8]) -> Option<Vec<u8>> {
 /// The head of a sled value that lies elsewhere.
 #[must_use]
 pub fn head(stored: &[u8]) -> Vec<u8> {
-    record::encode_head(stored, Place { file: 7, at: 1 << 33, bytes: stored.len() as u32 })
+    record::encode_head(stored, Location { file: 7, at: 1 << 33, bytes: stored.len() as u32 })
 }
 
 /// Whether a sled value says that its record has parts.
@@ -53,7 +53,7 @@ pub fn encode_with_parts(
 ) -> (Vec<u8>, Vec<u8>) {
     let sled_key = record::version_key(key, generation);
     let bytes = parts.concat().len() as u32;
-    let mut rest = Place { file: 1, at: 0, bytes };
+    let mut rest = Location { file: 1, at: 0, bytes };
     let part =
         |(number, content): (u64, &&[u8])| Part::new(number, rest.split_to(content.len()), content);
     let parts = (1..).zip(parts).map(part).collect();

@@ -34,13 +34,13 @@ const SLACK_BYTES: u64 = 16 << 20;
 
 /// Where a value lies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct Location {
     pub(super) file: u64,
     pub(super) at: u64,
     pub(super) bytes: u32,
 }
 
-impl Place {
+impl Location {
     fn end(self) -> Option<u64> {
         self.at.checked_add(self.bytes.into())
     }
@@ -98,7 +98,7 @@ impl Heap {
     }
 
     /// Writes a value. It is durable after [`Heap::sync`]. After an error nobody may go on with the heap.
-    pub(super) fn append(&self, value: &[u8]) -> io::Result<Place> {
+    pub(super) fn append(&self, value: &[u8]) -> io::Result<Location> {
         let (place, full_piece) = self.write(value)?;
         if let Some(file) = full_piece {
             file.sync_data()?;
@@ -110,7 +110,7 @@ impl Heap {
     }
 
     /// Takes a value; gives the file that is to be flushed, too, when it is time for that.
-    fn write(&self, value: &[u8]) -> io::Result<(Place, Option<Arc<dyn DiskFile>>)> {
+    fn write(&self, value: &[u8]) -> io::Result<(Location, Option<Arc<dyn DiskFile>>)> {
         let mut files = self.files.lock();
         let number = match files.written {
             // A file ends with a piece.
@@ -126,7 +126,7 @@ impl Heap {
         };
         let written = files.all.get_mut(&number).expect("the file that is written is there");
         let bytes = u32::try_from(value.len()).expect("records are bounded");
-        let place = Place { file: number, at: written.bytes, bytes };
+        let place = Location { file: number, at: written.bytes, bytes };
         written.bytes += u64::from(bytes);
         written.needed += u64::from(bytes);
         let file = Arc::clone(&written.file);
@@ -165,7 +165,7 @@ impl Heap {
     }
 
     /// The value at a place, or `None` where there is none any more.
-    pub(super) fn read(&self, place: Place) -> io::Result<Option<Vec<u8>>> {
+    pub(super) fn read(&self, place: Location) -> io::Result<Option<Vec<u8>>> {
         let file = {
             let files = self.files.lock();
             match files.all.get(&place.file) {
@@ -187,7 +187,7 @@ impl Heap {
     }
 
     /// A value is no longer needed.
-    pub(super) fn forget(&self, place: Place) {
+    pub(super) fn forget(&self, place: Location) {
         if let Some(file) = self.files.lock().all.get_mut(&place.file) {
             file.needed = file.needed.saturating_sub(place.bytes.into());
         }
@@ -244,7 +244,7 @@ impl Files {
     }
 
     /// The value at a place of which nothing is written yet.
-    fn gathered_at(&self, place: Place) -> Option<&[u8]> {
+    fn gathered_at(&self, place: Location) -> Option<&[u8]> {
         let number = self.written.filter(|number| *number == place.file)?;
         let begin = self.all[&number].bytes - self.gathered.len() as u64;
         let at = usize::try_from(place.at.checked_sub(begin)?).ok()?;
@@ -291,7 +291,7 @@ mod tests {
             assert_eq!(heap.read(place).unwrap().unwrap(), value);
         }
         assert_eq!(heap.read(lost).unwrap(), None);
-        assert_eq!(heap.read(Place { at: u64::MAX, ..lost }).unwrap(), None);
+        assert_eq!(heap.read(Location { at: u64::MAX, ..lost }).unwrap(), None);
     }
 
     #[test]
@@ -314,11 +314,11 @@ mod tests {
     #[test]
     fn a_file_that_a_killed_process_has_left_takes_nothing_more() {
         let disk = MemDisk::new();
-        let left = open(&disk).append(&[1; 600]).unwrap();
+        let legacy = open(&disk).append(&[1; 600]).unwrap();
         let disk = disk.kill();
         let heap = open(&disk);
         let place = heap.append(&[2; 600]).unwrap();
-        assert!(place.file > left.file);
+        assert!(place.file > legacy.file);
         heap.sync().unwrap();
         let heap = open(&disk.power_cut(PowerCut::KeepNothing));
         assert_eq!(heap.read(place).unwrap().unwrap(), [2; 600]);

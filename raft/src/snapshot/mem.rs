@@ -220,8 +220,11 @@ mod tests {
         tree.insert(b"b", vec![1]).unwrap();
         tree.remove(b"a").unwrap();
         assert_eq!(keys(&tree), b"b");
-        let left = |choice| keys(&store.power_cut(choice).tree("t"));
-        assert_eq!([left(0), left(1), left(2)], [b"a".to_vec(), b"ab".to_vec(), b"b".to_vec()]);
+        let legacy = |choice| keys(&store.power_cut(choice).tree("t"));
+        assert_eq!(
+            [legacy(0), legacy(1), legacy(2)],
+            [b"a".to_vec(), b"ab".to_vec(), b"b".to_vec()]
+        );
         assert!(tree.insert(b"c", vec![1]).is_err(), "the old handle is dead");
     }
 

@@ -19,13 +19,13 @@
 //! takes nothing more, and its node stops: a flush is not tried again.
 
 mod blocks;
-mod earlier;
 mod failure;
 #[cfg(target_os = "linux")]
 mod flush;
 #[cfg(feature = "fuzzing")]
 pub(crate) mod fuzzing;
 mod heap;
+mod legacy;
 mod mem;
 mod open;
 mod parts;
@@ -35,6 +35,8 @@ mod tree;
 mod view;
 mod writer;
 
+#[allow(deprecated)]
+pub use crate::deprecated::MOVED_ASIDE;
 pub use mem::MemSnapshots;
 pub use open::Opened;
 pub use record::Manifest;
@@ -60,7 +62,7 @@ pub const MAX_PARTS: usize = 1 << 12;
 pub const DAMAGED: &str = "a snapshot is damaged";
 
 /// What a node's log says when none of its snapshots can be read any more.
-pub const MOVED_ASIDE: &str = "moving a snapshot store aside";
+pub const QUARANTINED: &str = "moving a snapshot store aside";
 
 /// What a node's log says when its peers have to give back what its snapshots and its log no longer have.
 pub const REBUILDING: &str = "rebuilding a replica from its peers";
@@ -134,7 +136,7 @@ pub enum SnapshotError {
 
 impl SnapshotError {
     /// Whether the fault is in what was to be written, and not in the store.
-    pub(crate) fn is_of_the_input(&self) -> bool {
+    pub(crate) fn is_invalid_input(&self) -> bool {
         matches!(
             self,
             Self::KeyTooLong(_)
@@ -145,7 +147,7 @@ impl SnapshotError {
     }
 
     /// Whether the operating system refused something: what is on the disk may be sound.
-    pub(super) fn is_from_the_system(&self) -> bool {
+    pub(super) fn is_os_error(&self) -> bool {
         match self {
             Self::Store { source: sled::Error::Io(source), .. } | Self::Sync { source, .. } => {
                 // Told again, sled's error has the system's in words only.
@@ -164,6 +166,6 @@ impl SnapshotError {
 }
 
 #[cfg(test)]
-mod every_bit;
+mod corruption_tests;
 #[cfg(test)]
 pub(crate) mod tests;

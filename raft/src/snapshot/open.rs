@@ -9,7 +9,7 @@ use std::time::Duration;
 use tracing::warn;
 
 use super::tree::Db;
-use super::{MOVED_ASIDE, SLED_CACHE_BYTES, SnapshotError, SnapshotStore};
+use super::{QUARANTINED, SLED_CACHE_BYTES, SnapshotError, SnapshotStore};
 use crate::disk::RealDisk;
 
 /// How often a store is looked at that somebody else has open: sled's own threads hold the lock for a moment after
@@ -63,11 +63,11 @@ impl SnapshotStore {
             Ok((store, found)) => {
                 return Ok((store, found, if existed { Opened::Kept } else { Opened::New }));
             }
-            Err(error) if error.is_from_the_system() => return Err(error),
+            Err(error) if error.is_os_error() => return Err(error),
             Err(error) => error,
         };
         let aside = free_name(path);
-        warn!(path = %path.display(), aside = %aside.display(), %why, "{MOVED_ASIDE}");
+        warn!(path = %path.display(), aside = %aside.display(), %why, "{QUARANTINED}");
         fs::rename(path, &aside)
             .map_err(|source| SnapshotError::Sync { path: path.into(), source })?;
         let store = Self::open_db(path)?;
@@ -79,12 +79,12 @@ impl SnapshotStore {
         path: &Path,
         read: impl Fn(&Self) -> Result<T, SnapshotError>,
     ) -> Result<(Self, T), SnapshotError> {
-        let store = unless_it_panics(path, || Self::open_db(path))?;
-        match unless_it_panics(path, || read(&store)) {
+        let store = catch_panic(path, || Self::open_db(path))?;
+        match catch_panic(path, || read(&store)) {
             Ok(found) => Ok((store, found)),
             Err(error) => {
                 // sled flushes when it is closed. What it says then changes nothing.
-                let _ = unless_it_panics(path, || {
+                let _ = catch_panic(path, || {
                     drop(store);
                     Ok(())
                 });
@@ -106,7 +106,7 @@ impl SnapshotStore {
 }
 
 /// sled may panic on a damaged file (its issue 1387).
-fn unless_it_panics<T>(
+fn catch_panic<T>(
     path: &Path,
     work: impl FnOnce() -> Result<T, SnapshotError>,
 ) -> Result<T, SnapshotError> {

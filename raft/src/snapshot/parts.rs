@@ -5,7 +5,7 @@
 //! where its parts lie in the heap. A new version takes over what it still needs, and the heap alone learns
 //! what has gone.
 
-use super::heap::Place;
+use super::heap::Location;
 
 /// Where a part lies, and what it is.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
@@ -33,13 +33,13 @@ pub(super) struct PartList {
 
 impl Part {
     /// A part that was written to a place.
-    pub(super) fn new(number: u64, place: Place, content: &[u8]) -> Self {
-        let Place { file, at, bytes } = place;
+    pub(super) fn new(number: u64, place: Location, content: &[u8]) -> Self {
+        let Location { file, at, bytes } = place;
         Self { number, file, at, bytes, checksum: crc32fast::hash(content) }
     }
 
-    pub(super) fn place(&self) -> Place {
-        Place { file: self.file, at: self.at, bytes: self.bytes }
+    pub(super) fn place(&self) -> Location {
+        Location { file: self.file, at: self.at, bytes: self.bytes }
     }
 
     /// Whether it is one of these, which are in the order of their numbers.

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use prost::Message as _;
 use proto::pb;
 
-use super::heap::Place;
+use super::heap::Location;
 use super::parts::{Part, PartList};
 
 /// What a generation contains, written last.
@@ -27,7 +27,7 @@ pub struct Manifest {
 /// The mark of a removed key counts nothing, so that it can go: where it vanishes too early, what was removed
 /// comes to light and counts.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
-pub(super) struct Tally {
+pub(super) struct Digest {
     /// Keys. Earlier stores do not have it, or counted marks, too, under the tags 16 and 17.
     #[prost(uint64, optional, tag = "18")]
     pub(super) keys: Option<u64>,
@@ -36,12 +36,12 @@ pub(super) struct Tally {
     pub(super) sum: u64,
 }
 
-impl Tally {
+impl Digest {
     /// Of no keys at all.
     pub(super) const ZERO: Self = Self { keys: Some(0), sum: 0 };
 
     pub(super) fn add(&mut self, stored: &[u8]) {
-        if is_mark(stored) {
+        if is_tombstone(stored) {
             return;
         }
         self.keys = self.keys.map(|keys| keys.wrapping_add(1));
@@ -49,7 +49,7 @@ impl Tally {
     }
 
     pub(super) fn subtract(&mut self, stored: &[u8]) {
-        if is_mark(stored) {
+        if is_tombstone(stored) {
             return;
         }
         self.keys = self.keys.map(|keys| keys.wrapping_sub(1));
@@ -58,7 +58,7 @@ impl Tally {
 }
 
 /// Whether a sled value says that its key was removed.
-pub(super) fn is_mark(stored: &[u8]) -> bool {
+pub(super) fn is_tombstone(stored: &[u8]) -> bool {
     stored.len() == HEADER_BYTES && stored.last() == Some(&REMOVED)
 }
 
@@ -68,13 +68,13 @@ fn checksum_of(stored: &[u8]) -> u64 {
 }
 
 /// A manifest and the tally of its records as one value.
-pub(super) fn encode_manifest(manifest: &Manifest, tally: Tally) -> Vec<u8> {
-    [manifest.encode_to_vec(), tally.encode_to_vec()].concat()
+pub(super) fn encode_manifest(manifest: &Manifest, digest: Digest) -> Vec<u8> {
+    [manifest.encode_to_vec(), digest.encode_to_vec()].concat()
 }
 
 /// Reads what [`encode_manifest`] wrote: each message passes over the fields of the other.
-pub(super) fn decode_manifest(bytes: &[u8]) -> Option<(Manifest, Tally)> {
-    Some((Manifest::decode(bytes).ok()?, Tally::decode(bytes).ok()?))
+pub(super) fn decode_manifest(bytes: &[u8]) -> Option<(Manifest, Digest)> {
+    Some((Manifest::decode(bytes).ok()?, Digest::decode(bytes).ok()?))
 }
 
 /// The value follows.
@@ -84,7 +84,7 @@ const REMOVED: u8 = 0;
 /// A list of parts follows, and then the value.
 const WITH_PARTS: u8 = 3;
 /// Added to the flag of a version whose value lies in the heap: its place follows.
-const ELSEWHERE: u8 = 1;
+const IN_HEAP: u8 = 1;
 
 /// Longest value that lies in sled itself, in bytes.
 pub(super) const SHORT_BYTES: usize = 64;
@@ -184,9 +184,9 @@ pub(super) fn long_value(stored: &[u8]) -> Option<&[u8]> {
 
 /// What stands in sled for a version whose value lies elsewhere. It has the checksum of the whole, so that a place that is
 /// not the value's own does not pass either.
-pub(super) fn encode_head(stored: &[u8], place: Place) -> Vec<u8> {
+pub(super) fn encode_head(stored: &[u8], place: Location) -> Vec<u8> {
     let mut head = stored[..HEADER_BYTES].to_vec();
-    head[HEADER_BYTES - 1] += ELSEWHERE;
+    head[HEADER_BYTES - 1] += IN_HEAP;
     head.extend_from_slice(&place.file.to_le_bytes());
     head.extend_from_slice(&place.at.to_le_bytes());
     head.extend_from_slice(&place.bytes.to_le_bytes());
@@ -194,20 +194,20 @@ pub(super) fn encode_head(stored: &[u8], place: Place) -> Vec<u8> {
 }
 
 /// The place in a head that [`encode_head`] made.
-pub(super) fn place_of(head: &[u8]) -> Option<Place> {
+pub(super) fn location_of(head: &[u8]) -> Option<Location> {
     let (header, rest) = head.split_first_chunk::<HEADER_BYTES>()?;
     let (file, rest) = rest.split_first_chunk()?;
     let (at, rest) = rest.split_first_chunk()?;
     let bytes = u32::from_le_bytes(rest.try_into().ok()?);
-    let place = Place { file: u64::from_le_bytes(*file), at: u64::from_le_bytes(*at), bytes };
-    let elsewhere = [PRESENT + ELSEWHERE, WITH_PARTS + ELSEWHERE];
+    let place = Location { file: u64::from_le_bytes(*file), at: u64::from_le_bytes(*at), bytes };
+    let elsewhere = [PRESENT + IN_HEAP, WITH_PARTS + IN_HEAP];
     header.last().is_some_and(|flag| elsewhere.contains(flag)).then_some(place)
 }
 
 /// The version with this head and value.
 pub(super) fn join_head(head: &[u8], value: &[u8]) -> Vec<u8> {
     let mut stored = [&head[..HEADER_BYTES], value].concat();
-    stored[HEADER_BYTES - 1] -= ELSEWHERE;
+    stored[HEADER_BYTES - 1] -= IN_HEAP;
     stored
 }
 

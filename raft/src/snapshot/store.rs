@@ -9,14 +9,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use tracing::{info, warn};
 
-use super::earlier::Left;
 use super::failure::Failure;
 use super::heap::Heap;
+use super::legacy::LegacyRecords;
 use super::mem::MemSnapshots;
 use super::parts::Part;
-use super::record::{self, Manifest, Tally, Value};
+use super::record::{self, Digest, Manifest, Value};
 use super::tree::{Db, Map, Tree};
-use super::view::{Found, Item, SnapshotView};
+use super::view::{Item, ScanResult, SnapshotView};
 use super::writer::SnapshotWriter;
 use super::{DAMAGED, SnapshotError};
 use crate::disk::Disk;
@@ -65,8 +65,8 @@ impl SnapshotStore {
             records,
             manifests,
             newest: Arc::default(),
-            tally: Arc::new(Mutex::new(Tally::ZERO)),
-            leaving: Arc::default(),
+            digest: Arc::new(Mutex::new(Digest::ZERO)),
+            garbage: Arc::default(),
             writing: Arc::default(),
             clean: Arc::new(AtomicBool::new(true)),
             lost: false,
@@ -82,11 +82,11 @@ impl SnapshotStore {
         let long = Heap::open(Arc::clone(&self.disk), &dir).map_err(|e| failed(e.into()))?;
         let blocks = self.db.open_map(&format!("blocks-{group}")).map_err(failed)?;
         let records = Tree::open(blocks, long).map_err(failed)?;
-        let left = Left::of(&self.db, group).map_err(failed)?;
-        if !left.is_empty() {
-            left.move_to(&records).map_err(failed)?;
+        let legacy = LegacyRecords::of(&self.db, group).map_err(failed)?;
+        if !legacy.is_empty() {
+            legacy.move_to(&records).map_err(failed)?;
             self.sync(&records)?;
-            left.clear().map_err(failed)?;
+            legacy.clear().map_err(failed)?;
         }
         Ok(records)
     }
@@ -100,7 +100,7 @@ impl SnapshotStore {
         if let Some(why) = self.failure.why() {
             return Err(SnapshotError::Stopped(why.to_owned()));
         }
-        self.flush(records).inspect_err(|error| self.failure.happens(error.to_string()))?;
+        self.flush(records).inspect_err(|error| self.failure.set(error.to_string()))?;
         // Another flush may have failed beside this one, and what it lost is then missing here, too.
         self.failure.why().map_or(Ok(()), |why| Err(SnapshotError::Stopped(why.to_owned())))
     }
@@ -123,7 +123,7 @@ impl SnapshotStore {
 }
 
 /// A generation and its manifest, unless that is damaged.
-type Stored = (u64, Option<(Manifest, Tally)>);
+type Stored = (u64, Option<(Manifest, Digest)>);
 
 /// A committed generation.
 #[derive(Clone, Debug)]
@@ -131,17 +131,17 @@ pub(super) struct Generation {
     /// Counted up from 1.
     pub(super) number: u64,
     pub(super) manifest: Manifest,
-    pub(super) tally: Tally,
+    pub(super) digest: Digest,
 }
 
 /// Keys of versions that go once the next generation is committed: all at once, on a thread that may block. They need
 /// no limit: they are fewer than the records of the two generations that are kept.
 #[derive(Debug, Default)]
-pub(super) struct Leaving {
+pub(super) struct Garbage {
     /// In whose place a newer version stands.
     pub(super) replaced: Vec<sled::IVec>,
     /// Marks of removed keys.
-    pub(super) marks: Vec<sled::IVec>,
+    pub(super) tombstones: Vec<sled::IVec>,
 }
 
 /// The parts of a record, by their numbers.
@@ -157,9 +157,9 @@ pub struct ShardSnapshots {
     /// The newest committed generation.
     pub(super) newest: Arc<Mutex<Option<Generation>>>,
     /// Of every record that is there, committed or not.
-    pub(super) tally: Arc<Mutex<Tally>>,
+    pub(super) digest: Arc<Mutex<Digest>>,
     /// What the newest generation no longer needs, and the one before it does.
-    pub(super) leaving: Arc<Mutex<Leaving>>,
+    pub(super) garbage: Arc<Mutex<Garbage>>,
     /// Held by the one writer.
     writing: Arc<tokio::sync::Mutex<()>>,
     /// There are no records but those of committed generations.
@@ -189,7 +189,7 @@ impl ShardSnapshots {
     /// Stops the store, and with it the node, because it cannot take a peer's snapshot. Whoever writes one of the own
     /// state stops the replica by its error.
     pub(crate) fn stop(&self, why: &SnapshotError) {
-        self.store.failure.happens(why.to_string());
+        self.store.failure.set(why.to_string());
     }
 
     /// Completes when the store has stopped; says why.
@@ -202,16 +202,16 @@ impl ShardSnapshots {
     /// # Errors
     /// When what an attempt before has left cannot be removed.
     pub async fn begin(&self) -> Result<SnapshotWriter, SnapshotError> {
-        let turn = Arc::clone(&self.writing).lock_owned().await;
+        let write_lock = Arc::clone(&self.writing).lock_owned().await;
         let kept = self.newest_number();
         if !self.clean.load(Ordering::Acquire) {
             self.drop_newer_than(kept, &self.stored_manifests()?)?;
             let found =
-                self.current().map_or_else(|| Ok(Found::default()), |view| view.verify())?;
+                self.current().map_or_else(|| Ok(ScanResult::default()), |view| view.verify())?;
             self.found(found);
             self.clean.store(true, Ordering::Release);
         }
-        Ok(SnapshotWriter::new(self.clone(), kept + 1, turn))
+        Ok(SnapshotWriter::new(self.clone(), kept + 1, write_lock))
     }
 
     /// The view as a committed one of this store: itself, committed if it was staged, or a copy of one of
@@ -278,26 +278,26 @@ impl ShardSnapshots {
             self.remove_manifest(generation)?;
         }
         self.records.clear().map_err(|e| self.store.failed(e))?;
-        self.found(Found::default());
+        self.found(ScanResult::default());
         self.store.sync(&self.records)
     }
 
     /// Goes on from what was found in the newest generation.
-    fn found(&self, Found { tally, leaving }: Found) {
-        *self.tally.lock() = tally;
-        *self.leaving.lock() = leaving;
+    fn found(&self, ScanResult { digest, garbage }: ScanResult) {
+        *self.digest.lock() = digest;
+        *self.garbage.lock() = garbage;
     }
 
     /// Removes what neither of the two newest generations needs: marks last, so that what was removed never comes to
     /// light. A key may have been written again in the generation that removed it: then no mark stands there.
-    pub(super) fn forget(&self, Leaving { replaced, marks }: &Leaving) -> sled::Result<()> {
+    pub(super) fn forget(&self, Garbage { replaced, tombstones }: &Garbage) -> sled::Result<()> {
         for version in replaced {
             self.records.remove(version)?;
         }
         self.records.write()?;
-        for mark in marks {
-            if self.records.head(mark)?.is_some_and(|stored| record::is_mark(&stored)) {
-                self.records.remove(mark)?;
+        for tombstone in tombstones {
+            if self.records.head(tombstone)?.is_some_and(|stored| record::is_tombstone(&stored)) {
+                self.records.remove(tombstone)?;
             }
         }
         self.records.write()?;
@@ -364,7 +364,7 @@ impl ShardSnapshots {
         let stored = self.stored_manifests()?;
         let mut chosen = None;
         for (generation, manifest) in &stored {
-            let Some((manifest, tally)) = manifest else {
+            let Some((manifest, digest)) = manifest else {
                 warn!(
                     shard = self.group,
                     generation,
@@ -374,11 +374,11 @@ impl ShardSnapshots {
                 continue;
             };
             let last = manifest.last.map(|id| id.index);
-            let (manifest, tally) = (manifest.clone(), *tally);
-            let candidate = Generation { number: *generation, manifest, tally };
+            let (manifest, digest) = (manifest.clone(), *digest);
+            let candidate = Generation { number: *generation, manifest, digest };
             match SnapshotView::new(self.clone(), candidate.clone()).verify() {
                 Ok(found) if log_reaches(last) => {
-                    chosen = Some(Generation { tally: found.tally, ..candidate });
+                    chosen = Some(Generation { digest: found.digest, ..candidate });
                     self.found(found);
                     break;
                 }

@@ -372,7 +372,7 @@ fn a_store_that_the_system_does_not_open_stays_where_it_is() {
     std::fs::rename(&db, &kept).unwrap();
     std::fs::create_dir(&db).unwrap();
     let error = SnapshotStore::open(&path).unwrap_err();
-    assert!(error.is_from_the_system(), "{error}");
+    assert!(error.is_os_error(), "{error}");
     std::fs::remove_dir(&db).unwrap();
     std::fs::rename(&kept, &db).unwrap();
     let (store, opened) = SnapshotStore::open(&path).unwrap();
@@ -389,7 +389,7 @@ fn a_store_that_is_still_open_is_waited_for_and_stays_where_it_is() {
     let (first, _) = SnapshotStore::open(&path).unwrap();
     write(&first.shard(1, |_| true).unwrap(), 10, &[("a", "1")], &[]);
     let error = SnapshotStore::attempt(&path, |_| Ok(())).unwrap_err();
-    assert!(error.is_locked() && error.is_from_the_system(), "{error}");
+    assert!(error.is_locked() && error.is_os_error(), "{error}");
     let second = std::thread::scope(|scope| {
         let second = scope.spawn(|| SnapshotStore::open(&path).unwrap());
         drop(first);
@@ -440,7 +440,7 @@ fn generations_that_the_system_does_not_let_us_read_are_kept() {
     write(&store.shard(1, |_| true).unwrap(), 10, &[("a", "1")], &[]);
     trees.refuse_scans_of(Some("blocks-1"));
     let error = store.shard(1, |_| true).unwrap_err();
-    assert!(error.is_from_the_system(), "{error}");
+    assert!(error.is_os_error(), "{error}");
     trees.refuse_scans_of(None);
     let shard = store.shard(1, |_| true).unwrap();
     assert_eq!(records(&shard.current().unwrap()), pairs(&[("a", "1")]));
@@ -450,10 +450,10 @@ fn generations_that_the_system_does_not_let_us_read_are_kept() {
 fn an_error_of_the_system_is_one_also_when_sled_tells_it_again() {
     let source = sled::Error::Io(std::io::Error::from_raw_os_error(28));
     let failed = |source| SnapshotError::Store { path: "snapshots".into(), source };
-    assert!(failed(source.clone()).is_from_the_system());
-    assert!(failed(source.clone().clone()).is_from_the_system(), "{source:?}");
+    assert!(failed(source.clone()).is_os_error());
+    assert!(failed(source.clone().clone()).is_os_error(), "{source:?}");
     let cut_off = sled::Error::Io(std::io::ErrorKind::UnexpectedEof.into());
-    assert!(!failed(cut_off).is_from_the_system());
+    assert!(!failed(cut_off).is_os_error());
 }
 
 /// The next snapshot forgot it, together with the mark that had stood in its place.

@@ -90,7 +90,7 @@ impl Tree {
                 parts.retain(|part| !part.is_among(&needed));
             }
         }
-        let places = parts.iter().map(Part::place).chain(record::place_of(head));
+        let places = parts.iter().map(Part::place).chain(record::location_of(head));
         places.for_each(|place| self.long.forget(place));
         Ok(())
     }
@@ -112,7 +112,7 @@ impl Tree {
 
     /// The version with this head. Its head again when its value has gone.
     pub(super) fn whole(&self, head: IVec) -> sled::Result<IVec> {
-        let Some(place) = record::place_of(&head) else { return Ok(head) };
+        let Some(place) = record::location_of(&head) else { return Ok(head) };
         let value = self.long.read(place)?;
         Ok(value.map_or(head.clone(), |value| record::join_head(&head, &value).into()))
     }
@@ -151,7 +151,7 @@ impl Tree {
             let parts = self.parts(&key, &head)?;
             let counted = if record::same_key(&before.0, &key) { &before.1[..] } else { &[] };
             let new = parts.iter().filter(|part| !part.is_among(counted)).map(Part::place);
-            for place in new.chain(record::place_of(&head)) {
+            for place in new.chain(record::location_of(&head)) {
                 *needed.entry(place.file).or_default() += u64::from(place.bytes);
             }
             before = (key, parts);

@@ -8,8 +8,8 @@ use sled::IVec;
 use super::SnapshotError;
 use super::blocks;
 use super::parts::Part;
-use super::record::{self, Manifest, Tally, Value};
-use super::store::{Generation, Leaving, ShardSnapshots};
+use super::record::{self, Digest, Manifest, Value};
+use super::store::{Garbage, Generation, ShardSnapshots};
 use super::tree::Pair;
 use super::writer::Staged;
 use crate::runtime;
@@ -46,16 +46,16 @@ impl SnapshotView {
         let Self { shard, generation, staged } = self;
         let Some(staged) = staged else { return Ok(Self::new(shard, generation)) };
         let key = shard.manifest_key(generation.number);
-        let manifest = record::encode_manifest(&generation.manifest, generation.tally);
+        let manifest = record::encode_manifest(&generation.manifest, generation.digest);
         let value = record::encode_value(&key, Some(&manifest));
         shard.manifests.insert(&key, value).map_err(|e| shard.store.failed(e))?;
         shard.sync()?;
         *shard.newest.lock() = Some(generation.clone());
         shard.clean.store(true, Ordering::Release);
         // A second commit of the same view finds nothing to do any more.
-        if let Some(leaving) = staged.leaving.lock().take() {
-            let leaving = std::mem::replace(&mut *shard.leaving.lock(), leaving);
-            shard.forget(&leaving).map_err(|e| shard.store.failed(e))?;
+        if let Some(garbage) = staged.garbage.lock().take() {
+            let garbage = std::mem::replace(&mut *shard.garbage.lock(), garbage);
+            shard.forget(&garbage).map_err(|e| shard.store.failed(e))?;
         }
         shard.drop_old_manifests()?;
         Ok(Self::new(shard, generation))
@@ -88,13 +88,13 @@ impl SnapshotView {
             generation: self.generation.number,
             pending: None,
             rest: None,
-            found: Found::default(),
-            expected: Some(self.generation.tally),
+            found: ScanResult::default(),
+            expected: Some(self.generation.digest),
         }
     }
 
     /// Reads every record once, and tells what there is.
-    pub(super) fn verify(&self) -> Result<Found, SnapshotError> {
+    pub(super) fn verify(&self) -> Result<ScanResult, SnapshotError> {
         let mut records = self.records();
         records.try_for_each(|record| record.map(drop))?;
         Ok(records.found)
@@ -103,15 +103,15 @@ impl SnapshotView {
 
 /// What a generation has.
 #[derive(Debug)]
-pub(super) struct Found {
-    pub(super) tally: Tally,
+pub(super) struct ScanResult {
+    pub(super) digest: Digest,
     /// What the generation does not need.
-    pub(super) leaving: Leaving,
+    pub(super) garbage: Garbage,
 }
 
-impl Default for Found {
+impl Default for ScanResult {
     fn default() -> Self {
-        Self { tally: Tally::ZERO, leaving: Leaving::default() }
+        Self { digest: Digest::ZERO, garbage: Garbage::default() }
     }
 }
 
@@ -125,7 +125,7 @@ pub enum Item {
 }
 
 /// What is still to be given of a version.
-struct Rest {
+struct PendingRecord {
     sled_key: IVec,
     parts: std::vec::IntoIter<Part>,
     value: Vec<u8>,
@@ -138,11 +138,11 @@ pub struct ViewIter {
     generation: u64,
     /// The newest version so far of the key being read, and its head.
     pending: Option<Pair>,
-    rest: Option<Rest>,
+    rest: Option<PendingRecord>,
     /// In what was read so far.
-    found: Found,
+    found: ScanResult,
     /// What it must be at the end; `None` after the end.
-    expected: Option<Tally>,
+    expected: Option<Digest>,
 }
 
 impl ViewIter {
@@ -151,13 +151,13 @@ impl ViewIter {
         let stored = self.shard.records.whole(head);
         let stored = stored.map_err(|e| self.shard.store.failed(e))?;
         let value = self.shard.check(&sled_key, &stored).map_err(|why| self.unless_gone(why))?;
-        self.found.tally.add(&stored);
+        self.found.digest.add(&stored);
         match value {
             Some(Value { parts, bytes }) => {
                 let parts = parts.into_iter();
-                self.rest = Some(Rest { sled_key, parts, value: bytes.to_vec() });
+                self.rest = Some(PendingRecord { sled_key, parts, value: bytes.to_vec() });
             }
-            None => self.found.leaving.marks.push(sled_key),
+            None => self.found.garbage.tombstones.push(sled_key),
         }
         Ok(())
     }
@@ -170,7 +170,7 @@ impl ViewIter {
             let content = self.shard.part(&sled_key, &part).map_err(|why| self.unless_gone(why));
             return Some(content.map(|content| Item::Part(part.number, content)));
         }
-        let Rest { sled_key, value, .. } = self.rest.take()?;
+        let PendingRecord { sled_key, value, .. } = self.rest.take()?;
         let key = record::split_version_key(&sled_key).map_or(&sled_key[..], |(key, _)| key);
         Some(Ok(Item::Record(key.to_vec(), value)))
     }
@@ -178,23 +178,23 @@ impl ViewIter {
     /// Why something cannot be read: files go, too, once two newer generations have come.
     fn unless_gone(&self, why: SnapshotError) -> SnapshotError {
         match self.shard.newest_number() >= self.generation + 2 {
-            true => self.incomplete(self.expected.unwrap_or(Tally::ZERO)),
+            true => self.incomplete(self.expected.unwrap_or(Digest::ZERO)),
             false => why,
         }
     }
 
     /// Whether the records add up, asked once.
     fn end(&mut self) -> Option<<Self as Iterator>::Item> {
-        let (found, expected) = (self.found.tally, self.expected.take()?);
+        let (found, expected) = (self.found.digest, self.expected.take()?);
         if expected.keys.is_none() || found == expected {
             return None;
         }
         Some(Err(self.incomplete(expected)))
     }
 
-    fn incomplete(&self, expected: Tally) -> SnapshotError {
+    fn incomplete(&self, expected: Digest) -> SnapshotError {
         let (group, generation) = (self.shard.group, self.generation);
-        let (found, expected) = (self.found.tally.keys.unwrap_or(0), expected.keys.unwrap_or(0));
+        let (found, expected) = (self.found.digest.keys.unwrap_or(0), expected.keys.unwrap_or(0));
         SnapshotError::Incomplete { group, generation, expected, found }
     }
 }
@@ -221,7 +221,7 @@ impl Iterator for ViewIter {
                 match record::split_version_key(&key) {
                     Some((_, generation)) if generation <= self.generation => {
                         if let Some((older, _)) = self.pending.replace((key, head)) {
-                            self.found.leaving.replaced.push(older);
+                            self.found.garbage.replaced.push(older);
                         }
                     }
                     Some(_) => {}

@@ -9,7 +9,7 @@ use tokio::sync::OwnedMutexGuard;
 
 use super::parts::Part;
 use super::record::{self, Manifest, Value};
-use super::store::{Generation, Leaving, ShardSnapshots};
+use super::store::{Garbage, Generation, ShardSnapshots};
 use super::tree::Pair;
 use super::view::{Item, SnapshotView};
 use super::{MAX_KEY_BYTES, MAX_PARTS, SnapshotError};
@@ -19,9 +19,9 @@ use crate::runtime;
 #[derive(Debug)]
 pub(super) struct Staged {
     /// See [`SnapshotWriter`]; until the generation counts.
-    pub(super) leaving: Mutex<Option<Leaving>>,
+    pub(super) garbage: Mutex<Option<Garbage>>,
     /// Nobody else writes meanwhile.
-    _turn: OwnedMutexGuard<()>,
+    _write_lock: OwnedMutexGuard<()>,
 }
 
 /// Writes the records of one generation; nothing counts until [`SnapshotWriter::commit`].
@@ -30,18 +30,22 @@ pub struct SnapshotWriter {
     shard: ShardSnapshots,
     generation: u64,
     /// What this generation does not need. Some of the keys that it has removed may have been written again since.
-    leaving: Leaving,
+    garbage: Garbage,
     written: u64,
     /// Of the record that is put next, in the order of their numbers.
     parts: Vec<Part>,
     /// Others wait until it is dropped.
-    turn: OwnedMutexGuard<()>,
+    write_lock: OwnedMutexGuard<()>,
 }
 
 impl SnapshotWriter {
-    pub(super) fn new(shard: ShardSnapshots, generation: u64, turn: OwnedMutexGuard<()>) -> Self {
-        let (leaving, parts) = (Leaving::default(), Vec::new());
-        Self { shard, generation, leaving, written: 0, parts, turn }
+    pub(super) fn new(
+        shard: ShardSnapshots,
+        generation: u64,
+        write_lock: OwnedMutexGuard<()>,
+    ) -> Self {
+        let (garbage, parts) = (Garbage::default(), Vec::new());
+        Self { shard, generation, garbage, written: 0, parts, write_lock }
     }
 
     /// Writes parts of the record that is put next, in the order of their numbers.
@@ -168,18 +172,18 @@ impl SnapshotWriter {
         if !self.parts.is_empty() {
             return Err(SnapshotError::PartsWithoutRecord);
         }
-        self.empty_sparse_files()?;
-        let Self { shard, generation, leaving, turn, .. } = self;
+        self.compact_sparse_files()?;
+        let Self { shard, generation, garbage, write_lock, .. } = self;
         shard.clean.store(false, Ordering::Release);
         shard.sync()?;
-        let tally = *shard.tally.lock();
-        let generation = Generation { number: generation, manifest, tally };
-        let staged = Staged { leaving: Mutex::new(Some(leaving)), _turn: turn };
+        let digest = *shard.digest.lock();
+        let generation = Generation { number: generation, manifest, digest };
+        let staged = Staged { garbage: Mutex::new(Some(garbage)), _write_lock: write_lock };
         Ok(SnapshotView::staged(shard, generation, staged))
     }
 
     /// Writes again what is needed of the files of which little is. They go once this generation is the one before the newest.
-    fn empty_sparse_files(&mut self) -> Result<(), SnapshotError> {
+    fn compact_sparse_files(&mut self) -> Result<(), SnapshotError> {
         let sparse = self.shard.records.long().sparse();
         if sparse.is_empty() {
             return Ok(());
@@ -193,20 +197,20 @@ impl SnapshotWriter {
             if next.is_some_and(|(next, _)| record::same_key(&sled_key, next)) {
                 continue;
             }
-            let lies_there =
-                record::place_of(&head).is_some_and(|place| sparse.contains(&place.file));
-            if lies_there || record::has_parts(&head) {
-                self.write_again((sled_key, head), lies_there, &sparse)?;
+            let move_value =
+                record::location_of(&head).is_some_and(|place| sparse.contains(&place.file));
+            if move_value || record::has_parts(&head) {
+                self.relocate((sled_key, head), move_value, &sparse)?;
             }
         }
         Ok(())
     }
 
     /// Writes again what a version has in these files; `lies_there`: its value, too.
-    fn write_again(
+    fn relocate(
         &mut self,
         (sled_key, head): Pair,
-        lies_there: bool,
+        move_value: bool,
         files: &[u64],
     ) -> Result<(), SnapshotError> {
         let stored =
@@ -216,7 +220,7 @@ impl SnapshotWriter {
         };
         let (moving, staying): (Vec<_>, Vec<_>) =
             parts.into_iter().partition(|part| files.contains(&part.place().file));
-        if !lies_there && moving.is_empty() {
+        if !move_value && moving.is_empty() {
             return Ok(());
         }
         for part in moving {
@@ -244,7 +248,7 @@ impl SnapshotWriter {
         value: Option<Value<'_>>,
     ) -> Result<(), SnapshotError> {
         let sled_key = record::version_key(key, self.generation);
-        let is_mark = value.is_none();
+        let is_tombstone = value.is_none();
         let stored = match value {
             Some(Value { parts, bytes }) => {
                 let parts = parts.into_iter().chain(std::mem::take(&mut self.parts));
@@ -260,26 +264,26 @@ impl SnapshotWriter {
             None => record::encode_value(&sled_key, None),
         };
         let failed = |e| self.shard.store.failed(e);
-        let mut tally = *self.shard.tally.lock();
+        let mut digest = *self.shard.digest.lock();
         let mut written_before = None;
         if let Some((before, head)) = newest {
-            tally.subtract(&head);
+            digest.subtract(&head);
             if *before == *sled_key {
                 written_before = Some(head);
             } else {
-                self.leaving.replaced.push(before);
+                self.garbage.replaced.push(before);
             }
         }
-        tally.add(&stored);
+        digest.add(&stored);
         self.shard.clean.store(false, Ordering::Release);
         // Part of it may have been flushed, and failed to: nothing may count any more.
         let inserted = self.shard.records.insert(&sled_key, &stored, written_before.as_ref());
         let inserted = inserted.map_err(failed);
         inserted.inspect_err(|why| self.shard.stop(why))?;
-        if is_mark {
-            self.leaving.marks.push(sled_key.into());
+        if is_tombstone {
+            self.garbage.tombstones.push(sled_key.into());
         }
-        *self.shard.tally.lock() = tally;
+        *self.shard.digest.lock() = digest;
         self.written += 1;
         Ok(())
     }

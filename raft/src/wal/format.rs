@@ -4,7 +4,7 @@
 //! and a directory without segments beside it has lost them.
 
 use super::error::{Damage, WalError};
-use super::limits::{FORMAT_VERSION, Room};
+use super::limits::{FORMAT_VERSION, SegmentLayout};
 use crate::disk::Disk;
 use std::path::{Path, PathBuf};
 
@@ -17,9 +17,14 @@ pub(super) fn path(dir: &Path) -> PathBuf {
 }
 
 /// Writes the description, durably.
-pub(super) fn write(disk: &dyn Disk, dir: &Path, owner: u64, room: Room) -> Result<(), WalError> {
+pub(super) fn write(
+    disk: &dyn Disk,
+    dir: &Path,
+    owner: u64,
+    layout: SegmentLayout,
+) -> Result<(), WalError> {
     let (path, draft) = (path(dir), dir.join("FORMAT.new"));
-    let text = text(FORMAT_VERSION, owner, room);
+    let text = text(FORMAT_VERSION, owner, layout);
     let file = disk.create(&draft).map_err(WalError::io("create", &draft))?;
     file.write_at(text.as_bytes(), 0).map_err(WalError::io("write", &draft))?;
     file.sync_all().map_err(WalError::io("flush", &draft))?;
@@ -28,13 +33,13 @@ pub(super) fn write(disk: &dyn Disk, dir: &Path, owner: u64, room: Room) -> Resu
 }
 
 /// Reads and checks the description: the log must be ours. Returns the size of its segments.
-pub(super) fn read(disk: &dyn Disk, dir: &Path, owner: u64) -> Result<Room, WalError> {
+pub(super) fn read(disk: &dyn Disk, dir: &Path, owner: u64) -> Result<SegmentLayout, WalError> {
     let path = path(dir);
     let file = disk.open(&path).map_err(WalError::io("open", &path))?;
     let size = file.size().map_err(WalError::io("measure", &path))?;
     let mut bytes = vec![0; size.min(MAX_BYTES) as usize];
     file.read_at(&mut bytes, 0).map_err(WalError::io("read", &path))?;
-    let Some((version, found_owner, room)) = parse(&bytes) else {
+    let Some((version, found_owner, layout)) = parse(&bytes) else {
         return Err(WalError::Damaged { file: path, offset: 0, damage: Damage::Format });
     };
     if version != FORMAT_VERSION {
@@ -44,23 +49,23 @@ pub(super) fn read(disk: &dyn Disk, dir: &Path, owner: u64) -> Result<Room, WalE
     if found_owner != owner {
         return Err(WalError::WrongOwner { file: path, found: found_owner, expected: owner });
     }
-    if !room.is_valid() {
-        return Err(WalError::BadSegmentBytes { segment_bytes: room.segment_bytes });
+    if !layout.is_valid() {
+        return Err(WalError::BadSegmentBytes { segment_bytes: layout.segment_bytes });
     }
-    Ok(room)
+    Ok(layout)
 }
 
-pub(super) fn text(version: u32, owner: u64, room: Room) -> String {
+pub(super) fn text(version: u32, owner: u64, layout: SegmentLayout) -> String {
     let body = format!(
         "seatgrid write-ahead log\nformat {version}\nowner {owner}\nsegment_bytes {}\n",
-        room.segment_bytes
+        layout.segment_bytes
     );
     let crc = crc32fast::hash(body.as_bytes());
     format!("{body}crc32 {crc:08x}\n")
 }
 
 /// The fields of a description that is exactly as it would be written.
-fn parse(bytes: &[u8]) -> Option<(u32, u64, Room)> {
+fn parse(bytes: &[u8]) -> Option<(u32, u64, SegmentLayout)> {
     let found = std::str::from_utf8(bytes).ok()?;
     let mut fields = found.lines().skip(1).map(|line| line.split_once(' '));
     let mut field = |name| match fields.next() {
@@ -69,8 +74,8 @@ fn parse(bytes: &[u8]) -> Option<(u32, u64, Room)> {
     };
     let version = field("format")?.parse().ok()?;
     let owner = field("owner")?.parse().ok()?;
-    let room = Room { segment_bytes: field("segment_bytes")?.parse().ok()? };
-    (text(version, owner, room) == found).then_some((version, owner, room))
+    let layout = SegmentLayout { segment_bytes: field("segment_bytes")?.parse().ok()? };
+    (text(version, owner, layout) == found).then_some((version, owner, layout))
 }
 
 #[cfg(test)]
@@ -79,9 +84,9 @@ mod tests {
 
     #[test]
     fn a_description_is_refused_for_any_flipped_bit_or_missing_end() {
-        let room = Room { segment_bytes: 4096 };
-        let good = text(1, 7, room).into_bytes();
-        assert_eq!(parse(&good), Some((1, 7, room)));
+        let layout = SegmentLayout { segment_bytes: 4096 };
+        let good = text(1, 7, layout).into_bytes();
+        assert_eq!(parse(&good), Some((1, 7, layout)));
         for bit in 0..good.len() * 8 {
             let mut bad = good.clone();
             bad[bit / 8] ^= 1 << (bit % 8);

@@ -2,7 +2,7 @@
 
 use super::batch::BatchBuffer;
 use super::format;
-use super::limits::{Room, SEGMENT_HEADER_BYTES};
+use super::limits::{SEGMENT_HEADER_BYTES, SegmentLayout};
 use super::op::GroupId;
 use super::record::{Kind, Record};
 use super::segment::{Segment, encode_header};
@@ -25,7 +25,7 @@ pub struct RawRecord<'a> {
 /// The text of `FORMAT`.
 #[must_use]
 pub fn format(owner: u64, segment_bytes: u32) -> Vec<u8> {
-    format::text(super::FORMAT_VERSION, owner, Room { segment_bytes }).into_bytes()
+    format::text(super::FORMAT_VERSION, owner, SegmentLayout { segment_bytes }).into_bytes()
 }
 
 /// The bytes of a segment with these batches, numbered from `first`. What does not fit is left out.

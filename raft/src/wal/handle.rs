@@ -1,17 +1,17 @@
 //! The handle that everybody holds.
 
-use super::aside;
 use super::error::{Damage, FlushFailed, WalError};
-use super::index::{Found, Index, Place};
+use super::index::{Found, Index, Location};
 use super::limits::{Drive, Options, RECORD_HEADER_BYTES, padded};
 use super::op::{Done, GroupId, Op};
 use super::pool::Preparer;
+use super::quarantine;
 use super::record::{Kind, Record};
 use super::recovery;
+use super::scheduler::Scheduler;
 use super::segment::Segment;
 use super::shared::Shared;
 use super::stats::{Pinned, Recovery, WalStats};
-use super::turns::Turns;
 use super::writer::Writer;
 use crate::disk::Disk;
 use bytes::Bytes;
@@ -33,7 +33,7 @@ pub struct Wal {
 
 struct Inner {
     shared: Arc<Shared>,
-    turns: Arc<Turns>,
+    scheduler: Arc<Scheduler>,
     drive: Drive,
     /// The log's own, until it is closed.
     thread: Mutex<Option<JoinHandle<()>>>,
@@ -64,20 +64,19 @@ impl Wal {
 
         let (mut opened, damage) = match recovery::open(&*disk, dir, &options) {
             Err(error @ WalError::Damaged { .. }) if options.put_damage_aside => {
-                aside::put(&*disk, dir)?;
+                quarantine::move_files(&*disk, dir)?;
                 (recovery::open(&*disk, dir, &options)?, Some(error.to_string()))
             }
             opened => (opened?, None),
         };
-        let has_past = aside::is_there(&*disk, dir)?;
+        let has_past = quarantine::exists(&*disk, dir)?;
         let created = opened.segments.is_empty();
-        let pool = recovery::pool(disk.clone(), dir, &options, opened.room)?;
+        let pool = recovery::pool(disk.clone(), dir, &options, opened.layout)?;
         let prepared = opened.prepared.take();
         let preparer = match options.drive {
-            Drive::ByHand => Preparer::here(pool, prepared),
-            Drive::Threads => {
-                Preparer::there(pool, prepared).map_err(WalError::io("start a thread for", dir))?
-            }
+            Drive::ByHand => Preparer::inline(pool, prepared),
+            Drive::Threads => Preparer::background(pool, prepared)
+                .map_err(WalError::io("start a thread for", dir))?,
         };
         let mut recovery = Recovery {
             created,
@@ -91,20 +90,20 @@ impl Wal {
         let index = std::mem::replace(&mut opened.index, Index::new(0));
         let limit = options.max_queued_bytes;
         let is_by_hand = options.drive == Drive::ByHand;
-        let shared = Shared::new(index, &opened.segments, opened.room, limit, is_by_hand);
+        let shared = Shared::new(index, &opened.segments, opened.layout, limit, is_by_hand);
         let shared = Arc::new(shared);
         let parts = (shared.clone(), preparer);
         let writer = Writer::new(disk.clone(), dir, options.owner, opened, parts, lock)?;
-        let turns = Arc::new(Turns::new(shared.clone(), writer));
+        let scheduler = Arc::new(Scheduler::new(shared.clone(), writer));
         let mut thread = None;
         if options.drive == Drive::Threads {
-            let (builder, turns) =
-                (std::thread::Builder::new().name("wal".to_owned()), turns.clone());
-            let started = builder.spawn(move || turns.run());
+            let (builder, scheduler) =
+                (std::thread::Builder::new().name("wal".to_owned()), scheduler.clone());
+            let started = builder.spawn(move || scheduler.run());
             thread = Some(started.map_err(WalError::io("start a thread for", dir))?);
         }
         recovery.duration = disk.monotonic().saturating_sub(began);
-        let inner = Inner { shared, turns, drive: options.drive, thread: Mutex::new(thread) };
+        let inner = Inner { shared, scheduler, drive: options.drive, thread: Mutex::new(thread) };
         Ok((Self { inner: Arc::new(inner) }, recovery))
     }
 
@@ -152,9 +151,9 @@ impl Wal {
             return false;
         }
         // In a callback neither does anything: the turn that runs it goes on after.
-        let worked = self.inner.turns.turn();
+        let worked = self.inner.scheduler.flush_queued();
         if !worked {
-            self.inner.turns.mark();
+            self.inner.scheduler.mark();
         }
         worked
     }
@@ -176,7 +175,7 @@ impl Wal {
     /// For those who submit from the runtime and are waited for there: a thread that wakes another one for each flush, and is woken by
     /// it, takes more of the processors' time. The runtime also goes on while a flush takes long: see `turns.rs`.
     pub fn host(&self, runtime: Arc<Runtime>, until: impl Future<Output = ()>) {
-        self.inner.turns.host(runtime, until);
+        self.inner.scheduler.host(runtime, until);
     }
 
     /// Index of the first and of the last entry, flushed or not. `None`: the group has no entries.
@@ -214,7 +213,7 @@ impl Wal {
             let mut moved = false;
             for found in found {
                 let (index, len, place) = match found {
-                    Found::Here(index, data) => {
+                    Found::Cached(index, data) => {
                         entries.push((index, data));
                         continue;
                     }
@@ -240,7 +239,7 @@ impl Wal {
         }
     }
 
-    fn is_at(&self, group: GroupId, index: u64, place: Place) -> bool {
+    fn is_at(&self, group: GroupId, index: u64, place: Location) -> bool {
         self.inner.shared.state.lock().index.is_at(group, index, place)
     }
 
@@ -262,7 +261,7 @@ impl Wal {
 
     /// Largest payload of an entry or value in this log.
     pub fn record_limit(&self) -> usize {
-        self.inner.shared.room.record_limit()
+        self.inner.shared.layout.record_limit()
     }
 
     /// What the log has done so far.
@@ -309,7 +308,7 @@ impl Inner {
             Some(thread) if thread.thread().id() == std::thread::current().id() => {}
             // A panic there was reported where it happened.
             Some(thread) => drop(thread.join()),
-            None => self.turns.finish(),
+            None => self.scheduler.finish(),
         }
     }
 }
@@ -329,7 +328,7 @@ fn read_back_entry(
     group: GroupId,
     index: u64,
     len: u32,
-    place: Place,
+    place: Location,
 ) -> Result<Bytes, WalError> {
     let payload = RECORD_HEADER_BYTES..RECORD_HEADER_BYTES + len as usize;
     let mut bytes = vec![0; RECORD_HEADER_BYTES + padded(len as usize)];

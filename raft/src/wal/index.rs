@@ -1,9 +1,9 @@
 //! What readers see: every group's entries in the order of submits, with the newest payloads in
 //! memory.
 
+use super::disk_state::{CHECKPOINT_END_BYTES, CHECKPOINT_GROUP_BYTES, checkpoint_value_bytes};
 use super::error::Refusal;
-use super::ledger::{CHECKPOINT_END_BYTES, CHECKPOINT_GROUP_BYTES, checkpoint_value_bytes};
-use super::limits::Room;
+use super::limits::SegmentLayout;
 use super::op::{Bounds, GroupId, Op};
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
@@ -14,7 +14,7 @@ const STALE_NOTES: usize = 1024;
 
 /// Where an entry's record is. Segment 0 does not exist: the record is not flushed yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct Place {
+pub(super) struct Location {
     pub(super) segment: u64,
     pub(super) offset: u32,
 }
@@ -27,7 +27,7 @@ struct Slot {
     len: u32,
     /// Tells it from an entry of the same index that was truncated.
     serial: u64,
-    place: Place,
+    place: Location,
 }
 
 #[derive(Debug, Default)]
@@ -68,8 +68,8 @@ pub(super) struct Flushed {
 /// An entry to read.
 #[derive(Debug, Clone)]
 pub(super) enum Found {
-    Here(u64, Bytes),
-    OnDisk { index: u64, len: u32, place: Place },
+    Cached(u64, Bytes),
+    OnDisk { index: u64, len: u32, place: Location },
 }
 
 /// All groups as their submitters left them.
@@ -102,7 +102,12 @@ impl Index {
     }
 
     /// Whether all of `ops` can follow what is there. Changes nothing.
-    pub(super) fn check(&self, id: GroupId, ops: &[Op], room: Room) -> Result<(), Refusal> {
+    pub(super) fn check(
+        &self,
+        id: GroupId,
+        ops: &[Op],
+        layout: SegmentLayout,
+    ) -> Result<(), Refusal> {
         let group = self.groups.get(&id);
         let mut bounds = group.map_or(Bounds::default(), |group| group.bounds);
         let mut checkpoint = self.checkpoint_bytes;
@@ -110,7 +115,7 @@ impl Index {
             checkpoint += CHECKPOINT_GROUP_BYTES;
         }
         for op in ops {
-            let (bytes, limit) = (op.data_len(), room.record_limit());
+            let (bytes, limit) = (op.data_len(), layout.record_limit());
             if bytes > limit {
                 return Err(Refusal::RecordTooLarge { bytes, limit });
             }
@@ -119,7 +124,7 @@ impl Index {
             }
             bounds = bounds.after(op)?;
         }
-        let limit = room.checkpoint_limit();
+        let limit = layout.checkpoint_limit();
         if checkpoint > limit && checkpoint > self.checkpoint_bytes {
             // Values that replace others were counted twice: count exactly before refusing.
             let exact = self.checkpoint_after(id, ops);
@@ -170,7 +175,7 @@ impl Index {
             let mut gone = 0..0;
             match op {
                 Op::Entry { data, .. } => {
-                    let (len, place) = (data.len() as u32, Place::default());
+                    let (len, place) = (data.len() as u32, Location::default());
                     group.slots.push_back(Slot { data: Some(data.clone()), len, serial, place });
                     self.cached_bytes += data.len();
                     self.cached += 1;
@@ -228,7 +233,7 @@ impl Index {
         for &Flushed { group: id, index, serial, offset } in flushed {
             let slot = self.groups.get_mut(&id).and_then(|group| group.slot_mut(index));
             if let Some(slot) = slot.filter(|slot| slot.serial == serial) {
-                slot.place = Place { segment, offset };
+                slot.place = Location { segment, offset };
                 self.evictable.push_back((id, index, serial));
             }
         }
@@ -271,7 +276,7 @@ impl Index {
                 break;
             }
             found.push(match &slot.data {
-                Some(data) => Found::Here(index, data.clone()),
+                Some(data) => Found::Cached(index, data.clone()),
                 None => Found::OnDisk { index, len: slot.len, place: slot.place },
             });
         }
@@ -279,7 +284,7 @@ impl Index {
     }
 
     /// Whether an entry is still where it was found.
-    pub(super) fn is_at(&self, id: GroupId, index: u64, place: Place) -> bool {
+    pub(super) fn is_at(&self, id: GroupId, index: u64, place: Location) -> bool {
         let slot = self.groups.get(&id).and_then(|group| group.slot(index));
         slot.is_some_and(|slot| slot.place == place)
     }
@@ -314,7 +319,7 @@ impl Index {
 mod tests {
     use super::*;
 
-    const ROOM: Room = Room { segment_bytes: 4096 };
+    const LAYOUT: SegmentLayout = SegmentLayout { segment_bytes: 4096 };
 
     fn entry(index: u64, bytes: usize) -> Op {
         Op::Entry { index, data: Bytes::from(vec![index as u8; bytes]) }
@@ -337,7 +342,7 @@ mod tests {
         assert_eq!(index.cached_bytes(), 60);
         let found = index.find(1, 0..9, usize::MAX);
         assert!(matches!(found[0], Found::OnDisk { index: 0, len: 60, .. }));
-        assert!(matches!(found[2], Found::Here(2, _)));
+        assert!(matches!(found[2], Found::Cached(2, _)));
     }
 
     #[test]
@@ -345,7 +350,7 @@ mod tests {
         let mut index = Index::new(0);
         let first = index.apply(1, &[entry(0, 8), Op::TruncateFrom { index: 0 }, entry(0, 8)]);
         flush(&mut index, 1, 0..1, first);
-        assert!(matches!(index.find(1, 0..1, 99)[..], [Found::Here(0, _)]));
+        assert!(matches!(index.find(1, 0..1, 99)[..], [Found::Cached(0, _)]));
     }
 
     #[test]
@@ -365,8 +370,8 @@ mod tests {
         let mut index = Index::new(0);
         let meta = |slot| Op::Meta { slot, data: Bytes::from(vec![0; 480]) };
         index.apply(1, &[meta(0), meta(1)]);
-        assert_eq!(index.check(1, &[meta(0), meta(0)], ROOM), Ok(()), "replaces, does not grow");
-        let refused = index.check(2, &[meta(0)], ROOM);
+        assert_eq!(index.check(1, &[meta(0), meta(0)], LAYOUT), Ok(()), "replaces, does not grow");
+        let refused = index.check(2, &[meta(0)], LAYOUT);
         assert!(matches!(refused, Err(Refusal::MetaTooLarge { .. })), "{refused:?}");
         index.remove(1);
         assert_eq!(index.checkpoint_bytes, CHECKPOINT_END_BYTES);

@@ -47,17 +47,17 @@ pub(super) const MARK_AFTER: Duration = Duration::from_millis(5);
 
 /// What a turn of a host may take without being slow: much longer than a thread takes to wake another one, and much
 /// shorter than others wait for a heartbeat.
-pub(super) const QUICK_TURN: Duration = Duration::from_millis(1);
+pub(super) const SLOW_FLUSH_THRESHOLD: Duration = Duration::from_millis(1);
 
 /// After so many slow turns in a row the log's own thread does them.
-pub(super) const SLOW_TURNS: u32 = 16;
+pub(super) const MAX_SLOW_FLUSHES: u32 = 16;
 
 /// How often the log's own thread sees the same turn of a host, each [`MARK_AFTER`] later, before it goes on with what the
 /// host runs.
-pub(super) const STUCK_LOOKS: u32 = 2;
+pub(super) const MAX_STALLED_CHECKS: u32 = 2;
 
 /// How long the log's own thread does the turns before a host may do them again.
-pub(super) const ALONE_FOR: Duration = Duration::from_secs(1);
+pub(super) const TAKEOVER_PERIOD: Duration = Duration::from_secs(1);
 
 /// Bytes of a segment's header: a sector of its own, so that no later write can tear it.
 pub(super) const SEGMENT_HEADER_BYTES: usize = SECTOR_BYTES;
@@ -136,11 +136,11 @@ impl Default for Options {
 
 /// What fits into segments of one size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Room {
+pub(super) struct SegmentLayout {
     pub(super) segment_bytes: u32,
 }
 
-impl Room {
+impl SegmentLayout {
     /// Whether a segment of this size can be used.
     pub(super) fn is_valid(self) -> bool {
         (MIN_SEGMENT_BYTES..=MAX_SEGMENT_BYTES).contains(&self.segment_bytes)

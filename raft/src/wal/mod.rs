@@ -129,27 +129,29 @@
 //! Who can get everything back from others has a damaged log put aside ([`Options::put_damage_aside`]): its files are
 //! renamed, and an empty log takes their place.
 
-mod aside;
 mod batch;
+mod disk_state;
 mod error;
 mod format;
 #[cfg(feature = "fuzzing")]
 pub(crate) mod fuzzing;
 mod handle;
 mod index;
-mod ledger;
 mod limits;
 mod op;
 mod pool;
+mod quarantine;
 mod record;
 mod recovery;
 mod replay;
+mod scheduler;
 mod segment;
 mod shared;
 mod stats;
-mod turns;
 mod writer;
 
+#[allow(deprecated)]
+pub use crate::deprecated::PUT_ASIDE;
 pub use error::{Damage, FlushFailed, Refusal, WalError};
 pub use handle::Wal;
 pub use limits::{
@@ -161,4 +163,4 @@ pub use op::{Done, GroupId, Op};
 pub use stats::{FLUSH_TIME_STEPS, Pinned, Recovery, WalStats};
 
 /// What a node's log says when its write-ahead log was damaged and an empty one has taken its place.
-pub const PUT_ASIDE: &str = "a damaged write-ahead log was put aside";
+pub const QUARANTINED: &str = "a damaged write-ahead log was put aside";

@@ -1,7 +1,7 @@
 //! Segments before and after their life: prepared ahead, given back, and given a new life.
 
 use super::error::WalError;
-use super::limits::Room;
+use super::limits::SegmentLayout;
 use super::segment::{Segment, encode_header, numbered, segment_path, spare_path};
 use crate::disk::{Disk, DiskFile};
 use std::io;
@@ -28,12 +28,12 @@ pub(super) struct Pool {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
     owner: u64,
-    room: Room,
-    most_spares: usize,
+    layout: SegmentLayout,
+    max_spares: usize,
     spares: Vec<Spare>,
     next_spare: u64,
     /// Whether somebody waits for what is prepared.
-    hurry: Arc<AtomicBool>,
+    urgent: Arc<AtomicBool>,
     /// Giving a segment back failed, so no later one may be: the sequence would have a hole.
     stuck: bool,
 }
@@ -45,22 +45,22 @@ impl Pool {
         dir: &Path,
         names: &[String],
         owner: u64,
-        room: Room,
-        most_spares: usize,
+        layout: SegmentLayout,
+        max_spares: usize,
     ) -> Result<Self, WalError> {
         let (dir, spares) = (dir.to_path_buf(), Vec::new());
         // Until it has a thread of its own somebody does.
-        let hurry = Arc::new(AtomicBool::new(true));
+        let urgent = Arc::new(AtomicBool::new(true));
         let (next_spare, stuck) = (0, false);
         let mut pool =
-            Self { disk, dir, owner, room, most_spares, spares, next_spare, hurry, stuck };
+            Self { disk, dir, owner, layout, max_spares, spares, next_spare, urgent, stuck };
         for number in names.iter().filter_map(|name| numbered(name, "spare-")) {
             pool.next_spare = pool.next_spare.max(number.wrapping_add(1));
             let path = spare_path(&pool.dir, number);
             let file = pool.disk.open(&path).map_err(WalError::io("open", &path))?;
             let size = file.size().map_err(WalError::io("measure", &path))?;
             // A shorter one is the rest of a preparation that was cut off.
-            if size == u64::from(room.segment_bytes) && pool.spares.len() < most_spares {
+            if size == u64::from(layout.segment_bytes) && pool.spares.len() < max_spares {
                 pool.spares.push(Spare { path, file });
             } else {
                 pool.disk.remove(&path).map_err(WalError::io("remove", &path))?;
@@ -78,7 +78,7 @@ impl Pool {
             Some(spare) => spare,
             None => self.create_spare()?,
         };
-        let header = encode_header(self.owner, sequence, self.room.segment_bytes);
+        let header = encode_header(self.owner, sequence, self.layout.segment_bytes);
         let Spare { path: spare_path, file } = spare;
         file.write_at(&header, 0).map_err(WalError::io("write", &spare_path))?;
         file.sync_all().map_err(WalError::io("flush", &spare_path))?;
@@ -93,8 +93,8 @@ impl Pool {
         let path = spare_path(&self.dir, self.next_spare);
         self.next_spare = self.next_spare.wrapping_add(1);
         let file = self.disk.create(&path).map_err(WalError::io("create", &path))?;
-        let filled = file.fill_zero(u64::from(self.room.segment_bytes), &mut || {
-            if !self.hurry.load(Ordering::Relaxed) {
+        let filled = file.fill_zero(u64::from(self.layout.segment_bytes), &mut || {
+            if !self.urgent.load(Ordering::Relaxed) {
                 std::thread::sleep(FILL_PAUSE);
             }
         });
@@ -123,7 +123,7 @@ impl Pool {
     }
 
     fn give_back(&mut self, segment: &Segment) -> Result<(), WalError> {
-        if self.spares.len() >= self.most_spares {
+        if self.spares.len() >= self.max_spares {
             let gone = self.disk.remove(&segment.path);
             gone.map_err(WalError::io("remove", &segment.path))?;
             return self.sync_dir();
@@ -149,11 +149,11 @@ impl Pool {
 #[derive(Debug)]
 pub(super) enum Preparer {
     /// Works at once.
-    Here { pool: Pool, ready: Option<Result<Arc<Segment>, WalError>> },
+    Inline { pool: Pool, ready: Option<Result<Arc<Segment>, WalError>> },
     /// Works on the thread `wal-segments`.
-    There {
+    Background {
         jobs: Option<Sender<Job>>,
-        hurry: Arc<AtomicBool>,
+        urgent: Arc<AtomicBool>,
         ready: Receiver<Result<Arc<Segment>, WalError>>,
         asked: bool,
         thread: Option<JoinHandle<()>>,
@@ -170,12 +170,12 @@ pub(super) enum Job {
 impl Preparer {
     /// Works at once, on the caller's thread. `ready` is a segment that was prepared by an earlier
     /// process.
-    pub(super) fn here(pool: Pool, ready: Option<Arc<Segment>>) -> Self {
-        Self::Here { pool, ready: ready.map(Ok) }
+    pub(super) fn inline(pool: Pool, ready: Option<Arc<Segment>>) -> Self {
+        Self::Inline { pool, ready: ready.map(Ok) }
     }
 
     /// Works on a thread of its own.
-    pub(super) fn there(pool: Pool, ready: Option<Arc<Segment>>) -> io::Result<Self> {
+    pub(super) fn background(pool: Pool, ready: Option<Arc<Segment>>) -> io::Result<Self> {
         let (jobs, inbox) = channel();
         let (outbox, prepared) = channel();
         let asked = ready.is_some();
@@ -183,22 +183,28 @@ impl Preparer {
             // The receiver is in this function: it cannot have hung up.
             let _ = outbox.send(Ok(segment));
         }
-        let hurry = Arc::clone(&pool.hurry);
-        hurry.store(false, Ordering::Relaxed);
+        let urgent = Arc::clone(&pool.urgent);
+        urgent.store(false, Ordering::Relaxed);
         let work = move || run(pool, &inbox, &outbox);
         let thread = std::thread::Builder::new().name("wal-segments".to_owned()).spawn(work)?;
-        Ok(Self::There { jobs: Some(jobs), hurry, ready: prepared, asked, thread: Some(thread) })
+        Ok(Self::Background {
+            jobs: Some(jobs),
+            urgent,
+            ready: prepared,
+            asked,
+            thread: Some(thread),
+        })
     }
 
     /// Asks for the next segment ahead of time, once.
-    pub(super) fn ask(&mut self, sequence: u64) {
+    pub(super) fn request(&mut self, sequence: u64) {
         match self {
-            Self::Here { pool, ready } => {
+            Self::Inline { pool, ready } => {
                 if ready.is_none() {
                     *ready = Some(pool.prepare(sequence));
                 }
             }
-            Self::There { jobs, asked, .. } => {
+            Self::Background { jobs, asked, .. } => {
                 if !*asked {
                     *asked = true;
                     send(jobs, Job::Prepare(sequence));
@@ -210,14 +216,14 @@ impl Preparer {
     /// The next segment. Waits for it if it is not ready. If there was no space for it, there may
     /// be some by now: that is tried once more, with a new file. Nothing else is.
     pub(super) fn take(&mut self, sequence: u64) -> Result<Arc<Segment>, WalError> {
-        self.ask(sequence);
+        self.request(sequence);
         match self.wait() {
             Err(WalError::Io { source, file, .. })
                 if source.kind() == io::ErrorKind::StorageFull =>
             {
                 let file = file.display();
                 tracing::warn!(%file, "no space for a log segment, trying once more");
-                self.ask(sequence);
+                self.request(sequence);
                 self.wait()
             }
             result => result,
@@ -226,12 +232,12 @@ impl Preparer {
 
     fn wait(&mut self) -> Result<Arc<Segment>, WalError> {
         match self {
-            Self::Here { ready, .. } => ready.take().unwrap_or(Err(WalError::Closed)),
-            Self::There { ready, asked, hurry, .. } => {
+            Self::Inline { ready, .. } => ready.take().unwrap_or(Err(WalError::Closed)),
+            Self::Background { ready, asked, urgent, .. } => {
                 *asked = false;
-                hurry.store(true, Ordering::Relaxed);
+                urgent.store(true, Ordering::Relaxed);
                 let prepared = ready.recv().unwrap_or(Err(WalError::Panicked));
-                hurry.store(false, Ordering::Relaxed);
+                urgent.store(false, Ordering::Relaxed);
                 prepared
             }
         }
@@ -241,16 +247,16 @@ impl Preparer {
     /// again.
     pub(super) fn recycle(&mut self, segment: Arc<Segment>) {
         match self {
-            Self::Here { pool, .. } => recycle_or_warn(pool, &segment),
-            Self::There { jobs, .. } => send(jobs, Job::Recycle(segment)),
+            Self::Inline { pool, .. } => recycle_or_warn(pool, &segment),
+            Self::Background { jobs, .. } => send(jobs, Job::Recycle(segment)),
         }
     }
 }
 
 impl Drop for Preparer {
     fn drop(&mut self) {
-        if let Self::There { jobs, hurry, thread, .. } = self {
-            hurry.store(true, Ordering::Relaxed);
+        if let Self::Background { jobs, urgent, thread, .. } = self {
+            urgent.store(true, Ordering::Relaxed);
             drop(jobs.take());
             if let Some(thread) = thread.take() {
                 // A panic there was reported where it happened.

@@ -1,11 +1,11 @@
 //! Opens the files of a log: finds its end, and tells a torn tail from damage.
 
 use super::batch;
+use super::disk_state::DiskState;
 use super::error::{Damage, WalError};
 use super::format;
 use super::index::Index;
-use super::ledger::Ledger;
-use super::limits::{Options, Room, SEGMENT_HEADER_BYTES};
+use super::limits::{Options, SEGMENT_HEADER_BYTES, SegmentLayout};
 use super::pool::Pool;
 use super::replay::{Extent, Replay, Stop};
 use super::segment::{Segment, check_header, numbered, segment_path};
@@ -16,7 +16,7 @@ use std::sync::Arc;
 /// A log that is ready to be continued.
 #[derive(Debug)]
 pub(super) struct Opened {
-    pub(super) ledger: Ledger,
+    pub(super) disk_state: DiskState,
     pub(super) index: Index,
     /// Records replayed.
     pub(super) records: u64,
@@ -29,22 +29,22 @@ pub(super) struct Opened {
     pub(super) prepared: Option<Arc<Segment>>,
     /// Where in the last segment the next batch begins.
     pub(super) end: usize,
-    pub(super) room: Room,
+    pub(super) layout: SegmentLayout,
     pub(super) torn_bytes: u64,
 }
 
 impl Opened {
     /// A log without segments so far.
-    fn new(replay: Replay, room: Room, end: usize) -> Self {
+    fn new(replay: Replay, layout: SegmentLayout, end: usize) -> Self {
         Self {
-            ledger: replay.ledger,
+            disk_state: replay.disk_state,
             index: replay.index,
             records: replay.records,
             next_batch: replay.next_batch.unwrap_or(1),
             segments: Vec::new(),
             prepared: None,
             end,
-            room,
+            layout,
             torn_bytes: 0,
         }
     }
@@ -78,7 +78,7 @@ pub(super) fn open(disk: &dyn Disk, dir: &Path, options: &Options) -> Result<Ope
     if !names.iter().any(|name| name == "FORMAT") {
         return open_new(disk, dir, options, &sequences);
     }
-    let room = format::read(disk, dir, options.owner)?;
+    let layout = format::read(disk, dir, options.owner)?;
     check_sequence(dir, &sequences)?;
     let mut replay = Replay::new(options.cache_bytes);
     let mut segments = Vec::new();
@@ -87,13 +87,15 @@ pub(super) fn open(disk: &dyn Disk, dir: &Path, options: &Options) -> Result<Ope
     let mut torn = None;
     let mut bytes = Vec::new();
     for sequence in &sequences {
-        let segment = read_segment(disk, dir, options.owner, *sequence, room, &mut bytes)?;
+        let segment = read_segment(disk, dir, options.owner, *sequence, layout, &mut bytes)?;
         if prepared.is_some() {
             // A segment is prepared after the first batch of the one before has been flushed.
             return Err(missing_first(&segment_path(dir, sequence - 1), sequence - 1));
         }
         let before = tail.as_ref().map(|tail| (&*tail.segment, tail.extent.stop, tail.extent.end));
-        let extent = replay.segment(&segment, &bytes).map_err(|e| blame(before, &segment, e))?;
+        let extent = replay
+            .segment(&segment, &bytes)
+            .map_err(|e| locate_missing_batch(before, &segment, e))?;
         match &extent.last_batch {
             Some(last) => {
                 if let Some((segment, Stop::BadBody { number, bad, .. }, _)) = before {
@@ -116,12 +118,12 @@ pub(super) fn open(disk: &dyn Disk, dir: &Path, options: &Options) -> Result<Ope
         let first = sequences.first().copied().unwrap_or(1);
         return Err(missing_first(&segment_path(dir, first), first));
     };
-    if let Some(damage) = replay.ledger.missing() {
+    if let Some(damage) = replay.disk_state.missing() {
         return Err(segments[0].damaged(0, damage));
     }
-    let cut_tail = settle(&tail, prepared.as_deref().filter(|_| torn.is_some()), &replay)?;
+    let cut_tail = finalize_tail(&tail, prepared.as_deref().filter(|_| torn.is_some()), &replay)?;
     let torn_bytes = (torn.unwrap_or(0) + cut_tail) as u64;
-    Ok(Opened::new(replay, room, tail.extent.end).with(segments, prepared, torn_bytes))
+    Ok(Opened::new(replay, layout, tail.extent.end).with(segments, prepared, torn_bytes))
 }
 
 /// A directory without `FORMAT`: nothing was ever acknowledged in it, or the file is lost.
@@ -131,14 +133,14 @@ fn open_new(
     options: &Options,
     sequences: &[u64],
 ) -> Result<Opened, WalError> {
-    let room = Room { segment_bytes: options.segment_bytes };
-    if !room.is_valid() {
+    let layout = SegmentLayout { segment_bytes: options.segment_bytes };
+    if !layout.is_valid() {
         return Err(WalError::BadSegmentBytes { segment_bytes: options.segment_bytes });
     }
     // The creation of a log may have been cut off when it had made its first segments.
     for sequence in sequences {
         let mut bytes = Vec::new();
-        let segment = read_segment(disk, dir, options.owner, *sequence, room, &mut bytes);
+        let segment = read_segment(disk, dir, options.owner, *sequence, layout, &mut bytes);
         let extent = segment.and_then(|segment| Replay::new(0).segment(&segment, &bytes));
         let unused = extent.is_ok_and(|extent| extent.end <= SEGMENT_HEADER_BYTES + SECTOR_BYTES);
         if !unused || *sequence > 2 {
@@ -150,7 +152,7 @@ fn open_new(
         let path = segment_path(dir, *sequence);
         disk.remove(&path).map_err(WalError::io("remove", &path))?;
     }
-    Ok(Opened::new(Replay::new(options.cache_bytes), room, SEGMENT_HEADER_BYTES))
+    Ok(Opened::new(Replay::new(options.cache_bytes), layout, SEGMENT_HEADER_BYTES))
 }
 
 /// Segments are numbered without a gap.
@@ -172,20 +174,20 @@ fn read_segment(
     dir: &Path,
     owner: u64,
     sequence: u64,
-    room: Room,
+    layout: SegmentLayout,
     bytes: &mut Vec<u8>,
 ) -> Result<Arc<Segment>, WalError> {
     let path = segment_path(dir, sequence);
     let file = disk.open(&path).map_err(WalError::io("open", &path))?;
     let found = file.size().map_err(WalError::io("measure", &path))?;
-    let expected = u64::from(room.segment_bytes);
+    let expected = u64::from(layout.segment_bytes);
     if found != expected {
         let (damage, offset) = (Damage::Length { expected, found }, found.min(expected));
         return Err(WalError::Damaged { file: path, offset, damage });
     }
-    bytes.resize(room.segment_bytes as usize, 0);
+    bytes.resize(layout.segment_bytes as usize, 0);
     file.read_at(bytes, 0).map_err(WalError::io("read", &path))?;
-    check_header(bytes, &path, owner, sequence, room.segment_bytes)?;
+    check_header(bytes, &path, owner, sequence, layout.segment_bytes)?;
     Ok(Arc::new(Segment::new(owner, sequence, path, file)))
 }
 
@@ -196,7 +198,11 @@ fn missing_first(path: &Path, sequence: u64) -> WalError {
 
 /// If a segment begins with a later batch than expected, the missing one was at the end of the
 /// segment before.
-fn blame(before: Option<(&Segment, Stop, usize)>, at: &Segment, error: WalError) -> WalError {
+fn locate_missing_batch(
+    before: Option<(&Segment, Stop, usize)>,
+    at: &Segment,
+    error: WalError,
+) -> WalError {
     let WalError::Damaged { ref file, offset, damage: Damage::MissingBatch { expected, later } } =
         error
     else {
@@ -222,7 +228,11 @@ fn blame(before: Option<(&Segment, Stop, usize)>, at: &Segment, error: WalError)
 /// What was read may be in the cache of the operating system only, left there by a flush that
 /// failed: so the last batch is written and flushed once more, unless a mark proves that it was.
 /// And the header of a torn batch is overwritten, so that its remains never become a batch again.
-fn settle(tail: &Tail, torn_first: Option<&Segment>, replay: &Replay) -> Result<usize, WalError> {
+fn finalize_tail(
+    tail: &Tail,
+    torn_first: Option<&Segment>,
+    replay: &Replay,
+) -> Result<usize, WalError> {
     let Tail { segment, extent, last_batch } = tail;
     if let Some(torn) = torn_first {
         let zeros = [0; SECTOR_BYTES];
@@ -253,8 +263,8 @@ pub(super) fn pool(
     disk: Arc<dyn Disk>,
     dir: &Path,
     options: &Options,
-    room: Room,
+    layout: SegmentLayout,
 ) -> Result<Pool, WalError> {
     let names = disk.list(dir).map_err(WalError::io("list", dir))?;
-    Pool::open(disk, dir, &names, options.owner, room, options.spare_segments)
+    Pool::open(disk, dir, &names, options.owner, layout, options.spare_segments)
 }

@@ -1,9 +1,9 @@
 //! Reads the batches of one segment after the other into a ledger and an index.
 
 use super::batch::{BatchHeader, BatchKind};
+use super::disk_state::DiskState;
 use super::error::{Damage, WalError};
 use super::index::{Flushed, Index};
-use super::ledger::Ledger;
 use super::limits::{BATCH_HEADER_BYTES, SEGMENT_HEADER_BYTES};
 use super::record::{Kind, Record};
 use super::segment::Segment;
@@ -14,14 +14,14 @@ use std::ops::Range;
 /// The log as far as it has been read.
 #[derive(Debug)]
 pub(super) struct Replay {
-    pub(super) ledger: Ledger,
+    pub(super) disk_state: DiskState,
     pub(super) index: Index,
     /// Records so far.
     pub(super) records: u64,
     /// The number of the next batch, once the first has been read.
     pub(super) next_batch: Option<u64>,
     /// The checkpoint that is being read, at the start of a segment.
-    checkpoint: Option<Ledger>,
+    checkpoint: Option<DiskState>,
     /// Whether a checkpoint has been read: the first one is believed, later ones must agree.
     begun: bool,
 }
@@ -68,7 +68,7 @@ fn refuse_stray_batch(segment: &Segment, bytes: &[u8], from: usize) -> Result<()
 impl Replay {
     pub(super) fn new(cache_bytes: usize) -> Self {
         Self {
-            ledger: Ledger::default(),
+            disk_state: DiskState::default(),
             index: Index::new(cache_bytes),
             records: 0,
             next_batch: None,
@@ -79,7 +79,7 @@ impl Replay {
 
     /// Reads the batches of the next segment.
     pub(super) fn segment(&mut self, segment: &Segment, bytes: &[u8]) -> Result<Extent, WalError> {
-        self.checkpoint = Some(Ledger::default());
+        self.checkpoint = Some(DiskState::default());
         let mut extent =
             Extent { last_batch: None, end: SEGMENT_HEADER_BYTES, stop: Stop::NoBatch };
         while let Some(header) = header_at(segment, bytes, extent.end) {
@@ -187,7 +187,7 @@ impl Replay {
         let group = record.group;
         match (record.kind, record.op()) {
             (_, Some(op)) => {
-                let noted = self.ledger.apply(group, &op, segment.sequence);
+                let noted = self.disk_state.apply(group, &op, segment.sequence);
                 noted.map_err(|refusal| damaged(Damage::OutOfOrder { group, refusal }))?;
                 let serial = self.index.apply(group, std::slice::from_ref(&op));
                 if record.kind == Kind::Entry {
@@ -197,7 +197,7 @@ impl Replay {
                 }
             }
             (Kind::Remove, None) => {
-                self.ledger.remove(group);
+                self.disk_state.remove(group);
                 self.index.remove(group);
             }
             (Kind::Unknown(kind), None) => return Err(damaged(Damage::UnknownKind { kind })),
@@ -209,14 +209,14 @@ impl Replay {
     fn end_checkpoint(&mut self) -> Result<(), Damage> {
         let Some(checkpoint) = self.checkpoint.take() else { return Ok(()) };
         if self.begun {
-            let difference = self.ledger.difference(&checkpoint);
+            let difference = self.disk_state.difference(&checkpoint);
             return difference.map_or(Ok(()), |group| Err(Damage::Checkpoint { group }));
         }
         self.begun = true;
         for (id, bounds, metas) in checkpoint.groups() {
             self.index.restore(id, bounds, metas);
         }
-        self.ledger = checkpoint;
+        self.disk_state = checkpoint;
         Ok(())
     }
 }

@@ -3,7 +3,7 @@
 
 use super::error::{FlushFailed, Refusal, WalError};
 use super::index::Index;
-use super::limits::{QUEUED_OP_BYTES, Room};
+use super::limits::{QUEUED_OP_BYTES, SegmentLayout};
 use super::op::{Done, GroupId, Op};
 use super::segment::Segment;
 use super::stats::WalStats;
@@ -46,7 +46,7 @@ pub(super) struct Shared {
     /// Bytes that wait for their flush; written under the lock, read without.
     queued_bytes: AtomicUsize,
     max_queued_bytes: usize,
-    pub(super) room: Room,
+    pub(super) layout: SegmentLayout,
 }
 
 /// The part behind the lock.
@@ -61,9 +61,9 @@ pub(super) struct State {
     /// The writer has been asked to finish.
     pub(super) closing: bool,
     /// Others than the log's own thread do the turns: a host, or whoever drives it by hand.
-    pub(super) lent: bool,
+    pub(super) hosted: bool,
     /// The log's own thread does not look on either, until something is queued.
-    pub(super) rests: bool,
+    pub(super) parked: bool,
     pub(super) stats: WalStats,
 }
 
@@ -71,9 +71,9 @@ impl Shared {
     pub(super) fn new(
         index: Index,
         segments: &[Arc<Segment>],
-        room: Room,
+        layout: SegmentLayout,
         max_queued_bytes: usize,
-        lent: bool,
+        hosted: bool,
     ) -> Self {
         let state = State {
             index,
@@ -82,12 +82,12 @@ impl Shared {
             failure: None,
             on_failure: Vec::new(),
             closing: false,
-            lent,
-            rests: false,
+            hosted,
+            parked: false,
             stats: WalStats::default(),
         };
         let (wake, asked, queued_bytes) = (Condvar::new(), Notify::new(), AtomicUsize::new(0));
-        Self { state: Mutex::new(state), wake, asked, queued_bytes, max_queued_bytes, room }
+        Self { state: Mutex::new(state), wake, asked, queued_bytes, max_queued_bytes, layout }
     }
 
     pub(super) fn queued_bytes(&self) -> usize {
@@ -98,7 +98,7 @@ impl Shared {
     pub(super) fn submit(&self, group: GroupId, ops: Vec<Op>, done: Done) {
         let bytes = ops.iter().map(|op| op.data_len() + QUEUED_OP_BYTES).sum();
         self.queue(group, bytes, done, |state| {
-            state.index.check(group, &ops, self.room)?;
+            state.index.check(group, &ops, self.layout)?;
             let first_serial = state.index.apply(group, &ops);
             Ok((first_serial, Work::Ops(ops)))
         });
@@ -143,15 +143,15 @@ impl Shared {
         };
         state.queue.push(Submission { group, work, first_serial, bytes, done });
         // Only the first of a queue can find the writer asleep.
-        let (wakes, lent, rests) = (state.queue.len() == 1, state.lent, state.rests);
+        let (wakes, hosted, parked) = (state.queue.len() == 1, state.hosted, state.parked);
         drop(state);
         if let Some(done) = early {
             done(Ok(()));
         }
-        if wakes && lent {
+        if wakes && hosted {
             self.asked.notify_one();
         }
-        if wakes && (rests || !lent) {
+        if wakes && (parked || !hosted) {
             self.wake.notify_one();
         }
     }

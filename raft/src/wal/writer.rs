@@ -2,10 +2,10 @@
 //! everybody.
 
 use super::batch::{self, BatchBuffer};
+use super::disk_state::DiskState;
 use super::error::{Damage, FlushFailed, WalError};
 use super::format;
 use super::index::Flushed;
-use super::ledger::Ledger;
 use super::limits::{MAX_BATCH_BYTES, SEGMENT_HEADER_BYTES, whole_sectors};
 use super::op::{Done, GroupId, Op};
 use super::pool::Preparer;
@@ -24,7 +24,7 @@ pub(super) struct Writer {
     disk: Arc<dyn Disk>,
     preparer: Preparer,
     /// All groups after the records put into batches so far.
-    ledger: Ledger,
+    disk_state: DiskState,
     active: Arc<Segment>,
     /// Where in the active segment the next batch begins.
     end: usize,
@@ -72,7 +72,7 @@ impl Writer {
             shared,
             disk,
             preparer,
-            ledger: opened.ledger,
+            disk_state: opened.disk_state,
             active,
             end: opened.end,
             number: opened.next_batch,
@@ -88,9 +88,9 @@ impl Writer {
         if is_new {
             writer.begin_segment();
             writer.write_batch()?;
-            format::write(&*writer.disk, dir, owner, writer.shared.room)?;
+            format::write(&*writer.disk, dir, owner, writer.shared.layout)?;
         }
-        writer.preparer.ask(writer.active.sequence + 1);
+        writer.preparer.request(writer.active.sequence + 1);
         writer.recycle();
         Ok(writer)
     }
@@ -106,7 +106,7 @@ impl Writer {
         }
         let mut queue = queue.into_iter();
         if let Some(failure) = failure {
-            self.tell_stopped(&failure, queue);
+            self.fail_pending(&failure, queue);
             return true;
         }
         while let Some(submission) = queue.next() {
@@ -161,7 +161,7 @@ impl Writer {
             Op::Meta { .. } => {}
         }
         // The index let it pass in the same order, so the ledger does too.
-        self.ledger.apply(group, op, self.active.sequence).map_err(|refusal| {
+        self.disk_state.apply(group, op, self.active.sequence).map_err(|refusal| {
             self.active.damaged(offset as usize, Damage::OutOfOrder { group, refusal })
         })
     }
@@ -170,7 +170,7 @@ impl Writer {
         let record = Record::bare(Kind::Remove, group, 0);
         self.make_room(record.disk_bytes())?;
         self.batch.push(self.active.seed, &record);
-        self.ledger.remove(group);
+        self.disk_state.remove(group);
         self.frees = true;
         Ok(())
     }
@@ -178,7 +178,7 @@ impl Writer {
     /// Makes the batch one that has room for a record: flushes it, or goes on to the next segment,
     /// or both.
     fn make_room(&mut self, record_bytes: usize) -> Result<(), WalError> {
-        let end = self.shared.room.end();
+        let end = self.shared.layout.end();
         let fits = |end_of_batch: usize, batch: &BatchBuffer| {
             end_of_batch + whole_sectors(batch.len() + record_bytes) <= end
         };
@@ -202,7 +202,7 @@ impl Writer {
     fn begin_segment(&mut self) {
         let (seed, batch) = (self.active.seed, &mut self.batch);
         debug_assert!(batch.is_empty(), "the checkpoint is the first of its batch");
-        self.ledger.checkpoint(|record| {
+        self.disk_state.checkpoint(|record| {
             batch.push(seed, record);
         });
         self.begins_segment = true;
@@ -218,14 +218,14 @@ impl Writer {
         let waiting = std::mem::take(&mut self.waiting);
         self.shared.release(waiting.iter().map(|waiting| waiting.bytes).sum());
         for Waiting { done, result, .. } in waiting {
-            tell(&self.shared, done, result);
+            run_callback(&self.shared, done, result);
         }
         if self.frees {
             self.recycle();
         }
         if std::mem::take(&mut self.begins_segment) {
             // Not earlier: that it exists proves that this segment's first batch was flushed.
-            self.preparer.ask(self.active.sequence + 1);
+            self.preparer.request(self.active.sequence + 1);
         }
         Ok(())
     }
@@ -236,7 +236,7 @@ impl Writer {
         let records = u64::from(self.batch.records());
         let bytes = self.batch.seal(segment.seed, segment.sequence, self.number, self.end as u32);
         let written = bytes.len();
-        assert!(self.end + written <= self.shared.room.end(), "a batch ends before the mark");
+        assert!(self.end + written <= self.shared.layout.end(), "a batch ends before the mark");
         let began = self.disk.monotonic();
         let result = segment.file.write_at(bytes, self.end as u64);
         result.map_err(WalError::io("write", &segment.path))?;
@@ -260,13 +260,13 @@ impl Writer {
     /// Where the log ends: see [`WalStats::position`](super::WalStats::position).
     fn position(&self) -> u64 {
         let segments_before = self.active.sequence - 1;
-        segments_before * u64::from(self.shared.room.segment_bytes) + self.end as u64
+        segments_before * u64::from(self.shared.layout.segment_bytes) + self.end as u64
     }
 
     /// Gives the segments back that nothing depends on any more.
     fn recycle(&mut self) {
         self.frees = false;
-        let oldest = self.ledger.oldest().map_or(self.active.sequence, |(segment, _)| segment);
+        let oldest = self.disk_state.oldest().map_or(self.active.sequence, |(segment, _)| segment);
         let mut state = self.shared.state.lock();
         let kept = state.segments.split_off(&oldest);
         let free = std::mem::replace(&mut state.segments, kept);
@@ -293,17 +293,17 @@ impl Writer {
     /// Stops the log and tells everybody who waits, in order.
     fn stop(&mut self, error: WalError, rest: impl Iterator<Item = Submission>) {
         let failure = self.shared.fail(error);
-        self.tell_stopped(&failure, rest);
+        self.fail_pending(&failure, rest);
     }
 
-    fn tell_stopped(&mut self, failure: &Arc<WalError>, rest: impl Iterator<Item = Submission>) {
+    fn fail_pending(&mut self, failure: &Arc<WalError>, rest: impl Iterator<Item = Submission>) {
         self.batch.clear();
         self.entries.clear();
         let waiting = std::mem::take(&mut self.waiting).into_iter();
         let waiting = waiting.map(|waiting| (waiting.done, waiting.bytes));
         for (done, bytes) in waiting.chain(rest.map(|rest| (rest.done, rest.bytes))) {
             self.shared.release(bytes);
-            tell(&self.shared, done, Err(FlushFailed::Stopped(failure.clone())));
+            run_callback(&self.shared, done, Err(FlushFailed::Stopped(failure.clone())));
         }
     }
 }
@@ -322,7 +322,7 @@ fn or_stop(shared: &Shared, work: impl FnOnce() -> Result<(), WalError>) {
 }
 
 /// Runs a callback. One that panics stops the log, not its thread: the others are still told.
-fn tell(shared: &Shared, done: Done, result: Result<(), FlushFailed>) {
+fn run_callback(shared: &Shared, done: Done, result: Result<(), FlushFailed>) {
     or_stop(shared, || {
         done(result);
         Ok(())

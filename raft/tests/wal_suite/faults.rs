@@ -1,6 +1,6 @@
 //! Disks that fail, fill up or hang: the log stops for ever or goes on, and never lies.
 
-use crate::model::{Model, Told, entry, meta, open, small};
+use crate::model::{Completions, Model, entry, meta, open, small};
 use seatgrid_raft::disk::{Fault, MemDisk, PowerCut};
 use seatgrid_raft::wal::{Drive, FlushFailed, Op, Options, WalError};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ fn stops_for_ever(fault: Fault) {
     wal.on_failure(move |_| {
         counter.fetch_add(1, Ordering::Relaxed);
     });
-    let told = Told::default();
+    let told = Completions::default();
     disk.inject(fault);
     wal.submit(1, vec![entry(1, b"bad")], told.done(0));
     wal.submit(2, vec![entry(0, b"bad")], told.done(1));
@@ -119,7 +119,7 @@ fn a_hung_disk_blocks_neither_submits_nor_reads() {
     let options = Options { drive: Drive::Threads, segment_bytes: 1 << 16, ..small() };
     let (wal, _) = open(&disk, options).unwrap();
     let gate = disk.hang_syncs();
-    let told = Told::default();
+    let told = Completions::default();
     wal.submit(1, vec![entry(0, b"a")], told.done(0));
     gate.wait_until_hung();
     for index in 1..100 {
@@ -141,7 +141,7 @@ fn a_callback_that_panics_stops_the_log_and_the_others_are_told() {
     let options = Options { drive: Drive::Threads, segment_bytes: 1 << 16, ..small() };
     let (wal, _) = open(&disk, options).unwrap();
     let gate = disk.hang_syncs();
-    let told = Told::default();
+    let told = Completions::default();
     wal.submit(1, vec![entry(0, b"a")], told.done(0));
     gate.wait_until_hung();
     wal.submit(1, vec![entry(1, b"b")], Box::new(|_| panic!("a bad callback, on purpose")));
@@ -157,7 +157,7 @@ fn a_callback_that_panics_stops_the_log_and_the_others_are_told() {
 }
 
 #[test]
-fn a_writer_that_panics_stops_the_log_and_who_waits_is_told() {
+fn a_writer_panic_stops_the_log_and_fails_pending_submits() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
     let (tell, told) = std::sync::mpsc::channel();

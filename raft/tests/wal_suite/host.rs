@@ -11,7 +11,7 @@ use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
 /// Longer than anything here takes on a machine that works.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The thread that a host has here.
 const HOST: &str = "host";
@@ -43,7 +43,7 @@ impl Hosted {
     fn runs(&self) {
         let (send, told) = mpsc::channel();
         self.on.spawn(async move { send.send(()).unwrap() });
-        told.recv_timeout(PATIENCE).unwrap();
+        told.recv_timeout(TIMEOUT).unwrap();
     }
 
     /// Submits an entry from a task there. Tells the thread that flushed it.
@@ -72,7 +72,7 @@ fn a_host_flushes_between_its_tasks() {
     let disk = MemDisk::new();
     let hosted = Hosted::open(&disk);
     for index in 0..100 {
-        assert_eq!(hosted.submit(index).recv_timeout(PATIENCE).unwrap(), HOST);
+        assert_eq!(hosted.submit(index).recv_timeout(TIMEOUT).unwrap(), HOST);
     }
     // Callers from elsewhere are served, too, and after the host has gone.
     hosted.wal.submit_wait(1, vec![entry(100, b"elsewhere")]).unwrap();
@@ -99,16 +99,16 @@ fn a_flush_that_hangs_holds_up_nothing_else_of_its_host() {
     hosted.runs();
     assert!(hangs.try_recv().is_err() && waits.try_recv().is_err());
     drop(gate);
-    assert_eq!(hangs.recv_timeout(PATIENCE).unwrap(), HOST);
-    assert_eq!(waits.recv_timeout(PATIENCE).unwrap(), "wal", "it does not trust the disk yet");
+    assert_eq!(hangs.recv_timeout(TIMEOUT).unwrap(), HOST);
+    assert_eq!(waits.recv_timeout(TIMEOUT).unwrap(), "wal", "it does not trust the disk yet");
     hosted.runs();
     // The host does it again once the disk has been well for a while.
     let began = Instant::now();
     for index in 2.. {
-        if hosted.submit(index).recv_timeout(PATIENCE).unwrap() == HOST {
+        if hosted.submit(index).recv_timeout(TIMEOUT).unwrap() == HOST {
             break;
         }
-        assert!(began.elapsed() < PATIENCE, "the log's own thread keeps the turns");
+        assert!(began.elapsed() < TIMEOUT, "the log's own thread keeps the turns");
         std::thread::sleep(Duration::from_millis(10));
     }
     hosted.end().close();
@@ -118,7 +118,7 @@ fn a_flush_that_hangs_holds_up_nothing_else_of_its_host() {
 fn a_log_with_a_host_marks_its_end_when_it_rests() {
     let disk = MemDisk::new();
     let hosted = Hosted::open(&disk);
-    hosted.submit(0).recv_timeout(PATIENCE).unwrap();
+    hosted.submit(0).recv_timeout(TIMEOUT).unwrap();
     let path = files(&disk).into_iter().find(|path| path.ends_with("seg-0000000000000001.wal"));
     let path = path.unwrap();
     // What every sector with a header begins: 1 for records, 2 for a mark.
@@ -129,7 +129,7 @@ fn a_log_with_a_host_marks_its_end_when_it_rests() {
     };
     let began = Instant::now();
     while kinds() != [1, 1, 2] {
-        assert!(began.elapsed() < PATIENCE, "{:?}", kinds());
+        assert!(began.elapsed() < TIMEOUT, "{:?}", kinds());
         std::thread::yield_now();
     }
     hosted.end().close();

@@ -2,15 +2,15 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that panics is a test that fails")]
 
-mod aside;
+mod basic;
 mod damage;
 mod every_bit;
 mod faults;
 mod host;
 mod model;
 mod power_cut;
+mod quarantine;
 mod real_disk;
 mod recycling;
-mod story;
 #[path = "../sweep/mod.rs"]
 mod sweep;

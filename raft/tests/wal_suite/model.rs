@@ -94,22 +94,22 @@ pub(crate) fn meta(slot: u8, data: &[u8]) -> Op {
 }
 
 /// The name of a submit and what its callback was told.
-pub(crate) type News = (usize, Result<(), FlushFailed>);
+pub(crate) type Completion = (usize, Result<(), FlushFailed>);
 
 /// Collects what callbacks were told, in order.
 #[derive(Clone, Default)]
-pub(crate) struct Told {
-    results: Arc<Mutex<Vec<News>>>,
+pub(crate) struct Completions {
+    results: Arc<Mutex<Vec<Completion>>>,
 }
 
-impl Told {
+impl Completions {
     /// A callback that notes its result under a name.
     pub(crate) fn done(&self, name: usize) -> Box<dyn FnOnce(Result<(), FlushFailed>) + Send> {
         let results = self.results.clone();
         Box::new(move |result| results.lock().unwrap().push((name, result)))
     }
 
-    pub(crate) fn all(&self) -> Vec<News> {
+    pub(crate) fn all(&self) -> Vec<Completion> {
         self.results.lock().unwrap().clone()
     }
 

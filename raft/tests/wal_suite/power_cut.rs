@@ -1,7 +1,7 @@
 //! Power cuts and kills at any moment: what was acknowledged is there, the rest is there as a
 //! prefix or not at all.
 
-use crate::model::{Model, Told, files, open, small};
+use crate::model::{Completions, Model, files, open, small};
 use crate::sweep;
 use bytes::Bytes;
 use proptest::prelude::*;
@@ -61,7 +61,7 @@ struct Trial {
     disk: MemDisk,
     wal: Wal,
     options: Options,
-    told: Told,
+    told: Completions,
     /// Everything up to the last recovery.
     known: Model,
     /// Everything that was submitted.
@@ -80,7 +80,7 @@ impl Trial {
             disk,
             wal,
             options,
-            told: Told::default(),
+            told: Completions::default(),
             known: Model::default(),
             submitted: Model::default(),
             changes: Vec::new(),
@@ -186,7 +186,7 @@ impl Trial {
         }
         (self.disk, self.wal) = (disk, wal);
         (self.known, self.submitted) = (found.clone(), found);
-        self.told = Told::default();
+        self.told = Completions::default();
         self.changes.clear();
         self.submits = 0;
     }

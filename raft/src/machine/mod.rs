@@ -11,7 +11,7 @@ use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::type_config::alias::SnapshotOf;
 use parking_lot::Mutex;
 
-use crate::codec;
+use crate::log::codec;
 use crate::mutant::{Mutant, planted};
 use crate::snapshot::{Manifest, ShardSnapshots, SnapshotView, SnapshotWriter};
 use crate::types::{EntryPayload, LogId, SnapshotMeta, StoredMembership, TypeConfig};
@@ -77,7 +77,7 @@ pub trait Machine: Send + Sync + 'static {
 
 /// Where a machine stands, kept beside it for openraft.
 #[derive(Clone, Debug, Default)]
-struct Standing {
+struct AppliedState {
     applied: Option<LogId>,
     membership: StoredMembership,
 }
@@ -90,13 +90,13 @@ pub(crate) type OpenSnapshot = Box<SnapshotView>;
 pub(crate) struct StateMachine<M> {
     machine: Arc<M>,
     snapshots: ShardSnapshots,
-    standing: Arc<Mutex<Standing>>,
+    state: Arc<Mutex<AppliedState>>,
 }
 
 impl<M: Machine> StateMachine<M> {
     /// Starts from the newest snapshot, which openraft asks to install before it replays the log.
     pub(crate) fn new(machine: Arc<M>, snapshots: ShardSnapshots) -> Self {
-        Self { machine, snapshots, standing: Arc::default() }
+        Self { machine, snapshots, state: Arc::default() }
     }
 
     async fn flush(&self, batch: &mut Vec<Committed>) -> io::Result<()> {
@@ -112,8 +112,8 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
     type SnapshotBuilder = SnapshotBuilder<M>;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), io::Error> {
-        let standing = self.standing.lock();
-        Ok((standing.applied, standing.membership.clone()))
+        let state = self.state.lock();
+        Ok((state.applied, state.membership.clone()))
     }
 
     async fn apply<S>(&mut self, entries: S) -> Result<(), io::Error>
@@ -124,10 +124,10 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
         let (mut batch, mut bytes) = (Vec::new(), 0);
         while let Some(chunk) = chunks.next().await {
             let (mut responders, mut settles) = (Vec::new(), false);
-            let mut standing = self.standing.lock().clone();
+            let mut state = self.state.lock().clone();
             for item in chunk {
                 let (entry, responder) = item?;
-                standing.applied = Some(entry.log_id);
+                state.applied = Some(entry.log_id);
                 match entry.payload {
                     // A new leader's first entry. Who has it applied answers from memory: what came before has to be there.
                     EntryPayload::Blank => settles = true,
@@ -137,7 +137,7 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
                         batch.push(Committed { index: entry.log_id.index, payload });
                     }
                     EntryPayload::Membership(membership) => {
-                        standing.membership = StoredMembership::new(Some(entry.log_id), membership);
+                        state.membership = StoredMembership::new(Some(entry.log_id), membership);
                     }
                 }
                 responders.extend(responder);
@@ -151,7 +151,7 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
             if settles {
                 self.machine.settle().await.map_err(io::Error::other)?;
             }
-            *self.standing.lock() = standing;
+            *self.state.lock() = state;
             for responder in responders {
                 responder.send(());
             }
@@ -163,7 +163,7 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
         SnapshotBuilder {
             machine: Arc::clone(&self.machine),
             snapshots: self.snapshots.clone(),
-            standing: Arc::clone(&self.standing),
+            state: Arc::clone(&self.state),
         }
     }
 
@@ -175,7 +175,7 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
         let committed = self.snapshots.adopt(&snapshot).await.map_err(io::Error::other)?;
         self.machine.restore(Some(committed)).await.map_err(io::Error::other)?;
         let membership = meta.last_membership.clone();
-        *self.standing.lock() = Standing { applied: meta.last_log_id, membership };
+        *self.state.lock() = AppliedState { applied: meta.last_log_id, membership };
         // As long as it lived nobody wrote a snapshot of the state from before.
         drop(snapshot);
         Ok(())
@@ -192,7 +192,7 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
 pub(crate) struct SnapshotBuilder<M> {
     machine: Arc<M>,
     snapshots: ShardSnapshots,
-    standing: Arc<Mutex<Standing>>,
+    state: Arc<Mutex<AppliedState>>,
 }
 
 impl<M: Machine> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<M> {
@@ -201,18 +201,18 @@ impl<M: Machine> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<M> {
     async fn build_snapshot(&mut self) -> Result<SnapshotOf<TypeConfig, OpenSnapshot>, io::Error> {
         let writer = self.snapshots.begin().await.map_err(io::Error::other)?;
         // Taken before the records are: they may be newer than the manifest says, never older.
-        let standing = self.standing.lock().clone();
-        let written = self.write(writer, standing).await;
+        let state = self.state.lock().clone();
+        let written = self.write(writer, state).await;
         self.machine.snapshot_done(written.is_ok());
         open_view(written?).map_err(io::Error::other)
     }
 }
 
 impl<M: Machine> SnapshotBuilder<M> {
-    async fn write(&self, writer: SnapshotWriter, standing: Standing) -> io::Result<SnapshotView> {
-        let Standing { applied, membership } = standing;
+    async fn write(&self, writer: SnapshotWriter, state: AppliedState) -> io::Result<SnapshotView> {
+        let AppliedState { applied, membership } = state;
         let writer = self.machine.write_snapshot(writer).await.map_err(io::Error::other)?;
-        let now = planted(Mutant::StampsSnapshotsLate).then(|| self.standing.lock().applied);
+        let now = planted(Mutant::StampsSnapshotsLate).then(|| self.state.lock().applied);
         let applied = now.unwrap_or(applied);
         let manifest = Manifest {
             last: applied.map(codec::log_id_to_wire),
@@ -240,5 +240,4 @@ pub(crate) fn open_view(
 }
 
 #[cfg(test)]
-#[path = "machine_tests.rs"]
 pub(crate) mod tests;

@@ -43,18 +43,18 @@ mod tests {
     }
 
     #[test]
-    fn who_came_back_a_moment_ago_has_to_catch_up_first() {
+    fn a_lagging_voter_is_skipped() {
         assert_eq!(chosen(&[(1, 40, true), (3, 100, true)]), [Some(3); 3]);
     }
 
     #[test]
-    fn who_is_silent_leads_only_where_everybody_is() {
+    fn an_unresponsive_voter_is_the_last_resort() {
         assert_eq!(chosen(&[(1, 100, false), (3, 20, true)]), [Some(3); 3]);
         assert_eq!(chosen(&[(1, 100, false), (3, 20, false)]), [Some(1); 3]);
     }
 
     #[test]
-    fn nobody_follows_the_only_one() {
+    fn a_single_voter_has_no_successor() {
         assert_eq!(chosen(&[]), [None; 3]);
     }
 }

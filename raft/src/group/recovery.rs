@@ -33,7 +33,7 @@ use proto::pb::RecallResponse;
 use tracing::info;
 
 use crate::group::Replica;
-use crate::log_store::slot;
+use crate::log::store::slot;
 use crate::machine::Machine;
 use crate::mutant::{Mutant, planted};
 use crate::network::client::Links;
@@ -41,38 +41,38 @@ use crate::snapshot::ShardSnapshots;
 use crate::wal::{FlushFailed, GroupId, Op, Wal};
 
 /// How often a marked replica looks whether it may lose its mark.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Content of the slot once the replica remembers everything.
-const WHOLE: &[u8] = b"whole";
+const INTACT: &[u8] = b"whole";
 
 /// Content of the slot of a replica that had something, and does not remember it.
 const LOST: &[u8] = b"lost";
 
 /// The memory of one replica.
-pub(crate) struct Memory {
+pub(crate) struct RecoveryMarker {
     wal: Wal,
     group: GroupId,
 }
 
-impl Memory {
+impl RecoveryMarker {
     pub(crate) fn of(wal: &Wal, group: GroupId) -> Self {
         Self { wal: wal.clone(), group }
     }
 
     /// Whether the replica remembers all that it acknowledged.
-    pub(crate) fn is_whole(&self) -> bool {
-        self.wal.meta(self.group, slot::MEMORY).is_some_and(|mark| mark == WHOLE)
+    pub(crate) fn is_intact(&self) -> bool {
+        self.wal.meta(self.group, slot::RECOVERY).is_some_and(|mark| mark == INTACT)
     }
 
     /// Whether there was something that the replica does not remember.
     pub(crate) fn has_lost(&self) -> bool {
-        self.wal.meta(self.group, slot::MEMORY).is_some_and(|mark| mark == LOST)
+        self.wal.meta(self.group, slot::RECOVERY).is_some_and(|mark| mark == LOST)
     }
 
     /// Marks a replica whose log was put aside, unless it has begun anew since.
     pub(crate) fn note_loss(&self) -> Result<(), FlushFailed> {
-        if self.wal.meta(self.group, slot::MEMORY).is_some() {
+        if self.wal.meta(self.group, slot::RECOVERY).is_some() {
             return Ok(());
         }
         self.wal.submit_wait(self.group, vec![lost()])
@@ -80,13 +80,13 @@ impl Memory {
 
     /// Whether the state cannot be restored: its snapshots are damaged or gone, and the log before them was
     /// purged. A log that has everything needs no snapshot.
-    pub(crate) fn is_lost(&self, snapshots: &ShardSnapshots) -> bool {
+    pub(crate) fn needs_rebuild(&self, snapshots: &ShardSnapshots) -> bool {
         let purged = self.wal.meta(self.group, slot::PURGED).is_some();
         purged && snapshots.current().is_none()
     }
 
     /// Drops what is left of the log but the vote, and marks the replica.
-    pub(crate) fn forget(&self) -> Result<(), FlushFailed> {
+    pub(crate) fn reset(&self) -> Result<(), FlushFailed> {
         let vote = self.wal.meta(self.group, slot::VOTE);
         let vote = vote.map(|data| Op::Meta { slot: slot::VOTE, data });
         self.wal.remove_group(self.group, Box::new(|_| {}));
@@ -94,7 +94,7 @@ impl Memory {
     }
 
     /// Takes the mark away once nothing can be missing, unless the replica stops before.
-    pub(crate) async fn regain<M: Machine>(
+    pub(crate) async fn recover<M: Machine>(
         self,
         replica: Replica<M>,
         links: Arc<Links>,
@@ -103,29 +103,29 @@ impl Memory {
         // The index up to which the others had entries when they were asked.
         let mut upto = 0;
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             if replica.has_stopped() {
                 return;
             }
-            if replica.is_deaf() || replica.is_blank() {
-                let answers = self.ask_all(&links, &peers).await;
+            if replica.rejects_all_leaders() || replica.is_blank() {
+                let answers = self.query_peers(&links, &peers).await;
                 let no_past = answers.len() == peers.len() && answers.iter().all(|a| a.blank);
                 if replica.is_blank() && no_past {
                     break;
                 }
                 let whole: Vec<_> = answers.iter().filter(|answer| answer.whole).collect();
-                if replica.is_deaf() && whole.len() >= others_needed(peers.len()) {
+                if replica.rejects_all_leaders() && whole.len() >= others_needed(peers.len()) {
                     upto = whole.iter().map(|answer| answer.last_index).max().unwrap_or(0);
                     let term = whole.iter().map(|answer| answer.term).max().unwrap_or(0);
-                    replica.listen_from(term);
+                    replica.accept_terms_from(term);
                     info!(shard = self.group, term, upto, "the replica learns what it forgot");
                 }
             }
-            if !replica.is_deaf() && replica.has_everything(upto) {
+            if !replica.rejects_all_leaders() && replica.has_caught_up(upto) {
                 break;
             }
         }
-        let whole = Op::Meta { slot: slot::MEMORY, data: Bytes::from_static(WHOLE) };
+        let whole = Op::Meta { slot: slot::RECOVERY, data: Bytes::from_static(INTACT) };
         let (done, durable) = tokio::sync::oneshot::channel();
         self.wal.submit(self.group, vec![whole], Box::new(move |result| drop(done.send(result))));
         if matches!(durable.await, Ok(Ok(()))) {
@@ -134,14 +134,18 @@ impl Memory {
         }
     }
 
-    async fn ask_all(&self, links: &Links, peers: &BTreeMap<u64, String>) -> Vec<RecallResponse> {
+    async fn query_peers(
+        &self,
+        links: &Links,
+        peers: &BTreeMap<u64, String>,
+    ) -> Vec<RecallResponse> {
         let asked = peers.iter().map(|(&peer, addr)| links.recall(self.group, peer, addr));
         join_all(asked).await.into_iter().flatten().collect()
     }
 }
 
 fn lost() -> Op {
-    Op::Meta { slot: slot::MEMORY, data: Bytes::from_static(LOST) }
+    Op::Meta { slot: slot::RECOVERY, data: Bytes::from_static(LOST) }
 }
 
 /// How many others must answer a replica that may have forgotten something: a majority of the shard,
@@ -168,7 +172,7 @@ mod tests {
     use crate::wal::Options;
 
     #[test]
-    fn those_who_are_asked_share_one_with_every_majority() {
+    fn queried_peers_intersect_every_majority() {
         assert_eq!([0, 1, 2, 3, 4].map(majority_with), [1, 2, 2, 3, 3]);
         for others in 2..8 {
             let asked = others_needed(others);
@@ -189,10 +193,10 @@ mod tests {
         writer.unwrap().commit_blocking(manifest).unwrap();
         let snapshots = store.shard(1, |_| false).unwrap();
         assert!(snapshots.lost());
-        let memory = Memory::of(&wal, 1);
-        assert!(!memory.is_lost(&snapshots));
+        let marker = RecoveryMarker::of(&wal, 1);
+        assert!(!marker.needs_rebuild(&snapshots));
         let purged = Op::Meta { slot: slot::PURGED, data: Bytes::from_static(b"1") };
-        memory.wal.submit_wait(1, vec![purged]).unwrap();
-        assert!(memory.is_lost(&snapshots));
+        marker.wal.submit_wait(1, vec![purged]).unwrap();
+        assert!(marker.needs_rebuild(&snapshots));
     }
 }

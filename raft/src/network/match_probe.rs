@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::log_store::LogStore;
+use crate::log::store::LogStore;
 use crate::types::{AppendRequest, LogId, Vote};
 
 /// What one follower shares.
 #[derive(Debug)]
-pub(super) struct Shared {
+pub(super) struct MatchProbe {
     /// See [`RaftConfig::shared_for`](crate::config::RaftConfig::shared_for).
-    stands_for: Duration,
+    valid_for: Duration,
     /// The leadership in which it was asked.
     vote: Option<Vote>,
     /// What it answered.
@@ -28,15 +28,15 @@ struct Known {
     asked: Instant,
 }
 
-impl Shared {
+impl MatchProbe {
     /// Nothing is known. An answer stands for others for so long.
-    pub(super) fn new(stands_for: Duration) -> Self {
-        Self { stands_for, vote: None, known: None }
+    pub(super) fn new(valid_for: Duration) -> Self {
+        Self { valid_for, vote: None, known: None }
     }
 
     /// What to ask the follower before a request, if it has not been asked in this leadership: whether it
     /// has the last entry that is older than the leadership.
-    pub(super) fn question(&mut self, request: &AppendRequest, log: &LogStore) -> Option<LogId> {
+    pub(super) fn next_probe(&mut self, request: &AppendRequest, log: &LogStore) -> Option<LogId> {
         let reaches = request.entries.last()?.log_id.index;
         if self.vote == Some(request.vote) {
             return None;
@@ -52,7 +52,7 @@ impl Shared {
 
     /// The answer to a request that asks for nothing but what the follower is known to have.
     pub(super) fn answer(&self, request: &AppendRequest) -> Option<LogId> {
-        let known = self.known.filter(|known| known.asked.elapsed() < self.stands_for)?;
+        let known = self.known.filter(|known| known.asked.elapsed() < self.valid_for)?;
         let last = request.entries.last()?.log_id;
         (self.vote == Some(request.vote) && last.index <= known.last.index).then_some(last)
     }
@@ -71,7 +71,7 @@ mod tests {
     use crate::types::{Entry, log_id};
     use crate::wal::{Options, Wal};
 
-    const STANDS_FOR: Duration = Duration::from_millis(25);
+    const VALID_FOR: Duration = Duration::from_millis(25);
 
     /// A log of entries 0 to 9 of node 1 in term 1, and 10 to 12 of node 2 in term 2.
     async fn log() -> LogStore {
@@ -91,30 +91,30 @@ mod tests {
 
     #[tokio::test]
     async fn a_follower_is_asked_once_in_a_leadership_for_what_is_older() {
-        let (log, mut shared) = (log().await, Shared::new(STANDS_FOR));
+        let (log, mut probe) = (log().await, MatchProbe::new(VALID_FOR));
         let vote = Vote::new_committed(2, 2);
-        assert_eq!(shared.question(&request(vote, 0..0), &log), None, "a heartbeat");
-        assert_eq!(shared.question(&request(vote, 4..6), &log), Some(log_id(1, 1, 9)));
-        assert_eq!(shared.question(&request(vote, 4..6), &log), None, "it was asked");
+        assert_eq!(probe.next_probe(&request(vote, 0..0), &log), None, "a heartbeat");
+        assert_eq!(probe.next_probe(&request(vote, 4..6), &log), Some(log_id(1, 1, 9)));
+        assert_eq!(probe.next_probe(&request(vote, 4..6), &log), None, "it was asked");
         let later = Vote::new_committed(3, 1);
-        assert_eq!(shared.question(&request(later, 4..6), &log), Some(log_id(2, 2, 12)));
+        assert_eq!(probe.next_probe(&request(later, 4..6), &log), Some(log_id(2, 2, 12)));
         let reaches_the_end = request(Vote::new_committed(4, 1), 8..13);
-        assert_eq!(shared.question(&reaches_the_end, &log), None);
+        assert_eq!(probe.next_probe(&reaches_the_end, &log), None);
     }
 
     #[tokio::test(start_paused = true)]
     async fn an_answer_stands_for_what_it_covers_and_not_for_long() {
-        let (log, mut shared) = (log().await, Shared::new(STANDS_FOR));
+        let (log, mut probe) = (log().await, MatchProbe::new(VALID_FOR));
         let vote = Vote::new_committed(2, 2);
-        let last = shared.question(&request(vote, 4..6), &log).expect("it is asked");
-        assert_eq!(shared.answer(&request(vote, 4..6)), None, "nothing is known yet");
-        shared.has(last, Instant::now());
-        assert_eq!(shared.answer(&request(vote, 4..6)), Some(log_id(1, 1, 5)));
-        assert_eq!(shared.answer(&request(vote, 8..10)), Some(log_id(1, 1, 9)));
-        assert_eq!(shared.answer(&request(vote, 8..11)), None, "more than it was asked for");
-        assert_eq!(shared.answer(&request(vote, 6..6)), None, "a heartbeat is sent");
-        assert_eq!(shared.answer(&request(Vote::new_committed(3, 2), 4..6)), None);
-        tokio::time::advance(STANDS_FOR).await;
-        assert_eq!(shared.answer(&request(vote, 4..6)), None, "too long ago");
+        let last = probe.next_probe(&request(vote, 4..6), &log).expect("it is asked");
+        assert_eq!(probe.answer(&request(vote, 4..6)), None, "nothing is known yet");
+        probe.has(last, Instant::now());
+        assert_eq!(probe.answer(&request(vote, 4..6)), Some(log_id(1, 1, 5)));
+        assert_eq!(probe.answer(&request(vote, 8..10)), Some(log_id(1, 1, 9)));
+        assert_eq!(probe.answer(&request(vote, 8..11)), None, "more than it was asked for");
+        assert_eq!(probe.answer(&request(vote, 6..6)), None, "a heartbeat is sent");
+        assert_eq!(probe.answer(&request(Vote::new_committed(3, 2), 4..6)), None);
+        tokio::time::advance(VALID_FOR).await;
+        assert_eq!(probe.answer(&request(vote, 4..6)), None, "too long ago");
     }
 }

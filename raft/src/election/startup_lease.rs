@@ -11,32 +11,32 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::config::RaftConfig;
+use crate::election::fast_failover::campaign_rank;
 use crate::group::Replica;
-use crate::heir::turn;
-use crate::log_store::LogStore;
+use crate::log::store::LogStore;
 use crate::machine::Machine;
 
 /// Until when a leader may count on a replica.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Promise(Option<Instant>);
+pub(crate) struct StartupLease(Option<Instant>);
 
-impl Promise {
+impl StartupLease {
     /// What a replica may have promised before its node began to start at `born`.
-    pub(crate) fn of(log: &LogStore, config: &RaftConfig, born: Instant) -> Self {
+    pub(crate) fn of(log: &LogStore, config: &RaftConfig, started_at: Instant) -> Self {
         let is_bound = log.has_voted() && !config.peers.is_empty();
-        Self(is_bound.then(|| born + config.election_timeout_max))
+        Self(is_bound.then(|| started_at + config.election_timeout_max))
     }
 
     /// Whether the replica is bound now.
-    pub(crate) fn holds(self) -> bool {
+    pub(crate) fn is_active(self) -> bool {
         self.0.is_some_and(|until| Instant::now() < until)
     }
 }
 
 /// Lets a replica stand for election once it is free: one after the other, where all have started at once.
 pub(crate) async fn release<M: Machine>(replica: Replica<M>, step: Duration) {
-    let Some(until) = replica.promise().0 else { return };
+    let Some(until) = replica.startup_lease().0 else { return };
     tokio::time::sleep_until(until).await;
-    tokio::time::sleep(step * turn(&replica, None).unwrap_or(0)).await;
-    replica.stand_freely();
+    tokio::time::sleep(step * campaign_rank(&replica, None).unwrap_or(0)).await;
+    replica.enable_elections();
 }

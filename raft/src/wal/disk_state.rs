@@ -42,11 +42,11 @@ struct Span {
 
 /// All groups as the disk has them.
 #[derive(Debug, Default)]
-pub(super) struct Ledger {
+pub(super) struct DiskState {
     groups: BTreeMap<GroupId, Group>,
 }
 
-impl Ledger {
+impl DiskState {
     /// Notes an op whose record is in `segment`.
     pub(super) fn apply(&mut self, id: GroupId, op: &Op, segment: u64) -> Result<(), Refusal> {
         let group = self.groups.entry(id).or_default();
@@ -162,55 +162,55 @@ mod tests {
         Op::Entry { index, data: Bytes::from_static(b"x") }
     }
 
-    fn ledger(ops: &[(GroupId, Op, u64)]) -> Ledger {
-        let mut ledger = Ledger::default();
+    fn disk_state(ops: &[(GroupId, Op, u64)]) -> DiskState {
+        let mut disk_state = DiskState::default();
         for (group, op, segment) in ops {
-            ledger.apply(*group, op, *segment).unwrap();
+            disk_state.apply(*group, op, *segment).unwrap();
         }
-        ledger
+        disk_state
     }
 
     #[test]
     fn the_oldest_segment_is_that_of_the_first_entry_left() {
         let ops = [(1, entry(0), 1), (2, entry(0), 1), (1, entry(1), 2), (2, entry(1), 3)];
-        let mut ledger = ledger(&ops);
-        assert_eq!(ledger.oldest(), Some((1, 1)));
-        ledger.apply(1, &Op::PurgeTo { index: 0 }, 3).unwrap();
-        assert_eq!(ledger.oldest(), Some((1, 2)), "group 2 still holds segment 1");
-        ledger.apply(2, &Op::TruncateFrom { index: 0 }, 3).unwrap();
-        assert_eq!(ledger.oldest(), Some((2, 1)));
-        ledger.remove(1);
-        assert_eq!(ledger.oldest(), None);
+        let mut disk_state = disk_state(&ops);
+        assert_eq!(disk_state.oldest(), Some((1, 1)));
+        disk_state.apply(1, &Op::PurgeTo { index: 0 }, 3).unwrap();
+        assert_eq!(disk_state.oldest(), Some((1, 2)), "group 2 still holds segment 1");
+        disk_state.apply(2, &Op::TruncateFrom { index: 0 }, 3).unwrap();
+        assert_eq!(disk_state.oldest(), Some((2, 1)));
+        disk_state.remove(1);
+        assert_eq!(disk_state.oldest(), None);
     }
 
     #[test]
     fn a_truncation_inside_a_span_keeps_its_beginning() {
-        let mut ledger = ledger(&[(1, entry(0), 1), (1, entry(1), 1), (1, entry(2), 2)]);
-        ledger.apply(1, &Op::TruncateFrom { index: 1 }, 2).unwrap();
-        ledger.apply(1, &entry(1), 3).unwrap();
-        assert_eq!(ledger.oldest(), Some((1, 1)));
-        ledger.apply(1, &Op::PurgeTo { index: 0 }, 3).unwrap();
-        assert_eq!(ledger.oldest(), Some((3, 1)));
+        let mut disk_state = disk_state(&[(1, entry(0), 1), (1, entry(1), 1), (1, entry(2), 2)]);
+        disk_state.apply(1, &Op::TruncateFrom { index: 1 }, 2).unwrap();
+        disk_state.apply(1, &entry(1), 3).unwrap();
+        assert_eq!(disk_state.oldest(), Some((1, 1)));
+        disk_state.apply(1, &Op::PurgeTo { index: 0 }, 3).unwrap();
+        assert_eq!(disk_state.oldest(), Some((3, 1)));
     }
 
     #[test]
-    fn a_checkpoint_makes_the_same_ledger() {
+    fn a_checkpoint_round_trips() {
         let meta = Op::Meta { slot: 3, data: Bytes::from_static(b"vote") };
         let ops = [(1, entry(1), 1), (1, meta, 1), (9, Op::PurgeTo { index: 5 }, 1)];
-        let ledger = ledger(&ops);
-        let mut read = Ledger::default();
+        let disk_state = disk_state(&ops);
+        let mut read = DiskState::default();
         let mut bytes = 0;
-        ledger.checkpoint(|record| {
+        disk_state.checkpoint(|record| {
             bytes += record.disk_bytes();
             if record.kind != Kind::CheckpointEnd {
                 read.read_checkpoint(record).unwrap();
             }
         });
-        assert_eq!(ledger.difference(&read), None);
+        assert_eq!(disk_state.difference(&read), None);
         let expected = 2 * CHECKPOINT_GROUP_BYTES + checkpoint_value_bytes(b"vote");
         assert_eq!(bytes, expected + CHECKPOINT_END_BYTES);
         let missing = Damage::MissingEntries { group: 1, from: 1, to: 1 };
         assert_eq!(read.missing(), Some(missing), "a checkpoint has no entries");
-        assert_eq!(ledger.missing(), None);
+        assert_eq!(disk_state.missing(), None);
     }
 }

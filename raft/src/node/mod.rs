@@ -7,24 +7,24 @@ use thiserror::Error;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-use crate::codec;
 use crate::config::RaftConfig;
 use crate::disk::Disk;
+use crate::election::check_quorum::check_quorum;
+use crate::election::fast_failover::{FailoverTiming, campaign_on_disconnect};
+use crate::election::heartbeat_ticker::tick_heartbeats;
+use crate::election::startup_lease::{self, StartupLease};
 use crate::group::Replica;
-use crate::heir::{Pace, stand_in_time};
-use crate::log_store::{LogStore, slot};
+use crate::group::recovery::RecoveryMarker;
+use crate::log::codec;
+use crate::log::store::{LogStore, slot};
 use crate::machine::{Machine, StateMachine};
-use crate::memory::Memory;
 use crate::mutant::{Mutant, planted};
 use crate::network::Transport;
 use crate::network::client::{GroupNetwork, Links};
 use crate::network::peer::PeerHandler;
-use crate::network::vanguard::Vanguard;
-use crate::promise::{self, Promise};
-use crate::pulse::keep_quiet;
-use crate::silence::keep_silent_without_quorum;
+use crate::network::thrifty_replication::ThriftyQuorum;
 use crate::snapshot::{MemSnapshots, REBUILDING, ShardSnapshots, SnapshotError, SnapshotStore};
-use crate::wal::{Drive, FlushFailed, GroupId, Options, PUT_ASIDE, Recovery, Wal, WalError};
+use crate::wal::{Drive, FlushFailed, GroupId, Options, QUARANTINED, Recovery, Wal, WalError};
 
 /// Why a node's log could not be opened.
 #[derive(Debug, Error)]
@@ -108,7 +108,7 @@ pub struct RaftNode<M: Machine> {
     links: Arc<Links>,
     handler: Arc<PeerHandler<M>>,
     /// When it began to open. Heartbeats of all replicas are counted from here.
-    born: Instant,
+    started_at: Instant,
 }
 
 impl<M: Machine> RaftNode<M> {
@@ -155,7 +155,7 @@ impl<M: Machine> RaftNode<M> {
         drive: Drive,
         snapshots: impl FnOnce(ReadAll<'_>) -> Result<Vec<ShardSnapshots>, SnapshotError>,
     ) -> Result<(Self, Recovery), OpenError> {
-        let (born, dir) = (Instant::now(), &config.data_dir);
+        let (started_at, dir) = (Instant::now(), &config.data_dir);
         disk.create_dir_all(dir)
             .map_err(|source| OpenError::Directory { path: dir.clone(), source })?;
         let options = Options {
@@ -168,10 +168,10 @@ impl<M: Machine> RaftNode<M> {
         };
         let (wal, recovery) = Wal::open(disk, &dir.join("wal"), options)?;
         if let Some(why) = &recovery.damage {
-            warn!(%why, "{PUT_ASIDE}");
+            warn!(%why, "{QUARANTINED}");
         }
         if recovery.has_past {
-            (0..config.shards).try_for_each(|n| Memory::of(&wal, n).note_loss())?;
+            (0..config.shards).try_for_each(|n| RecoveryMarker::of(&wal, n).note_loss())?;
         }
         // First: whether a snapshot can be used depends on where the log begins.
         (0..config.shards).try_for_each(|n| LogStore::new(wal.clone(), n).complete_purge())?;
@@ -181,7 +181,7 @@ impl<M: Machine> RaftNode<M> {
         })?;
         let links = Links::new(config.cluster_id.clone(), config.node_id, transport);
         let handler = PeerHandler::new(config.cluster_id.clone(), config.node_id);
-        Ok((Self { config, wal, snapshots, links, handler, born }, recovery))
+        Ok((Self { config, wal, snapshots, links, handler, started_at }, recovery))
     }
 
     /// Answers peers; mount it where they call.
@@ -220,28 +220,28 @@ impl<M: Machine> RaftNode<M> {
         machine: Arc<M>,
         snapshots: ShardSnapshots,
     ) -> Result<Replica<M>, OpenError> {
-        let memory = Memory::of(&self.wal, group);
-        if memory.is_lost(&snapshots) {
+        let marker = RecoveryMarker::of(&self.wal, group);
+        if marker.needs_rebuild(&snapshots) {
             if self.config.peers.is_empty() {
                 return Err(OpenError::Lost { group });
             }
             warn!(shard = group, "{REBUILDING}");
             snapshots.clear()?;
-            memory.forget()?;
+            marker.reset()?;
         }
-        let may_vote = memory.is_whole() || planted(Mutant::VotesWithoutMemory);
+        let may_vote = marker.is_intact() || planted(Mutant::VotesWithoutMemory);
         let failed = |why: String| OpenError::Group { group, why };
         let log = LogStore::new(self.wal.clone(), group);
-        let promise = Promise::of(&log, &self.config, self.born);
-        let config = self.config.openraft(group, may_vote && !promise.holds()).validate();
+        let startup_lease = StartupLease::of(&log, &self.config, self.started_at);
+        let config = self.config.openraft(group, may_vote && !startup_lease.is_active()).validate();
         let config = config.map_err(|e| failed(e.to_string()))?;
         self.links.connect(&self.config.peers);
-        let (links, shared_for) = (Arc::clone(&self.links), self.config.shared_for());
+        let (links, ack_reuse_window) = (Arc::clone(&self.links), self.config.ack_reuse_window());
         let peers: Vec<u64> = self.config.peers.keys().copied().collect();
-        let vanguard = Arc::new(Vanguard::of(group, &peers));
-        let network = GroupNetwork { links, group, log: log.clone(), shared_for, vanguard };
+        let quorum = Arc::new(ThriftyQuorum::of(group, &peers));
+        let network = GroupNetwork { links, group, log: log.clone(), ack_reuse_window, quorum };
         if let Some(last) = snapshots.current().and_then(|view| view.manifest().last) {
-            let agreed = log.agree_with(codec::log_id_from_wire(last)).await;
+            let agreed = log.reconcile_with_snapshot(codec::log_id_from_wire(last)).await;
             agreed.map_err(|e| failed(e.to_string()))?;
         }
         let state_machine = StateMachine::new(machine, snapshots.clone());
@@ -250,17 +250,18 @@ impl<M: Machine> RaftNode<M> {
             openraft::Raft::new(node_id, Arc::new(config), network, log.clone(), state_machine)
                 .await
                 .map_err(|e| failed(e.to_string()))?;
-        let pace = Pace::of(&self.config);
-        let replica = Replica::new(group, raft, log, snapshots, &self.config, may_vote, promise);
-        tokio::spawn(promise::release(replica.clone(), pace.step));
+        let timing = FailoverTiming::of(&self.config);
+        let replica =
+            Replica::new(group, raft, log, snapshots, &self.config, may_vote, startup_lease);
+        tokio::spawn(startup_lease::release(replica.clone(), timing.step));
         if !may_vote {
             let (links, peers) = (Arc::clone(&self.links), self.config.peers.clone());
-            tokio::spawn(memory.regain(replica.clone(), links, peers));
+            tokio::spawn(marker.recover(replica.clone(), links, peers));
         }
         let timeout = self.config.election_timeout_max;
-        tokio::spawn(keep_silent_without_quorum(replica.clone(), timeout));
-        tokio::spawn(keep_quiet(replica.clone(), self.config.heartbeat, self.born));
-        tokio::spawn(stand_in_time(replica.clone(), self.links.losses(), pace));
+        tokio::spawn(check_quorum(replica.clone(), timeout));
+        tokio::spawn(tick_heartbeats(replica.clone(), self.config.heartbeat, self.started_at));
+        tokio::spawn(campaign_on_disconnect(replica.clone(), self.links.disconnects(), timing));
         self.handler.add(replica.clone());
         Ok(replica)
     }
@@ -273,5 +274,4 @@ impl<M: Machine> RaftNode<M> {
 }
 
 #[cfg(test)]
-#[path = "node_tests.rs"]
 pub(crate) mod tests;

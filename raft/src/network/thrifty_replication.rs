@@ -15,23 +15,23 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::config::MAX_REQUEST_ENTRIES;
-use crate::heir::turn_among;
+use crate::election::fast_failover::rank_among;
 use crate::types::{AppendRequest, EntryPayload};
 use crate::wal::GroupId;
 
 /// How long what follows an entry waits for more, where nobody waits for the answer.
-pub(super) const REST: Duration = Duration::from_millis(2);
+pub(super) const BATCH_DELAY: Duration = Duration::from_millis(2);
 
 /// A vanguard that has not answered for so long is not counted on.
-const ANSWERS_WITHIN: Duration = Duration::from_millis(5);
+const ACK_TIMEOUT: Duration = Duration::from_millis(5);
 
 /// Bytes of entries that are sent without waiting for more.
-const ENOUGH_BYTES: usize = 32 << 10;
+const FULL_REQUEST_BYTES: usize = 32 << 10;
 
 /// The followers of one group, as its leader serves them.
 #[derive(Debug)]
-pub(crate) struct Vanguard {
-    born: Instant,
+pub(crate) struct ThriftyQuorum {
+    started_at: Instant,
     /// Who makes a quorum with the leader.
     first: Vec<Member>,
 }
@@ -45,19 +45,19 @@ struct Member {
     is_behind: AtomicBool,
 }
 
-impl Vanguard {
+impl ThriftyQuorum {
     /// That of a group where `peers`, in order, are all nodes but this one.
     pub(crate) fn of(group: GroupId, peers: &[u64]) -> Self {
         let needed = peers.len().div_ceil(2) as u32;
         let is_first =
-            |&peer: &u64| turn_among(peers, peer, group).is_some_and(|turn| turn < needed);
+            |&peer: &u64| rank_among(peers, peer, group).is_some_and(|turn| turn < needed);
         let member = |peer| Member {
             peer,
             answered_us: AtomicU64::new(0),
             is_behind: AtomicBool::new(false),
         };
         let first = peers.iter().copied().filter(is_first).map(member).collect();
-        Self { born: Instant::now(), first }
+        Self { started_at: Instant::now(), first }
     }
 
     /// A follower has answered.
@@ -68,18 +68,18 @@ impl Vanguard {
     }
 
     /// Until when a follower that is sent a request gets no other.
-    pub(super) fn rest_after(&self, request: &AppendRequest, peer: u64) -> Option<Instant> {
+    pub(super) fn delay_after(&self, request: &AppendRequest, peer: u64) -> Option<Instant> {
         if let Some(member) = self.member(peer) {
             member.is_behind.store(is_full(request), Ordering::Relaxed);
             return None;
         }
-        let since = self.now().saturating_sub(ANSWERS_WITHIN.as_micros() as u64);
+        let since = self.now().saturating_sub(ACK_TIMEOUT.as_micros() as u64);
         let keeps_up = |member: &Member| {
             let answers = member.answered_us.load(Ordering::Relaxed) > since;
             answers && !member.is_behind.load(Ordering::Relaxed)
         };
-        let rests = !request.entries.is_empty() && !is_full(request);
-        (rests && self.first.iter().all(keeps_up)).then(|| Instant::now() + REST)
+        let delayed = !request.entries.is_empty() && !is_full(request);
+        (delayed && self.first.iter().all(keeps_up)).then(|| Instant::now() + BATCH_DELAY)
     }
 
     fn member(&self, peer: u64) -> Option<&Member> {
@@ -87,7 +87,7 @@ impl Vanguard {
     }
 
     fn now(&self) -> u64 {
-        u64::try_from(self.born.elapsed().as_micros()).unwrap_or(u64::MAX)
+        u64::try_from(self.started_at.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
 }
 
@@ -97,7 +97,8 @@ fn is_full(request: &AppendRequest) -> bool {
         EntryPayload::Normal(payload) => payload.as_bytes().len(),
         EntryPayload::Blank | EntryPayload::Membership(_) => 0,
     });
-    request.entries.len() as u64 >= MAX_REQUEST_ENTRIES || bytes.sum::<usize>() >= ENOUGH_BYTES
+    request.entries.len() as u64 >= MAX_REQUEST_ENTRIES
+        || bytes.sum::<usize>() >= FULL_REQUEST_BYTES
 }
 
 #[cfg(test)]
@@ -118,36 +119,36 @@ mod tests {
     }
 
     fn first(group: GroupId, peers: &[u64]) -> Vec<u64> {
-        Vanguard::of(group, peers).first.iter().map(|member| member.peer).collect()
+        ThriftyQuorum::of(group, peers).first.iter().map(|member| member.peer).collect()
     }
 
     #[test]
-    fn it_makes_a_quorum_with_the_leader_and_has_who_stands_first() {
+    fn the_quorum_holds_the_first_followers_in_campaign_order() {
         assert_eq!((first(0, &[2, 3]), first(1, &[2, 3])), (vec![2], vec![3]));
         assert_eq!((first(0, &[1, 2, 4, 5]), first(3, &[1, 2, 4, 5])), (vec![1, 2], vec![1, 5]));
         assert_eq!((first(5, &[2]), first(0, &[])), (vec![2], vec![]));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn others_rest_after_small_entries_as_long_as_it_answers() {
-        let vanguard = Vanguard::of(0, &[2, 3]);
+    async fn other_followers_are_delayed_while_the_quorum_keeps_up() {
+        let quorum = ThriftyQuorum::of(0, &[2, 3]);
         tokio::time::advance(Duration::from_secs(1)).await;
         let rest =
-            |request, peer| vanguard.rest_after(&request, peer).map(|until| until - Instant::now());
+            |request, peer| quorum.delay_after(&request, peer).map(|until| until - Instant::now());
         assert_eq!(rest(request(1, 100), 3), None, "nobody has answered yet");
-        vanguard.answered(3);
+        quorum.answered(3);
         assert_eq!(rest(request(1, 100), 3), None, "nobody else has");
-        vanguard.answered(2);
-        assert_eq!(rest(request(1, 100), 3), Some(REST));
+        quorum.answered(2);
+        assert_eq!(rest(request(1, 100), 3), Some(BATCH_DELAY));
         assert_eq!(rest(request(1, 100), 2), None, "the leader waits for its answer");
         assert_eq!(rest(request(0, 0), 3), None, "a question");
-        assert_eq!(rest(request(1, ENOUGH_BYTES), 3), None, "a large entry");
+        assert_eq!(rest(request(1, FULL_REQUEST_BYTES), 3), None, "a large entry");
         assert_eq!(rest(request(MAX_REQUEST_ENTRIES, 1), 3), None, "there are more");
         assert_eq!(rest(request(MAX_REQUEST_ENTRIES, 1), 2), None);
         assert_eq!(rest(request(1, 100), 3), None, "the first is behind");
         assert_eq!(rest(request(1, 100), 2), None);
-        assert_eq!(rest(request(1, 100), 3), Some(REST), "it is no more");
-        tokio::time::advance(ANSWERS_WITHIN).await;
+        assert_eq!(rest(request(1, 100), 3), Some(BATCH_DELAY), "it is no more");
+        tokio::time::advance(ACK_TIMEOUT).await;
         assert_eq!(rest(request(1, 100), 3), None, "it does not answer any more");
     }
 }

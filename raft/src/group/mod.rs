@@ -1,5 +1,8 @@
 //! One replica of one shard: the handle through which everything else uses its log.
 
+pub(crate) mod recovery;
+pub(crate) mod shard_log;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -14,19 +17,19 @@ use openraft::type_config::TypeConfigExt as _;
 use openraft::{BasicNode, Raft, RaftMetrics, ServerState};
 
 use crate::config::RaftConfig;
-use crate::log_store::LogStore;
+use crate::election::heartbeat_ticker::HeartbeatState;
+use crate::election::startup_lease::StartupLease;
+use crate::election::successor::{self, Candidate};
+use crate::group::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};
+use crate::log::store::LogStore;
 use crate::machine::{Machine, StateMachine};
 use crate::mutant::{Mutant, planted};
-use crate::promise::Promise;
-use crate::pulse::Pulse;
-use crate::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};
 use crate::snapshot::ShardSnapshots;
-use crate::successor::{self, Candidate};
 use crate::types::{LeaderId, LogId, OnComplete, TypeConfig, WriteResult};
 use crate::wal::GroupId;
 
 /// A replica that has not heard its leader for so many leases does not count on it: elections have begun by then.
-const HEARD_LEASES: u32 = 4;
+const LEADER_TIMEOUT_LEASES: u32 = 4;
 
 type Group<M> = Raft<TypeConfig, StateMachine<M>>;
 
@@ -68,13 +71,13 @@ struct Inner<M: Machine> {
     handing_over: AtomicU64,
     may_vote: AtomicBool,
     /// Leaders of earlier terms are not listened to: see `memory.rs`.
-    floor: AtomicU64,
-    pulse: Pulse,
-    promise: Promise,
+    min_leader_term: AtomicU64,
+    heartbeats: HeartbeatState,
+    startup_lease: StartupLease,
 }
 
 /// The floor of a replica that listens to nobody.
-const DEAF: u64 = u64::MAX;
+const REJECT_ALL_TERMS: u64 = u64::MAX;
 
 impl<M: Machine> Clone for Replica<M> {
     fn clone(&self) -> Self {
@@ -96,12 +99,12 @@ impl<M: Machine> Replica<M> {
         snapshots: ShardSnapshots,
         config: &RaftConfig,
         may_vote: bool,
-        promise: Promise,
+        startup_lease: StartupLease,
     ) -> Self {
         let (node_id, lease) = (config.node_id, config.lease());
         let handing_over = AtomicU64::new(0);
         let may_vote = may_vote || planted(Mutant::VotesWithoutMemory);
-        let floor = AtomicU64::new(if may_vote { 0 } else { DEAF });
+        let min_leader_term = AtomicU64::new(if may_vote { 0 } else { REJECT_ALL_TERMS });
         let may_vote = AtomicBool::new(may_vote);
         Self {
             inner: Arc::new(Inner {
@@ -114,9 +117,9 @@ impl<M: Machine> Replica<M> {
                 lease,
                 handing_over,
                 may_vote,
-                floor,
-                pulse: Pulse::new(),
-                promise,
+                min_leader_term,
+                heartbeats: HeartbeatState::new(),
+                startup_lease,
             }),
         }
     }
@@ -148,22 +151,23 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Whether a leader of this term is listened to.
-    pub(crate) fn listens_to(&self, term: u64) -> bool {
-        let floor = self.inner.floor.load(Ordering::Acquire);
-        floor != DEAF && floor <= term || planted(Mutant::ListensToADeposedLeader)
+    pub(crate) fn accepts_term(&self, term: u64) -> bool {
+        let min_leader_term = self.inner.min_leader_term.load(Ordering::Acquire);
+        min_leader_term != REJECT_ALL_TERMS && min_leader_term <= term
+            || planted(Mutant::ListensToADeposedLeader)
     }
 
-    pub(crate) fn is_deaf(&self) -> bool {
-        self.inner.floor.load(Ordering::Acquire) == DEAF
+    pub(crate) fn rejects_all_leaders(&self) -> bool {
+        self.inner.min_leader_term.load(Ordering::Acquire) == REJECT_ALL_TERMS
     }
 
     /// Listens to leaders from this term on.
-    pub(crate) fn listen_from(&self, term: u64) {
-        self.inner.floor.store(term, Ordering::Release);
+    pub(crate) fn accept_terms_from(&self, term: u64) {
+        self.inner.min_leader_term.store(term, Ordering::Release);
     }
 
     /// The newest term that it knows, and the index of the last entry in its log.
-    pub(crate) fn newest(&self) -> (u64, u64) {
+    pub(crate) fn term_and_last_index(&self) -> (u64, u64) {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
         (metrics.vote.leader_id.term, metrics.last_log_index.unwrap_or(0))
@@ -180,7 +184,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Whether everything up to an index is applied, and an entry of the current leader's own term.
-    pub(crate) fn has_everything(&self, upto: u64) -> bool {
+    pub(crate) fn has_caught_up(&self, upto: u64) -> bool {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
         let own_term = |id: &LogId| id.leader_id == metrics.vote.leader_id;
@@ -191,11 +195,13 @@ impl<M: Machine> Replica<M> {
     /// Whether a quorum has confirmed this replica as leader, or it has heard its leader, within the time in which others
     /// would stand for election. Who follows remembers a leader long after that has gone.
     #[must_use]
-    pub fn is_led(&self) -> bool {
-        let (leadership, lately) = (self.leadership(), HEARD_LEASES * self.inner.lease);
+    pub fn has_live_leader(&self) -> bool {
+        let (leadership, lately) = (self.leadership(), LEADER_TIMEOUT_LEASES * self.inner.lease);
         match leadership.leads {
             true => is_confirmed(&self.inner.raft.metrics().borrow_watched(), lately),
-            false => leadership.leader.is_some() && self.inner.pulse.hears(lately),
+            false => {
+                leadership.leader.is_some() && self.inner.heartbeats.leader_seen_within(lately)
+            }
         }
     }
 
@@ -204,31 +210,31 @@ impl<M: Machine> Replica<M> {
     }
 
     pub(crate) fn allow_votes(&self) {
-        self.listen_from(0);
+        self.accept_terms_from(0);
         self.inner.may_vote.store(true, Ordering::Release);
-        self.stand_freely();
+        self.enable_elections();
     }
 
     /// Whether a lease may still count on it: see `promise.rs`.
-    pub(crate) fn promise(&self) -> Promise {
-        self.inner.promise
+    pub(crate) fn startup_lease(&self) -> StartupLease {
+        self.inner.startup_lease
     }
 
     /// Lets openraft's timers elect, if nothing is against it.
-    pub(crate) fn stand_freely(&self) {
-        if self.may_vote() && !self.promise().holds() {
+    pub(crate) fn enable_elections(&self) {
+        if self.may_vote() && !self.startup_lease().is_active() {
             self.inner.raft.runtime_config().elect(true);
         }
     }
 
     /// Whether it sends heartbeats where it leads.
-    pub(crate) fn speak(&self, aloud: bool) {
-        self.inner.pulse.speak(aloud);
-        self.inner.raft.runtime_config().heartbeat(aloud);
+    pub(crate) fn set_sending_heartbeats(&self, sending: bool) {
+        self.inner.heartbeats.set_sending_heartbeats(sending);
+        self.inner.raft.runtime_config().heartbeat(sending);
     }
 
-    pub(crate) fn pulse(&self) -> &Pulse {
-        &self.inner.pulse
+    pub(crate) fn heartbeats(&self) -> &HeartbeatState {
+        &self.inner.heartbeats
     }
 
     /// Where the replica stands.
@@ -260,7 +266,7 @@ impl<M: Machine> Replica<M> {
     ///
     /// # Errors
     /// When the replica has stopped.
-    pub async fn found(&self, voters: BTreeMap<u64, String>) -> Result<(), Stopped> {
+    pub async fn initialize(&self, voters: BTreeMap<u64, String>) -> Result<(), Stopped> {
         if self.inner.raft.is_initialized().await.map_err(|_| Stopped)? {
             return Ok(());
         }
@@ -297,7 +303,7 @@ impl<M: Machine> Replica<M> {
     ///
     /// # Errors
     /// When the replica has stopped.
-    pub async fn hand_over(&self, to: u64) -> Result<(), Stopped> {
+    pub async fn transfer_leadership(&self, to: u64) -> Result<(), Stopped> {
         self.inner.handing_over.store(self.leadership().term, Ordering::Release);
         self.inner.raft.trigger().transfer_leader(to).await.map_err(|_| Stopped)
     }

@@ -5,7 +5,7 @@ use proto::pb;
 use proto::pb::install_snapshot_request::Part;
 use tokio::sync::mpsc;
 
-use crate::codec;
+use crate::log::codec;
 use crate::mutant::{Mutant, planted};
 use crate::runtime;
 use crate::snapshot::{Item, SnapshotView, ViewIter};

@@ -22,8 +22,8 @@ use crate::node::tests::drive;
 use crate::snapshot::MemSnapshots;
 
 #[test]
-fn every_voter_has_a_turn_and_another_one_is_first_in_the_next_shard() {
-    let turns = |group| [1, 2, 3, 4].map(|node| turn_among(&[1, 3, 4], node, group));
+fn campaign_order_rotates_by_shard() {
+    let turns = |group| [1, 2, 3, 4].map(|node| rank_among(&[1, 3, 4], node, group));
     assert_eq!(turns(0), [Some(0), None, Some(1), Some(2)]);
     assert_eq!(turns(1), [Some(2), None, Some(0), Some(1)]);
     assert_eq!(turns(3), turns(0));
@@ -31,9 +31,9 @@ fn every_voter_has_a_turn_and_another_one_is_first_in_the_next_shard() {
 
 /// Calls reach whoever runs, at once.
 #[derive(Clone, Debug, Default)]
-struct Room(Arc<Mutex<BTreeMap<String, Arc<PeerHandler<Number>>>>>);
+struct MemTransport(Arc<Mutex<BTreeMap<String, Arc<PeerHandler<Number>>>>>);
 
-impl Room {
+impl MemTransport {
     fn call<T, F>(
         &self,
         addr: &str,
@@ -47,7 +47,7 @@ impl Room {
     }
 }
 
-impl Transport for Room {
+impl Transport for MemTransport {
     fn replicate(
         &self,
         addr: &str,
@@ -91,25 +91,25 @@ impl Transport for Room {
     }
 }
 
-async fn start(room: &Room, node_id: u64) -> (RaftNode<Number>, Replica<Number>) {
+async fn start(network: &MemTransport, node_id: u64) -> (RaftNode<Number>, Replica<Number>) {
     let peers = (1..=3).filter(|&id| id != node_id).map(|id| (id, id.to_string())).collect();
     let config = RaftConfig { node_id, peers, ..alone(Path::new("/node")) };
-    let (disk, room) = (Arc::new(MemDisk::new()), room.clone());
+    let (disk, network) = (Arc::new(MemDisk::new()), network.clone());
     let opened =
-        RaftNode::open_simulated(config, disk, Arc::new(room.clone()), MemSnapshots::new());
+        RaftNode::open_simulated(config, disk, Arc::new(network.clone()), MemSnapshots::new());
     let node = opened.expect("a new node opens").0;
     tokio::spawn(drive(node.wal().clone()));
-    room.0.lock().insert(node_id.to_string(), node.peers());
+    network.0.lock().insert(node_id.to_string(), node.peers());
     let replica = node.start(0, Arc::default(), node.snapshots(0)).await.expect("it starts");
     (node, replica)
 }
 
 /// What it finds, as soon as it finds something.
-async fn found<T>(find: impl Fn() -> Option<T>) -> T {
+async fn wait_for<T>(find: impl Fn() -> Option<T>) -> T {
     let search = async {
         loop {
             match find() {
-                Some(found) => return found,
+                Some(wait_for) => return wait_for,
                 None => tokio::time::sleep(Duration::from_millis(1)).await,
             }
         }
@@ -118,30 +118,30 @@ async fn found<T>(find: impl Fn() -> Option<T>) -> T {
 }
 
 /// The place of the one that leads.
-async fn led(nodes: &[(RaftNode<Number>, Replica<Number>)]) -> usize {
-    found(|| nodes.iter().position(|(_, replica)| replica.leadership().may_answer)).await
+async fn wait_for_leader(nodes: &[(RaftNode<Number>, Replica<Number>)]) -> usize {
+    wait_for(|| nodes.iter().position(|(_, replica)| replica.leadership().may_answer)).await
 }
 
 /// By itself openraft would stand for election after the lease and the shortest election timeout.
 #[tokio::test(start_paused = true)]
-async fn a_shard_is_led_again_before_an_election_timeout_has_passed() {
-    let room = Room::default();
+async fn failover_beats_the_election_timeout() {
+    let network = MemTransport::default();
     let mut nodes = Vec::new();
     for id in 1..=3 {
-        nodes.push(start(&room, id).await);
+        nodes.push(start(&network, id).await);
     }
-    found(|| nodes.iter().all(|(_, replica)| replica.may_vote()).then_some(())).await;
+    wait_for(|| nodes.iter().all(|(_, replica)| replica.may_vote()).then_some(())).await;
     let voters = (1..=3).map(|id| (id, id.to_string())).collect();
-    nodes[0].1.found(voters).await.expect("it is founded");
-    let place = led(&nodes).await;
+    nodes[0].1.initialize(voters).await.expect("it is founded");
+    let place = wait_for_leader(&nodes).await;
     tokio::time::sleep(Duration::from_secs(1)).await;
-    assert_eq!(led(&nodes).await, place, "nothing is wrong with it");
+    assert_eq!(wait_for_leader(&nodes).await, place, "nothing is wrong with it");
     let (gone, replica) = nodes.remove(place);
-    room.0.lock().remove(&replica.node_id().to_string());
+    network.0.lock().remove(&replica.node_id().to_string());
     replica.stop().await;
     let ended = Instant::now();
     gone.close();
-    led(&nodes).await;
+    wait_for_leader(&nodes).await;
     let (took, config) = (ended.elapsed(), alone(Path::new("")));
     assert!(took >= config.election_timeout_max, "{took:?}: a lease is not over");
     assert!(took < config.election_timeout_max + config.election_timeout_min, "{took:?}");

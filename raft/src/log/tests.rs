@@ -9,9 +9,9 @@ use openraft::testing::log::{StoreBuilder, Suite};
 use openraft::{Membership, StorageError, StorageHelper};
 use tempfile::TempDir;
 
-use crate::codec;
 use crate::disk::RealDisk;
-use crate::log_store::LogStore;
+use crate::log::codec;
+use crate::log::store::LogStore;
 use crate::machine::{Committed, Machine, MachineFailed, StateMachine};
 use crate::snapshot::{Manifest, ShardSnapshots, SnapshotStore, SnapshotView, SnapshotWriter};
 use crate::types::{Entry, TypeConfig, log_id};
@@ -95,7 +95,7 @@ async fn a_stored_snapshot_outweighs_entries_that_it_contradicts() {
     let mut machine = StateMachine::new(Arc::new(Nothing), snapshots);
     let refused = StorageHelper::new(&mut log, &mut machine).with_id(1).get_initial_state().await;
     assert!(refused.is_err(), "openraft starts from both: nothing needs to be dropped any more");
-    log.agree_with(last).await.expect("the log can be written");
+    log.reconcile_with_snapshot(last).await.expect("the log can be written");
     let state = StorageHelper::new(&mut log, &mut machine).with_id(1).get_initial_state().await;
     state.expect("openraft starts");
     assert_eq!(machine.applied_state().await.expect("it stands").0, Some(last));
@@ -109,7 +109,7 @@ async fn a_stored_snapshot_leaves_entries_that_follow_it() {
     let entries = (0..=5).map(|index| Entry::new_blank(log_id(1, 1, index)));
     log.blocking_append(entries).await.expect("entries are appended");
     for index in [3, 5, 9] {
-        log.agree_with(log_id(1, 1, index)).await.expect("the log can be read");
+        log.reconcile_with_snapshot(log_id(1, 1, index)).await.expect("the log can be read");
     }
     let state = log.get_log_state().await.expect("it is readable");
     assert_eq!(state.last_log_id, Some(log_id(1, 1, 5)));

@@ -16,14 +16,14 @@ const PREFIX: &str = "damaged-";
 const SPARE: &str = "spare-";
 
 /// Whether a damaged log was ever put aside here.
-pub(super) fn is_there(disk: &dyn Disk, dir: &Path) -> Result<bool, WalError> {
+pub(super) fn exists(disk: &dyn Disk, dir: &Path) -> Result<bool, WalError> {
     let names = disk.list(dir).map_err(WalError::io("list", dir))?;
     Ok(names.iter().any(|name| name.starts_with(PREFIX)))
 }
 
 /// Gives every file of the log another name. Bytes are not touched. Who is cut off in the midst finds a damaged log again,
 /// or none.
-pub(super) fn put(disk: &dyn Disk, dir: &Path) -> Result<(), WalError> {
+pub(super) fn move_files(disk: &dyn Disk, dir: &Path) -> Result<(), WalError> {
     let names = disk.list(dir).map_err(WalError::io("list", dir))?;
     // An empty log begins with segment 1 again, and a spare file may have been segment 1 before: its old batches would
     // be taken for new ones.
@@ -37,8 +37,8 @@ pub(super) fn put(disk: &dyn Disk, dir: &Path) -> Result<(), WalError> {
         .unwrap_or(u32::MAX);
     let put = |name: &str| {
         let path = dir.join(name);
-        let aside = dir.join(format!("{PREFIX}{number}-{name}"));
-        disk.rename(&path, &aside).map_err(WalError::io("rename", &path))
+        let quarantine = dir.join(format!("{PREFIX}{number}-{name}"));
+        disk.rename(&path, &quarantine).map_err(WalError::io("rename", &path))
     };
     names.iter().filter(|name| name.starts_with("seg-")).try_for_each(|name| put(name))?;
     disk.sync_dir(dir).map_err(WalError::io("flush", dir))?;

@@ -5,7 +5,9 @@
 //! not do is wait for a disk that takes long, because others want to hear from it. So the log's own thread looks on. While a turn
 //! hangs it runs what the host runs, and then, as after many slow turns, it does them itself for a while.
 
-use super::limits::{ALONE_FOR, MARK_AFTER, QUICK_TURN, SLOW_TURNS, STUCK_LOOKS};
+use super::limits::{
+    MARK_AFTER, MAX_SLOW_FLUSHES, MAX_STALLED_CHECKS, SLOW_FLUSH_THRESHOLD, TAKEOVER_PERIOD,
+};
 use super::shared::Shared;
 use super::writer::Writer;
 use parking_lot::Mutex;
@@ -18,7 +20,7 @@ use tokio::runtime::Runtime;
 use tokio::sync::Notify;
 
 /// The log's writer, and whoever lets it work.
-pub(super) struct Turns {
+pub(super) struct Scheduler {
     shared: Arc<Shared>,
     /// `None` once the log has ended.
     writer: Mutex<Option<Writer>>,
@@ -30,7 +32,7 @@ pub(super) struct Turns {
     runtime: Mutex<Weak<Runtime>>,
 }
 
-impl Turns {
+impl Scheduler {
     pub(super) fn new(shared: Arc<Shared>, writer: Writer) -> Self {
         Self {
             shared,
@@ -43,7 +45,7 @@ impl Turns {
 
     /// Writes, flushes and tells what is queued. Returns whether there was anything. Does nothing
     /// while another turn goes on, not even in a callback of that turn.
-    pub(super) fn turn(&self) -> bool {
+    pub(super) fn flush_queued(&self) -> bool {
         let Some(mut writer) = self.writer.try_lock() else { return false };
         let Some(writer) = writer.as_mut() else { return false };
         self.steps.fetch_add(1, Ordering::SeqCst);
@@ -72,11 +74,11 @@ impl Turns {
     pub(super) fn run(&self) {
         loop {
             let state = self.shared.state.lock();
-            let (closing, lent) = (state.closing, state.lent);
+            let (closing, hosted) = (state.closing, state.hosted);
             drop(state);
-            match lent {
+            match hosted {
                 _ if closing => break,
-                true => self.look_on(),
+                true => self.watch_host(),
                 false => self.work(),
             }
         }
@@ -89,9 +91,9 @@ impl Turns {
     fn work(&self) {
         let since = Instant::now();
         loop {
-            while self.turn() {
-                if since.elapsed() > ALONE_FOR && self.runtime.lock().strong_count() > 0 {
-                    return self.lend(true);
+            while self.flush_queued() {
+                if since.elapsed() > TAKEOVER_PERIOD && self.runtime.lock().strong_count() > 0 {
+                    return self.set_hosted(true);
                 }
             }
             if self.is_quiet_after(Some(MARK_AFTER)) {
@@ -99,7 +101,7 @@ impl Turns {
                 self.is_quiet_after(None);
             }
             let state = self.shared.state.lock();
-            if state.closing || state.lent {
+            if state.closing || state.hosted {
                 return;
             }
         }
@@ -109,7 +111,7 @@ impl Turns {
     /// says whether nothing is queued.
     fn is_quiet_after(&self, at_most: Option<Duration>) -> bool {
         let mut state = self.shared.state.lock();
-        while state.queue.is_empty() && !state.closing && !state.lent {
+        while state.queue.is_empty() && !state.closing && !state.hosted {
             match at_most {
                 Some(at_most) if self.shared.wake.wait_for(&mut state, at_most).timed_out() => {
                     break;
@@ -122,14 +124,14 @@ impl Turns {
     }
 
     /// Sees to it that a host's turns go on, until the log closes or its own thread has to do them.
-    fn look_on(&self) {
+    fn watch_host(&self) {
         let (mut seen, mut stuck) = (u64::MAX, 0);
         loop {
             let mut state = self.shared.state.lock();
-            if state.lent && !state.closing {
+            if state.hosted && !state.closing {
                 self.shared.wake.wait_for(&mut state, MARK_AFTER);
             }
-            if !state.lent || state.closing {
+            if !state.hosted || state.closing {
                 return;
             }
             let steps = self.steps.load(Ordering::SeqCst);
@@ -139,30 +141,30 @@ impl Turns {
                 (seen, stuck) = (steps, 0);
             } else if is_idle {
                 self.mark();
-                self.rest(steps);
+                self.park(steps);
             } else {
                 stuck += 1;
-                if stuck == STUCK_LOOKS {
-                    self.lend(false);
-                    return self.stand_in();
+                if stuck == MAX_STALLED_CHECKS {
+                    self.set_hosted(false);
+                    return self.drive_host_runtime();
                 }
             }
         }
     }
 
     /// Waits until something is queued or was since this many steps.
-    fn rest(&self, steps: u64) {
+    fn park(&self, steps: u64) {
         let mut state = self.shared.state.lock();
         let is_new = || self.steps.load(Ordering::SeqCst) != steps;
-        while state.queue.is_empty() && !is_new() && state.lent && !state.closing {
-            state.rests = true;
+        while state.queue.is_empty() && !is_new() && state.hosted && !state.closing {
+            state.parked = true;
             self.shared.wake.wait(&mut state);
         }
-        state.rests = false;
+        state.parked = false;
     }
 
     /// Runs what the host runs for as long as its turn takes.
-    fn stand_in(&self) {
+    fn drive_host_runtime(&self) {
         let Some(runtime) = self.runtime.lock().upgrade() else { return };
         runtime.block_on(async {
             while !self.steps.load(Ordering::SeqCst).is_multiple_of(2) {
@@ -173,8 +175,8 @@ impl Turns {
     }
 
     /// Says who does the turns from now on: a host or the log's own thread.
-    fn lend(&self, lent: bool) {
-        self.shared.state.lock().lent = lent;
+    fn set_hosted(&self, hosted: bool) {
+        self.shared.state.lock().hosted = hosted;
         self.shared.wake.notify_one();
         self.shared.asked.notify_one();
     }
@@ -182,7 +184,7 @@ impl Turns {
     /// See [`Wal::host`](super::Wal::host).
     pub(super) fn host(&self, runtime: Arc<Runtime>, until: impl Future<Output = ()>) {
         *self.runtime.lock() = Arc::downgrade(&runtime);
-        self.lend(true);
+        self.set_hosted(true);
         let (mut until, mut slow) = (pin!(until), 0);
         let mut is_asked = || {
             runtime.block_on(async {
@@ -195,15 +197,15 @@ impl Turns {
         };
         while is_asked() {
             let began = Instant::now();
-            self.turn();
-            slow = if began.elapsed() > QUICK_TURN { slow + 1 } else { 0 };
-            if slow == SLOW_TURNS {
+            self.flush_queued();
+            slow = if began.elapsed() > SLOW_FLUSH_THRESHOLD { slow + 1 } else { 0 };
+            if slow == MAX_SLOW_FLUSHES {
                 slow = 0;
-                self.lend(false);
+                self.set_hosted(false);
             }
         }
         *self.runtime.lock() = Weak::new();
-        self.lend(false);
+        self.set_hosted(false);
         end(runtime);
     }
 
@@ -218,7 +220,7 @@ impl Turns {
 
     fn is_due(&self) -> bool {
         let state = self.shared.state.lock();
-        state.lent && !state.closing && !state.queue.is_empty()
+        state.hosted && !state.closing && !state.queue.is_empty()
     }
 }
 

@@ -10,8 +10,8 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use crate::codec;
-use crate::memory::Memory;
+use crate::group::recovery::RecoveryMarker;
+use crate::log::codec;
 use crate::mutant::{Mutant, planted};
 use crate::types::{Entry, EntryPayload, LogId, TypeConfig, Vote};
 use crate::wal::{FlushFailed, GroupId, Op, Wal};
@@ -25,14 +25,14 @@ pub(crate) mod slot {
     /// The last purged entry.
     pub(crate) const PURGED: u8 = 2;
     /// Whether the replica remembers all that it acknowledged: see `memory.rs`.
-    pub(crate) const MEMORY: u8 = 3;
+    pub(crate) const RECOVERY: u8 = 3;
 }
 
 /// Entries read for one replication request, in bytes.
 const MAX_READ_BYTES: usize = 8 << 20;
 
 /// Entries at the end of the log among which the last one of an earlier leader is looked for.
-const NEWEST: u64 = 64;
+const TAIL_SEARCH_ENTRIES: u64 = 64;
 
 /// The log of one group.
 #[derive(Clone)]
@@ -55,13 +55,13 @@ impl LogStore {
 
     /// Whether there was something that the replica does not remember.
     pub(crate) fn has_lost(&self) -> bool {
-        Memory::of(&self.wal, self.group).has_lost()
+        RecoveryMarker::of(&self.wal, self.group).has_lost()
     }
 
     /// Drops the entries of a deposed leader that a stored snapshot contradicts. Whoever stops after it
     /// stored a peer's snapshot and before it truncated its log has both, and openraft refuses to start
     /// from that.
-    pub(crate) async fn agree_with(&self, snapshot: LogId) -> io::Result<()> {
+    pub(crate) async fn reconcile_with_snapshot(&self, snapshot: LogId) -> io::Result<()> {
         let index = snapshot.index;
         let ours = self.read(index, index + 1, usize::MAX)?;
         if ours.first().is_some_and(|entry| entry.log_id != snapshot) {
@@ -87,7 +87,8 @@ impl LogStore {
     /// The newest entry of an earlier leader than this one, if it is among the newest [`NEWEST`].
     pub(crate) fn last_before(&self, vote: Vote) -> Option<LogId> {
         let (_, last) = self.wal.first_last(self.group)?;
-        let newest = self.read((last + 1).saturating_sub(NEWEST), last + 1, usize::MAX).ok()?;
+        let newest =
+            self.read((last + 1).saturating_sub(TAIL_SEARCH_ENTRIES), last + 1, usize::MAX).ok()?;
         let older = newest.iter().rev().find(|entry| entry.log_id.leader_id < vote.leader_id);
         older.map(|entry| entry.log_id)
     }

@@ -142,14 +142,14 @@ async fn a_leaders_first_entry_is_applied_when_all_before_it_is() {
     };
     let command = entry(1, EntryPayload::Normal(Payload::default()));
     machine.apply(command).now_or_never().expect("nobody waits for it").expect("it is taken over");
-    let applied = |standing: &Mutex<Standing>| standing.lock().applied.map(|id| id.index);
-    let standing = Arc::clone(&machine.standing);
-    assert_eq!(applied(&standing), Some(1));
+    let applied = |state: &Mutex<AppliedState>| state.lock().applied.map(|id| id.index);
+    let state = Arc::clone(&machine.state);
+    assert_eq!(applied(&state), Some(1));
 
     let mut first = Box::pin(machine.apply(entry(2, EntryPayload::Blank)));
     assert!(first.as_mut().now_or_never().is_none(), "the command before it is not applied");
-    assert_eq!(applied(&standing), Some(1));
+    assert_eq!(applied(&state), Some(1));
     slow.0.notify_one();
     first.await.expect("it is applied");
-    assert_eq!(applied(&standing), Some(2));
+    assert_eq!(applied(&state), Some(2));
 }

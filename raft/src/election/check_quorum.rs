@@ -10,32 +10,29 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use crate::group::Replica;
+use crate::group::shard_log::ShardLog as _;
 use crate::machine::Machine;
-use crate::shard_log::ShardLog as _;
 
 /// A leader is unconfirmed for so many of the longest election timeouts before it falls silent: a stall of
 /// a disk or of a machine is shorter.
-const PATIENCE: u32 = 4;
+const QUORUM_LOSS_TIMEOUTS: u32 = 4;
 
 /// Looks after a replica until it stops. `election_timeout`: the longest.
-pub(crate) async fn keep_silent_without_quorum<M: Machine>(
-    replica: Replica<M>,
-    election_timeout: Duration,
-) {
+pub(crate) async fn check_quorum<M: Machine>(replica: Replica<M>, election_timeout: Duration) {
     let mut unconfirmed_since = None;
     let mut silent = false;
     while !replica.has_stopped() {
         let leadership = replica.leadership();
         let unheard = leadership.leads && !leadership.confirmed;
         unconfirmed_since = unheard.then(|| unconfirmed_since.unwrap_or_else(Instant::now));
-        let too_long = |since: Instant| since.elapsed() >= election_timeout * PATIENCE;
+        let too_long = |since: Instant| since.elapsed() >= election_timeout * QUORUM_LOSS_TIMEOUTS;
         let now_silent = unconfirmed_since.is_some_and(too_long);
         if now_silent != silent {
             silent = now_silent;
             if silent {
                 warn!(shard = replica.group(), "no quorum is heard: this leader falls silent");
             }
-            replica.speak(!silent);
+            replica.set_sending_heartbeats(!silent);
         }
         tokio::time::sleep(election_timeout).await;
     }

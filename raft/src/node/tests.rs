@@ -11,7 +11,7 @@ use super::*;
 use crate::config::tests::alone;
 use crate::disk::{Fault, MemDisk, PowerCut, RealDisk};
 use crate::machine::tests::Number;
-use crate::network::client_tests::Away;
+use crate::network::client_tests::OfflineTransport;
 use crate::snapshot::tests::{damage_below_sleds_start, write_large};
 use crate::types::{Entry, EntryPayload, Vote, log_id};
 use crate::wal::Op;
@@ -33,14 +33,15 @@ fn config(dir: &Path) -> RaftConfig {
 /// The other one remembers everything.
 fn open(dir: &Path) -> RaftNode<Number> {
     let whole = pb::RecallResponse { whole: true, term: 1, last_index: 20, ..Default::default() };
-    let other = Arc::new(Away { remembers: Some(whole), ..Away::default() });
+    let other =
+        Arc::new(OfflineTransport { remembers: Some(whole), ..OfflineTransport::default() });
     let opened = RaftNode::open(config(dir), Arc::new(RealDisk::new()), other);
     opened.expect("the node opens").0
 }
 
 /// It did not start, whatever the operator did, until the store was taken away.
 #[tokio::test]
-async fn damage_in_the_snapshots_costs_a_node_its_vote_and_not_its_start() {
+async fn a_node_with_damaged_snapshots_starts_without_voting() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
     let node = open(dir.path());
     let purged = codec::encode_log_id(log_id(1, 1, 10));
@@ -49,7 +50,7 @@ async fn damage_in_the_snapshots_costs_a_node_its_vote_and_not_its_start() {
         (1, vec![]),
     ] {
         write_large(&node.snapshots(shard));
-        let whole = Op::Meta { slot: slot::MEMORY, data: b"whole".as_slice().into() };
+        let whole = Op::Meta { slot: slot::RECOVERY, data: b"whole".as_slice().into() };
         let written = node.wal().submit_wait(shard, [vec![whole], ops].concat());
         written.expect("the log is written");
     }
@@ -75,7 +76,7 @@ async fn a_shard_without_other_replicas_does_not_start_without_what_it_had() {
     let (disk, trees) = (MemDisk::new(), MemSnapshots::new());
     let open = || {
         let config = RaftConfig { shards: 2, ..alone(Path::new("/node")) };
-        let (disk, away) = (Arc::new(disk.clone()), Arc::new(Away::default()));
+        let (disk, away) = (Arc::new(disk.clone()), Arc::new(OfflineTransport::default()));
         let opened = RaftNode::open_simulated(config, disk, away, trees.clone());
         opened.expect("the node opens").0
     };
@@ -99,11 +100,11 @@ async fn a_shard_without_other_replicas_does_not_start_without_what_it_had() {
 
 /// It helped to elect another leader while its own answered from memory.
 #[tokio::test(start_paused = true)]
-async fn who_may_have_confirmed_a_leader_votes_for_nobody_until_its_lease_is_over() {
+async fn a_restarted_replica_does_not_vote_until_the_lease_expires() {
     let disk = MemDisk::new();
     let node = open_on(&disk);
     let data = codec::encode_vote(&Vote::new_committed(3, 2));
-    let whole = Op::Meta { slot: slot::MEMORY, data: b"whole".as_slice().into() };
+    let whole = Op::Meta { slot: slot::RECOVERY, data: b"whole".as_slice().into() };
     let written = node.wal.submit_wait(0, vec![whole, Op::Meta { slot: slot::VOTE, data }]);
     written.expect("the log is written");
     node.close();
@@ -147,7 +148,7 @@ async fn a_node_whose_log_was_damaged_does_not_take_its_shards_for_new_ones() {
 
     let disk = MemDisk::new();
     let wal = open_on(&disk).wal;
-    let whole = Op::Meta { slot: slot::MEMORY, data: b"whole".as_slice().into() };
+    let whole = Op::Meta { slot: slot::RECOVERY, data: b"whole".as_slice().into() };
     wal.submit_wait(0, vec![whole, entry(0, 0), entry(1, 100)]).expect("the log is written");
     wal.close();
     disk.damage(Path::new("/node/wal/seg-0000000000000001.wal"), |bytes| bytes[1_100] ^= 1);
@@ -160,7 +161,7 @@ async fn a_node_whose_log_was_damaged_does_not_take_its_shards_for_new_ones() {
 /// A node with small segments, which continues whatever the disk has.
 fn open_on(disk: &MemDisk) -> RaftNode<Number> {
     let config = RaftConfig { wal_segment_bytes: 4_096, ..config(Path::new("/node")) };
-    let (disk, away) = (Arc::new(disk.clone()), Arc::new(Away::default()));
+    let (disk, away) = (Arc::new(disk.clone()), Arc::new(OfflineTransport::default()));
     let opened = RaftNode::open_simulated(config, disk, away, MemSnapshots::new());
     opened.expect("the node opens").0
 }

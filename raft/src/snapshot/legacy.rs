@@ -9,14 +9,14 @@ const PART_BYTES: usize = 6 << 10;
 const COUNT_BYTES: usize = 4;
 
 /// What earlier versions have left of a shard.
-pub(super) struct Left {
+pub(super) struct LegacyRecords {
     /// Records, by their keys.
     single: Option<Map>,
     /// Their further parts.
     parts: Option<Map>,
 }
 
-impl Left {
+impl LegacyRecords {
     pub(super) fn of(db: &Db, group: u32) -> sled::Result<Self> {
         let find = |name: String| -> sled::Result<Option<Map>> {
             if !db.has_map(&name) {
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn what_earlier_versions_kept_is_there_and_stays() {
+    fn legacy_records_are_migrated() {
         let (trees, disk) = (MemSnapshots::new(), MemDisk::new());
         let open = || tests::store(&trees, &disk).shard(1, |_| true).unwrap();
         let long = "+".repeat(20_000);
@@ -122,7 +122,7 @@ mod tests {
                     tests::records(&open().current().unwrap()),
                     tests::pairs(&[("a", "1"), ("b", &long), ("c", &long)])
                 );
-                assert!(Left::of(&Db::Memory(trees.clone()), 1).unwrap().is_empty());
+                assert!(LegacyRecords::of(&Db::Memory(trees.clone()), 1).unwrap().is_empty());
             }
         }
     }

@@ -20,11 +20,11 @@ use crate::types::{AppendRequest, LogId, Vote};
 const MAX_WAIT: Duration = Duration::from_millis(5);
 
 /// While entries follow each other a follower hears what is committed at most so often.
-const PACE: Duration = Duration::from_millis(2);
+const COMMIT_INTERVAL: Duration = Duration::from_millis(2);
 
 /// What a session has sent, and what waits in it.
 #[derive(Debug)]
-pub(super) struct Riding {
+pub(super) struct CommitPiggyback {
     wait: Duration,
     /// In which leadership, and what the follower has after that.
     sent: Option<(Vote, Option<LogId>)>,
@@ -34,7 +34,7 @@ pub(super) struct Riding {
     told: Option<(Option<LogId>, Instant)>,
 }
 
-impl Riding {
+impl CommitPiggyback {
     /// Nothing is sent yet. No request waits longer than this.
     pub(super) fn new(at_most: Duration) -> Self {
         Self { wait: MAX_WAIT.min(at_most), sent: None, held: None, told: None }
@@ -52,7 +52,9 @@ impl Riding {
             return None;
         }
         match self.told {
-            Some((commit, at)) if !request.entries.is_empty() && Instant::now() < at + PACE => {
+            Some((commit, at))
+                if !request.entries.is_empty() && Instant::now() < at + COMMIT_INTERVAL =>
+            {
                 request.leader_commit = commit;
             }
             _ => self.told = Some((request.leader_commit, Instant::now())),
@@ -88,42 +90,44 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_what_says_nothing_but_what_is_committed_waits() {
-        let (mut riding, vote) = (Riding::new(Duration::MAX), Vote::new_committed(1, 1));
-        assert!(riding.pass(request(vote, 4, 0, 4)).is_some(), "it asks whether 4 is there");
-        assert!(riding.pass(request(vote, 4, 2, 4)).is_some());
-        assert!(riding.pass(request(vote, 6, 0, 5)).is_none());
-        let until = riding.until().expect("it waits");
+    async fn only_commit_only_requests_are_delayed() {
+        let (mut piggyback, vote) =
+            (CommitPiggyback::new(Duration::MAX), Vote::new_committed(1, 1));
+        assert!(piggyback.pass(request(vote, 4, 0, 4)).is_some(), "it asks whether 4 is there");
+        assert!(piggyback.pass(request(vote, 4, 2, 4)).is_some());
+        assert!(piggyback.pass(request(vote, 6, 0, 5)).is_none());
+        let until = piggyback.until().expect("it waits");
         tokio::time::advance(MAX_WAIT / 2).await;
-        assert!(riding.pass(request(vote, 6, 0, 6)).is_none());
-        assert_eq!(riding.until(), Some(until), "no longer than the first");
-        assert!(riding.pass(request(vote, 6, 1, 6)).is_some());
-        assert_eq!(riding.until(), None, "it rode");
-        assert!(riding.pass(request(vote, 3, 0, 6)).is_some(), "it asks for something else");
-        assert!(riding.pass(request(Vote::new_committed(2, 1), 3, 0, 6)).is_some());
-        assert!(riding.pass(request(Vote::new_committed(2, 1), 3, 0, 7)).is_none());
-        let held = riding.take().and_then(|held| held.leader_commit);
-        assert_eq!((held, riding.until()), (Some(log_id(1, 1, 7)), None));
-        assert_eq!(Riding::new(MAX_WAIT / 2).wait, MAX_WAIT / 2);
+        assert!(piggyback.pass(request(vote, 6, 0, 6)).is_none());
+        assert_eq!(piggyback.until(), Some(until), "no longer than the first");
+        assert!(piggyback.pass(request(vote, 6, 1, 6)).is_some());
+        assert_eq!(piggyback.until(), None, "it rode");
+        assert!(piggyback.pass(request(vote, 3, 0, 6)).is_some(), "it asks for something else");
+        assert!(piggyback.pass(request(Vote::new_committed(2, 1), 3, 0, 6)).is_some());
+        assert!(piggyback.pass(request(Vote::new_committed(2, 1), 3, 0, 7)).is_none());
+        let held = piggyback.take().and_then(|held| held.leader_commit);
+        assert_eq!((held, piggyback.until()), (Some(log_id(1, 1, 7)), None));
+        assert_eq!(CommitPiggyback::new(MAX_WAIT / 2).wait, MAX_WAIT / 2);
     }
 
     #[tokio::test(start_paused = true)]
     async fn entries_that_follow_closely_do_not_all_say_what_is_committed() {
-        let (mut riding, vote) = (Riding::new(Duration::MAX), Vote::new_committed(1, 1));
+        let (mut piggyback, vote) =
+            (CommitPiggyback::new(Duration::MAX), Vote::new_committed(1, 1));
         let mut told = |prev, entries, commit| {
-            let passed = riding.pass(request(vote, prev, entries, commit));
+            let passed = piggyback.pass(request(vote, prev, entries, commit));
             passed.and_then(|passed| passed.leader_commit).map(|id| id.index)
         };
         assert_eq!(told(4, 1, 4), Some(4));
         assert_eq!(told(5, 1, 5), Some(4), "it heard of 4 just now");
         assert_eq!(told(6, 0, 6), None, "it waits");
-        tokio::time::advance(PACE).await;
+        tokio::time::advance(COMMIT_INTERVAL).await;
         assert_eq!(told(6, 1, 6), Some(6));
         assert_eq!(told(7, 1, 7), Some(6));
         assert_eq!(told(8, 0, 8), None);
-        let held = riding.take().and_then(|held| held.leader_commit);
+        let held = piggyback.take().and_then(|held| held.leader_commit);
         assert_eq!(held, Some(log_id(1, 1, 8)), "the last one is told when it has waited");
-        let next = riding.pass(request(vote, 8, 1, 9)).and_then(|passed| passed.leader_commit);
+        let next = piggyback.pass(request(vote, 8, 1, 9)).and_then(|passed| passed.leader_commit);
         assert_eq!(next, Some(log_id(1, 1, 8)));
     }
 }

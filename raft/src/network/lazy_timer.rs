@@ -10,11 +10,11 @@ use tokio::time::{Instant, Sleep};
 
 /// Goes off at one moment after the other, none of which is before an earlier one.
 #[derive(Debug, Default)]
-pub(super) struct Alarm {
+pub(super) struct LazyTimer {
     set: Option<Pin<Box<Sleep>>>,
 }
 
-impl Alarm {
+impl LazyTimer {
     /// Until a moment, or for ever.
     pub(super) async fn until(&mut self, moment: Option<Instant>) {
         let Some(moment) = moment else { return std::future::pending().await };
@@ -34,18 +34,18 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_timer_that_is_set_goes_on() {
-        let (mut alarm, start) = (Alarm::default(), Instant::now());
+        let (mut timer, start) = (LazyTimer::default(), Instant::now());
         let at = |ms| Some(start + Duration::from_millis(ms));
         let ms = Duration::from_millis;
-        tokio::time::timeout(ms(2), alarm.until(at(5))).await.expect_err("it is too early");
-        let first = alarm.set.as_ref().map(|set| set.deadline());
+        tokio::time::timeout(ms(2), timer.until(at(5))).await.expect_err("it is too early");
+        let first = timer.set.as_ref().map(|set| set.deadline());
         assert_eq!(first, at(5));
-        tokio::time::timeout(ms(1), alarm.until(at(7))).await.expect_err("it is too early");
-        assert_eq!(alarm.set.as_ref().map(|set| set.deadline()), first);
-        tokio::time::timeout(ms(10), alarm.until(None)).await.expect_err("nothing is waited for");
-        alarm.until(at(14)).await;
+        tokio::time::timeout(ms(1), timer.until(at(7))).await.expect_err("it is too early");
+        assert_eq!(timer.set.as_ref().map(|set| set.deadline()), first);
+        tokio::time::timeout(ms(10), timer.until(None)).await.expect_err("nothing is waited for");
+        timer.until(at(14)).await;
         assert_eq!(Some(Instant::now()), at(14));
-        alarm.until(at(14)).await;
+        timer.until(at(14)).await;
         assert_eq!(Some(Instant::now()), at(14), "it is past");
     }
 }

@@ -1,6 +1,6 @@
 //! What the log does when nothing goes wrong.
 
-use crate::model::{DIR, Model, Told, entry, files, meta, open, small};
+use crate::model::{Completions, DIR, Model, entry, files, meta, open, small};
 use bytes::Bytes;
 use seatgrid_raft::disk::{Disk, MemDisk};
 use seatgrid_raft::wal::{Drive, FlushFailed, Op, Options, Refusal, Wal, WalError};
@@ -50,7 +50,7 @@ fn a_log_that_is_opened_again_counts_on_from_where_it_ended() {
 fn what_is_queued_is_readable_before_it_is_durable() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
-    let told = Told::default();
+    let told = Completions::default();
     wal.submit(1, vec![entry(0, b"a"), meta(1, b"m")], told.done(0));
     assert_eq!(wal.entries(1, 0..1, 99).unwrap(), [(0, Bytes::from_static(b"a"))]);
     assert_eq!(wal.meta(1, 1).unwrap(), "m");
@@ -67,7 +67,7 @@ fn one_flush_serves_everything_that_is_queued() {
     let options = Options { segment_bytes: 1 << 20, ..small() };
     let (wal, _) = open(&disk, options).unwrap();
     let flushes = wal.stats().flushes;
-    let told = Told::default();
+    let told = Completions::default();
     for name in 0..100 {
         wal.submit(name as u32 % 7, vec![meta(0, b"m")], told.done(name));
     }
@@ -82,7 +82,7 @@ fn one_flush_serves_everything_that_is_queued() {
 fn a_refused_submit_changes_nothing_and_is_told_in_order() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
-    let told = Told::default();
+    let told = Completions::default();
     wal.submit(1, vec![entry(1, b"a")], told.done(0));
     wal.submit(1, vec![entry(2, b"b"), entry(4, b"gap")], told.done(1));
     wal.submit(1, vec![entry(2, &[0; 4096])], told.done(2));
@@ -123,7 +123,7 @@ fn the_largest_record_fits_beside_the_largest_checkpoint() {
 fn a_queue_that_is_full_refuses_more() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, Options { max_queued_bytes: 1000, ..small() }).unwrap();
-    let told = Told::default();
+    let told = Completions::default();
     wal.submit(1, vec![entry(0, &[0; 900])], told.done(0));
     wal.submit(1, vec![entry(1, &[0; 900])], told.done(1));
     while wal.step() {}
@@ -138,7 +138,7 @@ fn a_removed_group_is_gone_and_may_begin_anew() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
     wal.submit_wait(1, vec![entry(1, b"old"), meta(0, b"old")]).unwrap();
-    let told = Told::default();
+    let told = Completions::default();
     wal.remove_group(1, told.done(0));
     wal.submit(1, vec![entry(0, b"new")], told.done(1));
     while wal.step() {}
@@ -204,7 +204,7 @@ fn a_closed_log_refuses_and_a_clone_of_it_too() {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
     let clone = wal.clone();
-    let told = Told::default();
+    let told = Completions::default();
     clone.submit(1, vec![entry(0, b"queued before")], told.done(0));
     wal.close();
     assert_eq!(told.acknowledged(), 1);

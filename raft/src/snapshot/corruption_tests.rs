@@ -29,7 +29,7 @@ type Records = Vec<Item>;
 
 /// What is found where something was damaged.
 #[derive(Debug, PartialEq, Eq)]
-enum Found {
+enum ScanResult {
     Newest,
     Before,
     /// The replica is rebuilt from its peers.
@@ -61,7 +61,7 @@ impl Sample {
     }
 
     /// Looks at a store in which one item is another one, or missing.
-    fn check(&self, at: usize, item: Option<Stored>, what: &str) -> Found {
+    fn check(&self, at: usize, item: Option<Stored>, what: &str) -> ScanResult {
         let (trees, disk) = (MemSnapshots::new(), MemDisk::new());
         let others = self.items.iter().enumerate().filter(|(n, _)| *n != at).map(|(_, item)| item);
         for (name, key, value) in others.chain(&item) {
@@ -75,12 +75,12 @@ impl Sample {
         let shard = shard_of(&trees, &disk);
         let Some(view) = shard.current() else {
             assert!(shard.lost(), "{what}: nothing is there, and nothing is told");
-            return Found::Lost;
+            return ScanResult::Lost;
         };
         let found = records(&view);
         let (index, expected, outcome) = match view.generation() {
-            2 => (20, &self.newest, Found::Newest),
-            1 => (10, &self.before, Found::Before),
+            2 => (20, &self.newest, ScanResult::Newest),
+            1 => (10, &self.before, ScanResult::Before),
             other => panic!("{what}: generation {other}"),
         };
         assert_eq!(found, *expected, "{what}");
@@ -170,7 +170,7 @@ fn every_bit_flipped_leaves_a_generation_as_it_was_written_or_none() {
             }
             let what = format!("{name}, item {at}, bit {bit}");
             let found = sample.check(at, Some((name.clone(), key, value)), &what);
-            let unnoticed = found == Found::Newest;
+            let unnoticed = found == ScanResult::Newest;
             assert!(!unnoticed || !is_needed(&sample.items[at], bit / 8), "{what}: used unnoticed");
             counted[found as usize] += sweep::stride();
         }

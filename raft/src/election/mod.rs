@@ -1,0 +1,7 @@
+//! Election and heartbeat policies layered on top of openraft.
+
+pub(crate) mod check_quorum;
+pub(crate) mod fast_failover;
+pub(crate) mod heartbeat_ticker;
+pub(crate) mod startup_lease;
+pub(crate) mod successor;

@@ -1,0 +1,6 @@
+//! The Raft log of one group: its record encodings and its storage on the shared WAL.
+
+pub(crate) mod codec;
+pub(crate) mod store;
+#[cfg(test)]
+mod tests;
