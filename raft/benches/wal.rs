@@ -1,8 +1,7 @@
-//! How fast the log is on the disk of this machine, in a temporary directory (`TMPDIR` chooses the
-//! disk).
+//! WAL benchmarks in a temporary directory; `TMPDIR` selects the disk.
 //!
-//! `flush` is the floor: what the disk takes for one small write with its flush. `append` waits for
-//! each batch; `append_ahead` keeps batches queued, as a node under load does.
+//! `flush` is the baseline of one small write and fsync. `append` waits for each batch.
+//! `append_ahead` keeps batches queued, like a node under load.
 
 use bytes::Bytes;
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
@@ -20,7 +19,7 @@ const ENTRY_BYTES: usize = 128;
 /// Batches that are in flight in `append_ahead`.
 const AHEAD: usize = 32;
 
-/// Entries that stay behind when the log is purged.
+/// Entries kept by a purge.
 const KEEP: u64 = 20_000;
 
 /// A log with one group that only ever grows at one end and is purged at the other.
@@ -148,7 +147,7 @@ fn reopen(c: &mut Criterion) {
     let mut group = c.benchmark_group("reopen");
     group.sample_size(10).throughput(Throughput::Elements(1_000_000));
     group.bench_function("million_entries", |b| {
-        // What it says itself, without the time that closing it takes.
+        // Use the reported duration, which excludes closing.
         b.iter_custom(|times| {
             let opening = |_| open().expect("the log opens").1.duration;
             (0..times).map(opening).sum()

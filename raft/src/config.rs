@@ -1,4 +1,4 @@
-//! Settings of the log and of Raft.
+//! Raft and WAL settings.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -6,49 +6,48 @@ use std::time::Duration;
 
 use crate::mutant::{Mutant, planted};
 
-/// Entries that a follower is sent in one request, at most.
+/// Maximum entries per AppendEntries request.
 pub(crate) const MAX_REQUEST_ENTRIES: u64 = 64;
 
-/// What a node's log needs to know.
+/// Raft and storage configuration of one node.
 #[derive(Clone, Debug)]
 pub struct RaftConfig {
-    /// The cluster; messages of another one are refused.
+    /// Cluster id. Messages from other clusters are rejected.
     pub cluster_id: String,
-    /// This node.
+    /// This node's id.
     pub node_id: u64,
-    /// Where the other nodes are reached.
+    /// Addresses of the other nodes, by id.
     pub peers: BTreeMap<u64, String>,
-    /// Shards of the node. Their numbers begin with 0.
+    /// Number of shards. Shard ids start at 0.
     pub shards: u32,
     /// Directory of the write-ahead log and the snapshots.
     pub data_dir: PathBuf,
-    /// A leader speaks at least so often.
+    /// Heartbeat interval.
     pub heartbeat: Duration,
-    /// A follower that hears nothing for a random time between these two stands for election.
+    /// Lower bound of the randomized election timeout.
     pub election_timeout_min: Duration,
-    /// See [`RaftConfig::election_timeout_min`]. [`RaftConfig::lease`] follows from it.
+    /// Upper bound of the randomized election timeout. Determines [`RaftConfig::lease`].
     pub election_timeout_max: Duration,
     /// Size of a segment of the write-ahead log, in bytes.
     pub wal_segment_bytes: u32,
     /// Log entries kept in memory for lagging replicas, in bytes.
     pub wal_cache_bytes: usize,
-    /// Segments kept for reuse when nothing depends on them any more. As many as a snapshot sets free, and one more or two:
-    /// to remove a file and to fill a new one holds up flushes.
+    /// Freed segments kept for reuse. Use one or two more than a snapshot frees, because deleting a
+    /// file and zero-filling a new one delays fsync.
     pub wal_spare_segments: usize,
 }
 
 impl RaftConfig {
-    /// How long a leader may answer from memory after a quorum acknowledged it. Shorter than the time
-    /// in which followers refuse to vote, so that clocks may run at rates a tenth apart.
+    /// How long a leader may serve local reads after a quorum acknowledged it. Shorter than the
+    /// period in which followers refuse to vote, which tolerates 10% clock drift.
     #[must_use]
     pub fn lease(&self) -> Duration {
         (self.election_timeout_max * 9 / 10) - self.ack_reuse_window()
     }
 
-    /// How long a new leader takes what a follower answered to stand for what it is asked next. openraft
-    /// counts each as a sign that the follower hears the leader at the time of the question: the lease is
-    /// so much shorter. Long enough for the rounds of a search on a machine that stalls, short beside the
-    /// lease.
+    /// How long a follower's acknowledgement may be reused for later requests. openraft treats each
+    /// reuse as fresh contact, so the lease is shortened by this amount. Long enough for a match
+    /// index search on a stalling machine, but short relative to the lease.
     pub(crate) fn ack_reuse_window(&self) -> Duration {
         (self.election_timeout_max / 5).min(Duration::from_millis(25))
     }
@@ -66,11 +65,11 @@ impl RaftConfig {
             install_snapshot_timeout: 60_000,
             enable_elect: may_elect,
             enable_pre_vote: Some(true),
-            // An entry may be committed on the followers before the leader has it on its own disk. A
-            // leader that came back in the same term without it would put another in its place, and
-            // would answer from a state that has not yet got what its log has.
+            // Followers can commit an entry before the leader has synced it. A leader that resumed
+            // its term without that entry would overwrite it. It would also serve reads before
+            // applying its whole log.
             enable_leader_restore: Some(planted(Mutant::LeadsOnAfterARestart)),
-            // A replica that lost its log is rebuilt; `memory.rs` says why that is safe.
+            // A replica that lost its log is rebuilt; `group::recovery` explains why that is safe.
             allow_log_reversion: Some(true),
             ..openraft::Config::default()
         }
@@ -84,7 +83,7 @@ pub(crate) mod tests {
     use super::*;
     use crate::wal::DEFAULT_SPARE_SEGMENTS;
 
-    /// The only node of its cluster, with one shard.
+    /// A single-node, single-shard configuration.
     pub(crate) fn alone(dir: &Path) -> RaftConfig {
         RaftConfig {
             cluster_id: "cluster".to_owned(),
@@ -115,8 +114,8 @@ pub(crate) mod tests {
     fn a_lease_ends_before_followers_vote_whatever_the_timeouts() {
         for ms in [10, 60, 124, 125, 126, 300, 1_000, 60_000] {
             let config = config(Duration::from_millis(ms));
-            // A follower refuses to vote for as long after it was heard; what it said may be older by
-            // as much as it is shared, and its clock a tenth faster.
+            // A follower refuses votes for the maximum election timeout. Its acknowledgement may be
+            // stale by the reuse window, and its clock may run 10% fast.
             let heard = config.election_timeout_max - config.ack_reuse_window();
             assert!(config.lease() + config.election_timeout_max / 10 <= heard, "{ms} ms");
             assert!(config.lease() >= config.election_timeout_max / 2, "{ms} ms: hardly a lease");

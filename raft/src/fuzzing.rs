@@ -1,4 +1,4 @@
-//! Doors to this crate's private decoders. They are there for the fuzz targets alone.
+//! Exposes private decoders to the fuzz targets.
 
 use bytes::Bytes;
 
@@ -13,31 +13,31 @@ fn again<T>(read: Result<T, CodecError>, write: impl FnOnce(T) -> Bytes) -> Opti
     read.ok().map(write)
 }
 
-/// Reads a log entry and writes it again.
+/// Decodes and re-encodes a log entry.
 #[must_use]
 pub fn entry(index: u64, bytes: &Bytes) -> Option<Bytes> {
     again(codec::decode_entry(index, bytes), |entry| codec::encode_entry(&entry))
 }
 
-/// Reads a vote and writes it again.
+/// Decodes and re-encodes a vote.
 #[must_use]
 pub fn vote(bytes: &[u8]) -> Option<Bytes> {
     again(codec::decode_vote(bytes), |vote| codec::encode_vote(&vote))
 }
 
-/// Reads a log id and writes it again.
+/// Decodes and re-encodes a log id.
 #[must_use]
 pub fn log_id_again(bytes: &[u8]) -> Option<Bytes> {
     again(codec::decode_log_id(bytes), codec::encode_log_id)
 }
 
-/// Reads a membership and writes it again.
+/// Decodes and re-encodes a membership.
 #[must_use]
 pub fn membership(bytes: &[u8]) -> Option<Bytes> {
     again(codec::decode_membership(bytes), |membership| codec::encode_membership(&membership))
 }
 
-/// Records of Raft as they are written: entries of every kind, a vote, a log id and a membership.
+/// Encoded samples: an entry of each kind, a vote, a log id and a membership.
 #[must_use]
 pub fn samples() -> Vec<Bytes> {
     let at = log_id(3, 2, 9);

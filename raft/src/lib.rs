@@ -1,9 +1,9 @@
-//! Seatgrid's memory: many Raft groups on one node, one write-ahead log, one snapshot store.
+//! Multi-Raft for Seatgrid: the groups of a node share one write-ahead log and one snapshot store.
 //!
-//! This crate carries opaque bytes and knows nothing of seats. A [`machine::Machine`] is what a shard
-//! replicates; a [`group::Replica`] is one replica of it, seen by others as a [`ShardLog`]. Consensus is openraft's;
-//! the log on disk ([`wal`]), the snapshots ([`snapshot`]) and the network between replicas
-//! ([`network`]) are ours. Disk and network stand behind traits, so that a simulator can replace them.
+//! Payloads are opaque bytes. Each shard replicates a [`Machine`]; a [`Replica`] is its local
+//! member and implements [`ShardLog`]. openraft provides consensus. This crate adds log storage
+//! ([`wal`]), snapshots ([`snapshot`]) and the peer transport ([`network`]). Disk and network are
+//! traits, so that a simulator can replace them.
 
 #![warn(missing_docs)]
 

@@ -1,4 +1,4 @@
-//! The types that openraft is used with. Nothing outside this crate names openraft.
+//! openraft's type configuration. No other crate refers to openraft.
 
 use std::fmt;
 
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::wal::GroupId;
 
-/// Opaque payloads in, nothing out: the machine answers its callers itself.
+/// Requests are opaque and responses are empty, because the machine replies to clients itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TypeConfig;
 
@@ -48,23 +48,23 @@ pub(crate) type AppendRequest = openraft::raft::AppendEntriesRequest<TypeConfig>
 pub(crate) type AppendResult = openraft::raft::StreamAppendResult<TypeConfig>;
 pub(crate) type WriteResult = ClientWriteResult<TypeConfig>;
 
-/// What a machine proposed: bytes that this crate never looks into.
+/// Opaque proposal bytes.
 ///
-/// One that was read stays with the header of its entry before it: nobody copies it to write it again.
+/// A decoded payload keeps its entry header, so that it can be encoded again without a copy.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Payload {
     entry: Bytes,
-    /// Where it begins in the entry; there is none before it where it has not been written yet.
+    /// Offset of the payload in `entry`; 0 for a new proposal.
     begins: usize,
 }
 
 impl Payload {
-    /// That of an entry, behind a header of so many bytes.
+    /// The payload that follows `header` bytes in an encoded entry.
     pub(crate) fn of_entry(entry: Bytes, header: usize) -> Self {
         Self { entry, begins: header }
     }
 
-    /// The entry with this header, if it was read with it.
+    /// The encoded entry, if the payload was decoded with this exact header.
     pub(crate) fn entry_with(&self, header: &[u8]) -> Option<&Bytes> {
         let was_read = self.begins == header.len() && self.entry.starts_with(header);
         was_read.then_some(&self.entry)

@@ -1,44 +1,43 @@
-//! Faults that a disk in memory can be told to have.
+//! Fault injection for the in-memory disk.
 
 use super::mem::MemDisk;
 
-/// One fault, counted from the moment it is armed: `after: 0` strikes the next operation of its
-/// kind.
+/// An injected fault. `after: 0` affects the next operation of its kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     /// A write fails and writes nothing.
     FailWrite {
-        /// Writes that succeed before.
+        /// Writes that succeed first.
         after: u64,
     },
-    /// A write fails when part of it is written.
+    /// A write fails after writing a prefix.
     ShortWrite {
-        /// Writes that succeed before.
+        /// Writes that succeed first.
         after: u64,
         /// Bytes that are written.
         keep: usize,
     },
-    /// A sync fails. As on Linux, what was to be flushed stays readable, counts as clean, and is
-    /// gone after a power cut: a second sync succeeds and saves nothing.
+    /// A sync fails. As on Linux, the dirty pages stay readable and are marked clean, so a second
+    /// sync succeeds but a power cut still loses them.
     FailSync {
-        /// Syncs that succeed before.
+        /// Syncs that succeed first.
         after: u64,
     },
-    /// The next write panics: a defect, rather than a fault of the disk.
+    /// The next write panics, simulating a bug.
     PanicInWrite,
     /// A read fails.
     FailRead {
-        /// Reads that succeed before.
+        /// Reads that succeed first.
         after: u64,
     },
-    /// The power goes: this operation and every later one does nothing and fails.
+    /// Power is lost: this operation and all later ones fail without effect.
     PowerOff {
-        /// Operations that change the disk (writes, syncs, names) which succeed before.
+        /// Writes, syncs and directory changes that succeed first.
         after: u64,
     },
 }
 
-/// What an operation is, when faults are matched with it.
+/// The kind of operation that a fault is matched against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum OpKind {
     Read,
@@ -47,7 +46,7 @@ pub(super) enum OpKind {
     Naming,
 }
 
-/// What a fault makes of an operation.
+/// The effect of a fault on an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
     Go,
@@ -57,7 +56,7 @@ pub(super) enum Verdict {
 }
 
 impl Fault {
-    /// Counts one operation. A fault that is not `Go` has struck and is spent.
+    /// Counts one operation. Any result but `Go` consumes the fault.
     pub(super) fn strike(&mut self, kind: OpKind) -> Verdict {
         let (counts, after, verdict) = match self {
             Self::FailWrite { after } => (kind == OpKind::Write, after, Verdict::Fail),
@@ -83,7 +82,7 @@ impl Fault {
     }
 }
 
-/// Holds every sync of a [`MemDisk`] until it is dropped: a disk that hangs.
+/// Blocks every sync of a [`MemDisk`] until dropped, simulating a hung disk.
 #[derive(Debug)]
 pub struct SyncGate {
     pub(super) disk: MemDisk,

@@ -1,4 +1,4 @@
-//! A disk in memory, for tests and for the simulator: it fails on request and can lose its power.
+//! An in-memory disk with fault injection and power cuts, for tests and the simulator.
 
 use super::fault::{Fault, OpKind, SyncGate, Verdict};
 use super::names::{Copies, NameChange, Names};
@@ -11,25 +11,25 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A disk in memory. Clones are handles of one disk.
+/// An in-memory disk. Clones share the same state.
 ///
-/// Writes and names are seen at once and become durable by a sync. [`MemDisk::power_cut`] returns
-/// the disk that the machine finds when it starts again; the old one fails every operation from
-/// then on, so a log that still holds it is as dead as its machine.
+/// Writes and directory changes are visible immediately and durable after a sync.
+/// [`MemDisk::power_cut`] returns the disk as found after a reboot; all operations on the old
+/// handles then fail.
 #[derive(Debug, Clone, Default)]
 pub struct MemDisk {
     machine: Arc<Machine>,
 }
 
-/// What a power cut keeps of everything that was not flushed.
+/// Which unsynced changes survive a power cut.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PowerCut {
     /// Nothing.
     KeepNothing,
     /// Everything.
     KeepAll,
-    /// By sector, as this seed chooses: any version that the sector had since the last flush. Of
-    /// the names that were not flushed a prefix is kept, in the order of their changes.
+    /// Each sector keeps any one version written since the last sync, and a prefix of the unsynced
+    /// directory changes survives. The seed decides both.
     Seeded(u64),
 }
 
@@ -42,19 +42,19 @@ struct Machine {
 
 #[derive(Debug, Default)]
 struct State {
-    /// The names as seen.
+    /// Visible directory entries.
     names: Names,
-    /// The names as flushed.
+    /// Durable directory entries.
     flushed_names: Names,
-    /// Changes of names since, oldest first.
+    /// Unsynced directory changes, oldest first.
     renaming: Vec<NameChange>,
     dirs: BTreeSet<PathBuf>,
     locks: BTreeSet<PathBuf>,
     faults: Vec<Fault>,
-    /// Most bytes that files may have together.
+    /// Limit on the total size of all files, in bytes.
     capacity: Option<u64>,
     off: bool,
-    /// Operations so far. Stands for the clock.
+    /// Operation count, which also serves as the clock.
     operations: u64,
     evictions: u64,
     gate_closed: bool,
@@ -77,12 +77,12 @@ impl MemDisk {
         self.machine.state.lock().faults.clear();
     }
 
-    /// Bounds the bytes of all files together; `None` lifts the bound.
+    /// Limits the total size of all files; `None` removes the limit.
     pub fn set_capacity(&self, bytes: Option<u64>) {
         self.machine.state.lock().capacity = bytes;
     }
 
-    /// Bytes of all files together.
+    /// Total size of all files in bytes.
     pub fn used(&self) -> u64 {
         self.machine.state.lock().used()
     }
@@ -121,8 +121,7 @@ impl MemDisk {
         state.names.get(path).map(|pages| pages.lock().view().to_vec())
     }
 
-    /// Changes the bytes of a file behind the back of whoever has it open, durably. A missing file
-    /// stays missing.
+    /// Durably corrupts a file, even if it is open. Does nothing if the file is missing.
     pub fn damage(&self, path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
         let state = self.machine.state.lock();
         if let Some(pages) = state.names.get(path) {
@@ -130,8 +129,7 @@ impl MemDisk {
         }
     }
 
-    /// Ends the process and keeps the machine: nothing is lost, locks are free, the old handles are
-    /// dead.
+    /// Simulates a process kill: the returned copy has all the data, and the old handles fail.
     pub fn kill(&self) -> MemDisk {
         let copy = self.fork();
         self.machine.state.lock().off = true;
@@ -154,8 +152,8 @@ impl MemDisk {
         MemDisk { machine: Arc::new(Machine { state: Mutex::new(forked), ..Machine::default() }) }
     }
 
-    /// Cuts the power and returns the disk that is found after. May be called again on the dead
-    /// disk, to look at another way the same cut could have gone.
+    /// Cuts the power and returns the disk as found after a reboot. Call it again on the old disk
+    /// to explore another outcome of the same cut.
     pub fn power_cut(&self, cut: PowerCut) -> MemDisk {
         let mut state = self.machine.state.lock();
         state.off = true;
@@ -299,7 +297,7 @@ impl Disk for MemDisk {
         Ok(Some(LockGuard::new(MemLock { disk: self.clone(), path: path.to_path_buf() })))
     }
 
-    /// A microsecond for each operation so far: the same run measures the same.
+    /// Advances one microsecond per operation, so that timings are deterministic.
     fn monotonic(&self) -> Duration {
         Duration::from_micros(self.operations())
     }

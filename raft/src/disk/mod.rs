@@ -1,11 +1,9 @@
-//! The disk as the log sees it: a seam that a simulator can stand behind.
+//! File system abstraction for storage code.
 //!
-//! [`RealDisk`] is the operating system's. [`MemDisk`] is a disk in memory that keeps what was
-//! written apart from what was flushed, so that a test can cut the power at any operation and look
-//! at what a real disk might have kept.
+//! [`RealDisk`] uses the operating system. [`MemDisk`] tracks written and synced data separately,
+//! so that a test can cut the power at any operation and inspect what a real disk might have kept.
 //!
-//! Only what the write-ahead log needs is here. Reads and writes are exact: they move all the bytes
-//! or fail.
+//! Reads and writes transfer all requested bytes or fail.
 
 mod fault;
 mod mem;
@@ -24,27 +22,24 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Bytes that a disk writes whole or not at all. What shares a sector with an unflushed write may
-/// tear with it.
+/// The unit of atomic writes. Data sharing a sector with an unsynced write may be torn with it.
 pub const SECTOR_BYTES: usize = 512;
 
-/// Where in memory bytes have to begin for a disk to take them from there: on a page.
+/// Buffer alignment required for direct I/O.
 pub const PAGE_BYTES: usize = 4 << 10;
 
-/// Zeros are written in pieces of this many bytes, so that a fill needs little memory.
+/// Chunk size for zero-filling, which bounds its memory use.
 const FILL_BYTES: usize = 1 << 20;
 
-/// A file system, as far as a log needs one.
+/// The file system operations that the WAL needs.
 pub trait Disk: fmt::Debug + Send + Sync {
     /// Opens a file that exists, for reading and writing.
     fn open(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>>;
 
-    /// Creates an empty file, or empties the one that is there. Its name is durable after
-    /// [`Disk::sync_dir`].
+    /// Creates or truncates a file. Its name is durable after [`Disk::sync_dir`].
     fn create(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>>;
 
-    /// Gives a file another name in the same directory, replacing what had it. Durable after
-    /// [`Disk::sync_dir`].
+    /// Renames a file within its directory, replacing any target. Durable after [`Disk::sync_dir`].
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
 
     /// Removes a file. Durable after [`Disk::sync_dir`].
@@ -56,14 +51,14 @@ pub trait Disk: fmt::Debug + Send + Sync {
     /// Makes the names in a directory durable.
     fn sync_dir(&self, dir: &Path) -> io::Result<()>;
 
-    /// Creates a directory and those above it, durably.
+    /// Durably creates a directory and its parents.
     fn create_dir_all(&self, dir: &Path) -> io::Result<()>;
 
-    /// Takes the lock of a file, which is created if it is missing. `None`: another holder has it.
-    /// The lock is released when the guard is dropped or its process ends.
+    /// Locks a file, creating it if needed, or returns `None` if it is already locked. The lock is
+    /// released when the guard is dropped or the process exits.
     fn lock(&self, path: &Path) -> io::Result<Option<LockGuard>>;
 
-    /// Time since some fixed moment. For measuring how long the disk takes and for nothing else.
+    /// A monotonic clock, used only to measure disk latency.
     fn monotonic(&self) -> Duration;
 }
 
@@ -72,31 +67,30 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     /// Fills `buffer` from `offset`, or fails; a file that ends earlier is an `UnexpectedEof`.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()>;
 
-    /// Writes all of `bytes` at `offset`. Not durable before a sync. After an error any part may be
-    /// written. Whole sectors that begin on a page of memory take the least time: the disk may get them from there.
+    /// Writes all of `bytes` at `offset`, durably only after a sync. After an error any part may
+    /// have been written. Whole sectors in a page-aligned buffer are fastest, as they allow direct
+    /// I/O.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
 
-    /// Makes the written bytes durable, and the length if it grew. After an error nothing is known
-    /// about what was written since the last sync, and a second try proves nothing.
+    /// Makes data and file growth durable (fdatasync). After an error, the state of unsynced writes
+    /// is unknown, even if a retry succeeds.
     fn sync_data(&self) -> io::Result<()>;
 
-    /// As [`DiskFile::sync_data`], with all that belongs to the file.
+    /// Like [`DiskFile::sync_data`], including all metadata (fsync).
     fn sync_all(&self) -> io::Result<()>;
 
-    /// Says that so many bytes from the start, which are synced, will not be read soon: no cache needs to keep them.
-    /// Only a hint.
+    /// Hints that a synced prefix of this length can be dropped from the page cache.
     fn evict(&self, _bytes: u64) {}
 
     /// Length in bytes.
     fn size(&self) -> io::Result<u64>;
 
-    /// Cuts the file, or lengthens it with zeros that take no space yet.
+    /// Truncates the file or extends it sparsely.
     fn set_size(&self, bytes: u64) -> io::Result<()>;
 
-    /// Writes `bytes` zeros from the start. Written, and not only reserved: the first write into
-    /// reserved space makes the file system note that the space is now used, which costs an append
-    /// a commit of the file system's journal. Each of many pieces is flushed, and `pause` called after it: the
-    /// disk has others to serve.
+    /// Writes `bytes` zeros from offset 0. Reserving the space is not enough: the first write to a
+    /// reserved extent costs a file system journal commit. Syncs each chunk and then calls `pause`,
+    /// to leave disk time for other writers.
     fn fill_zero(&self, bytes: u64, pause: &mut dyn FnMut()) -> io::Result<()> {
         let zeros = vec![0_u8; FILL_BYTES + PAGE_BYTES];
         let zeros = &zeros[zeros.as_ptr().align_offset(PAGE_BYTES)..];

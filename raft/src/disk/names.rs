@@ -1,4 +1,4 @@
-//! The names of a disk in memory, and the changes that a power cut may undo.
+//! Directory entries of the in-memory disk, and the changes that a power cut may undo.
 
 use super::pages::Pages;
 use parking_lot::Mutex;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 /// Files by name.
 pub(super) type Names = BTreeMap<PathBuf, Arc<Mutex<Pages>>>;
 
-/// A change of a name.
+/// A change to a directory entry.
 #[derive(Debug, Clone)]
 pub(super) enum NameChange {
     Link(PathBuf, Arc<Mutex<Pages>>),
@@ -34,7 +34,7 @@ impl NameChange {
         }
     }
 
-    /// The directory that it is a change of.
+    /// The affected directory.
     pub(super) fn dir(&self) -> Option<&Path> {
         match self {
             Self::Link(path, _) | Self::Rename(path, _) | Self::Unlink(path) => path.parent(),
@@ -42,7 +42,7 @@ impl NameChange {
     }
 }
 
-/// Copies names with their files; names of one file become names of one copy.
+/// Deep-copies directory entries. Entries that share a file also share its copy.
 pub(super) struct Copies<F> {
     copy: F,
     made: BTreeMap<usize, Arc<Mutex<Pages>>>,

@@ -1,13 +1,13 @@
-//! The bytes of one file in memory: what a reader sees, and what a power cut would leave.
+//! The cached and durable contents of one in-memory file.
 
 use super::SECTOR_BYTES;
 use std::collections::BTreeMap;
 use std::io;
 
-/// Versions of one unflushed sector that are kept. Of more, the newest ones.
+/// Number of most recent versions kept per unsynced sector.
 const MAX_VERSIONS: usize = 4;
 
-/// A small generator of choices (splitmix64): the same seed makes the same choices for ever.
+/// A small PRNG whose output for a seed never changes.
 #[derive(Debug, Clone)]
 pub(super) struct SplitMix64(pub(super) u64);
 
@@ -36,7 +36,7 @@ pub(super) enum UnsyncedPolicy {
 pub(super) struct Pages {
     /// What reads return: the page cache.
     view: Vec<u8>,
-    /// What was flushed.
+    /// The durable contents.
     flushed: Vec<u8>,
     /// Versions of each unflushed sector, oldest first.
     dirty: BTreeMap<usize, Vec<Vec<u8>>>,
@@ -100,14 +100,14 @@ impl Pages {
         self.dirty.clear();
     }
 
-    /// Changes the bytes behind everybody's back, as decay does.
+    /// Corrupts both the cached and the durable contents.
     pub(super) fn damage(&mut self, change: impl FnOnce(&mut Vec<u8>)) {
         change(&mut self.view);
         self.flushed = self.view.clone();
         self.dirty.clear();
     }
 
-    /// What a power cut leaves.
+    /// The file as found after a power cut.
     pub(super) fn after_power_cut(&self, fate: &mut UnsyncedPolicy) -> Self {
         let mut left = self.flushed.clone();
         match fate {
@@ -132,8 +132,7 @@ impl Pages {
     }
 }
 
-/// Puts a version of a sector in its place, as far as the file reaches. No version: the sector
-/// stays as it was.
+/// Writes a sector version, clipped to the file's length. `None` leaves the sector unchanged.
 fn put(bytes: &mut [u8], sector: usize, version: Option<&Vec<u8>>) {
     let from = sector * SECTOR_BYTES;
     let Some(version) = version else { return };

@@ -97,9 +97,9 @@ impl Disk for RealDisk {
 #[derive(Debug)]
 struct RealFile {
     file: File,
-    /// The same for writes that go past the system's cache of files; none where it has no such writes.
+    /// The same file opened with `O_DIRECT`, where supported.
     direct: OnceLock<Option<File>>,
-    /// The disk has sectors that are larger than ours.
+    /// Set when a direct write is rejected because the device has larger sectors.
     refused: AtomicBool,
 }
 
@@ -108,10 +108,10 @@ impl RealFile {
         Self { file, direct: OnceLock::new(), refused: AtomicBool::new(false) }
     }
 
-    /// Whom to give these bytes, where the disk can take them from where they are.
+    /// The direct I/O handle, if this write is suitably aligned.
     ///
-    /// The cache would cost a copy and a page of memory for each 4 KiB, which is often new to the process: a log is
-    /// written once, and nearly never read.
+    /// The page cache would cost a copy and often a fresh page per 4 KiB, for a log that is written
+    /// once and rarely read.
     fn direct(&self, bytes: &[u8], offset: u64) -> Option<&File> {
         let is_whole = bytes.as_ptr().addr().is_multiple_of(PAGE_BYTES)
             && bytes.len().is_multiple_of(SECTOR_BYTES)
@@ -123,7 +123,7 @@ impl RealFile {
     }
 }
 
-/// The file once more, by whatever name it has now.
+/// Reopens the file with `O_DIRECT`, even if it has been renamed.
 #[cfg(target_os = "linux")]
 fn reopen_direct(file: &File) -> Option<File> {
     use std::os::fd::AsRawFd as _;
@@ -165,9 +165,9 @@ impl DiskFile for RealFile {
 
     #[cfg(target_os = "linux")]
     fn evict(&self, bytes: u64) {
-        // Not the page that the next write goes on with: it would be read back.
+        // Keep the last partial page, or the next write would have to read it back.
         if let whole @ Some(_) = std::num::NonZeroU64::new(bytes - bytes % PAGE_BYTES as u64) {
-            // What stays in the cache does no harm.
+            // Only a hint, so failure is harmless.
             let _ = rustix::fs::fadvise(&self.file, 0, whole, rustix::fs::Advice::DontNeed);
         }
     }
@@ -186,7 +186,7 @@ impl DiskFile for RealFile {
 mod tests {
     use super::*;
 
-    /// A buffer that begins so many bytes behind the beginning of a page.
+    /// Places `bytes` at offset `behind` from a page boundary.
     fn placed(behind: usize, bytes: &[u8]) -> (Vec<u8>, usize) {
         let mut buffer = vec![0; 2 * PAGE_BYTES + behind + bytes.len()];
         let from = buffer.as_ptr().align_offset(PAGE_BYTES) + behind;
@@ -194,7 +194,7 @@ mod tests {
         (buffer, from)
     }
 
-    /// Whole sectors go past the cache and others do not; whoever reads sees what was written last.
+    /// Reads see the latest data when direct and buffered writes are mixed.
     #[test]
     fn writes_past_the_cache_and_others_follow_each_other() {
         let folder = tempfile::tempdir().unwrap();

@@ -1,8 +1,8 @@
-//! A leader that no quorum confirms falls silent.
+//! Suspends the heartbeats of a leader that has lost its quorum.
 //!
-//! A leader that is heard and hears nothing, for the way back is cut, would keep its followers from electing
-//! another for as long as they hear its heartbeats, and could commit nothing meanwhile. So it holds its
-//! heartbeats back, and the others elect one of them. It speaks again when it is confirmed, or leads anew.
+//! In a one-way partition, a leader that can send but not receive commits nothing, yet its
+//! heartbeats prevent an election. Suspending them lets the followers elect another leader. They
+//! resume when a quorum responds or the replica is elected again.
 
 use std::time::Duration;
 
@@ -13,11 +13,11 @@ use crate::group::Replica;
 use crate::group::shard_log::ShardLog as _;
 use crate::machine::Machine;
 
-/// A leader is unconfirmed for so many of the longest election timeouts before it falls silent: a stall of
-/// a disk or of a machine is shorter.
+/// Maximum election timeouts without a quorum before heartbeats stop. Chosen to outlast a disk or
+/// scheduler stall.
 const QUORUM_LOSS_TIMEOUTS: u32 = 4;
 
-/// Looks after a replica until it stops. `election_timeout`: the longest.
+/// Runs until the replica stops. `election_timeout` is the maximum election timeout.
 pub(crate) async fn check_quorum<M: Machine>(replica: Replica<M>, election_timeout: Duration) {
     let mut unconfirmed_since = None;
     let mut silent = false;
@@ -30,7 +30,7 @@ pub(crate) async fn check_quorum<M: Machine>(replica: Replica<M>, election_timeo
         if now_silent != silent {
             silent = now_silent;
             if silent {
-                warn!(shard = replica.group(), "no quorum is heard: this leader falls silent");
+                warn!(shard = replica.group(), "leader lost its quorum; suspending heartbeats");
             }
             replica.set_sending_heartbeats(!silent);
         }

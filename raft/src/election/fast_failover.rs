@@ -1,11 +1,10 @@
-//! Why a shard is led again soon after its leader's process has ended.
+//! Fast failover after the leader's process exits.
 //!
-//! To openraft silence may be anything: a follower waits for the leader's lease, and then for an election timeout,
-//! before it stands for election. A stream to the leader that breaks says more: nearly always the process has ended, and
-//! the followers learn of it in the same moment. Who hears nothing from then on stands as soon as the leases are over,
-//! one follower after the other, so that they do not split the votes. Each asks first whether it would be elected
-//! (Pre-Vote): as long as others hear the leader they refuse, and nothing has happened. Where this fails, openraft's own
-//! timers are still there.
+//! openraft waits for the leader's lease plus an election timeout before it campaigns. A broken
+//! stream is a stronger signal than missing heartbeats: the process has almost always exited, and
+//! all followers notice at once. After a disconnect, followers therefore campaign once the lease
+//! expires, staggered to avoid split votes. Pre-Vote makes a false alarm harmless, and openraft's
+//! timers remain as the fallback.
 
 use std::time::Duration;
 
@@ -20,10 +19,10 @@ use crate::machine::Machine;
 use crate::types::Vote;
 use crate::wal::GroupId;
 
-/// Losses that a replica may be behind with. It passes over more, and waits for its election timeout.
+/// Disconnect events buffered per replica. On overflow it falls back to the election timeout.
 pub(crate) const DISCONNECT_QUEUE_LEN: usize = 64;
 
-/// What the leader sent last may be taken a moment after its stream broke, and the lease counts from then.
+/// The leader's last request may be processed just after the disconnect, renewing the lease.
 const IN_FLIGHT_GRACE: Duration = Duration::from_millis(5);
 
 /// The stream to a peer broke.
@@ -33,12 +32,13 @@ pub(crate) struct Disconnect {
     pub(crate) at: Instant,
 }
 
-/// When followers stand.
+/// Timing of campaigns after a disconnect.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FailoverTiming {
-    /// How long a follower grants nobody a vote after it heard its leader.
+    /// How long a follower refuses votes after contact with its leader.
     lease: Duration,
-    /// Between one follower and the next. An election nearly always takes less; a slower one is overtaken.
+    /// Delay between successive candidates. Most elections finish sooner; a slower one is
+    /// superseded.
     pub(crate) step: Duration,
 }
 
@@ -48,7 +48,7 @@ impl FailoverTiming {
     }
 }
 
-/// Looks after a replica until its node's links are gone.
+/// Campaigns whenever the leader disconnects. Runs until the node's links are dropped.
 pub(crate) async fn campaign_on_disconnect<M: Machine>(
     replica: Replica<M>,
     mut disconnects: Receiver<Disconnect>,
@@ -76,24 +76,24 @@ async fn campaign<M: Machine>(
         disconnect.at + timing.lease + IN_FLIGHT_GRACE + timing.step * campaign_rank,
     )
     .await;
-    // Metrics come later than votes: whoever stood before this one would be disturbed.
+    // Metrics lag behind the vote, and a stale vote would disrupt an earlier candidate.
     let vote = replica.raft().with_raft_state(|state| *state.vote_ref()).await;
     let follows = |vote: Vote| vote.committed && vote.leader_id.node_id == disconnect.peer;
     let is_heard = replica.heartbeats().leader_seen_within(timing.lease / 2);
     let may_campaign = replica.may_vote() && !replica.startup_lease().is_active();
     if vote.is_ok_and(follows) && !is_heard && may_campaign {
-        // It fails where the replica stops.
+        // Fails only if the replica is stopping.
         let _ = replica.raft().trigger().elect(true).await;
     }
 }
 
-/// How many others stand before this replica, where `leader` does not; `None` where it is no voter.
+/// This replica's position in the campaign order, excluding `leader`. `None` for a non-voter.
 pub(crate) fn campaign_rank<M: Machine>(replica: &Replica<M>, leader: Option<u64>) -> Option<u32> {
     let others = replica.status().voters.into_keys().filter(|&voter| Some(voter) != leader);
     rank_among(&others.collect::<Vec<_>>(), replica.node_id(), replica.group())
 }
 
-/// Who is first changes from shard to shard, so that all the others take over from a node that had many.
+/// The order rotates by shard, which spreads a failed node's shards over the remaining nodes.
 pub(crate) fn rank_among(voters: &[u64], node: u64, group: GroupId) -> Option<u32> {
     let place = voters.iter().position(|&voter| voter == node)?;
     let first = group as usize % voters.len();

@@ -1,10 +1,10 @@
-//! Keeps replicas quiet as long as nothing is wrong.
+//! Drives heartbeats and pauses openraft's timers while a replica is healthy.
 //!
-//! openraft looks at its timers some five times between two heartbeats, on every replica, and each look is a
-//! round of its core: a node with many shards would spend most of its time on that. Here one look for each
-//! heartbeat is enough. Where a replica leads, it sends the heartbeat; where it hears its leader, there is nothing
-//! to do. In both cases openraft's own timers rest. They run as soon as a heartbeat is overdue, long before an
-//! election is: who stands for election, and when, is openraft's matter alone.
+//! openraft ticks every replica about five times per heartbeat, and each tick runs its core loop,
+//! which would dominate CPU use on a node with many shards. This task ticks once per heartbeat
+//! instead: a leader sends its heartbeat, and a follower with recent contact does nothing.
+//! openraft's timers resume as soon as a heartbeat is overdue, well before the election timeout, so
+//! election timing is unaffected.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -15,13 +15,13 @@ use crate::group::Replica;
 use crate::group::shard_log::ShardLog as _;
 use crate::machine::Machine;
 
-/// What a replica knows about heartbeats.
+/// Heartbeat state of one replica.
 #[derive(Debug)]
 pub(crate) struct HeartbeatState {
     started_at: Instant,
-    /// When the leader was heard last, in microseconds since `born`; 0 before it ever was.
+    /// Last contact with the leader, in microseconds since `started_at`; 0 if none.
     leader_contact_us: AtomicU64,
-    /// Whether heartbeats are sent where the replica leads.
+    /// Whether the replica sends heartbeats while it leads.
     sending: AtomicBool,
 }
 
@@ -34,27 +34,27 @@ impl HeartbeatState {
         }
     }
 
-    /// A message of the leader was accepted.
+    /// Records that a request from the leader was accepted.
     pub(crate) fn record_leader_contact(&self) {
         let elapsed_us = self.started_at.elapsed().as_micros();
         self.leader_contact_us
             .store(u64::try_from(elapsed_us).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
-    /// Whether the leader was heard within a time.
+    /// Whether the leader made contact in the last `within`.
     pub(crate) fn leader_seen_within(&self, within: Duration) -> bool {
         let heard = Duration::from_micros(self.leader_contact_us.load(Ordering::Relaxed));
         !heard.is_zero() && self.started_at.elapsed() < heard + within
     }
 
-    /// Sends heartbeats or none where the replica leads.
+    /// Enables or suspends heartbeats while the replica leads.
     pub(crate) fn set_sending_heartbeats(&self, sending: bool) {
         self.sending.store(sending, Ordering::Relaxed);
     }
 }
 
-/// Looks after a replica until it stops. All replicas of a node are looked at together, every `heartbeat` after
-/// `born`: what they send to one peer goes out at once.
+/// Runs until the replica stops. Ticks are aligned to `started_at`, so that a node's heartbeats to
+/// one peer are sent together.
 pub(crate) async fn tick_heartbeats<M: Machine>(
     replica: Replica<M>,
     heartbeat: Duration,
@@ -69,7 +69,7 @@ pub(crate) async fn tick_heartbeats<M: Machine>(
         ticks.tick().await;
         let (leadership, heartbeats) = (replica.leadership(), replica.heartbeats());
         let sends = leadership.leads && heartbeats.sending.load(Ordering::Relaxed);
-        // A heartbeat and a half: one that is a little late is none that is missing.
+        // Allow half an interval of jitter.
         let is_fine =
             sends || !leadership.leads && heartbeats.leader_seen_within(heartbeat * 3 / 2);
         if is_fine != timers_paused {
@@ -90,7 +90,7 @@ mod tests {
     async fn leader_contact_expires() {
         let heartbeats = HeartbeatState::new();
         tokio::time::advance(Duration::from_millis(10)).await;
-        assert!(!heartbeats.leader_seen_within(Duration::from_secs(1)), "nobody has spoken yet");
+        assert!(!heartbeats.leader_seen_within(Duration::from_secs(1)), "no leader contact yet");
         heartbeats.record_leader_contact();
         tokio::time::advance(Duration::from_millis(37)).await;
         assert!(heartbeats.leader_seen_within(Duration::from_millis(38)));

@@ -1,21 +1,21 @@
-//! Who leads a shard after a leader that goes.
+//! Chooses the target of a leadership transfer.
 
-/// Entries that one who is to lead may lack: as many as are on the way while many commands come. He is
-/// sent them before he stands for election, and until then nobody leads.
+/// Entries by which a target may lag, roughly those in flight under load. The shard accepts no
+/// writes until the target has received them.
 const NEAR_ENTRIES: u64 = 16;
 
 /// A voter that could lead.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Candidate {
     pub(crate) node: u64,
-    /// The index up to which it has the log.
+    /// Its match index.
     pub(crate) matched: u64,
-    /// Whether it answered of late.
+    /// Whether it responded recently.
     pub(crate) answers: bool,
 }
 
-/// One of those who have nearly everything; `turn` chooses among them. Those who do not answer lead only
-/// if nobody does.
+/// Picks a nearly up-to-date candidate, rotating by `turn`. Unresponsive candidates are considered
+/// only if none is responsive.
 pub(crate) fn choose(mut candidates: Vec<Candidate>, turn: usize) -> Option<u64> {
     if candidates.iter().any(|candidate| candidate.answers) {
         candidates.retain(|candidate| candidate.answers);

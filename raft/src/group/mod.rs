@@ -1,4 +1,4 @@
-//! One replica of one shard: the handle through which everything else uses its log.
+//! The handle to this node's replica of one Raft group.
 
 pub(crate) mod recovery;
 pub(crate) mod shard_log;
@@ -28,23 +28,24 @@ use crate::snapshot::ShardSnapshots;
 use crate::types::{LeaderId, LogId, OnComplete, TypeConfig, WriteResult};
 use crate::wal::GroupId;
 
-/// A replica that has not heard its leader for so many leases does not count on it: elections have begun by then.
+/// Lease periods without contact after which a leader is presumed gone. Elections have begun by
+/// then.
 const LEADER_TIMEOUT_LEASES: u32 = 4;
 
 type Group<M> = Raft<TypeConfig, StateMachine<M>>;
 
-/// Numbers about a replica, for people and metrics.
+/// Replica state for status output and metrics.
 #[derive(Clone, Debug, Default)]
 pub struct ReplicaStatus {
     /// "leader", "follower", "learner", "candidate" or "stopped".
     pub role: &'static str,
-    /// Who leads, what it may do.
+    /// The current leadership state.
     pub leadership: Leadership,
     /// Index of the last entry in the log.
     pub last_log_index: u64,
     /// Index of the last applied entry.
     pub applied_index: u64,
-    /// Index at which the newest snapshot stands.
+    /// Last index covered by the newest snapshot.
     pub snapshot_index: u64,
     /// Index of the last purged entry.
     pub purged_index: u64,
@@ -67,16 +68,16 @@ struct Inner<M: Machine> {
     snapshots: ShardSnapshots,
     snapshots_written: AtomicU64,
     lease: Duration,
-    /// The term in which leadership is being handed over: no more answers from memory in it.
+    /// The term in which a leadership transfer began. Lease reads are disabled in that term.
     handing_over: AtomicU64,
     may_vote: AtomicBool,
-    /// Leaders of earlier terms are not listened to: see `memory.rs`.
+    /// Leaders of earlier terms are rejected; see [`recovery`].
     min_leader_term: AtomicU64,
     heartbeats: HeartbeatState,
     startup_lease: StartupLease,
 }
 
-/// The floor of a replica that listens to nobody.
+/// The `min_leader_term` that rejects every leader.
 const REJECT_ALL_TERMS: u64 = u64::MAX;
 
 impl<M: Machine> Clone for Replica<M> {
@@ -144,13 +145,13 @@ impl<M: Machine> Replica<M> {
         &self.inner.snapshots
     }
 
-    /// Whether the replica takes part in elections. One that lost its memory does not.
+    /// Whether the replica takes part in elections. False while it recovers from data loss.
     #[must_use]
     pub fn may_vote(&self) -> bool {
         self.inner.may_vote.load(Ordering::Acquire)
     }
 
-    /// Whether a leader of this term is listened to.
+    /// Whether the replica accepts requests from a leader of `term`.
     pub(crate) fn accepts_term(&self, term: u64) -> bool {
         let min_leader_term = self.inner.min_leader_term.load(Ordering::Acquire);
         min_leader_term != REJECT_ALL_TERMS && min_leader_term <= term
@@ -161,19 +162,19 @@ impl<M: Machine> Replica<M> {
         self.inner.min_leader_term.load(Ordering::Acquire) == REJECT_ALL_TERMS
     }
 
-    /// Listens to leaders from this term on.
+    /// Accepts leaders of `term` and later.
     pub(crate) fn accept_terms_from(&self, term: u64) {
         self.inner.min_leader_term.store(term, Ordering::Release);
     }
 
-    /// The newest term that it knows, and the index of the last entry in its log.
+    /// The current term and the last log index.
     pub(crate) fn term_and_last_index(&self) -> (u64, u64) {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
         (metrics.vote.leader_id.term, metrics.last_log_index.unwrap_or(0))
     }
 
-    /// Whether the log has nothing but, at most, the entry that founds the shard, and never had more.
+    /// Whether the log has never held more than the initial membership entry.
     pub(crate) fn is_blank(&self) -> bool {
         if self.inner.log.has_lost() {
             return false;
@@ -183,7 +184,7 @@ impl<M: Machine> Replica<M> {
         metrics.last_log_index.is_none_or(|last| last == 0) && metrics.snapshot.is_none()
     }
 
-    /// Whether everything up to an index is applied, and an entry of the current leader's own term.
+    /// Whether the replica has applied index `upto` and an entry of the current leader's term.
     pub(crate) fn has_caught_up(&self, upto: u64) -> bool {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -192,8 +193,9 @@ impl<M: Machine> Replica<M> {
             && metrics.last_applied.is_some_and(|id| own_term(&id) && id.index >= upto)
     }
 
-    /// Whether a quorum has confirmed this replica as leader, or it has heard its leader, within the time in which others
-    /// would stand for election. Who follows remembers a leader long after that has gone.
+    /// Whether this replica was recently acknowledged by a quorum (as leader) or contacted by its
+    /// leader (as follower). The leader id alone is not enough: followers keep it long after the
+    /// leader has failed.
     #[must_use]
     pub fn has_live_leader(&self) -> bool {
         let (leadership, lately) = (self.leadership(), LEADER_TIMEOUT_LEASES * self.inner.lease);
@@ -215,19 +217,19 @@ impl<M: Machine> Replica<M> {
         self.enable_elections();
     }
 
-    /// Whether a lease may still count on it: see `promise.rs`.
+    /// The lease that this replica may have granted before it restarted.
     pub(crate) fn startup_lease(&self) -> StartupLease {
         self.inner.startup_lease
     }
 
-    /// Lets openraft's timers elect, if nothing is against it.
+    /// Enables openraft's election timer, unless recovery or the startup lease forbids it.
     pub(crate) fn enable_elections(&self) {
         if self.may_vote() && !self.startup_lease().is_active() {
             self.inner.raft.runtime_config().elect(true);
         }
     }
 
-    /// Whether it sends heartbeats where it leads.
+    /// Enables or suspends heartbeats while this replica leads.
     pub(crate) fn set_sending_heartbeats(&self, sending: bool) {
         self.inner.heartbeats.set_sending_heartbeats(sending);
         self.inner.raft.runtime_config().heartbeat(sending);
@@ -237,7 +239,7 @@ impl<M: Machine> Replica<M> {
         &self.inner.heartbeats
     }
 
-    /// Where the replica stands.
+    /// The replica's current status.
     #[must_use]
     pub fn status(&self) -> ReplicaStatus {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
@@ -262,7 +264,7 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// Founds the shard with these voters. Does nothing when the replica belongs to a shard already.
+    /// Initializes the group with `voters`. Does nothing if it is already initialized.
     ///
     /// # Errors
     /// When the replica has stopped.
@@ -272,13 +274,13 @@ impl<M: Machine> Replica<M> {
         }
         let voters: BTreeMap<u64, BasicNode> =
             voters.into_iter().map(|(id, addr)| (id, BasicNode::new(addr))).collect();
-        // The only other way to fail is that somebody was faster.
+        // The only remaining failure is a concurrent initialization.
         let _ = self.inner.raft.initialize(voters).await;
         Ok(())
     }
 
-    /// Who should lead after this replica: another voter that answers and has nearly everything; `turn`
-    /// chooses among several. `None` where there is no other.
+    /// Picks a responsive, nearly up-to-date voter for a leadership transfer; `turn` rotates among
+    /// equals. Returns `None` if there is no other voter.
     #[must_use]
     pub fn successor(&self, turn: usize) -> Option<u64> {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
@@ -299,7 +301,7 @@ impl<M: Machine> Replica<M> {
         successor::choose(others.map(candidate).collect(), turn)
     }
 
-    /// Asks another voter to lead. Until the term changes nothing is answered from memory.
+    /// Transfers leadership to voter `to`. Lease reads are disabled until the term changes.
     ///
     /// # Errors
     /// When the replica has stopped.
@@ -308,11 +310,11 @@ impl<M: Machine> Replica<M> {
         self.inner.raft.trigger().transfer_leader(to).await.map_err(|_| Stopped)
     }
 
-    /// Writes a snapshot and then purges the log up to the snapshot before it, so that the older of the
-    /// two generations can still be brought up to date. Returns the index at which the snapshot stands.
+    /// Writes a snapshot and returns its index. The log is purged only up to the previous snapshot,
+    /// which therefore remains usable as a fallback.
     ///
     /// # Errors
-    /// When the replica has stopped or the snapshot does not come about within `timeout`.
+    /// When the replica has stopped or `timeout` expires.
     pub async fn write_snapshot(&self, timeout: Duration) -> Result<u64, Stopped> {
         let raft = &self.inner.raft;
         let (before, applied) = {
@@ -334,7 +336,7 @@ impl<M: Machine> Replica<M> {
         Ok(metrics.snapshot.map_or(0, |id| id.index))
     }
 
-    /// Completes when the replica has stopped by itself, or can store no snapshot any more; says why.
+    /// Waits until the replica or its snapshot store fails, and returns the reason.
     pub async fn failed(&self) -> String {
         tokio::select! {
             biased;
@@ -350,7 +352,7 @@ impl<M: Machine> Replica<M> {
                 return fatal.to_string();
             }
             if metrics.changed().await.is_err() {
-                return "the replica's core has gone".to_owned();
+                return "the Raft core task has exited".to_owned();
             }
         }
     }
@@ -364,14 +366,14 @@ impl<M: Machine> Replica<M> {
 
     /// Stops the replica.
     pub async fn stop(&self) {
-        // The tasks end in any case; a panic in one of them is logged where it happens.
+        // The tasks end regardless, and a panic in one has already been logged.
         let _ = self.inner.raft.shutdown().await;
     }
 }
 
-/// Whether a quorum has answered this replica as its leader within a time.
+/// Whether a quorum acknowledged this leader in the last `within`.
 fn is_confirmed(metrics: &RaftMetrics<TypeConfig>, within: Duration) -> bool {
-    // The only voter is a quorum by itself: there is nobody whom openraft would ask.
+    // A single voter is its own quorum, so openraft requests no acknowledgements.
     let is_alone = metrics.membership_config.membership().voter_ids().nth(1).is_none();
     let acked = metrics.last_quorum_acked;
     is_alone || acked.is_some_and(|acked| TypeConfig::now() < acked.into_inner() + within)
@@ -429,12 +431,12 @@ impl<M: Machine> ShardLog for Replica<M> {
     }
 
     fn leadership_moves(&self) -> BoxFuture<'static, ()> {
-        // Not the smaller set of server metrics: it is published before the one that is looked at.
+        // The cheaper server metrics are published before the metrics that `leadership` reads.
         let mut metrics = self.inner.raft.metrics();
         drop(metrics.borrow_and_update());
         Box::pin(async move {
             if metrics.changed().await.is_err() {
-                // A replica that has stopped moves no more.
+                // A stopped replica never changes leadership.
                 std::future::pending::<()>().await;
             }
         })

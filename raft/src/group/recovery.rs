@@ -1,27 +1,24 @@
-//! Whether a replica remembers all that it acknowledged, and what it does if not.
+//! Recovery of a replica that may have lost acknowledged data.
 //!
-//! Raft counts on it: an entry is committed once a majority has it on disk, and a new leader has every
-//! committed entry because a majority voted for it and each voter refused candidates that knew less. A
-//! replica that lost its log, voting for anybody, could elect a leader without an entry that only it and
-//! the old leader had. And one that lost its vote could acknowledge entries of a leader that was deposed
-//! with its help. So a replica is marked, durably, as long as it may have forgotten something:
+//! Raft assumes stable storage. A replica that lost its log could help elect a leader that lacks a
+//! committed entry. One that lost its vote could acknowledge a leader that it helped depose. A
+//! replica therefore stays in recovery, across restarts, while data may be missing:
 //!
-//! * It neither votes nor stands for election.
-//! * It listens to no leader before it has asked the others, and then to none of an earlier term than
-//!   they know. As many must answer as make a majority of the shard, all of them others, all of them
-//!   unmarked: whatever was committed with the help of this replica, one of them has it.
+//! * It neither votes nor campaigns.
+//! * It rejects all leaders until it has queried its peers, and then those below the highest term
+//!   reported. The responses must come from intact peers that form a majority without this replica,
+//!   so that one of them has every entry that this replica helped commit.
 //!
-//! The mark goes when
+//! Recovery ends when either:
 //!
-//! * it has applied all that the logs of those others had then, and an entry of the current leader's own
-//!   term: then it has everything that it ever acknowledged and that was committed; or
-//! * every other node says that the shard has no past: then there is nothing to forget. So a new cluster
-//!   needs all its nodes once, at its founding.
+//! * the replica has applied the highest index those peers reported and an entry of the current
+//!   leader's term, and so has every committed entry it ever acknowledged; or
+//! * every peer reports an empty shard. A new cluster therefore needs all nodes up once.
 //!
-//! A new replica begins marked, for it cannot tell an empty disk from a lost one. One that knows of a past that it lost,
-//! since its log was damaged or its snapshots were, says so: nobody founds the shard anew because of it. Of three nodes, one
-//! that is marked and one that is down are two too many: only the third and the one that is down know
-//! together what was committed.
+//! A new replica starts in recovery because it cannot tell a new disk from a wiped one. A replica
+//! that found a damaged log or snapshot never reports itself empty, which prevents the shard from
+//! being initialized again. With three nodes, one recovering and one down, the shard is
+//! unavailable: the third node alone does not know what was committed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,16 +37,16 @@ use crate::network::client::Links;
 use crate::snapshot::ShardSnapshots;
 use crate::wal::{FlushFailed, GroupId, Op, Wal};
 
-/// How often a marked replica looks whether it may lose its mark.
+/// How often a recovering replica checks its progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Content of the slot once the replica remembers everything.
+/// Marker value: the replica has all the data it acknowledged.
 const INTACT: &[u8] = b"whole";
 
-/// Content of the slot of a replica that had something, and does not remember it.
+/// Marker value: the replica is known to have lost data.
 const LOST: &[u8] = b"lost";
 
-/// The memory of one replica.
+/// The durable recovery state of one replica.
 pub(crate) struct RecoveryMarker {
     wal: Wal,
     group: GroupId,
@@ -60,17 +57,17 @@ impl RecoveryMarker {
         Self { wal: wal.clone(), group }
     }
 
-    /// Whether the replica remembers all that it acknowledged.
+    /// Whether the replica has all the data it acknowledged.
     pub(crate) fn is_intact(&self) -> bool {
         self.wal.meta(self.group, slot::RECOVERY).is_some_and(|mark| mark == INTACT)
     }
 
-    /// Whether there was something that the replica does not remember.
+    /// Whether the replica is known to have lost data.
     pub(crate) fn has_lost(&self) -> bool {
         self.wal.meta(self.group, slot::RECOVERY).is_some_and(|mark| mark == LOST)
     }
 
-    /// Marks a replica whose log was put aside, unless it has begun anew since.
+    /// Records data loss after a WAL quarantine, unless the new WAL already has a marker.
     pub(crate) fn note_loss(&self) -> Result<(), FlushFailed> {
         if self.wal.meta(self.group, slot::RECOVERY).is_some() {
             return Ok(());
@@ -78,14 +75,13 @@ impl RecoveryMarker {
         self.wal.submit_wait(self.group, vec![lost()])
     }
 
-    /// Whether the state cannot be restored: its snapshots are damaged or gone, and the log before them was
-    /// purged. A log that has everything needs no snapshot.
+    /// Whether local state is unrecoverable: the log was purged and no snapshot is usable.
     pub(crate) fn needs_rebuild(&self, snapshots: &ShardSnapshots) -> bool {
         let purged = self.wal.meta(self.group, slot::PURGED).is_some();
         purged && snapshots.current().is_none()
     }
 
-    /// Drops what is left of the log but the vote, and marks the replica.
+    /// Discards the log, keeps the vote and records the data loss.
     pub(crate) fn reset(&self) -> Result<(), FlushFailed> {
         let vote = self.wal.meta(self.group, slot::VOTE);
         let vote = vote.map(|data| Op::Meta { slot: slot::VOTE, data });
@@ -93,14 +89,14 @@ impl RecoveryMarker {
         self.wal.submit_wait(self.group, vote.into_iter().chain([lost()]).collect())
     }
 
-    /// Takes the mark away once nothing can be missing, unless the replica stops before.
+    /// Runs recovery and then enables voting. Returns early if the replica stops.
     pub(crate) async fn recover<M: Machine>(
         self,
         replica: Replica<M>,
         links: Arc<Links>,
         peers: BTreeMap<u64, String>,
     ) {
-        // The index up to which the others had entries when they were asked.
+        // The highest log index that the peers reported.
         let mut upto = 0;
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -118,7 +114,10 @@ impl RecoveryMarker {
                     upto = whole.iter().map(|answer| answer.last_index).max().unwrap_or(0);
                     let term = whole.iter().map(|answer| answer.term).max().unwrap_or(0);
                     replica.accept_terms_from(term);
-                    info!(shard = self.group, term, upto, "the replica learns what it forgot");
+                    info!(
+                        shard = self.group,
+                        term, upto, "replica is catching up; voting is disabled until then"
+                    );
                 }
             }
             if !replica.rejects_all_leaders() && replica.has_caught_up(upto) {
@@ -130,7 +129,7 @@ impl RecoveryMarker {
         self.wal.submit(self.group, vec![whole], Box::new(move |result| drop(done.send(result))));
         if matches!(durable.await, Ok(Ok(()))) {
             replica.allow_votes();
-            info!(shard = self.group, "the replica remembers everything and may vote");
+            info!(shard = self.group, "replica is up to date; voting is enabled");
         }
     }
 
@@ -148,14 +147,13 @@ fn lost() -> Op {
     Op::Meta { slot: slot::RECOVERY, data: Bytes::from_static(LOST) }
 }
 
-/// How many others must answer a replica that may have forgotten something: a majority of the shard,
-/// without this replica.
+/// Number of intact peers that must respond: a majority that excludes this replica.
 fn others_needed(others: usize) -> usize {
     let needed = majority_with(others).min(others);
     needed - usize::from(planted(Mutant::AsksTooFew))
 }
 
-/// A majority of a shard that has so many replicas beside this one.
+/// Majority size for this replica plus `others`.
 fn majority_with(others: usize) -> usize {
     others.div_ceil(2) + 1
 }
@@ -176,7 +174,7 @@ mod tests {
         assert_eq!([0, 1, 2, 3, 4].map(majority_with), [1, 2, 2, 3, 3]);
         for others in 2..8 {
             let asked = others_needed(others);
-            // Whatever was committed with this replica's help, so many others have it.
+            // At least this many peers have each entry that this replica helped commit.
             let helpers = majority_with(others) - 1;
             assert!(asked + helpers > others, "{asked} of {others}");
         }

@@ -1,4 +1,4 @@
-//! What an actor needs of its shard's log, and is told by it.
+//! The interface between a shard actor and its replicated log.
 
 use std::fmt;
 
@@ -8,16 +8,15 @@ use futures::future::BoxFuture;
 /// Why a proposal was not applied by this leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProposeError {
-    /// It did not enter the log, for this replica does not lead. The leader, where known.
+    /// Not appended: this replica is not the leader. Holds the leader's id, if known.
     NotLeader(Option<u64>),
-    /// It did not enter the log, for no quorum has confirmed this leader of late. The payload: it may be proposed
-    /// again.
+    /// Not appended: the leader's lease has expired. Returns the payload for a retry.
     Lapsed(Bytes),
-    /// It entered the log, but another leader may or may not commit it.
+    /// Appended, but the next leader may or may not commit it.
     Unknown,
 }
 
-/// The replica has stopped for good.
+/// The replica has stopped permanently.
 #[derive(Clone, Debug)]
 pub struct Stopped;
 
@@ -32,7 +31,7 @@ impl std::error::Error for Stopped {}
 /// Called when a proposal fails. A proposal that succeeds is seen by the machine.
 pub type OnFailure = Box<dyn FnOnce(ProposeError) + Send>;
 
-/// Who leads a shard, and what this replica may do.
+/// A replica's view of its shard's leadership.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Leadership {
     /// The leader as this replica knows it.
@@ -43,25 +42,26 @@ pub struct Leadership {
     pub leads: bool,
     /// A quorum confirmed it within the lease.
     pub confirmed: bool,
-    /// This replica leads, a quorum confirmed it within the lease, and everything that earlier leaders
-    /// committed is applied: it may answer from memory.
+    /// The replica may serve local reads: it leads, holds the lease, and has applied all entries
+    /// committed in earlier terms.
     pub may_answer: bool,
-    /// This replica leads, but has asked another to: the log takes nothing from it any more.
+    /// A leadership transfer is in progress, so proposals are rejected.
     pub handing_over: bool,
 }
 
 impl Leadership {
-    /// Whether commands can go somewhere: into the log here, or to another leader that is known.
+    /// Whether commands can be proposed here or routed to a known leader.
     #[must_use]
     pub fn is_settled(&self) -> bool {
         if self.leads { !self.handing_over } else { self.leader.is_some() }
     }
 }
 
-/// What an actor needs of its shard's log.
+/// The replicated log as a shard actor uses it.
 pub trait ShardLog: Send + Sync + 'static {
-    /// Hands a payload to the log, if this replica leads in this term. At most one of "the machine applies it"
-    /// and `failed` happens first; after [`ProposeError::Unknown`] the machine may still see it.
+    /// Proposes a payload if this replica leads in `term`. Success is observed when the machine
+    /// applies it, and failure through `failed`. After [`ProposeError::Unknown`] the payload may
+    /// still be applied.
     fn propose(
         &self,
         term: u64,
@@ -69,15 +69,16 @@ pub trait ShardLog: Send + Sync + 'static {
         failed: OnFailure,
     ) -> BoxFuture<'_, Result<(), Stopped>>;
 
-    /// The newest payload in this replica's log, committed or not. `None`: the machine has every one that it had.
+    /// The newest payload in the local log, committed or not. `None` means that the machine already
+    /// has all of them.
     ///
     /// # Errors
-    /// When the log cannot be read. It stops then.
+    /// When the log cannot be read, which stops the replica.
     fn newest_payload(&self) -> Result<Option<Bytes>, Stopped>;
 
-    /// Who leads now. Cheap: no I/O, no waiting.
+    /// The current leadership state. Does not block or perform I/O.
     fn leadership(&self) -> Leadership;
 
-    /// Completes when what [`ShardLog::leadership`] says may have changed since this was called.
+    /// Completes when [`ShardLog::leadership`] may have changed since this call.
     fn leadership_moves(&self) -> BoxFuture<'static, ()>;
 }

@@ -1,7 +1,10 @@
-//! How Raft's own records look: entries in the log and on the wire, votes and log ids in the log.
+//! Encodings of log entries, votes and log ids.
 //!
-//! An entry is one kind byte, the term and the node of its leader (u64 little endian each), then its
-//! payload. Its index is known from where it stands. Votes and log ids are fixed-width little endian.
+//! An entry is a kind byte, the leader's term and node id (little-endian u64 each), then the
+//! payload. Its position implies its index. Votes and log ids are fixed-width little-endian.
+//!
+//! These records have no version field. [`crate::wal::FORMAT_VERSION`] covers them on disk and the
+//! peer protocol version covers them on the wire.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use proto::pb;
@@ -19,9 +22,9 @@ const ENTRY_HEADER_BYTES: usize = 17;
 /// Bytes of a log id.
 const LOG_ID_BYTES: usize = 24;
 
-/// A record of Raft that cannot be read back.
+/// A Raft record that cannot be decoded.
 #[derive(Debug, Error)]
-#[error("a {what} record is damaged: {why}")]
+#[error("cannot decode {what}: {why}")]
 pub(crate) struct CodecError {
     what: &'static str,
     why: String,
@@ -31,9 +34,9 @@ fn damaged(what: &'static str, why: impl Into<String>) -> CodecError {
     CodecError { what, why: why.into() }
 }
 
-/// A message that lacks something it must have.
+/// The error for a missing required field.
 pub(crate) fn missing(what: &'static str) -> CodecError {
-    damaged(what, "it is missing")
+    damaged(what, "missing field")
 }
 
 pub(crate) fn encode_entry(entry: &Entry) -> Bytes {
@@ -60,10 +63,10 @@ pub(crate) fn decode_entry(index: u64, bytes: &Bytes) -> Result<Entry, CodecErro
     let payload = &bytes[ENTRY_HEADER_BYTES..];
     let payload = match bytes[0] {
         BLANK if payload.is_empty() => EntryPayload::Blank,
-        BLANK => return Err(damaged("log entry", "a blank one has a payload")),
+        BLANK => return Err(damaged("log entry", "no-op entry has a payload")),
         NORMAL => EntryPayload::Normal(Payload::of_entry(bytes.clone(), ENTRY_HEADER_BYTES)),
         MEMBERSHIP => EntryPayload::Membership(decode_membership(payload)?),
-        kind => return Err(damaged("log entry", format!("kind {kind} is not known"))),
+        kind => return Err(damaged("log entry", format!("unknown kind {kind}"))),
     };
     Ok(Entry { log_id: log_id(term, node, index), payload })
 }
@@ -89,7 +92,7 @@ pub(crate) fn decode_vote(bytes: &[u8]) -> Result<Vote, CodecError> {
     match bytes.get(16..) {
         Some([0]) => Ok(Vote::new(term, node)),
         Some([1]) => Ok(Vote::new_committed(term, node)),
-        _ => Err(damaged("vote", "its length or flag is wrong")),
+        _ => Err(damaged("vote", "invalid length or flag")),
     }
 }
 
@@ -104,12 +107,12 @@ pub(crate) fn encode_log_id(id: LogId) -> Bytes {
 pub(crate) fn decode_log_id(bytes: &[u8]) -> Result<LogId, CodecError> {
     let part = |at| u64_at(bytes, at, "log id");
     let id = log_id(part(0)?, part(8)?, part(16)?);
-    if bytes.len() == LOG_ID_BYTES { Ok(id) } else { Err(damaged("log id", "it is too long")) }
+    if bytes.len() == LOG_ID_BYTES { Ok(id) } else { Err(damaged("log id", "too long")) }
 }
 
 fn u64_at(bytes: &[u8], at: usize, what: &'static str) -> Result<u64, CodecError> {
     let end = at + 8;
-    let field = bytes.get(at..end).ok_or_else(|| damaged(what, "it is too short"))?;
+    let field = bytes.get(at..end).ok_or_else(|| damaged(what, "too short"))?;
     Ok(u64::from_le_bytes(field.try_into().expect("the slice is eight bytes long")))
 }
 

@@ -1,4 +1,4 @@
-//! openraft's log of one group, on the node's shared write-ahead log.
+//! Implements openraft's log storage for one group on the shared WAL.
 
 use std::fmt::Debug;
 use std::io;
@@ -24,14 +24,14 @@ pub(crate) mod slot {
     pub(crate) const COMMITTED: u8 = 1;
     /// The last purged entry.
     pub(crate) const PURGED: u8 = 2;
-    /// Whether the replica remembers all that it acknowledged: see `memory.rs`.
+    /// The recovery marker; see [`crate::group::recovery`].
     pub(crate) const RECOVERY: u8 = 3;
 }
 
-/// Entries read for one replication request, in bytes.
+/// Maximum bytes read for one replication request.
 const MAX_READ_BYTES: usize = 8 << 20;
 
-/// Entries at the end of the log among which the last one of an earlier leader is looked for.
+/// Number of trailing entries searched for the last entry of a previous leader.
 const TAIL_SEARCH_ENTRIES: u64 = 64;
 
 /// The log of one group.
@@ -39,7 +39,7 @@ const TAIL_SEARCH_ENTRIES: u64 = 64;
 pub(crate) struct LogStore {
     wal: Wal,
     group: GroupId,
-    /// Rides along with the next append: losing it costs nothing but a later replay.
+    /// Written with the next append. Losing it only postpones replay.
     committed: Arc<Mutex<Option<LogId>>>,
 }
 
@@ -48,19 +48,18 @@ impl LogStore {
         Self { wal, group, committed: Arc::default() }
     }
 
-    /// Whether the replica has ever voted, for itself, for another or for a leader whom it follows.
+    /// Whether a vote was ever saved, including by following a leader.
     pub(crate) fn has_voted(&self) -> bool {
         self.wal.meta(self.group, slot::VOTE).is_some()
     }
 
-    /// Whether there was something that the replica does not remember.
+    /// Whether the replica is known to have lost data.
     pub(crate) fn has_lost(&self) -> bool {
         RecoveryMarker::of(&self.wal, self.group).has_lost()
     }
 
-    /// Drops the entries of a deposed leader that a stored snapshot contradicts. Whoever stops after it
-    /// stored a peer's snapshot and before it truncated its log has both, and openraft refuses to start
-    /// from that.
+    /// Truncates entries that conflict with a stored snapshot. A crash between installing a
+    /// snapshot and truncating the log leaves both, and openraft refuses to start from that state.
     pub(crate) async fn reconcile_with_snapshot(&self, snapshot: LogId) -> io::Result<()> {
         let index = snapshot.index;
         let ours = self.read(index, index + 1, usize::MAX)?;
@@ -70,8 +69,8 @@ impl LogStore {
         Ok(())
     }
 
-    /// Completes a purge of which only the first record is there: the two may be in different writes, and
-    /// openraft refuses to start from a log that ends before what is purged.
+    /// Completes an interrupted purge. Its two records may be in different batches, and openraft
+    /// refuses a log that ends before the purged index.
     pub(crate) fn complete_purge(&self) -> Result<(), FlushFailed> {
         let purged = self.wal.meta(self.group, slot::PURGED);
         let Some(LogId { index, .. }) = purged.and_then(|id| codec::decode_log_id(&id).ok()) else {
@@ -84,7 +83,7 @@ impl LogStore {
         Ok(())
     }
 
-    /// The newest entry of an earlier leader than this one, if it is among the newest [`NEWEST`].
+    /// The last entry of a leader before `vote`, within the last [`TAIL_SEARCH_ENTRIES`] entries.
     pub(crate) fn last_before(&self, vote: Vote) -> Option<LogId> {
         let (_, last) = self.wal.first_last(self.group)?;
         let newest =
@@ -93,7 +92,7 @@ impl LogStore {
         older.map(|entry| entry.log_id)
     }
 
-    /// The newest payload in the log. `None`: it has none, or all are purged.
+    /// The newest payload that has not been purged.
     pub(crate) fn newest_payload(&self) -> io::Result<Option<Bytes>> {
         let Some((first, last)) = self.wal.first_last(self.group) else { return Ok(None) };
         for index in (first..=last).rev() {
@@ -110,7 +109,7 @@ impl LogStore {
         bytes.map(|bytes| codec::decode_log_id(&bytes)).transpose().map_err(io::Error::other)
     }
 
-    /// Submits and waits until it is on the disk.
+    /// Submits `ops` and waits until they are durable.
     async fn durable(&self, ops: Vec<Op>) -> io::Result<()> {
         let (done, flushed) = oneshot::channel();
         self.wal.submit(self.group, ops, Box::new(move |result| drop(done.send(result))));
@@ -120,8 +119,7 @@ impl LogStore {
         }
     }
 
-    /// Submits without waiting: what comes later in the log is durable later. A failure stops the log
-    /// and with it the node.
+    /// Submits without waiting. The WAL preserves order, and a failure stops the node.
     fn queue(&self, ops: Vec<Op>) {
         self.wal.submit(self.group, ops, Box::new(|_| {}));
     }
@@ -214,7 +212,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let mark =
             committed.map(|id| Op::Meta { slot: slot::COMMITTED, data: codec::encode_log_id(id) });
         let mut entries = entries.into_iter().peekable();
-        // A log that has never had an entry may begin anywhere: openraft knows what comes before.
+        // A log that never had an entry may start at any index; openraft tracks the prefix.
         let begins = entries.peek().map_or(0, |e| e.log_id.index);
         let fresh = begins > 1 && self.wal.next_index(self.group).is_none_or(|next| next == 0);
         let begin = fresh.then(|| Op::PurgeTo { index: begins - 1 });

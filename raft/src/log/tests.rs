@@ -1,4 +1,4 @@
-//! openraft's own suite for log stores and state machines, on ours: real files, real sled.
+//! Runs openraft's storage test suite against real files and sled.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::snapshot::{Manifest, ShardSnapshots, SnapshotStore, SnapshotView, Sna
 use crate::types::{Entry, TypeConfig, log_id};
 use crate::wal::{Options, Wal};
 
-/// A machine without a state: the suite looks at log ids and memberships only.
+/// A stateless machine. The suite checks only log ids and memberships.
 struct Nothing;
 
 impl Machine for Nothing {
@@ -72,7 +72,7 @@ async fn openrafts_own_suite_passes() {
     Suite::test_all(Builder).await.expect("every test of the suite passes");
 }
 
-/// A deposed leader was sent a snapshot and stopped before it dropped what nobody else has.
+/// A deposed leader received a snapshot and crashed before truncating its uncommitted entries.
 #[tokio::test]
 async fn a_stored_snapshot_outweighs_entries_that_it_contradicts() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
@@ -88,7 +88,7 @@ async fn a_stored_snapshot_outweighs_entries_that_it_contradicts() {
     snapshots
         .begin()
         .await
-        .expect("its turn")
+        .expect("the write lock is free")
         .commit(manifest)
         .await
         .expect("a snapshot is stored");

@@ -1,4 +1,4 @@
-//! What a shard's state machine must do, and how openraft drives it.
+//! The state machine trait and its openraft adapter.
 
 use std::fmt;
 use std::future::Future;
@@ -16,10 +16,10 @@ use crate::mutant::{Mutant, planted};
 use crate::snapshot::{Manifest, ShardSnapshots, SnapshotView, SnapshotWriter};
 use crate::types::{EntryPayload, LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
-/// Entries handed to a machine in one call, at most.
+/// Maximum entries per `apply` call.
 const MAX_APPLY_BATCH: usize = 64;
 
-/// Bytes of entries after which no more are handed over in the same call: about a millisecond of work.
+/// Payload bytes that end an `apply` batch: about a millisecond of work.
 const MAX_APPLY_BYTES: usize = 64 << 10;
 
 /// A committed entry.
@@ -27,11 +27,11 @@ const MAX_APPLY_BYTES: usize = 64 << 10;
 pub struct Committed {
     /// Its index in the log of the shard.
     pub index: u64,
-    /// What was proposed.
+    /// The proposed payload.
     pub payload: Bytes,
 }
 
-/// A machine that could not go on. The replica stops; it is rebuilt from its peers.
+/// A fatal state machine error. The replica stops and is rebuilt from its peers.
 #[derive(Debug)]
 pub struct MachineFailed(pub String);
 
@@ -43,47 +43,47 @@ impl fmt::Display for MachineFailed {
 
 impl std::error::Error for MachineFailed {}
 
-/// What remembers through the log: applies committed entries in order, deterministically.
+/// A replicated state machine, which applies committed entries in order and deterministically.
 ///
-/// The machine owns its state; this trait is the door through which the log reaches it. Records in a
-/// snapshot may be newer than the snapshot's index: the machine skips what a record already has.
+/// Snapshot records may be newer than the snapshot's index. On replay, the machine must skip
+/// entries that a record already includes.
 pub trait Machine: Send + Sync + 'static {
-    /// Takes entries over, in log order. They may be applied after it returns, but before anything else that the
-    /// machine is asked for from then on.
+    /// Accepts entries in log order. They may be applied after this returns, but must be applied
+    /// before any later request to the machine.
     fn apply(
         &self,
         entries: Vec<Committed>,
     ) -> impl Future<Output = Result<(), MachineFailed>> + Send;
 
-    /// Returns once everything that was taken over is applied.
+    /// Waits until all accepted entries are applied.
     fn settle(&self) -> impl Future<Output = Result<(), MachineFailed>> + Send;
 
-    /// Writes the records that changed since the last call into `writer`, without stopping the world.
-    /// What is written stands at `applied` or later.
+    /// Writes the records changed since the last call, without pausing the machine. Each record
+    /// must include at least the entries accepted before this call.
     fn write_snapshot(
         &self,
         writer: SnapshotWriter,
     ) -> impl Future<Output = Result<SnapshotWriter, MachineFailed>> + Send;
 
-    /// Tells what became of the records that were written: in a committed snapshot, or lost.
+    /// Reports whether the records last written were committed or discarded.
     fn snapshot_done(&self, committed: bool);
 
-    /// Replaces the whole state with the records of `view`, or with nothing.
+    /// Replaces the whole state with the records of `view`, or clears it.
     fn restore(
         &self,
         view: Option<SnapshotView>,
     ) -> impl Future<Output = Result<(), MachineFailed>> + Send;
 }
 
-/// Where a machine stands, kept beside it for openraft.
+/// The last applied log id and membership.
 #[derive(Clone, Debug, Default)]
 struct AppliedState {
     applied: Option<LogId>,
     membership: StoredMembership,
 }
 
-/// A snapshot in openraft's hands. Boxed: openraft moves whatever it does for an entry in a type that has room for one, some
-/// dozens of times.
+/// A snapshot passed to openraft. Boxed because openraft embeds it in a command type that is moved
+/// dozens of times per entry.
 pub(crate) type OpenSnapshot = Box<SnapshotView>;
 
 /// Adapts a [`Machine`] and its snapshot store to openraft.
@@ -129,7 +129,8 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
                 let (entry, responder) = item?;
                 state.applied = Some(entry.log_id);
                 match entry.payload {
-                    // A new leader's first entry. Who has it applied answers from memory: what came before has to be there.
+                    // A new leader serves lease reads once its no-op entry is applied, so all
+                    // earlier entries must really be applied by then.
                     EntryPayload::Blank => settles = true,
                     EntryPayload::Normal(payload) => {
                         let payload = payload.into_bytes();
@@ -176,7 +177,7 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
         self.machine.restore(Some(committed)).await.map_err(io::Error::other)?;
         let membership = meta.last_membership.clone();
         *self.state.lock() = AppliedState { applied: meta.last_log_id, membership };
-        // As long as it lived nobody wrote a snapshot of the state from before.
+        // Held until now: its write lock prevents a local snapshot of the old state.
         drop(snapshot);
         Ok(())
     }
@@ -188,7 +189,7 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
     }
 }
 
-/// Writes a snapshot while the machine goes on.
+/// Writes a snapshot while the machine keeps running.
 pub(crate) struct SnapshotBuilder<M> {
     machine: Arc<M>,
     snapshots: ShardSnapshots,
@@ -200,7 +201,7 @@ impl<M: Machine> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<M> {
 
     async fn build_snapshot(&mut self) -> Result<SnapshotOf<TypeConfig, OpenSnapshot>, io::Error> {
         let writer = self.snapshots.begin().await.map_err(io::Error::other)?;
-        // Taken before the records are: they may be newer than the manifest says, never older.
+        // Read first, so that records can be newer than the manifest but never older.
         let state = self.state.lock().clone();
         let written = self.write(writer, state).await;
         self.machine.snapshot_done(written.is_ok());
@@ -223,7 +224,7 @@ impl<M: Machine> SnapshotBuilder<M> {
     }
 }
 
-/// What openraft wants to know of a snapshot.
+/// Wraps a view with openraft's snapshot metadata.
 pub(crate) fn open_view(
     view: SnapshotView,
 ) -> Result<SnapshotOf<TypeConfig, OpenSnapshot>, codec::CodecError> {

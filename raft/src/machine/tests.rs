@@ -1,4 +1,4 @@
-//! What openraft may take for applied, and a snapshot of the own state beside one that came from a peer.
+//! Tests of applied state reporting, and of races between local and received snapshots.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -10,7 +10,7 @@ use super::*;
 use crate::snapshot::{Item, SnapshotStore};
 use crate::types::{Entry, Payload, log_id};
 
-/// A machine that is one number.
+/// A machine whose state is one number.
 #[derive(Debug, Default)]
 pub(crate) struct Number(pub(crate) AtomicU64);
 
@@ -46,7 +46,7 @@ fn snapshots(dir: &tempfile::TempDir) -> ShardSnapshots {
     store.shard(0, |_| true).expect("a new shard opens")
 }
 
-/// What a peer sends: the number 47, at entry 47.
+/// Writes a peer's snapshot: value 47 at index 47.
 fn write_peers(writer: &mut SnapshotWriter) -> Manifest {
     writer.put(b"number", &47_u64.to_be_bytes()).expect("a record is written");
     Manifest {
@@ -62,7 +62,7 @@ fn stored(snapshots: &ShardSnapshots) -> (Option<u64>, u64) {
     (last, u64::from_be_bytes(number.try_into().expect("a number")))
 }
 
-/// Begun while a peer's snapshot arrived, it wrote the state from before over it.
+/// A local snapshot begun during an install must not overwrite it with the old state.
 #[tokio::test]
 async fn an_own_snapshot_waits_until_a_peers_is_installed() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
@@ -70,9 +70,9 @@ async fn an_own_snapshot_waits_until_a_peers_is_installed() {
     let mut machine = StateMachine::new(Arc::new(Number::default()), snapshots.clone());
     let mut builder = machine.get_snapshot_builder().await;
 
-    let mut writer = snapshots.begin().await.expect("its turn");
+    let mut writer = snapshots.begin().await.expect("the write lock is free");
     let mut own = Box::pin(builder.build_snapshot());
-    assert!(own.as_mut().now_or_never().is_none(), "somebody else is writing");
+    assert!(own.as_mut().now_or_never().is_none(), "the write lock is held");
     let manifest = write_peers(&mut writer);
     let view = writer.stage(manifest).await.expect("it is staged");
     assert!(own.as_mut().now_or_never().is_none(), "what is staged is not installed");
@@ -85,8 +85,8 @@ async fn an_own_snapshot_waits_until_a_peers_is_installed() {
     assert_eq!((own.snapshot.generation(), stored(&snapshots)), (2, (Some(47), 47)));
 }
 
-/// openraft does not install every snapshot that it is given: the state here may be newer than it, and the
-/// store has the newest record of what was not changed since.
+/// openraft ignores a snapshot older than the local state. Its records must be discarded, because
+/// the next incremental snapshot would inherit them.
 #[tokio::test]
 async fn a_peers_snapshot_that_is_not_installed_leaves_nothing_behind() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
@@ -97,7 +97,7 @@ async fn a_peers_snapshot_that_is_not_installed_leaves_nothing_behind() {
     let mut builder = machine.get_snapshot_builder().await;
     builder.build_snapshot().await.expect("it is written");
 
-    let mut writer = snapshots.begin().await.expect("its turn");
+    let mut writer = snapshots.begin().await.expect("the write lock is free");
     let manifest = write_peers(&mut writer);
     drop(writer.stage(manifest).await.expect("it is staged"));
 
@@ -106,7 +106,7 @@ async fn a_peers_snapshot_that_is_not_installed_leaves_nothing_behind() {
     assert_eq!((own.snapshot.generation(), stored(&snapshots)), (2, (None, 48)));
 }
 
-/// A machine that applies when it is let.
+/// A machine whose `settle` blocks until notified.
 #[derive(Default)]
 struct Slow(tokio::sync::Notify);
 
@@ -131,7 +131,7 @@ impl Machine for Slow {
     }
 }
 
-/// Once the first entry of its leadership is applied, a leader refuses and reads from memory.
+/// A leader serves lease reads as soon as the first entry of its term counts as applied.
 #[tokio::test]
 async fn a_leaders_first_entry_is_applied_when_all_before_it_is() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
@@ -141,7 +141,7 @@ async fn a_leaders_first_entry_is_applied_when_all_before_it_is() {
         futures::stream::iter([Ok((Entry::new(log_id(1, 1, index), payload), None))])
     };
     let command = entry(1, EntryPayload::Normal(Payload::default()));
-    machine.apply(command).now_or_never().expect("nobody waits for it").expect("it is taken over");
+    machine.apply(command).now_or_never().expect("apply does not block").expect("it is taken over");
     let applied = |state: &Mutex<AppliedState>| state.lock().applied.map(|id| id.index);
     let state = Arc::clone(&machine.state);
     assert_eq!(applied(&state), Some(1));

@@ -1,4 +1,4 @@
-//! What openraft calls to reach one replica of one group.
+//! The sending side of peer RPCs: implements openraft's network traits.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -43,10 +43,10 @@ use crate::wal::GroupId;
 /// How long a request waits for a peer that is not connected.
 pub(super) const CONNECT_WAIT: Duration = Duration::from_millis(50);
 
-/// Pause before a peer that could not take a request is tried again: its shards may be starting.
+/// Backoff after a peer rejects a request, for example while its shards are starting.
 const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 
-/// How long a vote may take before the candidate goes on without it.
+/// Timeout of a vote or recall RPC.
 const VOTE_TIMEOUT: Duration = Duration::from_millis(500);
 
 type RpcError = RPCError<TypeConfig>;
@@ -58,23 +58,23 @@ pub struct Links {
     node_id: u64,
     transport: Arc<dyn Transport>,
     links: Mutex<BTreeMap<u64, Arc<Link>>>,
-    /// Told of every link that breaks.
+    /// Broadcasts disconnects.
     disconnects: broadcast::Sender<Disconnect>,
 }
 
 impl Links {
-    /// No links yet; each starts when a group first needs it.
+    /// Creates an empty set. Each link connects on first use.
     pub fn new(cluster_id: String, node_id: u64, transport: Arc<dyn Transport>) -> Arc<Self> {
         let (links, disconnects) = (Mutex::default(), broadcast::Sender::new(DISCONNECT_QUEUE_LEN));
         Arc::new(Self { cluster_id, node_id, transport, links, disconnects })
     }
 
-    /// The streams to peers that break from now on.
+    /// Subscribes to disconnects.
     pub(crate) fn disconnects(&self) -> broadcast::Receiver<Disconnect> {
         self.disconnects.subscribe()
     }
 
-    /// What a peer's replica of a group remembers; `None` when it does not answer.
+    /// Queries a peer's log state for `group`. Returns `None` on error or timeout.
     pub(crate) async fn recall(
         &self,
         group: GroupId,
@@ -87,7 +87,7 @@ impl Links {
         tokio::time::timeout(VOTE_TIMEOUT, asked).await.ok()?.ok()
     }
 
-    /// Connects to peers now: who is elected needs them at once.
+    /// Connects eagerly, so that a new leader can replicate immediately.
     pub(crate) fn connect(&self, peers: &BTreeMap<u64, String>) {
         for (&peer, addr) in peers {
             self.link(peer, addr);
@@ -102,17 +102,17 @@ impl Links {
     }
 }
 
-/// Makes the clients of one group.
+/// Creates the peer clients of one group.
 pub struct GroupNetwork {
     /// The node's links.
     pub links: Arc<Links>,
     /// The group.
     pub group: GroupId,
-    /// The group's log here.
+    /// The group's local log.
     pub(crate) log: LogStore,
-    /// See [`RaftConfig::shared_for`](crate::config::RaftConfig::shared_for).
+    /// See [`crate::RaftConfig::ack_reuse_window`].
     pub(crate) ack_reuse_window: Duration,
-    /// Who is served first.
+    /// The followers that receive entries without delay.
     pub(crate) quorum: Arc<ThriftyQuorum>,
 }
 
@@ -142,7 +142,7 @@ impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
     }
 }
 
-/// One replica of one group, seen from here.
+/// A client for one remote replica.
 pub struct PeerClient {
     link: Arc<Link>,
     transport: Arc<dyn Transport>,
@@ -152,12 +152,12 @@ pub struct PeerClient {
     probe: MatchProbe,
     ack_reuse_window: Duration,
     envelope: pb::Envelope,
-    /// Why the peer takes nothing, once that has been logged.
+    /// The last rejection that was logged.
     refusal: Option<String>,
-    /// For requests that wait for the next one.
+    /// Expires a held commit-only request.
     timer: LazyTimer,
     quorum: Arc<ThriftyQuorum>,
-    /// For the end of a rest.
+    /// Ends a thrifty replication delay.
     delay_timer: LazyTimer,
 }
 
@@ -166,11 +166,11 @@ fn unreachable(error: &LinkError) -> RpcError {
 }
 
 fn broken() -> RpcError {
-    RPCError::Network(NetworkError::from_string("the stream to the peer broke"))
+    RPCError::Network(NetworkError::from_string("replication stream disconnected"))
 }
 
 impl PeerClient {
-    /// Reads an answer. Why a peer takes nothing is logged once: it is asked again many times a second.
+    /// Decodes a response. A rejection is logged only once, as retries are frequent.
     fn handle_response(
         &mut self,
         answer: Option<pb::ReplicateResponse>,
@@ -178,12 +178,17 @@ impl PeerClient {
         let refusal = match &answer {
             Some(pb::ReplicateResponse { result: Some(Answer::Error(why)), .. }) => Some(why),
             Some(_) => None,
-            // The link logs what became of the connection.
+            // The link logs the disconnect.
             None => return Err(broken()),
         };
         if self.refusal.as_ref() != refusal {
             if let Some(why) = refusal {
-                warn!(shard = self.envelope.group, peer = self.target, why, "a peer takes nothing");
+                warn!(
+                    shard = self.envelope.group,
+                    peer = self.target,
+                    why,
+                    "peer rejected AppendEntries"
+                );
             }
             self.refusal = refusal.cloned();
         }
@@ -203,15 +208,15 @@ impl PeerClient {
     }
 }
 
-/// What a session is doing.
+/// The state of one AppendEntries session.
 struct AppendStream<'s, S> {
     client: &'s mut PeerClient,
     session: Session,
     input: S,
     piggyback: CommitPiggyback,
-    /// Until when no more requests are asked for: see `vanguard.rs`.
+    /// `input` is not polled before this time; see [`ThriftyQuorum`].
     delayed_until: Option<Instant>,
-    /// Requests sent whose answer has not come.
+    /// Requests in flight.
     waiting: usize,
     /// No more requests follow.
     drained: bool,
@@ -219,8 +224,8 @@ struct AppendStream<'s, S> {
 }
 
 impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
-    /// Sends requests as they come until the next answer. One that rides with the next has none of its own:
-    /// openraft takes the answer to a later request for those before it.
+    /// Sends requests until a response arrives. A piggybacked request gets no response of its own;
+    /// openraft treats responses as cumulative.
     async fn next(&mut self) -> Option<Result<AppendResult, RpcError>> {
         loop {
             if self.failed {
@@ -295,7 +300,8 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
 }
 
 impl<S> AppendStream<'_, S> {
-    /// Asks once in a leadership what the follower shares. `Err`: what openraft is to be told.
+    /// Probes the follower's match index once per term. `Err` holds the result to return to
+    /// openraft.
     async fn probe_match(
         &mut self,
         request: &AppendRequest,
@@ -318,7 +324,7 @@ impl<S> AppendStream<'_, S> {
         let answer = self.session.answer().await;
         match self.client.handle_response(answer) {
             Ok(Ok(_)) => self.client.probe.has(last, asked),
-            // It has to be looked for, in a new session: a conflict ends one.
+            // Fall back to openraft's search. A conflict ends the session, so open a new one.
             Ok(Err(StreamAppendError::Conflict(_))) => {
                 self.session = self.client.link.open().ok_or_else(|| Err(broken()))?;
             }
@@ -339,7 +345,9 @@ fn read_answer(answer: pb::ReplicateResponse) -> Result<AppendResult, RpcError> 
             Ok(Err(StreamAppendError::HigherVote(codec::vote_from_wire(vote))))
         }
         Some(Answer::Error(error)) => Err(unreachable(&LinkError(error))),
-        None => Err(RPCError::Network(NetworkError::from_string("the peer sent an empty answer"))),
+        None => {
+            Err(RPCError::Network(NetworkError::from_string("the peer sent an empty response")))
+        }
     }
 }
 
@@ -370,12 +378,12 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         Box::pin(async move {
             let (mut session, mut first, mut drained) = (self.link.open(), None, false);
             if session.is_none() {
-                // openraft pauses after an error where it makes the next request, and nowhere else. Who
-                // asks for none is called again at once, and so is who gets none: openraft ends the
-                // requests when it has heard of the error before this one, and begins anew.
+                // openraft backs off only while producing the next request, so failing without
+                // polling `input` would spin. It also retries at once when it ends `input` because
+                // of an earlier error, so the wait below applies to that case too.
                 first = input.next().await;
                 drained = first.is_none();
-                // A new leader must not wait longer than the connection takes.
+                // Returns as soon as the link connects, so that a new leader is not delayed.
                 session = self.link.open_within(CONNECT_WAIT).await;
             }
             let Some(session) = session else {

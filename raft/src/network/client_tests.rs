@@ -1,4 +1,4 @@
-//! What openraft can rely on when a peer is away.
+//! Tests of retry timing when a peer is unreachable.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -22,12 +22,12 @@ use crate::log::store::LogStore;
 use crate::types::{AppendRequest, Entry, EntryPayload, Vote, log_id};
 use crate::wal::{Options, Wal};
 
-/// A network without anybody else, or whose peer comes after a while and has nothing.
+/// A transport whose peer is offline, or connects later with an empty log.
 #[derive(Debug, Default)]
 pub(crate) struct OfflineTransport {
-    /// When the peer comes.
+    /// Delay until the peer connects.
     pub(crate) back_after: Option<Duration>,
-    /// What it says all the same when it is asked what it remembers.
+    /// The response to `recall`, given even while offline.
     pub(crate) remembers: Option<pb::RecallResponse>,
 }
 
@@ -89,7 +89,7 @@ impl Transport for OfflineTransport {
     }
 }
 
-/// A client of a peer that is away, for good or for a while.
+/// A client whose peer is permanently or temporarily offline.
 async fn client(back_after: Option<Duration>) -> PeerClient {
     client_of(2, back_after, Arc::new(ThriftyQuorum::of(0, &[2, 3]))).await
 }
@@ -130,8 +130,8 @@ fn request() -> AppendRequest {
     }
 }
 
-/// openraft makes a request only after the pause that follows an error. Whoever fails without
-/// asking for one is called again at once, and a dead peer costs its leader a whole core.
+/// openraft backs off while producing a request. A client that failed without polling for one would
+/// spin and use a whole core.
 #[tokio::test(start_paused = true)]
 async fn a_peer_that_is_away_is_not_tried_again_without_a_pause() {
     let mut client = client(None).await;
@@ -141,7 +141,7 @@ async fn a_peer_that_is_away_is_not_tried_again_without_a_pause() {
     assert_eq!(began.elapsed(), PAUSE + CONNECT_WAIT);
 }
 
-/// Who is elected asks at once, and its connections may be as young as its leadership.
+/// A new leader sends immediately, possibly before its links have connected.
 #[tokio::test(start_paused = true)]
 async fn a_request_waits_for_a_peer_that_is_about_to_be_connected() {
     let connects_after = Duration::from_millis(3);
@@ -162,7 +162,7 @@ async fn a_peer_that_came_back_during_the_pause_is_sent_the_request() {
     assert!(matches!(answers.next().await, Some(Ok(Ok(None)))));
 }
 
-/// Nor does openraft pause where it makes no request because it has just heard of an earlier error.
+/// openraft also skips its backoff when it ends the stream because of an earlier error.
 #[tokio::test(start_paused = true)]
 async fn an_empty_request_stream_still_waits_for_the_connection() {
     let mut client = client(None).await;
@@ -180,12 +180,12 @@ async fn an_ended_request_stream_is_not_polled_after_reconnecting() {
     assert!(answers.next().await.is_none());
 }
 
-/// As openraft's requests, it must not be asked again after its end.
+/// An empty stream that, like openraft's, must not be polled after it ends.
 fn no_request() -> impl Stream<Item = AppendRequest> + Send + Unpin + 'static {
     futures::stream::unfold((), |()| async { None::<(AppendRequest, ())> }).boxed()
 }
 
-/// Whose answer makes no quorum gets what follows a small entry together: openraft is asked for it a little later.
+/// Requests to the follower outside the quorum are delayed after a small entry.
 #[tokio::test(start_paused = true)]
 async fn one_of_two_followers_is_sent_small_entries_together() {
     let mut asked_after = Vec::new();

@@ -1,14 +1,12 @@
-//! Commit indexes that ride with the entries that follow them.
+//! Piggybacks commit index updates on later entries.
 //!
-//! openraft tells a follower in a request of its own that what it has is committed, as soon as it is. Where
-//! entries follow each other, the next request says so, too: half of all requests and answers need not be
-//! sent. So such a request waits a little for the next one. And where entries follow each other closely, not
-//! every request says what is committed: a follower that applies several at once wakes fewer threads. It applies an entry
-//! so much later; nobody waits for that.
+//! openraft sends a separate request whenever the commit index advances. Under load the next entry
+//! carries the same information, so briefly holding commit-only requests halves the message count.
+//! Updates on closely spaced entries are also rate-limited: a follower that applies in batches
+//! wakes fewer threads, and no client waits for a follower to apply.
 //!
-//! openraft may take an answer to an earlier request for a sign that the follower has heard this one at the
-//! time when it was made. So it waits no longer than leases are shortened for the like:
-//! [`RaftConfig::shared_for`](crate::config::RaftConfig::shared_for).
+//! openraft may credit a response to an earlier request to the held one. The delay is therefore
+//! capped at [`crate::RaftConfig::ack_reuse_window`], by which the lease is shortened.
 
 use std::time::Duration;
 
@@ -16,37 +14,37 @@ use tokio::time::Instant;
 
 use crate::types::{AppendRequest, LogId, Vote};
 
-/// How long a follower may not hear that what it has is committed, at most.
+/// Maximum delay of a commit-only request.
 const MAX_WAIT: Duration = Duration::from_millis(5);
 
-/// While entries follow each other a follower hears what is committed at most so often.
+/// Minimum interval between commit index updates while entries are flowing.
 const COMMIT_INTERVAL: Duration = Duration::from_millis(2);
 
-/// What a session has sent, and what waits in it.
+/// Piggybacking state of one session.
 #[derive(Debug)]
 pub(super) struct CommitPiggyback {
     wait: Duration,
-    /// In which leadership, and what the follower has after that.
+    /// The vote and last log id of the previous request.
     sent: Option<(Vote, Option<LogId>)>,
-    /// A request that waits, and for how long.
+    /// The held request and its deadline.
     held: Option<(AppendRequest, Instant)>,
-    /// What the follower knows to be committed, and since when.
+    /// The commit index last sent, and when.
     told: Option<(Option<LogId>, Instant)>,
 }
 
 impl CommitPiggyback {
-    /// Nothing is sent yet. No request waits longer than this.
+    /// Creates a state that holds requests no longer than `at_most`.
     pub(super) fn new(at_most: Duration) -> Self {
         Self { wait: MAX_WAIT.min(at_most), sent: None, held: None, told: None }
     }
 
-    /// A request that openraft makes, if it is to be sent at once. What waits is not sent any more then: this
-    /// one says the same, or what is committed after it will.
+    /// Returns `request` if it must be sent now, or holds it. Any previously held request is
+    /// dropped, since this one or a later commit update supersedes it.
     pub(super) fn pass(&mut self, mut request: AppendRequest) -> Option<AppendRequest> {
         let has = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
         let sent = self.sent.replace((request.vote, has));
         let until = self.held.take().map(|(_, until)| until);
-        // The first request of a session is also a question: whether the follower has what comes before.
+        // A session's first request is never held, because it also checks log consistency.
         if request.entries.is_empty() && sent == self.sent {
             self.held = Some((request, until.unwrap_or_else(|| Instant::now() + self.wait)));
             return None;
@@ -62,12 +60,12 @@ impl CommitPiggyback {
         Some(request)
     }
 
-    /// Until when a request waits.
+    /// The deadline of the held request.
     pub(super) fn until(&self) -> Option<Instant> {
         self.held.as_ref().map(|(_, until)| *until)
     }
 
-    /// The request that waits.
+    /// Takes the held request for sending.
     pub(super) fn take(&mut self) -> Option<AppendRequest> {
         let (request, _) = self.held.take()?;
         self.told = Some((request.leader_commit, Instant::now()));
@@ -101,7 +99,7 @@ mod tests {
         assert!(piggyback.pass(request(vote, 6, 0, 6)).is_none());
         assert_eq!(piggyback.until(), Some(until), "no longer than the first");
         assert!(piggyback.pass(request(vote, 6, 1, 6)).is_some());
-        assert_eq!(piggyback.until(), None, "it rode");
+        assert_eq!(piggyback.until(), None, "it was piggybacked");
         assert!(piggyback.pass(request(vote, 3, 0, 6)).is_some(), "it asks for something else");
         assert!(piggyback.pass(request(Vote::new_committed(2, 1), 3, 0, 6)).is_some());
         assert!(piggyback.pass(request(Vote::new_committed(2, 1), 3, 0, 7)).is_none());

@@ -24,11 +24,11 @@ use crate::machine::Machine;
 /// How long connecting to a peer may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// A peer that does not answer a ping for so long is taken for dead.
+/// Interval and timeout of HTTP/2 keep-alive pings.
 const KEEP_ALIVE: Duration = Duration::from_secs(2);
 
-/// Calls peers over tonic, two connections each: one for replication, one for everything else, so that
-/// a snapshot does not delay entries and votes.
+/// Calls peers over tonic, two connections each: one for replication, one for everything else, so
+/// that a snapshot does not delay entries and votes.
 #[derive(Debug, Default)]
 pub struct GrpcTransport {
     channels: Mutex<HashMap<String, Channel>>,
@@ -47,7 +47,7 @@ impl GrpcTransport {
 
 fn endpoint(addr: &str) -> Result<Endpoint, LinkError> {
     let endpoint = Endpoint::from_shared(addr.to_owned())
-        .map_err(|e| LinkError(format!("{addr:?} is not an address: {e}")))?;
+        .map_err(|e| LinkError(format!("invalid peer address {addr:?}: {e}")))?;
     Ok(endpoint
         .connect_timeout(CONNECT_TIMEOUT)
         .tcp_nodelay(true)

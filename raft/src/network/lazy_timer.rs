@@ -1,21 +1,20 @@
-//! A timer for moments that come and go and are seldom reached.
+//! A timer for deadlines that move often and rarely expire.
 //!
-//! Whoever sets a timer that goes off before all others wakes the runtime's thread, so that it sleeps no longer than that:
-//! a system call, and one more look at everything. So a timer that is set already goes on, and is set again only when it
-//! has gone off.
+//! Registering a new earliest timer wakes tokio's driver, which costs a system call and an extra
+//! poll. This timer stays armed and is reset only after it fires.
 
 use std::pin::Pin;
 
 use tokio::time::{Instant, Sleep};
 
-/// Goes off at one moment after the other, none of which is before an earlier one.
+/// Waits for a non-decreasing sequence of deadlines.
 #[derive(Debug, Default)]
 pub(super) struct LazyTimer {
     set: Option<Pin<Box<Sleep>>>,
 }
 
 impl LazyTimer {
-    /// Until a moment, or for ever.
+    /// Waits until `moment`, or forever if it is `None`.
     pub(super) async fn until(&mut self, moment: Option<Instant>) {
         let Some(moment) = moment else { return std::future::pending().await };
         while Instant::now() < moment {

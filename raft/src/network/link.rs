@@ -1,8 +1,8 @@
-//! The stream to one peer, shared by all groups.
+//! The replication stream to one peer, shared by all groups.
 //!
-//! openraft opens many short sessions: one per run of entries, one per heartbeat. Each gets a number;
-//! its frames carry it, and the answers come back to it in order. When the stream breaks, every session
-//! on it ends, and the link connects again by itself.
+//! openraft opens many short sessions, one per run of entries or heartbeat. Frames carry a session
+//! number, by which responses are routed back in order. When the stream breaks, all its sessions
+//! end and the link reconnects.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -19,7 +19,8 @@ use tracing::{debug, info};
 use super::{Inbound, LINK_QUEUE_FRAMES, Transport};
 use crate::election::fast_failover::Disconnect;
 
-/// Pause before connecting again, so that a dead peer costs little and a restarted one is found soon.
+/// Pause before connecting again, so that a dead peer costs little and a restarted one is found
+/// soon.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(20);
 
 /// Answers to one session. Unbounded, but openraft bounds the requests in flight.
@@ -32,9 +33,9 @@ pub struct Link {
     addr: String,
     next_session: AtomicU64,
     connection: Mutex<Option<Connection>>,
-    /// Told when it is connected.
+    /// Notified on connect.
     came_up: Notify,
-    /// Told when it breaks.
+    /// Broadcasts disconnects.
     disconnects: broadcast::Sender<Disconnect>,
 }
 
@@ -45,7 +46,7 @@ struct Connection {
     sessions: BTreeMap<u64, Answers>,
 }
 
-/// One session: numbered frames out, their answers in.
+/// An ordered exchange of requests and responses, multiplexed on a link.
 pub struct Session {
     link: Arc<Link>,
     number: u64,
@@ -83,7 +84,7 @@ impl Link {
         Some(Session { link: Arc::clone(self), number, out: connection.out.clone(), answers })
     }
 
-    /// Opens a session as soon as the peer is connected, or `None` when it is not within `patience`.
+    /// Opens a session once the peer is connected, or returns `None` after `timeout`.
     pub async fn open_within(self: &Arc<Self>, timeout: Duration) -> Option<Session> {
         let connected = async {
             loop {
@@ -107,7 +108,7 @@ impl Link {
         if let Some(connection) = self.connection.lock().as_ref()
             && let Some(session) = connection.sessions.get(&response.session)
         {
-            // A session that is gone does not want its answers any more.
+            // The session may already have been dropped.
             let _ = session.send(response);
         }
     }
@@ -115,13 +116,13 @@ impl Link {
     fn disconnected(&self, why: &str) {
         if self.connection.lock().take().is_some() {
             info!(peer = self.peer, addr = self.addr, why, "lost the connection to peer");
-            // It fails where no replica follows anybody.
+            // Fails only if there are no subscribers.
             let _ = self.disconnects.send(Disconnect { peer: self.peer, at: Instant::now() });
         }
     }
 }
 
-/// Connects, passes answers on until the stream breaks, and connects again.
+/// Dispatches responses and reconnects until the link is dropped.
 async fn keep_connected(link: Weak<Link>, transport: Arc<dyn Transport>) {
     while let Some(addr) = link.upgrade().map(|link| link.addr.clone()) {
         let (out, frames) = mpsc::channel(LINK_QUEUE_FRAMES);
@@ -135,7 +136,7 @@ async fn keep_connected(link: Weak<Link>, transport: Arc<dyn Transport>) {
                     link.disconnected(&why);
                 }
             }
-            Err(error) => debug!(addr, %error, "a peer cannot be reached"),
+            Err(error) => debug!(addr, %error, "peer is unreachable"),
         }
         tokio::time::sleep(RECONNECT_PAUSE).await;
     }

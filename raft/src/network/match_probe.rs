@@ -1,8 +1,8 @@
-//! What a follower is known to share with the log of a new leader.
+//! Finds a follower's match index in one round trip after an election.
 //!
-//! openraft looks for the last entry that a follower shares by halving the log, one round trip after the
-//! other, and each carries entries. Nearly always a follower has everything that was in the log when the
-//! leader was elected: it is asked for that once, and what openraft asks next is known.
+//! openraft uses a binary search, with one round trip carrying entries per step. A follower almost
+//! always has the whole log as of the election, so the leader probes for that once and answers the
+//! search steps locally.
 
 use std::time::Duration;
 
@@ -11,14 +11,14 @@ use tokio::time::Instant;
 use crate::log::store::LogStore;
 use crate::types::{AppendRequest, LogId, Vote};
 
-/// What one follower shares.
+/// Probe state for one follower.
 #[derive(Debug)]
 pub(super) struct MatchProbe {
-    /// See [`RaftConfig::shared_for`](crate::config::RaftConfig::shared_for).
+    /// See [`crate::RaftConfig::ack_reuse_window`].
     valid_for: Duration,
-    /// The leadership in which it was asked.
+    /// The vote under which the follower was probed.
     vote: Option<Vote>,
-    /// What it answered.
+    /// The result of a successful probe.
     known: Option<Known>,
 }
 
@@ -29,13 +29,13 @@ struct Known {
 }
 
 impl MatchProbe {
-    /// Nothing is known. An answer stands for others for so long.
+    /// Creates a probe whose result may be reused for `valid_for`.
     pub(super) fn new(valid_for: Duration) -> Self {
         Self { valid_for, vote: None, known: None }
     }
 
-    /// What to ask the follower before a request, if it has not been asked in this leadership: whether it
-    /// has the last entry that is older than the leadership.
+    /// The log id to probe before sending `request`: the last entry of a previous leader. Returns
+    /// it at most once per vote.
     pub(super) fn next_probe(&mut self, request: &AppendRequest, log: &LogStore) -> Option<LogId> {
         let reaches = request.entries.last()?.log_id.index;
         if self.vote == Some(request.vote) {
@@ -45,12 +45,12 @@ impl MatchProbe {
         log.last_before(request.vote).filter(|last| last.index > reaches)
     }
 
-    /// The follower has an entry, and so every one before it.
+    /// Records that the follower's log matches up to `last`.
     pub(super) fn has(&mut self, last: LogId, asked: Instant) {
         self.known = Some(Known { last, asked });
     }
 
-    /// The answer to a request that asks for nothing but what the follower is known to have.
+    /// Answers `request` locally if the follower is known to have all its entries.
     pub(super) fn answer(&self, request: &AppendRequest) -> Option<LogId> {
         let known = self.known.filter(|known| known.asked.elapsed() < self.valid_for)?;
         let last = request.entries.last()?.log_id;

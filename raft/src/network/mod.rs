@@ -1,9 +1,9 @@
-//! How replicas talk: one pipelined stream per peer for all groups, and a few unary calls.
+//! Peer communication: one pipelined stream per peer for all groups, plus a few other RPCs.
 //!
-//! [`Transport`] is the seam: [`grpc`] implements it with tonic, a simulator with its own network.
-//! [`link`] multiplexes the groups over a peer's stream, [`client`] is what openraft calls, [`peer`]
-//! answers the other side, [`shared`] saves a new leader round trips, [`riding`] saves half of all messages, [`vanguard`]
-//! some of those whose answer nobody waits for.
+//! [`grpc`] and the simulator implement [`Transport`]. [`link`] multiplexes groups over a stream,
+//! [`client`] sends requests and [`peer`] handles them. Three private modules reduce traffic:
+//! `match_probe` saves a new leader round trips, `commit_piggyback` removes commit-only requests,
+//! and `thrifty_replication` batches entries for followers outside the quorum.
 
 pub mod client;
 #[cfg(test)]
@@ -26,7 +26,7 @@ use futures::stream::BoxStream;
 use proto::pb;
 use tokio::sync::mpsc;
 
-/// Frames that may wait for one peer's stream.
+/// Capacity of the send queue per peer, in frames.
 pub const LINK_QUEUE_FRAMES: usize = 1_024;
 
 /// Why a call to a peer failed. Whether it had an effect is unknown.
@@ -41,12 +41,12 @@ impl fmt::Display for LinkError {
 
 impl std::error::Error for LinkError {}
 
-/// A stream of what a peer sends.
+/// A stream of messages from a peer.
 pub type Inbound<T> = BoxStream<'static, Result<T, LinkError>>;
 
-/// How frames reach a peer. `addr` is the peer's address as the membership has it.
+/// Carries RPCs to peers. `addr` is the peer's address in the Raft membership.
 pub trait Transport: Send + Sync + fmt::Debug + 'static {
-    /// Opens the replication stream of a peer: what `out` yields is sent in order.
+    /// Opens a replication stream that sends the frames from `out` in order.
     fn replicate(
         &self,
         addr: &str,
@@ -60,14 +60,14 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
         request: pb::VoteRequest,
     ) -> BoxFuture<'static, Result<pb::VoteResponse, LinkError>>;
 
-    /// Hands leadership over.
+    /// Transfers leadership.
     fn hand_over(
         &self,
         addr: &str,
         request: pb::HandOverRequest,
     ) -> BoxFuture<'static, Result<pb::HandOverResponse, LinkError>>;
 
-    /// Asks whether a shard has a past.
+    /// Queries a peer's log state during recovery.
     fn recall(
         &self,
         addr: &str,

@@ -1,4 +1,4 @@
-//! The answering side: frames of any group in, what the group's replica says out.
+//! The receiving side of peer RPCs: routes requests to local replicas.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -22,7 +22,7 @@ use crate::snapshot::{Manifest, SnapshotError, SnapshotView, SnapshotWriter};
 use crate::types::{AppendRequest, AppendResult};
 use crate::wal::GroupId;
 
-/// Answers peers for every group of a node.
+/// Handles peer requests for every group of a node.
 #[derive(Debug)]
 pub struct PeerHandler<M: Machine> {
     cluster_id: String,
@@ -32,7 +32,7 @@ pub struct PeerHandler<M: Machine> {
 }
 
 impl<M: Machine> PeerHandler<M> {
-    /// Knows no groups yet.
+    /// Creates a handler with no groups.
     pub fn new(cluster_id: String, node_id: u64) -> Arc<Self> {
         let (groups, closing) = (RwLock::default(), watch::Sender::new(false));
         Arc::new(Self { cluster_id, node_id, groups, closing })
@@ -48,8 +48,8 @@ impl<M: Machine> PeerHandler<M> {
         self.groups.write().insert(replica.group(), replica);
     }
 
-    /// The replica that a message is for. A message for another node or cluster is refused: a node that
-    /// was set up with the wrong address must not disturb this one.
+    /// Finds the target replica. Messages for another node or cluster are rejected, so that a
+    /// misconfigured address cannot disrupt this node.
     fn route(&self, envelope: Option<&pb::Envelope>) -> Result<Replica<M>, LinkError> {
         let envelope = envelope.ok_or_else(|| LinkError("the message has no envelope".into()))?;
         if envelope.cluster_id != self.cluster_id || envelope.to != self.node_id {
@@ -60,7 +60,9 @@ impl<M: Machine> PeerHandler<M> {
         }
         let groups = self.groups.read();
         let replica = groups.get(&envelope.group).cloned();
-        replica.ok_or_else(|| LinkError(format!("shard {} is not here", envelope.group)))
+        replica.ok_or_else(|| {
+            LinkError(format!("shard {} is not running on this node", envelope.group))
+        })
     }
 
     /// Serves one peer's replication stream until it ends.
@@ -84,7 +86,7 @@ impl<M: Machine> PeerHandler<M> {
             let frame = tokio::select! {
                 biased;
                 frame = inbound.next() => frame,
-                // Whether it closes or has gone: the stream ends.
+                // End the stream when the handler is closed or dropped.
                 _ = closing.wait_for(|&closing| closing) => return,
             };
             let Some(Ok(frame)) = frame else { return };
@@ -126,9 +128,9 @@ impl<M: Machine> PeerHandler<M> {
         if !replica.may_vote() {
             return Err(LinkError("the replica is being rebuilt and may not vote yet".into()));
         }
-        // A leader who hands over does not count on its lease any more.
+        // A leader that transfers leadership has given up its lease.
         if replica.startup_lease().is_active() && !request.leadership_transfer {
-            return Err(LinkError("a leader may still count on this replica".into()));
+            return Err(LinkError("voting is disabled until the startup lease expires".into()));
         }
         let vote = request.vote.ok_or_else(|| LinkError("the request has no vote".into()))?;
         let mut rpc = VoteRequest::new(
@@ -149,7 +151,7 @@ impl<M: Machine> PeerHandler<M> {
         })
     }
 
-    /// Takes leadership over, if this node is to lead and its log is complete.
+    /// Handles a leadership transfer. The target campaigns if its log is up to date.
     ///
     /// # Errors
     /// When the message is not for this node.
@@ -175,7 +177,7 @@ impl<M: Machine> PeerHandler<M> {
         Ok(pb::HandOverResponse { refused })
     }
 
-    /// Says what the replica here remembers.
+    /// Reports the local replica's log state to a recovering peer.
     ///
     /// # Errors
     /// When the message is not for this node.
@@ -186,18 +188,18 @@ impl<M: Machine> PeerHandler<M> {
         Ok(pb::RecallResponse { blank, whole, term, last_index })
     }
 
-    /// Stages a peer's snapshot in the own store; it counts once openraft has it installed. openraft passes
-    /// over one that is older than what is committed here.
+    /// Stages a peer's snapshot, which is committed when openraft installs it. openraft ignores a
+    /// snapshot older than the local commit index.
     ///
     /// # Errors
-    /// When the snapshot is cut off or cannot be written.
+    /// When the snapshot is truncated or cannot be written.
     pub async fn install_snapshot(
         &self,
         mut parts: Inbound<pb::InstallSnapshotRequest>,
     ) -> Result<pb::InstallSnapshotResponse, LinkError> {
         let first = parts.next().await.transpose()?.and_then(|part| part.part);
         let Some(pb::install_snapshot_request::Part::Header(header)) = first else {
-            return Err(LinkError("a snapshot begins with its header".into()));
+            return Err(LinkError("the snapshot stream has no header".into()));
         };
         let replica = self.route(header.envelope.as_ref())?;
         let vote = header.vote.ok_or_else(|| LinkError("the snapshot has no vote".into()))?;
@@ -220,10 +222,10 @@ struct InboundSession<M: Machine> {
 }
 
 fn term_rejected() -> LinkError {
-    LinkError("the replica is being rebuilt and does not listen to a leader of this term".into())
+    LinkError("the replica is being rebuilt and rejects leaders of this term".into())
 }
 
-/// A peer's snapshot, staged in the own store; or the newest there, if it is at least as new.
+/// Stages a peer's snapshot, or returns the local one if that is at least as new.
 async fn staged_view<M: Machine>(
     replica: &Replica<M>,
     header: pb::SnapshotHeader,
@@ -231,7 +233,7 @@ async fn staged_view<M: Machine>(
 ) -> Result<SnapshotView, LinkError> {
     let snapshots = replica.snapshots();
     let failed = |error: SnapshotError| {
-        // The peer would send it again, and a second flush may succeed and save nothing.
+        // Stop the store: the peer would retry, and a second fsync can succeed without saving data.
         if !error.is_invalid_input() {
             snapshots.stop(&error);
         }
@@ -261,7 +263,7 @@ async fn receive_records(
 ) -> Result<(), LinkError> {
     while let Some(part) = parts.next().await.transpose()? {
         let Some(pb::install_snapshot_request::Part::Records(records)) = part.part else {
-            return Err(LinkError("records of a snapshot were expected".into()));
+            return Err(LinkError("expected snapshot records".into()));
         };
         for record in &records.records {
             let put = match record.part {
@@ -274,12 +276,12 @@ async fn receive_records(
             return Ok(());
         }
     }
-    Err(LinkError("the snapshot was cut off".into()))
+    Err(LinkError("the snapshot stream ended early".into()))
 }
 
 async fn refuse(answers: &mpsc::Sender<pb::ReplicateResponse>, session: u64, error: LinkError) {
     let result = Some(pb::replicate_response::Result::Error(error.0));
-    // When nobody listens any more the session is over anyway.
+    // If the receiver is gone, the session has already ended.
     let _ = answers.send(pb::ReplicateResponse { session, result }).await;
 }
 
@@ -330,7 +332,7 @@ fn read_request(frame: pb::ReplicateRequest) -> Result<AppendRequest, codec::Cod
         vote: codec::vote_from_wire(vote),
         prev_log_id: prev,
         entries: entries
-            // The log keeps it, and with it would keep the whole message.
+            // Copy, or the log cache would keep the whole message buffer alive.
             .map(|(bytes, i)| codec::decode_entry(i, &Bytes::copy_from_slice(bytes)))
             .collect::<Result<_, _>>()?,
         leader_commit: frame.leader_commit.map(codec::log_id_from_wire),
@@ -342,7 +344,7 @@ mod tests {
     use super::*;
     use crate::types::{Entry, log_id};
 
-    /// The log keeps entries for long, and counts only their own bytes.
+    /// The log cache accounts only for an entry's own bytes.
     #[test]
     fn an_entry_does_not_keep_the_message_in_which_it_came() {
         let payload = Bytes::from_static(b"seat").into();

@@ -1,4 +1,4 @@
-//! A peer's snapshot, from the first frame to the store.
+//! Tests of receiving a snapshot from a peer.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -34,7 +34,7 @@ fn open(dir: &Path) -> RaftNode<Number> {
     opened.expect("a new folder opens").0
 }
 
-/// The only replica of its shard, which leads it and has everything applied.
+/// Starts a single-voter group and waits until it can serve reads.
 async fn lead(node: &RaftNode<Number>, machine: Arc<Number>) -> Replica<Number> {
     let snapshots = node.snapshots(0);
     let replica = node.start(0, machine, snapshots).await.expect("it starts");
@@ -45,7 +45,7 @@ async fn lead(node: &RaftNode<Number>, machine: Arc<Number>) -> Replica<Number> 
     };
     timeout(TIMEOUT, remembers).await.expect("alone it has nothing to ask for");
     let founded = replica.initialize(BTreeMap::from([(1, "here".to_owned())])).await;
-    founded.expect("it is founded");
+    founded.expect("the group is initialized");
     while !replica.leadership().may_answer {
         let moved = timeout(TIMEOUT, replica.leadership_moves()).await;
         moved.expect("the only voter leads at once");
@@ -53,12 +53,12 @@ async fn lead(node: &RaftNode<Number>, machine: Arc<Number>) -> Replica<Number> 
     replica
 }
 
-/// The number 47 at an entry, sent by node 2, which leads in a later term.
+/// Sends a snapshot of value 47 at `index` from node 2, the leader of a later term.
 async fn send(node: &RaftNode<Number>, index: u64) -> Result<(), LinkError> {
     send_with(node, index, Vec::new()).await
 }
 
-/// The same with parts behind it that no record follows.
+/// Like `send`, with trailing parts that belong to no record.
 async fn send_with(node: &RaftNode<Number>, index: u64, parts: Vec<u64>) -> Result<(), LinkError> {
     use pb::install_snapshot_request::Part;
     let header = pb::SnapshotHeader {
@@ -79,7 +79,7 @@ async fn send_with(node: &RaftNode<Number>, index: u64, parts: Vec<u64>) -> Resu
     node.peers().install_snapshot(futures::stream::iter(parts).boxed()).await.map(drop)
 }
 
-/// Its records stayed, and what was put away since came back as it had been before.
+/// Leftover records would restore stale state when they are next read.
 #[tokio::test]
 async fn a_snapshot_older_than_the_state_here_leaves_no_record() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
@@ -91,7 +91,7 @@ async fn a_snapshot_older_than_the_state_here_leaves_no_record() {
 
     send(&node, 0).await.expect("it is taken");
 
-    // The core does one thing after the other: this comes after whatever it did with the snapshot.
+    // The core is sequential, so this runs after it has handled the snapshot.
     assert_eq!(replica.write_snapshot(TIMEOUT).await.expect("it is written"), applied);
     let stored = replica.snapshots().current().expect("a snapshot");
     assert_eq!(stored.generation(), 1, "nothing was stored before");
@@ -132,7 +132,7 @@ async fn a_snapshot_with_parts_that_no_record_can_have_is_refused_and_the_next_o
     replica.stop().await;
 }
 
-/// The second flush succeeded and may have saved nothing: the disk forgets what it could not write.
+/// A retried fsync can succeed even though the data was dropped.
 #[tokio::test]
 async fn a_snapshot_whose_flush_failed_is_not_taken_again() {
     let (disk, trees) = (Arc::new(MemDisk::new()), MemSnapshots::new());

@@ -1,4 +1,4 @@
-//! A snapshot on its way to a peer, in parts.
+//! Streams a snapshot to a peer in chunks.
 
 use proto::limits::MAX_DECODED_LIST_BYTES;
 use proto::pb;
@@ -11,10 +11,10 @@ use crate::runtime;
 use crate::snapshot::{Item, SnapshotView, ViewIter};
 use crate::types::Vote;
 
-/// Records of a snapshot sent in one message, in bytes of keys and values.
+/// Target size of a chunk, in bytes of keys and values.
 const SNAPSHOT_PART_BYTES: usize = 1 << 20;
 
-/// What a record counts for beside its key and its value.
+/// Overhead counted per record.
 const RECORD_BYTES: usize = 8;
 
 const _: () = {
@@ -25,8 +25,8 @@ const _: () = {
 /// Parts of a snapshot read ahead of the network.
 const SNAPSHOT_PARTS_QUEUED: usize = 4;
 
-/// Header first, then the records in parts of about [`SNAPSHOT_PART_BYTES`]. A snapshot that cannot be
-/// read to its end is sent without its end mark, and the peer refuses it.
+/// Sends the header, then chunks of about [`SNAPSHOT_PART_BYTES`]. After a read error the stream
+/// ends without the `complete` flag, so the peer rejects it.
 pub(super) fn send_snapshot(
     envelope: pb::Envelope,
     vote: Vote,
@@ -36,7 +36,7 @@ pub(super) fn send_snapshot(
     let header = Part::Header(header(envelope, vote, &view));
     let all = std::iter::once(header).chain(Parts { records: Some(view.records()) });
     let mut all = all.map(|part| pb::InstallSnapshotRequest { part: Some(part) });
-    // Sending fails once the peer has hung up: it says why in its answer.
+    // Sending fails once the peer closes the stream; its response gives the reason.
     if runtime::is_simulated() {
         tokio::spawn(async move {
             while let Some(part) = all.next()
@@ -49,7 +49,7 @@ pub(super) fn send_snapshot(
     queue
 }
 
-/// The records of a snapshot, in parts; `None` at their end, or after one that cannot be read.
+/// Splits a snapshot into chunks. `records` is `None` after the end or a read error.
 struct Parts {
     records: Option<ViewIter>,
 }

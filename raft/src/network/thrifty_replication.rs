@@ -1,13 +1,13 @@
-//! Who is sent what enters the log at once, and who a little later with what follows.
+//! Replicates to a quorum immediately and batches small entries for the other followers.
 //!
-//! An entry is committed when a quorum has it: the leader and, of two followers, one. What the others answer nobody waits
-//! for. To leave them out is Paxos's thrifty optimisation (Moraru, Andersen and Kaminsky, *There Is More Consensus in
-//! Egalitarian Parliaments*, SOSP 2013); here they are only sent small entries together, some milliseconds' worth at
-//! once. That saves messages, flushes and wake-ups where many small entries follow each other, and nothing else changes:
-//! a large entry, and one that comes after a pause, is sent to everybody at once.
+//! Commit latency depends only on a quorum. Thrifty Paxos omits the other replicas (Moraru,
+//! Andersen and Kaminsky, *There Is More Consensus in Egalitarian Parliaments*, SOSP 2013). Here
+//! they instead receive a few milliseconds of small entries at a time, which saves messages, fsyncs
+//! and wake-ups. Large entries, and the first entry after an idle period, go to all followers
+//! immediately.
 //!
-//! The vanguard are the followers that stand for election first (`heir.rs`): they have the newest entries. When one of
-//! them does not answer for a moment, or is behind, nobody waits any more.
+//! The quorum consists of the followers that campaign first on failover, so those have the newest
+//! entries. Batching stops while any of them is unresponsive or lagging.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -19,34 +19,34 @@ use crate::election::fast_failover::rank_among;
 use crate::types::{AppendRequest, EntryPayload};
 use crate::wal::GroupId;
 
-/// How long what follows an entry waits for more, where nobody waits for the answer.
+/// Batching delay for followers outside the quorum.
 pub(super) const BATCH_DELAY: Duration = Duration::from_millis(2);
 
-/// A vanguard that has not answered for so long is not counted on.
+/// A quorum member is unresponsive after this long without an acknowledgement.
 const ACK_TIMEOUT: Duration = Duration::from_millis(5);
 
-/// Bytes of entries that are sent without waiting for more.
+/// Payload size from which a request is not worth batching further.
 const FULL_REQUEST_BYTES: usize = 32 << 10;
 
-/// The followers of one group, as its leader serves them.
+/// The followers that a leader replicates to without delay.
 #[derive(Debug)]
 pub(crate) struct ThriftyQuorum {
     started_at: Instant,
-    /// Who makes a quorum with the leader.
+    /// The followers that form a quorum with the leader.
     first: Vec<Member>,
 }
 
 #[derive(Debug)]
 struct Member {
     peer: u64,
-    /// When it answered last, in microseconds since `born`.
+    /// Last acknowledgement, in microseconds since `started_at`.
     answered_us: AtomicU64,
-    /// It is sent as much as fits into a request: what it answers is about old entries.
+    /// Its last request was full, so its acknowledgements are for old entries.
     is_behind: AtomicBool,
 }
 
 impl ThriftyQuorum {
-    /// That of a group where `peers`, in order, are all nodes but this one.
+    /// Selects the quorum from `peers`, the sorted ids of all other nodes.
     pub(crate) fn of(group: GroupId, peers: &[u64]) -> Self {
         let needed = peers.len().div_ceil(2) as u32;
         let is_first =
@@ -60,14 +60,14 @@ impl ThriftyQuorum {
         Self { started_at: Instant::now(), first }
     }
 
-    /// A follower has answered.
+    /// Records an acknowledgement.
     pub(super) fn answered(&self, peer: u64) {
         if let Some(member) = self.member(peer) {
             member.answered_us.store(self.now(), Ordering::Relaxed);
         }
     }
 
-    /// Until when a follower that is sent a request gets no other.
+    /// The earliest time for the next request to `peer`, if it should be delayed.
     pub(super) fn delay_after(&self, request: &AppendRequest, peer: u64) -> Option<Instant> {
         if let Some(member) = self.member(peer) {
             member.is_behind.store(is_full(request), Ordering::Relaxed);
@@ -91,7 +91,7 @@ impl ThriftyQuorum {
     }
 }
 
-/// Whether it is not worth waiting for more entries.
+/// Whether the request is too large to benefit from batching.
 fn is_full(request: &AppendRequest) -> bool {
     let bytes = request.entries.iter().map(|entry| match &entry.payload {
         EntryPayload::Normal(payload) => payload.as_bytes().len(),
@@ -135,9 +135,9 @@ mod tests {
         tokio::time::advance(Duration::from_secs(1)).await;
         let rest =
             |request, peer| quorum.delay_after(&request, peer).map(|until| until - Instant::now());
-        assert_eq!(rest(request(1, 100), 3), None, "nobody has answered yet");
+        assert_eq!(rest(request(1, 100), 3), None, "no acknowledgement yet");
         quorum.answered(3);
-        assert_eq!(rest(request(1, 100), 3), None, "nobody else has");
+        assert_eq!(rest(request(1, 100), 3), None, "the quorum has not responded");
         quorum.answered(2);
         assert_eq!(rest(request(1, 100), 3), Some(BATCH_DELAY));
         assert_eq!(rest(request(1, 100), 2), None, "the leader waits for its answer");

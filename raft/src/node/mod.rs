@@ -1,4 +1,4 @@
-//! What a node keeps for all its groups: the write-ahead log, the snapshot store, the links to peers.
+//! Resources shared by a node's groups: the WAL, the snapshot store and the peer links.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ use crate::wal::{Drive, FlushFailed, GroupId, Options, QUARANTINED, Recovery, Wa
 /// Why a node's log could not be opened.
 #[derive(Debug, Error)]
 pub enum OpenError {
-    /// The write-ahead log refused.
+    /// The write-ahead log could not be opened.
     #[error(transparent)]
     Wal(#[from] WalError),
     /// The write-ahead log could not write.
@@ -38,50 +38,46 @@ pub enum OpenError {
     /// The snapshot store failed.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
-    /// openraft refused.
+    /// openraft could not start the group.
     #[error("shard {group} could not start: {why}")]
     Group {
         /// The shard.
         group: GroupId,
-        /// What openraft said.
+        /// openraft's error message.
         why: String,
     },
-    /// The snapshots are damaged or gone, the log before them was purged, and there is no other node that has what they
-    /// had.
-    #[error(
-        "the snapshots of shard {group} cannot be read, and there is no other node to give them back"
-    )]
+    /// No snapshot is usable, the log was purged, and there is no peer to rebuild from.
+    #[error("the snapshots of shard {group} cannot be read, and there is no peer to recover from")]
     Lost {
         /// The shard.
         group: GroupId,
     },
-    /// The data directory could not be made.
+    /// The data directory could not be created.
     #[error("the data directory {path} cannot be used: {source}")]
     Directory {
         /// The directory.
         path: PathBuf,
-        /// What the system said.
+        /// The I/O error.
         source: std::io::Error,
     },
 }
 
 impl OpenError {
-    /// What the operator can do, where there is something to say.
+    /// A suggested action for the operator, if there is one.
     #[must_use]
     pub fn hint(&self) -> Option<&'static str> {
         match self {
             Self::Wal(error) => Some(error.hint()),
             Self::Flush(FlushFailed::Stopped(error)) => Some(error.hint()),
-            Self::Directory { .. } => {
-                Some("check who may write there, and whether the disk is full")
-            }
+            Self::Directory { .. } => Some("check the directory's permissions and free disk space"),
             Self::Lost { .. } => Some(
-                "nothing has been deleted, and a damaged store lies beside `snapshots`: put a copy of the data directory in \
-                 its place, or an empty one to begin without what was there",
+                "nothing has been deleted, and any quarantined store is next to `snapshots`; \
+                 restore the data directory from a backup, or use an empty one to start without \
+                 the data",
             ),
             Self::Snapshot(_) => Some(
-                "check the disk; where it cannot read the file any more and there are other nodes, move the folder \
-                 `snapshots` away: they give back what it had",
+                "check the disk; if the file is unreadable and the node has peers, move the \
+                 `snapshots` directory away to rebuild it from them",
             ),
             Self::Flush(_) | Self::Group { .. } => None,
         }
@@ -99,25 +95,27 @@ fn reaches(wal: &Wal, group: GroupId, snapshot: Option<u64>) -> bool {
     purged <= snapshot || first.is_some_and(|first| Some(first) <= snapshot)
 }
 
-/// What all groups of a node share.
+/// The storage and peer links shared by all groups of a node.
 pub struct RaftNode<M: Machine> {
     config: RaftConfig,
     wal: Wal,
-    /// Of every shard, in the order of their numbers.
+    /// Indexed by shard id.
     snapshots: Vec<ShardSnapshots>,
     links: Arc<Links>,
     handler: Arc<PeerHandler<M>>,
-    /// When it began to open. Heartbeats of all replicas are counted from here.
+    /// When opening began. The heartbeats of all replicas are aligned to this instant.
     started_at: Instant,
 }
 
 impl<M: Machine> RaftNode<M> {
-    /// Opens the write-ahead log (recovering it), and reads the snapshots of all shards. A damaged snapshot store is
-    /// moved aside, and every shard starts from its log, or from its peers where that was purged. A log that is damaged
-    /// before its end is never cut: it is put aside, and the peers give back what it had. Without peers it is an error.
+    /// Opens and recovers the WAL, and loads the snapshots of all shards.
+    ///
+    /// A damaged snapshot store is quarantined; each shard then starts from its log, or from its
+    /// peers if the log was purged. A WAL damaged before its tail is never truncated: it is
+    /// quarantined and rebuilt from peers, or is an error if there are none.
     ///
     /// # Errors
-    /// When either cannot be opened.
+    /// When either store cannot be opened or has an unsupported format.
     pub fn open(
         config: RaftConfig,
         disk: Arc<dyn Disk>,
@@ -132,8 +130,8 @@ impl<M: Machine> RaftNode<M> {
         Self::assemble(config, disk, transport, Drive::Threads, snapshots)
     }
 
-    /// As [`RaftNode::open`], for a simulator: the records of snapshots are in memory, and somebody else drives the
-    /// write-ahead log ([`Wal::queued`], [`Wal::step`]).
+    /// Like [`RaftNode::open`], for a simulator: snapshot records are in memory, and the caller
+    /// drives the WAL with [`Wal::queued`] and [`Wal::step`].
     ///
     /// # Errors
     /// As [`RaftNode::open`].
@@ -173,7 +171,7 @@ impl<M: Machine> RaftNode<M> {
         if recovery.has_past {
             (0..config.shards).try_for_each(|n| RecoveryMarker::of(&wal, n).note_loss())?;
         }
-        // First: whether a snapshot can be used depends on where the log begins.
+        // Must come first: whether a snapshot is usable depends on where the log begins.
         (0..config.shards).try_for_each(|n| LogStore::new(wal.clone(), n).complete_purge())?;
         let snapshots = snapshots(&|store| {
             let shards = 0..config.shards;
@@ -184,7 +182,7 @@ impl<M: Machine> RaftNode<M> {
         Ok((Self { config, wal, snapshots, links, handler, started_at }, recovery))
     }
 
-    /// Answers peers; mount it where they call.
+    /// The handler to serve on the peer port.
     #[must_use]
     pub fn peers(&self) -> Arc<PeerHandler<M>> {
         Arc::clone(&self.handler)
@@ -196,24 +194,23 @@ impl<M: Machine> RaftNode<M> {
         &self.wal
     }
 
-    /// The snapshots of one shard as they lie on disk, for the machine to read records from.
+    /// The stored snapshots of one shard, from which its machine reads records.
     ///
     /// # Panics
-    /// When the node has no such shard: see [`RaftConfig::shards`].
+    /// When the node has no such shard; see [`RaftConfig::shards`].
     #[must_use]
     pub fn snapshots(&self, group: GroupId) -> ShardSnapshots {
         self.snapshots[group as usize].clone()
     }
 
-    /// Starts the replica of one shard. Its machine is restored from the newest snapshot that checks and
-    /// the log after it before this returns.
+    /// Starts the replica of one shard. Before this returns, its machine is restored from the
+    /// newest valid snapshot and the log.
     ///
-    /// A replica whose snapshots are damaged or gone although its log was purged starts empty. A
-    /// replica that may have forgotten what it acknowledged takes no part in elections until it has it
-    /// again.
+    /// A replica with a purged log and no usable snapshot starts empty. A replica that may have
+    /// lost acknowledged data does not vote until it has caught up.
     ///
     /// # Errors
-    /// When the log cannot be replayed. When a shard's only replica would start empty.
+    /// When the log cannot be replayed, or a shard's only replica would start empty.
     pub async fn start(
         &self,
         group: GroupId,

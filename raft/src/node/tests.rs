@@ -1,4 +1,4 @@
-//! A node that starts again.
+//! Node restart tests.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,7 +16,7 @@ use crate::snapshot::tests::{damage_below_sleds_start, write_large};
 use crate::types::{Entry, EntryPayload, Vote, log_id};
 use crate::wal::Op;
 
-/// Does what a log's threads do, for one that has none.
+/// Drives a WAL opened with `Drive::ByHand`.
 pub(crate) async fn drive(wal: Wal) {
     loop {
         wal.queued().await;
@@ -30,7 +30,7 @@ fn config(dir: &Path) -> RaftConfig {
     RaftConfig { peers, shards: 2, ..alone(dir) }
 }
 
-/// The other one remembers everything.
+/// Opens a node whose peer reports an intact log.
 fn open(dir: &Path) -> RaftNode<Number> {
     let whole = pb::RecallResponse { whole: true, term: 1, last_index: 20, ..Default::default() };
     let other =
@@ -39,7 +39,7 @@ fn open(dir: &Path) -> RaftNode<Number> {
     opened.expect("the node opens").0
 }
 
-/// It did not start, whatever the operator did, until the store was taken away.
+/// A damaged store must not need manual removal.
 #[tokio::test]
 async fn a_node_with_damaged_snapshots_starts_without_voting() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
@@ -70,7 +70,7 @@ async fn a_node_with_damaged_snapshots_starts_without_voting() {
     assert!(may_vote(1).await, "its log has everything");
 }
 
-/// It began anew, without a word to who had the only bookings there were.
+/// Starting empty would silently discard the only copy of the data.
 #[tokio::test]
 async fn a_shard_without_other_replicas_does_not_start_without_what_it_had() {
     let (disk, trees) = (MemDisk::new(), MemSnapshots::new());
@@ -98,7 +98,7 @@ async fn a_shard_without_other_replicas_does_not_start_without_what_it_had() {
     assert!(open().snapshots(0).current().is_some(), "as it was, and with all its records");
 }
 
-/// It helped to elect another leader while its own answered from memory.
+/// Voting earlier could elect a second leader while the first still serves lease reads.
 #[tokio::test(start_paused = true)]
 async fn a_restarted_replica_does_not_vote_until_the_lease_expires() {
     let disk = MemDisk::new();
@@ -130,7 +130,7 @@ async fn a_restarted_replica_does_not_vote_until_the_lease_expires() {
     replica.stop().await;
 }
 
-/// Three such nodes would have founded their shards anew, without a booking.
+/// Otherwise three such nodes would initialize their shards again, empty.
 #[tokio::test(start_paused = true)]
 async fn a_node_whose_log_was_damaged_does_not_take_its_shards_for_new_ones() {
     let ask = async |disk: &MemDisk| {
@@ -158,7 +158,7 @@ async fn a_node_whose_log_was_damaged_does_not_take_its_shards_for_new_ones() {
     }
 }
 
-/// A node with small segments, which continues whatever the disk has.
+/// Opens a node with small segments on `disk`.
 fn open_on(disk: &MemDisk) -> RaftNode<Number> {
     let config = RaftConfig { wal_segment_bytes: 4_096, ..config(Path::new("/node")) };
     let (disk, away) = (Arc::new(disk.clone()), Arc::new(OfflineTransport::default()));
@@ -172,7 +172,8 @@ fn entry(index: u64, bytes: usize) -> Op {
     Op::Entry { index, data: codec::encode_entry(&entry) }
 }
 
-/// As after the install of a peer's snapshot. The shard did not start: its log ended before what was purged.
+/// A snapshot install purges past the end of the log. The shard must start after a power cut during
+/// that purge.
 #[tokio::test(start_paused = true)]
 async fn a_purge_that_is_cut_off_is_completed() {
     let mut halves = 0;

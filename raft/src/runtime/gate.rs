@@ -1,5 +1,4 @@
-//! Tasks that stand still while time goes on, as those of a stopped process do: for a simulator, whose
-//! processes are tasks of one thread.
+//! Pauses groups of tasks while time advances, to simulate a stopped process.
 
 use std::cell::{Cell, RefCell};
 use std::future::Future;
@@ -11,31 +10,31 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-/// Times that tasks are polled between two looks at the clock.
+/// Polls between livelock checks.
 const POLLS_PER_CHECK: u32 = 1 << 14;
 
-/// Looks in a row that find the clock where it was before: then tasks wake each other without end. A cluster
-/// that is busy polls some hundred times a millisecond.
+/// Consecutive checks without clock progress that indicate a livelock. A busy cluster polls a few
+/// hundred times per millisecond.
 const MAX_STALLED_CHECKS: u32 = 64;
 
 thread_local! {
-    /// The gate of the task that runs now.
+    /// The gate of the running task.
     static CURRENT: RefCell<Option<Gate>> = const { RefCell::new(None) };
-    /// Polls since the last look at the clock.
+    /// Polls since the last check.
     static POLLS: Cell<u32> = const { Cell::new(0) };
-    /// What the clock was found at last, and how often.
+    /// The time at the last check, and how often it has repeated.
     static SEEN: Cell<Option<(Instant, u32)>> = const { Cell::new(None) };
 }
 
-/// Lets the tasks of one process run, or not. What openraft spawns in a task behind a gate is behind it,
-/// too.
+/// Pauses and resumes the tasks of one simulated process. Tasks that openraft spawns inherit the
+/// gate.
 #[derive(Clone, Debug, Default)]
 pub struct Gate(Arc<Mutex<State>>, Arc<Notify>);
 
 #[derive(Debug, Default)]
 struct State {
     closed: bool,
-    /// Tasks that had something to do since it was closed.
+    /// Tasks woken while the gate was closed.
     stopped: Vec<Waker>,
 }
 
@@ -46,12 +45,12 @@ impl Gate {
         Self::default()
     }
 
-    /// Stops every task behind it. Time goes on: what they waited for is long over when they go on.
+    /// Pauses all guarded tasks. Time keeps advancing, so their timers may expire meanwhile.
     pub fn close(&self) {
         self.0.lock().closed = true;
     }
 
-    /// Lets them go on.
+    /// Resumes the guarded tasks.
     pub fn open(&self) {
         let stopped = {
             let mut state = self.0.lock();
@@ -61,8 +60,8 @@ impl Gate {
         stopped.into_iter().for_each(Waker::wake);
     }
 
-    /// Returns once tasks behind the gate ran without end while time stood still: on a machine they would
-    /// take a whole processor. The gate is closed then.
+    /// Completes when guarded tasks livelock, polling endlessly while virtual time stands still.
+    /// The gate is closed at that point.
     pub async fn spun(&self) {
         self.1.notified().await;
     }
@@ -88,7 +87,7 @@ impl Gate {
         Gated { gate: self.clone(), future: Box::pin(future) }
     }
 
-    /// The gate that the task is behind which runs now.
+    /// The gate of the running task.
     pub(super) fn current() -> Option<Self> {
         CURRENT.with_borrow(Clone::clone)
     }
@@ -117,7 +116,7 @@ impl<F: Future> Future for Gated<F> {
     }
 }
 
-/// Puts back the gate of whoever polled, even if the future panics.
+/// Restores the caller's gate, even if the future panics.
 struct RestoreGate(Option<Gate>);
 
 impl Drop for RestoreGate {

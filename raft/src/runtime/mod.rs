@@ -1,8 +1,7 @@
-//! What openraft runs on: tokio, with chance and wake-ups in our hands.
+//! openraft's runtime: tokio with controllable randomness and wake-up order.
 //!
-//! In production this is tokio and the system's randomness. A thread that called [`simulate`] draws
-//! everything from a seed, does what blocks at once instead of on another thread, and so comes to the
-//! same end every time.
+//! Production uses system randomness. After [`simulate`], a thread uses a seeded generator and runs
+//! blocking work inline, which makes it deterministic.
 
 mod gate;
 mod watch;
@@ -23,38 +22,37 @@ pub use gate::{Gate, Gated};
 pub use watch::OrderedWatch;
 
 thread_local! {
-    /// Where this thread's random numbers come from, if from a seed.
+    /// This thread's generator, if it is simulated.
     static SEEDED_RNG: RefCell<Option<StdRng>> = const { RefCell::new(None) };
 
-    /// Once asked for, this thread lets others go first. Where the system refuses that, it works like them.
+    /// Lowers the thread's priority on first access, if the system allows it.
     static LOW_PRIORITY: () = {
-        // Linux has this number for each thread, whatever POSIX says.
+        // On Linux the nice value is per thread, unlike in POSIX.
         #[cfg(target_os = "linux")]
         let _ = rustix::process::nice(NICE_INCREMENT);
     };
 }
 
-/// How far threads that write and read snapshots step back, as `nice` counts: beside one other that is busy they get a
-/// tenth of a processor.
+/// Nice increment for snapshot I/O threads: about a tenth of a core against one busy thread.
 #[cfg(target_os = "linux")]
 const NICE_INCREMENT: i32 = 10;
 
-/// Makes this thread a simulator's: from now on every random number that the log draws on it follows
-/// from `seed`, and nothing is done on another thread.
+/// Puts this thread in simulation mode: randomness derives from `seed` and blocking work runs
+/// inline.
 pub fn simulate(seed: u64) {
     SEEDED_RNG.set(Some(StdRng::seed_from_u64(seed)));
 }
 
-/// Whether this thread is a simulator's.
+/// Whether this thread is in simulation mode.
 #[must_use]
 pub fn is_simulated() -> bool {
     SEEDED_RNG.with_borrow(Option::is_some)
 }
 
-/// Does what may block and may wait: on a thread that lets others go first, or at once in a simulator.
+/// Runs blocking work on a low-priority thread, or inline in simulation mode.
 ///
 /// # Errors
-/// When the work panicked, or the runtime stops.
+/// When the work panics or the runtime shuts down.
 pub async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, tokio::task::JoinError> {
@@ -68,7 +66,7 @@ pub async fn blocking<T: Send + 'static>(
     tokio::task::spawn_blocking(work).await
 }
 
-/// Random numbers: the system's, or those that follow from the thread's seed.
+/// A random number generator that is seeded in simulation mode and system-backed otherwise.
 #[derive(Debug, Default)]
 pub struct RuntimeRng;
 

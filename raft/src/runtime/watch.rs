@@ -1,7 +1,6 @@
-//! A watched value whose watchers wake in the order in which they began to wait.
+//! A watch channel that wakes receivers in FIFO order.
 //!
-//! tokio's wakes them in an order that it draws at random, so that with it two followers would be
-//! sent the same entry now in this order, now in that.
+//! tokio's channel wakes them in random order, which would make replication non-deterministic.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -10,22 +9,22 @@ use openraft::rt::watch::{RecvError, SendError, Watch, WatchReceiver, WatchSende
 use parking_lot::{RwLock, RwLockReadGuard};
 use tokio::sync::Notify;
 
-/// Makes watched values for openraft.
+/// The watch channel implementation for openraft.
 pub struct OrderedWatch;
 
 struct Shared<T> {
     value: RwLock<T>,
-    /// How often the value was changed. Changes with the value locked.
+    /// Change counter, updated while the value is locked.
     version: AtomicU64,
     senders: AtomicUsize,
     receivers: AtomicUsize,
     changed: Notify,
 }
 
-/// The side that changes the value.
+/// The sending half.
 pub struct Sender<T>(Arc<Shared<T>>);
 
-/// The side that watches.
+/// The receiving half.
 pub struct Receiver<T> {
     shared: Arc<Shared<T>>,
     /// The version that was seen last.
@@ -119,10 +118,10 @@ impl<T> Drop for Sender<T> {
 
 impl<T: Send + Sync> WatchReceiver<OrderedWatch, T> for Receiver<T> {
     async fn changed(&mut self) -> Result<(), RecvError> {
-        // A value that changes all the time must not keep its watcher from letting others run.
+        // Yield now and then, so that frequent changes cannot starve other tasks.
         tokio::task::consume_budget().await;
         loop {
-            // Made before the look at the version: a change in between wakes it.
+            // Register before reading the version, so that no change is missed.
             let notified = self.shared.changed.notified();
             let version = self.shared.version();
             if version != self.seen {

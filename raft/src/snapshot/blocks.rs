@@ -1,11 +1,11 @@
-//! Many short pairs as one value of sled.
+//! Packs many small key-value pairs into each sled value.
 //!
-//! For each value sled takes several microseconds, however short it is, and a snapshot may have a hundred thousand. So
-//! neighbours lie together in blocks, as in the leaves of a B-tree: sled has a block under the first key that it may have. Changes
-//! are gathered in memory, and written together in the order of their keys.
+//! sled spends several microseconds per value regardless of size, and a snapshot can have 100,000
+//! records. Adjacent pairs are therefore stored in blocks, like B-tree leaves, each keyed by its
+//! lower bound. Changes are buffered and written together.
 //!
-//! A process may end between two writes. Where a block is divided, the later ones are written first, and a block counts up to
-//! where the next one begins.
+//! Splits are crash-safe: later blocks are written first, and readers ignore pairs at or beyond the
+//! next block's lower bound.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -16,10 +16,10 @@ use sled::IVec;
 
 use super::tree::{Map, Pair};
 
-/// Bytes that a block may have, unless one pair has more.
+/// Target block size. A single pair may exceed it.
 const BLOCK_BYTES: usize = 4 << 10;
 
-/// Bytes of changes that may wait in memory.
+/// Maximum bytes of buffered changes.
 const CHANGED_BYTES: usize = 4 << 20;
 
 /// An ordered map in blocks. Clones are handles of one map.
@@ -27,15 +27,15 @@ const CHANGED_BYTES: usize = 4 << 20;
 pub(super) struct Blocks {
     stored: Map,
     state: Arc<RwLock<State>>,
-    /// Held by the one who changes something.
+    /// Serializes writers.
     changing: Arc<Mutex<()>>,
 }
 
 #[derive(Debug)]
 struct State {
-    /// The first key that each block may have. The first of all is empty.
+    /// The lower bound of each block. The first is the empty key.
     first_keys: BTreeSet<Vec<u8>>,
-    /// What was set since the blocks were written, and `None` for what was removed.
+    /// Buffered changes; `None` is a removal.
     changes: BTreeMap<Vec<u8>, Option<IVec>>,
     /// Bytes of the changes.
     bytes: usize,
@@ -45,7 +45,7 @@ struct State {
 type Entry<'a> = (&'a [u8], &'a [u8]);
 
 impl Blocks {
-    /// The blocks that lie in a map.
+    /// Opens the blocks in `stored`.
     pub(super) fn open(stored: Map) -> sled::Result<Self> {
         let mut state = State::new();
         for block in stored.scan_prefix([]) {
@@ -56,8 +56,8 @@ impl Blocks {
         Ok(blocks)
     }
 
-    /// Removes from each block what does not count: it would, once the next block is empty and goes. Where keys are damaged, they
-    /// have their order again.
+    /// Drops out-of-range pairs, which would reappear if the next block were deleted, and sorts
+    /// blocks whose keys are damaged.
     fn repair(&self) -> sled::Result<()> {
         let state = self.state.read();
         for first in &state.first_keys {
@@ -76,12 +76,12 @@ impl Blocks {
         Ok(())
     }
 
-    /// Sets a value. It is given to sled by [`Blocks::write`].
+    /// Buffers an insert until [`Blocks::write`].
     pub(super) fn insert(&self, key: &[u8], value: &[u8]) -> sled::Result<()> {
         self.change(key, Some(value.into()))
     }
 
-    /// Removes a pair. It is gone from sled after [`Blocks::write`].
+    /// Buffers a removal until [`Blocks::write`].
     pub(super) fn remove(&self, key: &[u8]) -> sled::Result<()> {
         self.change(key, None)
     }
@@ -107,7 +107,7 @@ impl Blocks {
         Ok(found.filter(|(found, _)| *found == key).map(|(_, value)| value.into()))
     }
 
-    /// The pairs whose keys begin with a prefix, in their order: for a few.
+    /// Collects the pairs with a key prefix, in order. Intended for small results.
     pub(super) fn beginning_with(&self, prefix: &[u8]) -> sled::Result<Vec<Pair>> {
         let mut found = Vec::new();
         let state = self.state.read();
@@ -122,7 +122,7 @@ impl Blocks {
         Ok(found)
     }
 
-    /// All pairs in the order of their keys. What is set meanwhile may be missing.
+    /// Iterates in key order. Concurrent inserts may be missed.
     pub(super) fn iter(&self) -> Iter {
         Iter { blocks: self.clone(), next: Some(Vec::new()), pairs: Vec::new().into_iter() }
     }
@@ -134,14 +134,14 @@ impl Blocks {
         Ok(())
     }
 
-    /// Gives sled what was changed. A flush makes it durable.
+    /// Writes buffered changes to sled without syncing.
     pub(super) fn write(&self) -> sled::Result<()> {
         let _write_lock = self.changing.lock();
         self.write_changes()
     }
 
-    /// Others read meanwhile: they find a change until it is written, and a block before the one from which its pairs come has
-    /// lost them.
+    /// Safe with concurrent readers: a change stays buffered until written, and a new block is
+    /// visible before its pairs leave the old one.
     fn write_changes(&self) -> sled::Result<()> {
         let mut empty = Vec::new();
         let mut before = Bound::Unbounded;
@@ -165,12 +165,12 @@ impl Blocks {
             state.first_keys.remove(first);
         }
         drop(state);
-        // Others read while it is freed.
+        // Deallocate outside the lock.
         drop(written);
         Ok(())
     }
 
-    /// Of the blocks before a key, the last one that has changes: its first key, and what becomes of it.
+    /// The lower bound and new contents of the last changed block below `before`.
     fn last_changed(&self, before: &Bound<Vec<u8>>) -> sled::Result<Option<(Vec<u8>, Divided)>> {
         let state = self.state.read();
         let before = before.as_ref().map(Vec::as_slice);
@@ -197,7 +197,7 @@ impl State {
         Self { first_keys: BTreeSet::from([Vec::new()]), changes: BTreeMap::new(), bytes: 0 }
     }
 
-    /// The first key of the block in which a key lies.
+    /// The lower bound of the block that contains `key`.
     fn first_key(&self, key: &[u8]) -> &[u8] {
         let upto = (Bound::Unbounded, Bound::Included(key));
         self.first_keys.range::<[u8], _>(upto).next_back().map_or(&[], Vec::as_slice)
@@ -213,7 +213,7 @@ impl State {
         self.first_keys.range::<[u8], _>((Bound::Included(from), Bound::Unbounded))
     }
 
-    /// What counts of a stored block from a key on, with the changes since.
+    /// A block's in-range pairs starting at `from`, merged with buffered changes.
     fn pairs<'a>(
         &'a self,
         first: &'a [u8],
@@ -271,7 +271,7 @@ fn to_pair((key, value): Entry<'_>) -> Pair {
     (key.into(), value.into())
 }
 
-/// The pairs of a stored block, up to where it is damaged: what its records add up to tells that some are missing.
+/// Decodes a block up to any damage. The manifest's digest detects the missing records.
 pub(super) fn pairs(mut block: &[u8]) -> impl Iterator<Item = Entry<'_>> {
     std::iter::from_fn(move || {
         let (key, rest) = block.split_first_chunk()?;
@@ -285,19 +285,19 @@ pub(super) fn pairs(mut block: &[u8]) -> impl Iterator<Item = Entry<'_>> {
 
 fn append(block: &mut Vec<u8>, (key, value): Entry<'_>) {
     for part in [key, value] {
-        let length = u16::try_from(part.len()).expect("keys and what lies in sled are bounded");
+        let length = u16::try_from(part.len()).expect("keys and inline values are bounded");
         block.extend_from_slice(&length.to_le_bytes());
     }
     block.extend_from_slice(key);
     block.extend_from_slice(value);
 }
 
-/// Pairs as they are stored.
+/// The encoded result of splitting a block.
 #[derive(Debug, PartialEq, Eq)]
 struct Divided {
-    /// What stays in the block that had them all.
+    /// The pairs that stay in the original block.
     first: Vec<u8>,
-    /// The blocks behind it, last first, each under its first key.
+    /// The new blocks with their lower bounds, in descending order.
     later: Vec<(Vec<u8>, Vec<u8>)>,
 }
 
@@ -334,7 +334,7 @@ mod tests {
         Remove(Vec<u8>),
         Write,
         Restart,
-        /// Ends the process after so many of its latest writes.
+        /// Crashes, keeping this many unsynced writes.
         Kill(u64),
     }
 
@@ -398,7 +398,7 @@ mod tests {
                         blocks = Blocks::open(map(&trees)).unwrap();
                     }
                     Step::Kill(kept) => {
-                        // Of each pair there is what was written, or what stood there since.
+                        // Each pair has either its synced value or the newer one.
                         blocks.write().unwrap();
                         trees = trees.power_cut(kept);
                         blocks = Blocks::open(map(&trees)).unwrap();

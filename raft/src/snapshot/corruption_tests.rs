@@ -1,8 +1,7 @@
-//! Two generations of a few records, one of them long, another with parts: every bit of every key, value and file flipped, every
-//! value and file cut at every byte, everything removed in turn.
+//! Corrupts a two-generation store by flipping bits, truncating values and files, and removing
+//! items.
 //!
-//! What is used is the newest generation as it was written, or the one before it as it was written, or
-//! nothing, which is told.
+//! The store must return one of the two generations intact or report the loss.
 
 #[path = "../../tests/sweep/mod.rs"]
 mod sweep;
@@ -18,16 +17,16 @@ use crate::disk::{Disk as _, MemDisk};
 
 const GROUP: u32 = 1;
 
-/// Has the long value.
+/// The heap file with the long value.
 const FILE: &str = "/snapshots/long/1/1";
 
-/// A tree's name, a key and its value; or a file's path, no key, and what it has.
+/// Tree name, key and value; or file path, empty key and contents.
 type Stored = (String, Vec<u8>, Vec<u8>);
 
-/// What a generation has.
+/// The contents of a generation.
 type Records = Vec<Item>;
 
-/// What is found where something was damaged.
+/// The outcome of opening a damaged store.
 #[derive(Debug, PartialEq, Eq)]
 enum ScanResult {
     Newest,
@@ -60,7 +59,7 @@ impl Sample {
         Self { items: pairs.chain([file]).collect(), newest, before }
     }
 
-    /// Looks at a store in which one item is another one, or missing.
+    /// Opens a store with item `at` replaced or removed.
     fn check(&self, at: usize, item: Option<Stored>, what: &str) -> ScanResult {
         let (trees, disk) = (MemSnapshots::new(), MemDisk::new());
         let others = self.items.iter().enumerate().filter(|(n, _)| *n != at).map(|(_, item)| item);
@@ -90,7 +89,7 @@ impl Sample {
     }
 }
 
-/// The next generation is right, too.
+/// Checks that another generation can be written and read.
 fn goes_on(shard: &ShardSnapshots, found: &Records) {
     write(shard, 30, &["zz"], &[]);
     let again = shard.store.shard(GROUP, |_| true).unwrap();
@@ -123,7 +122,7 @@ fn write(shard: &ShardSnapshots, index: u64, puts: &[&str], removes: &[&str]) {
         }
         let mut kept = 0..0;
         if *key == "parts" {
-            // The second time one is there already.
+            // The second generation keeps the first one's part.
             let number = index / 10;
             writer.put_parts(&[(number, [b'p'; 10])]).unwrap();
             kept = 1..number;
@@ -140,8 +139,7 @@ fn records(view: &SnapshotView) -> Records {
     view.records().map(Result::unwrap).collect()
 }
 
-/// Whether the newest generation needs a byte of an item's key and value: all of what it has written, and older versions of
-/// keys that it has not.
+/// Whether the newest generation depends on this byte, in its own or an inherited record.
 fn is_needed((name, key, value): &Stored, byte: usize) -> bool {
     let generation_of = |key| record::split_version_key(key).unwrap();
     if name == "manifests" {

@@ -1,11 +1,11 @@
-//! Why a store takes nothing more.
+//! The fatal error state of a snapshot store.
 
 use std::sync::OnceLock;
 
 use tokio::sync::Notify;
 
-/// The first failure of a store to write: nobody knows what the disk has after it, and a second flush may succeed and
-/// save nothing.
+/// The store's first write failure. It is permanent, because a retried fsync can succeed without
+/// saving the data.
 #[derive(Debug, Default)]
 pub(super) struct Failure {
     why: OnceLock<String>,

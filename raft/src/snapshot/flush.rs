@@ -1,15 +1,15 @@
-//! Makes sled's flush one.
+//! Makes sled's flush call fdatasync.
 //!
-//! sled 0.34 ends every write to its file by `sync_file_range`, and uses a place in the file again once what was there
-//! has been written elsewhere. But that call flushes neither the drive's cache nor what the file system knows about the
-//! file (its manual says so): after a power cut both places can be gone, and with them snapshots that had been
-//! synced long before, or the whole store. (sled's issues 1351 and 1452.)
+//! sled 0.34 ends each write with `sync_file_range` and reuses file space once its contents have
+//! been rewritten elsewhere. That call flushes neither the drive cache nor file metadata, so a
+//! power cut can lose both copies, and with them long-synced snapshots or the whole store (sled
+//! issues 1351 and 1452).
 //!
-//! So the call that sled finds is this one. Nothing else in a node asks for it.
+//! This module overrides the symbol at link time. Nothing else in a node calls it.
 
 use std::ffi::{c_int, c_uint};
 
-#[expect(unsafe_code, reason = "a function of the C library that is called through its name")]
+#[expect(unsafe_code, reason = "overrides a libc symbol")]
 mod c {
     use super::{c_int, c_uint};
 
@@ -17,7 +17,7 @@ mod c {
         safe fn fdatasync(file: c_int) -> c_int;
     }
 
-    /// In place of the C library's, with its arguments and result: flushes the whole file.
+    /// Replaces the libc function and syncs the whole file.
     #[unsafe(no_mangle)]
     extern "C" fn sync_file_range(file: c_int, _from: i64, _bytes: i64, _how: c_uint) -> c_int {
         #[cfg(test)]

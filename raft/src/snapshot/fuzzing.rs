@@ -1,23 +1,23 @@
-//! Doors to how manifests and records look inside sled.
+//! Exposes the manifest and record encodings to the fuzz targets.
 
 use super::heap::Location;
 use super::parts::Part;
 use super::record::{self, Digest, Manifest};
 
-/// Reads a manifest and writes it again.
+/// Decodes and re-encodes a manifest.
 #[must_use]
 pub fn manifest(bytes: &[u8]) -> Option<Vec<u8>> {
     record::decode_manifest(bytes)
         .map(|(manifest, digest)| record::encode_manifest(&manifest, digest))
 }
 
-/// The bytes of a manifest over so many keys.
+/// Encodes a manifest with the given digest.
 #[must_use]
 pub fn manifest_of(manifest: &Manifest, keys: u64, sum: u64) -> Vec<u8> {
     record::encode_manifest(manifest, Digest { keys: Some(keys), sum })
 }
 
-/// Reads a sled value under its key, or the head of a long one, and writes it again.
+/// Decodes and re-encodes a stored value or head.
 #[must_use]
 pub fn value(sled_key: &[u8], stored: &[u8]) -> Option<Vec<u8>> {
     if let Some(place) = record::location_of(stored) {
@@ -31,7 +31,7 @@ pub fn value(sled_key: &[u8], stored: &[u8]) -> Option<Vec<u8>> {
     })
 }
 
-/// The head of a sled value that lies elsewhere.
+/// Encodes the head of a value stored in the heap.
 #[must_use]
 pub fn head(stored: &[u8]) -> Vec<u8> {
     record::encode_head(stored, Location { file: 7, at: 1 << 33, bytes: stored.len() as u32 })
@@ -43,7 +43,7 @@ pub fn has_parts(stored: &[u8]) -> bool {
     record::has_parts(stored)
 }
 
-/// The sled key and the sled value of a record with parts that lie one behind the other.
+/// Encodes the sled key and value of a record with contiguous parts.
 #[must_use]
 pub fn encode_with_parts(
     key: &[u8],

@@ -1,8 +1,9 @@
-//! Long values, in files beside sled.
+//! Stores large values in append-only files outside sled.
 //!
-//! sled writes neighbours again whenever one of them changes, so that a long value would be written again and again. Here it is written once, at the end of a file, and a short record says where it lies: the way of
-//! WiscKey (Lu et al., FAST 2016). Which values are needed only the records know. A file goes when none of its values is; one
-//! of which little is needed is emptied by writing that little again ([`Heap::sparse`]).
+//! sled rewrites a value whenever a neighbour changes. As in WiscKey (Lu et al., FAST 2016), large
+//! values are instead written once and referenced by a short record. The records determine which
+//! values are live. A file with no live values is deleted, and a mostly dead one is compacted
+//! ([`Heap::sparse`]).
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,25 +15,25 @@ use parking_lot::Mutex;
 use crate::disk::{Disk, DiskFile};
 use crate::mutant::{Mutant, planted};
 
-/// Bytes that a file has at least before the next one is begun.
+/// Minimum file size before a new file is started.
 const FILE_BYTES: u64 = 4 << 20;
 
-/// A file may have this part of all bytes, too, so that there are never many: each of them is open. The disk serves nobody
-/// else while it removes a large one.
+/// A file may also grow to the heap's size divided by this. It balances the number of open files
+/// against the disk stall of deleting a large one.
 const FILE_PART: u64 = 64;
 
-/// Values are gathered, and written and flushed in pieces of so many bytes: each write costs as much as a short value, and
-/// the write-ahead log's next flush waits for all that the disk has been given.
+/// Chunk size for writing and syncing. Buffering amortizes the cost of a write, but the WAL's next
+/// fsync waits for all outstanding disk I/O.
 const PIECE_BYTES: usize = 512 << 10;
 
-/// Bytes of a snapshot that stay in the system's cache of files, for trips that come back soon. What a rush writes beyond
-/// them is hardly ever read, and would take new memory all the time, which the system then has to take back.
+/// Bytes per snapshot left in the page cache for trips that are soon reactivated. Data beyond that
+/// is rarely read and would cause constant page allocation and reclaim.
 const CACHED_BYTES: usize = 16 << 20;
 
-/// Bytes that may lie there for nothing, beyond as many as are needed.
+/// Dead bytes tolerated in excess of the live bytes.
 const SLACK_BYTES: u64 = 16 << 20;
 
-/// Where a value lies.
+/// The location of a value in the heap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Location {
     pub(super) file: u64,
@@ -45,7 +46,7 @@ impl Location {
         self.at.checked_add(self.bytes.into())
     }
 
-    /// Takes the first bytes away, and gives their place.
+    /// Splits off the location of the first `bytes` bytes.
     pub(super) fn split_to(&mut self, bytes: usize) -> Self {
         let first = Self { bytes: bytes as u32, ..*self };
         self.at += u64::from(first.bytes);
@@ -64,15 +65,15 @@ pub(super) struct Heap {
 
 #[derive(Debug, Default)]
 struct Files {
-    /// By their numbers, which count up.
+    /// Files by ascending number.
     all: BTreeMap<u64, HeapFile>,
-    /// The one that takes values. What an earlier process has left is only read.
+    /// The file being appended to. Files from a previous process are read-only.
     written: Option<u64>,
-    /// The end of that file, which is not written yet.
+    /// The buffered tail of that file.
     gathered: Vec<u8>,
     /// Bytes since the last sync.
     taken: usize,
-    /// What the next sync flushes.
+    /// Files to flush at the next sync.
     unsynced: Vec<Arc<dyn DiskFile>>,
 }
 
@@ -84,8 +85,7 @@ struct HeapFile {
 }
 
 impl Heap {
-    /// Opens the files in a directory, which is created if it is missing. All that they have is needed until
-    /// [`Heap::keep`] says what is.
+    /// Opens or creates the directory. All data is considered live until [`Heap::keep`] is called.
     pub(super) fn open(disk: Arc<dyn Disk>, dir: &Path) -> io::Result<Self> {
         disk.create_dir_all(dir)?;
         let mut files = Files::default();
@@ -97,7 +97,7 @@ impl Heap {
         Ok(Self { disk, dir: dir.to_owned(), files: Mutex::new(files) })
     }
 
-    /// Writes a value. It is durable after [`Heap::sync`]. After an error nobody may go on with the heap.
+    /// Appends a value, which is durable after [`Heap::sync`]. The heap is unusable after an error.
     pub(super) fn append(&self, value: &[u8]) -> io::Result<Location> {
         let (place, full_piece) = self.write(value)?;
         if let Some(file) = full_piece {
@@ -109,11 +109,11 @@ impl Heap {
         Ok(place)
     }
 
-    /// Takes a value; gives the file that is to be flushed, too, when it is time for that.
+    /// Buffers a value. Also returns the file to sync when a chunk is full.
     fn write(&self, value: &[u8]) -> io::Result<(Location, Option<Arc<dyn DiskFile>>)> {
         let mut files = self.files.lock();
         let number = match files.written {
-            // A file ends with a piece.
+            // Switch files only at a chunk boundary.
             Some(number) if !files.gathered.is_empty() || !files.is_full(number) => number,
             _ => {
                 let number = files.all.last_key_value().map_or(1, |(last, _)| last + 1);
@@ -124,7 +124,7 @@ impl Heap {
                 number
             }
         };
-        let written = files.all.get_mut(&number).expect("the file that is written is there");
+        let written = files.all.get_mut(&number).expect("the active file is never removed");
         let bytes = u32::try_from(value.len()).expect("records are bounded");
         let place = Location { file: number, at: written.bytes, bytes };
         written.bytes += u64::from(bytes);
@@ -142,12 +142,12 @@ impl Heap {
         Ok((place, full_piece.then_some(file)))
     }
 
-    /// Makes durable what was written, and the names of the files. After an error nobody may go on with the heap.
+    /// Syncs the written data and the directory. The heap is unusable after an error.
     pub(super) fn sync(&self) -> io::Result<()> {
         let unsynced = {
             let mut files = self.files.lock();
             files.write_gathered()?;
-            // The next snapshot may be far away.
+            // Free the buffer; the next snapshot may not come soon.
             (files.gathered, files.taken) = (Vec::new(), 0);
             std::mem::take(&mut files.unsynced)
         };
@@ -158,13 +158,13 @@ impl Heap {
         self.disk.sync_dir(&self.dir)
     }
 
-    /// Bytes that are needed.
+    /// Total live bytes.
     #[cfg(test)]
     pub(super) fn needed(&self) -> u64 {
         self.files.lock().all.values().map(|file| file.needed).sum()
     }
 
-    /// The value at a place, or `None` where there is none any more.
+    /// Reads a value, or returns `None` if it no longer exists.
     pub(super) fn read(&self, place: Location) -> io::Result<Option<Vec<u8>>> {
         let file = {
             let files = self.files.lock();
@@ -186,14 +186,14 @@ impl Heap {
         }
     }
 
-    /// A value is no longer needed.
+    /// Marks a value as dead.
     pub(super) fn forget(&self, place: Location) {
         if let Some(file) = self.files.lock().all.get_mut(&place.file) {
             file.needed = file.needed.saturating_sub(place.bytes.into());
         }
     }
 
-    /// Nothing is needed but so many bytes of each file.
+    /// Sets the live byte count of each file, and deletes files that have none.
     pub(super) fn keep(&self, needed: &BTreeMap<u64, u64>) -> io::Result<()> {
         for (number, file) in &mut self.files.lock().all {
             file.needed = needed.get(number).copied().unwrap_or(0);
@@ -201,7 +201,7 @@ impl Heap {
         self.remove_unneeded()
     }
 
-    /// Removes the files of which nothing is needed.
+    /// Deletes files with no live values.
     pub(super) fn remove_unneeded(&self) -> io::Result<()> {
         let gone: Vec<u64> = {
             let mut files = self.files.lock();
@@ -213,7 +213,7 @@ impl Heap {
         gone.iter().try_for_each(|number| self.disk.remove(&path_of(&self.dir, *number)))
     }
 
-    /// Files of which little is needed, once that takes too much room: what is needed of them is to be written again.
+    /// The mostly dead files to compact, once dead space exceeds the limit.
     pub(super) fn sparse(&self) -> Vec<u64> {
         let files = self.files.lock();
         let others = || files.all.iter().filter(|(number, _)| Some(**number) != files.written);
@@ -230,7 +230,7 @@ impl Heap {
 }
 
 impl Files {
-    /// Writes what was gathered to the end of its file.
+    /// Writes the buffer to the end of the current file.
     fn write_gathered(&mut self) -> io::Result<()> {
         let Some(written) = self.written.and_then(|number| self.all.get(&number)) else {
             return Ok(());
@@ -243,7 +243,7 @@ impl Files {
         Ok(())
     }
 
-    /// The value at a place of which nothing is written yet.
+    /// The value at `place`, if it is still buffered.
     fn gathered_at(&self, place: Location) -> Option<&[u8]> {
         let number = self.written.filter(|number| *number == place.file)?;
         let begin = self.all[&number].bytes - self.gathered.len() as u64;
@@ -310,7 +310,7 @@ mod tests {
         assert_eq!([cached, cached + 3, 1].map(snapshot), [0, 3, 0]);
     }
 
-    /// The simulator found that the name of a file that a killed process had left was never made durable.
+    /// The directory entry of a file left by a killed process may not be durable.
     #[test]
     fn a_file_that_a_killed_process_has_left_takes_nothing_more() {
         let disk = MemDisk::new();

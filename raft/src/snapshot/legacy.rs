@@ -1,14 +1,15 @@
-//! Reads what earlier versions wrote: each record as a value of its own, and long ones in parts, all of them in sled.
+//! Migrates older layouts, which stored one sled value per record and split long records into
+//! parts.
 
 use super::tree::{Db, Map, Tree};
 
-/// Bytes of a value that lay together.
+/// Size of one part.
 const PART_BYTES: usize = 6 << 10;
 
-/// Bytes after the first part: how many follow.
+/// Size of the count of further parts, which follows the first part.
 const COUNT_BYTES: usize = 4;
 
-/// What earlier versions have left of a shard.
+/// A shard's records in a legacy layout.
 pub(super) struct LegacyRecords {
     /// Records, by their keys.
     single: Option<Map>,
@@ -34,7 +35,7 @@ impl LegacyRecords {
         self.single.is_none() && self.parts.is_none()
     }
 
-    /// Writes all of it anew. Done twice it has done the same.
+    /// Copies all records into the current layout. Idempotent.
     pub(super) fn move_to(&self, records: &Tree) -> sled::Result<()> {
         for pair in self.single.iter().flat_map(|single| single.scan_prefix([])) {
             let (key, head) = pair?;
@@ -48,7 +49,7 @@ impl LegacyRecords {
     }
 }
 
-/// Writes every record anew that lies in parts. One that lacks a part stays as it is, and does not check.
+/// Reassembles split records. A record with a missing part later fails its checksum.
 fn join(records: &Tree, parts: &Map) -> sled::Result<()> {
     for pair in records.heads() {
         let (key, head) = pair?;
@@ -78,7 +79,7 @@ mod tests {
     use super::*;
     use crate::disk::MemDisk;
 
-    /// Has the records as an earlier version did.
+    /// Converts the records to the layout with one sled value each.
     fn separate(trees: &MemSnapshots) -> Map {
         let db = Db::Memory(trees.clone());
         let (blocks, single) =
@@ -91,7 +92,7 @@ mod tests {
         single
     }
 
-    /// Does to a long record what a still earlier one did.
+    /// Converts a long record to the oldest, split layout.
     fn split(db: &Db, key: &[u8], stored: &[u8]) {
         let (heads, parts) =
             (db.open_map("records-1").unwrap(), db.open_map("records-1-parts").unwrap());

@@ -1,4 +1,4 @@
-//! The trees of a node in memory, for a simulator: they fail on request and can lose their power.
+//! An in-memory replacement for sled, with fault injection and power cuts.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -9,10 +9,10 @@ use sled::IVec;
 
 use super::tree::Pair;
 
-/// What stands in place of sled in a simulator. Clones are handles of one store.
+/// The simulator's replacement for sled. Clones share the same state.
 ///
-/// As with sled and our sync after its flush: changes are seen at once, become durable by a sync, and
-/// a power cut keeps those of the others that were made first.
+/// Changes are visible immediately and durable after a sync. A power cut keeps a prefix of the
+/// unsynced changes.
 #[derive(Clone, Debug, Default)]
 pub struct MemSnapshots(Arc<Mutex<State>>);
 
@@ -20,11 +20,11 @@ type Trees = BTreeMap<String, BTreeMap<Vec<u8>, IVec>>;
 
 #[derive(Debug, Default)]
 struct State {
-    /// What reads find.
+    /// The visible state.
     seen: Trees,
-    /// What was synced.
+    /// The synced state.
     durable: Trees,
-    /// Changes since, oldest first.
+    /// Unsynced changes, oldest first.
     unsynced: Vec<Change>,
     /// Syncs that will fail.
     failing_syncs: u32,
@@ -62,12 +62,12 @@ impl MemSnapshots {
         Self::default()
     }
 
-    /// Makes the next syncs fail, so many of them.
+    /// Makes the next `count` syncs fail.
     pub fn fail_syncs(&self, count: u32) {
         self.0.lock().failing_syncs = count;
     }
 
-    /// Makes every scan of a tree fail as a disk does that cannot read.
+    /// Makes every scan of `tree` fail with an I/O error.
     #[cfg(test)]
     pub(super) fn refuse_scans_of(&self, tree: Option<&str>) {
         self.0.lock().refused = tree.map(str::to_owned);
@@ -91,7 +91,7 @@ impl MemSnapshots {
         true
     }
 
-    /// Ends the process and keeps the machine: nothing is lost, and the old handles are dead.
+    /// Simulates a process kill: the returned copy has all the data, and the old handles fail.
     #[must_use]
     pub fn kill(&self) -> Self {
         let mut state = self.0.lock();
@@ -100,8 +100,8 @@ impl MemSnapshots {
         Self::found(&state, kept)
     }
 
-    /// Cuts the power and returns the store that is found after: of the changes that were not synced
-    /// the first are kept, how many says `choice`. The old handles are dead.
+    /// Cuts the power and returns the store as found after a reboot. `choice` selects how many
+    /// unsynced changes survive. The old handles fail.
     #[must_use]
     pub fn power_cut(&self, choice: u64) -> Self {
         let mut state = self.0.lock();
@@ -184,7 +184,7 @@ impl MemTree {
         self.store.change(Change::Clear(self.name.clone()))
     }
 
-    /// The pairs as they stand now.
+    /// Copies the current pairs with a key prefix.
     pub(super) fn scan(&self, prefix: &[u8]) -> std::vec::IntoIter<sled::Result<Pair>> {
         let state = match self.store.on() {
             Ok(state) => state,

@@ -1,22 +1,20 @@
-//! Snapshots in sled: the state of every shard as checked records, two generations deep.
+//! Incremental, checksummed snapshots in sled, with two generations per shard.
 //!
-//! Each shard has a tree of records. A record is a version of one key, written in one generation; only
-//! keys that changed are written anew. A generation counts once its manifest is in: records first,
-//! flushed and synced, then the manifest, flushed and synced. The state at generation g is, for every
-//! key, its newest version not newer than g. Versions that neither of the two newest generations needs
-//! are removed after a commit; what an attempt leaves that was given up, before the next one. All but the shortest values lie in
-//! files of their own beside sled, and sled has the records by the hundred, in blocks.
+//! A record is the version of one key written in one generation; only changed keys are written. The
+//! state at generation g is each key's newest version no later than g. A commit syncs the records,
+//! then writes and syncs the manifest. Versions that the two newest generations do not need are
+//! removed after a commit, and leftovers of an aborted attempt before the next one. Records are
+//! packed into blocks, and all but the shortest values are stored in separate files.
 //!
-//! One writes at a time. A peer's snapshot is only staged until the replica installs it: what it has may be
-//! older than the state here, and then it is given up. Nobody else writes until it is installed: records of
-//! the state from before would come over its own.
+//! Each shard has one writer at a time. A peer's snapshot is staged until the replica installs it,
+//! and discarded if it is older than the local state. It holds the write lock meanwhile, so that
+//! records of the old state cannot overwrite it.
 //!
-//! sled 0.34 does not sync its file when it flushes, so [`SnapshotStore`] does. Every record and
-//! manifest carries our own checksum, and a manifest says what its records add up to: of a damaged file
-//! sled may drop a part without a word. A generation that does not check is never used: the one before it
-//! is, or the replica is rebuilt from its peers. What sled holds can always be rebuilt from the log and
-//! the peers, so a store that does not open, or that sled cannot read to its end, is moved aside. One that fails to write
-//! takes nothing more, and its node stops: a flush is not tried again.
+//! sled 0.34 does not fsync on flush, so [`SnapshotStore`] does. sled can also silently drop part
+//! of a damaged file, so records and manifests carry checksums and each manifest has a digest of
+//! its records. If a generation fails verification, the previous one is used or the replica is
+//! rebuilt from its peers. A store that sled cannot open or read is quarantined. A write failure is
+//! never retried and stops the node.
 
 mod blocks;
 mod failure;
@@ -55,16 +53,16 @@ const SLED_CACHE_BYTES: u64 = 32 << 20;
 /// Longest key of a record, in bytes.
 pub const MAX_KEY_BYTES: usize = 1 << 10;
 
-/// Most parts of a record that are written at once: they are known in memory until it is.
+/// Maximum parts written at once for a record. They are tracked in memory until it is written.
 pub const MAX_PARTS: usize = 1 << 12;
 
-/// What a node's log says of a generation that cannot be used although it was committed.
+/// Log message for a committed generation that fails verification.
 pub const DAMAGED: &str = "a snapshot is damaged";
 
-/// What a node's log says when none of its snapshots can be read any more.
-pub const QUARANTINED: &str = "moving a snapshot store aside";
+/// Log message for an unreadable store that is replaced by an empty one.
+pub const QUARANTINED: &str = "quarantining a damaged snapshot store";
 
-/// What a node's log says when its peers have to give back what its snapshots and its log no longer have.
+/// Log message for a replica that cannot be restored from local data.
 pub const REBUILDING: &str = "rebuilding a replica from its peers";
 
 /// Why a snapshot could not be read or written.
@@ -75,7 +73,7 @@ pub enum SnapshotError {
     Store {
         /// Directory of the store.
         path: PathBuf,
-        /// What sled said.
+        /// The underlying error.
         source: sled::Error,
     },
     /// sled panicked.
@@ -89,10 +87,10 @@ pub enum SnapshotError {
     Sync {
         /// Directory of the store.
         path: PathBuf,
-        /// What the system said.
+        /// The I/O error.
         source: io::Error,
     },
-    /// The store failed to write before, and takes nothing more.
+    /// The store rejects writes after an earlier write failure.
     #[error("the snapshot store has stopped: {0}")]
     Stopped(String),
     /// A record does not match its checksum.
@@ -100,24 +98,24 @@ pub enum SnapshotError {
     Damaged {
         /// The shard.
         group: u32,
-        /// The record's key, as far as it is text.
+        /// The record's key as lossy UTF-8.
         key: String,
         /// The generation in which it was written.
         generation: u64,
     },
-    /// Records have vanished, or older versions of them have come to light.
+    /// Records are missing, or stale versions have reappeared.
     #[error(
-        "snapshot generation {generation} of shard {group} is not complete: expected {expected} \
-         records, found {found}, or others"
+        "snapshot generation {generation} of shard {group} has missing or stale records: \
+         expected {expected}, found {found}"
     )]
     Incomplete {
         /// The shard.
         group: u32,
         /// The generation.
         generation: u64,
-        /// Keys that the manifest says.
+        /// Key count in the manifest.
         expected: u64,
-        /// Keys that are there.
+        /// Key count in the store.
         found: u64,
     },
     /// A key is longer than [`MAX_KEY_BYTES`].
@@ -126,8 +124,8 @@ pub enum SnapshotError {
     /// A record has more than [`MAX_PARTS`].
     #[error("a snapshot record has more than {MAX_PARTS} parts")]
     TooManyParts,
-    /// The numbers of a record's parts do not count up.
-    #[error("the parts of a snapshot record are not in the order of their numbers")]
+    /// A record's part numbers are not strictly increasing.
+    #[error("the parts of a snapshot record are out of order")]
     PartsOutOfOrder,
     /// No record follows the last parts.
     #[error("a snapshot ends with parts that have no record")]
@@ -135,7 +133,7 @@ pub enum SnapshotError {
 }
 
 impl SnapshotError {
-    /// Whether the fault is in what was to be written, and not in the store.
+    /// Whether the input was at fault rather than the store.
     pub(crate) fn is_invalid_input(&self) -> bool {
         matches!(
             self,
@@ -146,11 +144,11 @@ impl SnapshotError {
         )
     }
 
-    /// Whether the operating system refused something: what is on the disk may be sound.
+    /// Whether the error came from the operating system, so the stored data may be intact.
     pub(super) fn is_os_error(&self) -> bool {
         match self {
             Self::Store { source: sled::Error::Io(source), .. } | Self::Sync { source, .. } => {
-                // Told again, sled's error has the system's in words only.
+                // A cloned sled error keeps the OS error only as text.
                 let again = || source.to_string().contains("Os { code: ");
                 source.raw_os_error().is_some() || again() || self.is_locked()
             }
@@ -158,7 +156,7 @@ impl SnapshotError {
         }
     }
 
-    /// Whether somebody else has the store open. sled tells that in words only.
+    /// Whether the store is open elsewhere. sled reports this only as text.
     pub(super) fn is_locked(&self) -> bool {
         let Self::Store { source: sled::Error::Io(source), .. } = self else { return false };
         source.to_string().starts_with("could not acquire lock")

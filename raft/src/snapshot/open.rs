@@ -1,4 +1,4 @@
-//! Opening a store: a damaged one is moved aside, and one that the system does not let us have stays.
+//! Opens a store. Damage leads to quarantine; other errors leave the store in place.
 
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -12,37 +12,37 @@ use super::tree::Db;
 use super::{QUARANTINED, SLED_CACHE_BYTES, SnapshotError, SnapshotStore};
 use crate::disk::RealDisk;
 
-/// How often a store is looked at that somebody else has open: sled's own threads hold the lock for a moment after
-/// the last who used it has gone.
+/// Retries on a locked store. sled's threads hold the lock briefly after the last handle is
+/// dropped.
 const LOCK_ATTEMPTS: usize = 200;
 
-/// How long it is from one look to the next.
+/// Delay between lock attempts.
 const LOCK_POLL: Duration = Duration::from_millis(20);
 
-/// How a store was found.
+/// The outcome of opening a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Opened {
-    /// There was none.
+    /// A new store was created.
     New,
-    /// It opened.
+    /// An existing store was opened.
     Kept,
-    /// It could not be read; it lies at this path now, and an empty one took its place.
+    /// An unreadable store was moved to this path and replaced by an empty one.
     MovedAside(PathBuf),
 }
 
 impl SnapshotStore {
-    /// Opens the store in `path`, or moves what lies there aside and starts an empty one.
+    /// Opens the store in `path`. A damaged store is quarantined and replaced by an empty one.
     ///
     /// # Errors
-    /// When the system fails, for example for want of space or rights: the store may be sound. When somebody else
-    /// has it open for longer than a moment. When not even an empty store can be opened.
+    /// On an OS error such as a full disk or missing permission, when the store stays locked, or
+    /// when an empty store cannot be created.
     pub fn open(path: &Path) -> Result<(Self, Opened), SnapshotError> {
         let (store, (), opened) = Self::open_and_read(path, |_| Ok(()))?;
         Ok((store, opened))
     }
 
-    /// As [`SnapshotStore::open`], and reads what is needed before anything else is done with the store: sled
-    /// opens many a damaged file, and fails only when it comes to the damage.
+    /// Like [`SnapshotStore::open`], but also quarantines the store if `read` finds damage. sled
+    /// often detects damage only when it reads the affected page.
     ///
     /// # Errors
     /// As [`SnapshotStore::open`].
@@ -83,7 +83,7 @@ impl SnapshotStore {
         match catch_panic(path, || read(&store)) {
             Ok(found) => Ok((store, found)),
             Err(error) => {
-                // sled flushes when it is closed. What it says then changes nothing.
+                // sled flushes on drop and may panic again.
                 let _ = catch_panic(path, || {
                     drop(store);
                     Ok(())

@@ -1,16 +1,16 @@
-//! Parts of a record: written once, and kept for as long as a version of the record names them.
+//! Immutable parts of a record, shared between its versions.
 //!
-//! What a trip remembers grows at one end and is forgotten at the other. As records of their own, its pages would cost sled more
-//! than all else in a snapshot: each is written, marked as removed, and both are removed again. So a record has a list of
-//! where its parts lie in the heap. A new version takes over what it still needs, and the heap alone learns
-//! what has gone.
+//! A trip's idempotency history grows at one end and expires at the other. As separate records, its
+//! pages would dominate sled's work: an insert, a tombstone and two deletions each. Instead a
+//! record lists the heap locations of its parts. A new version inherits the parts it still needs,
+//! and dropping one affects only the heap.
 
 use super::heap::Location;
 
-/// Where a part lies, and what it is.
+/// The location and checksum of a part.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub(super) struct Part {
-    /// The number by which its writer knows it.
+    /// The number assigned by the writer.
     #[prost(uint64, tag = "1")]
     pub(super) number: u64,
     #[prost(uint64, tag = "2")]
@@ -19,7 +19,7 @@ pub(super) struct Part {
     at: u64,
     #[prost(uint32, tag = "4")]
     bytes: u32,
-    /// Of its bytes: the checksum of the record covers it.
+    /// CRC-32 of the content, itself covered by the record's checksum.
     #[prost(fixed32, tag = "5")]
     checksum: u32,
 }
@@ -32,7 +32,7 @@ pub(super) struct PartList {
 }
 
 impl Part {
-    /// A part that was written to a place.
+    /// Describes `content` stored at `place`.
     pub(super) fn new(number: u64, place: Location, content: &[u8]) -> Self {
         let Location { file, at, bytes } = place;
         Self { number, file, at, bytes, checksum: crc32fast::hash(content) }
@@ -42,13 +42,13 @@ impl Part {
         Location { file: self.file, at: self.at, bytes: self.bytes }
     }
 
-    /// Whether it is one of these, which are in the order of their numbers.
+    /// Whether `parts`, which is sorted by number, contains this part.
     pub(super) fn is_among(&self, parts: &[Self]) -> bool {
         let at = parts.binary_search_by_key(&self.number, |part| part.number);
         at.is_ok_and(|at| parts[at] == *self)
     }
 
-    /// Whether these are its bytes.
+    /// Whether `content` matches the checksum.
     pub(super) fn is(&self, content: &[u8]) -> bool {
         crc32fast::hash(content) == self.checksum
     }
@@ -85,7 +85,7 @@ mod tests {
         writer.commit_blocking(Manifest::default()).unwrap();
     }
 
-    /// The records of the newest snapshot, after a look at all that they should have.
+    /// Verifies and returns the records of the newest snapshot.
     fn check(shard: &ShardSnapshots) -> BTreeMap<String, String> {
         let (mut found, mut parts) = (BTreeMap::new(), BTreeMap::new());
         for item in shard.current().unwrap().records() {
@@ -106,7 +106,7 @@ mod tests {
         found
     }
 
-    /// Some trips remember long, others are written seldom and forget nothing; attempts are given up, and processes end.
+    /// Mixes long and short histories, rarely written trips, aborted snapshots and restarts.
     #[test]
     fn parts_are_written_once_and_leave_with_the_last_version_that_has_them() {
         let (trees, disk) = (MemSnapshots::new(), MemDisk::new());

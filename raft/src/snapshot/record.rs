@@ -1,4 +1,4 @@
-//! How records and manifests look inside sled.
+//! Encodings of snapshot records and manifests.
 
 use bytes::Bytes;
 use prost::Message as _;
@@ -7,7 +7,7 @@ use proto::pb;
 use super::heap::Location;
 use super::parts::{Part, PartList};
 
-/// What a generation contains, written last.
+/// A generation's metadata. Writing it commits the generation.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Manifest {
     /// The last log entry that every record contains; records may be newer.
@@ -21,14 +21,14 @@ pub struct Manifest {
     pub membership: Bytes,
 }
 
-/// What the newest versions of all keys add up to. A record that has vanished, which no checksum of a
-/// record can tell, is noticed by it. It lies behind the manifest, in the same value.
+/// A digest of the newest version of every key, which detects missing records. It is stored after
+/// the manifest in the same value.
 ///
-/// The mark of a removed key counts nothing, so that it can go: where it vanishes too early, what was removed
-/// comes to light and counts.
+/// Tombstones are excluded so that they can be deleted. If one is lost early, the removed value
+/// reappears and changes the digest.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub(super) struct Digest {
-    /// Keys. Earlier stores do not have it, or counted marks, too, under the tags 16 and 17.
+    /// Key count. Older stores omit it, or used tags 16 and 17 and included tombstones.
     #[prost(uint64, optional, tag = "18")]
     pub(super) keys: Option<u64>,
     /// The sum of their checksums, which cover key, generation and value.
@@ -37,7 +37,7 @@ pub(super) struct Digest {
 }
 
 impl Digest {
-    /// Of no keys at all.
+    /// The digest of an empty snapshot.
     pub(super) const ZERO: Self = Self { keys: Some(0), sum: 0 };
 
     pub(super) fn add(&mut self, stored: &[u8]) {
@@ -57,7 +57,7 @@ impl Digest {
     }
 }
 
-/// Whether a sled value says that its key was removed.
+/// Whether a stored value is a tombstone.
 pub(super) fn is_tombstone(stored: &[u8]) -> bool {
     stored.len() == HEADER_BYTES && stored.last() == Some(&REMOVED)
 }
@@ -67,12 +67,12 @@ fn checksum_of(stored: &[u8]) -> u64 {
     stored.first_chunk().map_or(0, |crc| u32::from_le_bytes(*crc).into())
 }
 
-/// A manifest and the tally of its records as one value.
+/// Encodes a manifest and its digest as one value.
 pub(super) fn encode_manifest(manifest: &Manifest, digest: Digest) -> Vec<u8> {
     [manifest.encode_to_vec(), digest.encode_to_vec()].concat()
 }
 
-/// Reads what [`encode_manifest`] wrote: each message passes over the fields of the other.
+/// The inverse of [`encode_manifest`]. Each message skips the other's fields.
 pub(super) fn decode_manifest(bytes: &[u8]) -> Option<(Manifest, Digest)> {
     Some((Manifest::decode(bytes).ok()?, Digest::decode(bytes).ok()?))
 }
@@ -83,10 +83,10 @@ const PRESENT: u8 = 1;
 const REMOVED: u8 = 0;
 /// A list of parts follows, and then the value.
 const WITH_PARTS: u8 = 3;
-/// Added to the flag of a version whose value lies in the heap: its place follows.
+/// Added to the flag when a heap location follows instead of the value.
 const IN_HEAP: u8 = 1;
 
-/// Longest value that lies in sled itself, in bytes.
+/// Maximum size of a value stored inline, in bytes.
 pub(super) const SHORT_BYTES: usize = 64;
 
 /// Checksum and flag before a record's value.
@@ -115,7 +115,7 @@ pub(super) fn split_version_key(sled_key: &[u8]) -> Option<(&[u8], u64)> {
     Some((key, u64::from_be_bytes(generation.try_into().ok()?)))
 }
 
-/// What the sled keys of all versions of a record begin with, from one of them.
+/// Strips the generation from a sled key.
 pub(super) fn prefix_of(sled_key: &[u8]) -> &[u8] {
     &sled_key[..sled_key.len().saturating_sub(8)]
 }
@@ -182,8 +182,8 @@ pub(super) fn long_value(stored: &[u8]) -> Option<&[u8]> {
     stored.get(HEADER_BYTES..).filter(|value| value.len() > SHORT_BYTES)
 }
 
-/// What stands in sled for a version whose value lies elsewhere. It has the checksum of the whole, so that a place that is
-/// not the value's own does not pass either.
+/// Encodes the head, which replaces in sled a value stored in the heap. It keeps the value's
+/// checksum, so a wrong location is detected too.
 pub(super) fn encode_head(stored: &[u8], place: Location) -> Vec<u8> {
     let mut head = stored[..HEADER_BYTES].to_vec();
     head[HEADER_BYTES - 1] += IN_HEAP;
@@ -193,7 +193,7 @@ pub(super) fn encode_head(stored: &[u8], place: Location) -> Vec<u8> {
     head
 }
 
-/// The place in a head that [`encode_head`] made.
+/// The heap location in a head from [`encode_head`].
 pub(super) fn location_of(head: &[u8]) -> Option<Location> {
     let (header, rest) = head.split_first_chunk::<HEADER_BYTES>()?;
     let (file, rest) = rest.split_first_chunk()?;
@@ -204,7 +204,7 @@ pub(super) fn location_of(head: &[u8]) -> Option<Location> {
     header.last().is_some_and(|flag| elsewhere.contains(flag)).then_some(place)
 }
 
-/// The version with this head and value.
+/// Reassembles a version from its head and its heap value.
 pub(super) fn join_head(head: &[u8], value: &[u8]) -> Vec<u8> {
     let mut stored = [&head[..HEADER_BYTES], value].concat();
     stored[HEADER_BYTES - 1] -= IN_HEAP;

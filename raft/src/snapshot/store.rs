@@ -31,7 +31,7 @@ const GENERATIONS: usize = 2;
 #[derive(Clone, Debug)]
 pub struct SnapshotStore {
     pub(super) db: Db,
-    /// For long values.
+    /// Stores the heap files.
     pub(super) disk: Arc<dyn Disk>,
     pub(super) path: Arc<Path>,
     pub(super) failure: Arc<Failure>,
@@ -44,14 +44,14 @@ impl SnapshotStore {
         Self { db: Db::Memory(trees), disk, path: path.into(), failure: Arc::default() }
     }
 
-    /// The snapshots of one shard, at the newest generation that checks.
+    /// Opens a shard's snapshots at the newest valid generation.
     ///
-    /// `log_reaches` says whether the log still has every entry after the given index, so that an
-    /// older generation may be used.
+    /// `log_reaches` reports whether the log has every entry after an index, which decides whether
+    /// an older generation is usable.
     ///
     /// # Errors
-    /// When sled fails, also where its file is damaged: see [`SnapshotStore::open_and_read`]. Damaged records are no
-    /// error: [`ShardSnapshots::lost`] tells of them.
+    /// When sled fails or the snapshot format is unsupported. Damaged records are reported by
+    /// [`ShardSnapshots::lost`] instead.
     pub fn shard(
         &self,
         group: u32,
@@ -75,7 +75,7 @@ impl SnapshotStore {
         Ok(shard)
     }
 
-    /// The records of a shard. What an earlier version has left is written anew.
+    /// Opens a shard's records, migrating any legacy layout.
     fn records(&self, group: u32) -> Result<Tree, SnapshotError> {
         let failed = |source| self.failed(source);
         let dir = self.path.join(format!("long/{group}"));
@@ -95,17 +95,18 @@ impl SnapshotStore {
         SnapshotError::Store { path: self.path.to_path_buf(), source }
     }
 
-    /// Makes durable what was written. After a failure it never succeeds again.
+    /// Makes all writes durable. After one failure it always fails.
     fn sync(&self, records: &Tree) -> Result<(), SnapshotError> {
         if let Some(why) = self.failure.why() {
             return Err(SnapshotError::Stopped(why.to_owned()));
         }
         self.flush(records).inspect_err(|error| self.failure.set(error.to_string()))?;
-        // Another flush may have failed beside this one, and what it lost is then missing here, too.
+        // A concurrent flush may have failed and dropped this one's data too.
         self.failure.why().map_or(Ok(()), |why| Err(SnapshotError::Stopped(why.to_owned())))
     }
 
-    /// Writes what was changed, syncs long values, flushes sled, then syncs its file and its directory.
+    /// Writes what was changed, syncs long values, flushes sled, then syncs its file and its
+    /// directory.
     fn flush(&self, records: &Tree) -> Result<(), SnapshotError> {
         let failed = |source| SnapshotError::Sync { path: self.path.to_path_buf(), source };
         records.write().map_err(|source| self.failed(source))?;
@@ -134,13 +135,13 @@ pub(super) struct Generation {
     pub(super) digest: Digest,
 }
 
-/// Keys of versions that go once the next generation is committed: all at once, on a thread that may block. They need
-/// no limit: they are fewer than the records of the two generations that are kept.
+/// Keys of versions to delete, on a blocking thread, once the next generation is committed. Bounded
+/// by the record count of the two retained generations.
 #[derive(Debug, Default)]
 pub(super) struct Garbage {
-    /// In whose place a newer version stands.
+    /// Superseded versions.
     pub(super) replaced: Vec<sled::IVec>,
-    /// Marks of removed keys.
+    /// Tombstones of removed keys.
     pub(super) tombstones: Vec<sled::IVec>,
 }
 
@@ -156,13 +157,13 @@ pub struct ShardSnapshots {
     pub(super) manifests: Map,
     /// The newest committed generation.
     pub(super) newest: Arc<Mutex<Option<Generation>>>,
-    /// Of every record that is there, committed or not.
+    /// The digest of all records, including uncommitted ones.
     pub(super) digest: Arc<Mutex<Digest>>,
-    /// What the newest generation no longer needs, and the one before it does.
+    /// Versions that only the previous generation needs.
     pub(super) garbage: Arc<Mutex<Garbage>>,
     /// Held by the one writer.
     writing: Arc<tokio::sync::Mutex<()>>,
-    /// There are no records but those of committed generations.
+    /// Whether all stored records belong to committed generations.
     pub(super) clean: Arc<AtomicBool>,
     lost: bool,
 }
@@ -186,21 +187,21 @@ impl ShardSnapshots {
         self.lost
     }
 
-    /// Stops the store, and with it the node, because it cannot take a peer's snapshot. Whoever writes one of the own
-    /// state stops the replica by its error.
+    /// Stops the store, and with it the node. Needed for received snapshots; an error in a local
+    /// snapshot already stops the replica.
     pub(crate) fn stop(&self, why: &SnapshotError) {
         self.store.failure.set(why.to_string());
     }
 
-    /// Completes when the store has stopped; says why.
+    /// Waits until the store stops, and returns the reason.
     pub(crate) async fn stopped(&self) -> String {
         self.store.failure.wait().await
     }
 
-    /// Starts to write the next generation, once nobody else is writing one.
+    /// Waits for the write lock and starts the next generation.
     ///
     /// # Errors
-    /// When what an attempt before has left cannot be removed.
+    /// When the leftovers of an aborted attempt cannot be removed.
     pub async fn begin(&self) -> Result<SnapshotWriter, SnapshotError> {
         let write_lock = Arc::clone(&self.writing).lock_owned().await;
         let kept = self.newest_number();
@@ -214,8 +215,7 @@ impl ShardSnapshots {
         Ok(SnapshotWriter::new(self.clone(), kept + 1, write_lock))
     }
 
-    /// The view as a committed one of this store: itself, committed if it was staged, or a copy of one of
-    /// another store.
+    /// Commits `view` in this store, copying it first if it belongs to another.
     ///
     /// # Errors
     /// When a record is damaged or sled fails.
@@ -242,7 +242,7 @@ impl ShardSnapshots {
         loop {
             let generation = self.newest_number();
             let value = self.get_as_of(generation, key);
-            // What a generation needs stays until two newer ones have come.
+            // A generation stays readable until two newer ones are committed.
             if self.newest_number() < generation + 2 {
                 return value;
             }
@@ -268,7 +268,7 @@ impl ShardSnapshots {
         Ok(None)
     }
 
-    /// Forgets every record and manifest of the shard.
+    /// Deletes every record and manifest of the shard.
     ///
     /// # Errors
     /// When sled fails.
@@ -282,14 +282,14 @@ impl ShardSnapshots {
         self.store.sync(&self.records)
     }
 
-    /// Goes on from what was found in the newest generation.
+    /// Adopts the result of scanning the newest generation.
     fn found(&self, ScanResult { digest, garbage }: ScanResult) {
         *self.digest.lock() = digest;
         *self.garbage.lock() = garbage;
     }
 
-    /// Removes what neither of the two newest generations needs: marks last, so that what was removed never comes to
-    /// light. A key may have been written again in the generation that removed it: then no mark stands there.
+    /// Deletes obsolete versions. Tombstones go last, so that removed values never reappear. A key
+    /// rewritten in the generation that removed it has no tombstone and is kept.
     pub(super) fn forget(&self, Garbage { replaced, tombstones }: &Garbage) -> sled::Result<()> {
         for version in replaced {
             self.records.remove(version)?;
@@ -382,8 +382,8 @@ impl ShardSnapshots {
                     self.found(found);
                     break;
                 }
-                Ok(_) => warn!(shard = self.group, generation, "the log begins after a snapshot"),
-                // Of no generation: the whole store cannot be read, or not now.
+                Ok(_) => warn!(shard = self.group, generation, "snapshot predates the log"),
+                // A store-wide error, which says nothing about this generation.
                 Err(error @ SnapshotError::Store { .. }) => return Err(error),
                 Err(error) => {
                     warn!(shard = self.group, generation, %error, "{DAMAGED}")
@@ -394,7 +394,7 @@ impl ShardSnapshots {
         *self.newest.lock() = chosen;
         let kept = self.newest_number();
         if self.lost {
-            // They stay until somebody goes on without them.
+            // Keep the unusable generations until the next write.
             self.clean.store(false, Ordering::Release);
         } else {
             self.drop_newer_than(kept, &stored)?;
@@ -403,7 +403,7 @@ impl ShardSnapshots {
         Ok(())
     }
 
-    /// Removes what a generation that was never committed, or is damaged, has left behind.
+    /// Removes the data of uncommitted or damaged generations after `kept`.
     fn drop_newer_than(&self, kept: u64, stored: &[Stored]) -> Result<(), SnapshotError> {
         for (generation, _) in stored.iter().filter(|(generation, _)| *generation > kept) {
             self.remove_manifest(*generation)?;

@@ -6,7 +6,7 @@ use proto::pb;
 use super::*;
 use crate::disk::MemDisk;
 
-/// More than a segment of sled's.
+/// Writes more than one sled segment.
 pub(crate) fn write_large(shard: &ShardSnapshots) {
     let mut writer = begin(shard);
     for number in 0..3_000_u32 {
@@ -15,9 +15,9 @@ pub(crate) fn write_large(shard: &ShardSnapshots) {
     writer.commit_blocking(manifest(10)).unwrap();
 }
 
-/// Flips bits in a store that was [large](write_large), where sled comes to them only when somebody reads.
+/// Corrupts a [large](write_large) store so that sled opens it but fails on a read.
 pub(crate) fn damage_below_sleds_start(path: &Path) {
-    // It notes what it has read, and begins behind that the next time.
+    // sled checkpoints on open and skips that data the next time.
     drop(SnapshotStore::open(path).unwrap());
     let file = path.join("db");
     let sound = std::fs::read(&file).unwrap();
@@ -26,7 +26,7 @@ pub(crate) fn damage_below_sleds_start(path: &Path) {
         bytes[from..from + PIECE_BYTES].iter_mut().step_by(1_000).for_each(|byte| *byte ^= 4);
         bytes
     };
-    // Not all that is there is still needed.
+    // Some regions hold only dead data.
     let pieces = (0..sound.len() - PIECE_BYTES).step_by(PIECE_BYTES);
     let damaged = pieces.map(flipped).find(|bytes| is_found_late(path, bytes));
     std::fs::write(file, damaged.expect("sled needs something that it does not read at once"))
@@ -139,7 +139,7 @@ fn old_versions_do_not_pile_up() {
     assert_eq!(records(&shard.current().unwrap()), pairs(&[("a", "49")]));
 }
 
-/// What ended holds are remembered in is written once, and removed once.
+/// Models pages of ended holds, each written once and removed once.
 #[test]
 fn nothing_is_left_of_keys_that_were_removed() {
     let dir = tempfile::tempdir().unwrap();
@@ -157,7 +157,7 @@ fn nothing_is_left_of_keys_that_were_removed() {
         assert_eq!(shard.get(old.as_bytes()).unwrap(), None);
         assert_eq!(records(&before), pages, "the generation before has what it had");
         assert_eq!(records(&shard.current().unwrap()).len(), 3);
-        // Two pages and what was removed last, its mark, and two versions of the trip.
+        // Two live pages, the last removed page, its tombstone and two versions of the trip.
         let versions = shard.records.heads().count();
         assert!(versions <= 6, "{versions} versions after {n} snapshots");
     }
@@ -188,7 +188,7 @@ fn a_damaged_record_makes_the_generation_before_it_count() {
 
 #[test]
 fn a_record_that_has_vanished_makes_the_generation_before_it_count() {
-    // Else an older version of "a" would come to light, "b" would be back, and "c" missing.
+    // Otherwise "a" would be stale, "b" would reappear and "c" would be missing.
     for vanished in [b"a", b"b", b"c"] {
         let dir = tempfile::tempdir().unwrap();
         let (store, _) = SnapshotStore::open(dir.path()).unwrap();
@@ -211,7 +211,7 @@ fn generations_add_up_after_any_history() {
     let (store, _) = SnapshotStore::open(dir.path()).unwrap();
     let mut shard = store.shard(1, |_| true).unwrap();
     for n in 0..20 {
-        // What an attempt that is given up has written is not there for the next one.
+        // An aborted attempt must not affect the next one.
         let mut given_up = begin(&shard);
         given_up.put(format!("half-{}", n % 7).as_bytes(), b"1").unwrap();
         drop(given_up);
@@ -238,7 +238,7 @@ fn nothing_reads_what_is_not_committed() {
     assert_eq!(shard.get(b"a").unwrap().unwrap().0, b"1");
     assert_eq!(shard.get(b"b").unwrap(), None);
     drop(given_up);
-    // A peer's snapshot that knows no "b" has the same number.
+    // The next generation reuses the number and has no "b".
     write(&shard, 20, &[("a", "2")], &[]);
     assert_eq!(records(&shard.current().unwrap()), pairs(&[("a", "2")]));
     assert_eq!(shard.get(b"b").unwrap(), None);
@@ -258,7 +258,7 @@ fn a_view_says_when_its_records_are_no_longer_all_there() {
     assert!(matches!(&read[..], [Ok(_), Err(SnapshotError::Incomplete { .. })]), "{read:?}");
 }
 
-/// Of a long record not even the file may be there any more.
+/// The heap file of a long record may have been deleted too.
 #[test]
 fn a_view_says_when_its_files_have_gone() {
     let shard = store(&MemSnapshots::new(), &MemDisk::new()).shard(1, |_| true).unwrap();
@@ -273,7 +273,7 @@ fn a_view_says_when_its_files_have_gone() {
     assert!(matches!(&read[..], [Err(SnapshotError::Incomplete { .. }), ..]), "{read:?}");
 }
 
-/// Trips that never end are written again and again, beside records that stay.
+/// Mixes frequently rewritten records with long-lived ones.
 #[test]
 fn files_of_long_records_do_not_pile_up() {
     let (trees, disk) = (MemSnapshots::new(), MemDisk::new());
@@ -296,7 +296,7 @@ fn files_of_long_records_do_not_pile_up() {
     let found = records(&shard.current().unwrap());
     assert_eq!(found.into_iter().collect::<std::collections::BTreeMap<_, _>>(), expected);
     let needed = 200_000 * expected.len() as u64;
-    // What is written again lies there twice until two more snapshots have come.
+    // Compacted values are stored twice for two more generations.
     assert!(most < 3 * needed + (24 << 20), "{most} bytes for {needed}");
     let written = 150 * 5 * 200_000;
     assert!(written > 3 * most, "{written} bytes were written, and {most} lay there at once");
@@ -358,7 +358,7 @@ fn a_store_that_does_not_open_is_moved_aside() {
     assert!(store.shard(1, |_| true).unwrap().current().is_none());
 }
 
-/// Moving a sound store aside would throw it away for a passing fault.
+/// A transient error must not quarantine an intact store.
 #[test]
 fn a_store_that_the_system_does_not_open_stays_where_it_is() {
     let dir = tempfile::tempdir().unwrap();
@@ -367,7 +367,7 @@ fn a_store_that_the_system_does_not_open_stays_where_it_is() {
         let (store, _) = SnapshotStore::open(&path).unwrap();
         write(&store.shard(1, |_| true).unwrap(), 10, &[("a", "1")], &[]);
     }
-    // Opening a directory as a file fails with an error of the system, whoever asks.
+    // Opening a directory as a file gives an OS error, even for root.
     let (db, kept) = (path.join("db"), dir.path().join("kept"));
     std::fs::rename(&db, &kept).unwrap();
     std::fs::create_dir(&db).unwrap();
@@ -381,7 +381,7 @@ fn a_store_that_the_system_does_not_open_stays_where_it_is() {
     assert_eq!(records(&shard.current().unwrap()), pairs(&[("a", "1")]));
 }
 
-/// A store that somebody else has open is sound, too.
+/// A locked store is not damaged.
 #[test]
 fn a_store_that_is_still_open_is_waited_for_and_stays_where_it_is() {
     let dir = tempfile::tempdir().unwrap();
@@ -401,7 +401,7 @@ fn a_store_that_is_still_open_is_waited_for_and_stays_where_it_is() {
     assert_eq!(records(&shard.current().unwrap()), pairs(&[("a", "1")]));
 }
 
-/// sled opens such a file, and comes to the damage when somebody reads.
+/// sled opens this file and detects the damage only on a read.
 #[test]
 fn a_store_that_opens_and_cannot_be_read_is_moved_aside() {
     let dir = tempfile::tempdir().unwrap();
@@ -432,7 +432,7 @@ fn a_store_on_which_sled_panics_is_moved_aside() {
     assert!(matches!(opened, Opened::MovedAside(aside) if aside.join("db").exists()));
 }
 
-/// They were dropped for damaged ones.
+/// An I/O error must not be treated as damage.
 #[test]
 fn generations_that_the_system_does_not_let_us_read_are_kept() {
     let trees = MemSnapshots::new();
@@ -456,7 +456,7 @@ fn an_error_of_the_system_is_one_also_when_sled_tells_it_again() {
     assert!(!failed(cut_off).is_os_error());
 }
 
-/// The next snapshot forgot it, together with the mark that had stood in its place.
+/// Tombstone cleanup must not delete the value that replaced the tombstone.
 #[test]
 fn a_key_that_is_removed_and_written_again_stays() {
     let store = store(&MemSnapshots::new(), &MemDisk::new());

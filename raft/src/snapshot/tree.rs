@@ -1,4 +1,4 @@
-//! The ordered maps that records lie in: sled's, or a simulator's in memory. Long values lie beside them.
+//! Record storage: ordered maps in sled or in memory, with large values in the heap.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,7 +42,7 @@ impl Db {
 pub(super) struct Tree {
     /// Short versions as they are; heads of the others.
     heads: Blocks,
-    /// The values of the others.
+    /// The large values.
     long: Arc<Heap>,
 }
 
@@ -51,7 +51,7 @@ impl Tree {
         Ok(Self { heads: Blocks::open(heads)?, long: Arc::new(long) })
     }
 
-    /// Writes a version. In the place of one with this head, if there is one already.
+    /// Writes a version. `before` is the head it overwrites, if any.
     pub(super) fn insert(
         &self,
         key: &[u8],
@@ -68,12 +68,12 @@ impl Tree {
         before.map_or(Ok(()), |before| self.forget(key, before))
     }
 
-    /// Inserts the head of a version whose value lies where it says.
+    /// Inserts a head without writing to the heap.
     pub(super) fn insert_head(&self, key: &[u8], head: &[u8]) -> sled::Result<()> {
         self.heads.insert(key, head)
     }
 
-    /// Removes a version. Whether there was one.
+    /// Removes a version and returns whether it existed.
     pub(super) fn remove(&self, key: &[u8]) -> sled::Result<bool> {
         let Some(head) = self.head(key)? else { return Ok(false) };
         self.heads.remove(key)?;
@@ -81,7 +81,7 @@ impl Tree {
         Ok(true)
     }
 
-    /// Tells the heap what was needed by a version alone that is no longer there.
+    /// Releases the heap space that only the removed version referenced.
     fn forget(&self, key: &[u8], head: &IVec) -> sled::Result<()> {
         let mut parts = self.parts(key, head)?;
         if !parts.is_empty() {
@@ -95,7 +95,7 @@ impl Tree {
         Ok(())
     }
 
-    /// The parts of the version with this head; none where it does not check.
+    /// The parts of a version; empty if it fails its checksum.
     pub(super) fn parts(&self, key: &[u8], head: &IVec) -> sled::Result<Vec<Part>> {
         if !record::has_parts(head) {
             return Ok(Vec::new());
@@ -110,7 +110,7 @@ impl Tree {
         self.heads.get(key.as_ref())
     }
 
-    /// The version with this head. Its head again when its value has gone.
+    /// Loads the full version for `head`. Returns `head` itself if the heap value is missing.
     pub(super) fn whole(&self, head: IVec) -> sled::Result<IVec> {
         let Some(place) = record::location_of(&head) else { return Ok(head) };
         let value = self.long.read(place)?;
@@ -127,20 +127,20 @@ impl Tree {
         self.heads.iter()
     }
 
-    /// The versions of one record and their heads, oldest first, by what their keys begin with.
+    /// The keys and heads of one record's versions, oldest first.
     pub(super) fn versions(&self, prefix: &[u8]) -> sled::Result<Vec<Pair>> {
         self.heads.beginning_with(prefix)
     }
 
-    /// Gives sled what was changed.
+    /// Writes buffered changes to sled without syncing.
     pub(super) fn write(&self) -> sled::Result<()> {
         self.heads.write()
     }
 
-    /// Removes all versions whose keys are not kept, and whatever long values nobody knows.
+    /// Removes the versions that `kept` rejects, and all unreferenced heap values.
     pub(super) fn keep(&self, kept: impl Fn(&[u8]) -> bool) -> sled::Result<()> {
         let mut needed = BTreeMap::new();
-        // A version has taken most of its parts over from the one before it.
+        // Count parts shared with the previous version only once.
         let mut before = (IVec::default(), Vec::new());
         for pair in self.heads() {
             let (key, head) = pair?;
@@ -160,7 +160,7 @@ impl Tree {
         Ok(self.long.keep(&needed)?)
     }
 
-    /// The long values, for what concerns all of them.
+    /// The heap of large values.
     pub(super) fn long(&self) -> &Heap {
         &self.long
     }

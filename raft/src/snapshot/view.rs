@@ -1,4 +1,4 @@
-//! A snapshot as one generation sees it.
+//! Reads one snapshot generation.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,7 +19,7 @@ use crate::runtime;
 pub struct SnapshotView {
     shard: ShardSnapshots,
     generation: Generation,
-    /// Of one that does not count yet.
+    /// Set until the generation is committed.
     staged: Option<Arc<Staged>>,
 }
 
@@ -33,10 +33,11 @@ impl SnapshotView {
         Self { shard, generation, staged: Some(Arc::new(staged)) }
     }
 
-    /// Makes a staged snapshot count: writes and syncs its manifest. Does nothing to one that counts.
+    /// Commits a staged snapshot by writing and syncing its manifest. Does nothing if it is already
+    /// committed.
     ///
     /// # Errors
-    /// When sled or the file system fails; the generation before stays in use.
+    /// When sled or the file system fails; the previous generation stays in use.
     pub async fn commit(self) -> Result<Self, SnapshotError> {
         let commit = runtime::blocking(move || self.commit_blocking());
         commit.await.expect("committing a snapshot does not panic")
@@ -52,7 +53,7 @@ impl SnapshotView {
         shard.sync()?;
         *shard.newest.lock() = Some(generation.clone());
         shard.clean.store(true, Ordering::Release);
-        // A second commit of the same view finds nothing to do any more.
+        // Empty if this view was committed before.
         if let Some(garbage) = staged.garbage.lock().take() {
             let garbage = std::mem::replace(&mut *shard.garbage.lock(), garbage);
             shard.forget(&garbage).map_err(|e| shard.store.failed(e))?;
@@ -61,12 +62,12 @@ impl SnapshotView {
         Ok(Self::new(shard, generation))
     }
 
-    /// Whether the snapshot lies in this store.
+    /// Whether the snapshot belongs to `shard`.
     pub(super) fn is_of(&self, shard: &ShardSnapshots) -> bool {
         Arc::ptr_eq(&self.shard.newest, &shard.newest)
     }
 
-    /// What the snapshot contains.
+    /// The snapshot's metadata.
     #[must_use]
     pub fn manifest(&self) -> &Manifest {
         &self.generation.manifest
@@ -78,8 +79,9 @@ impl SnapshotView {
         self.generation.number
     }
 
-    /// Every record, checked, in the order of length and key, and before each its parts. The last item is an error
-    /// when they are not all that were written, for example because two newer generations came meanwhile.
+    /// Iterates over verified records by key length, then key, each preceded by its parts. Ends
+    /// with an error if records are missing, for example after two newer generations were
+    /// committed.
     #[must_use]
     pub fn records(&self) -> ViewIter {
         ViewIter {
@@ -93,7 +95,7 @@ impl SnapshotView {
         }
     }
 
-    /// Reads every record once, and tells what there is.
+    /// Reads and verifies every record.
     pub(super) fn verify(&self) -> Result<ScanResult, SnapshotError> {
         let mut records = self.records();
         records.try_for_each(|record| record.map(drop))?;
@@ -101,11 +103,11 @@ impl SnapshotView {
     }
 }
 
-/// What a generation has.
+/// The result of scanning a generation.
 #[derive(Debug)]
 pub(super) struct ScanResult {
     pub(super) digest: Digest,
-    /// What the generation does not need.
+    /// Versions that the generation does not need.
     pub(super) garbage: Garbage,
 }
 
@@ -115,7 +117,7 @@ impl Default for ScanResult {
     }
 }
 
-/// What a snapshot has.
+/// An element of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Item {
     /// The number and the content of a part of the record that comes next.
@@ -124,7 +126,7 @@ pub enum Item {
     Record(Vec<u8>, Vec<u8>),
 }
 
-/// What is still to be given of a version.
+/// The parts and value of a record that are still to be yielded.
 struct PendingRecord {
     sled_key: IVec,
     parts: std::vec::IntoIter<Part>,
@@ -139,14 +141,14 @@ pub struct ViewIter {
     /// The newest version so far of the key being read, and its head.
     pending: Option<Pair>,
     rest: Option<PendingRecord>,
-    /// In what was read so far.
+    /// The scan result so far.
     found: ScanResult,
-    /// What it must be at the end; `None` after the end.
+    /// The manifest's digest; `None` once checked.
     expected: Option<Digest>,
 }
 
 impl ViewIter {
-    /// Begins to give a version, unless its key was removed.
+    /// Starts yielding a version, unless it is a tombstone.
     fn begin(&mut self, sled_key: IVec, head: IVec) -> Result<(), SnapshotError> {
         let stored = self.shard.records.whole(head);
         let stored = stored.map_err(|e| self.shard.store.failed(e))?;
@@ -162,7 +164,7 @@ impl ViewIter {
         Ok(())
     }
 
-    /// The next part of the version that was begun, or its record.
+    /// Yields the current record's next part, or finally the record.
     fn rest(&mut self) -> Option<<Self as Iterator>::Item> {
         let rest = self.rest.as_mut()?;
         if let Some(part) = rest.parts.next() {
@@ -175,7 +177,7 @@ impl ViewIter {
         Some(Ok(Item::Record(key.to_vec(), value)))
     }
 
-    /// Why something cannot be read: files go, too, once two newer generations have come.
+    /// Reports `Incomplete` instead of `why` if this generation has been garbage-collected.
     fn unless_gone(&self, why: SnapshotError) -> SnapshotError {
         match self.shard.newest_number() >= self.generation + 2 {
             true => self.incomplete(self.expected.unwrap_or(Digest::ZERO)),
@@ -183,7 +185,7 @@ impl ViewIter {
         }
     }
 
-    /// Whether the records add up, asked once.
+    /// Checks the digest, once.
     fn end(&mut self) -> Option<<Self as Iterator>::Item> {
         let (found, expected) = (self.found.digest, self.expected.take()?);
         if expected.keys.is_none() || found == expected {

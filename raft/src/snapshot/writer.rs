@@ -15,26 +15,27 @@ use super::view::{Item, SnapshotView};
 use super::{MAX_KEY_BYTES, MAX_PARTS, SnapshotError};
 use crate::runtime;
 
-/// What a generation that does not count yet keeps until it does, or is given up.
+/// State held by a staged generation until it is committed or dropped.
 #[derive(Debug)]
 pub(super) struct Staged {
-    /// See [`SnapshotWriter`]; until the generation counts.
+    /// The writer's garbage list, taken on commit.
     pub(super) garbage: Mutex<Option<Garbage>>,
-    /// Nobody else writes meanwhile.
+    /// Excludes other writers.
     _write_lock: OwnedMutexGuard<()>,
 }
 
-/// Writes the records of one generation; nothing counts until [`SnapshotWriter::commit`].
+/// Writes the records of one generation. They take effect on [`SnapshotWriter::commit`].
 #[derive(Debug)]
 pub struct SnapshotWriter {
     shard: ShardSnapshots,
     generation: u64,
-    /// What this generation does not need. Some of the keys that it has removed may have been written again since.
+    /// Versions made obsolete by this generation. Listed tombstones may have been overwritten
+    /// since.
     garbage: Garbage,
     written: u64,
-    /// Of the record that is put next, in the order of their numbers.
+    /// The parts of the next record, sorted by number.
     parts: Vec<Part>,
-    /// Others wait until it is dropped.
+    /// Excludes other writers.
     write_lock: OwnedMutexGuard<()>,
 }
 
@@ -48,10 +49,11 @@ impl SnapshotWriter {
         Self { shard, generation, garbage, written: 0, parts, write_lock }
     }
 
-    /// Writes parts of the record that is put next, in the order of their numbers.
+    /// Writes parts for the next record.
     ///
     /// # Errors
-    /// When their numbers do not count up, when the record would have more than [`MAX_PARTS`], or when the file system fails.
+    /// When part numbers are not strictly increasing, the record would exceed [`MAX_PARTS`], or the
+    /// file system fails.
     pub fn put_parts(&mut self, parts: &[(u64, impl AsRef<[u8]>)]) -> Result<(), SnapshotError> {
         if parts.is_empty() {
             return Ok(());
@@ -65,7 +67,7 @@ impl SnapshotWriter {
         }
         self.shard.clean.store(false, Ordering::Release);
         let all: Vec<&[u8]> = parts.iter().map(|(_, content)| content.as_ref()).collect();
-        // Part of it may have been flushed, and failed to: nothing may count any more.
+        // This write may include an fsync, so a failure must stop the store.
         let written = self.shard.records.long().append(&all.concat());
         let written = written.map_err(|e| self.shard.store.failed(e.into()));
         let mut rest = written.inspect_err(|why| self.shard.stop(why))?;
@@ -84,10 +86,11 @@ impl SnapshotWriter {
         self.put_and_keep(key, value, 0..0)
     }
 
-    /// Writes the value of a key. Its record keeps these parts of its newest version, but for those that were put anew.
+    /// Writes a value that inherits the parts numbered `kept` from the key's newest version. Newly
+    /// written parts take precedence.
     ///
     /// # Errors
-    /// When the newest version lacks one of them, the key is too long, or sled fails.
+    /// When a kept part is missing, the key is too long, or sled fails.
     pub fn put_and_keep(
         &mut self,
         key: &[u8],
@@ -118,7 +121,8 @@ impl SnapshotWriter {
         self.write(key, newest, None)
     }
 
-    /// Removes every key that this generation has not written: for a snapshot that came from a peer.
+    /// Removes every key that this generation has not written: for a snapshot that came from a
+    /// peer.
     ///
     /// # Errors
     /// When sled fails.
@@ -141,10 +145,10 @@ impl SnapshotWriter {
         self.written
     }
 
-    /// Makes the generation count: syncs the records, then writes and syncs the manifest.
+    /// Commits the generation: syncs the records, then writes and syncs the manifest.
     ///
     /// # Errors
-    /// When sled or the file system fails; the generation before stays in use.
+    /// When sled or the file system fails; the previous generation stays in use.
     pub async fn commit(self, manifest: Manifest) -> Result<SnapshotView, SnapshotError> {
         let commit = runtime::blocking(move || self.commit_blocking(manifest));
         commit.await.expect("committing a snapshot does not panic")
@@ -158,8 +162,8 @@ impl SnapshotWriter {
         self.stage_blocking(manifest)?.commit_blocking()
     }
 
-    /// Syncs the records, but does not make them count yet: [`SnapshotView::commit`] does. Unless it is
-    /// asked to while the view lives, nothing has changed.
+    /// Syncs the records without committing. Dropping the view without [`SnapshotView::commit`]
+    /// discards them.
     ///
     /// # Errors
     /// When sled or the file system fails.
@@ -182,7 +186,7 @@ impl SnapshotWriter {
         Ok(SnapshotView::staged(shard, generation, staged))
     }
 
-    /// Writes again what is needed of the files of which little is. They go once this generation is the one before the newest.
+    /// Rewrites the live values of sparse heap files, which are deleted one generation later.
     fn compact_sparse_files(&mut self) -> Result<(), SnapshotError> {
         let sparse = self.shard.records.long().sparse();
         if sparse.is_empty() {
@@ -192,7 +196,7 @@ impl SnapshotWriter {
         let mut heads = records.heads().peekable();
         while let Some(version) = heads.next() {
             let (sled_key, head) = version.map_err(|e| self.shard.store.failed(e))?;
-            // An older version leaves anyway.
+            // A superseded version will be deleted anyway.
             let next = heads.peek().and_then(|next| next.as_ref().ok());
             if next.is_some_and(|(next, _)| record::same_key(&sled_key, next)) {
                 continue;
@@ -206,7 +210,8 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    /// Writes again what a version has in these files; `lies_there`: its value, too.
+    /// Rewrites a version's parts that are in `files`. `move_value` says that its value is there
+    /// too.
     fn relocate(
         &mut self,
         (sled_key, head): Pair,
@@ -240,7 +245,7 @@ impl SnapshotWriter {
         Ok(versions.map_err(|e| self.shard.store.failed(e))?.pop())
     }
 
-    /// Writes a version in the place of the newest one: a value with the parts that it takes over, or a mark.
+    /// Supersedes `newest` with a value and its inherited parts, or with a tombstone.
     fn write(
         &mut self,
         key: &[u8],
@@ -276,7 +281,7 @@ impl SnapshotWriter {
         }
         digest.add(&stored);
         self.shard.clean.store(false, Ordering::Release);
-        // Part of it may have been flushed, and failed to: nothing may count any more.
+        // This write may include an fsync, so a failure must stop the store.
         let inserted = self.shard.records.insert(&sled_key, &stored, written_before.as_ref());
         let inserted = inserted.map_err(failed);
         inserted.inspect_err(|why| self.shard.stop(why))?;

@@ -1,4 +1,4 @@
-//! One batch: what one write puts down and one flush makes durable.
+//! Batch encoding. A batch is the unit of one write and one fsync.
 
 use super::limits::{BATCH_HEADER_BYTES, RECORD_HEADER_BYTES, whole_sectors};
 use super::record::Record;
@@ -8,12 +8,12 @@ use bytes::{Buf, BufMut};
 /// First bytes of a batch.
 const MAGIC: [u8; 4] = *b"SGBT";
 
-/// Whether a batch brings records.
+/// Whether a batch contains records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum BatchKind {
     Records,
-    /// An empty batch that says: every batch with a lower number has been flushed. The next batch
-    /// takes its place and its number.
+    /// An empty batch proving that all earlier batches were synced. The next batch overwrites it
+    /// and reuses its number.
     Mark,
 }
 
@@ -52,14 +52,12 @@ impl BatchHeader {
         header
     }
 
-    /// The header at the start of `bytes`, if it is one of this segment, though perhaps of another
-    /// place in it.
+    /// Decodes a header of this segment, without checking its offset.
     pub(super) fn decode(seed: u32, sequence: u64, bytes: &[u8]) -> Option<Self> {
         Self::read(bytes, |_| seed).filter(|header| header.sequence == sequence)
     }
 
-    /// The header at the start of `bytes`, if there is one. Its checksum begins with the seed of the
-    /// segment that it says it is of.
+    /// Decodes a header of any segment, using the checksum seed of the segment it names.
     pub(super) fn read(bytes: &[u8], seed_of: impl FnOnce(u64) -> u32) -> Option<Self> {
         let bytes = bytes.get(..BATCH_HEADER_BYTES)?;
         if !bytes.starts_with(&MAGIC) {
@@ -86,12 +84,12 @@ impl BatchHeader {
         })
     }
 
-    /// Where the batch ends: at a sector.
+    /// The sector-aligned end offset.
     pub(super) fn end(&self) -> usize {
         self.offset as usize + whole_sectors(BATCH_HEADER_BYTES + self.body_bytes as usize)
     }
 
-    /// Its records' bytes, or the offset of the first one that is bad.
+    /// The verified body, or the offset of the first bad record.
     pub(super) fn body<'a>(&self, seed: u32, segment: &'a [u8]) -> Result<&'a [u8], usize> {
         let from = self.offset as usize + BATCH_HEADER_BYTES;
         let body = segment.get(from..from + self.body_bytes as usize).ok_or(from)?;
@@ -111,12 +109,10 @@ impl BatchHeader {
     }
 }
 
-/// A batch while it is filled. Its buffer is used again for the next one.
+/// A reusable buffer for building batches.
 #[derive(Debug, Default)]
 pub(super) struct BatchBuffer {
-    /// What is before `head` only fills up to where a page of memory begins: see [`DiskFile::write_at`].
-    ///
-    /// [`DiskFile::write_at`]: crate::disk::DiskFile::write_at
+    /// The bytes before `head` are padding that page-aligns the batch for direct I/O.
     bytes: Vec<u8>,
     head: usize,
     records: u32,
@@ -136,7 +132,7 @@ impl BatchBuffer {
         (self.bytes.len() - self.head).max(BATCH_HEADER_BYTES)
     }
 
-    /// Adds a record and says where in the batch it begins.
+    /// Appends a record and returns its offset in the batch.
     pub(super) fn push(&mut self, seed: u32, record: &Record<'_>) -> usize {
         if self.is_empty() {
             self.head = self.bytes.as_ptr().align_offset(PAGE_BYTES);
@@ -171,7 +167,7 @@ impl BatchBuffer {
         batch
     }
 
-    /// Moves the batch: its buffer has grown, and begins elsewhere in memory.
+    /// Restores page alignment after the buffer was reallocated.
     fn begin_on_a_page(&mut self) {
         let mut bytes: Vec<u8> = Vec::with_capacity(self.bytes.capacity() + PAGE_BYTES);
         let head = bytes.as_ptr().align_offset(PAGE_BYTES);
@@ -186,14 +182,14 @@ impl BatchBuffer {
     }
 }
 
-/// A mark: one sector, which begins on a page of memory.
+/// An encoded mark: one page-aligned sector.
 #[derive(Debug)]
 #[repr(align(4096))]
 pub(super) struct Mark(pub(super) [u8; SECTOR_BYTES]);
 
 const _: () = assert!(align_of::<Mark>() == PAGE_BYTES);
 
-/// The mark that has this place.
+/// Encodes the mark for this position.
 pub(super) fn mark(seed: u32, sequence: u64, number: u64, offset: u32) -> Mark {
     let (body_bytes, records) = (0, 0);
     let body_crc = crc(seed, &[]);

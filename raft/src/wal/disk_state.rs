@@ -1,8 +1,6 @@
-//! The state of all groups after the records written so far: what a checkpoint says, and which
-//! segments still matter.
+//! The state of all groups as written to disk, used for checkpoints and segment recycling.
 //!
-//! The writer keeps it in the order of the disk, which lags behind the order of submits; recovery
-//! builds the same one.
+//! The writer maintains it, so it lags behind the index. Recovery rebuilds the same state.
 
 use super::error::{Damage, Refusal};
 use super::limits::{MAX_INDEX, RECORD_HEADER_BYTES, padded};
@@ -25,12 +23,12 @@ pub(super) fn checkpoint_value_bytes(data: &[u8]) -> usize {
     RECORD_HEADER_BYTES + padded(data.len())
 }
 
-/// A group as the disk has it.
+/// The written state of one group.
 #[derive(Debug, Clone, Default)]
 struct Group {
     bounds: Bounds,
     metas: BTreeMap<u8, Bytes>,
-    /// Which entries are in which segment: each span reaches to the next one's first entry.
+    /// Maps entries to segments. Each span ends where the next begins.
     spans: VecDeque<Span>,
 }
 
@@ -40,14 +38,14 @@ struct Span {
     first: u64,
 }
 
-/// All groups as the disk has them.
+/// The written state of all groups.
 #[derive(Debug, Default)]
 pub(super) struct DiskState {
     groups: BTreeMap<GroupId, Group>,
 }
 
 impl DiskState {
-    /// Notes an op whose record is in `segment`.
+    /// Applies an op whose record is in `segment`.
     pub(super) fn apply(&mut self, id: GroupId, op: &Op, segment: u64) -> Result<(), Refusal> {
         let group = self.groups.entry(id).or_default();
         group.bounds = group.bounds.after(op)?;
@@ -89,8 +87,8 @@ impl DiskState {
         self.groups.iter().filter_map(first).min()
     }
 
-    /// Calls `write` with each record of a checkpoint. Read again, they make this ledger but for
-    /// the entries' places.
+    /// Calls `write` with each checkpoint record. A checkpoint holds everything but entry
+    /// locations.
     pub(super) fn checkpoint(&self, mut write: impl FnMut(&Record<'_>)) {
         let mut records = 0;
         for (id, group) in &self.groups {
@@ -106,7 +104,7 @@ impl DiskState {
         write(&Record::bare(Kind::CheckpointEnd, 0, records));
     }
 
-    /// Notes a record of a checkpoint that is being read. Other kinds are not part of one.
+    /// Applies a checkpoint record, rejecting kinds that do not belong in a checkpoint.
     pub(super) fn read_checkpoint(&mut self, record: &Record<'_>) -> Result<(), Damage> {
         let group = self.groups.entry(record.group).or_default();
         match (record.kind, <[u8; NEXT_BYTES]>::try_from(record.payload)) {
@@ -143,7 +141,7 @@ impl DiskState {
         self.groups.iter().map(|(id, group)| (*id, group.bounds, &group.metas))
     }
 
-    /// Entries that the bounds promise and no segment has.
+    /// Reports entries that are within a group's bounds but in no segment.
     pub(super) fn missing(&self) -> Option<Damage> {
         self.groups.iter().find_map(|(id, group)| {
             let Bounds { base, next } = group.bounds;

@@ -1,4 +1,4 @@
-//! What can go wrong, sorted by who must act.
+//! WAL errors.
 
 use super::op::GroupId;
 use std::io;
@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use thiserror::Error;
 
-/// The log cannot be opened, read or written: the operator acts. [`WalError::hint`] says how.
+/// The log cannot be opened, read or written. [`WalError::hint`] suggests an operator action.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum WalError {
-    /// Another process has the directory.
+    /// Another process holds the directory lock.
     #[error("the log in {dir} is open in another process")]
     Locked {
         /// The log's directory.
@@ -19,51 +19,51 @@ pub enum WalError {
     /// The log was written in another format.
     #[error("{file} has log format {found}, this program reads format {expected}")]
     UnsupportedFormat {
-        /// The file that says so.
+        /// The affected file.
         file: PathBuf,
         /// Its format.
         found: u32,
-        /// Ours.
+        /// The supported format.
         expected: u32,
     },
     /// The log belongs to another node.
     #[error("{file} belongs to node {found}, this is node {expected}")]
     WrongOwner {
-        /// The file that says so.
+        /// The affected file.
         file: PathBuf,
         /// Its owner.
         found: u64,
-        /// Who opens it.
+        /// This node's id.
         expected: u64,
     },
-    /// The options cannot be used.
-    #[error("a segment of {segment_bytes} bytes is not possible")]
+    /// The segment size is invalid.
+    #[error("invalid segment size: {segment_bytes} bytes")]
     BadSegmentBytes {
-        /// What was asked for.
+        /// The requested size.
         segment_bytes: u32,
     },
     /// The disk failed an operation.
     #[error("cannot {action} {file}: {source}")]
     Io {
-        /// What was tried, as in "cannot write".
+        /// The failed operation, such as "write".
         action: &'static str,
-        /// With which file.
+        /// The affected file.
         file: PathBuf,
-        /// What the disk said.
+        /// The I/O error.
         source: io::Error,
     },
-    /// Bytes that were flushed are not what was written. Nothing was changed on disk.
+    /// Synced data is corrupt. The files were not modified.
     #[error("{file} is damaged at offset {offset}: {damage}")]
     Damaged {
         /// The damaged file.
         file: PathBuf,
-        /// Where the first bad bytes begin.
+        /// Offset of the first bad bytes.
         offset: u64,
-        /// What is wrong there.
+        /// The kind of corruption.
         damage: Damage,
     },
-    /// A defect in the log, or in a callback.
-    #[error("the log panicked, or one of its callbacks")]
+    /// The writer or a callback panicked.
+    #[error("the log writer or a callback panicked")]
     Panicked,
     /// The log was closed.
     #[error("the log is closed")]
@@ -71,15 +71,15 @@ pub enum WalError {
 }
 
 impl WalError {
-    /// What the operator can do.
+    /// A suggested action for the operator.
     pub fn hint(&self) -> &'static str {
         match self {
             Self::Locked { .. } => {
                 "stop the other process, or give this node a directory of its own"
             }
-            Self::UnsupportedFormat { .. } => "start the version of the program that wrote it",
+            Self::UnsupportedFormat { .. } => "run the Seatgrid version that wrote this log",
             Self::WrongOwner { .. } => {
-                "check which disk is mounted here: a log never changes its node"
+                "check the node id and the mounted disk; a log cannot move to another node"
             }
             Self::BadSegmentBytes { .. } => "use a multiple of 512 between 4096 and 1073741824",
             Self::Io { source, .. } if source.kind() == io::ErrorKind::StorageFull => {
@@ -87,11 +87,11 @@ impl WalError {
             }
             Self::Io { .. } => "check the disk (kernel log, SMART), then start the node again",
             Self::Damaged { .. } => {
-                "flushed records are bad, and are never cut, and there is no other node that has them: check the disk and \
-                 restore the file, or begin with an empty directory without what was there"
+                "synced records are corrupt and there is no peer to recover from; check the disk \
+                 and restore the file, or use an empty directory to start without the data"
             }
             Self::Panicked => {
-                "this is a fault of the program: report it with its output and restart the node"
+                "this is a bug; report it with the node's output and restart the node"
             }
             Self::Closed => "the node is stopping",
         }
@@ -107,69 +107,69 @@ impl WalError {
     }
 }
 
-/// What is wrong with a damaged file.
+/// The kind of corruption.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum Damage {
-    /// The file that names the format is not what was written, or is missing beside a log.
-    #[error("expected the log's format description")]
+    /// The `FORMAT` file is corrupt, or missing from an existing log.
+    #[error("missing or invalid FORMAT file")]
     Format,
     /// The segment's header fails its checksum.
     #[error("expected the header of segment {sequence}")]
     SegmentHeader {
-        /// The segment that the file's name says.
+        /// The sequence number in the file name.
         sequence: u64,
     },
-    /// The header is of another segment, or of another size.
+    /// The header belongs to another segment.
     #[error("expected the header of segment {expected}, found that of segment {found}")]
     WrongSegment {
-        /// The segment that the file's name says.
+        /// The sequence number in the file name.
         expected: u64,
-        /// The one that its header says.
+        /// The sequence number in the header.
         found: u64,
     },
-    /// The file has not the length that it was created with.
+    /// The file has the wrong length.
     #[error("expected a file of {expected} bytes, found {found}")]
     Length {
-        /// Bytes of every segment.
+        /// The log's segment size.
         expected: u64,
-        /// Bytes of this one.
+        /// The size found.
         found: u64,
     },
-    /// A file is missing between others, or all are.
+    /// The segment sequence has a gap or is empty.
     #[error("expected segment {sequence}, found no such file")]
     MissingSegment {
-        /// The missing one.
+        /// The missing segment.
         sequence: u64,
     },
     /// A flushed batch is missing or has a bad header.
-    #[error("expected batch {expected}, which was flushed, since batch {later} follows")]
+    #[error("synced batch {expected} is missing before batch {later}")]
     MissingBatch {
-        /// The missing one.
+        /// The missing batch.
         expected: u64,
-        /// A later one, which is there.
+        /// A later batch that was found.
         later: u64,
     },
-    /// A batch that was written to another place stands behind the end, perhaps instead of the newest.
-    #[error("expected nothing newer, found batch {number} in the wrong place")]
+    /// A misdirected batch follows the end of the log and may have overwritten the newest one.
+    #[error("found misdirected batch {number} after the end of the log")]
     StrayBatch {
         /// The batch.
         number: u64,
     },
-    /// A segment without its first batch, where it must have been flushed.
+    /// A segment lacks a first batch that is known to have been synced.
     #[error("expected the first batch of segment {sequence}")]
     MissingFirstBatch {
         /// The segment.
         sequence: u64,
     },
     /// A record in a flushed batch fails its checksum.
-    #[error("expected a record of batch {batch}, which was flushed; its checksum does not match")]
+    #[error("checksum mismatch in synced batch {batch}")]
     BadRecord {
         /// The batch that it is part of.
         batch: u64,
     },
-    /// An entry that was found good before fails its checksum when it is read back.
-    #[error("expected entry {index} of group {group}; its checksum does not match")]
+    /// A previously valid entry fails its checksum when read back.
+    #[error("checksum mismatch in entry {index} of group {group}")]
     BadEntry {
         /// The entry's group.
         group: GroupId,
@@ -177,7 +177,7 @@ pub enum Damage {
         index: u64,
     },
     /// A record that cannot follow the one before, although its checksum matches.
-    #[error("the record of group {group} cannot follow: {refusal}")]
+    #[error("out-of-order record in group {group}: {refusal}")]
     OutOfOrder {
         /// The record's group.
         group: GroupId,
@@ -185,7 +185,7 @@ pub enum Damage {
         refusal: Refusal,
     },
     /// A record of an unknown kind, although its checksum matches.
-    #[error("expected a known kind of record, found kind {kind}")]
+    #[error("unknown record kind {kind}")]
     UnknownKind {
         /// The unknown kind.
         kind: u8,
@@ -196,7 +196,7 @@ pub enum Damage {
         /// The first group that differs.
         group: GroupId,
     },
-    /// The first batch of a segment is whole and does not end the checkpoint.
+    /// A segment's first batch is valid but its checkpoint has no end record.
     #[error("expected the end of the checkpoint in the first batch")]
     UnendedCheckpoint,
     /// Entries that were neither purged nor truncated are in no segment.
@@ -211,35 +211,35 @@ pub enum Damage {
     },
 }
 
-/// A submit that the log did not take; it changed nothing.
+/// Why a submit was rejected. The log is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum Refusal {
-    /// Too much waits for its flush. Submit less, or later; admission should have noticed before.
-    #[error("{queued} bytes wait for their flush, the limit is {limit}")]
+    /// The write queue is full; retry later. Admission control should normally prevent this.
+    #[error("the write queue is full: {queued} bytes queued, the limit is {limit}")]
     Busy {
-        /// Bytes that wait.
+        /// Bytes queued for writing.
         queued: usize,
-        /// Most bytes that may wait.
+        /// The queue limit in bytes.
         limit: usize,
     },
-    /// A payload does not fit.
+    /// A payload exceeds the record size limit.
     #[error("a record of {bytes} bytes is too large, the limit is {limit}")]
     RecordTooLarge {
-        /// Its bytes.
+        /// The payload size.
         bytes: usize,
-        /// Most bytes of a record in this log.
+        /// The maximum payload size.
         limit: usize,
     },
-    /// The values of all groups would not fit into a checkpoint any more.
-    #[error("the values of all groups would take {bytes} bytes, the limit is {limit}")]
+    /// The metadata of all groups would exceed the checkpoint size limit.
+    #[error("group metadata would take {bytes} bytes, the limit is {limit}")]
     MetaTooLarge {
         /// Bytes that the checkpoint would have.
         bytes: usize,
-        /// Most bytes of a checkpoint in this log.
+        /// The maximum checkpoint size.
         limit: usize,
     },
-    /// An entry does not follow the last one: a fault of the caller.
+    /// An entry is not contiguous with the log. This is a caller bug.
     #[error("expected entry {expected}, found entry {found}")]
     Gap {
         /// The index that follows.
@@ -247,7 +247,7 @@ pub enum Refusal {
         /// The index that was given.
         found: u64,
     },
-    /// A truncation reaches into what is purged: a fault of the caller.
+    /// A truncation includes purged entries. This is a caller bug.
     #[error("cannot truncate from {index}: entries below {first} are purged")]
     TruncatesPurged {
         /// The first index that is not purged.
@@ -255,8 +255,8 @@ pub enum Refusal {
         /// The index that was given.
         index: u64,
     },
-    /// An index that no log reaches.
-    #[error("index {index} is beyond the largest possible one")]
+    /// An index exceeds [`MAX_INDEX`](super::MAX_INDEX).
+    #[error("index {index} exceeds the maximum")]
     IndexTooLarge {
         /// The index that was given.
         index: u64,
@@ -266,8 +266,8 @@ pub enum Refusal {
 /// Why ops did not become durable.
 #[derive(Debug, Clone, Error)]
 pub enum FlushFailed {
-    /// The log has stopped for ever. Whether the ops reached the disk is unknown: never treat them
-    /// as absent.
+    /// The log has failed permanently. The ops may have reached the disk, so never treat them as
+    /// absent.
     #[error("the log has stopped: {0}")]
     Stopped(Arc<WalError>),
     /// The ops were refused; nothing changed.

@@ -1,22 +1,22 @@
-//! The file `FORMAT`: what kind of log a directory holds, and whose.
+//! The `FORMAT` file, which records a log's format version, owner and segment size.
 //!
-//! It is written last when a log is created. So where it is, the first segment was flushed before,
-//! and a directory without segments beside it has lost them.
+//! It is written after the first segment is synced, so a directory with `FORMAT` but no segments
+//! has lost data.
 
 use super::error::{Damage, WalError};
 use super::limits::{FORMAT_VERSION, SegmentLayout};
 use crate::disk::Disk;
 use std::path::{Path, PathBuf};
 
-/// Longest description that is read.
+/// Maximum bytes read from the file.
 const MAX_BYTES: u64 = 4096;
 
-/// Where the description is.
+/// The path of the file.
 pub(super) fn path(dir: &Path) -> PathBuf {
     dir.join("FORMAT")
 }
 
-/// Writes the description, durably.
+/// Writes the file atomically and durably.
 pub(super) fn write(
     disk: &dyn Disk,
     dir: &Path,
@@ -32,11 +32,11 @@ pub(super) fn write(
     disk.sync_dir(dir).map_err(WalError::io("flush", dir))
 }
 
-/// Reads and checks the description: the log must be ours. Returns the size of its segments.
+/// Checks the version and owner, and returns the segment layout.
 pub(super) fn read(disk: &dyn Disk, dir: &Path, owner: u64) -> Result<SegmentLayout, WalError> {
     let path = path(dir);
     let file = disk.open(&path).map_err(WalError::io("open", &path))?;
-    let size = file.size().map_err(WalError::io("measure", &path))?;
+    let size = file.size().map_err(WalError::io("stat", &path))?;
     let mut bytes = vec![0; size.min(MAX_BYTES) as usize];
     file.read_at(&mut bytes, 0).map_err(WalError::io("read", &path))?;
     let Some((version, found_owner, layout)) = parse(&bytes) else {
@@ -64,7 +64,7 @@ pub(super) fn text(version: u32, owner: u64, layout: SegmentLayout) -> String {
     format!("{body}crc32 {crc:08x}\n")
 }
 
-/// The fields of a description that is exactly as it would be written.
+/// Parses the file, accepting only the canonical encoding.
 fn parse(bytes: &[u8]) -> Option<(u32, u64, SegmentLayout)> {
     let found = std::str::from_utf8(bytes).ok()?;
     let mut fields = found.lines().skip(1).map(|line| line.split_once(' '));

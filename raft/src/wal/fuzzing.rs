@@ -1,4 +1,4 @@
-//! Doors to how a log's files look: files whose checksums are right, whatever their records say.
+//! Builds WAL files with valid checksums and arbitrary records, for the fuzz targets.
 
 use super::batch::BatchBuffer;
 use super::format;
@@ -7,7 +7,7 @@ use super::op::GroupId;
 use super::record::{Kind, Record};
 use super::segment::{Segment, encode_header};
 
-/// A record, whether or not a log would ever hold it.
+/// An unvalidated record.
 #[derive(Clone, Copy, Debug)]
 pub struct RawRecord<'a> {
     /// The number of its kind.

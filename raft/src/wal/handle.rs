@@ -1,4 +1,4 @@
-//! The handle that everybody holds.
+//! The public WAL handle.
 
 use super::error::{Damage, FlushFailed, WalError};
 use super::index::{Found, Index, Location};
@@ -24,8 +24,7 @@ use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
 use tokio::runtime::Runtime;
 
-/// A write-ahead log that many groups share. Clones are handles of one log; the last one that goes
-/// closes it.
+/// A write-ahead log shared by many groups. Dropping the last clone closes it.
 #[derive(Clone)]
 pub struct Wal {
     inner: Arc<Inner>,
@@ -35,7 +34,7 @@ struct Inner {
     shared: Arc<Shared>,
     scheduler: Arc<Scheduler>,
     drive: Drive,
-    /// The log's own, until it is closed.
+    /// The WAL thread, until the log is closed.
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
@@ -46,11 +45,11 @@ impl fmt::Debug for Wal {
 }
 
 impl Wal {
-    /// Opens the log of a directory, or creates it. Says what it found.
+    /// Opens or creates the log in `dir`, and returns a recovery report.
     ///
-    /// Everything that was acknowledged is there afterwards, and everything that is there is
-    /// durable. If anything acknowledged is damaged or missing, the log is refused with
-    /// [`WalError::Damaged`] and nothing is changed; or put aside, if [`Options`] say so.
+    /// Afterwards all acknowledged data is present and all present data is durable. If acknowledged
+    /// data is damaged or missing, this fails with [`WalError::Damaged`] and changes nothing, or
+    /// quarantines the log if [`Options::put_damage_aside`] is set.
     pub fn open(
         disk: Arc<dyn Disk>,
         dir: &Path,
@@ -112,14 +111,12 @@ impl Wal {
         self.inner.shared.state.lock().index.groups()
     }
 
-    /// Queues ops of one group, in order; never waits. They are readable at return.
+    /// Queues ops of one group without blocking. They are readable on return.
     ///
-    /// `done` runs once, on the thread that flushes, in the order of submits: with `Ok` when the ops are
-    /// durable. All of the ops are refused if one of them is. A refusal changes nothing, and is
-    /// told through `done` too. No ops at all are a barrier: `done` runs when everything submitted
-    /// before is durable.
-    ///
-    /// Of a log that is closed, `done` is told so at once, on the caller's thread.
+    /// `done` runs once on the flushing thread, in submit order, with `Ok` when the ops are
+    /// durable. If any op is rejected, none is applied and `done` receives the error. An empty
+    /// `ops` is a barrier for all earlier submits. On a closed log, `done` runs immediately on the
+    /// caller's thread.
     ///
     /// `done` must be short and must neither wait for the log nor panic.
     pub fn submit(&self, group: GroupId, ops: Vec<Op>, done: Done) {
@@ -138,19 +135,19 @@ impl Wal {
         told.recv().unwrap_or(Err(FlushFailed::Closed))
     }
 
-    /// Removes a group with all its entries and values; `done` runs when that is durable. A group
-    /// that was removed begins anew with its next op.
+    /// Removes a group's entries and metadata; `done` runs when that is durable. A later op
+    /// recreates the group.
     pub fn remove_group(&self, group: GroupId, done: Done) {
         self.inner.shared.remove_group(group, done);
     }
 
-    /// Does one turn of a log that is driven by hand: writes, flushes and tells what is queued.
-    /// Returns whether there was anything. Does nothing for a log with threads.
+    /// With [`Drive::ByHand`], flushes the queue, runs the callbacks and returns whether there was
+    /// work. Does nothing with [`Drive::Threads`].
     pub fn step(&self) -> bool {
         if self.inner.drive == Drive::Threads {
             return false;
         }
-        // In a callback neither does anything: the turn that runs it goes on after.
+        // Both calls do nothing inside a callback, where a flush is already running.
         let worked = self.inner.scheduler.flush_queued();
         if !worked {
             self.inner.scheduler.mark();
@@ -158,8 +155,8 @@ impl Wal {
         worked
     }
 
-    /// Completes when something waits for its turn in a log that is driven by hand; may complete
-    /// once too often. For a log with threads it never does.
+    /// With [`Drive::ByHand`], completes when work is queued, or spuriously. Never completes with
+    /// [`Drive::Threads`].
     pub async fn queued(&self) {
         let shared = &self.inner.shared;
         match self.inner.drive {
@@ -169,11 +166,11 @@ impl Wal {
         }
     }
 
-    /// Runs a runtime of one thread (`new_current_thread`) on the caller's, until a future completes, and does the turns of a
-    /// log with threads in between. Ends the runtime then.
+    /// Runs a current-thread runtime on the calling thread and flushes the log between its tasks.
+    /// Shuts the runtime down when `until` completes.
     ///
-    /// For those who submit from the runtime and are waited for there: a thread that wakes another one for each flush, and is woken by
-    /// it, takes more of the processors' time. The runtime also goes on while a flush takes long: see `turns.rs`.
+    /// For submits from that runtime, this saves two thread wake-ups per flush. If a flush stalls,
+    /// the WAL thread keeps the runtime going.
     pub fn host(&self, runtime: Arc<Runtime>, until: impl Future<Output = ()>) {
         self.inner.scheduler.host(runtime, until);
     }
@@ -189,13 +186,13 @@ impl Wal {
         Some(self.inner.shared.state.lock().index.bounds(group)?.next)
     }
 
-    /// A group's value, flushed or not.
+    /// A group's metadata value, flushed or not.
     pub fn meta(&self, group: GroupId, slot: u8) -> Option<Bytes> {
         self.inner.shared.state.lock().index.meta(group, slot)
     }
 
-    /// The entries of `range` that the group has, flushed or not, as many as fit into `max_bytes`
-    /// and at least one. What is not in memory is read from disk, which takes a read per entry.
+    /// Reads the available entries in `range`, flushed or not, up to `max_bytes` but at least one.
+    /// Each uncached entry costs a disk read.
     pub fn entries(
         &self,
         group: GroupId,
@@ -222,9 +219,9 @@ impl Wal {
                 let segment = segments.as_ref().and_then(|all| all.get(&place.segment));
                 match segment.map(|segment| read_back_entry(segment, group, index, len, place)) {
                     Some(Ok(data)) => entries.push((index, data)),
-                    // Its segment may have been given back meanwhile: only then is that no error.
+                    // A real error, unless the segment was recycled concurrently.
                     Some(Err(error)) if self.is_at(group, index, place) => return Err(error),
-                    // A segment leaves after its entries, unless the log is closed.
+                    // A segment outlives its entries, unless the log is closed.
                     None => return Err(WalError::Closed),
                     Some(Err(_)) => {
                         moved = true;
@@ -243,8 +240,8 @@ impl Wal {
         self.inner.shared.state.lock().index.is_at(group, index, place)
     }
 
-    /// Who keeps the oldest segment from being recycled. While many segments are in use, its group
-    /// is the one to make a snapshot of and to purge, however idle it is.
+    /// The entry that prevents recycling the oldest segment. When many segments are in use,
+    /// snapshot and purge its group, even if that is idle.
     pub fn pinned(&self) -> Option<Pinned> {
         let state = self.inner.shared.state.lock();
         let (segment, group, index) = state.index.oldest()?;
@@ -252,9 +249,8 @@ impl Wal {
         Some(Pinned { group, index, segments })
     }
 
-    /// Bytes that wait for their flush. Admission refuses new work while they are many: beyond
-    /// [`Options::max_queued_bytes`] submits are refused as
-    /// [`Refusal::Busy`](super::Refusal::Busy).
+    /// Bytes queued for writing, for admission control. Beyond [`Options::max_queued_bytes`],
+    /// submits fail with [`Refusal::Busy`](super::Refusal::Busy).
     pub fn queued_bytes(&self) -> usize {
         self.inner.shared.queued_bytes()
     }
@@ -264,7 +260,7 @@ impl Wal {
         self.inner.shared.layout.record_limit()
     }
 
-    /// What the log has done so far.
+    /// Current statistics.
     pub fn stats(&self) -> WalStats {
         let state = self.inner.shared.state.lock();
         WalStats {
@@ -275,12 +271,12 @@ impl Wal {
         }
     }
 
-    /// Why the log has stopped for ever, if it has.
+    /// The error that permanently stopped the log, if any.
     pub fn failed(&self) -> Option<Arc<WalError>> {
         self.inner.shared.state.lock().failure.clone()
     }
 
-    /// Runs a callback when the log stops for ever; at once if it has.
+    /// Runs `callback` when the log fails, or immediately if it already has.
     pub fn on_failure(&self, callback: impl FnOnce(Arc<WalError>) + Send + 'static) {
         let mut state = self.inner.shared.state.lock();
         match state.failure.clone() {
@@ -292,8 +288,8 @@ impl Wal {
         }
     }
 
-    /// Writes and flushes what is queued, tells everybody, and ends the log's threads. Submits
-    /// through other handles fail from now on. Not for callbacks.
+    /// Flushes the queue, runs the callbacks and stops the log's threads. Later submits through
+    /// other handles fail. Must not be called from a callback.
     pub fn close(self) {
         self.inner.close();
     }
@@ -304,9 +300,9 @@ impl Inner {
         self.shared.state.lock().closing = true;
         self.shared.wake.notify_all();
         match self.thread.lock().take() {
-            // The last handle may go in a callback: the thread ends by itself then.
+            // The last handle was dropped in a callback, and the thread cannot join itself.
             Some(thread) if thread.thread().id() == std::thread::current().id() => {}
-            // A panic there was reported where it happened.
+            // A panic in the thread has already been reported.
             Some(thread) => drop(thread.join()),
             None => self.scheduler.finish(),
         }
@@ -315,14 +311,14 @@ impl Inner {
 
 impl Drop for Inner {
     fn drop(&mut self) {
-        // A log that is driven by hand and not closed ends like a killed process.
+        // Dropping a manually driven log simulates a process kill.
         if self.drive == Drive::Threads {
             self.close();
         }
     }
 }
 
-/// Reads an entry's record and checks that it is the one.
+/// Reads an entry from disk and verifies its checksum and identity.
 fn read_back_entry(
     segment: &Segment,
     group: GroupId,

@@ -1,5 +1,4 @@
-//! What readers see: every group's entries in the order of submits, with the newest payloads in
-//! memory.
+//! The in-memory index of all submitted entries, with a cache of recent payloads.
 
 use super::disk_state::{CHECKPOINT_END_BYTES, CHECKPOINT_GROUP_BYTES, checkpoint_value_bytes};
 use super::error::Refusal;
@@ -9,10 +8,10 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
-/// Stale notes in the queue of evictions that are tolerated beside as many live ones.
+/// Stale items tolerated in the eviction queue, in excess of the live ones.
 const STALE_NOTES: usize = 1024;
 
-/// Where an entry's record is. Segment 0 does not exist: the record is not flushed yet.
+/// The disk location of an entry. Segment 0 means that it is not flushed yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Location {
     pub(super) segment: u64,
@@ -25,7 +24,7 @@ struct Slot {
     /// Its payload, until it is evicted.
     data: Option<Bytes>,
     len: u32,
-    /// Tells it from an entry of the same index that was truncated.
+    /// Distinguishes it from a truncated entry with the same index.
     serial: u64,
     place: Location,
 }
@@ -33,8 +32,8 @@ struct Slot {
 #[derive(Debug, Default)]
 struct Group {
     bounds: Bounds,
-    /// The entries up to `bounds.next`. While a log is being recovered, those in segments that are
-    /// gone are missing in front.
+    /// The entries up to `bounds.next`. During recovery, leading entries in recycled segments are
+    /// absent.
     slots: VecDeque<Slot>,
     metas: BTreeMap<u8, Bytes>,
 }
@@ -72,19 +71,18 @@ pub(super) enum Found {
     OnDisk { index: u64, len: u32, place: Location },
 }
 
-/// All groups as their submitters left them.
+/// The state of all groups, including unflushed ops.
 #[derive(Debug)]
 pub(super) struct Index {
     groups: BTreeMap<GroupId, Group>,
     next_serial: u64,
     cache_limit: usize,
     cached_bytes: usize,
-    /// Payloads in memory.
+    /// Number of cached payloads.
     cached: usize,
-    /// Flushed entries with a payload in memory, oldest first; and notes of such that are gone
-    /// since.
+    /// Flushed, cached entries, oldest first. May include entries removed since.
     evictable: VecDeque<(GroupId, u64, u64)>,
-    /// Bytes of a checkpoint of all this.
+    /// Size of a checkpoint of the current state.
     checkpoint_bytes: usize,
 }
 
@@ -101,7 +99,7 @@ impl Index {
         }
     }
 
-    /// Whether all of `ops` can follow what is there. Changes nothing.
+    /// Validates `ops` against the current state without applying them.
     pub(super) fn check(
         &self,
         id: GroupId,
@@ -156,8 +154,8 @@ impl Index {
         most
     }
 
-    /// Applies ops that [`Index::check`] let pass. The ops get consecutive serials; returns the
-    /// first one.
+    /// Applies ops that passed [`Index::check`], and returns the first of their consecutive
+    /// serials.
     pub(super) fn apply(&mut self, id: GroupId, ops: &[Op]) -> u64 {
         let first_serial = self.next_serial;
         self.next_serial += ops.len() as u64;
@@ -206,7 +204,7 @@ impl Index {
         first_serial
     }
 
-    /// Removes a group with all it has.
+    /// Removes a group's entries and metadata.
     pub(super) fn remove(&mut self, id: GroupId) {
         let Some(group) = self.groups.remove(&id) else { return };
         self.checkpoint_bytes -= CHECKPOINT_GROUP_BYTES;
@@ -219,7 +217,7 @@ impl Index {
         }
     }
 
-    /// Takes a group over from a checkpoint, when the first segment of a log is read.
+    /// Restores a group from the first segment's checkpoint.
     pub(super) fn restore(&mut self, id: GroupId, bounds: Bounds, metas: &BTreeMap<u8, Bytes>) {
         self.remove(id);
         let values: usize = metas.values().map(|data| checkpoint_value_bytes(data)).sum();
@@ -248,8 +246,7 @@ impl Index {
         }
     }
 
-    /// Purged and truncated entries leave notes behind: clears them when they outnumber the live
-    /// ones.
+    /// Drops purged and truncated entries from the eviction queue once they outnumber live ones.
     fn drop_stale_notes(&mut self) {
         if self.evictable.len() <= 2 * self.cached + STALE_NOTES {
             return;
@@ -261,8 +258,7 @@ impl Index {
         });
     }
 
-    /// The entries of `range` that are there, from its start; as many as fit into `max_bytes`, but
-    /// at least one.
+    /// Looks up the available entries in `range`, up to `max_bytes` but at least one.
     pub(super) fn find(&self, id: GroupId, range: Range<u64>, max_bytes: usize) -> Vec<Found> {
         let Some(group) = self.groups.get(&id) else { return Vec::new() };
         let from = range.start.max(group.first());

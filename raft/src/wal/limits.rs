@@ -1,14 +1,13 @@
-//! Every limit of the log, and the options that it is opened with.
+//! WAL limits and options.
 
 use std::time::Duration;
 
 use crate::disk::SECTOR_BYTES;
 
-/// Format of the files. A log of another format is refused.
+/// Version of the WAL files and the Raft records in them. Other versions are refused.
 pub const FORMAT_VERSION: u32 = 1;
 
-/// Bytes of one segment unless asked otherwise: rare enough to roll, small enough to read at a
-/// start.
+/// Default segment size: large enough to roll rarely, small enough to read at startup.
 pub const DEFAULT_SEGMENT_BYTES: u32 = 64 << 20;
 
 /// Smallest segment: room for a checkpoint and a record beside it. For tests.
@@ -17,46 +16,42 @@ pub const MIN_SEGMENT_BYTES: u32 = 4096;
 /// Largest segment: it is read into memory as a whole when the log is opened.
 pub const MAX_SEGMENT_BYTES: u32 = 1 << 30;
 
-/// Payload bytes of one record. A smaller segment lowers it further: a record takes less than half
-/// a segment.
+/// Maximum payload size. A record must also fit in half a segment.
 pub const MAX_RECORD_BYTES: usize = 16 << 20;
 
-/// Bytes that are written with one flush, unless one record alone is larger: bounds the buffer and
-/// the wait.
+/// Maximum batch size, unless a single record is larger. Bounds memory use and latency.
 pub const MAX_BATCH_BYTES: usize = 8 << 20;
 
-/// Bytes that may wait for their flush before submits are refused as `Busy`. Admission stops far
-/// below it.
+/// Default queue limit, beyond which submits fail as `Busy`. Admission control acts far earlier.
 pub const MAX_QUEUED_BYTES: usize = 256 << 20;
 
-/// What one op counts in the queue beside its payload, so that empty ops are bounded too.
+/// Queue overhead counted per op, so that empty ops are bounded too.
 pub const QUEUED_OP_BYTES: usize = 64;
 
-/// Payload bytes kept in memory unless asked otherwise: what a follower that lags a little asks
-/// for.
+/// Default payload cache size, enough to serve a slightly lagging follower.
 pub const DEFAULT_CACHE_BYTES: usize = 64 << 20;
 
-/// Spare segments kept for recycling unless asked otherwise.
+/// Default number of spare segments.
 pub const DEFAULT_SPARE_SEGMENTS: usize = 2;
 
-/// Largest entry index: one more always fits.
+/// Largest entry index. Incrementing it cannot overflow.
 pub const MAX_INDEX: u64 = u64::MAX >> 1;
 
-/// How long nothing is queued before a mark is written: while batches follow each other they prove each other.
+/// Idle time before a mark is written. Under load, each batch proves that the previous one was
+/// synced.
 pub(super) const MARK_AFTER: Duration = Duration::from_millis(5);
 
-/// What a turn of a host may take without being slow: much longer than a thread takes to wake another one, and much
-/// shorter than others wait for a heartbeat.
+/// A host's flush is slow above this duration, which is far above a thread wake-up and far below
+/// the heartbeat interval.
 pub(super) const SLOW_FLUSH_THRESHOLD: Duration = Duration::from_millis(1);
 
-/// After so many slow turns in a row the log's own thread does them.
+/// Consecutive slow flushes after which the WAL thread takes over.
 pub(super) const MAX_SLOW_FLUSHES: u32 = 16;
 
-/// How often the log's own thread sees the same turn of a host, each [`MARK_AFTER`] later, before it goes on with what the
-/// host runs.
+/// Checks without progress, [`MARK_AFTER`] apart, before the WAL thread drives the host's runtime.
 pub(super) const MAX_STALLED_CHECKS: u32 = 2;
 
-/// How long the log's own thread does the turns before a host may do them again.
+/// How long the WAL thread keeps flushing before it hands back to the host.
 pub(super) const TAKEOVER_PERIOD: Duration = Duration::from_secs(1);
 
 /// Bytes of a segment's header: a sector of its own, so that no later write can tear it.
@@ -84,39 +79,36 @@ pub(super) const fn whole_sectors(bytes: usize) -> usize {
     bytes.next_multiple_of(SECTOR_BYTES)
 }
 
-/// Who turns the log's wheel.
+/// Which thread writes and flushes the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Drive {
-    /// A thread named `wal` writes and flushes, or a host ([`Wal::host`](super::Wal::host)). Another one prepares segments.
+    /// The `wal` thread or a [host](super::Wal::host) flushes, and another thread prepares
+    /// segments.
     #[default]
     Threads,
-    /// Nobody: each `Wal::step` does one turn on the caller's thread. For simulators, where the
-    /// order of everything must follow from a seed. Dropping such a log is like killing its
-    /// process: nothing more is written.
+    /// The caller flushes with `Wal::step`, for deterministic simulation. Dropping the log
+    /// simulates a process kill: nothing more is written.
     ByHand,
 }
 
 /// How to open a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Options {
-    /// Whose log this is (the node's id). A directory of another owner is refused, so that swapped
-    /// disks are noticed.
+    /// The node's id. Another node's log is refused, which detects swapped disks.
     pub owner: u64,
-    /// Bytes of one segment; a multiple of the sector. Counts when the log is created: later the
-    /// log keeps its own.
+    /// Segment size, a multiple of the sector size. An existing log keeps its original size.
     pub segment_bytes: u32,
-    /// Most payload bytes kept in memory for reading; an entry takes some 60 bytes beside its
-    /// payload, evicted or not. Entries that wait for their flush stay in any
-    /// case.
+    /// Payload cache size. Unflushed entries are never evicted, and every entry uses about 60 more
+    /// bytes in the index.
     pub cache_bytes: usize,
-    /// Most recycled segments kept for reuse. More are removed.
+    /// Maximum segments kept for reuse. The excess is deleted.
     pub spare_segments: usize,
-    /// Bytes that may wait for their flush before submits are refused.
+    /// Queued bytes beyond which submits are rejected.
     pub max_queued_bytes: usize,
-    /// Who turns the wheel.
+    /// Which thread writes and flushes the log.
     pub drive: Drive,
-    /// Whether a damaged log is put aside for an empty one, instead of being refused. Only for those who get back from
-    /// others what it had.
+    /// Whether to quarantine a damaged log and start empty instead of failing. Safe only if the
+    /// data can be recovered from peers.
     pub put_damage_aside: bool,
 }
 
@@ -134,7 +126,7 @@ impl Default for Options {
     }
 }
 
-/// What fits into segments of one size.
+/// Size limits derived from the segment size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct SegmentLayout {
     pub(super) segment_bytes: u32,
@@ -147,13 +139,12 @@ impl SegmentLayout {
             && (self.segment_bytes as usize).is_multiple_of(SECTOR_BYTES)
     }
 
-    /// Where the last batch of a segment must end: a sector stays free for the mark behind it.
+    /// The offset limit for batches. The last sector is reserved for a mark.
     pub(super) fn end(self) -> usize {
         self.segment_bytes as usize - SECTOR_BYTES
     }
 
-    /// Half of what a fresh segment holds: one half is for the checkpoint, so that any record fits
-    /// into the other.
+    /// Half of a segment's capacity. A checkpoint and any one record must fit together.
     fn half(self) -> usize {
         (self.end() - SEGMENT_HEADER_BYTES - BATCH_HEADER_BYTES) / 2
     }

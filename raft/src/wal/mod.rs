@@ -1,47 +1,40 @@
-//! The write-ahead log: one per node, shared by all of its Raft groups, so that one flush serves
-//! them all.
+//! The write-ahead log (WAL). All Raft groups of a node share it, so one fsync serves them all.
 //!
-//! It carries opaque entries. Of groups it knows as much as replay and recycling need: which
-//! entries a group has ([`Op::Entry`], [`Op::TruncateFrom`], [`Op::PurgeTo`]) and a few named
-//! values ([`Op::Meta`]: vote, committed index, last purged id).
+//! Entries are opaque. Per group, the WAL tracks the entry range ([`Op::Entry`],
+//! [`Op::TruncateFrom`], [`Op::PurgeTo`]) and a few metadata values ([`Op::Meta`]: vote, commit
+//! index, last purged id).
 //!
-//! # How it works
+//! # Write path
 //!
-//! A submit checks the ops against the group's state, applies them to the index in memory, and
-//! queues them: it takes a short lock and never waits for the disk. The log's thread takes all that
-//! is queued, writes it as **one batch** with one write, flushes **once**, and then runs the
-//! callbacks in the order of submits. Meanwhile the next batch gathers. Where flushes are quick, the thread on which entries come
-//! in can do that in between, which spares two threads to wake each other ([`Wal::host`]).
+//! A submit validates its ops, applies them to the in-memory index and queues them, under a short
+//! lock and without I/O. The WAL thread writes the whole queue as one batch, syncs once and runs
+//! the callbacks in submit order, while the next batch accumulates. On a fast disk the submitting
+//! thread can flush instead, which saves two wake-ups ([`Wal::host`]).
 //!
-//! The files are segments of one fixed size, filled with zeros before their first use, so that an
-//! append changes neither a length nor the file system's map of the file. A second thread prepares
-//! the next segment ahead and gives old ones back: a segment is recycled when no group has an entry
-//! in it that is neither purged nor truncated. Nothing else holds a segment, since each begins with
-//! a **checkpoint** of every group's bounds and values. Segments go in order, oldest first;
-//! [`Wal::pinned`] names the group that holds the oldest one.
+//! Segments have a fixed size and are zero-filled before first use, so an append changes neither
+//! file length nor extents. A second thread prepares the next segment and recycles old ones, oldest
+//! first. Each segment begins with a checkpoint of every group's bounds and metadata, so only live
+//! entries keep a segment in use; see [`Wal::pinned`].
 //!
-//! A write or flush that fails **stops the log for ever**: after a failed flush nobody knows what
-//! is on the disk, and a second one that succeeds proves nothing. Every later submit is told the
-//! same error.
+//! A failed write or fsync stops the log permanently, because the disk contents are then unknown
+//! even if a retry succeeds. Every later submit gets the same error.
 //!
 //! # Files
 //!
-//! | name | what it is |
+//! | name | contents |
 //! |---|---|
-//! | `FORMAT` | the format, the owner and the segment size, as text with a checksum; written when segment 1 is flushed |
+//! | `FORMAT` | version, owner and segment size as checksummed text; written after segment 1 |
 //! | `LOCK` | locked while a process has the log open |
-//! | `seg-<sequence>.wal` | a segment; 16 hexadecimal digits. A file of this name has a good header, always |
-//! | `spare-<number>.wal` | a file of a segment's length that waits for its next life; its bytes mean nothing |
-//! | `damaged-<n>-<name>` | a file of a damaged log that was put aside; nothing reads it |
+//! | `seg-<sequence>.wal` | a segment (16 hex digits); gets this name once its header is synced |
+//! | `spare-<number>.wal` | a segment-sized file awaiting reuse; its contents are ignored |
+//! | `damaged-<n>-<name>` | a quarantined file; never read |
 //!
-//! # Bytes of a segment
+//! # Segment layout
 //!
-//! Integers are little-endian. `seed` is the CRC-32 of owner and sequence; checksums of batches and
-//! records start from it, so that nothing from another log or from an earlier life of a recycled
-//! file ever matches.
+//! Integers are little-endian. Batch and record checksums start from `seed`, the CRC-32 of owner
+//! and sequence, so data from another log or an earlier use of the file never validates.
 //!
-//! The header fills the first sector (512 bytes); the rest of it is zero and covered by the
-//! checksum:
+//! The header is zero-padded to one sector (512 bytes), all covered by the checksum:
 //!
 //! | offset | bytes | field |
 //! |---|---|---|
@@ -52,8 +45,8 @@
 //! | 24 | 8 | owner |
 //! | 32 | 4 | segment size |
 //!
-//! Batches follow. Each begins on a sector of its own, so that writing one never touches a sector
-//! that holds flushed bytes. The last sector of a segment is kept free for a mark.
+//! Batches follow. Each is sector-aligned, so a write never touches a sector with synced data. The
+//! last sector is reserved for a mark.
 //!
 //! | offset | bytes | field of a batch's header |
 //! |---|---|---|
@@ -68,66 +61,55 @@
 //! | 40 | 1 | 1 records, 2 mark |
 //! | 41 | 7 | zero |
 //!
-//! The body is its records, each padded with zeros to a multiple of eight:
+//! The body consists of records, each zero-padded to a multiple of eight bytes:
 //!
 //! | offset | bytes | field of a record |
 //! |---|---|---|
 //! | 0 | 4 | CRC-32 of the rest of the header and of the payload, from `seed` |
 //! | 4 | 4 | bytes of the payload |
-//! | 8 | 1 | kind: 1 entry, 2 truncate, 3 purge, 4 value, 5 remove group, 6 bounds, 7 end of checkpoint |
+//! | 8 | 1 | kind: 1 entry, 2 truncate, 3 purge, 4 meta, 5 remove, 6 bounds, 7 checkpoint end |
 //! | 9 | 1 | slot of a value |
 //! | 10 | 2 | zero |
 //! | 12 | 4 | group |
 //! | 16 | 8 | index |
 //! | 24 | | payload; of bounds: the group's next index |
 //!
-//! The first batch of a segment begins with the checkpoint: for each group its bounds (kind 6, the
-//! index is the first one that is not purged) and its values (kind 4), then kind 7.
+//! A segment's first batch begins with the checkpoint: each group's bounds (kind 6, with the first
+//! unpurged index) and metadata (kind 4), then kind 7.
 //!
-//! # A torn tail is not damage
+//! # Torn writes and corruption
 //!
-//! After a crash the end of the log may be bad for two reasons. A batch that was being written when
-//! the power went may have reached the disk in part: any subset of its sectors. It was never
-//! acknowledged and must be cut. Or a batch that was flushed has decayed since: it may have been
-//! acknowledged and must not be cut, since a replica that forgets what it acknowledged can lose a
-//! committed entry. A checksum alone cannot tell the two apart. The order of writes can:
+//! A bad batch at the end of the log is either torn or corrupt. A torn batch, of which any subset
+//! of sectors reached the disk, was never acknowledged and must be truncated. A corrupt batch may
+//! have been acknowledged, so truncating it could lose a committed entry. Checksums cannot
+//! distinguish the two, but write order can:
 //!
-//! 1. *Batch n+1 is not written before the flush of batch n has succeeded.* So if any piece of
-//!    batch n+1 is found, batch n was whole on disk. If batch n is bad now, it is damaged.
-//! 2. Therefore only the last batch can be torn, and "last" must be decided without trusting the
-//!    bad bytes. Headers lie on sectors, carry sequence, number and offset, and have a checksum of
-//!    their own. Behind the last good batch **all sectors** of the segment are searched for a good
-//!    header, and the next segment for a first batch. One that is found proves that what is bad
-//!    before it was flushed: the log is refused with the file and the offset of the first bad
-//!    record. If none is found, nothing after the bad batch was ever written, and it is cut as a
-//!    whole.
-//! 3. Across segments: the first batch of a segment continues the numbering, so batches that are
-//!    missing at the end of the segment before are noticed. A segment is prepared only after the
-//!    first batch of the one before has been flushed. So at most the last segment has no good
-//!    batch; if an earlier one has none, it is damaged.
-//! 4. The last batch, when it was flushed, has no successor to prove it. So when the queue stays
-//!    empty for some milliseconds a **mark** follows: a header without a body in the place and with
-//!    the number of the next batch, which overwrites it. It is not flushed by itself (that would
-//!    cost as much as the batch did), but it is on disk soon after, and at once after a clean close
-//!    or an open. What remains undecidable: a log whose power was cut before the mark arrived
-//!    **and** whose last batch has decayed since. To lose an entry by it, the same must happen on a
-//!    majority at once.
-//! 5. What was cut must never come back. A batch is good only if the checksum over its whole body
-//!    matches, so sectors of a torn batch never mix with those of its successor in the same place.
-//!    Opening the log overwrites the header of the torn batch, with a mark or with zeros, and
-//!    flushes that before anything is appended.
-//! 6. What was found must stay. A batch that is read after a restart may exist in the cache of the
-//!    operating system only: its flush may have failed, which stopped the process before. So
-//!    opening the log writes the last batch again and flushes it (and the directory) before it
-//!    shows anything, unless a mark proves that its flush succeeded.
+//! 1. Batch n+1 is written only after batch n is synced. If batch n+1 is found and batch n is bad,
+//!    batch n is corrupt.
+//! 2. Only the last batch can be torn, and it must be identified without trusting bad bytes.
+//!    Headers are sector-aligned, self-describing and separately checksummed. Recovery searches
+//!    every sector after the last valid batch, and the start of the next segment. If it finds a
+//!    header, it refuses the log and reports the first bad record. Otherwise it drops the whole bad
+//!    batch.
+//! 3. Batch numbers continue across segments, which reveals batches missing at a segment's end. A
+//!    segment is prepared only after the previous one's first batch is synced, so only the last
+//!    segment may lack a valid batch.
+//! 4. The last batch has no successor as proof. After a few idle milliseconds the writer adds a
+//!    **mark**: an empty header that the next batch overwrites. Syncing it would cost as much as
+//!    the batch, so that happens only on close and open. One case remains undecidable: power is cut
+//!    before the mark reaches the disk and the last batch is then corrupted. Losing an entry this
+//!    way requires the same on a majority at once.
+//! 5. A dropped batch must never reappear. The body checksum keeps its sectors from mixing with
+//!    those of its replacement. Recovery also overwrites its header with a mark or zeros, and syncs
+//!    before appending.
+//! 6. A recovered batch must persist. After a failed fsync it may exist only in the page cache, so
+//!    recovery syncs the directory and, unless a mark follows it, rewrites and syncs the last
+//!    batch.
 //!
-//! Beyond the order of writes, replay checks what the records say: entries follow without a gap,
-//! each checkpoint agrees with the records before it, segments are numbered without a gap, and
-//! every entry that the bounds promise is there. Whatever fails is [`WalError::Damaged`] with file,
-//! offset and what was expected, and changes nothing on disk.
-//!
-//! Who can get everything back from others has a damaged log put aside ([`Options::put_damage_aside`]): its files are
-//! renamed, and an empty log takes their place.
+//! Replay also checks that entries and segments are contiguous, that each checkpoint matches the
+//! preceding records, and that every entry within the bounds exists. A violation is reported as
+//! [`WalError::Damaged`] and changes nothing on disk. With [`Options::put_damage_aside`], the files
+//! are instead quarantined and an empty log is created.
 
 mod batch;
 mod disk_state;
@@ -162,5 +144,5 @@ pub use limits::{
 pub use op::{Done, GroupId, Op};
 pub use stats::{FLUSH_TIME_STEPS, Pinned, Recovery, WalStats};
 
-/// What a node's log says when its write-ahead log was damaged and an empty one has taken its place.
-pub const QUARANTINED: &str = "a damaged write-ahead log was put aside";
+/// Log message for a damaged WAL that is replaced by an empty one.
+pub const QUARANTINED: &str = "quarantined a damaged write-ahead log";

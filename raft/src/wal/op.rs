@@ -1,19 +1,19 @@
-//! What a group writes.
+//! Operations on a group's log.
 
 use super::error::{FlushFailed, Refusal};
 use super::limits::{MAX_INDEX, RECORD_HEADER_BYTES, padded};
 use bytes::Bytes;
 
-/// A Raft group. The log knows it as a number.
+/// The id of a Raft group.
 pub type GroupId = u32;
 
-/// Runs once: when the ops it was submitted with are durable, or cannot become so.
+/// A callback that runs once, when its ops are durable or have failed.
 pub type Done = Box<dyn FnOnce(Result<(), FlushFailed>) + Send>;
 
 /// One change of one group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Op {
-    /// Appends an entry behind the last one. The first entry that a group ever has is entry 0 or 1.
+    /// Appends an entry. A new group starts at index 0 or 1.
     Entry {
         /// Its index: one more than that of the last entry, or than the last purged index.
         index: u64,
@@ -22,18 +22,18 @@ pub enum Op {
     },
     /// Removes the entries from this index on.
     TruncateFrom {
-        /// The first index that goes.
+        /// The first index to remove.
         index: u64,
     },
-    /// Removes the entries up to this index. It may lie beyond the last entry, as after the install
-    /// of a snapshot: then the log is empty and goes on behind it.
+    /// Removes the entries up to an index. If that is past the last entry, as after a snapshot
+    /// install, the log becomes empty and continues after it.
     PurgeTo {
-        /// The last index that goes.
+        /// The last index to remove.
         index: u64,
     },
-    /// Sets a named value (vote, committed index, last purged id): the last one wins.
+    /// Sets a metadata value, such as the vote, commit index or last purged id.
     Meta {
-        /// Which value.
+        /// The metadata key.
         slot: u8,
         /// The value.
         data: Bytes,

@@ -1,4 +1,4 @@
-//! Segments before and after their life: prepared ahead, given back, and given a new life.
+//! Preallocates and recycles segment files.
 
 use super::error::WalError;
 use super::limits::SegmentLayout;
@@ -12,10 +12,10 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-/// How long filling a file pauses after each piece while nobody waits for it.
+/// Pause between zero-filled chunks, unless the writer is waiting.
 const FILL_PAUSE: Duration = Duration::from_millis(10);
 
-/// A spare file: of a segment's length, with bytes that mean nothing.
+/// A segment-sized file whose contents are ignored.
 #[derive(Debug)]
 struct Spare {
     path: PathBuf,
@@ -32,9 +32,9 @@ pub(super) struct Pool {
     max_spares: usize,
     spares: Vec<Spare>,
     next_spare: u64,
-    /// Whether somebody waits for what is prepared.
+    /// Whether the writer is waiting for the next segment.
     urgent: Arc<AtomicBool>,
-    /// Giving a segment back failed, so no later one may be: the sequence would have a hole.
+    /// Set when recycling fails. Recycling a later segment would leave a gap in the sequence.
     stuck: bool,
 }
 
@@ -49,7 +49,7 @@ impl Pool {
         max_spares: usize,
     ) -> Result<Self, WalError> {
         let (dir, spares) = (dir.to_path_buf(), Vec::new());
-        // Until it has a thread of its own somebody does.
+        // Without a background thread, the caller is always waiting.
         let urgent = Arc::new(AtomicBool::new(true));
         let (next_spare, stuck) = (0, false);
         let mut pool =
@@ -58,8 +58,8 @@ impl Pool {
             pool.next_spare = pool.next_spare.max(number.wrapping_add(1));
             let path = spare_path(&pool.dir, number);
             let file = pool.disk.open(&path).map_err(WalError::io("open", &path))?;
-            let size = file.size().map_err(WalError::io("measure", &path))?;
-            // A shorter one is the rest of a preparation that was cut off.
+            let size = file.size().map_err(WalError::io("stat", &path))?;
+            // A shorter file is left over from an interrupted preparation.
             if size == u64::from(layout.segment_bytes) && pool.spares.len() < max_spares {
                 pool.spares.push(Spare { path, file });
             } else {
@@ -69,10 +69,9 @@ impl Pool {
         Ok(pool)
     }
 
-    /// A segment with nothing but its header, flushed with its name.
+    /// Durably creates an empty segment.
     ///
-    /// The header is written under the spare's name: a file that is named as a segment has a good
-    /// header, always.
+    /// The header is synced before the rename, so every file named as a segment has a valid header.
     pub(super) fn prepare(&mut self, sequence: u64) -> Result<Arc<Segment>, WalError> {
         let spare = match self.spares.pop() {
             Some(spare) => spare,
@@ -87,8 +86,8 @@ impl Pool {
         Ok(Arc::new(Segment::new(self.owner, sequence, path, file)))
     }
 
-    /// A new file, filled with zeros: piece by piece as long as nobody waits for it, for a flush of all of it at
-    /// once would hold up those of the log.
+    /// Creates a zero-filled file. Unless urgent, filling is throttled so as not to delay WAL
+    /// fsyncs.
     fn create_spare(&mut self) -> Result<Spare, WalError> {
         let path = spare_path(&self.dir, self.next_spare);
         self.next_spare = self.next_spare.wrapping_add(1);
@@ -101,18 +100,18 @@ impl Pool {
         match filled.and_then(|()| file.sync_all()) {
             Ok(()) => Ok(Spare { path, file }),
             Err(error) => {
-                // On a full disk the half-filled file takes the last space. If it stays, the next
-                // start removes it.
+                // Free the space in case the disk is full. If this fails, the next start removes
+                // the file.
                 let _ = self.disk.remove(&path);
                 Err(WalError::io("fill", path)(error))
             }
         }
     }
 
-    /// Makes a spare file of a segment that nothing depends on any more.
+    /// Turns an unused segment into a spare.
     ///
-    /// Called for one segment after the other from the oldest on; each is flushed before the next,
-    /// so that what a power cut leaves has no hole in its sequence.
+    /// Must be called oldest first. Each change is synced, so a power cut leaves no gap in the
+    /// sequence.
     pub(super) fn recycle(&mut self, segment: &Segment) -> Result<(), WalError> {
         if self.stuck {
             return Ok(());
@@ -145,10 +144,10 @@ impl Pool {
     }
 }
 
-/// A pool that works ahead: on its own thread, or at once on the caller's.
+/// Prepares segments ahead of time, inline or in the background.
 #[derive(Debug)]
 pub(super) enum Preparer {
-    /// Works at once.
+    /// Works on the caller's thread.
     Inline { pool: Pool, ready: Option<Result<Arc<Segment>, WalError>> },
     /// Works on the thread `wal-segments`.
     Background {
@@ -160,7 +159,7 @@ pub(super) enum Preparer {
     },
 }
 
-/// What the thread is asked to do.
+/// A job for the background thread.
 #[derive(Debug)]
 pub(super) enum Job {
     Prepare(u64),
@@ -180,7 +179,7 @@ impl Preparer {
         let (outbox, prepared) = channel();
         let asked = ready.is_some();
         if let Some(segment) = ready {
-            // The receiver is in this function: it cannot have hung up.
+            // Cannot fail: the receiver is still in scope.
             let _ = outbox.send(Ok(segment));
         }
         let urgent = Arc::clone(&pool.urgent);
@@ -213,8 +212,7 @@ impl Preparer {
         }
     }
 
-    /// The next segment. Waits for it if it is not ready. If there was no space for it, there may
-    /// be some by now: that is tried once more, with a new file. Nothing else is.
+    /// Waits for the next segment. Retries once if the disk was full, as space may have been freed.
     pub(super) fn take(&mut self, sequence: u64) -> Result<Arc<Segment>, WalError> {
         self.request(sequence);
         match self.wait() {
@@ -243,8 +241,7 @@ impl Preparer {
         }
     }
 
-    /// Gives a segment back. If that fails it stays where it is: harmless, the next start finds it
-    /// again.
+    /// Recycles a segment. On failure the file remains until the next start.
     pub(super) fn recycle(&mut self, segment: Arc<Segment>) {
         match self {
             Self::Inline { pool, .. } => recycle_or_warn(pool, &segment),
@@ -259,7 +256,7 @@ impl Drop for Preparer {
             urgent.store(true, Ordering::Relaxed);
             drop(jobs.take());
             if let Some(thread) = thread.take() {
-                // A panic there was reported where it happened.
+                // A panic in the thread has already been reported.
                 let _ = thread.join();
             }
         }
@@ -267,7 +264,7 @@ impl Drop for Preparer {
 }
 
 fn send(jobs: &Option<Sender<Job>>, job: Job) {
-    // If the thread is gone, the next `wait` says so.
+    // If the thread has exited, the next `wait` reports it.
     let _ = jobs.as_ref().map(|jobs| jobs.send(job));
 }
 
@@ -285,6 +282,6 @@ fn run(mut pool: Pool, inbox: &Receiver<Job>, outbox: &Sender<Result<Arc<Segment
 fn recycle_or_warn(pool: &mut Pool, segment: &Segment) {
     if let Err(error) = pool.recycle(segment) {
         let sequence = segment.sequence;
-        tracing::warn!(%error, sequence, "no log segment is recycled until the next start");
+        tracing::warn!(%error, sequence, "log segment recycling is disabled until restart");
     }
 }

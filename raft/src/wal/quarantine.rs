@@ -1,7 +1,7 @@
-//! Putting a damaged log aside, so that an empty one takes its place.
+//! Quarantines a damaged WAL so that an empty one can replace it.
 //!
-//! Whatever the log acknowledged is then forgotten: only who gets it back from others may do it, and must remember that
-//! there was something. So the files stay, as `damaged-<n>-<name>`, and say it: see [`is_there`].
+//! This discards acknowledged data, so the node must be able to recover from peers and must know of
+//! the loss. The files are kept as `damaged-<n>-<name>` and serve as that record; see [`exists`].
 
 use std::path::Path;
 
@@ -9,24 +9,24 @@ use super::error::WalError;
 use super::format;
 use crate::disk::Disk;
 
-/// What the names of files that were put aside begin with.
+/// Name prefix of quarantined files.
 const PREFIX: &str = "damaged-";
 
-/// What files begin with whose bytes mean nothing.
+/// Name prefix of spare files.
 const SPARE: &str = "spare-";
 
-/// Whether a damaged log was ever put aside here.
+/// Whether `dir` contains a quarantined log.
 pub(super) fn exists(disk: &dyn Disk, dir: &Path) -> Result<bool, WalError> {
     let names = disk.list(dir).map_err(WalError::io("list", dir))?;
     Ok(names.iter().any(|name| name.starts_with(PREFIX)))
 }
 
-/// Gives every file of the log another name. Bytes are not touched. Who is cut off in the midst finds a damaged log again,
-/// or none.
+/// Renames all log files without changing their contents. A crash midway leaves either a damaged
+/// log or none.
 pub(super) fn move_files(disk: &dyn Disk, dir: &Path) -> Result<(), WalError> {
     let names = disk.list(dir).map_err(WalError::io("list", dir))?;
-    // An empty log begins with segment 1 again, and a spare file may have been segment 1 before: its old batches would
-    // be taken for new ones.
+    // The new log restarts at segment 1. A spare file that once had the same number would contain
+    // batches with valid checksums.
     for name in names.iter().filter(|name| name.starts_with(SPARE)) {
         let path = dir.join(name);
         disk.remove(&path).map_err(WalError::io("remove", &path))?;
@@ -42,7 +42,7 @@ pub(super) fn move_files(disk: &dyn Disk, dir: &Path) -> Result<(), WalError> {
     };
     names.iter().filter(|name| name.starts_with("seg-")).try_for_each(|name| put(name))?;
     disk.sync_dir(dir).map_err(WalError::io("flush", dir))?;
-    // Last: without it, a log that has no segments is a new one.
+    // Rename it last: a directory with neither segments nor `FORMAT` is a new log.
     if names.iter().any(|name| dir.join(name) == format::path(dir)) {
         put("FORMAT")?;
     }

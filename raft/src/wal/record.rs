@@ -4,20 +4,20 @@ use super::limits::{RECORD_HEADER_BYTES, padded};
 use super::op::{GroupId, Op};
 use bytes::{Buf, BufMut, Bytes};
 
-/// What a record says.
+/// The record type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Entry,
     TruncateFrom,
     PurgeTo,
     Meta,
-    /// The group is gone, with all it had.
+    /// Removes the group.
     Remove,
     /// In a checkpoint: the group's `base` is the index, its `next` is the payload.
     Bounds,
     /// Ends a checkpoint; the index is its number of records.
     CheckpointEnd,
-    /// None of these, although the checksum matches.
+    /// An unknown type with a valid checksum.
     Unknown(u8),
 }
 
@@ -49,7 +49,7 @@ impl Kind {
     }
 }
 
-/// A record, borrowed from wherever its payload is.
+/// A record with a borrowed payload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Record<'a> {
     pub(super) kind: Kind,
@@ -76,8 +76,7 @@ impl<'a> Record<'a> {
         Self { kind, slot: 0, group, index, payload: &[] }
     }
 
-    /// The op of the record, with a copy of its payload. `None` for the kinds that are no op of a
-    /// group.
+    /// Converts to an op, copying the payload. `None` for kinds that are not ops.
     pub(super) fn op(&self) -> Option<Op> {
         let data = || Bytes::copy_from_slice(self.payload);
         match self.kind {

@@ -1,4 +1,4 @@
-//! Opens the files of a log: finds its end, and tells a torn tail from damage.
+//! WAL recovery: finds the end of the log and distinguishes a torn tail from corruption.
 
 use super::batch;
 use super::disk_state::DiskState;
@@ -13,7 +13,7 @@ use crate::disk::{Disk, SECTOR_BYTES};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// A log that is ready to be continued.
+/// A recovered log, ready for appends.
 #[derive(Debug)]
 pub(super) struct Opened {
     pub(super) disk_state: DiskState,
@@ -22,10 +22,9 @@ pub(super) struct Opened {
     pub(super) records: u64,
     /// The number of the next batch.
     pub(super) next_batch: u64,
-    /// The segments that hold records, oldest first; the last one is written next. None: the log is
-    /// new.
+    /// Segments with records, oldest first; the last is active. Empty for a new log.
     pub(super) segments: Vec<Arc<Segment>>,
-    /// A segment that has been prepared and not begun.
+    /// A prepared segment that is still unused.
     pub(super) prepared: Option<Arc<Segment>>,
     /// Where in the last segment the next batch begins.
     pub(super) end: usize,
@@ -59,7 +58,7 @@ impl Opened {
     }
 }
 
-/// The end of the log while it is looked for: the last segment that has a good batch.
+/// The last segment found so far with a valid batch.
 #[derive(Debug)]
 struct Tail {
     segment: Arc<Segment>,
@@ -70,7 +69,7 @@ struct Tail {
 
 /// Reads a log. Its directory exists and is locked.
 pub(super) fn open(disk: &dyn Disk, dir: &Path, options: &Options) -> Result<Opened, WalError> {
-    // The names may be those of a process that was killed before it had flushed them.
+    // A killed process may have left unsynced directory entries.
     disk.sync_dir(dir).map_err(WalError::io("flush", dir))?;
     let names = disk.list(dir).map_err(WalError::io("list", dir))?;
     let mut sequences: Vec<u64> = names.iter().filter_map(|name| numbered(name, "seg-")).collect();
@@ -137,7 +136,7 @@ fn open_new(
     if !layout.is_valid() {
         return Err(WalError::BadSegmentBytes { segment_bytes: options.segment_bytes });
     }
-    // The creation of a log may have been cut off when it had made its first segments.
+    // An interrupted creation may have left unused initial segments.
     for sequence in sequences {
         let mut bytes = Vec::new();
         let segment = read_segment(disk, dir, options.owner, *sequence, layout, &mut bytes);
@@ -179,7 +178,7 @@ fn read_segment(
 ) -> Result<Arc<Segment>, WalError> {
     let path = segment_path(dir, sequence);
     let file = disk.open(&path).map_err(WalError::io("open", &path))?;
-    let found = file.size().map_err(WalError::io("measure", &path))?;
+    let found = file.size().map_err(WalError::io("stat", &path))?;
     let expected = u64::from(layout.segment_bytes);
     if found != expected {
         let (damage, offset) = (Damage::Length { expected, found }, found.min(expected));
@@ -223,11 +222,10 @@ fn locate_missing_batch(
     }
 }
 
-/// Makes the end that was found the end for good; returns the bytes that were cut.
+/// Makes the recovered tail durable and returns the number of bytes truncated.
 ///
-/// What was read may be in the cache of the operating system only, left there by a flush that
-/// failed: so the last batch is written and flushed once more, unless a mark proves that it was.
-/// And the header of a torn batch is overwritten, so that its remains never become a batch again.
+/// After a failed fsync, the last batch may exist only in the page cache, so it is rewritten unless
+/// a mark follows it. A torn batch's header is overwritten so that it can never become valid.
 fn finalize_tail(
     tail: &Tail,
     torn_first: Option<&Segment>,

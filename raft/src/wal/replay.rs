@@ -1,4 +1,4 @@
-//! Reads the batches of one segment after the other into a ledger and an index.
+//! Replays segments to rebuild the disk state and the index.
 
 use super::batch::{BatchHeader, BatchKind};
 use super::disk_state::DiskState;
@@ -11,7 +11,7 @@ use crate::disk::SECTOR_BYTES;
 use crate::mutant::{Mutant, planted};
 use std::ops::Range;
 
-/// The log as far as it has been read.
+/// The state replayed so far.
 #[derive(Debug)]
 pub(super) struct Replay {
     pub(super) disk_state: DiskState,
@@ -22,29 +22,29 @@ pub(super) struct Replay {
     pub(super) next_batch: Option<u64>,
     /// The checkpoint that is being read, at the start of a segment.
     checkpoint: Option<DiskState>,
-    /// Whether a checkpoint has been read: the first one is believed, later ones must agree.
+    /// Whether a checkpoint has been read. The first is trusted; later ones must match.
     begun: bool,
 }
 
-/// How far the good batches of a segment go.
+/// The extent of a segment's valid batches.
 #[derive(Debug)]
 pub(super) struct Extent {
     /// The last good batch. `None`: the segment has none.
     pub(super) last_batch: Option<Range<usize>>,
     /// Where the next batch would begin.
     pub(super) end: usize,
-    /// What is there.
+    /// What follows the last valid batch.
     pub(super) stop: Stop,
 }
 
-/// What ends the good batches of a segment.
+/// What follows the last valid batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stop {
     /// A mark: everything before has been flushed.
     Mark,
-    /// No header of a batch.
+    /// No valid batch header.
     NoBatch,
-    /// A header whose batch ends at `end`, and the record at `bad` is not what it promises.
+    /// A valid header for a batch ending at `end`, with an invalid record at `bad`.
     BadBody { number: u64, bad: usize, end: usize },
 }
 
@@ -53,8 +53,8 @@ fn header_at(segment: &Segment, bytes: &[u8], at: usize) -> Option<BatchHeader> 
     BatchHeader::decode(segment.seed, segment.sequence, bytes.get(at..)?)
 }
 
-/// What earlier uses of a segment's file left behind the end stands where it was written. A batch of an
-/// earlier segment that does not was written to the wrong place since, and nobody knows over what.
+/// Stale batches in a recycled file are at their recorded offsets. One found elsewhere is a
+/// misdirected write, which may have overwritten live data.
 fn refuse_stray_batch(segment: &Segment, bytes: &[u8], from: usize) -> Result<(), WalError> {
     for at in (from..bytes.len()).step_by(SECTOR_BYTES) {
         let header = BatchHeader::read(&bytes[at..], |sequence| segment.seed_in(sequence));
@@ -110,9 +110,8 @@ impl Replay {
         Ok(extent)
     }
 
-    /// A header behind the end proves that what is bad at the end had been flushed. So does one at
-    /// the end that belongs elsewhere: it was written to the wrong place, over something or instead
-    /// of it.
+    /// A header past the end proves that the bad tail had been synced. A header at the end with the
+    /// wrong offset indicates a misdirected write. Both are corruption.
     fn refuse_later_batch(
         &self,
         segment: &Segment,

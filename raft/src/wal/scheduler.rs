@@ -1,9 +1,9 @@
-//! Who does the log's turns: its own thread, or one that runs other things between them.
+//! Decides whether the WAL thread or a host thread flushes.
 //!
-//! A thread that is woken for each flush, and wakes another one when it is done, costs more than some flushes do. So a
-//! host, the thread on which entries come in and answers go out, can do the turns itself ([`Turns::host`]). What it must
-//! not do is wait for a disk that takes long, because others want to hear from it. So the log's own thread looks on. While a turn
-//! hangs it runs what the host runs, and then, as after many slow turns, it does them itself for a while.
+//! Two thread wake-ups can cost more than a fast fsync, so the host, which runs replication, may
+//! flush between its tasks ([`Scheduler::host`]). A slow disk must not block the host's heartbeats,
+//! so the WAL thread acts as a watchdog and drives the host's runtime while a flush hangs. After a
+//! hang or many slow flushes, it takes over flushing for a while.
 
 use super::limits::{
     MARK_AFTER, MAX_SLOW_FLUSHES, MAX_STALLED_CHECKS, SLOW_FLUSH_THRESHOLD, TAKEOVER_PERIOD,
@@ -19,16 +19,16 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
 
-/// The log's writer, and whoever lets it work.
+/// Owns the writer and coordinates the threads that run it.
 pub(super) struct Scheduler {
     shared: Arc<Shared>,
     /// `None` once the log has ended.
     writer: Mutex<Option<Writer>>,
-    /// Goes up when a turn begins and when it ends: odd while there is one.
+    /// Incremented before and after each flush, so it is odd during one.
     steps: AtomicU64,
-    /// Told when a turn ends.
+    /// Notified when a flush ends.
     ended: Notify,
-    /// What the host runs, if there is one.
+    /// The host's runtime, if any.
     runtime: Mutex<Weak<Runtime>>,
 }
 
@@ -43,8 +43,8 @@ impl Scheduler {
         }
     }
 
-    /// Writes, flushes and tells what is queued. Returns whether there was anything. Does nothing
-    /// while another turn goes on, not even in a callback of that turn.
+    /// Flushes the queue, runs the callbacks and returns whether there was work. Does nothing
+    /// during another flush, including from its callbacks.
     pub(super) fn flush_queued(&self) -> bool {
         let Some(mut writer) = self.writer.try_lock() else { return false };
         let Some(writer) = writer.as_mut() else { return false };
@@ -55,7 +55,7 @@ impl Scheduler {
         worked
     }
 
-    /// Writes behind the last batch that it was flushed.
+    /// Writes a mark after the last batch.
     pub(super) fn mark(&self) {
         if let Some(mut writer) = self.writer.try_lock()
             && let Some(writer) = writer.as_mut()
@@ -64,13 +64,13 @@ impl Scheduler {
         }
     }
 
-    /// Ends a log that has no thread, unless this is a callback of its turn.
+    /// Closes a manually driven log, unless called from a callback.
     pub(super) fn finish(&self) {
         let writer = self.writer.try_lock().and_then(|mut writer| writer.take());
         writer.into_iter().for_each(Writer::finish);
     }
 
-    /// What the log's own thread does until the log closes.
+    /// The main loop of the WAL thread.
     pub(super) fn run(&self) {
         loop {
             let state = self.shared.state.lock();
@@ -82,12 +82,12 @@ impl Scheduler {
                 false => self.work(),
             }
         }
-        // Waits for the turn of a host.
+        // Waits for any flush on the host.
         let writer = self.writer.lock().take();
         writer.into_iter().for_each(Writer::finish);
     }
 
-    /// Does the turns until the log closes or a host does them.
+    /// Flushes until the log closes or a host takes over.
     fn work(&self) {
         let since = Instant::now();
         loop {
@@ -107,8 +107,7 @@ impl Scheduler {
         }
     }
 
-    /// Waits until something is queued, no longer than this, or until the log closes or a host does the turns;
-    /// says whether nothing is queued.
+    /// Waits for work, the timeout, a close or a host. Returns whether the queue is empty.
     fn is_quiet_after(&self, at_most: Option<Duration>) -> bool {
         let mut state = self.shared.state.lock();
         while state.queue.is_empty() && !state.closing && !state.hosted {
@@ -123,7 +122,7 @@ impl Scheduler {
         state.queue.is_empty()
     }
 
-    /// Sees to it that a host's turns go on, until the log closes or its own thread has to do them.
+    /// Monitors the host until the log closes or the WAL thread must take over.
     fn watch_host(&self) {
         let (mut seen, mut stuck) = (u64::MAX, 0);
         loop {
@@ -152,7 +151,7 @@ impl Scheduler {
         }
     }
 
-    /// Waits until something is queued or was since this many steps.
+    /// Sleeps until work is queued or the flush counter moves past `steps`.
     fn park(&self, steps: u64) {
         let mut state = self.shared.state.lock();
         let is_new = || self.steps.load(Ordering::SeqCst) != steps;
@@ -163,7 +162,7 @@ impl Scheduler {
         state.parked = false;
     }
 
-    /// Runs what the host runs for as long as its turn takes.
+    /// Drives the host's runtime until its flush ends.
     fn drive_host_runtime(&self) {
         let Some(runtime) = self.runtime.lock().upgrade() else { return };
         runtime.block_on(async {
@@ -174,7 +173,7 @@ impl Scheduler {
         end(runtime);
     }
 
-    /// Says who does the turns from now on: a host or the log's own thread.
+    /// Assigns flushing to the host or to the WAL thread.
     fn set_hosted(&self, hosted: bool) {
         self.shared.state.lock().hosted = hosted;
         self.shared.wake.notify_one();
@@ -209,8 +208,8 @@ impl Scheduler {
         end(runtime);
     }
 
-    /// Completes when a turn of the host is due, and everything else that was has had its own: who
-    /// sends an entry to others does so before he flushes it.
+    /// Completes when the host should flush. Yields first, so that entries are sent to followers
+    /// before the local fsync.
     async fn is_asked(&self) {
         while !self.is_due() {
             self.shared.asked.notified().await;
@@ -224,7 +223,7 @@ impl Scheduler {
     }
 }
 
-/// Ends a runtime with the last one who runs it, without waiting for what it still does.
+/// Shuts the runtime down in the background if this is the last reference.
 fn end(runtime: Arc<Runtime>) {
     if let Some(runtime) = Arc::into_inner(runtime) {
         runtime.shutdown_background();

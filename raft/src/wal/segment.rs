@@ -10,14 +10,13 @@ use std::sync::Arc;
 /// First bytes of a segment.
 const MAGIC: &[u8; 8] = b"SEATGWAL";
 
-/// A file that holds one stretch of the log.
+/// One file of the log.
 #[derive(Debug)]
 pub(super) struct Segment {
-    /// Its place in the log, and the generation of its bytes: a recycled file gets a new one.
+    /// The position in the log. A recycled file gets a new number.
     pub(super) sequence: u64,
     owner: u64,
-    /// Checksums of batches and records start from here, so that bytes of another life or log never
-    /// match.
+    /// Seeds batch and record checksums, so that stale or foreign data never validates.
     pub(super) seed: u32,
     pub(super) path: PathBuf,
     pub(super) file: Arc<dyn DiskFile>,
@@ -28,25 +27,25 @@ impl Segment {
         Self { sequence, owner, seed: seed(owner, sequence), path, file }
     }
 
-    /// What checksums start from in another segment of this log.
+    /// The checksum seed of another segment of this log.
     pub(super) fn seed_in(&self, sequence: u64) -> u32 {
         seed(self.owner, sequence)
     }
 
-    /// What the checksums of a segment start from.
+    /// The checksum seed of a segment.
     #[cfg(feature = "fuzzing")]
     pub(super) fn seed_of(owner: u64, sequence: u64) -> u32 {
         seed(owner, sequence)
     }
 
-    /// Bytes at `offset` are not what was written.
+    /// The error for corruption at `offset`.
     pub(super) fn damaged(&self, offset: usize, damage: Damage) -> WalError {
         WalError::Damaged { file: self.path.clone(), offset: offset as u64, damage }
     }
 }
 
-/// What checksums of a segment start from. Two segments of one log never share it, as long as the
-/// log has fewer than 2^32 segments: a CRC-32 tells all values of four bytes apart.
+/// The checksum seed. Unique within a log of fewer than 2^32 segments, because CRC-32 is injective
+/// on four bytes.
 fn seed(owner: u64, sequence: u64) -> u32 {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(&owner.to_le_bytes());

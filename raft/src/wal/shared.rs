@@ -1,5 +1,4 @@
-//! What submitters, readers and the writer share, behind one short lock that is never held over the
-//! disk.
+//! State shared by submitters, readers and the writer. Its lock is never held during I/O.
 
 use super::error::{FlushFailed, Refusal, WalError};
 use super::index::Index;
@@ -14,36 +13,36 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::Notify;
 
-/// Runs once when the log stops for ever.
+/// A callback that runs once when the log fails.
 pub(super) type OnFailure = Box<dyn FnOnce(Arc<WalError>) + Send>;
 
-/// Something that waits for its turn with the writer.
+/// A queued request for the writer.
 pub(super) struct Submission {
     pub(super) group: GroupId,
     pub(super) work: Work,
     /// The serial of the first op.
     pub(super) first_serial: u64,
-    /// What it counts in the queue.
+    /// Bytes counted against the queue limit.
     pub(super) bytes: usize,
     pub(super) done: Done,
 }
 
-/// What the writer does with it.
+/// The action for a submission.
 pub(super) enum Work {
     Ops(Vec<Op>),
     Remove,
-    /// Nothing but to tell, when everything submitted before has been told.
+    /// Only reports an error, in submit order.
     Fail(FlushFailed),
 }
 
 /// The shared part of a log.
 pub(super) struct Shared {
     pub(super) state: Mutex<State>,
-    /// Signalled when the log's own thread has something to do.
+    /// Wakes the WAL thread.
     pub(super) wake: Condvar,
-    /// Signalled when something is queued and others do the turns.
+    /// Wakes the host or the manual driver when work is queued.
     pub(super) asked: Notify,
-    /// Bytes that wait for their flush; written under the lock, read without.
+    /// Bytes queued for writing. Updated under the lock and read without it.
     queued_bytes: AtomicUsize,
     max_queued_bytes: usize,
     pub(super) layout: SegmentLayout,
@@ -55,14 +54,14 @@ pub(super) struct State {
     /// The segments that hold records.
     pub(super) segments: BTreeMap<u64, Arc<Segment>>,
     pub(super) queue: Vec<Submission>,
-    /// Why the log has stopped for ever.
+    /// The error that permanently stopped the log, if any.
     pub(super) failure: Option<Arc<WalError>>,
     pub(super) on_failure: Vec<OnFailure>,
     /// The writer has been asked to finish.
     pub(super) closing: bool,
-    /// Others than the log's own thread do the turns: a host, or whoever drives it by hand.
+    /// A host or a manual driver flushes instead of the WAL thread.
     pub(super) hosted: bool,
-    /// The log's own thread does not look on either, until something is queued.
+    /// The WAL thread has stopped watching the host until work is queued.
     pub(super) parked: bool,
     pub(super) stats: WalStats,
 }
@@ -94,7 +93,7 @@ impl Shared {
         self.queued_bytes.load(Ordering::Relaxed)
     }
 
-    /// Applies ops to the index and queues them; or queues the news that they are refused.
+    /// Applies ops to the index and queues them, or queues their rejection.
     pub(super) fn submit(&self, group: GroupId, ops: Vec<Op>, done: Done) {
         let bytes = ops.iter().map(|op| op.data_len() + QUEUED_OP_BYTES).sum();
         self.queue(group, bytes, done, |state| {
@@ -104,7 +103,7 @@ impl Shared {
         });
     }
 
-    /// Forgets a group and queues its removal.
+    /// Removes a group from the index and queues the removal.
     pub(super) fn remove_group(&self, group: GroupId, done: Done) {
         self.queue(group, QUEUED_OP_BYTES, done, |state| {
             state.index.remove(group);
@@ -142,7 +141,7 @@ impl Shared {
             false => (done, None),
         };
         state.queue.push(Submission { group, work, first_serial, bytes, done });
-        // Only the first of a queue can find the writer asleep.
+        // The writer can be asleep only if the queue was empty.
         let (wakes, hosted, parked) = (state.queue.len() == 1, state.hosted, state.parked);
         drop(state);
         if let Some(done) = early {
@@ -165,13 +164,13 @@ impl Shared {
         self.queued_bytes.store(queued.saturating_sub(bytes), Ordering::Relaxed);
     }
 
-    /// Stops the log for ever. The first failure counts.
+    /// Stops the log permanently and returns the first failure.
     pub(super) fn fail(&self, error: WalError) -> Arc<WalError> {
         let mut state = self.state.lock();
         if let Some(failure) = &state.failure {
             return failure.clone();
         }
-        tracing::error!(%error, hint = error.hint(), "the log stops");
+        tracing::error!(%error, hint = error.hint(), "write-ahead log failed and has stopped");
         let failure = Arc::new(error);
         state.failure = Some(failure.clone());
         let callbacks = std::mem::take(&mut state.on_failure);

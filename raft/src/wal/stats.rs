@@ -1,10 +1,10 @@
-//! What the log has done so far.
+//! WAL statistics and the recovery report.
 
 use super::op::GroupId;
 use std::time::Duration;
 
-/// Steps of the flush time histogram: step `n` counts flushes of less than `2^n` microseconds, the
-/// last one the rest.
+/// Buckets in the flush latency histogram. Bucket `n` has the exclusive upper bound `2^n`
+/// microseconds, except that the last is unbounded.
 pub const FLUSH_TIME_STEPS: usize = 24;
 
 /// Counters since the log was opened.
@@ -12,28 +12,27 @@ pub const FLUSH_TIME_STEPS: usize = 24;
 pub struct WalStats {
     /// Bytes written, with headers and padding.
     pub bytes_appended: u64,
-    /// Where the log ends, in bytes from where it began when it was created. Not a counter of this start: a log that
-    /// is opened again goes on where it was.
+    /// The end of the log in bytes since its creation. Unlike the counters, it survives a restart.
     pub position: u64,
     /// Records written.
     pub records: u64,
-    /// Flushes. `records / flushes` says how well commits are grouped.
+    /// Flush count. `records / flushes` is the mean group commit size.
     pub flushes: u64,
-    /// Most records that one flush served.
+    /// Maximum records in one flush.
     pub records_per_flush_max: u64,
-    /// Time of all writes with their flushes together.
+    /// Total time spent writing and syncing.
     pub flush_time_sum: Duration,
-    /// The longest write with its flush.
+    /// Maximum latency of a write and its sync.
     pub flush_time_max: Duration,
-    /// How long they took, in powers of two of microseconds.
+    /// Latency histogram; see [`FLUSH_TIME_STEPS`].
     pub flush_time_steps: [u64; FLUSH_TIME_STEPS],
     /// Segments that hold records.
     pub segments: usize,
-    /// Segments that have been given back for reuse.
+    /// Segments released for reuse.
     pub segments_recycled: u64,
     /// Bytes of the payloads in memory.
     pub cached_bytes: usize,
-    /// Bytes that wait for their flush.
+    /// Bytes queued for writing.
     pub queued_bytes: usize,
     /// Entries that had to be read back from disk.
     pub entries_read_back: u64,
@@ -54,7 +53,7 @@ impl WalStats {
     }
 }
 
-/// What opening a log found.
+/// The report from opening a log.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Recovery {
     /// Whether the log was created.
@@ -63,14 +62,13 @@ pub struct Recovery {
     pub segments: usize,
     /// Records replayed, checkpoints included.
     pub records: u64,
-    /// Bytes of a batch that was being written when the process ended, and that were cut. Its
-    /// records had not been acknowledged.
+    /// Bytes truncated from a torn, unacknowledged batch.
     pub torn_bytes: u64,
-    /// Why the log that was there has just been put aside: see [`Options::put_damage_aside`](super::Options).
+    /// Why this open quarantined the log; see [`Options::put_damage_aside`](super::Options).
     pub damage: Option<String>,
-    /// Whether a damaged log was put aside here, now or before: something may have been forgotten.
+    /// Whether a log was ever quarantined here, so that data may have been lost.
     pub has_past: bool,
-    /// How long it took.
+    /// Time taken to open the log.
     pub duration: Duration,
 }
 
@@ -81,6 +79,6 @@ pub struct Pinned {
     pub group: GroupId,
     /// Its index.
     pub index: u64,
-    /// Segments in use from its own on.
+    /// Segments in use, starting with the one that holds this entry.
     pub segments: usize,
 }

@@ -1,5 +1,4 @@
-//! The one who writes: takes what is queued, writes it as one batch, flushes once, and tells
-//! everybody.
+//! Group commit: writes queued ops as one batch, syncs once and runs the callbacks.
 
 use super::batch::{self, BatchBuffer};
 use super::disk_state::DiskState;
@@ -23,7 +22,7 @@ pub(super) struct Writer {
     shared: Arc<Shared>,
     disk: Arc<dyn Disk>,
     preparer: Preparer,
-    /// All groups after the records put into batches so far.
+    /// The state of all groups, including the current batch.
     disk_state: DiskState,
     active: Arc<Segment>,
     /// Where in the active segment the next batch begins.
@@ -33,7 +32,7 @@ pub(super) struct Writer {
     batch: BatchBuffer,
     /// The entries in the batch.
     entries: Vec<Flushed>,
-    /// Who is told when the batch is flushed.
+    /// Callbacks for the current batch.
     waiting: Vec<Waiting>,
     /// The batch may have freed old segments.
     frees: bool,
@@ -44,12 +43,12 @@ pub(super) struct Writer {
     _lock: LockGuard,
 }
 
-/// Someone who is told when the batch is flushed.
+/// A callback waiting for the batch to be synced.
 struct Waiting {
     done: Done,
-    /// What their ops count in the queue.
+    /// Bytes counted against the queue limit.
     bytes: usize,
-    /// What they are told if the flush succeeds.
+    /// The result to report if the flush succeeds.
     result: Result<(), FlushFailed>,
 }
 
@@ -95,7 +94,7 @@ impl Writer {
         Ok(writer)
     }
 
-    /// Does one turn: everything that is queued now. Returns whether there was anything.
+    /// Flushes everything queued and returns whether there was work.
     pub(super) fn step(&mut self) -> bool {
         let mut state = self.shared.state.lock();
         let queue = std::mem::take(&mut state.queue);
@@ -133,7 +132,7 @@ impl Writer {
         self.shared.state.lock().segments.clear();
     }
 
-    /// Puts a submission into the batch, flushing first what does not fit.
+    /// Adds a submission to the batch, flushing whenever the batch is full.
     fn put(&mut self, submission: Submission) -> Result<(), WalError> {
         let Submission { group, work, first_serial, bytes, done } = submission;
         let (result, put) = match work {
@@ -160,7 +159,7 @@ impl Writer {
             Op::TruncateFrom { .. } | Op::PurgeTo { .. } => self.frees = true,
             Op::Meta { .. } => {}
         }
-        // The index let it pass in the same order, so the ledger does too.
+        // Should not fail: the index validated the same ops in the same order.
         self.disk_state.apply(group, op, self.active.sequence).map_err(|refusal| {
             self.active.damaged(offset as usize, Damage::OutOfOrder { group, refusal })
         })
@@ -175,8 +174,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Makes the batch one that has room for a record: flushes it, or goes on to the next segment,
-    /// or both.
+    /// Makes room for a record by flushing the batch, rolling to the next segment, or both.
     fn make_room(&mut self, record_bytes: usize) -> Result<(), WalError> {
         let end = self.shared.layout.end();
         let fits = |end_of_batch: usize, batch: &BatchBuffer| {
@@ -197,8 +195,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Puts the checkpoint in front of the first batch of a segment: nothing but entries is needed
-    /// from older ones.
+    /// Starts a segment with a checkpoint, so that older segments are needed only for their
+    /// entries.
     fn begin_segment(&mut self) {
         let (seed, batch) = (self.active.seed, &mut self.batch);
         debug_assert!(batch.is_empty(), "the checkpoint is the first of its batch");
@@ -210,7 +208,7 @@ impl Writer {
         state.segments.insert(self.active.sequence, self.active.clone());
     }
 
-    /// Writes and flushes the batch and tells those who wait for it.
+    /// Writes and syncs the batch, then runs its callbacks.
     fn flush(&mut self) -> Result<(), WalError> {
         if !self.batch.is_empty() {
             self.write_batch()?;
@@ -224,13 +222,13 @@ impl Writer {
             self.recycle();
         }
         if std::mem::take(&mut self.begins_segment) {
-            // Not earlier: that it exists proves that this segment's first batch was flushed.
+            // Must follow the sync: recovery takes the next segment's existence as proof of it.
             self.preparer.request(self.active.sequence + 1);
         }
         Ok(())
     }
 
-    /// One write, one flush.
+    /// Writes and syncs the batch.
     fn write_batch(&mut self) -> Result<(), WalError> {
         let segment = &self.active;
         let records = u64::from(self.batch.records());
@@ -263,7 +261,7 @@ impl Writer {
         segments_before * u64::from(self.shared.layout.segment_bytes) + self.end as u64
     }
 
-    /// Gives the segments back that nothing depends on any more.
+    /// Recycles the leading segments that have no live entries.
     fn recycle(&mut self) {
         self.frees = false;
         let oldest = self.disk_state.oldest().map_or(self.active.sequence, |(segment, _)| segment);
@@ -275,8 +273,8 @@ impl Writer {
         free.into_values().for_each(|segment| self.preparer.recycle(segment));
     }
 
-    /// Writes behind the last batch that it was flushed, when there is nothing else to do. Not
-    /// flushed itself: without it the last batch is merely one that might be torn.
+    /// Writes a mark when idle. It is not synced: without it, recovery merely treats the last batch
+    /// as possibly torn.
     pub(super) fn mark(&mut self) {
         if self.marked || self.shared.state.lock().failure.is_some() {
             return;
@@ -290,7 +288,7 @@ impl Writer {
         });
     }
 
-    /// Stops the log and tells everybody who waits, in order.
+    /// Stops the log and fails all pending submissions in order.
     fn stop(&mut self, error: WalError, rest: impl Iterator<Item = Submission>) {
         let failure = self.shared.fail(error);
         self.fail_pending(&failure, rest);
@@ -308,20 +306,20 @@ impl Writer {
     }
 }
 
-/// Does a part of a turn. A panic in it stops the log as a failed flush does, and so the node: its thread would end
-/// otherwise, and nobody who waits would be told.
+/// Turns a panic into a fatal WAL error. Otherwise the thread would exit without running the
+/// pending callbacks.
 fn guarded(work: impl FnOnce() -> Result<(), WalError>) -> Result<(), WalError> {
     std::panic::catch_unwind(std::panic::AssertUnwindSafe(work)).unwrap_or(Err(WalError::Panicked))
 }
 
-/// Does what nobody waits for. If it fails or panics, the log stops.
+/// Runs `work` and stops the log if it fails or panics.
 fn or_stop(shared: &Shared, work: impl FnOnce() -> Result<(), WalError>) {
     if let Err(error) = guarded(work) {
         shared.fail(error);
     }
 }
 
-/// Runs a callback. One that panics stops the log, not its thread: the others are still told.
+/// Runs a callback. A panic stops the log, but the remaining callbacks still run.
 fn run_callback(shared: &Shared, done: Done, result: Result<(), FlushFailed>) {
     or_stop(shared, || {
         done(result);

@@ -1,4 +1,4 @@
-//! What the log does when nothing goes wrong.
+//! WAL behaviour without faults.
 
 use crate::model::{Completions, DIR, Model, entry, files, meta, open, small};
 use bytes::Bytes;
@@ -42,7 +42,7 @@ fn a_log_that_is_opened_again_counts_on_from_where_it_ended() {
         before = wal.stats().position;
         wal.close();
     }
-    // The header of a segment and what is left free at its end count too.
+    // Segment headers and unused tails count too.
     assert!((appended..2 * appended).contains(&before), "{before} after {appended} bytes");
 }
 

@@ -1,5 +1,4 @@
-//! Damaged files: every kind of damage to flushed bytes is refused by name and place, and never
-//! read as data.
+//! Corruption of synced data is reported with file and offset, and never returned as data.
 
 use crate::model::{DIR, Model, entry, files, meta, open, small};
 use crate::sweep;
@@ -35,7 +34,7 @@ fn sample() -> (MemDisk, Model) {
     (disk.power_cut(PowerCut::KeepNothing), model)
 }
 
-/// Opens a damaged copy: it is refused with a place, or has exactly what it had.
+/// Checks that a damaged copy is either refused with a location or unchanged.
 fn check(disk: &MemDisk, model: &Model, what: &str) -> Option<(PathBuf, u64)> {
     match open(disk, small()).and_then(|(wal, _)| Model::read(&wal)) {
         Ok(found) => {
@@ -83,8 +82,8 @@ fn every_flipped_bit_is_refused_by_place_or_lies_in_unused_bytes() {
     assert!(refused > 15_000, "{refused}");
 }
 
-/// The bytes of a file that say something: all of `FORMAT`, a segment's header, and its batches
-/// without the padding behind them. Not the mark: it says nothing that the reader would miss.
+/// The significant bytes of a file: `FORMAT`, segment headers and batches, without padding or
+/// marks.
 fn used_bytes(path: &Path, bytes: &[u8]) -> Vec<Range<usize>> {
     let name = path.file_name().unwrap().to_str().unwrap();
     if name == "FORMAT" {
@@ -228,8 +227,7 @@ fn number(header: &[u8]) -> u64 {
 
 #[test]
 fn a_lost_write_is_refused_wherever_it_was() {
-    // Each sector in turn is as it was at the reopen before the last writes: a flush that was not
-    // one.
+    // Revert each sector to its earlier contents, simulating a lost write.
     let (disk, _) = sample();
     let old = disk.fork();
     let (wal, _) = open(&disk, small()).unwrap();
@@ -276,7 +274,7 @@ fn without_a_mark_the_last_batch_alone_may_be_cut() {
                 if found != after {
                     assert_eq!(found, before, "bit {bit}");
                     cut += sweep::stride();
-                    // The header itself tells how much was cut, unless it is what was hit.
+                    // The truncated size comes from the header, unless that was damaged.
                     assert!(recovery.torn_bytes > 0 || bit / 8 % SECTOR < 48);
                 }
             }

@@ -1,8 +1,7 @@
-//! A log of a few dozen records over two segments whose power went before a mark followed: every bit of it
-//! flipped, every file cut at every byte, and its end lost from every byte on.
+//! Applies bit flips, truncations and zeroed tails to a two-segment log with no final mark.
 //!
-//! Only the last batch may be cut, for nothing proves that it was flushed. Everything else is refused, or
-//! lies in bytes that say nothing.
+//! Only the last batch may be dropped, since nothing proves that it was synced. Other damage must
+//! be refused or affect only unused bytes.
 
 use crate::model::{DIR, Model, entry, files, meta, open, small};
 use crate::sweep;
@@ -13,10 +12,10 @@ use std::path::{Path, PathBuf};
 
 const SECTOR: usize = 512;
 
-/// A log after its power went.
+/// A log after a power cut.
 struct Sample {
     disk: MemDisk,
-    /// What it had after each flush.
+    /// The state after each flush.
     states: Vec<Model>,
     records: usize,
 }
@@ -36,7 +35,7 @@ impl Sample {
                 entry(round + 2, b""),
                 Op::TruncateFrom { index: round + 2 },
             ];
-            // More than a sector, at first: a torn write may leave either.
+            // Initially spans two sectors, either of which may survive a torn write.
             let third = vec![
                 entry(3 * round + 2, &vec![fill; 440 - 190 * (round as usize)]),
                 meta(1, &[fill]),
@@ -57,12 +56,12 @@ impl Sample {
         self.states.last().unwrap()
     }
 
-    /// What it had before the last flush.
+    /// The state before the last flush.
     fn before_last(&self) -> &Model {
         &self.states[self.states.len() - 2]
     }
 
-    /// What becomes of a damaged copy.
+    /// Opens a damaged copy.
     fn outcome(&self, damaged: &MemDisk, what: &str) -> Outcome {
         let disk = damaged.fork();
         match open(&disk, small()) {
@@ -76,7 +75,7 @@ impl Sample {
         }
     }
 
-    /// What is cut never comes back, and the log goes on where it was cut.
+    /// Checks that appends work and that truncated data does not reappear.
     fn goes_on(&self, damaged: &MemDisk) {
         let disk = damaged.fork();
         let (wal, _) = open(&disk, small()).unwrap();
@@ -91,20 +90,20 @@ impl Sample {
 
 #[derive(Debug, PartialEq, Eq)]
 enum Outcome {
-    /// It opens with what it had after this flush.
+    /// Opens with the state after this flush.
     Found(usize),
-    /// It is refused by file and offset.
+    /// Refused with this file and offset.
     Refused(PathBuf, u64),
 }
 
-/// What a byte of a file is there for.
+/// The role of a byte in a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Use {
-    /// It was flushed, and what follows proves it.
+    /// Proven synced by later data.
     Proven,
-    /// Of the last batch.
+    /// Part of the last batch.
     Last,
-    /// It says nothing.
+    /// Unused.
     None,
 }
 
@@ -212,12 +211,12 @@ fn an_end_that_is_lost_from_any_byte_on_is_refused_while_anything_proves_it() {
                 original[from.min(batch.end)..batch.end].iter().any(|b| *b != 0)
             };
             let whole = batches.len() - batches.iter().filter(lost).count();
-            // The next segment, which waits for its first batch, proves the first one of this.
+            // The prepared next segment proves that this one's first batch was synced.
             if path == segment(1) || whole == 0 {
                 assert!(matches!(&outcome, Outcome::Refused(file, _) if *file == path), "{what}");
                 continue;
             }
-            // Nothing is left that could prove what was lost.
+            // No evidence of the lost batches remains.
             let lost = batches.len() - whole;
             assert_eq!(outcome, Outcome::Found(newest - lost), "{what}");
         }

@@ -1,4 +1,4 @@
-//! Disks that fail, fill up or hang: the log stops for ever or goes on, and never lies.
+//! Failing, full and hung disks: the log stops or continues, but never acknowledges falsely.
 
 use crate::model::{Completions, Model, entry, meta, open, small};
 use seatgrid_raft::disk::{Fault, MemDisk, PowerCut};
@@ -44,10 +44,10 @@ fn stops_for_ever(fault: Fault) {
     wal.on_failure(move |_| {
         counter.fetch_add(1, Ordering::Relaxed);
     });
-    assert_eq!(late.load(Ordering::Relaxed), 1, "who asks late is told at once");
+    assert_eq!(late.load(Ordering::Relaxed), 1, "a late callback runs immediately");
     wal.close();
 
-    // The process starts again on the same machine, and then the power goes.
+    // Restart the process, then cut the power.
     let disk = disk.kill();
     let (wal, _) = open(&disk, small()).unwrap();
     let found = Model::read(&wal).unwrap();
@@ -93,7 +93,7 @@ fn a_full_disk_stops_the_log_and_space_lets_it_start_again() {
     let disk = disk.power_cut(PowerCut::KeepNothing);
     let (wal, _) = open(&disk, small()).unwrap();
     assert_eq!(wal.first_last(1), Some((0, index - 1)));
-    // There is space again: no start is needed.
+    // Freed space is used without a restart.
     disk.set_capacity(None);
     wal.submit_wait(1, vec![entry(index, &[1; 500])]).unwrap();
     wal.submit_wait(1, vec![entry(index + 1, &[1; 1400])]).unwrap();

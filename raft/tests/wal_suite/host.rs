@@ -1,4 +1,4 @@
-//! A thread that runs other things between the log's turns.
+//! Flushing on a host thread.
 
 use crate::model::{Model, entry, files, open, small};
 use seatgrid_raft::disk::{MemDisk, SECTOR_BYTES};
@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
-/// Longer than anything here takes on a machine that works.
+/// A generous limit for every wait.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The thread that a host has here.
+/// The name of the host thread.
 const HOST: &str = "host";
 
 /// A log with a host.
@@ -34,19 +34,19 @@ impl Hosted {
         let run = move || hosts.host(runtime, async { drop(ended.await) });
         let thread = std::thread::Builder::new().name(HOST.to_owned()).spawn(run).unwrap();
         let hosted = Self { wal, on, ends, thread };
-        // Until it has begun, the log's own thread does the turns.
+        // The WAL thread flushes until the host has started.
         hosted.runs();
         hosted
     }
 
-    /// Waits until a task has run there.
+    /// Waits until a task has run on the host.
     fn runs(&self) {
         let (send, told) = mpsc::channel();
         self.on.spawn(async move { send.send(()).unwrap() });
         told.recv_timeout(TIMEOUT).unwrap();
     }
 
-    /// Submits an entry from a task there. Tells the thread that flushed it.
+    /// Submits an entry from the host. The receiver yields the name of the flushing thread.
     fn submit(&self, index: u64) -> mpsc::Receiver<String> {
         let (send, told) = mpsc::channel();
         let wal = self.wal.clone();
@@ -74,7 +74,7 @@ fn a_host_flushes_between_its_tasks() {
     for index in 0..100 {
         assert_eq!(hosted.submit(index).recv_timeout(TIMEOUT).unwrap(), HOST);
     }
-    // Callers from elsewhere are served, too, and after the host has gone.
+    // Submits also work from other threads, and after the host exits.
     hosted.wal.submit_wait(1, vec![entry(100, b"elsewhere")]).unwrap();
     let wal = hosted.end();
     wal.submit_wait(1, vec![entry(101, b"alone")]).unwrap();
@@ -102,7 +102,7 @@ fn a_flush_that_hangs_holds_up_nothing_else_of_its_host() {
     assert_eq!(hangs.recv_timeout(TIMEOUT).unwrap(), HOST);
     assert_eq!(waits.recv_timeout(TIMEOUT).unwrap(), "wal", "it does not trust the disk yet");
     hosted.runs();
-    // The host does it again once the disk has been well for a while.
+    // The host resumes flushing after the takeover period.
     let began = Instant::now();
     for index in 2.. {
         if hosted.submit(index).recv_timeout(TIMEOUT).unwrap() == HOST {
@@ -121,7 +121,7 @@ fn a_log_with_a_host_marks_its_end_when_it_rests() {
     hosted.submit(0).recv_timeout(TIMEOUT).unwrap();
     let path = files(&disk).into_iter().find(|path| path.ends_with("seg-0000000000000001.wal"));
     let path = path.unwrap();
-    // What every sector with a header begins: 1 for records, 2 for a mark.
+    // The kind of each batch header: 1 for records, 2 for a mark.
     let kinds = || -> Vec<u8> {
         let bytes = disk.contents(&path).unwrap();
         let headers = bytes.chunks(SECTOR_BYTES).filter(|sector| sector.starts_with(b"SGBT"));

@@ -1,4 +1,4 @@
-//! The write-ahead log as its users see it: stories, damage, faults and power cuts.
+//! Black-box WAL tests: normal operation, corruption, disk faults and power cuts.
 
 #![allow(clippy::unwrap_used, reason = "a test that panics is a test that fails")]
 

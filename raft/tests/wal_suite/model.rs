@@ -1,4 +1,4 @@
-//! The naive log that the real one is compared with, and what tests share.
+//! A reference model of the WAL, and shared fixtures.
 
 use bytes::Bytes;
 use seatgrid_raft::disk::{Disk, MemDisk};
@@ -12,7 +12,7 @@ pub(crate) const DIR: &str = "/log";
 /// Tests use the slots below this one.
 const SLOTS: u8 = 16;
 
-/// A group as it should be.
+/// The expected state of a group.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ModelGroup {
     pub(crate) base: u64,
@@ -21,7 +21,7 @@ pub(crate) struct ModelGroup {
     pub(crate) metas: BTreeMap<u8, Bytes>,
 }
 
-/// All groups as they should be.
+/// The expected state of all groups.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Model {
     pub(crate) groups: BTreeMap<GroupId, ModelGroup>,
@@ -53,7 +53,7 @@ impl Model {
         }
     }
 
-    /// The whole content of a log, read through its public doors.
+    /// Reads a whole log through its public API.
     pub(crate) fn read(wal: &Wal) -> Result<Self, WalError> {
         let mut model = Self::default();
         for id in wal.groups() {
@@ -67,8 +67,7 @@ impl Model {
     }
 }
 
-/// Small segments, no cache, driven by hand: everything goes through the files and follows from the
-/// calls.
+/// Small segments, no cache and manual flushing: deterministic, and every read uses the files.
 pub(crate) fn small() -> Options {
     Options {
         owner: 7,
@@ -93,17 +92,17 @@ pub(crate) fn meta(slot: u8, data: &[u8]) -> Op {
     Op::Meta { slot, data: Bytes::copy_from_slice(data) }
 }
 
-/// The name of a submit and what its callback was told.
+/// The id and result of a submit.
 pub(crate) type Completion = (usize, Result<(), FlushFailed>);
 
-/// Collects what callbacks were told, in order.
+/// Collects callback results in order.
 #[derive(Clone, Default)]
 pub(crate) struct Completions {
     results: Arc<Mutex<Vec<Completion>>>,
 }
 
 impl Completions {
-    /// A callback that notes its result under a name.
+    /// A callback that records its result under `name`.
     pub(crate) fn done(&self, name: usize) -> Box<dyn FnOnce(Result<(), FlushFailed>) + Send> {
         let results = self.results.clone();
         Box::new(move |result| results.lock().unwrap().push((name, result)))
@@ -113,7 +112,7 @@ impl Completions {
         self.results.lock().unwrap().clone()
     }
 
-    /// How many were told that they are durable.
+    /// The number of successful submits.
     pub(crate) fn acknowledged(&self) -> usize {
         self.all().iter().filter(|(_, result)| result.is_ok()).count()
     }

@@ -1,5 +1,4 @@
-//! Power cuts and kills at any moment: what was acknowledged is there, the rest is there as a
-//! prefix or not at all.
+//! Power cuts and kills: all acknowledged ops survive, plus at most a prefix of the rest.
 
 use crate::model::{Completions, Model, files, open, small};
 use crate::sweep;
@@ -9,7 +8,7 @@ use seatgrid_raft::disk::{Fault, MemDisk, PowerCut};
 use seatgrid_raft::wal::{GroupId, Op, Options, Wal};
 use std::path::PathBuf;
 
-/// What happens to a log, as choices that are made valid when they are carried out.
+/// A random event, mapped to valid ops when executed.
 #[derive(Debug, Clone)]
 enum Event {
     Submit {
@@ -162,7 +161,7 @@ impl Trial {
         }
     }
 
-    /// Opens what is left and finds the point in the history that it stands at.
+    /// Reopens the log and checks that it matches a permitted prefix of the history.
     fn recover(&mut self, disk: MemDisk, everything: bool) {
         let (wal, _) = open(&disk, self.options.clone()).expect("no acknowledged byte is damaged");
         let found = Model::read(&wal).unwrap();
@@ -214,7 +213,7 @@ proptest! {
     }
 }
 
-/// A life of a log that rolls, truncates, purges and recycles.
+/// A workload that rolls, truncates, purges and recycles.
 fn long_life(trial: &mut Trial) {
     for round in 0..24_u8 {
         let ops: Vec<_> = (0..4).map(|n| (6 + (round + n) % 10, 250)).collect();
@@ -247,7 +246,7 @@ fn a_cut_at_any_operation_of_a_long_life_loses_nothing_acknowledged() {
             while trial.wal.step() {}
             let disk = trial.disk.power_cut(cut);
             trial.recover(disk, false);
-            // And it goes on from there.
+            // The recovered log remains usable.
             long_life(&mut trial);
             let disk = trial.disk.power_cut(PowerCut::KeepNothing);
             trial.recover(disk, false);
@@ -324,7 +323,7 @@ fn what_was_cut_never_becomes_a_batch_again() {
         assert_eq!(path.to_str().unwrap().contains('2'), segment_bytes == 4096);
         assert_eq!(wal.first_last(1), Some((0, 0)));
         drop(wal);
-        // The missing sector turns up, as if a later write that tore had brought it.
+        // Restore the missing sector, as a later torn write might.
         let last = whole.iter().rposition(|byte| *byte != 0).unwrap() / 512 * 512;
         disk.damage(&path, |bytes| {
             bytes[last..last + 512].copy_from_slice(&whole[last..last + 512]);
@@ -336,8 +335,7 @@ fn what_was_cut_never_becomes_a_batch_again() {
 
 #[test]
 fn a_segment_that_a_killed_process_had_not_flushed_the_name_of_is_not_lost_later() {
-    // Found by the random test: the directory's flush failed, the process was killed, the next one
-    // used the segment.
+    // The directory sync fails, the process is killed, and the next process uses the segment.
     let mut trial = Trial::new(small());
     trial.submit(1, &[(7, 500); 5]);
     trial.disk.inject(Fault::FailSync { after: 4 });

@@ -1,4 +1,4 @@
-//! A damaged log that is put aside: an empty one takes its place, knows that there was another, and gets nothing of it.
+//! Quarantine: the replacement log is empty and reports the data loss.
 
 use crate::model::{DIR, Model, entry, files, open, small};
 use seatgrid_raft::disk::{Fault, MemDisk, PowerCut};
@@ -10,7 +10,7 @@ fn lenient() -> Options {
     Options { put_damage_aside: true, ..small() }
 }
 
-/// A log whose first segment waits for its next life, and whose oldest one in use has a bad bit.
+/// A log with segment 1 recycled and a flipped bit in its oldest live segment.
 fn damaged() -> MemDisk {
     let disk = MemDisk::new();
     let (wal, _) = open(&disk, small()).unwrap();
@@ -28,7 +28,7 @@ fn damaged() -> MemDisk {
     disk
 }
 
-/// The files of logs, by the names that they had.
+/// Log files by their original names.
 fn logs(disk: &MemDisk, prefix: &str) -> BTreeMap<String, Vec<u8>> {
     let name = |path: &PathBuf| path.file_name().unwrap().to_str().unwrap().to_owned();
     let named = files(disk).into_iter().filter_map(|path| {
@@ -49,7 +49,7 @@ fn an_empty_log_takes_its_place_and_gets_nothing_of_it() {
     assert_eq!(Model::read(&wal).unwrap(), Model::default());
     assert!(logs(&disk, "damaged-1-") == before, "its files are as they were");
 
-    // As long as the first batch of the old log, whose second one would follow.
+    // Same length as the old log's first batch, so that a stale second batch would line up.
     wal.submit_wait(1, vec![entry(0, &[9; 100])]).unwrap();
     let model = Model::read(&wal).unwrap();
     wal.close();
@@ -58,7 +58,7 @@ fn an_empty_log_takes_its_place_and_gets_nothing_of_it() {
     assert!(Model::read(&wal).unwrap() == model);
     wal.close();
 
-    // Once more: the first one stays.
+    // A second quarantine keeps the files of the first.
     let newer = Path::new(DIR).join("seg-0000000000000001.wal");
     disk.damage(&newer, |bytes| bytes[1_100] ^= 1);
     assert!(open(&disk, lenient()).unwrap().1.damage.is_some());

@@ -1,4 +1,4 @@
-//! The log on the disk of the machine.
+//! The WAL on a real disk.
 
 use crate::model::{Model, entry, meta};
 use seatgrid_raft::disk::{Disk, DiskFile, RealDisk};

@@ -1,4 +1,4 @@
-//! Segments that are given back: when, how many, and what is left of their old bytes.
+//! Segment recycling: timing, limits and stale data.
 
 use crate::model::{Model, entry, files, meta, open, small};
 use seatgrid_raft::disk::{MemDisk, PowerCut};
@@ -51,7 +51,7 @@ fn recycled_segments_never_resurrect_old_records() {
     let options = Options { spare_segments: 3, ..small() };
     let (mut wal, _) = open(&disk, options.clone()).unwrap();
     let mut disk = disk;
-    // Records of one size: in each life they lie exactly where they lay in the life before.
+    // Equal-sized records line up with the stale ones in a recycled file.
     for index in 0..300 {
         let mut ops = vec![entry(index, &[index as u8; 464])];
         if index % 20 == 19 {

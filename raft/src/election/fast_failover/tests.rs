@@ -1,4 +1,4 @@
-//! Three nodes in memory, on virtual time, one of which ends.
+//! Failover of an in-memory cluster on virtual time.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -29,7 +29,7 @@ fn campaign_order_rotates_by_shard() {
     assert_eq!(turns(3), turns(0));
 }
 
-/// Calls reach whoever runs, at once.
+/// Delivers calls to running nodes without delay.
 #[derive(Clone, Debug, Default)]
 struct MemTransport(Arc<Mutex<BTreeMap<String, Arc<PeerHandler<Number>>>>>);
 
@@ -104,7 +104,7 @@ async fn start(network: &MemTransport, node_id: u64) -> (RaftNode<Number>, Repli
     (node, replica)
 }
 
-/// What it finds, as soon as it finds something.
+/// Polls `find` until it returns a value.
 async fn wait_for<T>(find: impl Fn() -> Option<T>) -> T {
     let search = async {
         loop {
@@ -114,15 +114,17 @@ async fn wait_for<T>(find: impl Fn() -> Option<T>) -> T {
             }
         }
     };
-    tokio::time::timeout(Duration::from_secs(60), search).await.expect("it comes about")
+    tokio::time::timeout(Duration::from_secs(60), search)
+        .await
+        .expect("the condition holds in time")
 }
 
-/// The place of the one that leads.
+/// Returns the leader's position in `nodes`.
 async fn wait_for_leader(nodes: &[(RaftNode<Number>, Replica<Number>)]) -> usize {
     wait_for(|| nodes.iter().position(|(_, replica)| replica.leadership().may_answer)).await
 }
 
-/// By itself openraft would stand for election after the lease and the shortest election timeout.
+/// openraft alone would wait for the lease plus the minimum election timeout.
 #[tokio::test(start_paused = true)]
 async fn failover_beats_the_election_timeout() {
     let network = MemTransport::default();
@@ -132,7 +134,7 @@ async fn failover_beats_the_election_timeout() {
     }
     wait_for(|| nodes.iter().all(|(_, replica)| replica.may_vote()).then_some(())).await;
     let voters = (1..=3).map(|id| (id, id.to_string())).collect();
-    nodes[0].1.initialize(voters).await.expect("it is founded");
+    nodes[0].1.initialize(voters).await.expect("the group is initialized");
     let place = wait_for_leader(&nodes).await;
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert_eq!(wait_for_leader(&nodes).await, place, "nothing is wrong with it");
