@@ -5,8 +5,8 @@ pub(crate) mod shard_log;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,6 +24,8 @@ use crate::group::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Sto
 use crate::log::store::LogStore;
 use crate::machine::{Machine, StateMachine};
 use crate::mutant::{Mutant, planted};
+use crate::network::client::Links;
+use crate::network::version::BASE_VERSION;
 use crate::snapshot::ShardSnapshots;
 use crate::types::{LeaderId, LogId, OnComplete, TypeConfig, WriteResult};
 use crate::wal::GroupId;
@@ -75,6 +77,17 @@ struct Inner<M: Machine> {
     min_leader_term: AtomicU64,
     heartbeats: HeartbeatState,
     startup_lease: StartupLease,
+    /// Weak, because the failover task holds the replica until the links are dropped.
+    links: Weak<Links>,
+    /// The highest cluster version that this node supports.
+    supported_version: u32,
+}
+
+/// The node-wide inputs to a new replica.
+pub(crate) struct NodeContext<'a> {
+    pub(crate) config: &'a RaftConfig,
+    pub(crate) links: &'a Arc<Links>,
+    pub(crate) supported_version: u32,
 }
 
 /// The `min_leader_term` that rejects every leader.
@@ -98,11 +111,11 @@ impl<M: Machine> Replica<M> {
         raft: Group<M>,
         log: LogStore,
         snapshots: ShardSnapshots,
-        config: &RaftConfig,
+        node: NodeContext<'_>,
         may_vote: bool,
         startup_lease: StartupLease,
     ) -> Self {
-        let (node_id, lease) = (config.node_id, config.lease());
+        let (node_id, lease) = (node.config.node_id, node.config.lease());
         let handing_over = AtomicU64::new(0);
         let may_vote = may_vote || planted(Mutant::VotesWithoutMemory);
         let min_leader_term = AtomicU64::new(if may_vote { 0 } else { REJECT_ALL_TERMS });
@@ -121,6 +134,8 @@ impl<M: Machine> Replica<M> {
                 min_leader_term,
                 heartbeats: HeartbeatState::new(),
                 startup_lease,
+                links: Arc::downgrade(node.links),
+                supported_version: node.supported_version,
             }),
         }
     }
@@ -237,6 +252,23 @@ impl<M: Machine> Replica<M> {
 
     pub(crate) fn heartbeats(&self) -> &HeartbeatState {
         &self.inner.heartbeats
+    }
+
+    /// The highest cluster version that every member supports: voters, learners and this node.
+    /// Performs no I/O. See [`crate::RaftNode::with_supported_version`].
+    ///
+    /// Meaningful only on the leader, because members report in replication responses. A member
+    /// that has not reported on its current connection counts as 1, so the result can decrease.
+    /// An uninitialized group returns 1.
+    #[must_use]
+    pub fn supported_version(&self) -> u32 {
+        let Some(links) = self.inner.links.upgrade() else { return BASE_VERSION };
+        let config = Arc::clone(&self.inner.raft.metrics().borrow_watched().membership_config);
+        let local = self.inner.supported_version;
+        let versions = config.membership().nodes().map(|(&id, _)| {
+            if id == self.inner.node_id { local } else { links.supported_version(id).min(local) }
+        });
+        versions.min().unwrap_or(BASE_VERSION)
     }
 
     /// The replica's current status.

@@ -31,6 +31,7 @@ use super::link::{Link, Session};
 use super::match_probe::MatchProbe;
 use super::snapshot_sender::send_snapshot;
 use super::thrifty_replication::ThriftyQuorum;
+use super::version::{BASE_VERSION, PROTOCOL};
 use super::{LinkError, Transport};
 use crate::election::fast_failover::{DISCONNECT_QUEUE_LEN, Disconnect};
 use crate::log::codec;
@@ -81,8 +82,7 @@ impl Links {
         peer: u64,
         addr: &str,
     ) -> Option<pb::RecallResponse> {
-        let (cluster_id, from) = (self.cluster_id.clone(), self.node_id);
-        let envelope = Some(pb::Envelope { cluster_id, from, to: peer, group });
+        let envelope = Some(self.envelope(peer, group));
         let asked = self.transport.recall(addr, pb::RecallRequest { envelope });
         tokio::time::timeout(VOTE_TIMEOUT, asked).await.ok()?.ok()
     }
@@ -94,10 +94,27 @@ impl Links {
         }
     }
 
+    /// The cluster version that `peer` reported on its current connection, or 1.
+    pub(crate) fn supported_version(&self, peer: u64) -> u32 {
+        self.links.lock().get(&peer).map_or(BASE_VERSION, |link| link.supported_version())
+    }
+
+    fn envelope(&self, to: u64, group: GroupId) -> pb::Envelope {
+        let (cluster_id, from) = (self.cluster_id.clone(), self.node_id);
+        pb::Envelope { cluster_id, from, to, group, protocol: Some(PROTOCOL) }
+    }
+
     fn link(&self, peer: u64, addr: &str) -> Arc<Link> {
         let mut links = self.links.lock();
-        let start =
-            || Link::start(peer, addr, Arc::clone(&self.transport), self.disconnects.clone());
+        let start = || {
+            Link::start(
+                self.node_id,
+                peer,
+                addr,
+                Arc::clone(&self.transport),
+                self.disconnects.clone(),
+            )
+        };
         Arc::clone(links.entry(peer).or_insert_with(start))
     }
 }
@@ -128,12 +145,7 @@ impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
             log: self.log.clone(),
             probe: MatchProbe::new(self.ack_reuse_window),
             ack_reuse_window: self.ack_reuse_window,
-            envelope: pb::Envelope {
-                cluster_id: self.links.cluster_id.clone(),
-                from: self.links.node_id,
-                to: target,
-                group: self.group,
-            },
+            envelope: self.links.envelope(target, self.group),
             refusal: None,
             timer: LazyTimer::default(),
             quorum: Arc::clone(&self.quorum),

@@ -29,6 +29,8 @@ pub(crate) struct OfflineTransport {
     pub(crate) back_after: Option<Duration>,
     /// The response to `recall`, given even while offline.
     pub(crate) remembers: Option<pb::RecallResponse>,
+    /// The protocol and cluster version in its replication responses. Absent by default.
+    pub(crate) versions: (Option<pb::PeerProtocol>, u32),
 }
 
 impl Transport for OfflineTransport {
@@ -38,13 +40,22 @@ impl Transport for OfflineTransport {
         frames: mpsc::Receiver<pb::ReplicateRequest>,
     ) -> BoxFuture<'static, Result<Inbound<pb::ReplicateResponse>, LinkError>> {
         let back_after = self.back_after;
+        let (protocol, supported_cluster_version) = self.versions;
         Box::pin(async move {
             let Some(pause) = back_after else { return std::future::pending().await };
             tokio::time::sleep(pause).await;
-            let answers = futures::stream::unfold(frames, |mut frames| async move {
+            let answers = futures::stream::unfold(frames, move |mut frames| async move {
                 let session = frames.recv().await?.session;
                 let result = Some(pb::replicate_response::Result::MatchedNothing(true));
-                Some((Ok(pb::ReplicateResponse { session, result }), frames))
+                Some((
+                    Ok(pb::ReplicateResponse {
+                        session,
+                        result,
+                        protocol,
+                        supported_cluster_version,
+                    }),
+                    frames,
+                ))
             });
             Ok(answers.boxed())
         })
@@ -102,7 +113,7 @@ async fn client_of(
     let links = Links::new(
         "cluster".to_owned(),
         1,
-        Arc::new(OfflineTransport { back_after, remembers: None }),
+        Arc::new(OfflineTransport { back_after, ..Default::default() }),
     );
     let opened = Wal::open(Arc::new(MemDisk::new()), Path::new("wal"), Options::default());
     let log = LogStore::new(opened.expect("a new log opens").0, 0);

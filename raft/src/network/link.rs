@@ -12,10 +12,12 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use parking_lot::Mutex;
 use proto::pb;
+use proto::pb::replicate_response::Result as Answer;
 use tokio::sync::{Notify, broadcast, mpsc};
 use tokio::time::Instant;
 use tracing::{debug, info};
 
+use super::version::{self, BASE_VERSION, PROTOCOL};
 use super::{Inbound, LINK_QUEUE_FRAMES, Transport};
 use crate::election::fast_failover::Disconnect;
 
@@ -29,6 +31,7 @@ type Answers = mpsc::UnboundedSender<pb::ReplicateResponse>;
 /// The stream to one peer.
 #[derive(Debug)]
 pub struct Link {
+    node_id: u64,
     peer: u64,
     addr: String,
     next_session: AtomicU64,
@@ -44,6 +47,9 @@ pub struct Link {
 struct Connection {
     out: mpsc::Sender<pb::ReplicateRequest>,
     sessions: BTreeMap<u64, Answers>,
+    /// The peer's supported cluster version. Kept per connection, because the peer may be
+    /// downgraded while it is disconnected.
+    supported_version: u32,
 }
 
 /// An ordered exchange of requests and responses, multiplexed on a link.
@@ -57,12 +63,14 @@ pub struct Session {
 impl Link {
     /// Starts to connect to a peer and keeps connecting until the link is dropped.
     pub(crate) fn start(
+        node_id: u64,
         peer: u64,
         addr: &str,
         transport: Arc<dyn Transport>,
         disconnects: broadcast::Sender<Disconnect>,
     ) -> Arc<Self> {
         let link = Arc::new(Self {
+            node_id,
             peer,
             addr: addr.to_owned(),
             next_session: AtomicU64::new(1),
@@ -98,16 +106,30 @@ impl Link {
         tokio::time::timeout(timeout, connected).await.ok()
     }
 
+    /// The cluster version that the peer reported on the current connection, or 1.
+    pub(super) fn supported_version(&self) -> u32 {
+        self.connection.lock().as_ref().map_or(BASE_VERSION, |current| current.supported_version)
+    }
+
     fn connected(&self, out: mpsc::Sender<pb::ReplicateRequest>) {
         info!(peer = self.peer, addr = self.addr, "connected to peer");
-        *self.connection.lock() = Some(Connection { out, sessions: BTreeMap::new() });
+        *self.connection.lock() =
+            Some(Connection { out, sessions: BTreeMap::new(), supported_version: BASE_VERSION });
         self.came_up.notify_waiters();
     }
 
-    fn answer(&self, response: pb::ReplicateResponse) {
-        if let Some(connection) = self.connection.lock().as_ref()
-            && let Some(session) = connection.sessions.get(&response.session)
-        {
+    fn answer(&self, mut response: pb::ReplicateResponse) {
+        let compatible = version::check((self.node_id, PROTOCOL), (self.peer, response.protocol));
+        if let Err(error) = compatible {
+            response.result = Some(Answer::Error(error.0));
+        }
+        let mut connection = self.connection.lock();
+        let Some(connection) = connection.as_mut() else { return };
+        // A rejection is not a report: it may come from another node at the peer's address.
+        if !matches!(response.result, None | Some(Answer::Error(_))) {
+            connection.supported_version = response.supported_cluster_version.max(BASE_VERSION);
+        }
+        if let Some(session) = connection.sessions.get(&response.session) {
             // The session may already have been dropped.
             let _ = session.send(response);
         }

@@ -18,6 +18,7 @@ pub mod peer;
 mod peer_tests;
 mod snapshot_sender;
 pub(crate) mod thrifty_replication;
+pub(crate) mod version;
 
 use std::fmt;
 

@@ -3,16 +3,21 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use openraft::raft::{StreamAppendError, TransferLeaderRequest, VoteRequest};
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use proto::pb;
 use tokio::sync::{mpsc, watch};
+use tokio::time::Instant;
 use tokio_stream::wrappers::{ReceiverStream, UnboundedReceiverStream};
+use tracing::error;
 
+use super::version::{self, BASE_VERSION, PROTOCOL};
 use super::{Inbound, LINK_QUEUE_FRAMES, LinkError};
 use crate::group::Replica;
 use crate::log::codec;
@@ -22,6 +27,9 @@ use crate::snapshot::{Manifest, SnapshotError, SnapshotView, SnapshotWriter};
 use crate::types::{AppendRequest, AppendResult};
 use crate::wal::GroupId;
 
+/// Minimum interval between log messages about incompatible peers, which retry constantly.
+const INCOMPATIBLE_LOG_INTERVAL: Duration = Duration::from_secs(10);
+
 /// Handles peer requests for every group of a node.
 #[derive(Debug)]
 pub struct PeerHandler<M: Machine> {
@@ -29,13 +37,32 @@ pub struct PeerHandler<M: Machine> {
     node_id: u64,
     groups: RwLock<BTreeMap<GroupId, Replica<M>>>,
     closing: watch::Sender<bool>,
+    /// The highest cluster version that this node supports.
+    supported_version: AtomicU32,
+    /// When an incompatible peer was last logged.
+    incompatible_logged_at: Mutex<Option<Instant>>,
 }
 
 impl<M: Machine> PeerHandler<M> {
     /// Creates a handler with no groups.
     pub fn new(cluster_id: String, node_id: u64) -> Arc<Self> {
         let (groups, closing) = (RwLock::default(), watch::Sender::new(false));
-        Arc::new(Self { cluster_id, node_id, groups, closing })
+        Arc::new(Self {
+            cluster_id,
+            node_id,
+            groups,
+            closing,
+            supported_version: AtomicU32::new(BASE_VERSION),
+            incompatible_logged_at: Mutex::default(),
+        })
+    }
+
+    pub(crate) fn supported_version(&self) -> u32 {
+        self.supported_version.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_supported_version(&self, version: u32) {
+        self.supported_version.store(version.max(BASE_VERSION), Ordering::Relaxed);
     }
 
     /// Ends every stream: peers see at once that this node is gone.
@@ -58,10 +85,22 @@ impl<M: Machine> PeerHandler<M> {
                 envelope.to, envelope.cluster_id, self.node_id, self.cluster_id
             )));
         }
+        self.check_protocol(envelope)?;
         let groups = self.groups.read();
         let replica = groups.get(&envelope.group).cloned();
         replica.ok_or_else(|| {
             LinkError(format!("shard {} is not running on this node", envelope.group))
+        })
+    }
+
+    fn check_protocol(&self, envelope: &pb::Envelope) -> Result<(), LinkError> {
+        let peer = envelope.from;
+        version::check((self.node_id, PROTOCOL), (peer, envelope.protocol)).inspect_err(|error| {
+            let mut logged_at = self.incompatible_logged_at.lock();
+            if logged_at.is_none_or(|at| at.elapsed() >= INCOMPATIBLE_LOG_INTERVAL) {
+                *logged_at = Some(Instant::now());
+                error!(peer, %error, "rejecting requests from an incompatible peer");
+            }
         })
     }
 
@@ -72,7 +111,13 @@ impl<M: Machine> PeerHandler<M> {
     ) -> BoxStream<'static, pb::ReplicateResponse> {
         let (answers, out) = mpsc::channel(LINK_QUEUE_FRAMES);
         tokio::spawn(Arc::clone(self).serve(inbound, answers));
-        ReceiverStream::new(out).boxed()
+        let handler = Arc::clone(self);
+        let add_versions = move |response| pb::ReplicateResponse {
+            protocol: Some(PROTOCOL),
+            supported_cluster_version: handler.supported_version(),
+            ..response
+        };
+        ReceiverStream::new(out).map(add_versions).boxed()
     }
 
     async fn serve(
@@ -282,7 +327,7 @@ async fn receive_records(
 async fn refuse(answers: &mpsc::Sender<pb::ReplicateResponse>, session: u64, error: LinkError) {
     let result = Some(pb::replicate_response::Result::Error(error.0));
     // If the receiver is gone, the session has already ended.
-    let _ = answers.send(pb::ReplicateResponse { session, result }).await;
+    let _ = answers.send(pb::ReplicateResponse { session, result, ..Default::default() }).await;
 }
 
 /// Feeds a session's requests to openraft and sends its answers back.
@@ -304,7 +349,8 @@ fn start_session<M: Machine>(
                 Ok(result) => write_answer(result),
                 Err(fatal) => pb::replicate_response::Result::Error(fatal.to_string()),
             };
-            let response = pb::ReplicateResponse { session, result: Some(result) };
+            let response =
+                pb::ReplicateResponse { session, result: Some(result), ..Default::default() };
             if answers.send(response).await.is_err() {
                 return;
             }

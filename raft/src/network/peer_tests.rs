@@ -19,6 +19,7 @@ use crate::group::shard_log::ShardLog as _;
 use crate::log::codec;
 use crate::machine::tests::Number;
 use crate::node::RaftNode;
+use crate::node::test_cluster::envelope;
 use crate::node::tests::drive;
 use crate::snapshot::{MAX_PARTS, MemSnapshots};
 use crate::types::{Membership, log_id};
@@ -62,7 +63,7 @@ async fn send(node: &RaftNode<Number>, index: u64) -> Result<(), LinkError> {
 async fn send_with(node: &RaftNode<Number>, index: u64, parts: Vec<u64>) -> Result<(), LinkError> {
     use pb::install_snapshot_request::Part;
     let header = pb::SnapshotHeader {
-        envelope: Some(pb::Envelope { cluster_id: "cluster".into(), from: 2, to: 1, group: 0 }),
+        envelope: Some(envelope()),
         vote: Some(pb::RaftVote { term: 9, node_id: 2, committed: true }),
         last: Some(codec::log_id_to_wire(log_id(1, 1, index))),
         membership: codec::encode_membership(&Membership::default()),

@@ -13,8 +13,8 @@ use crate::election::check_quorum::check_quorum;
 use crate::election::fast_failover::{FailoverTiming, campaign_on_disconnect};
 use crate::election::heartbeat_ticker::tick_heartbeats;
 use crate::election::startup_lease::{self, StartupLease};
-use crate::group::Replica;
 use crate::group::recovery::RecoveryMarker;
+use crate::group::{NodeContext, Replica};
 use crate::log::codec;
 use crate::log::store::{LogStore, slot};
 use crate::machine::{Machine, StateMachine};
@@ -182,6 +182,15 @@ impl<M: Machine> RaftNode<M> {
         Ok((Self { config, wal, snapshots, links, handler, started_at }, recovery))
     }
 
+    /// Sets the highest cluster version that this node supports; the default and minimum is 1.
+    /// Call it before [`RaftNode::start`]. This crate only reports the number to leaders; see
+    /// [`Replica::supported_version`].
+    #[must_use]
+    pub fn with_supported_version(self, version: u32) -> Self {
+        self.handler.set_supported_version(version);
+        self
+    }
+
     /// The handler to serve on the peer port.
     #[must_use]
     pub fn peers(&self) -> Arc<PeerHandler<M>> {
@@ -248,8 +257,9 @@ impl<M: Machine> RaftNode<M> {
                 .await
                 .map_err(|e| failed(e.to_string()))?;
         let timing = FailoverTiming::of(&self.config);
-        let replica =
-            Replica::new(group, raft, log, snapshots, &self.config, may_vote, startup_lease);
+        let supported_version = self.handler.supported_version();
+        let node = NodeContext { config: &self.config, links: &self.links, supported_version };
+        let replica = Replica::new(group, raft, log, snapshots, node, may_vote, startup_lease);
         tokio::spawn(startup_lease::release(replica.clone(), timing.step));
         if !may_vote {
             let (links, peers) = (Arc::clone(&self.links), self.config.peers.clone());
@@ -270,5 +280,7 @@ impl<M: Machine> RaftNode<M> {
     }
 }
 
+#[cfg(test)]
+pub(crate) mod test_cluster;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -12,6 +12,7 @@ use crate::config::tests::alone;
 use crate::disk::{Fault, MemDisk, PowerCut, RealDisk};
 use crate::machine::tests::Number;
 use crate::network::client_tests::OfflineTransport;
+use crate::node::test_cluster::envelope;
 use crate::snapshot::tests::{damage_below_sleds_start, write_large};
 use crate::types::{Entry, EntryPayload, Vote, log_id};
 use crate::wal::Op;
@@ -115,7 +116,7 @@ async fn a_restarted_replica_does_not_vote_until_the_lease_expires() {
     assert_eq!(began.elapsed(), Duration::ZERO, "it follows at once");
     assert!(replica.may_vote(), "it remembers everything");
     let ask = pb::VoteRequest {
-        envelope: Some(pb::Envelope { cluster_id: "cluster".into(), from: 2, to: 1, group: 0 }),
+        envelope: Some(envelope()),
         vote: Some(pb::RaftVote { term: 9, node_id: 2, committed: false }),
         ..Default::default()
     };
@@ -137,7 +138,7 @@ async fn a_node_whose_log_was_damaged_does_not_take_its_shards_for_new_ones() {
         let node = open_on(disk);
         tokio::spawn(drive(node.wal().clone()));
         let replica = node.start(0, Arc::default(), node.snapshots(0)).await.expect("it starts");
-        let envelope = pb::Envelope { cluster_id: "cluster".into(), from: 2, to: 1, group: 0 };
+        let envelope = envelope();
         let asked = node.peers().recall(&pb::RecallRequest { envelope: Some(envelope) });
         replica.stop().await;
         node.close();

@@ -1,25 +1,10 @@
 //! Failover of an in-memory cluster on virtual time.
 
-use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Arc;
-
-use futures::StreamExt as _;
-use futures::future::BoxFuture;
-use parking_lot::Mutex;
-use proto::pb;
-use tokio::sync::mpsc;
-use tokio_stream::wrappers::ReceiverStream;
 
 use super::*;
 use crate::config::tests::alone;
-use crate::disk::MemDisk;
-use crate::machine::tests::Number;
-use crate::network::peer::PeerHandler;
-use crate::network::{Inbound, LinkError, Transport};
-use crate::node::RaftNode;
-use crate::node::tests::drive;
-use crate::snapshot::MemSnapshots;
+use crate::node::test_cluster::{MemTransport, start_all, stop, wait_for_leader};
 
 #[test]
 fn campaign_order_rotates_by_shard() {
@@ -29,120 +14,16 @@ fn campaign_order_rotates_by_shard() {
     assert_eq!(turns(3), turns(0));
 }
 
-/// Delivers calls to running nodes without delay.
-#[derive(Clone, Debug, Default)]
-struct MemTransport(Arc<Mutex<BTreeMap<String, Arc<PeerHandler<Number>>>>>);
-
-impl MemTransport {
-    fn call<T, F>(
-        &self,
-        addr: &str,
-        call: impl FnOnce(Arc<PeerHandler<Number>>) -> F + Send + 'static,
-    ) -> BoxFuture<'static, Result<T, LinkError>>
-    where
-        F: Future<Output = Result<T, LinkError>> + Send,
-    {
-        let peer = self.0.lock().get(addr).cloned();
-        Box::pin(async move { call(peer.ok_or_else(|| LinkError("refused".into()))?).await })
-    }
-}
-
-impl Transport for MemTransport {
-    fn replicate(
-        &self,
-        addr: &str,
-        out: mpsc::Receiver<pb::ReplicateRequest>,
-    ) -> BoxFuture<'static, Result<Inbound<pb::ReplicateResponse>, LinkError>> {
-        let frames = ReceiverStream::new(out).map(Ok).boxed();
-        self.call(addr, |peer| async move { Ok(peer.replicate(frames).map(Ok).boxed()) })
-    }
-
-    fn vote(
-        &self,
-        addr: &str,
-        request: pb::VoteRequest,
-    ) -> BoxFuture<'static, Result<pb::VoteResponse, LinkError>> {
-        self.call(addr, |peer| async move { peer.vote(request).await })
-    }
-
-    fn hand_over(
-        &self,
-        addr: &str,
-        request: pb::HandOverRequest,
-    ) -> BoxFuture<'static, Result<pb::HandOverResponse, LinkError>> {
-        self.call(addr, |peer| async move { peer.hand_over(request).await })
-    }
-
-    fn recall(
-        &self,
-        addr: &str,
-        request: pb::RecallRequest,
-    ) -> BoxFuture<'static, Result<pb::RecallResponse, LinkError>> {
-        self.call(addr, |peer| async move { peer.recall(&request) })
-    }
-
-    fn install_snapshot(
-        &self,
-        addr: &str,
-        parts: mpsc::Receiver<pb::InstallSnapshotRequest>,
-    ) -> BoxFuture<'static, Result<pb::InstallSnapshotResponse, LinkError>> {
-        let parts = ReceiverStream::new(parts).map(Ok).boxed();
-        self.call(addr, |peer| async move { peer.install_snapshot(parts).await })
-    }
-}
-
-async fn start(network: &MemTransport, node_id: u64) -> (RaftNode<Number>, Replica<Number>) {
-    let peers = (1..=3).filter(|&id| id != node_id).map(|id| (id, id.to_string())).collect();
-    let config = RaftConfig { node_id, peers, ..alone(Path::new("/node")) };
-    let (disk, network) = (Arc::new(MemDisk::new()), network.clone());
-    let opened =
-        RaftNode::open_simulated(config, disk, Arc::new(network.clone()), MemSnapshots::new());
-    let node = opened.expect("a new node opens").0;
-    tokio::spawn(drive(node.wal().clone()));
-    network.0.lock().insert(node_id.to_string(), node.peers());
-    let replica = node.start(0, Arc::default(), node.snapshots(0)).await.expect("it starts");
-    (node, replica)
-}
-
-/// Polls `find` until it returns a value.
-async fn wait_for<T>(find: impl Fn() -> Option<T>) -> T {
-    let search = async {
-        loop {
-            match find() {
-                Some(wait_for) => return wait_for,
-                None => tokio::time::sleep(Duration::from_millis(1)).await,
-            }
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(60), search)
-        .await
-        .expect("the condition holds in time")
-}
-
-/// Returns the leader's position in `nodes`.
-async fn wait_for_leader(nodes: &[(RaftNode<Number>, Replica<Number>)]) -> usize {
-    wait_for(|| nodes.iter().position(|(_, replica)| replica.leadership().may_answer)).await
-}
-
 /// openraft alone would wait for the lease plus the minimum election timeout.
 #[tokio::test(start_paused = true)]
 async fn failover_beats_the_election_timeout() {
     let network = MemTransport::default();
-    let mut nodes = Vec::new();
-    for id in 1..=3 {
-        nodes.push(start(&network, id).await);
-    }
-    wait_for(|| nodes.iter().all(|(_, replica)| replica.may_vote()).then_some(())).await;
-    let voters = (1..=3).map(|id| (id, id.to_string())).collect();
-    nodes[0].1.initialize(voters).await.expect("the group is initialized");
+    let mut nodes = start_all(&network, [1; 3], 3).await;
     let place = wait_for_leader(&nodes).await;
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert_eq!(wait_for_leader(&nodes).await, place, "nothing is wrong with it");
-    let (gone, replica) = nodes.remove(place);
-    network.0.lock().remove(&replica.node_id().to_string());
-    replica.stop().await;
+    stop(&network, nodes.remove(place)).await;
     let ended = Instant::now();
-    gone.close();
     wait_for_leader(&nodes).await;
     let (took, config) = (ended.elapsed(), alone(Path::new("")));
     assert!(took >= config.election_timeout_max, "{took:?}: a lease is not over");
