@@ -75,6 +75,9 @@ impl OpenError {
                  restore the data directory from a backup, or use an empty one to start without \
                  the data",
             ),
+            Self::Snapshot(error) if error.is_unsupported_format() => {
+                Some("run the Seatgrid version that wrote these snapshots")
+            }
             Self::Snapshot(_) => Some(
                 "check the disk; if the file is unreadable and the node has peers, move the \
                  `snapshots` directory away to rebuild it from them",

@@ -20,6 +20,7 @@ mod blocks;
 mod failure;
 #[cfg(target_os = "linux")]
 mod flush;
+mod format;
 #[cfg(feature = "fuzzing")]
 pub(crate) mod fuzzing;
 mod heap;
@@ -154,6 +155,12 @@ impl SnapshotError {
             }
             _ => false,
         }
+    }
+
+    /// Whether the store has a newer format than this build reads.
+    pub(crate) fn is_unsupported_format(&self) -> bool {
+        let Self::Store { source: sled::Error::Io(source), .. } = self else { return false };
+        source.get_ref().is_some_and(|inner| inner.is::<format::UnsupportedFormat>())
     }
 
     /// Whether the store is open elsewhere. sled reports this only as text.

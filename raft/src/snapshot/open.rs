@@ -63,7 +63,9 @@ impl SnapshotStore {
             Ok((store, found)) => {
                 return Ok((store, found, if existed { Opened::Kept } else { Opened::New }));
             }
-            Err(error) if error.is_os_error() => return Err(error),
+            Err(error) if error.is_os_error() || error.is_unsupported_format() => {
+                return Err(error);
+            }
             Err(error) => error,
         };
         let aside = free_name(path);

@@ -18,7 +18,7 @@ use super::record::{self, Digest, Manifest, Value};
 use super::tree::{Db, Map, Tree};
 use super::view::{Item, ScanResult, SnapshotView};
 use super::writer::SnapshotWriter;
-use super::{DAMAGED, SnapshotError};
+use super::{DAMAGED, SnapshotError, format};
 use crate::disk::Disk;
 use crate::mutant::{Mutant, planted};
 
@@ -57,8 +57,10 @@ impl SnapshotStore {
         group: u32,
         log_reaches: impl Fn(Option<u64>) -> bool,
     ) -> Result<ShardSnapshots, SnapshotError> {
-        let records = self.records(group)?;
         let manifests = self.db.open_map(MANIFESTS).map_err(|source| self.failed(source))?;
+        // Check first, because opening the records may repair or migrate them.
+        format::check(&manifests, group).map_err(|source| self.failed(source))?;
+        let records = self.records(group)?;
         let mut shard = ShardSnapshots {
             store: self.clone(),
             group,

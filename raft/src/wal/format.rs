@@ -39,13 +39,12 @@ pub(super) fn read(disk: &dyn Disk, dir: &Path, owner: u64) -> Result<SegmentLay
     let size = file.size().map_err(WalError::io("stat", &path))?;
     let mut bytes = vec![0; size.min(MAX_BYTES) as usize];
     file.read_at(&mut bytes, 0).map_err(WalError::io("read", &path))?;
-    let Some((version, found_owner, layout)) = parse(&bytes) else {
+    if let Some(found) = parse_version(&bytes).filter(|found| *found != FORMAT_VERSION) {
+        return Err(WalError::UnsupportedFormat { file: path, found, expected: FORMAT_VERSION });
+    }
+    let Some((_, found_owner, layout)) = parse(&bytes) else {
         return Err(WalError::Damaged { file: path, offset: 0, damage: Damage::Format });
     };
-    if version != FORMAT_VERSION {
-        let (file, expected) = (path, FORMAT_VERSION);
-        return Err(WalError::UnsupportedFormat { file, found: version, expected });
-    }
     if found_owner != owner {
         return Err(WalError::WrongOwner { file: path, found: found_owner, expected: owner });
     }
@@ -62,6 +61,14 @@ pub(super) fn text(version: u32, owner: u64, layout: SegmentLayout) -> String {
     );
     let crc = crc32fast::hash(body.as_bytes());
     format!("{body}crc32 {crc:08x}\n")
+}
+
+/// Reads only the version, so that a newer file with other fields is not mistaken for damage.
+/// Every format must keep the version on the second line and the checksum on the last.
+fn parse_version(bytes: &[u8]) -> Option<u32> {
+    let (body, crc) = std::str::from_utf8(bytes).ok()?.rsplit_once("crc32 ")?;
+    let version = body.lines().nth(1)?.strip_prefix("format ")?.parse().ok()?;
+    (crc == format!("{:08x}\n", crc32fast::hash(body.as_bytes()))).then_some(version)
 }
 
 /// Parses the file, accepting only the canonical encoding.
@@ -81,6 +88,28 @@ fn parse(bytes: &[u8]) -> Option<(u32, u64, SegmentLayout)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::disk::MemDisk;
+    use crate::wal::{Drive, Options, Wal};
+    use std::sync::Arc;
+
+    #[test]
+    fn a_newer_version_with_unknown_fields_is_refused_without_quarantine() {
+        let (disk, dir) = (Arc::new(MemDisk::new()), Path::new("/wal"));
+        let options = Options {
+            segment_bytes: 4096,
+            drive: Drive::ByHand,
+            put_damage_aside: true,
+            ..Options::default()
+        };
+        Wal::open(disk.clone(), dir, options.clone()).unwrap().0.close();
+        let body = "seatgrid write-ahead log\nformat 2\ncompression lz4\n";
+        let newer = format!("{body}crc32 {:08x}\n", crc32fast::hash(body.as_bytes()));
+        disk.damage(&path(dir), |bytes| *bytes = newer.into_bytes());
+        let before = disk.list(dir).unwrap();
+        let error = Wal::open(disk.clone(), dir, options).unwrap_err();
+        assert!(matches!(error, WalError::UnsupportedFormat { found: 2, .. }), "{error}");
+        assert_eq!(disk.list(dir).unwrap(), before);
+    }
 
     #[test]
     fn a_description_is_refused_for_any_flipped_bit_or_missing_end() {
@@ -90,7 +119,7 @@ mod tests {
         for bit in 0..good.len() * 8 {
             let mut bad = good.clone();
             bad[bit / 8] ^= 1 << (bit % 8);
-            assert_eq!(parse(&bad), None, "bit {bit}");
+            assert_eq!((parse(&bad), parse_version(&bad)), (None, None), "bit {bit}");
         }
         for len in 0..good.len() {
             assert_eq!(parse(&good[..len]), None, "{len} bytes");
