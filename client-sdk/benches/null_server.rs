@@ -1,8 +1,8 @@
-//! What the client itself costs: commands a second, and processor time for each, against a server that
-//! answers everything at once and does nothing else.
+//! Measures the client's throughput and CPU time per command against a no-op server.
 //!
-//! Client and server each have one thread. `cargo bench -p seatgrid-client-sdk --bench null_server`. With
-//! `-- --serve` it prints its address and serves for ever, for measuring a load generator.
+//! Client and server use one thread each. Run with
+//! `cargo bench -p seatgrid-client-sdk --bench null_server`. With `-- --serve`, it prints the
+//! server's address and keeps running, for benchmarking a load generator.
 #![allow(clippy::unwrap_used)]
 
 #[path = "../tests/fake/mod.rs"]
@@ -64,7 +64,7 @@ async fn report(name: &str, streams: usize, run: impl Future<Output = u64>) {
     );
 }
 
-/// One task, one lane, commands kept and changed in place.
+/// Drives one lane from one task, reusing the commands.
 async fn lane(client: &Client) -> u64 {
     let trip = TripId::new("bench-trip-1").unwrap();
     let shard = client.shard_of(&trip);
@@ -104,7 +104,7 @@ async fn lane(client: &Client) -> u64 {
     operations
 }
 
-/// As many tasks as commands, each with the ordinary call.
+/// Calls `Client::hold` from one task per in-flight command.
 async fn calls(client: &Client) -> u64 {
     let trip = TripId::new("bench-trip-1").unwrap();
     let until = Instant::now() + RUN;
@@ -129,7 +129,7 @@ async fn calls(client: &Client) -> u64 {
     operations
 }
 
-/// Processor time of this thread so far.
+/// CPU time used by this thread.
 fn thread_cpu() -> Duration {
     let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap();
     Duration::from_nanos(stat.split_whitespace().next().unwrap().parse().unwrap())

@@ -1,4 +1,4 @@
-//! Holds a seat and confirms it: once a cluster, because it is sold then.
+//! Holds a seat and confirms it. A second run is refused because the seat is already sold.
 //!
 //! `cargo run -p seatgrid-client-sdk --example hold_confirm -- http://127.0.0.1:7001`
 
@@ -8,35 +8,35 @@ use seatgrid_client_sdk::ids::{BuyerId, TripId};
 use seatgrid_client_sdk::layout::Layout;
 use seatgrid_client_sdk::{Client, Confirmed, Error, Hold, OpenTrip, Options};
 
-/// A coach of two rows.
+/// A coach with two rows.
 const COACH: &str = r#"{
     "name": "Small coach",
     "zones": [{"name": "Standard"}],
     "rows": {"from": 1, "to": 2, "pattern": "AB_CD"}
 }"#;
 
-/// Opens a trip, holds a seat of it and confirms the hold.
+/// Opens a trip, holds a seat and confirms the hold.
 pub async fn run(endpoint: &str) -> Result<Confirmed, Error> {
     let client = Client::connect([endpoint], Options::default()).await?;
 
-    // Opening a trip again with the same content is a repetition, not an error.
+    // Opening a trip is idempotent if the content is the same.
     let trip = TripId::new("example/hold-confirm")?;
     let coach = Layout::parse("coach.json", COACH).expect("the layout above is well formed");
     client.open_trip(OpenTrip::new(&trip, &coach).title("Köln → Paris")).await?;
 
-    // The request carries its id: sent again, it gets the first answer.
+    // The request contains its idempotency key, so retrying it is safe.
     let hold = Hold::seats(&trip, ["1A"]).buyer(BuyerId::new("ann")?).ttl(Duration::from_secs(60));
     let held = match client.hold(hold).await {
         Ok(held) => held,
         Err(Error::Refused(refusal)) => {
-            println!("{refusal}; free instead: {}", refusal.alternatives.join(", "));
+            println!("{refusal}; alternatives: {}", refusal.alternatives.join(", "));
             return Err(Error::Refused(refusal));
         }
         Err(error) => return Err(error),
     };
     println!("held {} until {}", held.seats.join(" "), held.expires_at);
 
-    // The fence makes sure that what is confirmed is what was held.
+    // This sends the hold's fencing token, so it fails if the seats changed in the meantime.
     let confirmed = client.confirm(&held).await?;
     println!("confirmed at {}", confirmed.position);
     Ok(confirmed)

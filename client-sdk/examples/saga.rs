@@ -1,4 +1,4 @@
-//! A checkout: hold, pay, confirm; or give the seat back.
+//! A checkout saga: hold, pay, then confirm, or release the seats if payment fails.
 //!
 //! `cargo run -p seatgrid-client-sdk --example saga -- http://127.0.0.1:7001`
 
@@ -11,25 +11,25 @@ use seatgrid_client_sdk::{
     BeginPayment, Client, Confirm, Error, HoldBest, HoldGuard, OpenTrip, Options,
 };
 
-/// A coach of two rows.
+/// A coach with two rows.
 const COACH: &str = r#"{
     "name": "Small coach",
     "zones": [{"name": "Standard"}],
     "rows": {"from": 1, "to": 2, "pattern": "AB_CD"}
 }"#;
 
-/// What came of a checkout.
+/// The outcome of a checkout.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Checkout {
     /// The seats are booked.
     Booked(Vec<String>),
     /// The payment failed, and the seats are free again.
     GivenBack,
-    /// The payment came too late, and the seats are gone: the money goes back.
+    /// The seats were lost before the payment completed, so it must be refunded.
     Refunded,
 }
 
-/// Two checkouts: one whose payment is accepted, and one whose payment is declined.
+/// Runs one checkout whose payment is accepted and one whose payment is declined.
 pub async fn run(endpoint: &str) -> Result<[Checkout; 2], Error> {
     let client = Client::connect([endpoint], Options::default()).await?;
     let trip = TripId::new("example/saga")?;
@@ -41,10 +41,9 @@ pub async fn run(endpoint: &str) -> Result<[Checkout; 2], Error> {
     Ok([accepted, declined])
 }
 
-/// Holds the best two seats, lets `pay` pay for them, and confirms.
+/// Holds two adjacent seats, calls `pay`, and confirms.
 ///
-/// Wherever this function ends early, by an error or because its task is dropped, the guard gives the
-/// seats back.
+/// If this function fails or is cancelled before payment completes, the guard releases the seats.
 async fn checkout(
     client: &Client,
     trip: &TripId,
@@ -53,7 +52,7 @@ async fn checkout(
     let best = HoldBest::new(trip, 2).adjacent().ttl(Duration::from_secs(60));
     let guard: HoldGuard = client.guard(client.hold_best(best).await?);
 
-    // From here to the end of the window the hold cannot expire, however slow the provider is.
+    // The hold cannot expire during the payment window.
     let window = BeginPayment::from(guard.held()).window(Duration::from_secs(120));
     client.begin_payment(window).await?;
     if !pay().await {
@@ -61,14 +60,14 @@ async fn checkout(
         return Ok(Checkout::GivenBack);
     }
 
-    // The money is taken: from here on the hold is not given back, but confirmed until that is certain.
+    // The buyer has paid. Disarm the guard and retry the confirm until the outcome is known.
     let held = guard.into_held();
     let confirm = Confirm::from(&held).late(LatePolicy::Reacquire);
     loop {
         match client.confirm(confirm.clone()).await {
             Ok(_) => return Ok(Checkout::Booked(held.seats)),
             Err(error) if error.is_retryable() => {}
-            // Nobody else pays for this hold: an earlier turn has booked it.
+            // Only this checkout pays for the hold, so an earlier attempt must have confirmed it.
             Err(Error::Refused(no)) if no.code == Code::HoldConfirmed => {
                 return Ok(Checkout::Booked(held.seats));
             }

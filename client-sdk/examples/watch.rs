@@ -7,21 +7,21 @@ use seatgrid_client_sdk::layout::Layout;
 use seatgrid_client_sdk::pb::SeatState;
 use seatgrid_client_sdk::{Client, Error, Hold, OpenTrip, Options, SeatMapView};
 
-/// A coach of two rows.
+/// A coach with two rows.
 const COACH: &str = r#"{
     "name": "Small coach",
     "zones": [{"name": "Standard"}],
     "rows": {"from": 1, "to": 2, "pattern": "AB_CD"}
 }"#;
 
-/// Shows the seat map of a trip, and every change of it, until it has seen a hold come and go.
+/// Prints a trip's seat map after each change, until a hold has been made and released.
 pub async fn run(endpoint: &str) -> Result<SeatMapView, Error> {
     let client = Client::connect([endpoint], Options::default()).await?;
     let trip = TripId::new("example/watch")?;
     let coach = Layout::parse("coach.json", COACH).expect("the layout above is well formed");
     client.open_trip(OpenTrip::new(&trip, &coach)).await?;
 
-    // Connections may break: the watch goes on where it was, and never leaves a change out.
+    // The watch reconnects automatically and resumes without gaps.
     let mut watch = client.watch(&trip, 0);
     let mut view = SeatMapView::default();
     show(&mut view, watch.next().await?);
@@ -39,7 +39,7 @@ pub async fn run(endpoint: &str) -> Result<SeatMapView, Error> {
 }
 
 fn show(view: &mut SeatMapView, event: seatgrid_client_sdk::Event) {
-    view.apply(&event).expect("a watch leaves no change out");
+    view.apply(&event).expect("a watch has no gaps");
     let (version, free) = (view.version(), view.count(SeatState::Free));
     let taken: Vec<&str> = view
         .seats()

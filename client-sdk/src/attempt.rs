@@ -1,4 +1,4 @@
-//! What one attempt at a call came to, and what follows from it.
+//! Classifies failed attempts as final or retryable.
 
 use std::time::Duration;
 
@@ -9,17 +9,17 @@ use proto::pb::{Code, LeaderHint, Problem};
 use crate::error::Error;
 use crate::pipeline::{HELD_BACK_RETRY, Lost};
 
-/// Why an attempt brought no result.
+/// The reason an attempt failed.
 #[derive(Clone, Debug)]
 pub enum Failure {
-    /// A node answered with a problem.
+    /// A node returned an error.
     Problem(Box<Problem>),
-    /// No answer came.
+    /// No reply arrived.
     Lost(Lost),
 }
 
 impl Failure {
-    /// Whether the request may have been carried out all the same.
+    /// Whether the request may have executed despite the failure.
     pub(crate) fn leaves_doubt(&self) -> bool {
         match self {
             Self::Problem(problem) => {
@@ -40,8 +40,8 @@ impl From<tonic::Status> for Failure {
     fn from(status: tonic::Status) -> Self {
         use tonic::Code::{Cancelled, Unavailable, Unknown};
         let own = status.metadata().get_bin(proto::problem::PROBLEM_KEY).is_some();
-        // A status with a cause was made here, of a connection that broke, and no node has sent it. Its code can be any:
-        // tonic calls some of them INTERNAL, even where the other side had no error.
+        // A status with a source was created locally from a transport error. Its code is
+        // unreliable: tonic reports some disconnects as INTERNAL even if the peer closed cleanly.
         let made_here = std::error::Error::source(&status).is_some();
         if !own && (made_here || matches!(status.code(), Unavailable | Unknown | Cancelled)) {
             return Self::Lost(Lost::Broken);
@@ -50,54 +50,53 @@ impl From<tonic::Status> for Failure {
     }
 }
 
-/// The problem of a command that is larger than a node accepts.
+/// The error for a command that exceeds the request size limit.
 pub(crate) fn too_large(bytes: usize) -> Problem {
-    let message =
-        format!("the command has {bytes} bytes; a node accepts messages of {MAX_REQUEST_BYTES}");
+    let message = format!("the command is {bytes} bytes; the limit is {MAX_REQUEST_BYTES}");
     Problem::new(Code::TooLarge, message)
 }
 
-/// The problem of a hold that was not sent: its node refuses such commands for overload.
+/// The error for a hold rejected by client-side throttling.
 pub(crate) fn held_back() -> Problem {
     let retry_after_ms = u64::try_from(HELD_BACK_RETRY.as_millis()).unwrap_or(u64::MAX);
-    let message = "the node refuses holds for overload, and this one was not sent";
+    let message = "hold not sent: throttled by the client because the node is overloaded";
     Problem { retry_after_ms, ..Problem::new(Code::Overloaded, message) }
 }
 
-/// What follows from a failed attempt.
+/// The action to take after a failed attempt.
 #[derive(Debug)]
 pub(crate) enum Verdict {
-    /// The answer is final.
+    /// Return this error to the caller.
     Final(Error),
-    /// The same request may be sent again, with the same id.
+    /// Retry with the same id.
     Again {
-        /// Not before this time has passed.
+        /// Minimum delay before retrying.
         after: Duration,
-        /// Who leads instead, if the node said so.
+        /// The leader hint from the reply, if any.
         leader: Option<LeaderHint>,
     },
 }
 
-/// The attempts of one call so far.
+/// Tracks the attempts of one call.
 #[derive(Debug, Default)]
 pub(crate) struct Attempts {
-    /// An attempt may have been carried out without an answer.
+    /// Whether any attempt has an unknown outcome.
     maybe_done: bool,
     last: Option<Failure>,
 }
 
 impl Attempts {
-    /// None yet; `maybe_done`: but an earlier call with the same request may have been carried out.
+    /// Set `maybe_done` if an earlier call with the same request may have executed.
     pub(crate) fn new(maybe_done: bool) -> Self {
         Self { maybe_done, last: None }
     }
 
-    /// Whether one of them may have been carried out without an answer.
+    /// Whether any attempt has an unknown outcome.
     pub(crate) fn maybe_done(&self) -> bool {
         self.maybe_done
     }
 
-    /// Judges a failed attempt by the one table of codes.
+    /// Records a failure and applies the retry policy of its error code.
     pub(crate) fn judge(&mut self, failure: Failure) -> Verdict {
         self.maybe_done |= failure.leaves_doubt();
         let verdict = match &failure {
@@ -114,15 +113,15 @@ impl Attempts {
         verdict
     }
 
-    /// The error of a call that is not tried again, `why` it is not.
+    /// Builds the call's final error. `why` explains why retrying stopped.
     pub(crate) fn give_up(self, why: &str) -> Error {
         let (last, maybe_done) = (self.last, self.maybe_done);
         let message = match &last {
             None => why.to_owned(),
             Some(Failure::Problem(problem)) => format!("{}; {why}", problem.sentence()),
             Some(Failure::Lost(Lost::NotSent)) => format!("no connection; {why}"),
-            Some(Failure::Lost(Lost::Broken)) => format!("the connection broke; {why}"),
-            Some(Failure::Lost(Lost::TimedOut)) => format!("no answer came; {why}"),
+            Some(Failure::Lost(Lost::Broken)) => format!("connection lost; {why}"),
+            Some(Failure::Lost(Lost::TimedOut)) => format!("request timed out; {why}"),
         };
         match last {
             _ if maybe_done => Error::Unknown { message },

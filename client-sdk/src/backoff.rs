@@ -1,9 +1,9 @@
-//! How long to wait before an attempt is made again.
+//! Retry delays.
 
 use std::time::Duration;
 
-/// Exponential backoff with full jitter: every delay is drawn evenly from zero to a ceiling that doubles
-/// with each attempt, so that callers who failed together do not come back together.
+/// Exponential backoff with full jitter. Each delay is uniform between zero and a ceiling that
+/// doubles per attempt, so callers that failed together do not retry together.
 #[derive(Clone, Debug)]
 pub(crate) struct Backoff {
     base: Duration,
@@ -17,7 +17,7 @@ impl Backoff {
         Self { base, cap, attempt: 0 }
     }
 
-    /// The next delay; `random` is any number, evenly drawn.
+    /// Returns the next delay. `random` must be uniformly distributed.
     pub(crate) fn next(&mut self, random: u64) -> Duration {
         let doubled = self.base.saturating_mul(1_u32 << self.attempt.min(20));
         self.attempt = self.attempt.saturating_add(1);
@@ -25,7 +25,7 @@ impl Backoff {
         Duration::from_micros(random % (ceiling_us + 1))
     }
 
-    /// Begins again at `base`, after something worked.
+    /// Resets the ceiling to `base` after a success.
     pub(crate) fn reset(&mut self) {
         self.attempt = 0;
     }

@@ -1,8 +1,8 @@
-//! A circuit breaker per node: a node that does not answer is left alone for a while.
+//! A per-node circuit breaker.
 
 use std::time::{Duration, Instant};
 
-/// Opens after some failures in a row, and lets one probe through after a rest.
+/// Opens after consecutive failures and allows one probe after a cooldown.
 #[derive(Debug)]
 pub(crate) struct Breaker {
     threshold: u32,
@@ -12,21 +12,21 @@ pub(crate) struct Breaker {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// Requests pass; so many have failed in a row.
+    /// Requests are allowed. `failures` counts consecutive failures.
     Closed { failures: u32 },
-    /// Nothing passes before this moment.
+    /// Requests are rejected before `until`.
     Open { until: Instant },
-    /// One probe is under way; another may follow at this moment if nothing is heard of it.
+    /// Half-open: one probe is in flight. Another is allowed at `until` if it has not finished.
     Probing { until: Instant },
 }
 
 impl Breaker {
-    /// Opens after `threshold` failures in a row, for `rest`.
+    /// Opens for `cooldown` after `threshold` consecutive failures.
     pub(crate) fn new(threshold: u32, rest: Duration) -> Self {
         Self { threshold: threshold.max(1), rest, state: State::Closed { failures: 0 } }
     }
 
-    /// Whether a request may pass at `now`. After a rest, the first to ask becomes the probe.
+    /// Whether a request is allowed. The first one after the cooldown becomes the probe.
     pub(crate) fn allow(&mut self, now: Instant) -> bool {
         match self.state {
             State::Closed { .. } => true,
@@ -38,12 +38,12 @@ impl Breaker {
         }
     }
 
-    /// The node answered, be it with a refusal.
+    /// Records a reply. A refusal also counts as success.
     pub(crate) fn success(&mut self) {
         self.state = State::Closed { failures: 0 };
     }
 
-    /// The node could not be reached, or did not answer.
+    /// Records a connection failure or timeout.
     pub(crate) fn failure(&mut self, now: Instant) {
         self.state = match self.state {
             State::Closed { failures } if failures + 1 < self.threshold => {
@@ -53,7 +53,6 @@ impl Breaker {
         };
     }
 
-    /// Whether requests pass freely and none has failed lately.
     #[cfg(test)]
     pub(crate) fn is_closed(&self) -> bool {
         matches!(self.state, State::Closed { .. })

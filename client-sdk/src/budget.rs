@@ -1,24 +1,24 @@
-//! A bound on retries: what a client sends again may only be a share of what it sends at all.
+//! Limits retries to a fraction of all calls.
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
-/// Thousandths of a token, so that a share of a token can be put in.
+/// Tokens are stored in thousandths to allow fractional deposits.
 const MILLI: i64 = 1_000;
 
-/// A token bucket: every call puts a share of a token in, every retry takes a whole one out. In an
-/// outage retries stop at the bucket's end instead of multiplying the load.
+/// A token bucket that keeps retries from multiplying the load during an outage. Each call deposits
+/// a fraction of a token and each retry withdraws a whole one.
 #[derive(Debug)]
 pub(crate) struct RetryBudget {
     tokens_milli: AtomicI64,
     per_call_milli: i64,
     per_second_milli: i64,
     max_milli: i64,
-    /// When tokens of the steady trickle were last put in.
+    /// Time of the last time-based refill.
     filled_at_ms: AtomicU64,
 }
 
 impl RetryBudget {
-    /// `ratio` tokens for each call and `per_second` in any case, at most `burst` together.
+    /// Gains `ratio` tokens per call plus `per_second` tokens per second, up to `burst`.
     pub(crate) fn new(ratio: f64, per_second: u32, burst: u32) -> Self {
         let max_milli = i64::from(burst) * MILLI;
         Self {
@@ -30,14 +30,14 @@ impl RetryBudget {
         }
     }
 
-    /// A call is made.
+    /// Records a call.
     pub(crate) fn deposit(&self) {
         if self.tokens_milli.load(Ordering::Relaxed) < self.max_milli {
             self.tokens_milli.fetch_add(self.per_call_milli, Ordering::Relaxed);
         }
     }
 
-    /// A retry is wanted at `now_ms` (of any clock that does not run backwards): whether it may be made.
+    /// Takes a token for a retry, if one is available. `now_ms` must be monotonic.
     pub(crate) fn withdraw(&self, now_ms: u64) -> bool {
         self.trickle(now_ms);
         let taken = self.tokens_milli.fetch_sub(MILLI, Ordering::Relaxed);

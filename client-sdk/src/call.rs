@@ -1,4 +1,4 @@
-//! What an attempt is: a command over a pipeline, or a call of its own.
+//! Runs pipelined commands and unary RPCs through the retry loop.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -17,11 +17,11 @@ use crate::pipeline::{Lost, NotTaken};
 use crate::retry;
 use crate::unanswered::Question;
 
-/// What all clones of a client share.
+/// State shared by all clones of a client.
 pub(crate) type Shared = retry::Shared<Node>;
 
 impl Shared {
-    /// Sends a command to the leader of `shard` until it is answered or the deadline has passed.
+    /// Sends a command to the leader of `shard`, retrying until the deadline.
     pub(crate) async fn execute(&self, shard: ShardId, command: &Command) -> Result<Reply, Error> {
         let deadline = Instant::now() + self.options.deadline;
         let patience = self.options.attempt_timeout;
@@ -36,8 +36,8 @@ impl Shared {
         answer
     }
 
-    /// Makes a call that is not pipelined at the leader of `shard`. The call is told how long an attempt
-    /// may take, and sends that along.
+    /// Makes a unary call to the leader of `shard`. `call` receives the attempt's timeout and
+    /// should forward it to the node.
     pub(crate) async fn unary<T, F, R>(&self, shard: ShardId, call: F) -> Result<T, Error>
     where
         F: FnMut(Arc<Node>, Duration) -> R,
@@ -46,7 +46,7 @@ impl Shared {
         self.unary_within(self.options.attempt_timeout, shard, call).await
     }
 
-    /// The same with attempts that may take longer than usual.
+    /// Like [`Self::unary`], with a custom attempt timeout.
     pub(crate) async fn unary_within<T, F, R>(
         &self,
         patience: Duration,
@@ -96,14 +96,14 @@ async fn send(
     Err(failure)
 }
 
-/// A request that tells its node how long it may take.
+/// Wraps a message in a request with a `grpc-timeout` header.
 pub(crate) fn timed<T>(message: T, patience: Duration) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     request.set_timeout(patience);
     request
 }
 
-/// One attempt of any other call, within its time; the node's health learns from it.
+/// Runs one unary attempt with a deadline and updates the node's health.
 async fn bounded<T>(
     call: impl Future<Output = Result<T, tonic::Status>>,
     node: Arc<Node>,

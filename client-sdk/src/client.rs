@@ -1,4 +1,4 @@
-//! The client itself.
+//! [`Client`] and its methods, grouped by subject.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -11,17 +11,17 @@ use crate::lane::Lane;
 use crate::options::Options;
 use crate::refresh;
 
-/// A client of one cluster. Clones share connections and are cheap: make one, and give everybody a clone.
+/// A client for one cluster. Create it once and clone it: clones are cheap and share connections.
 #[derive(Clone, Debug)]
 pub struct Client {
     pub(crate) shared: Arc<Shared>,
 }
 
 impl Client {
-    /// Connects to a cluster through any of its nodes, and learns the others from it.
+    /// Connects through any of `endpoints` and discovers the remaining nodes.
     ///
     /// # Errors
-    /// When an endpoint is not an address, or no node answers within the deadline of `options`.
+    /// Fails if an endpoint is invalid or no node responds within the deadline in `options`.
     pub async fn connect<E: AsRef<str>>(
         endpoints: impl IntoIterator<Item = E>,
         options: Options,
@@ -48,7 +48,7 @@ impl Client {
         self.shared.topology.shard_of(trip)
     }
 
-    /// How many shards the cluster has.
+    /// The number of shards in the cluster.
     #[must_use]
     pub fn shard_count(&self) -> u32 {
         self.shared.topology.shard_count()
@@ -60,19 +60,19 @@ impl Client {
         self.shared.topology.cluster_id()
     }
 
-    /// Addresses of the nodes that are known.
+    /// The addresses of all known nodes.
     #[must_use]
     pub fn endpoints(&self) -> Vec<String> {
         self.shared.topology.nodes().iter().map(|node| node.endpoint.clone()).collect()
     }
 
-    /// The settings.
+    /// The client's options.
     #[must_use]
     pub fn options(&self) -> &Options {
         &self.shared.options
     }
 
-    /// A lane for a program that keeps very many commands in flight from one task.
+    /// Creates a [`Lane`], which keeps many commands in flight from one task.
     #[must_use]
     pub fn lane(&self) -> Lane {
         Lane::new(self.shared.clone())

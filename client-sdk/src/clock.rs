@@ -1,25 +1,24 @@
-//! The time, where a few milliseconds more or less do not matter: as the system noted it at its last tick. Reading the
-//! exact time for every command was a fifth of what a command cost its caller.
+//! A coarse clock, updated once per kernel tick. Reading the precise clock accounts for about a
+//! fifth of the caller's CPU time per command.
 
 use std::time::{Duration, Instant};
 
-/// Until when an answer is wanted.
+/// The deadline of one attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Deadline {
     pub(crate) at: Instant,
-    /// What the node is told of it, in milliseconds from now. Never 0, which means for ever.
+    /// The timeout sent to the node. Never 0, which would disable it.
     pub(crate) timeout_ms: u32,
 }
 
 impl Deadline {
-    /// A moment, seen from `now`.
     pub(crate) fn new(at: Instant, now: Instant) -> Self {
         let left = at.saturating_duration_since(now).as_millis();
         Self { at, timeout_ms: u32::try_from(left).unwrap_or(u32::MAX).max(1) }
     }
 }
 
-/// Deadlines for commands that all wait equally long. Those within one tick of the system share one.
+/// Computes deadlines for a fixed timeout, reading the precise clock once per tick.
 #[derive(Debug)]
 pub(crate) struct Patience {
     length: Duration,
@@ -32,10 +31,10 @@ impl Patience {
         Self { length, last: None }
     }
 
-    /// The deadline of a command that is asked now: at most a tick early, some 10 ms.
+    /// The deadline for a command submitted now. May be early by one tick, about 10 ms.
     #[inline]
     pub(crate) fn deadline(&mut self) -> Deadline {
-        // Only whether it has changed counts, so it does no harm when somebody sets this clock.
+        // Ticks are only compared for equality, so wall-clock adjustments are harmless.
         self.deadline_in(about_unix(), Instant::now)
     }
 
@@ -51,7 +50,7 @@ impl Patience {
     }
 }
 
-/// About so long after 1970.
+/// Approximate time since the Unix epoch.
 pub(crate) fn about_unix() -> Duration {
     #[cfg(target_os = "linux")]
     {
@@ -71,7 +70,7 @@ mod tests {
 
     use super::*;
 
-    /// A tick takes 10 ms at most; a machine that is busy elsewhere may need longer for a test's two lines.
+    /// A tick is at most 10 ms. The rest allows for scheduling delays on a busy machine.
     const ABOUT: Duration = Duration::from_millis(500);
 
     #[test]

@@ -1,4 +1,4 @@
-//! What operators ask of nodes.
+//! Cluster administration calls.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -16,16 +16,15 @@ use crate::error::Error;
 use crate::node::{Node, with_scheme};
 use crate::refresh;
 
-/// How long a node may take to write the snapshots of all its replicas.
+/// The timeout of [`Client::snapshot_now`].
 pub const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(300);
 
-/// What a call to a node answers.
 type Answer<T> = Result<tonic::Response<T>, tonic::Status>;
 
 impl Client {
-    /// The cluster as the first node that answers knows it.
+    /// Returns the topology reported by the first node that responds.
     pub async fn topology(&self) -> Result<pb::GetTopologyResponse, Error> {
-        let mut last = Error::Unavailable { message: "no node is known".into() };
+        let mut last = Error::Unavailable { message: "no known nodes".into() };
         for node in self.shared.topology.nodes() {
             match refresh::ask(&node).await {
                 Ok(view) => {
@@ -38,14 +37,14 @@ impl Client {
         Err(last)
     }
 
-    /// State of the node at `endpoint` and its replicas.
+    /// Returns the status of the node at `endpoint` and its replicas.
     pub async fn status(&self, endpoint: &str) -> Result<pb::GetStatusResponse, Error> {
         let node = self.node(endpoint)?;
         let mut cluster = cluster(&node);
         self.at(&node, cluster.get_status(pb::GetStatusRequest {})).await
     }
 
-    /// Asks the leader of a shard to hand over, to `to` or to any other voter.
+    /// Transfers leadership of a shard to `to`, or to any other voter if `None`.
     pub async fn transfer_leader(&self, shard: ShardId, to: Option<NodeId>) -> Result<(), Error> {
         let to_node = to.map_or(0, NodeId::get);
         let request = pb::TransferLeaderRequest { shard: shard.get(), to_node };
@@ -57,8 +56,8 @@ impl Client {
         self.shared.unary_within(patience, shard, call).await.map(drop)
     }
 
-    /// Makes the node at `endpoint` write a snapshot of its replicas now. It takes as long as it takes to
-    /// write what has changed, up to [`SNAPSHOT_PATIENCE`].
+    /// Snapshots every replica on the node at `endpoint`. Waits up to [`SNAPSHOT_PATIENCE`] for the
+    /// changed state to be written.
     pub async fn snapshot_now(&self, endpoint: &str) -> Result<pb::SnapshotNowResponse, Error> {
         let node = self.node(endpoint)?;
         let mut cluster = cluster(&node);
@@ -66,7 +65,7 @@ impl Client {
         self.at_within(SNAPSHOT_PATIENCE, &node, call).await
     }
 
-    /// Puts an audit mark into the log of a shard; returns its log index.
+    /// Appends an audit entry to a shard's log and returns its index.
     pub async fn start_audit(&self, shard: ShardId) -> Result<u64, Error> {
         let request = pb::StartAuditRequest { shard: shard.get() };
         let call = move |node: Arc<Node>, left| async move {
@@ -75,7 +74,7 @@ impl Client {
         Ok(self.shared.unary(shard, call).await?.index)
     }
 
-    /// What the replica of the node at `endpoint` found at a mark.
+    /// Returns the result of the audit at `index` from the node at `endpoint`.
     pub async fn get_audit(
         &self,
         endpoint: &str,
@@ -88,7 +87,7 @@ impl Client {
         self.at(&node, cluster.get_audit(request)).await
     }
 
-    /// The node at an address: one that is known, or a new connection.
+    /// Returns the known node at `endpoint`, or creates a new connection.
     pub(crate) fn node(&self, endpoint: &str) -> Result<Arc<Node>, Error> {
         let wanted = with_scheme(endpoint);
         let known = self.shared.topology.nodes();
@@ -98,7 +97,7 @@ impl Client {
         }
     }
 
-    /// One call to one node, not repeated, within the deadline.
+    /// Makes one call to a specific node, with the default deadline and no retries.
     pub(crate) async fn at<T>(
         &self,
         node: &Node,
@@ -107,7 +106,7 @@ impl Client {
         self.at_within(self.shared.options.deadline, node, call).await
     }
 
-    /// The same within a time of its own.
+    /// Like [`Self::call_node`], with a custom timeout.
     pub(crate) async fn at_within<T>(
         &self,
         patience: Duration,
@@ -122,7 +121,7 @@ impl Client {
         let mut attempts = Attempts::default();
         match attempts.judge(failure) {
             Verdict::Final(error) => Err(error),
-            Verdict::Again { .. } => Err(attempts.give_up(&format!("asked {}", node.endpoint))),
+            Verdict::Again { .. } => Err(attempts.give_up(&format!("endpoint {}", node.endpoint))),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The commands: one method each.
+//! One client method per command.
 
 use proto::ids::{Fence, HoldId, Timestamp, TripId};
 use proto::pb;
@@ -16,7 +16,7 @@ use crate::request::{
     Request, SetSale, Swap, Unblock,
 };
 
-/// Sends a request and takes its kind of answer.
+/// Sends a request and unwraps the expected reply variant.
 macro_rules! answer {
     ($client:ident, $request:expr, $kind:ident) => {{
         let request = $request;
@@ -36,18 +36,18 @@ impl Client {
         self.shared.execute(self.shard_of(trip), command).await
     }
 
-    /// Holds named seats, all or none.
+    /// Holds specific seats atomically.
     pub async fn hold(&self, request: Hold) -> Result<Held, Error> {
         let (trip, hold, seats) = (request.trip.clone(), request.id, request.seats.clone());
         self.held(trip, hold, seats, request).await
     }
 
-    /// Holds the best seats that the cluster finds.
+    /// Holds seats chosen by the server.
     pub async fn hold_best(&self, request: HoldBest) -> Result<Held, Error> {
         self.held(request.trip.clone(), request.id, Vec::new(), request).await
     }
 
-    /// Holds places of a general-admission zone.
+    /// Holds places in a general-admission zone.
     pub async fn hold_quantity(&self, request: HoldQuantity) -> Result<Held, Error> {
         self.held(request.trip.clone(), request.id, Vec::new(), request).await
     }
@@ -69,16 +69,17 @@ impl Client {
         Ok(answer!(self, request, Held))
     }
 
-    /// Gives a hold more time.
+    /// Extends a hold's TTL.
     pub async fn extend(&self, request: Extend) -> Result<Extended, Error> {
         let reply = answer!(self, request, Extended);
         let expires_at = Timestamp::from_unix_ms(reply.expires_at_ms);
         Ok(Extended { expires_at, position: reply.position.into() })
     }
 
-    /// Pins a hold while its buyer pays: it cannot expire before the window ends.
+    /// Keeps a hold from expiring until the payment window ends.
     ///
-    /// Given a [`Held`], each call is a payment of its own. To try one again build a [`BeginPayment`] and keep it.
+    /// Each call with a [`Held`] starts a new payment. To retry a payment, build a [`BeginPayment`]
+    /// and reuse it.
     pub async fn begin_payment(
         &self,
         request: impl Into<BeginPayment>,
@@ -98,25 +99,25 @@ impl Client {
         })
     }
 
-    /// Gives a hold back.
+    /// Releases a hold and frees its seats.
     pub async fn release(&self, request: impl Into<Release>) -> Result<Done, Error> {
         let reply = answer!(self, request.into(), Released);
         Ok(Done { position: reply.position.into() })
     }
 
-    /// Gives seats of a booking back.
+    /// Cancels all or part of a booking.
     pub async fn cancel(&self, request: Cancel) -> Result<Reduced, Error> {
         let reply = answer!(self, request, Cancelled);
         Ok(Reduced { left: reply.left, position: reply.position.into() })
     }
 
-    /// Exchanges seats of a hold or booking, all or none.
+    /// Atomically exchanges seats of a hold or booking.
     pub async fn swap(&self, request: Swap) -> Result<Swapped, Error> {
         let reply = answer!(self, request, Swapped);
         Ok(Swapped { fence: Fence::new(reply.fence), position: reply.position.into() })
     }
 
-    /// Takes free seats out of sale.
+    /// Withdraws free seats from sale.
     pub async fn block(&self, request: Block) -> Result<Blocked, Error> {
         let block = request.id;
         let reply = answer!(self, request, Blocked);
@@ -129,18 +130,19 @@ impl Client {
         Ok(Reduced { left: reply.left, position: reply.position.into() })
     }
 
-    /// Freezes, thaws or closes the sale of a trip.
+    /// Pauses, resumes or closes the sale of a trip.
     pub async fn set_sale(&self, request: SetSale) -> Result<Done, Error> {
         let reply = answer!(self, request, SaleSet);
         Ok(Done { position: reply.position.into() })
     }
 
-    /// Carries out several commands on one trip, all or none.
+    /// Executes several commands on one trip atomically.
     pub async fn batch(&self, request: Batch) -> Result<Batched, Error> {
         let reply = answer!(self, request, Batch);
-        let replies = reply.replies.into_iter().map(|reply| {
-            reply.reply.ok_or_else(|| Error::protocol("a reply of a batch has no content"))
-        });
+        let replies = reply
+            .replies
+            .into_iter()
+            .map(|reply| reply.reply.ok_or_else(|| Error::protocol("empty reply in a batch")));
         Ok(Batched { replies: replies.collect::<Result<_, _>>()?, position: reply.position.into() })
     }
 }

@@ -1,4 +1,4 @@
-//! Why a call did not do what was asked, sorted by who must act.
+//! The SDK's error types.
 
 use std::time::Duration;
 
@@ -8,99 +8,98 @@ use proto::pb::{BlockingSeat, Code, Problem};
 
 use crate::position::Position;
 
-/// Why a call did not do what was asked.
+/// The reason a call failed.
 ///
-/// [`Error::Refused`] is an answer of the seat map: the buyer chooses something else. [`Error::Invalid`] is
-/// a request that can never succeed. After [`Error::Unknown`] nobody can say whether it happened: send the
-/// same request, with the same id, again. Nor can one after [`Error::Internal`] and [`Error::Protocol`], which are
-/// defects. After every other error it did not happen.
+/// After [`Error::Unknown`] the request may have executed: resend it with the same id to find out.
+/// It may also have executed after [`Error::Internal`] or [`Error::Protocol`], which indicate bugs.
+/// After any other error it did not execute.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The seat map said no.
+    /// The trip's state or sale rules do not allow the request, for example if a seat is taken.
     #[error("{0}")]
     Refused(Box<Refusal>),
-    /// The request is wrong, or not allowed, and must change before it is sent again.
+    /// The request is invalid or not permitted. Retrying it unchanged will not help.
     #[error("{0}")]
     Invalid(Box<Invalid>),
-    /// The cluster has too much to do, and had until the deadline.
+    /// The cluster is overloaded and no retry succeeded within the deadline.
     #[error("the cluster is overloaded: {message}")]
     Overloaded {
-        /// Wait so long before trying again.
+        /// Delay before retrying.
         retry_after: Duration,
-        /// The last answer.
+        /// Description of the last failure.
         message: String,
     },
-    /// No node could carry the request out. It did not happen.
+    /// No node could serve the request. It did not execute.
     #[error("the cluster is unavailable: {message}")]
     Unavailable {
-        /// What stood in the way last.
+        /// Description of the last failure.
         message: String,
     },
-    /// The deadline passed before the request could be sent. It did not happen.
-    #[error("the deadline passed: {message}")]
+    /// The deadline passed before the request could be sent. It did not execute.
+    #[error("deadline exceeded: {message}")]
     DeadlineExceeded {
-        /// What the call waited for.
+        /// Description of the timeout.
         message: String,
     },
-    /// The answer was lost: the request may or may not have been carried out. The same request with the
-    /// same id is safe, and tells.
+    /// The reply was lost, so the request may have executed. Resend it with the same id to get the
+    /// result.
     #[error("the outcome is unknown: {message}")]
     Unknown {
-        /// What happened to the answer.
+        /// Description of the last failure.
         message: String,
     },
-    /// A defect of the cluster. This attempt was not carried out; one before it, whose answer was lost, may have been.
+    /// A server bug. This attempt did not execute, but an earlier one with a lost reply may have.
     #[error("internal error: {message}")]
     Internal {
-        /// The code of the answer.
+        /// The server's error code.
         code: Code,
-        /// The sentence of the answer.
+        /// The server's error message.
         message: String,
     },
-    /// A node answered what this client cannot read.
-    #[error("the answer cannot be read: {message}")]
+    /// A node sent a malformed or unexpected response.
+    #[error("invalid response: {message}")]
     Protocol {
-        /// What was wrong with it.
+        /// Description of the violation.
         message: String,
     },
 }
 
-/// What the seat map said no to, and what the caller needs to go on.
+/// The details of [`Error::Refused`].
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Refusal {
-    /// Why, as a code.
+    /// The error code.
     pub code: Code,
-    /// Why, in a sentence for people.
+    /// Human-readable description.
     pub message: String,
-    /// The request field at fault, where there is one.
+    /// The invalid request field, if any.
     pub field: Option<String>,
-    /// Seats that stand in the way, at most 16.
+    /// Conflicting seats, at most 16.
     pub blocking: Vec<BlockingSeat>,
-    /// When the earliest of what blocks will be free again if nobody pays.
+    /// When the first conflicting hold expires.
     pub retry_at: Option<Timestamp>,
-    /// Names of free seats that would do.
+    /// Names of free seats to try instead.
     pub alternatives: Vec<String>,
-    /// The fence that stands in the way of a fenced or lost hold.
+    /// The conflicting fencing token, for `HOLD_FENCED` and `HOLD_LOST`.
     pub fence: Option<Fence>,
-    /// What was asked for, with limits and stock.
+    /// The amount requested, for limit and stock errors.
     pub requested: u64,
-    /// What is allowed or left, with limits and stock.
+    /// The amount allowed or remaining, for limit and stock errors.
     pub available: u64,
-    /// Where the answer was decided.
+    /// Log position at which the result was decided.
     pub position: Option<Position>,
 }
 
-/// A request that can never succeed as it is.
+/// The details of [`Error::Invalid`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Invalid {
-    /// Why, as a code.
+    /// The error code.
     pub code: Code,
-    /// The request field at fault; empty when there is not one.
+    /// The invalid request field, or empty if no single field is at fault.
     pub field: String,
-    /// Why, in a sentence for people.
+    /// Human-readable description.
     pub message: String,
 }
 
@@ -117,23 +116,22 @@ impl std::fmt::Display for Invalid {
 }
 
 impl Error {
-    /// A request field that is wrong, found before anything was sent.
+    /// A client-side validation error.
     pub(crate) fn invalid(field: &str, message: impl Into<String>) -> Self {
         let (field, message) = (field.to_owned(), message.into());
         Self::Invalid(Box::new(Invalid { code: Code::InvalidArgument, field, message }))
     }
 
-    /// An answer that cannot be read.
     pub(crate) fn protocol(message: impl Into<String>) -> Self {
         Self::Protocol { message: message.into() }
     }
 
-    /// Whether the request may have been carried out all the same.
+    /// Whether the request may have executed despite the failure.
     pub(crate) fn leaves_doubt(&self) -> bool {
         matches!(self, Self::Unknown { .. } | Self::Internal { .. } | Self::Protocol { .. })
     }
 
-    /// The code of the answer, as the one table knows it.
+    /// The corresponding error code. See [`crate::code`].
     #[must_use]
     pub fn code(&self) -> Code {
         match self {
@@ -148,13 +146,13 @@ impl Error {
         }
     }
 
-    /// Whether sending the same request with the same id again can help.
+    /// Whether a retry with the same id may succeed.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         meaning(self.code()).retry == Retry::SameId
     }
 
-    /// The refusal, if the seat map said no.
+    /// The details, if this is [`Error::Refused`].
     #[must_use]
     pub fn refusal(&self) -> Option<&Refusal> {
         match self {
@@ -170,7 +168,7 @@ impl From<proto::ids::InvalidId> for Error {
     }
 }
 
-/// Sorted by the one table of codes: who must act, and what the code means to gRPC.
+/// Selects the variant from the code's row in [`crate::code::TABLE`].
 impl From<Problem> for Error {
     fn from(problem: Problem) -> Self {
         let code = problem.code();
@@ -194,12 +192,12 @@ impl From<Problem> for Error {
     }
 }
 
-/// The request is wrong, or he who sends it.
+/// Whether the request is invalid or unauthorized.
 fn is_callers_fault(grpc: tonic::Code) -> bool {
     matches!(grpc, tonic::Code::InvalidArgument | tonic::Code::PermissionDenied)
 }
 
-/// The sentence of a problem, with the seats that stand in the way where the node named them only as data.
+/// The problem's message. If the node sent none, builds one that lists the conflicting seats.
 fn sentence(problem: &Problem) -> String {
     let sentence = problem.sentence();
     if !problem.message.is_empty() || problem.blocking.is_empty() {

@@ -1,4 +1,4 @@
-//! Faults that are ordered on a staging cluster, to see what a booking service makes of them.
+//! Fault injection, for testing a booking service against a staging cluster.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,10 +14,10 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::node::Node;
 
-/// Orders faults with the token that the nodes' configuration names.
+/// A client for the fault injection API.
 ///
-/// An order holds for one node, until its time is over or the node ends. A cluster whose configuration has no
-/// `[faults]` refuses all of it.
+/// A fault affects one node until it expires or the node stops. Nodes without a `[faults]`
+/// configuration section reject every call.
 #[derive(Clone, Debug)]
 pub struct Faults {
     client: Client,
@@ -25,19 +25,20 @@ pub struct Faults {
 }
 
 impl Faults {
-    /// With this token; white space at its ends does not count.
+    /// Authenticates with the token from `[faults]`. Surrounding whitespace is trimmed.
     ///
     /// # Errors
-    /// [`Error::Invalid`] when the token has characters that cannot be sent.
+    /// Returns [`Error::Invalid`] if the token is not a valid header value.
     pub fn new(client: &Client, token: &str) -> Result<Self, Error> {
         let bearer = format!("Bearer {}", token.trim()).parse();
-        let mut bearer: MetadataValue<Ascii> =
-            bearer.map_err(|_| Error::invalid("token", "it has characters that cannot be sent"))?;
+        let mut bearer: MetadataValue<Ascii> = bearer.map_err(|_| {
+            Error::invalid("token", "token contains characters that cannot be sent in a header")
+        })?;
         bearer.set_sensitive(true);
         Ok(Self { client: client.clone(), bearer })
     }
 
-    /// Makes something go wrong on the node at `endpoint`.
+    /// Starts a fault on the node at `endpoint`.
     pub async fn order(
         &self,
         endpoint: &str,
@@ -46,10 +47,10 @@ impl Faults {
         let node = self.client.node(endpoint)?;
         let mut faults = faults(&node);
         let ordered = self.client.at(&node, faults.order_fault(self.signed(order))).await?;
-        ordered.fault.ok_or_else(|| Error::protocol("an order without its fault"))
+        ordered.fault.ok_or_else(|| Error::protocol("OrderFaultResponse has no fault"))
     }
 
-    /// What is ordered on the node at `endpoint` now.
+    /// Lists the active faults on the node at `endpoint`.
     pub async fn list(&self, endpoint: &str) -> Result<pb::ListFaultsResponse, Error> {
         let node = self.client.node(endpoint)?;
         let mut faults = faults(&node);
@@ -57,7 +58,7 @@ impl Faults {
         self.client.at(&node, faults.list_faults(list)).await
     }
 
-    /// Ends an order on the node at `endpoint`, or all of them; says how many that were.
+    /// Stops one fault on the node at `endpoint`, or all if `None`. Returns the number stopped.
     pub async fn end(&self, endpoint: &str, fault: Option<u64>) -> Result<u32, Error> {
         let node = self.client.node(endpoint)?;
         let mut faults = faults(&node);
@@ -65,7 +66,7 @@ impl Faults {
         Ok(self.client.at(&node, faults.end_fault(end)).await?.ended)
     }
 
-    /// Ends a hold, or all live holds of a trip, as if their time had come; says how many that were.
+    /// Expires one hold, or all live holds of the trip if `None`. Returns the number expired.
     pub async fn expire_now(&self, trip: &TripId, hold: Option<HoldId>) -> Result<u32, Error> {
         let hold_id = hold.map_or_else(Vec::new, |hold| hold.as_bytes().to_vec()).into();
         let request = pb::ExpireNowRequest { trip_id: trip.to_string(), hold_id };

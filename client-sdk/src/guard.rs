@@ -1,4 +1,4 @@
-//! A hold that cannot be forgotten.
+//! An RAII guard for holds.
 
 use std::time::Duration;
 
@@ -12,40 +12,44 @@ use crate::error::Error;
 use crate::reply::{Confirmed, Done, Extended, Held};
 use crate::request::{Confirm, Extend, Hold, Release};
 
-/// A hold that gives its seats back when it is dropped without having been confirmed or released.
+/// Releases its hold on drop, unless the hold was confirmed or released.
 ///
-/// The release on drop runs in the background and is tried like any call; where even that fails, the hold
-/// ends by itself at its expiry.
+/// The release runs in the background with the usual retries. If it fails, the hold expires
+/// normally.
 #[derive(Debug)]
-#[must_use = "a guard that is dropped at once releases its hold at once"]
+#[must_use = "dropping the guard releases the hold"]
 pub struct HoldGuard {
     client: Client,
-    /// Absent once the hold is confirmed, released or kept.
+    /// `None` after `confirm`, `release` or `into_held`.
     held: Option<Held>,
     runtime: Handle,
     extender: Option<JoinHandle<()>>,
 }
 
 impl Client {
-    /// Holds named seats under a guard that releases them unless they are confirmed.
+    /// Holds specific seats and returns a guard that releases them on drop.
     ///
-    /// The guard begins with the call: where the call itself is dropped before its answer has come, such as
-    /// by a timeout of the caller's, it goes on in the background, and what it holds is released: who wants the seats
-    /// after all builds a new request, for the old one is answered with the hold that has been released. After
-    /// [`Error::Unknown`] nothing is released: the same request, sent again, tells what came of it.
+    /// After [`Error::Unknown`] nothing is released. Resend the same request to get its result.
+    ///
+    /// # Cancellation
+    /// If this future is dropped, for example by a timeout, the call finishes in the background and
+    /// releases any seats it obtained. To try again, build a new request: the old id would return
+    /// the released hold.
     pub async fn hold_guarded(&self, request: Hold) -> Result<HoldGuard, Error> {
         let client = self.clone();
-        // A release that overtakes its hold would find nothing to release: it has to wait for the answer.
+        // Always wait for the reply, because a release that overtook its hold would do nothing.
         let call = async move { client.hold(request).await.map(|held| client.guard(held)) };
         tokio::spawn(call.in_current_span()).await.unwrap_or_else(|error| {
             match error.try_into_panic() {
                 Ok(panic) => std::panic::resume_unwind(panic),
-                Err(_) => Err(Error::Unknown { message: "the runtime stops".to_owned() }),
+                Err(_) => {
+                    Err(Error::Unknown { message: "the runtime is shutting down".to_owned() })
+                }
             }
         })
     }
 
-    /// Puts a hold under a guard. Must be called in a tokio runtime.
+    /// Wraps an existing hold in a guard. Must be called within a tokio runtime.
     pub fn guard(&self, held: Held) -> HoldGuard {
         let (client, runtime) = (self.clone(), Handle::current());
         HoldGuard { client, held: Some(held), runtime, extender: None }
@@ -53,16 +57,17 @@ impl Client {
 }
 
 impl HoldGuard {
-    /// What is held.
-    #[must_use = "looking at a hold does nothing to it"]
+    /// The guarded hold.
+    #[must_use = "this only borrows the hold"]
     pub fn held(&self) -> &Held {
-        self.held.as_ref().expect("only methods that take the guard end the hold")
+        self.held.as_ref().expect("only consuming methods clear the hold")
     }
 
     /// Turns the hold into a booking.
     ///
-    /// After an error, or when the call is dropped before it has ended, the hold is left alone, not released: it
-    /// may be a booking. Confirm a clone of [`HoldGuard::held`] by [`Client::confirm`] then: that is the same command.
+    /// If the call fails or is cancelled, the hold is not released, because it may have been
+    /// confirmed. To retry, clone [`HoldGuard::held`] beforehand and pass it to
+    /// [`Client::confirm`].
     pub async fn confirm(mut self) -> Result<Confirmed, Error> {
         let request = Confirm::from(self.held());
         self.stop_extending();
@@ -70,7 +75,7 @@ impl HoldGuard {
         self.client.confirm(request).await
     }
 
-    /// Gives the hold back, and waits until that is done.
+    /// Releases the hold and waits for the result.
     pub async fn release(mut self) -> Result<Done, Error> {
         let request = Release::from(self.held());
         self.stop_extending();
@@ -79,7 +84,7 @@ impl HoldGuard {
         Ok(released)
     }
 
-    /// Gives the hold more time, counted from now.
+    /// Extends the hold to `ttl` from now.
     pub async fn extend(&mut self, ttl: Duration) -> Result<Extended, Error> {
         let held = self.held();
         let request = Extend::new(&held.trip, held.hold, ttl);
@@ -88,8 +93,8 @@ impl HoldGuard {
         Ok(extended)
     }
 
-    /// Gives the hold a life of `ttl` at once and then again and again, at a third of it, as long as the guard
-    /// lives. Ends by itself when the hold has ended.
+    /// Extends the hold to `ttl` now and every `ttl / 3`, until the guard is dropped or the hold
+    /// ends.
     pub fn auto_extend(mut self, ttl: Duration) -> Self {
         self.stop_extending();
         let (client, trip, hold) =
@@ -98,10 +103,10 @@ impl HoldGuard {
             loop {
                 match client.extend(Extend::new(&trip, hold, ttl)).await {
                     Err(error) if meaning(error.code()).retry == Retry::Never => {
-                        tracing::debug!(%hold, %error, "the hold is not extended any more");
+                        tracing::debug!(%hold, %error, "stopped extending hold");
                         return;
                     }
-                    Err(error) => tracing::warn!(%hold, %error, "the hold could not be extended"),
+                    Err(error) => tracing::warn!(%hold, %error, "failed to extend hold"),
                     Ok(_) => {}
                 }
                 tokio::time::sleep(ttl / 3).await;
@@ -110,15 +115,15 @@ impl HoldGuard {
         self
     }
 
-    /// Lets the hold live on without the guard.
+    /// Disarms the guard and returns the hold.
     #[must_use = "the hold is now yours to confirm or release"]
     pub fn into_held(mut self) -> Held {
         self.stop_extending();
-        self.held.take().expect("only methods that take the guard end the hold")
+        self.held.take().expect("only consuming methods clear the hold")
     }
 
     fn held_mut(&mut self) -> &mut Held {
-        self.held.as_mut().expect("only methods that take the guard end the hold")
+        self.held.as_mut().expect("only consuming methods clear the hold")
     }
 
     fn stop_extending(&mut self) {
@@ -141,7 +146,7 @@ fn release_later(runtime: &Handle, client: &Client, release: Release) {
     let (client, hold) = (client.clone(), release.hold);
     runtime.spawn(async move {
         if let Err(error) = client.release(release).await {
-            tracing::warn!(%hold, %error, "a dropped hold could not be released");
+            tracing::warn!(%hold, %error, "failed to release dropped hold");
         }
     });
 }

@@ -1,4 +1,4 @@
-//! Whether a node answers, shared by everything that talks to it.
+//! A node's health, shared by all connections to it.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use crate::breaker::Breaker;
 use crate::options::Options;
 
-/// A breaker behind a flag, so that a healthy node costs one relaxed load.
+/// A circuit breaker behind an atomic flag, so checking a healthy node takes no lock.
 #[derive(Debug)]
 pub struct Health {
     troubled: AtomicBool,
@@ -16,7 +16,7 @@ pub struct Health {
 }
 
 impl Health {
-    /// Of a node that nobody has talked to.
+    /// Starts in the healthy state.
     pub fn new(options: &Options) -> Self {
         let breaker = Breaker::new(options.breaker_threshold, options.breaker_rest);
         Self { troubled: AtomicBool::new(false), breaker: Mutex::new(breaker) }
@@ -27,19 +27,19 @@ impl Health {
         self.troubled.load(Ordering::Relaxed)
     }
 
-    /// Whether a request may pass; may make it the probe of a node that has rested.
+    /// Whether a request is allowed. The first one after the cooldown becomes the probe.
     pub fn allow(&self, now: Instant) -> bool {
         !self.is_troubled() || self.breaker.lock().allow(now)
     }
 
-    /// The node answered.
+    /// Records a reply.
     pub fn success(&self) {
         let mut breaker = self.breaker.lock();
         breaker.success();
         self.troubled.store(false, Ordering::Relaxed);
     }
 
-    /// The node could not be reached, or did not answer in time.
+    /// Records a connection failure or timeout.
     pub fn failure(&self, now: Instant) {
         let mut breaker = self.breaker.lock();
         self.troubled.store(true, Ordering::Relaxed);

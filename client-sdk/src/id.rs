@@ -1,26 +1,25 @@
-//! Ids of holds and commands, made by the client.
+//! Generates hold and command ids.
 
 use proto::ids::{CommandId, HoldId};
 use rand::RngExt as _;
 
 use crate::clock::about_unix;
 
-/// A new id for a hold: a UUID of version 7, so that ids sort by the time when they were made.
+/// Generates a hold id: a UUIDv7, so ids sort roughly by creation time.
 ///
-/// The randomness comes from this thread's own generator, which is seeded by the system now and then: an
-/// id costs no system call.
+/// Uses the periodically reseeded thread-local RNG, which avoids a system call per id.
 #[must_use]
 pub fn new_hold_id() -> HoldId {
     HoldId::new(uuid_v7(unix_ms(), rand::rng().random())).expect("the version bits are never zero")
 }
 
-/// A new id for a command. Keep it with the request: a retry carries the same one.
+/// Generates a command id. Reuse it when retrying the command.
 #[must_use]
 pub fn new_command_id() -> CommandId {
     new_hold_id().into()
 }
 
-/// Sixteen bytes of a UUID of version 7 from a time and 128 random bits.
+/// Builds a UUIDv7 from a timestamp and random bits.
 fn uuid_v7(unix_ms: u64, random: u128) -> [u8; 16] {
     const VERSION: u128 = 0x7 << 76;
     const VARIANT: u128 = 0b10 << 62;

@@ -1,4 +1,4 @@
-//! Many commands in flight from one task, at the least cost for each.
+//! A low-overhead submit-and-complete API.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -19,35 +19,33 @@ pub use crate::pipeline::{Completion, Lost, Sendable};
 use crate::pipeline::{LaneQueue, NotTaken};
 use crate::topology::KnownLeaders;
 
-/// A lane puts commands straight on the pipelines and collects the answers in one queue: for load
-/// generators, importers and gateways that keep thousands of commands in flight.
+/// Submits commands directly to the pipelines and collects their replies in one queue. Intended for
+/// load generators, importers and gateways with thousands of commands in flight.
 ///
-/// A lane does not retry. [`Completion::advice`] says whether the same command, with the same id, may be
-/// submitted again. Commands are borrowed: keep them, and submit them as often as it takes. Say
-/// [`Sendable::sent_before`] of one that may have been carried out.
+/// A lane does not retry. Keep each command until [`Completion::advice`] says that its result is
+/// final. When resubmitting one that may have executed, mark it with [`Sendable::sent_before`].
 #[derive(Debug)]
 pub struct Lane {
     shared: Arc<Shared>,
     leaders: KnownLeaders<Node>,
     patience: Patience,
     queue: Arc<LaneQueue>,
-    /// The lane's place on the stream to the leader, by shard.
+    /// Per shard, this lane's last known index in the leader stream's lane table.
     places: Vec<u32>,
     number: usize,
     in_flight: usize,
 }
 
-/// What follows from an answer of a lane.
+/// The recommended action for a [`Completion`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Advice {
-    /// The answer is final: a success or a refusal.
+    /// The result is final: a success or a refusal.
     Final,
-    /// Submit the same command again, not before this time has passed. `maybe_done`: the command may have
-    /// been carried out, and only an answer to the same id will tell.
+    /// Resubmit the command with the same id.
     Again {
-        /// How long to wait.
+        /// Minimum delay before resubmitting.
         after: Duration,
-        /// Whether it may have been carried out.
+        /// Whether the command may have executed. Only a retry with the same id can tell.
         maybe_done: bool,
     },
 }
@@ -67,14 +65,14 @@ impl Lane {
         }
     }
 
-    /// Commands whose answers have not been taken yet.
+    /// The number of commands whose completions have not been collected.
     #[must_use]
     pub fn in_flight(&self) -> usize {
         self.in_flight
     }
 
-    /// Puts a command on a pipeline of the shard's leader; `token` comes back with the answer. Waits for
-    /// room when the pipeline's window is full.
+    /// Submits a command to the shard's leader, waiting if the pipeline's window is full. `token`
+    /// is returned in the [`Completion`].
     pub async fn submit<'a>(
         &mut self,
         shard: ShardId,
@@ -83,13 +81,13 @@ impl Lane {
     ) {
         let command = command.into();
         while !self.try_submit(shard, command, token) {
-            // The same node: where nobody is known to lead, it depends on what is in flight.
+            // Pick the same node as `try_submit`, also when the leader is unknown.
             let route = self.shared.topology.route(shard, self.number + self.in_flight);
             route.node.pipe_of(self.number).room().await;
         }
     }
 
-    /// Puts a command on a pipeline of the shard's leader; false when its window is full.
+    /// Like [`Lane::submit`], but returns `false` if the window is full.
     #[must_use]
     pub fn try_submit<'a>(
         &mut self,
@@ -131,28 +129,28 @@ impl Lane {
         }
     }
 
-    /// Adds the answers that have come to `into`, after waiting for at least one. Returns at once when
-    /// nothing is in flight.
+    /// Waits for at least one completion and appends all available ones to `into`. Returns
+    /// immediately if nothing is in flight.
     pub async fn completed(&mut self, into: &mut Vec<Completion>) {
         if self.in_flight == 0 {
             return;
         }
-        // What is refused without being sent is answered at once: whoever asks again and again would never
-        // let the connections have their turn.
+        // Locally rejected commands complete immediately. Without a yield point, a submit loop
+        // could starve the connection tasks.
         tokio::task::consume_budget().await;
         let before = into.len();
         poll_fn(|cx| self.queue.poll_drain(into, cx)).await;
         self.note(&into[before..]);
     }
 
-    /// Adds the answers that are there to `into`, without waiting.
+    /// Appends the available completions to `into` without waiting.
     pub fn completed_now(&mut self, into: &mut Vec<Completion>) {
         let before = into.len();
         self.queue.drain(into);
         self.note(&into[before..]);
     }
 
-    /// Counts answers, and learns from those that say who leads.
+    /// Updates the in-flight count and applies leader hints.
     fn note(&mut self, completions: &[Completion]) {
         self.in_flight -= completions.len();
         for completion in completions {
@@ -172,10 +170,10 @@ impl Lane {
 }
 
 impl Completion {
-    /// Whether the answer is final, or the command should be submitted again.
+    /// Whether the result is final or the command should be resubmitted.
     #[must_use]
     pub fn advice(&self) -> Advice {
-        /// A lost connection takes about so long to come back.
+        /// Approximate time needed to reconnect.
         const PAUSE: Duration = Duration::from_millis(20);
         match &self.outcome {
             Ok(Answer::Reply(Reply::Problem(problem))) => {

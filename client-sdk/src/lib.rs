@@ -1,4 +1,4 @@
-//! What a booking service links to talk to a Seatgrid cluster.
+//! The Rust client for a Seatgrid cluster.
 //!
 //! ```no_run
 //! # async fn book() -> Result<(), seatgrid_client_sdk::Error> {
@@ -12,18 +12,18 @@
 //! # }
 //! ```
 //!
-//! A [`Client`] keeps the topology of the cluster and sends every command to the leader of the trip's
-//! shard, over a few streams that all callers share. Calls are tried again within their deadline, always
-//! with the same id, so that nothing happens twice: what a request asks for, it asks for once, however
-//! often it is sent. [`Error`] is sorted by who must act.
+//! A [`Client`] caches the cluster topology and sends each command to the leader of the trip's
+//! shard over a few shared streams. It retries failed attempts until the deadline, reusing the
+//! request's id so that the cluster can deduplicate them. [`Error`] tells whether a failed call may
+//! have executed.
 //!
-//! - [`HoldGuard`] releases a hold that is neither confirmed nor released.
-//! - [`Watch`] follows the changes of a trip without a gap, and [`SeatMapView`] applies them.
-//! - [`Lane`] keeps thousands of commands in flight from one task, for importers and load generators.
-//! - [`layout`] reads layout files.
-//! - [`Faults`] makes a staging cluster fail on order.
+//! - [`HoldGuard`] releases a hold on drop.
+//! - [`Watch`] streams a trip's changes, and [`SeatMapView`] applies them.
+//! - [`Lane`] keeps thousands of commands in flight from one task.
+//! - [`layout`] parses layout files.
+//! - [`Faults`] injects faults into a staging cluster.
 //!
-//! The folder `examples` has whole programs.
+//! See the `examples` directory for complete programs.
 
 #![warn(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -66,7 +66,7 @@ pub use proto::hold_end::{Ending, HoldEnd};
 pub use proto::seat_hold::{SeatHold, pack_seats};
 pub use proto::{code, ids, pb};
 
-/// The loop of attempts without its connections, for a simulator that has nodes and chance of its own.
+/// The retry loop without a transport, for simulators that supply their own nodes and randomness.
 #[doc(hidden)]
 pub mod simulation {
     pub use crate::attempt::Failure;

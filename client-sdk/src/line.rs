@@ -1,4 +1,4 @@
-//! The SDK's station on the line of a hold: see [`proto::line`].
+//! The SDK's tracing span for holds. See [`proto::line`].
 
 use proto::code::meaning;
 use proto::ids::{HoldId, ShardId, TripId};
@@ -10,19 +10,19 @@ use tracing::{Level, Span, span_enabled, trace_span};
 use crate::error::Error;
 use crate::pipeline::{Sendable, What};
 
-/// A hold begins. The span lasts until its answer.
+/// Starts a span that lasts until the hold's reply arrives.
 pub(crate) fn begins(shard: impl FnOnce() -> ShardId, trip: &TripId, hold: HoldId) -> Span {
     trace_span!(target: TARGET, SDK_HOLD, %hold, %trip, shard = shard().get(), outcome = Empty)
 }
 
-/// The answer of a hold has come.
+/// Records the hold's outcome on its span.
 pub(crate) fn ends<T>(span: &Span, answer: &Result<T, Error>) {
     if !span.is_disabled() {
         span.record("outcome", answer.as_ref().err().map_or("OK", |e| meaning(e.code()).name));
     }
 }
 
-/// A lane offers a command to a pipeline. One that the pipeline has no room for is offered again.
+/// Traces a hold submitted through a lane. Repeats if the window was full and it is resubmitted.
 #[inline]
 pub(crate) fn offered(shard: ShardId, command: Sendable<'_>) {
     if span_enabled!(target: TARGET, Level::TRACE) {
@@ -39,7 +39,7 @@ fn trace_offer(shard: ShardId, command: Sendable<'_>) {
         What::Any(Command::HoldQuantity(hold)) => (&hold.hold_id[..], hold.trip_id.as_str()),
         What::Any(_) | What::End(_) => return,
     };
-    // One that is not valid is refused by the node.
+    // An invalid id is not traced. The node will reject it.
     if let Ok(hold) = HoldId::from_slice(hold) {
         let _ = trace_span!(target: TARGET, SDK_HOLD, %hold, %trip, shard = shard.get());
     }

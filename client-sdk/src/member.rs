@@ -1,4 +1,4 @@
-//! A node as the loop of attempts needs it.
+//! The retry loop's interface to a node.
 
 use std::future::Future;
 
@@ -7,21 +7,20 @@ use proto::pb::GetTopologyResponse;
 use crate::error::Error;
 use crate::health::Health;
 
-/// A node that calls are made at. A [`Client`](crate::Client) has nodes behind connections, a simulator has
-/// its own.
+/// A cluster node, backed by gRPC connections in a [`Client`](crate::Client) or by a simulator.
 pub trait Member: Send + Sync + Sized + 'static {
-    /// What is needed to reach a node.
+    /// Connection settings.
     type Setting: Clone + Send + Sync + 'static;
 
-    /// Prepares to talk to the node at an address.
+    /// Creates a handle to the node at `endpoint`.
     ///
     /// # Errors
-    /// When it is not an address.
+    /// Fails if the endpoint is invalid.
     fn open(endpoint: &str, setting: &Self::Setting) -> Result<Self, Error>;
 
-    /// Whether it answers.
+    /// The node's circuit breaker.
     fn health(&self) -> &Health;
 
-    /// The cluster as it sees it.
+    /// Fetches the node's view of the topology.
     fn view(&self) -> impl Future<Output = Result<GetTopologyResponse, Error>> + Send;
 }

@@ -1,4 +1,4 @@
-//! One node as a client sees it: its connections, its streams, its health.
+//! The client's connections to one node.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -15,25 +15,25 @@ use crate::options::Options;
 use crate::pipeline::{Pipe, drive};
 use crate::refresh;
 
-/// Probes of an idle TCP connection begin after this time.
+/// Idle time before TCP keepalive probes start.
 const TCP_KEEPALIVE: Duration = Duration::from_secs(20);
 
-/// A node: pipelines, each on its own connection, and one more connection for everything else, so that a
-/// large read never stands in the way of a hold.
+/// Has one connection per pipeline and another for all other calls, so that a large read cannot
+/// delay holds.
 #[derive(Debug)]
 pub(crate) struct Node {
-    /// Its address, as it was configured or announced.
+    /// The configured or advertised address.
     pub(crate) endpoint: String,
     /// For calls that are not pipelined.
     pub(crate) channel: Channel,
-    /// Whether it answers.
+    /// The node's circuit breaker.
     pub(crate) health: Arc<Health>,
     pipes: Vec<Arc<Pipe>>,
     next: AtomicUsize,
 }
 
 impl Node {
-    /// Prepares connections; they are opened when they are first used.
+    /// Creates the connections, which open lazily on first use.
     pub(crate) fn new(endpoint: &str, options: &Options) -> Result<Self, Error> {
         let uri = with_scheme(endpoint);
         let target = Endpoint::from_shared(uri.clone())
@@ -64,12 +64,12 @@ impl Node {
         })
     }
 
-    /// The stream whose turn it is.
+    /// Picks a stream round-robin.
     pub(crate) fn pipe(&self) -> &Arc<Pipe> {
         self.pipe_of(self.next.fetch_add(1, Ordering::Relaxed))
     }
 
-    /// A stream by number; numbers beyond the streams begin again at the first.
+    /// Picks stream `number`, modulo the stream count.
     pub(crate) fn pipe_of(&self, number: usize) -> &Arc<Pipe> {
         &self.pipes[number % self.pipes.len()]
     }
@@ -97,7 +97,7 @@ impl Drop for Node {
     }
 }
 
-/// An address with its scheme; `http` where none is given.
+/// Normalizes an endpoint, adding `http://` if it has no scheme.
 pub(crate) fn with_scheme(endpoint: &str) -> String {
     let endpoint = endpoint.trim().trim_end_matches('/');
     if endpoint.contains("://") { endpoint.to_owned() } else { format!("http://{endpoint}") }

@@ -1,4 +1,4 @@
-//! Opening trips, however large their layouts are.
+//! Opens trips, streaming large layouts in chunks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,15 +17,15 @@ use crate::node::Node;
 use crate::reply::{Opened, unexpected};
 use crate::request::OpenTrip;
 
-/// A trip whose request is larger than this is streamed, in bytes: beyond it a message would hold up the
-/// others on its pipeline, and the node's limit is not far.
+/// Larger requests use `OpenTripStream`, so they neither delay other pipelined commands nor hit the
+/// message size limit.
 const PIPELINED_BYTES: usize = 256 << 10;
 
-/// A part of a streamed layout holds rows of at most this size together, in bytes.
+/// Maximum encoded size of the rows in one chunk.
 const PART_BYTES: usize = 256 << 10;
 
 impl Client {
-    /// Opens a trip for sale. Opening it again with the same content gets the first answer.
+    /// Opens a trip for sale. Repeating an identical request returns the original result.
     pub async fn open_trip(&self, request: OpenTrip) -> Result<Opened, Error> {
         let shard = self.shared.topology.shard_of(&request.trip);
         let request = request.into_request();
@@ -40,7 +40,8 @@ impl Client {
         let patience = self.shared.options.deadline;
         let call = |node, left| stream(node, parts.clone(), left);
         let response = self.shared.unary_within(patience, shard, call).await?;
-        let opened = response.opened.ok_or_else(|| Error::protocol("a stream opened nothing"))?;
+        let opened =
+            response.opened.ok_or_else(|| Error::protocol("empty OpenTripStreamResponse"))?;
         Ok(opened.into())
     }
 }
@@ -56,7 +57,7 @@ async fn stream(
     Ok(inventory.open_trip_stream(request).await?.into_inner())
 }
 
-/// A header without rows, then the rows in parts.
+/// Splits a request into a header and chunks of rows.
 fn parts_of(mut request: pb::OpenTripRequest) -> Vec<pb::OpenTripStreamRequest> {
     let layout = request.layout.as_mut();
     let rows = layout.map(|layout| std::mem::take(&mut layout.rows)).unwrap_or_default();

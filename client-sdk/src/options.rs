@@ -1,4 +1,4 @@
-//! What a client can be told about patience, parallelism and limits.
+//! Client timeouts, concurrency and retry settings.
 
 use std::time::Duration;
 
@@ -7,36 +7,35 @@ use proto::limits::PIPELINE_WINDOW;
 /// Settings of a [`Client`](crate::Client). The defaults suit a booking service near its cluster.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// How long a call may take in all, its retries included.
+    /// Total time allowed for a call, including retries.
     pub deadline: Duration,
-    /// How long one attempt may take before the call is tried again with the same id.
+    /// Timeout for one attempt, after which the call is retried with the same id.
     pub attempt_timeout: Duration,
-    /// How long opening a connection may take.
+    /// Timeout for opening a connection.
     pub connect_timeout: Duration,
-    /// Pipeline streams, each on its own connection, to each node.
+    /// Pipeline streams per node, 1 to 64. Each uses its own connection.
     pub streams_per_node: usize,
-    /// Commands in flight on one stream; more wait for room. At most
-    /// [`PIPELINE_WINDOW`].
+    /// Maximum in-flight commands per stream, up to [`PIPELINE_WINDOW`]. Further commands wait.
     pub window: usize,
-    /// Ceiling of the first wait before a retry.
+    /// Maximum backoff before the first retry. Doubles with each attempt.
     pub backoff_base: Duration,
-    /// Ceiling of every wait before a retry.
+    /// Maximum backoff before any retry.
     pub backoff_cap: Duration,
-    /// Retries allowed for each call made, on average.
+    /// Retries added to the retry budget per call.
     pub retry_ratio: f64,
-    /// Retries allowed each second, however few calls are made.
+    /// Retries added to the retry budget per second, regardless of traffic.
     pub retries_per_second: u32,
-    /// Retries allowed at once.
+    /// Capacity of the retry budget.
     pub retry_burst: u32,
-    /// Transport failures in a row after which a node is left alone for a while.
+    /// Consecutive transport failures that open a node's circuit breaker.
     pub breaker_threshold: u32,
-    /// How long a node is left alone before it is probed.
+    /// Time a circuit breaker stays open before it allows a probe.
     pub breaker_rest: Duration,
-    /// How often the topology is read again when nothing calls for it.
+    /// Interval between topology refreshes. Failures also trigger one.
     pub topology_refresh: Duration,
-    /// How often an idle connection is probed.
+    /// Interval between HTTP/2 keepalive pings.
     pub keep_alive_interval: Duration,
-    /// How long a probe may stay unanswered before the connection counts as dead.
+    /// Time to wait for a ping response before closing the connection.
     pub keep_alive_timeout: Duration,
 }
 
@@ -63,14 +62,14 @@ impl Default for Options {
 }
 
 impl Options {
-    /// Sets how long a call may take in all.
+    /// Sets the total time allowed for a call.
     #[must_use]
     pub fn deadline(mut self, deadline: Duration) -> Self {
         self.deadline = deadline;
         self
     }
 
-    /// Every value within what both ends allow.
+    /// Clamps values to their supported ranges.
     pub(crate) fn bounded(mut self) -> Self {
         self.streams_per_node = self.streams_per_node.clamp(1, 64);
         self.window = self.window.clamp(1, PIPELINE_WINDOW);

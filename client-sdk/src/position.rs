@@ -1,14 +1,15 @@
-//! Where an answer was decided.
+//! Log positions in replies.
 
 use proto::ids::{LogPosition, ShardId};
 use proto::pb;
 
-/// Where a change stands in the log of its shard: replies in this order are the history of the shard.
+/// A command's position in its shard's log. Sorting replies by position gives their execution
+/// order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position {
     /// The shard that owns the trip.
     pub shard: ShardId,
-    /// The place in its log.
+    /// The position within the shard's log.
     pub log: LogPosition,
 }
 

@@ -1,4 +1,4 @@
-//! Looking: trips, holds and the story of a seat.
+//! Queries for trips, holds and seat history.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,19 +16,19 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::node::Node;
 
-/// How a trip is read. The default: linearizable, totals only, on the whole trip.
+/// Options for [`Client::trip`]. The default is a linearizable read of the whole trip's totals.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TripView {
-    /// Also list every seat.
+    /// Whether to list every seat.
     pub seats: bool,
-    /// Availability on these legs; the whole trip unless set.
+    /// The legs to report availability for. Defaults to the whole trip.
     pub legs: Option<Legs>,
-    /// Take what the replica that is asked has applied, however old.
+    /// Allows reading a replica's local state, with no bound on staleness.
     pub stale: bool,
 }
 
 impl TripView {
-    /// With every seat.
+    /// The default options, plus the list of seats.
     #[must_use]
     pub fn with_seats() -> Self {
         Self { seats: true, ..Self::default() }
@@ -36,7 +36,7 @@ impl TripView {
 }
 
 impl Client {
-    /// A trip, its totals and, on request, its seats.
+    /// Returns a trip, its totals and optionally its seats.
     pub async fn trip(&self, trip: &TripId, view: TripView) -> Result<pb::GetTripResponse, Error> {
         let request = pb::GetTripRequest {
             trip_id: trip.as_str().to_owned(),
@@ -51,7 +51,7 @@ impl Client {
         self.shared.unary(self.shard_of(trip), call).await
     }
 
-    /// A hold or booking, as the leader of its trip knows it.
+    /// Returns a hold or booking, using a linearizable read.
     pub async fn get_hold(
         &self,
         trip: &TripId,
@@ -69,7 +69,7 @@ impl Client {
         self.shared.unary(self.shard_of(trip), call).await
     }
 
-    /// Who owns a seat, and what happened to it lately.
+    /// Returns a seat's current owners and recent history.
     pub async fn explain_seat(
         &self,
         trip: &TripId,
@@ -88,11 +88,11 @@ impl Client {
         self.shared.unary(self.shard_of(trip), call).await
     }
 
-    /// Trips whose ids begin with `prefix`, in order, at most `limit`: of every node that answers, each
-    /// trip once.
+    /// Lists up to `limit` trips whose id starts with `prefix`, sorted by id. Merges results from
+    /// all reachable nodes, so a shard with no reachable replica is omitted.
     ///
     /// # Errors
-    /// When no node answers. A shard whose every replica is down is missing from the answer.
+    /// Fails if no node responds.
     pub async fn list_trips(
         &self,
         prefix: &str,
@@ -109,7 +109,7 @@ impl Client {
         limit: usize,
     ) -> Result<Vec<pb::TripSummary>, Error> {
         let mut found: BTreeMap<String, pb::TripSummary> = BTreeMap::new();
-        let mut outcome = Err(Error::Unavailable { message: "no node answered".into() });
+        let mut outcome = Err(Error::Unavailable { message: "no node responded".into() });
         for node in self.shared.topology.nodes() {
             match self.list_node(&node, prefix, after, limit).await {
                 Ok(trips) => {
@@ -153,7 +153,7 @@ impl Client {
         Ok(trips)
     }
 
-    /// A page, asked for again while its node has too much to do.
+    /// Fetches one page, retrying while the node is overloaded.
     async fn list_page(
         &self,
         node: &Arc<Node>,

@@ -1,4 +1,4 @@
-//! The task that reads the topology again.
+//! The background task that refreshes the topology.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -13,20 +13,20 @@ use crate::member::Member;
 use crate::node::Node;
 use crate::retry::Shared;
 
-/// Least time between two readings: a burst of failures asks once.
+/// Minimum time between refreshes, so that a burst of failures triggers only one.
 const LEAST_PAUSE: Duration = Duration::from_millis(50);
 
-/// How long one node may take to answer.
+/// Timeout for one node's response.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// Reads the topology at intervals, and when something asks for it, until the last client is gone.
+/// Refreshes the topology periodically and on demand, until the last client is dropped.
 pub async fn keep_fresh<N: Member>(shared: Weak<Shared<N>>) {
     loop {
         let Some(pause) = shared.upgrade().map(|shared| shared.options.topology_refresh) else {
             return;
         };
         tokio::time::sleep(LEAST_PAUSE).await;
-        // Wakes now and then to see whether the client is gone.
+        // Wake every second to check whether the client has been dropped.
         let asked = async {
             let mut waited = LEAST_PAUSE;
             while waited < pause {
@@ -41,16 +41,16 @@ pub async fn keep_fresh<N: Member>(shared: Weak<Shared<N>>) {
         asked.await;
         let Some(shared) = shared.upgrade() else { return };
         if let Err(error) = read(&shared).await {
-            tracing::debug!(%error, "the topology could not be read");
+            tracing::debug!(%error, "topology refresh failed");
         }
     }
 }
 
-/// Asks every node at once; an error when none answered.
+/// Queries all nodes concurrently and merges their views. Fails if none responds.
 pub async fn read<N: Member>(shared: &Arc<Shared<N>>) -> Result<(), Error> {
     let nodes = shared.topology.nodes();
     let mut answers: FuturesUnordered<_> = nodes.iter().map(|node| node.view()).collect();
-    let mut outcome = Err(Error::Unavailable { message: "no node answered".into() });
+    let mut outcome = Err(Error::Unavailable { message: "no node responded".into() });
     while let Some(answer) = answers.next().await {
         match answer.and_then(|view| shared.topology.merge(&view)) {
             Ok(()) => outcome = Ok(()),
@@ -61,20 +61,20 @@ pub async fn read<N: Member>(shared: &Arc<Shared<N>>) -> Result<(), Error> {
     outcome
 }
 
-/// One node's view.
+/// Fetches one node's view of the topology.
 pub(crate) async fn ask(node: &Node) -> Result<GetTopologyResponse, Error> {
     let mut cluster = ClusterClient::new(node.channel.clone());
     let call = cluster.get_topology(GetTopologyRequest {});
     match tokio::time::timeout(PATIENCE, call).await {
         Ok(Ok(view)) => Ok(view.into_inner()),
         Ok(Err(status)) => Err(Error::Unavailable {
-            message: format!("{} does not answer: {}", node.endpoint, describe(&status)),
+            message: format!("{} is unreachable: {}", node.endpoint, describe(&status)),
         }),
-        Err(_) => Err(Error::Unavailable { message: format!("{} is silent", node.endpoint) }),
+        Err(_) => Err(Error::Unavailable { message: format!("{} timed out", node.endpoint) }),
     }
 }
 
-/// The innermost cause of a transport error, which alone says what happened.
+/// The root cause of a transport error. The outer errors are too generic to be useful.
 fn describe(status: &tonic::Status) -> String {
     let mut cause: &dyn std::error::Error = status;
     while let Some(inner) = cause.source() {

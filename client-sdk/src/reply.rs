@@ -1,4 +1,4 @@
-//! What commands answer when they were carried out.
+//! The results of successful commands.
 
 use proto::ids::{CommandId, Fence, HoldId, Timestamp, TripId};
 use proto::pb;
@@ -7,7 +7,7 @@ use proto::pb::pipeline_reply::Reply;
 use crate::error::Error;
 use crate::position::Position;
 
-/// Seats are held. Confirm or release the hold, or it expires.
+/// A granted hold. It expires unless it is confirmed or released.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use = "a hold that is neither confirmed nor released keeps its seats until it expires"]
 pub struct Held {
@@ -15,102 +15,102 @@ pub struct Held {
     pub trip: TripId,
     /// The hold.
     pub hold: HoldId,
-    /// Fencing number of the hold, checked at confirm.
+    /// The hold's fencing token, checked on confirm.
     pub fence: Fence,
-    /// Log time at which the hold ends.
+    /// Expiry in log time.
     pub expires_at: Timestamp,
-    /// The seats, where the cluster chose them; those asked for otherwise.
+    /// The seat names chosen by the server, or else the names in the request.
     pub seats: Vec<String>,
-    /// Where it was decided.
+    /// The command's log position.
     pub position: Position,
 }
 
-/// A hold has more time.
+/// The result of extending a hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Extended {
-    /// Log time at which the hold ends.
+    /// Expiry in log time.
     pub expires_at: Timestamp,
-    /// Where it was decided.
+    /// The command's log position.
     pub position: Position,
 }
 
-/// A hold is pinned while its buyer pays.
+/// The result of starting a payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PaymentBegun {
-    /// Log time until which it is pinned.
+    /// The end of the payment window in log time.
     pub pinned_until: Timestamp,
-    /// Where it was decided.
+    /// The command's log position.
     pub position: Position,
 }
 
-/// A hold has become a booking.
+/// The result of confirming a hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Confirmed {
-    /// The hold had expired, and its seats were taken back.
+    /// Whether the hold had expired and its seats were reacquired.
     pub reacquired: bool,
-    /// Fencing number of the booking.
+    /// The booking's fencing token.
     pub fence: Fence,
-    /// Where it was decided.
+    /// The command's log position.
     pub position: Position,
 }
 
-/// Something was done about which there is no more to say.
+/// The result of a command that returns no data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Done {
-    /// Where it was decided.
+    /// The command's log position.
     pub position: Position,
 }
 
-/// Places were given back or put back on sale.
+/// The result of a cancel or unblock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reduced {
     /// Places that are still booked or blocked.
     pub left: u32,
-    /// Where it was decided.
+    /// The command's log position.
     pub position: Position,
 }
 
-/// Seats were exchanged.
+/// The result of a swap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Swapped {
-    /// Fencing number of the hold or booking from now on.
+    /// The new fencing token of the hold or booking.
     pub fence: Fence,
-    /// Where it was decided.
+    /// The command's log position.
     pub position: Position,
 }
 
-/// Seats are out of sale.
+/// The result of blocking seats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Blocked {
-    /// The name of the block, by which it is put back on sale.
+    /// The block's id, needed to unblock it.
     pub block: CommandId,
-    /// Where it was decided.
+    /// The command's log position.
     pub position: Position,
 }
 
-/// A trip is open for sale.
+/// The result of opening a trip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Opened {
-    /// Places of the layout: numbered seats and general admission.
+    /// Capacity per leg: numbered seats plus general admission.
     pub places: u32,
-    /// Legs.
+    /// The number of legs.
     pub legs: u32,
-    /// Where it was decided.
+    /// The command's log position.
     pub position: Position,
 }
 
-/// All commands of a batch were carried out.
+/// The result of a successful batch.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Batched {
-    /// One answer for each command, in their order.
+    /// One reply per command, in request order.
     pub replies: Vec<Reply>,
-    /// Where it was decided.
+    /// The command's log position.
     pub position: Position,
 }
 
-/// The answer has another kind than its command.
+/// The error for a reply whose type does not match its command.
 pub(crate) fn unexpected(wanted: &str, reply: &Reply) -> Error {
-    Error::protocol(format!("{wanted} was answered by {}", kind(reply)))
+    Error::protocol(format!("expected a reply for {wanted}, got {}", kind(reply)))
 }
 
 fn kind(reply: &Reply) -> &'static str {

@@ -1,4 +1,4 @@
-//! The loop of a call: attempts at the leader until one is answered, within one deadline.
+//! The retry loop: sends attempts to the shard's leader until a final reply or the deadline.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -16,13 +16,13 @@ use crate::options::Options;
 use crate::topology::{Route, Topology};
 use crate::unanswered::Unanswered;
 
-/// Times that one call follows a leader hint at once. More would be two nodes that point at each other.
+/// Leader hints that one call follows without backoff. Limits loops between nodes with stale hints.
 const MAX_REDIRECTS: u32 = 4;
 
-/// Numbers that are drawn evenly.
+/// A source of uniformly distributed random numbers.
 pub(crate) type Random = Box<dyn Fn() -> u64 + Send + Sync>;
 
-/// What all clones of a client share.
+/// State shared by all clones of a client.
 pub struct Shared<N: Member> {
     pub(crate) options: Options,
     pub(crate) topology: Topology<N>,
@@ -39,7 +39,7 @@ impl<N: Member> std::fmt::Debug for Shared<N> {
 }
 
 impl<N: Member> Shared<N> {
-    /// Knows the nodes at `endpoints` and no leader.
+    /// Starts with the nodes at `endpoints` and no known leaders.
     pub fn new(
         endpoints: &[String],
         setting: N::Setting,
@@ -54,12 +54,12 @@ impl<N: Member> Shared<N> {
         Ok(Arc::new(Self { options, topology, unanswered, budget, started, random }))
     }
 
-    /// The settings.
+    /// The client's options.
     pub fn options(&self) -> &Options {
         &self.options
     }
 
-    /// Whom a request of `shard` is sent to; `turn` chooses where no leader is known.
+    /// Returns the leader of `shard`, or a node selected by `turn` if the leader is unknown.
     pub fn node_for(&self, shard: ShardId, turn: usize) -> Arc<N> {
         self.topology.route(shard, turn).node
     }
@@ -68,8 +68,8 @@ impl<N: Member> Shared<N> {
         1 + u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX - 1)
     }
 
-    /// Attempts with the same request until one is answered. An attempt is told whether one before it may
-    /// have been carried out.
+    /// Calls `attempt` until it gets a final result or the deadline passes. Its second argument
+    /// tells whether an earlier attempt may have executed.
     pub async fn attempts<T, F, R>(
         &self,
         shard: ShardId,
@@ -83,7 +83,8 @@ impl<N: Member> Shared<N> {
         self.further_attempts(false, shard, deadline, attempt).await
     }
 
-    /// The same; `maybe_done`: an earlier call with the same request may have been carried out.
+    /// Like [`Self::attempts`]. Set `maybe_done` if an earlier call with the same request may have
+    /// executed.
     pub(crate) async fn further_attempts<T, F, R>(
         &self,
         maybe_done: bool,
@@ -122,18 +123,18 @@ impl<N: Member> Shared<N> {
             }
             let wait = after + backoff.next((self.random)());
             let mut rest = self.rest(&route, wait, deadline).await;
-            // Whom the budget does not let pass waits for its turn, or for a new leader.
+            // If the retry budget is empty, wait for a token or a new leader.
             while allowed && rest == Rest::Over && !self.budget.withdraw(self.now_ms()) {
                 rest = self.rest(&route, backoff.next((self.random)()), deadline).await;
             }
             if rest == Rest::Deadline {
-                return Err(attempts.give_up("the deadline passed"));
+                return Err(attempts.give_up("no time left to retry"));
             }
         }
     }
 
-    /// Waits as long as an overloaded node asks for, and a little. False without a wait when that would last beyond
-    /// the deadline, or the budget has no retry left.
+    /// Sleeps for an overloaded node's retry delay plus jitter. Returns `false` immediately if that
+    /// would pass the deadline or the retry budget is empty.
     pub(crate) async fn wait_out(&self, asked: Duration, deadline: Instant) -> bool {
         let mut backoff = Backoff::new(self.options.backoff_base, self.options.backoff_cap);
         let until = Instant::now() + asked + backoff.next((self.random)());
@@ -144,8 +145,8 @@ impl<N: Member> Shared<N> {
         may
     }
 
-    /// Whether the node of `route` may be asked. In place of one that is left alone another is asked, who
-    /// may know a new leader.
+    /// Whether `route` may be used. If its circuit breaker is open, switches it to another node,
+    /// which may know a new leader.
     fn pass_breaker(&self, route: &mut Route<N>, turn: usize, now: Instant) -> bool {
         if route.node.health().allow(now.into_std()) {
             return true;
@@ -159,7 +160,7 @@ impl<N: Member> Shared<N> {
         }
     }
 
-    /// Waits before the next attempt, at most until the leader moves.
+    /// Waits before the next attempt, returning early if the leader changes.
     async fn rest(&self, route: &Route<N>, wait: Duration, deadline: Instant) -> Rest {
         self.topology.stale.notify_one();
         let until = Instant::now() + wait;
@@ -177,10 +178,10 @@ impl<N: Member> Shared<N> {
 /// How a wait before the next attempt ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Rest {
-    /// Its time is over: the next attempt is a retry, and costs one of the budget.
+    /// The delay elapsed. The next attempt is charged to the retry budget.
     Over,
-    /// Another node leads: the next attempt is the first there, and costs nothing.
+    /// The leader changed. The first attempt at the new leader is not charged.
     Moved,
-    /// It would last beyond the deadline.
+    /// The delay would pass the deadline.
     Deadline,
 }

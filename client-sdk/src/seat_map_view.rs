@@ -1,4 +1,4 @@
-//! A trip's seats as a watcher sees them, kept up to date change by change.
+//! A client-side seat map maintained from watch events.
 
 use std::collections::BTreeMap;
 
@@ -7,18 +7,18 @@ use proto::pb::{ChangeKind, SeatState};
 
 use crate::watch::Event;
 
-/// The state of every seat of a trip, as far as events tell it.
+/// The state of every seat on a trip, built from [`Event`]s.
 ///
-/// On a trip of several legs a seat may be held on some and free on others; the view then shows the seat by
-/// the state of its last change, as far as that covers fewer legs than the trip has. For a sale on certain
-/// legs, read the trip on these legs.
+/// The view does not track legs: each seat shows the state set by its latest change, even if that
+/// covered only some legs. For availability on specific legs, use
+/// [`Client::trip`](crate::Client::trip).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SeatMapView {
     version: u64,
     frozen: bool,
     closed: bool,
     seats: BTreeMap<u32, SeatView>,
-    /// What the seats were that a swap has just given back: those that it takes become the same.
+    /// The previous state of the seats just swapped out, which their replacements inherit.
     swapping: Option<SeatState>,
 }
 
@@ -33,9 +33,9 @@ pub struct SeatView {
     pub state: SeatState,
 }
 
-/// A change that does not follow the one before: something was missed.
+/// A change does not directly follow the view's version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("change {found} follows change {after}: something was missed")]
+#[error("version gap: received change {found} after {after}")]
 pub struct Gap {
     /// The version of the view.
     pub after: u64,
@@ -50,13 +50,13 @@ impl SeatMapView {
         self.version
     }
 
-    /// Whether new holds are refused for now.
+    /// Whether the sale is paused.
     #[must_use]
     pub fn is_frozen(&self) -> bool {
         self.frozen
     }
 
-    /// Whether new holds are refused for good.
+    /// Whether the sale is permanently closed.
     #[must_use]
     pub fn is_closed(&self) -> bool {
         self.closed
@@ -73,16 +73,16 @@ impl SeatMapView {
         self.seats.iter().map(|(&number, seat)| (number, seat))
     }
 
-    /// How many seats are in a state.
+    /// The number of seats in `state`.
     #[must_use]
     pub fn count(&self, state: SeatState) -> usize {
         self.seats.values().filter(|seat| seat.state == state).count()
     }
 
-    /// Takes an event of a watch.
+    /// Applies an event.
     ///
     /// # Errors
-    /// When the event does not follow the view's version. A [`Watch`](crate::Watch) never delivers such.
+    /// Fails if a change is out of sequence, which never happens with a [`Watch`](crate::Watch).
     pub fn apply(&mut self, event: &Event) -> Result<(), Gap> {
         match event {
             Event::Snapshot(trip) => {
@@ -143,7 +143,7 @@ impl SeatMapView {
     }
 }
 
-/// What a change makes of its seats; none where it leaves them as they are.
+/// The seat state after a change, or `None` if it is unaffected.
 fn state_after(kind: ChangeKind) -> Option<SeatState> {
     match kind {
         ChangeKind::Held => Some(SeatState::Held),

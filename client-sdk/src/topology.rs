@@ -1,4 +1,4 @@
-//! Which node leads which shard, as far as the client knows.
+//! The client's view of the cluster: nodes, their health, and shard leaders.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -18,19 +18,19 @@ use crate::node::with_scheme;
 pub(crate) struct Topology<N: Member> {
     setting: N::Setting,
     state: RwLock<State<N>>,
-    /// How many shards the cluster has, once that is known: it never changes.
+    /// The shard count, or 0 until it is known. It never changes afterwards.
     shard_count: AtomicU32,
-    /// Counts what has become known. Who keeps a route looks here whether it is still the way.
+    /// Incremented on every leader change, to invalidate [`KnownLeaders`].
     news: AtomicU64,
-    /// Wakes those who wait for a new leader.
+    /// Wakes calls waiting for a leader change.
     moved: Notify,
-    /// Wakes the task that reads the topology again.
+    /// Wakes the refresh task.
     pub(crate) stale: Notify,
 }
 
 struct State<N> {
     cluster_id: String,
-    /// In the order in which they became known.
+    /// In discovery order.
     nodes: Vec<Arc<N>>,
     by_endpoint: HashMap<String, usize>,
     shards: Vec<Shard>,
@@ -38,18 +38,18 @@ struct State<N> {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Shard {
-    /// Place of the leader in `State::nodes`.
+    /// The leader's index in `State::nodes`.
     leader: Option<usize>,
     term: u64,
     /// Counts changes of the leader.
     moves: u64,
 }
 
-/// Where a request of a shard should go.
+/// The destination of a request to a shard.
 pub(crate) struct Route<N> {
     pub(crate) shard: ShardId,
     pub(crate) node: Arc<N>,
-    /// Counts changes of the leader: tells whether one has come since.
+    /// The shard's leader change count when the route was chosen.
     pub(crate) moves: u64,
 }
 
@@ -66,7 +66,7 @@ impl<N: Member> Topology<N> {
             state.node(endpoint, &setting)?;
         }
         if state.nodes.is_empty() {
-            return Err(Error::invalid("endpoints", "at least one endpoint is needed"));
+            return Err(Error::invalid("endpoints", "at least one endpoint is required"));
         }
         Ok(Self {
             setting,
@@ -83,12 +83,12 @@ impl<N: Member> Topology<N> {
         shard_of(trip, self.shard_count().max(1))
     }
 
-    /// How many shards the cluster has; 0 before the first answer.
+    /// The number of shards, or 0 before the first refresh.
     pub(crate) fn shard_count(&self) -> u32 {
         self.shard_count.load(Ordering::Relaxed)
     }
 
-    /// The cluster's name; empty before the first answer.
+    /// The cluster id, or empty before the first refresh.
     pub(crate) fn cluster_id(&self) -> String {
         self.state.read().cluster_id.clone()
     }
@@ -98,7 +98,7 @@ impl<N: Member> Topology<N> {
         self.state.read().nodes.clone()
     }
 
-    /// Where to send a request of `shard`: to its leader, or to any node, which will say who leads.
+    /// Routes to the shard's leader. If it is unknown, `turn` selects a node to get a hint from.
     pub(crate) fn route(&self, shard: ShardId, turn: usize) -> Route<N> {
         let state = self.state.read();
         let known = state.shards.get(shard.get() as usize).copied().unwrap_or_default();
@@ -106,14 +106,14 @@ impl<N: Member> Topology<N> {
         Route { shard, node: state.nodes[at].clone(), moves: known.moves }
     }
 
-    /// The leader of a shard, where it is known.
+    /// The shard's leader, if known.
     fn leader(&self, shard: ShardId) -> Option<Arc<N>> {
         let state = self.state.read();
         let leader = state.shards.get(shard.get() as usize)?.leader?;
         Some(state.nodes[leader].clone())
     }
 
-    /// A node other than `not`, to ask who leads.
+    /// Picks a node other than `not` to get a leader hint from.
     pub(crate) fn another(&self, not: &Arc<N>, turn: usize) -> Option<Arc<N>> {
         let state = self.state.read();
         let others = state.nodes.iter().filter(|node| !Arc::ptr_eq(node, not));
@@ -121,7 +121,7 @@ impl<N: Member> Topology<N> {
         others.clone().nth(turn % count.max(1)).cloned()
     }
 
-    /// A node said who leads; returns whether that was news.
+    /// Applies a leader hint and returns whether the leader changed.
     pub(crate) fn learn(&self, hint: &LeaderHint) -> bool {
         if hint.endpoint.is_empty() {
             return false;
@@ -139,11 +139,11 @@ impl<N: Member> Topology<N> {
         true
     }
 
-    /// Takes a node's view of the cluster: of each shard what is newer.
+    /// Merges a node's view, ignoring leaders from older terms.
     pub(crate) fn merge(&self, view: &GetTopologyResponse) -> Result<(), Error> {
         let count = view.shard_count;
         if count == 0 || count > MAX_SHARDS {
-            return Err(Error::protocol(format!("a topology of {count} shards")));
+            return Err(Error::protocol(format!("invalid shard count {count}")));
         }
         let mut state = self.state.write();
         if state.shards.is_empty() {
@@ -175,7 +175,7 @@ impl<N: Member> Topology<N> {
         Ok(())
     }
 
-    /// Waits until the leader of `route`'s shard is another than it was.
+    /// Waits for a leader change after `route` was chosen.
     pub(crate) async fn moved_since(&self, route: &Route<N>) {
         loop {
             let notified = self.moved.notified();
@@ -190,11 +190,10 @@ impl<N: Member> Topology<N> {
     }
 }
 
-/// The leaders of shards as one caller has asked for them: while there is no news it need not ask again, nor share
-/// anything with others who ask.
+/// A per-caller cache of shard leaders, which avoids the shared lock until a leader changes.
 #[derive(Debug)]
 pub(crate) struct KnownLeaders<N> {
-    /// [`Topology::news`] when they were asked for.
+    /// The [`Topology::news`] that the entries belong to.
     news: u64,
     by_shard: Vec<Option<Arc<N>>>,
 }
@@ -206,7 +205,7 @@ impl<N> Default for KnownLeaders<N> {
 }
 
 impl<N: Member> KnownLeaders<N> {
-    /// The leader of a shard, where it is known.
+    /// The shard's leader, if known.
     pub(crate) fn of(&mut self, topology: &Topology<N>, shard: ShardId) -> Option<&Arc<N>> {
         let (news, at) = (topology.news.load(Ordering::Acquire), shard.get() as usize);
         if news != self.news {
@@ -214,7 +213,7 @@ impl<N: Member> KnownLeaders<N> {
             self.news = news;
         }
         if self.by_shard.get(at).is_none_or(Option::is_none) {
-            // What is known has a place among the shards: their count is bounded.
+            // Only existing shards have leaders, which bounds the resize below.
             let leader = topology.leader(shard)?;
             self.by_shard.resize(self.by_shard.len().max(at + 1), None);
             self.by_shard[at] = Some(leader);
@@ -224,7 +223,7 @@ impl<N: Member> KnownLeaders<N> {
 }
 
 impl<N: Member> State<N> {
-    /// The place of the node at `endpoint`, which is added if it is new.
+    /// Returns the index of the node at `endpoint`, adding it if it is new.
     fn node(&mut self, endpoint: &str, setting: &N::Setting) -> Result<usize, Error> {
         let endpoint = with_scheme(endpoint);
         if let Some(&at) = self.by_endpoint.get(&endpoint) {
@@ -279,7 +278,7 @@ mod tests {
         topology.merge(&view(&[(1, 4), (1, 8)])).unwrap();
         assert_eq!((leader(&topology, 0), leader(&topology, 1)), (endpoint(2), endpoint(1)));
         topology.merge(&view(&[(0, 9), (0, 9)])).unwrap();
-        assert_eq!(leader(&topology, 0), endpoint(2), "no leader known is no news");
+        assert_eq!(leader(&topology, 0), endpoint(2), "an unknown leader is ignored");
     }
 
     #[tokio::test]
@@ -291,7 +290,7 @@ mod tests {
         let waiting = topology.moved_since(&route);
         assert!(topology.learn(&hint));
         waiting.await;
-        assert!(!topology.learn(&hint), "the same again is no news");
+        assert!(!topology.learn(&hint), "a repeated hint changes nothing");
         assert_eq!(leader(&topology, 0), endpoint(3));
     }
 

@@ -1,4 +1,4 @@
-//! Commands that may have been carried out, and whose callers do not know: who asks again says so.
+//! Tracks commands with unknown outcomes, so that a later call can mark them as `resent`.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,36 +9,35 @@ use proto::pb::pipeline_command::Command;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// How long an unanswered command is kept at least, unless there are too many: who asks again does it within seconds
-/// or minutes.
+/// Minimum retention, unless [`MAX_YOUNG`] is reached. Callers retry within seconds or minutes.
 const KEEP: Duration = Duration::from_secs(300);
 
-/// After so many commands those before them are forgotten, however young: twice as many take some 2 MiB.
+/// Maximum keys per generation. Two full generations take about 2 MiB.
 const MAX_YOUNG: usize = 1 << 16;
 
-/// The commands of one client that were sent and not answered.
+/// A client's commands that were sent but got no reply.
 ///
-/// While there are none, a call pays for one look at a flag that nobody writes; else for a look into a set, under a lock.
+/// While the set is empty, a call costs one atomic load. Otherwise it costs a lookup under a lock.
 #[derive(Debug, Default)]
 pub(crate) struct Unanswered {
     any: AtomicBool,
     commands: Mutex<Commands>,
 }
 
-/// A command for as long as its caller waits. Where that ends in doubt, also because the caller went away, the command
-/// is unanswered.
+/// Tracks one call. If dropped while the outcome is unknown, including on cancellation, it adds the
+/// command to [`Unanswered`].
 #[derive(Debug)]
 pub(crate) struct Question<'a> {
     all: &'a Unanswered,
     command: &'a Command,
-    /// An earlier call with the same command ended in doubt.
+    /// Whether an earlier call with this command had an unknown outcome.
     asked_before: bool,
-    /// The command may have been carried out, or may be yet.
+    /// Whether the command may have executed or may still execute.
     in_doubt: AtomicBool,
 }
 
 impl Unanswered {
-    /// A call begins.
+    /// Starts tracking a call.
     pub(crate) fn ask<'a>(&'a self, command: &'a Command) -> Question<'a> {
         let asked_before = self.any.load(Ordering::Relaxed) && self.has(command);
         Question { all: self, command, asked_before, in_doubt: asked_before.into() }
@@ -68,29 +67,28 @@ impl Unanswered {
         let result = change(&mut commands);
         self.any.store(!commands.is_empty(), Ordering::Relaxed);
         drop(commands);
-        // There may be many: nobody waits for that.
+        // Free the evicted keys outside the lock, since there may be many.
         drop(forgotten);
         result
     }
 }
 
 impl<'a> Question<'a> {
-    /// The command.
     pub(crate) fn command(&self) -> &'a Command {
         self.command
     }
 
-    /// Whether an earlier call with the same command ended in doubt.
+    /// Whether an earlier call with this command had an unknown outcome.
     pub(crate) fn asked_before(&self) -> bool {
         self.asked_before
     }
 
-    /// Says whether the command may have been carried out, or may be yet.
+    /// Records whether the command may have executed or may still execute.
     pub(crate) fn set_in_doubt(&self, in_doubt: bool) {
         self.in_doubt.store(in_doubt, Ordering::Relaxed);
     }
 
-    /// The caller is told what came of the command.
+    /// Marks the outcome as known.
     pub(crate) fn answered(self) {
         self.set_in_doubt(false);
         if self.asked_before {
@@ -107,7 +105,7 @@ impl Drop for Question<'_> {
     }
 }
 
-/// The same request is the same command: what it is about, and its id, tell it apart.
+/// Hashes a command's identity: its type, target and id.
 fn key(command: &Command) -> u64 {
     let (kind, about, id): (u64, &[u8], &[u8]) = match command {
         Command::Hold(r) => (1, &r.hold_id, &[]),
@@ -115,7 +113,7 @@ fn key(command: &Command) -> u64 {
         Command::HoldQuantity(r) => (3, &r.hold_id, &[]),
         Command::Extend(r) => (4, &r.hold_id, &r.command_id),
         Command::BeginPayment(r) => (5, &r.hold_id, &r.command_id),
-        // Its id follows from these, too.
+        // The derived command id also depends on the fence and late policy.
         Command::Confirm(r) => {
             (6 ^ (r.late as u64) << 8 ^ r.fence << 16, &r.hold_id, &r.command_id)
         }
@@ -131,7 +129,7 @@ fn key(command: &Command) -> u64 {
     xxh3_64_with_seed(id, xxh3_64_with_seed(about, kind))
 }
 
-/// Keys in two generations: when the younger one is old or full, the older one is forgotten at once.
+/// Two generations of keys. When the young one expires or fills up, it replaces the old one.
 #[derive(Debug, Default)]
 struct Commands {
     young: BTreeSet<u64>,
@@ -158,7 +156,7 @@ impl Commands {
         self.old.remove(&key);
     }
 
-    /// Gives what is forgotten, to be dropped.
+    /// Rotates the generations if due, and returns the evicted keys.
     fn forget_old(&mut self, now: Instant) -> BTreeSet<u64> {
         let since = *self.since.get_or_insert(now);
         if now - since < KEEP && self.young.len() < MAX_YOUNG {
@@ -178,7 +176,7 @@ mod tests {
         Command::Release(ReleaseRequest { hold_id: hold.into(), ..Default::default() })
     }
 
-    /// Asks, and goes away while the command is on its way.
+    /// Simulates a call cancelled while its command is in flight.
     fn leave(all: &Unanswered, command: &Command) {
         all.ask(command).set_in_doubt(true);
     }
@@ -191,7 +189,7 @@ mod tests {
         leave(&all, &one);
         assert!(all.ask(&one).asked_before());
         assert!(!all.ask(&other).asked_before());
-        // As long as it is not answered.
+        // The command stays tracked until it gets a reply.
         assert!(all.ask(&one).asked_before());
         all.ask(&one).answered();
         assert!(!all.ask(&one).asked_before());

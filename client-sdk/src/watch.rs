@@ -1,4 +1,4 @@
-//! Watching a trip: a snapshot, then every change, without a gap.
+//! Streams a trip's changes in order and without gaps.
 
 use std::time::{Duration, Instant};
 
@@ -14,17 +14,16 @@ use crate::backoff::Backoff;
 use crate::client::Client;
 use crate::error::Error;
 
-/// What a watcher is told.
+/// An event from a [`Watch`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Event {
-    /// The whole trip as it stands: at the start, and whenever changes in between are no longer
-    /// remembered.
+    /// The trip's full state. Sent at the start and whenever missed changes are no longer retained.
     Snapshot(Box<pb::GetTripResponse>),
     /// The next change.
     Change(pb::Change),
 }
 
-/// The changes of one trip. Connections that break are opened again where they left off.
+/// A stream of one trip's changes. Reconnects automatically and resumes from the last version.
 #[derive(Debug)]
 pub struct Watch {
     client: Client,
@@ -33,12 +32,12 @@ pub struct Watch {
     sequence: Sequence,
     stream: Option<Streaming<pb::WatchResponse>>,
     backoff: Backoff,
-    /// Attempts to open the stream; the next goes to another node where no leader is known.
+    /// Counts connection attempts, to rotate through nodes while the leader is unknown.
     turn: usize,
 }
 
 impl Client {
-    /// Watches a trip from a version on; 0 begins with a snapshot.
+    /// Watches a trip's changes after `from_version`. Pass 0 to start with a snapshot.
     #[must_use]
     pub fn watch(&self, trip: &TripId, from_version: u64) -> Watch {
         let options = &self.shared.options;
@@ -61,10 +60,10 @@ impl Watch {
         self.sequence.last
     }
 
-    /// The next event. Waits as long as it takes, through outages too.
+    /// Waits for the next event, retrying indefinitely during outages.
     ///
     /// # Errors
-    /// When the cluster refuses, such as for a trip that does not exist.
+    /// Fails on a non-retryable error, for example if the trip does not exist.
     pub async fn next(&mut self) -> Result<Event, Error> {
         loop {
             let Some(stream) = &mut self.stream else {
@@ -79,7 +78,7 @@ impl Watch {
                             return Ok(event);
                         }
                         Step::Skip => {}
-                        // The next opening resumes from the last version, or begins with a snapshot.
+                        // Reconnect to get the missing changes or a snapshot.
                         Step::Resume => self.stream = None,
                     }
                 }
@@ -145,7 +144,7 @@ impl Watch {
         }
     }
 
-    /// The stream is gone; waits before it is opened again.
+    /// Drops the stream and backs off before reconnecting.
     async fn lost(&mut self, after: Duration) {
         self.stream = None;
         self.client.shared.topology.stale.notify_one();
@@ -153,7 +152,7 @@ impl Watch {
     }
 }
 
-/// Keeps the versions of events without gaps.
+/// Detects duplicate and missing versions.
 #[derive(Clone, Copy, Debug)]
 struct Sequence {
     /// Version of the last event that was delivered.
@@ -174,7 +173,7 @@ impl Sequence {
         match event {
             watch_response::Event::Snapshot(trip) => {
                 if trip.version < self.last {
-                    // An old replica answered; what it knows is behind what was delivered.
+                    // The snapshot comes from a lagging replica.
                     return Step::Skip;
                 }
                 self.last = trip.version;

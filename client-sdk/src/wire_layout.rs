@@ -1,4 +1,4 @@
-//! A layout from a file as it goes over the wire.
+//! Converts layouts to protobuf.
 
 use std::collections::HashMap;
 
@@ -7,7 +7,7 @@ use proto::pb::SeatAttribute;
 
 use crate::layout::{Attribute, Attributes, Layout, ZoneKind};
 
-/// The wire form of a layout. Decks are numbered in the order in which they first occur.
+/// Converts a layout to protobuf. Decks are numbered in order of first appearance.
 #[must_use]
 pub fn wire_layout(layout: &Layout) -> pb::Layout {
     let zones = layout.zones.iter().map(|zone| pb::Zone {
@@ -35,13 +35,13 @@ pub fn wire_layout(layout: &Layout) -> pb::Layout {
     pb::Layout { name: layout.name.clone(), zones: zones.collect(), rows }
 }
 
-/// The wire's set of attributes. The two lists grow apart from each other, so each is named.
+/// Converts attributes to the bitmask used by the gRPC API.
 #[must_use]
 pub fn attribute_bits(attributes: Attributes) -> u32 {
     attributes.iter().map(|attribute| 1 << (wire_attribute(attribute) as u32 - 1)).sum()
 }
 
-/// The wire's name of an attribute.
+/// The two enums are numbered independently, so variants are mapped by name.
 fn wire_attribute(attribute: Attribute) -> SeatAttribute {
     match attribute {
         Attribute::Window => SeatAttribute::Window,

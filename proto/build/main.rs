@@ -1,4 +1,4 @@
-//! Compiles the protocol without an installed protoc, and keeps its descriptor for reflection.
+//! Compiles the `.proto` files without protoc and saves their descriptors for gRPC reflection.
 
 mod shapes;
 
@@ -16,8 +16,7 @@ const FILES: [&str; 6] = [
     "seatgrid/v1/peer.proto",
 ];
 
-/// What is larger than what stands in most places beside it: a list of thousands of commands or replies would
-/// have room for it in each.
+/// Large oneof variants. Boxing them keeps every element of a command or reply list small.
 const LARGE: [&str; 2] =
     [".seatgrid.v1.PipelineCommand.command.open_trip", ".seatgrid.v1.PipelineReply.reply.problem"];
 
@@ -31,7 +30,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     fs::write(out.join("shapes.rs"), shapes::of_requests(&pool))?;
     let generate = || LARGE.iter().fold(tonic_prost_build::configure(), |all, one| all.boxed(one));
     generate().build_server(false).bytes(".seatgrid.v1").compile_fds(descriptors.clone())?;
-    // The servers apart, for they have a codec of their own.
+    // Servers are generated separately because they use a custom codec.
     let servers = out.join("servers");
     fs::create_dir_all(&servers)?;
     generate()

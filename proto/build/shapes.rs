@@ -1,11 +1,11 @@
-//! Writes down where the requests have lists. `src/shape.rs` counts by it.
+//! Generates the tables of repeated fields used by `src/codec/shape.rs`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use protox::prost_reflect::{DescriptorPool, FieldDescriptor, Kind, MessageDescriptor};
 
-/// A `Shape` for every message that a server reads, and the sizes of all their elements.
+/// Generates a `Shape` for every request message, and the list of all element sizes.
 pub(crate) fn of_requests(pool: &DescriptorPool) -> String {
     let mut messages = BTreeMap::new();
     for service in pool.services() {
@@ -22,7 +22,7 @@ pub(crate) fn of_requests(pool: &DescriptorPool) -> String {
             "static {name}: Shape = Shape {{ message: \"{name}\", fields: &[{fields}] }};\n\
              impl Shaped for pb::{name} {{ const SHAPE: &'static Shape = &{name}; }}"
         )
-        .expect("a string takes everything");
+        .expect("writing to a String cannot fail");
         for field in message.fields().filter(FieldDescriptor::is_list) {
             sizes += &format!("{}, ", element_bytes(&field));
         }
@@ -30,7 +30,7 @@ pub(crate) fn of_requests(pool: &DescriptorPool) -> String {
     out + &format!("pub(super) const ELEMENT_BYTES: &[usize] = &[{sizes}];\n")
 }
 
-/// Collects a message and all that it may contain, by name.
+/// Collects a message type and all types reachable from it, by name.
 fn reach(message: &MessageDescriptor, found: &mut BTreeMap<String, MessageDescriptor>) {
     if found.insert(message.name().to_owned(), message.clone()).is_some() {
         return;
@@ -43,7 +43,7 @@ fn reach(message: &MessageDescriptor, found: &mut BTreeMap<String, MessageDescri
     }
 }
 
-/// Whether the field is a message that has lists, or in which there is one that has.
+/// Whether the field is a message with a repeated field at any depth.
 fn leads_to_lists(field: &FieldDescriptor) -> bool {
     let Kind::Message(inside) = field.kind() else { return false };
     let mut messages = BTreeMap::new();
@@ -70,7 +70,7 @@ fn element_bytes(field: &FieldDescriptor) -> String {
         Kind::String => "String".to_owned(),
         Kind::Bytes => "bytes::Bytes".to_owned(),
         Kind::Uint32 => "u32".to_owned(),
-        // No other number is larger.
+        // An upper bound for the remaining scalar types.
         _ => "u64".to_owned(),
     };
     format!("size_of::<{element}>()")

@@ -13,7 +13,7 @@ from grpc_reflection.v1alpha.proto_reflection_descriptor_database import (
 
 
 class Inventory:
-    """`seatgrid.v1.Inventory` of whichever node leads: a call goes on to the leader that an answer names."""
+    """A client for `seatgrid.v1.Inventory` that follows leader hints."""
 
     def __init__(self, endpoint):
         self.endpoint = endpoint

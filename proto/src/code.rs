@@ -1,44 +1,43 @@
-//! The one table of what a code means: its name, its gRPC and HTTP status, who must act, and whether a
-//! retry can help.
+//! Maps each error code to its name, gRPC status, HTTP status, retry policy and responsible party.
 
 use crate::pb::Code;
 
-/// Whether sending the same request again, with the same id, can change the answer.
+/// Whether retrying a failed request can succeed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Retry {
-    /// No: the request must change first.
+    /// Do not retry without changing the request.
     Never,
-    /// At once or a little later, perhaps at another node; the id makes it safe.
+    /// Retry with the same id, possibly after a short delay or on another node.
     SameId,
-    /// After the time that the answer names, when the state of the trip may have changed.
+    /// Try again after the time given in the response, when the trip's state may have changed.
     Later,
 }
 
-/// Who must act on a code.
+/// The party that must act on an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Actor {
-    /// The seat map said no; the buyer chooses something else or waits.
+    /// The request was refused. The buyer should choose something else or wait.
     Buyer,
-    /// The request is wrong, or the cluster could not; the calling program mends or retries.
+    /// The request is invalid or the cluster is unavailable. The client should fix it or retry.
     Caller,
-    /// A defect of ours.
+    /// A bug in Seatgrid.
     Us,
 }
 
-/// What a code means outside this project.
+/// The properties of an error code.
 #[derive(Clone, Copy, Debug)]
 pub struct Meaning {
-    /// The code.
+    /// The error code.
     pub code: Code,
-    /// Its name in `google.rpc.ErrorInfo.reason` and in a gateway's answers.
+    /// The name used in `google.rpc.ErrorInfo.reason` and in HTTP responses.
     pub name: &'static str,
     /// The gRPC status of a unary call.
     pub grpc: tonic::Code,
-    /// The HTTP status of a gateway.
+    /// The HTTP status returned by a gateway.
     pub http: u16,
-    /// Whether a retry can help.
+    /// The retry policy.
     pub retry: Retry,
-    /// Who must act.
+    /// The party that must act.
     pub actor: Actor,
 }
 
@@ -54,7 +53,7 @@ macro_rules! table {
             actor: Actor::$actor,
         }),*];
 
-        /// What `code` means.
+        /// Looks up the properties of `code`.
         #[must_use]
         pub fn meaning(code: Code) -> &'static Meaning {
             const UNSPECIFIED: Meaning = Meaning {
@@ -65,7 +64,7 @@ macro_rules! table {
                 retry: Retry::Never,
                 actor: Actor::Us,
             };
-            // An exhaustive match, so that a code without a row does not compile.
+            // The exhaustive match below makes a missing row a compile error.
             let mut row = 0;
             $(if code == Code::$code { return &TABLE[row]; } row += 1;)*
             let _ = row;

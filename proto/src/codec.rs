@@ -1,8 +1,8 @@
-//! How servers read requests: what is no message of the protocol is the caller's fault, and told so. So is
-//! what would take too much memory, before it does.
+//! The server-side gRPC codec.
 //!
-//! tonic's own codec calls it INTERNAL, which callers take for a defect of ours. Clients keep that codec:
-//! for them an unreadable answer is one.
+//! It rejects malformed requests with INVALID_ARGUMENT, where tonic's codec would report INTERNAL,
+//! and checks a request's decoded size before allocating. Clients use tonic's codec, since a
+//! malformed response really is a server bug.
 
 use std::error::Error;
 use std::marker::PhantomData;
@@ -16,21 +16,21 @@ use crate::pb::{PipelineRequest, Problem};
 use crate::pipeline::{Commands, Replies};
 use crate::shape::Shaped;
 
-/// What prost writes before the path of the field.
+/// The prefix of prost's decode errors, before the field path.
 const PREAMBLE: &str = "failed to decode Protobuf message: ";
 
-/// What a server reads.
+/// A request that [`ServerCodec`] can decode.
 pub trait Readable: Sized + Send + 'static {
-    /// Reads a request that is in one piece.
+    /// Decodes a request from a contiguous buffer.
     ///
     /// # Errors
-    /// When the bytes are no such request, or one whose lists take more memory than they may.
+    /// Fails if the request is malformed or its repeated fields exceed the memory limit.
     fn read(bytes: &mut impl Buf) -> Result<Self, Problem>;
 }
 
-/// What a server writes.
+/// A response that [`ServerCodec`] can encode.
 pub trait Writable: Send + 'static {
-    /// Appends its bytes.
+    /// Appends the encoded response.
     fn write(&self, into: &mut EncodeBuf<'_>);
 }
 
@@ -42,11 +42,11 @@ impl<Request: Message + Default + Shaped + 'static> Readable for Request {
 
 impl<Response: Message + 'static> Writable for Response {
     fn write(&self, into: &mut EncodeBuf<'_>) {
-        self.encode(into).expect("a buffer that grows has room");
+        self.encode(into).expect("the buffer grows on demand");
     }
 }
 
-/// What is no command is told when its turn comes.
+/// Commands are decoded lazily, so a malformed one is reported only when it is reached.
 impl Readable for Commands {
     fn read(bytes: &mut impl Buf) -> Result<Self, Problem> {
         check::<PipelineRequest>(bytes)?;
@@ -60,15 +60,15 @@ impl Writable for Replies {
     }
 }
 
-/// The codec of every server: that of tonic, with its own word for unreadable requests.
+/// The codec used by all generated servers.
 #[derive(Clone, Debug)]
 pub struct ServerCodec<Response, Request>(PhantomData<(Response, Request)>);
 
-/// Reads the requests of a server.
+/// The decoder of [`ServerCodec`].
 #[derive(Clone, Debug)]
 pub struct RequestDecoder<Request>(PhantomData<Request>);
 
-/// Writes the answers of a server.
+/// The encoder of [`ServerCodec`].
 #[derive(Clone, Debug)]
 pub struct ResponseEncoder<Response>(PhantomData<Response>);
 
@@ -116,13 +116,13 @@ impl<Request: Readable> Decoder for RequestDecoder<Request> {
     }
 }
 
-/// Reads a request.
+/// Decodes a request.
 ///
 /// # Errors
-/// When the bytes are no such request, or one whose lists take more memory than they may.
+/// Fails if the request is malformed or its repeated fields exceed the memory limit.
 ///
 /// # Panics
-/// When the bytes are in several pieces.
+/// Panics if the buffer is not contiguous.
 pub fn read<Request>(bytes: &mut impl Buf) -> Result<Request, Problem>
 where
     Request: Message + Default + Shaped,
@@ -132,19 +132,19 @@ where
 }
 
 fn check<Request: Shaped>(bytes: &impl Buf) -> Result<(), Problem> {
-    assert_eq!(bytes.chunk().len(), bytes.remaining(), "tonic gives a message in one piece");
+    assert_eq!(bytes.chunk().len(), bytes.remaining(), "tonic buffers are contiguous");
     Request::SHAPE.check(bytes.chunk()).map_err(|error| unreadable(&error))
 }
 
-/// The problem of a caller whose request cannot be read.
+/// Converts a decode error into an `INVALID_ARGUMENT` problem.
 pub fn unreadable(error: &dyn Error) -> Problem {
     let error = error.to_string();
     let why = error.strip_prefix(PREAMBLE).unwrap_or(&error);
-    Problem::invalid(innermost_field(why), format!("the request cannot be read: {why}"))
+    Problem::invalid(innermost_field(why), format!("malformed request: {why}"))
 }
 
-/// The field that `why` begins with, as in `HoldRequest.trip_id: invalid string value`. prost writes the
-/// innermost of nested fields first; it has no other way to tell.
+/// Extracts the field from a message such as `HoldRequest.trip_id: invalid string value`. prost
+/// exposes the path only as text, innermost field first.
 fn innermost_field(why: &str) -> &str {
     let path = why.split(": ").next().and_then(|path| path.split_once('.'));
     let is_name = |text: &str| text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
     use crate::pb::{Code, HoldRequest, PipelineRequest};
 
-    /// A field of a message, with a length below 128.
+    /// Encodes a length-delimited field of fewer than 128 bytes.
     fn field(number: u8, content: &[u8]) -> Vec<u8> {
         [&[number << 3 | 2, content.len() as u8], content].concat()
     }
@@ -172,7 +172,7 @@ mod tests {
         assert_eq!((problem.code(), problem.field.as_str()), (Code::InvalidArgument, "trip_id"));
         assert_eq!(
             problem.message,
-            "the request cannot be read: HoldRequest.trip_id: invalid string value: data is not \
+            "malformed request: HoldRequest.trip_id: invalid string value: data is not \
              UTF-8 encoded"
         );
         let nested = refused::<PipelineRequest>(&field(1, &field(2, &hold)));

@@ -1,5 +1,4 @@
-//! Fields of a message that is read and written by hand. A key is the number of a field and the kind of what
-//! follows.
+//! Protobuf primitives for the hand-written fast paths. A key is `field_number << 3 | wire_type`.
 
 mod write;
 
@@ -9,32 +8,33 @@ use crate::ids::text_of;
 
 pub use self::write::{Nested, ROOM_BYTES, Writer, append, put_varint};
 
-/// Digits of a number that is read without a call: as many as a moment in milliseconds has.
+/// Longest varint decoded inline. Six bytes fit a Unix timestamp in milliseconds.
 const USUAL_DIGITS: usize = 6;
 
-/// Keys of a message of two numbers, such as `Legs` and `Position`.
+/// Keys of a message with two varint fields, such as `Legs` and `Position`.
 const PAIR: (u64, u64) = (1 << 3, 2 << 3);
 
-/// A number from 128 to 16,383.
+/// Encodes a value from 128 to 16,383 as a varint.
 #[inline(always)]
 fn two_digits(number: u64) -> [u8; 2] {
     [number as u8 | 0x80, (number >> 7) as u8]
 }
 
-/// The fields of a message, which are asked for as encoders write them: in ascending order. One that is unknown, out of
-/// order or there twice is left over, which [`Fields::end`] tells. `None` always means: leave this message to prost.
+/// Reads the fields of a message in ascending order, as standard encoders write them.
+///
+/// An unknown, out-of-order or duplicate field stays unread, so callers must check [`Fields::end`].
+/// `None` from any method means that the caller must fall back to prost.
 pub(crate) struct Fields<'a> {
     rest: &'a [u8],
 }
 
 impl<'a> Fields<'a> {
-    /// Those of a message.
     #[inline(always)]
     pub(crate) fn of(message: &'a [u8]) -> Self {
         Self { rest: message }
     }
 
-    /// Takes a key of one or two digits, if it is next.
+    /// Consumes a one- or two-byte key if it comes next.
     #[inline(always)]
     pub(crate) fn has(&mut self, key: u64) -> bool {
         self.rest = match *self.rest {
@@ -45,25 +45,25 @@ impl<'a> Fields<'a> {
         true
     }
 
-    /// A number; 0 where it is left out.
+    /// Reads a varint field, or 0 if absent.
     #[inline(always)]
     pub(crate) fn number(&mut self, key: u64) -> Option<u64> {
         if self.has(key) { self.varint() } else { Some(0) }
     }
 
-    /// Bytes; empty where they are left out.
+    /// Reads a bytes field, or an empty slice if absent.
     #[inline(always)]
     pub(crate) fn bytes(&mut self, key: u64) -> Option<&'a [u8]> {
         if self.has(key) { self.content() } else { Some(&[]) }
     }
 
-    /// A text; empty where it is left out.
+    /// Reads a string field, or an empty string if absent.
     #[inline(always)]
     pub(crate) fn text(&mut self, key: u64) -> Option<&'a str> {
         text_of(self.bytes(key)?)
     }
 
-    /// A message of two numbers; `Some(None)` where it is left out.
+    /// Reads a message with two varint fields, or `Some(None)` if absent.
     #[inline(always)]
     pub(crate) fn pair(&mut self, key: u64) -> Option<Option<(u64, u64)>> {
         if !self.has(key) {
@@ -74,14 +74,14 @@ impl<'a> Fields<'a> {
         pair.end().map(|()| Some(numbers))
     }
 
-    /// The bytes, text or message whose key was taken.
+    /// Reads a length-delimited value whose key has been consumed.
     #[inline(always)]
     pub(crate) fn content(&mut self) -> Option<&'a [u8]> {
         let length = usize::try_from(self.varint()?).ok()?;
         self.rest.split_off(..length)
     }
 
-    /// The next number, without a key.
+    /// Reads a varint without a key.
     #[inline(always)]
     pub(crate) fn varint(&mut self) -> Option<u64> {
         let mut number = 0;
@@ -97,20 +97,21 @@ impl<'a> Fields<'a> {
         Some(number)
     }
 
-    /// Whether nothing is left over.
+    /// Returns `Some` if the whole message has been consumed.
     #[inline(always)]
     pub(crate) fn end(&self) -> Option<()> {
         self.rest.is_empty().then_some(())
     }
 }
 
-/// A number and what follows it. It borrows no [`Fields`], so that those stay in registers.
+/// Returns a varint and the remaining bytes. Takes a slice so that [`Fields`] can stay in
+/// registers.
 #[cold]
 fn long_varint(mut bytes: &[u8]) -> Option<(u64, &[u8])> {
     Some((decode_varint(&mut bytes).ok()?, bytes))
 }
 
-/// A message cut off at each byte, and with each bit flipped.
+/// Yields every truncation and every single-bit corruption of a message.
 #[cfg(test)]
 pub(crate) fn damaged(bytes: &[u8]) -> impl Iterator<Item = Vec<u8>> {
     let ends = (0..bytes.len()).map(|end| bytes[..end].to_vec());
@@ -127,7 +128,7 @@ mod tests {
 
     #[test]
     fn a_number_is_read_as_prost_reads_it() {
-        // Also digits that no encoder writes: zeros at the end, more than there may be, and none at the end.
+        // Includes non-canonical varints: zero-padded, overlong and unterminated.
         let bytes = [0x80, 0x81, 0xff, 0, 1, 0x7f];
         for number in 0..bytes.len().pow(5) {
             let digit = |at: u32| bytes[number / bytes.len().pow(at) % bytes.len()];

@@ -1,18 +1,18 @@
-//! What follows nearly every hold on a pipeline, its confirm or its release, read and written in place: nothing is
-//! allocated for it. It is a `PipelineCommand` like any other; what this does not read, prost does.
+//! Allocation-free encoding and decoding of confirm and release commands. The wire format is an
+//! ordinary `PipelineCommand`.
 
 use crate::fields::{Fields, Writer};
 use crate::pb::{ConfirmRequest, ReleaseRequest};
 use crate::pipeline::Addition;
 
-/// A `ConfirmRequest` or a `ReleaseRequest` that borrows what it names.
+/// A borrowed `ConfirmRequest` or `ReleaseRequest`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HoldEnd<'a> {
-    /// The trip's name.
+    /// The trip id.
     pub trip_id: &'a str,
-    /// The hold's id: 16 bytes.
+    /// The 16-byte hold id.
     pub hold_id: &'a [u8],
-    /// The command's id: 16 bytes. Empty: the node derives one from the rest.
+    /// The 16-byte command id. If empty, the node derives it from the other fields.
     pub command_id: &'a [u8],
     /// How the hold ends.
     pub ending: Ending,
@@ -21,18 +21,18 @@ pub struct HoldEnd<'a> {
 /// How a hold ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// It becomes a booking.
+    /// Confirms the hold.
     Confirm {
-        /// The fence that it was granted with; 0: whichever it has.
+        /// The expected fencing token, or 0 to skip the check.
         fence: u64,
-        /// What happens if it has expired: a `LatePolicy`; 0: as the trip says.
+        /// A `LatePolicy` value, or 0 for the trip's policy.
         late: i32,
     },
-    /// Its places are given back.
+    /// Releases the hold.
     Release,
 }
 
-/// Keys on the wire: the number of a field and the kind of what follows.
+/// Protobuf field keys.
 mod key {
     const VARINT: u64 = 0;
     const BYTES: u64 = 2;
@@ -46,8 +46,8 @@ mod key {
 }
 
 impl<'a> HoldEnd<'a> {
-    /// Reads a `PipelineCommand`. `None` where it is another command, or written in a way that encoders do not
-    /// write: fields twice, out of order or unknown, or nothing that can be read at all.
+    /// Decodes a `PipelineCommand`. Returns `None` for other commands, malformed input, and
+    /// unknown, duplicate or out-of-order fields. The caller must then decode it with prost.
     #[must_use]
     #[inline]
     pub fn read(command: &'a [u8]) -> Option<(Addition, Self)> {
@@ -73,16 +73,16 @@ impl<'a> HoldEnd<'a> {
         })
     }
 
-    /// The most that [`HoldEnd::write`] writes, in bytes.
+    /// An upper bound on the bytes written by [`HoldEnd::write`].
     #[must_use]
     #[inline]
     pub fn max_bytes(&self) -> usize {
-        // Four keys with lengths of five digits, and two numbers with their keys.
+        // Four keys with five-byte lengths, plus two varint fields.
         const FIXED: usize = 4 * 6 + 2 * 11;
         FIXED + self.trip_id.len() + self.hold_id.len() + self.command_id.len()
     }
 
-    /// Writes the `PipelineCommand`'s fields but for the stream's [`Addition`].
+    /// Writes the `PipelineCommand` fields that are not part of the [`Addition`].
     #[inline]
     pub fn write(&self, into: &mut Writer<'_>) {
         let request = into.begin(match self.ending {
@@ -154,7 +154,7 @@ mod tests {
         (0..).zip(commands).map(whole).collect()
     }
 
-    /// What there is to read in a message as prost has it.
+    /// The expected fast-path result for a message decoded by prost.
     fn borrowed(message: &PipelineCommand) -> Option<(Addition, HoldEnd<'_>)> {
         let end = match message.command.as_ref()? {
             Command::Confirm(confirm) => confirm.into(),
@@ -179,7 +179,7 @@ mod tests {
         }
     }
 
-    /// Whatever it reads, prost reads the same.
+    /// Any input that the fast path accepts must decode identically with prost.
     #[test]
     fn damaged_in_any_byte_it_reads_the_same_or_nothing() {
         for bytes in commands().iter().map(PipelineCommand::encode_to_vec) {

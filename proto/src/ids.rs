@@ -1,7 +1,7 @@
-//! The names of things: ids, positions in the log, times and legs.
+//! Newtypes for ids, log positions, timestamps and legs.
 //!
-//! Every newtype is valid by construction: whoever holds one never has to check it again. What is not
-//! valid is refused here with an [`InvalidId`], which names the field and says what is allowed.
+//! Values are validated on construction. Invalid input yields an [`InvalidId`] that names the field
+//! and the violated rule.
 
 mod extent;
 mod names;
@@ -18,57 +18,55 @@ pub use numbers::{Fence, LogIndex, LogPosition, NodeId, SeatNo, ShardId, ZoneNo}
 pub use text::text_of;
 pub use uuid::{CommandId, HoldId};
 
-/// Longest trip id, in bytes: room for a tenant, a route and a departure in one readable key.
+/// Maximum length of a trip id. Fits a tenant, route and departure in one readable key.
 pub const MAX_TRIP_ID_BYTES: usize = 128;
 
-/// Longest buyer id, in bytes: a UUID or a hashed account fits; personal data should not.
+/// Maximum length of a buyer id. Intended for a UUID or account hash, not personal data.
 pub const MAX_BUYER_ID_BYTES: usize = 64;
 
-/// Most commands in one log entry, in commands: the place in the entry takes 16 bits of a
-/// [`LogPosition`].
+/// Maximum commands per log entry, since a [`LogPosition`] has 16 bits for the offset.
 pub const MAX_COMMANDS_PER_ENTRY: usize = 1 << SLOT_BITS;
 
-/// Largest log index, as an index: what is left of 64 bits beside the place in the entry. At a
-/// million entries a second it lasts for nine years.
+/// Maximum log index (48 bits). Lasts about nine years at a million entries per second.
 pub const MAX_LOG_INDEX: u64 = u64::MAX >> SLOT_BITS;
 
-/// Bits of a [`LogPosition`] that hold the place in the entry.
+/// Bits of a [`LogPosition`] that store the command's offset within its entry.
 const SLOT_BITS: u32 = 16;
 
 /// Length of a 128-bit id in its hyphenated text form, in bytes.
 const UUID_TEXT_BYTES: usize = 36;
 
-/// Why a value is not a valid id: which field it was meant for, and what is allowed there.
+/// An id failed validation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct InvalidId {
-    /// The field as it is named on the wire, for example `trip_id`.
+    /// The protobuf field name, such as `trip_id`.
     pub field: &'static str,
-    /// What is wrong with the value.
+    /// The violated rule.
     pub reason: InvalidReason,
 }
 
-/// What is wrong with a value that is not a valid id.
+/// The reason an id is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum InvalidReason {
-    /// The value is empty and may not be.
+    /// The value is empty.
     Empty,
     /// The value is longer than allowed.
     TooLong {
         /// Its length in bytes.
         bytes: usize,
-        /// The longest that is allowed, in bytes.
+        /// The maximum length in bytes.
         max: usize,
     },
-    /// The value holds a blank or a control character.
+    /// The value contains whitespace or a control character.
     BadCharacter {
-        /// Where the character starts, in bytes from the beginning.
+        /// Byte offset of the character.
         at: usize,
     },
     /// The value is not a 128-bit id in hexadecimal digits.
     NotHex,
-    /// The id is all zeroes, which stands for "no id" on the wire.
+    /// The id is all zeroes, which is reserved for "no id".
     Nil,
-    /// The legs hold no leg: `from` must be smaller than `to`.
+    /// The leg range is empty: `from` must be less than `to`.
     NoLeg {
         /// The stop where the legs begin.
         from: u16,
@@ -87,14 +85,14 @@ impl fmt::Display for InvalidId {
             }
             InvalidReason::BadCharacter { at } => write!(
                 f,
-                "{field} has a blank or control character at byte {at}; neither is allowed"
+                "{field} must not contain whitespace or a control character (found at byte {at})"
             ),
             InvalidReason::NotHex => {
                 write!(f, "{field} must be 32 hexadecimal digits, with or without hyphens")
             }
             InvalidReason::Nil => write!(f, "{field} must not be all zeroes"),
             InvalidReason::NoLeg { from, to } => {
-                write!(f, "{field} {from}..{to} hold no leg: from must be smaller than to")
+                write!(f, "{field} {from}..{to} is an empty range: from must be smaller than to")
             }
         }
     }

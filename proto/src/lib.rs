@@ -1,12 +1,12 @@
-//! What two processes agree on: the wire messages, the names of things, where a trip lives, and what a
-//! code means.
+//! The protocol shared by Seatgrid nodes and clients.
 //!
-//! [`pb`] holds the messages and services generated from `proto/seatgrid/v1/*.proto`. [`ids`] holds the
-//! validated newtypes that the rest of the project speaks in. [`ring`] says which shard owns a trip.
-//! [`code`] is the one table from a code to gRPC, HTTP and what a caller should do. [`codec`] is how
-//! servers read requests, [`shape`] counts what these take in memory, [`pipeline`] takes a pipeline's
-//! messages apart, and [`seat_hold`] and [`hold_end`] are the commonest commands in them. [`mod@line`]
-//! names the spans of a hold.
+//! - [`pb`]: messages and services generated from `proto/seatgrid/v1/*.proto`.
+//! - [`ids`] and [`limits`]: validated newtypes and protocol limits.
+//! - [`ring`]: consistent hashing of trips to shards and shards to nodes.
+//! - [`code`] and [`problem`]: error codes and their gRPC and HTTP representations.
+//! - [`codec`]: server-side decoding with a memory limit.
+//! - [`pipeline`]: incremental encoding and decoding for the `Pipeline` RPC.
+//! - [`spans`]: names of the tracing spans along a hold's path.
 
 #![warn(missing_docs)]
 

@@ -1,7 +1,7 @@
-//! Limits of the wire that both ends enforce.
+//! Protocol limits enforced by both clients and nodes.
 
-/// Largest message that a node accepts from a client, in bytes. A layout of about 60,000 seats fits;
-/// larger ones are streamed.
+/// Largest message that a node accepts from a client, in bytes. A layout of about 60,000 seats
+/// fits; larger ones are streamed.
 pub const MAX_REQUEST_BYTES: usize = 4 << 20;
 
 /// Largest message that a client accepts from a node, in bytes: the seat map of the largest trip.
@@ -10,27 +10,28 @@ pub const MAX_RESPONSE_BYTES: usize = 32 << 20;
 /// Largest message between nodes, in bytes: a run of log entries or snapshot records.
 pub const MAX_PEER_MESSAGE_BYTES: usize = 64 << 20;
 
-/// Memory that the elements of all lists of one message may take once a node has decoded it, in bytes. Eight
-/// for each byte of a request are enough for every real list: a seat's name of one letter takes three on the
-/// wire and 24 in memory. An empty command takes two, and fewer than 300. A list begins with room for four
-/// elements and doubles: reading a message allocates about four times this limit at most.
+/// Maximum decoded size of all repeated fields in one message.
+///
+/// A factor of eight covers realistic requests: a one-letter seat name takes 3 bytes encoded and 24
+/// decoded, whereas an empty command takes 2 and up to 300. Vectors start with capacity 4 and
+/// double, so decoding allocates at most about four times this limit.
 pub const MAX_DECODED_LIST_BYTES: usize = 8 * MAX_REQUEST_BYTES;
 
-/// Commands that may wait for their answers on one pipeline stream. One more is answered `OVERLOADED`.
+/// Maximum in-flight commands per pipeline stream. Further commands fail with `OVERLOADED`.
 pub const PIPELINE_WINDOW: usize = 8_192;
 
-/// Commands in one batch, which all succeed or none.
+/// Maximum commands in an atomic batch.
 pub const MAX_BATCH_COMMANDS: usize = 64;
 
-/// Trips on one page of a listing.
+/// Maximum trips per page of `ListTrips`.
 pub const MAX_PAGE_SIZE: u32 = 1_000;
 
-/// HTTP/2 window of one stream, in bytes: a pipeline must not wait for window updates.
+/// HTTP/2 stream window, large enough that a pipeline does not stall on window updates.
 pub const STREAM_WINDOW_BYTES: u32 = 4 << 20;
 
 /// HTTP/2 window of one connection, in bytes.
 pub const CONNECTION_WINDOW_BYTES: u32 = 16 << 20;
 
-/// Largest HTTP/2 frame, in bytes: each is written by itself, and the usual 16 KiB would cut a message of a thousand commands
-/// into four.
+/// Maximum HTTP/2 frame size. Each frame is a separate write, and the 16 KiB default would split a
+/// message of 1,000 commands into four.
 pub const FRAME_BYTES: u32 = 1 << 20;

@@ -1,29 +1,29 @@
-//! The straight line of a hold: the names under which its stations are traced.
+//! Names of the tracing spans along a hold's path.
 //!
-//! Every station that a hold passes makes a short span of this name, at the level TRACE, with the field
-//! `hold`. Whoever looks for one hold's id finds them in this order. `docs/OBSERVABILITY.md` shows one.
+//! Each stage emits a short TRACE span with a `hold` field, so filtering by hold id shows the
+//! stages in order. See `docs/OBSERVABILITY.md`.
 
-/// The target of all these spans: what a log filter names to see them and nothing else.
+/// The tracing target of these spans, for use in log filters.
 pub const TARGET: &str = "seatgrid::line";
 
-/// The SDK has made the hold's id and sends it; the span ends with the answer.
+/// The SDK sends the hold. The span ends when the reply arrives.
 pub const SDK_HOLD: &str = "sdk.hold";
-/// The node has read the hold from the wire.
+/// The node has decoded the request.
 pub const NODE_HOLD: &str = "node.hold";
-/// The node knows which shard has the trip.
+/// The node has routed the hold to its shard.
 pub const SHARD_ROUTE: &str = "shard.route";
-/// The trip's committed state has been asked: it has answered, or the log will.
+/// The leader has checked committed state, and either replies directly or proposes the hold.
 pub const TRIP_ADMIT: &str = "trip.admit";
-/// The leader hands the entry with the hold to the log.
+/// The leader proposes the log entry containing the hold.
 pub const LOG_PROPOSE: &str = "log.propose";
 /// A replica applies the hold.
 pub const SHARD_APPLY: &str = "shard.apply";
-/// The seat map has decided.
+/// The seat map has granted or refused the hold.
 pub const SEAT_MAP_HOLD: &str = "seat_map.hold";
-/// The node puts the answer on the wire.
+/// The node sends the reply.
 pub const NODE_REPLY: &str = "node.reply";
 
-/// All of them, in the order of the line.
+/// All span names, in the order a hold produces them.
 pub const STATIONS: [&str; 8] = [
     SDK_HOLD,
     NODE_HOLD,

@@ -1,7 +1,8 @@
-//! The messages of a pipeline, read and written one command or reply at a time.
+//! Encodes and decodes pipeline messages one command or reply at a time.
 //!
-//! A message has up to some thousand of them. Decoded as a whole it is a list of large structs, which goes to
-//! memory and comes back from there; taken one by one they stay in the cache.
+//! A message can have thousands of elements, which would overflow the CPU cache if decoded
+//! together. The most common commands ([`seat_hold`], [`hold_end`]) and [`replies`] also have
+//! hand-written, allocation-free fast paths.
 
 use std::marker::PhantomData;
 
@@ -14,42 +15,42 @@ use prost::{DecodeError, Message};
 use crate::fields::{Fields, Writer};
 use crate::pb::{PipelineCommand, PipelineReply};
 
-/// The number of `PipelineRequest.commands` and of `PipelineResponse.replies`.
+/// The field number of `PipelineRequest.commands` and `PipelineResponse.replies`.
 pub(crate) const NUMBER: u32 = 1;
 
-/// What stands before the length of each element.
+/// The protobuf key of each element.
 const KEY: u8 = (NUMBER as u8) << 3 | WireType::LengthDelimited as u8;
 
-/// Room for an element in a new list: a command or a reply has seldom more, in bytes.
+/// Bytes to reserve per element. Few commands or replies are larger.
 pub(crate) const USUAL_BYTES: usize = 64;
 
-/// What an element takes that is shorter than most, in bytes: one with an id and little else.
+/// Encoded size of a small element: an id and little else.
 const LEAST_USUAL_BYTES: usize = 32;
 
-/// A `PipelineRequest`, not decoded.
+/// An encoded `PipelineRequest`.
 pub type Commands = Elements<PipelineCommand>;
 
-/// A `PipelineResponse`, not decoded.
+/// An encoded `PipelineResponse`.
 pub type Replies = Elements<PipelineReply>;
 
-/// What a stream adds to a command: the other fields of a `PipelineCommand`.
+/// The fields of a `PipelineCommand` other than the command itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Addition {
-    /// Tells its answer apart.
+    /// Matches the reply to the command.
     pub tag: u32,
-    /// How long that is wanted, in milliseconds; 0: however long it takes.
+    /// Timeout in milliseconds, or 0 for none.
     pub timeout_ms: u32,
-    /// It has been sent before.
+    /// Whether this is a retry after an unknown outcome.
     pub resent: bool,
 }
 
 impl Addition {
-    /// Keys on the wire, all of numbers.
+    /// Protobuf keys. All three fields are varints.
     pub(crate) const TAG: u64 = 1 << 3;
     pub(crate) const TIMEOUT_MS: u64 = 16 << 3;
     pub(crate) const RESENT: u64 = 17 << 3;
 
-    /// Reads a `PipelineCommand` whose command `read` reads. `None`: it is left to prost.
+    /// Decodes a `PipelineCommand`, using `read` for the command. On `None`, fall back to prost.
     #[inline(always)]
     pub(crate) fn read_around<'a, T>(
         message: &'a [u8],
@@ -63,8 +64,8 @@ impl Addition {
         fields.end().map(|()| (Self { tag, timeout_ms, resent }, command))
     }
 
-    /// Writes one entry of `PipelineRequest.commands`, whose command `write` writes. Fields are in ascending order: so a
-    /// node reads the commonest commands in the shortest way.
+    /// Writes one element of `PipelineRequest.commands`, using `write` for the command. Fields are
+    /// in ascending order, as the node's fast path requires.
     #[inline(always)]
     pub fn write_around(self, into: &mut Writer<'_>, write: impl FnOnce(&mut Writer<'_>)) {
         let command = into.begin(KEY.into());
@@ -76,7 +77,7 @@ impl Addition {
     }
 }
 
-/// A message whose only field is a list, as its bytes.
+/// An encoded message that consists of one repeated field.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Elements<T> {
     bytes: Bytes,
@@ -84,19 +85,19 @@ pub struct Elements<T> {
 }
 
 impl<T> Elements<T> {
-    /// As they are on the wire.
+    /// The encoded message.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         &self.bytes
     }
 
-    /// How many there are at most, as long as they are no smaller than usual.
+    /// A generous estimate of the element count, for preallocation.
     #[must_use]
     pub fn usual_count(&self) -> usize {
         self.bytes.len() / LEAST_USUAL_BYTES + 1
     }
 
-    /// The bytes of each element. Ends with the first that cannot be read.
+    /// Iterates over the encoded elements, stopping after the first framing error.
     #[must_use]
     pub fn pieces(&self) -> Pieces<'_> {
         Pieces { rest: &self.bytes }
@@ -104,7 +105,7 @@ impl<T> Elements<T> {
 }
 
 impl<T: Message + Default> Elements<T> {
-    /// Each element, decoded when its turn comes. Ends with the first whose bytes cannot be told.
+    /// Decodes the elements lazily, stopping after the first framing error.
     pub fn decoded(&self) -> impl Iterator<Item = Result<T, DecodeError>> {
         self.pieces().map(|piece| T::decode(piece?))
     }
@@ -131,7 +132,7 @@ impl<T: Message> FromIterator<T> for Elements<T> {
     }
 }
 
-/// The bytes of a list's elements, one after the other.
+/// The iterator returned by [`Elements::pieces`].
 #[derive(Clone, Debug)]
 pub struct Pieces<'a> {
     rest: &'a [u8],
@@ -162,7 +163,7 @@ impl<'a> Iterator for Pieces<'a> {
 }
 
 impl<'a> Pieces<'a> {
-    /// Reads the next field; none where it is one that this version does not know.
+    /// Reads the next field. Skips an unknown field and returns `None`.
     fn field(&mut self) -> Result<Option<&'a [u8]>, DecodeError> {
         let (number, wire_type) = decode_key(&mut self.rest)?;
         let mut content = self.rest;
@@ -217,12 +218,12 @@ mod tests {
         assert_eq!(all::<PipelineReply>(written.as_bytes()), Ok(replies));
     }
 
-    /// Damaged in any byte, a message reads the same as a whole and one by one.
+    /// Incremental decoding agrees with prost, including on corrupted input.
     #[test]
     fn what_is_read_one_by_one_is_the_whole_message() {
         let mut bytes = request().encode_to_vec();
         assert_eq!(all(&bytes), Ok(request().commands));
-        // A field of a later version.
+        // An unknown field from a newer version.
         bytes.extend_from_slice(&[3 << 3, 9]);
         assert_eq!(all(&bytes), Ok(request().commands));
         for at in 0..600 {

@@ -1,4 +1,4 @@
-//! How a [`Problem`] travels: inline in a pipeline reply, as a `google.rpc.Status` from a unary call.
+//! Converts a [`Problem`] to and from the `google.rpc.Status` of a unary call.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -17,19 +17,19 @@ pub const DOMAIN: &str = "seatgrid.dev";
 pub const PROBLEM_KEY: &str = "seatgrid-problem-bin";
 
 impl Problem {
-    /// A problem with a sentence for people.
+    /// Creates a problem with a human-readable message.
     #[must_use]
     pub fn new(code: Code, message: impl Into<String>) -> Self {
         Self { code: code.into(), message: message.into(), ..Self::default() }
     }
 
-    /// A request field that is wrong.
+    /// Creates an `INVALID_ARGUMENT` problem for a request field.
     #[must_use]
     pub fn invalid(field: impl Into<String>, message: impl Into<String>) -> Self {
         Self { field: field.into(), ..Self::new(Code::InvalidArgument, message) }
     }
 
-    /// The sentence for people, made from the code where the sender left it out.
+    /// Returns the message, or a description derived from the code if the message is empty.
     #[must_use]
     pub fn sentence(&self) -> String {
         if self.message.is_empty() {
@@ -39,8 +39,8 @@ impl Problem {
         }
     }
 
-    /// The problem as the status of a unary call: the code's gRPC status, `ErrorInfo`, what else of
-    /// `google.rpc` fits, and the problem itself under [`PROBLEM_KEY`].
+    /// Converts to a gRPC status with `ErrorInfo`, other applicable `google.rpc` details, and the
+    /// encoded problem under [`PROBLEM_KEY`].
     #[must_use]
     pub fn into_status(self) -> Status {
         let row = meaning(self.code());
@@ -63,7 +63,8 @@ impl Problem {
         status
     }
 
-    /// The problem that a status carries, or the nearest code for a status that another party made.
+    /// Extracts the problem from a status. If there is none, as in an error from a proxy, uses the
+    /// closest matching code.
     #[must_use]
     pub fn from_status(status: &Status) -> Self {
         let carried = status
@@ -100,7 +101,7 @@ impl Problem {
 
 fn nearest_code(status: &Status) -> Code {
     match status.code() {
-        // The transport's own timer reports a passed deadline as a cancelled call.
+        // tonic reports its own timeout as CANCELLED.
         tonic::Code::Cancelled if status.message() == "Timeout expired" => Code::DeadlineExceeded,
         tonic::Code::DeadlineExceeded => Code::DeadlineExceeded,
         tonic::Code::InvalidArgument => Code::InvalidArgument,

@@ -1,5 +1,5 @@
-//! The replies of a pipeline, written one after the other. The commonest, that seats are held, bought or given back and that
-//! somebody else has them, are written in place: nothing is allocated for them.
+//! Encodes and decodes pipeline replies. Successful holds, confirms and releases, and `SEAT_TAKEN`
+//! refusals, have allocation-free fast paths.
 
 mod answer;
 mod problem;
@@ -15,7 +15,7 @@ use crate::pipeline::{NUMBER, Replies, USUAL_BYTES};
 pub use self::answer::{Answer, Taken};
 pub use self::read::{read_reply, read_reply_into};
 
-/// Keys on the wire: the number of a field and the kind of what follows.
+/// Protobuf field keys.
 mod key {
     const VARINT: u64 = 0;
     const BYTES: u64 = 2;
@@ -41,7 +41,7 @@ mod key {
     pub(super) const STATE: u64 = 3 << 3 | VARINT;
 }
 
-/// A `PipelineResponse` that is being written.
+/// Builds an encoded `PipelineResponse`.
 #[derive(Debug, Default)]
 pub struct ReplyWriter {
     message: Vec<u8>,
@@ -49,13 +49,13 @@ pub struct ReplyWriter {
 }
 
 impl ReplyWriter {
-    /// How many replies the message has so far.
+    /// The number of replies written so far.
     #[must_use]
     pub fn count(&self) -> usize {
         self.count
     }
 
-    /// Makes room for so many more.
+    /// Reserves space for `replies` more replies.
     pub fn reserve(&mut self, replies: usize) {
         self.message.reserve(replies * USUAL_BYTES + ROOM_BYTES);
     }
@@ -66,7 +66,7 @@ impl ReplyWriter {
         self.count += 1;
     }
 
-    /// Appends a reply of the kind with this key, whose fields `write` writes.
+    /// Appends a reply. `kind` is the key of its oneof variant and `write` writes its fields.
     #[inline(always)]
     fn write(&mut self, tag: u32, kind: u64, write: impl Fn(&mut Writer<'_>)) {
         append(
@@ -84,8 +84,7 @@ impl ReplyWriter {
         self.count += 1;
     }
 
-    /// Appends the reply to a hold that is granted: its fence, when it expires (Unix milliseconds), and the shard and the
-    /// index at which that was decided. It names no seats.
+    /// Appends a `HoldResponse` without seat names.
     pub fn held(&mut self, tag: u32, fence: u64, expires_at_ms: u64, (shard, index): (u32, u64)) {
         self.write(
             tag,
@@ -99,8 +98,7 @@ impl ReplyWriter {
         );
     }
 
-    /// Appends the reply to a confirm that is carried out: the booking's fence, whether its places had to be taken again, and
-    /// the shard and the index at which that was decided.
+    /// Appends a `ConfirmResponse`.
     pub fn confirmed(
         &mut self,
         tag: u32,
@@ -120,7 +118,7 @@ impl ReplyWriter {
         );
     }
 
-    /// Appends the reply to a release that is carried out: the shard and the index at which that was decided.
+    /// Appends a `ReleaseResponse`.
     pub fn released(&mut self, tag: u32, (shard, index): (u32, u64)) {
         self.write(
             tag,
@@ -130,7 +128,7 @@ impl ReplyWriter {
         );
     }
 
-    /// Appends the reply to a command that is refused because somebody else has its seats.
+    /// Appends a `SEAT_TAKEN` problem.
     #[inline]
     pub fn seats_taken<Name, Blocking, Alternatives>(
         &mut self,
@@ -163,22 +161,22 @@ impl ReplyWriter {
         );
     }
 
-    /// The message, and the writer is empty again.
+    /// Returns the message and resets the writer.
     pub fn finish(&mut self) -> Replies {
         Bytes::from(std::mem::take(self).message).into()
     }
 }
 
-/// A refusal because somebody else has the seats, for [`ReplyWriter::seats_taken`].
+/// The details of a `SEAT_TAKEN` refusal, for [`ReplyWriter::seats_taken`].
 #[derive(Debug)]
 pub struct SeatsTaken<Blocking, Alternatives> {
-    /// The seats that stand in the way: each one's name, the stops between which it does, and its state.
+    /// The conflicting seats as `(name, (from, to), state)`.
     pub blocking: Blocking,
-    /// When the first of them may be free again, Unix milliseconds; 0 when that is not known.
+    /// When the first of them may become free, in Unix milliseconds, or 0 if unknown.
     pub retry_at_ms: u64,
-    /// The names of free seats that would do.
+    /// Names of free seats to try instead.
     pub alternatives: Alternatives,
-    /// The shard and the index at which that was decided.
+    /// The log position as `(shard, index)`.
     pub position: (u32, u64),
 }
 

@@ -1,22 +1,21 @@
-//! Where things live: which shard owns a trip, and which nodes prefer a shard.
+//! Consistent hashing of trips to shards and shards to nodes.
 //!
-//! Node and client run this same code, so a client sends a command to the right node at once. The golden
-//! vectors in the tests pin the functions for ever: a change would lose every trip.
+//! Clients and nodes share this code, so clients can route commands directly. The functions must
+//! never change, or existing trips would become unreachable. Golden tests pin their output.
 
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::ids::{NodeId, ShardId, TripId};
 
-/// Most shards a cluster may have: each is a Raft group with its own heartbeats.
+/// Maximum shards per cluster. Each is a Raft group with its own heartbeats.
 pub const MAX_SHARDS: u32 = 4_096;
 
-/// The shard that owns `trip` in a cluster of `shards` shards.
+/// Returns the shard that owns `trip`.
 ///
-/// Consistent: growing from n to n + 1 shards moves 1/(n + 1) of the trips, all of them to the new shard.
+/// Growing from n to n + 1 shards moves 1/(n + 1) of the trips, all to the new shard.
 ///
 /// # Panics
-///
-/// When `shards` is zero; a cluster has at least one.
+/// Panics if `shards` is zero.
 #[must_use]
 pub fn shard_of(trip: &TripId, shards: u32) -> ShardId {
     assert!(shards > 0, "a cluster has at least one shard");
@@ -26,10 +25,10 @@ pub fn shard_of(trip: &TripId, shards: u32) -> ShardId {
     ShardId::new(jump_hash(xxh3_64(trip.as_str().as_bytes()), shards))
 }
 
-/// The nodes in the order in which they should own `shard`, the most preferred first.
+/// Ranks nodes for `shard`. The first `n` host its replicas, and the first is the preferred leader.
 ///
-/// Rendezvous hashing (Thaler and Ravishankar, 1996): a node that joins or leaves moves only the shards
-/// that it wins or held. The first `n` nodes hold the replicas, the very first should lead.
+/// Uses rendezvous hashing (Thaler and Ravishankar, 1996), so adding or removing a node moves only
+/// that node's shards.
 #[must_use]
 pub fn preference(shard: ShardId, nodes: &[NodeId]) -> Vec<NodeId> {
     let mut ranked: Vec<(u64, NodeId)> =
@@ -45,7 +44,8 @@ fn score(shard: ShardId, node: NodeId) -> u64 {
     xxh3_64(&key)
 }
 
-/// Jump consistent hash (Lamping and Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014).
+/// Jump consistent hash (Lamping and Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm",
+/// 2014).
 fn jump_hash(mut key: u64, buckets: u32) -> u32 {
     let (mut bucket, mut next) = (0_i64, 0_i64);
     while next < i64::from(buckets) {

@@ -1,10 +1,10 @@
-//! The commonest command of a pipeline, a hold of seats by their numbers, read and written in place: nothing
-//! is allocated for it. It is a `PipelineCommand` like any other; what this does not read, prost does.
+//! Allocation-free encoding and decoding of the most common command, a hold by seat numbers. The
+//! wire format is an ordinary `PipelineCommand`.
 
 use crate::fields::{Fields, Writer, put_varint};
 use crate::pipeline::Addition;
 
-/// A `HoldRequest` for seats by their numbers, with the fields of its `PipelineCommand`.
+/// A borrowed `HoldRequest` by seat numbers, with the fields of its `PipelineCommand`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SeatHold<'a> {
     /// `PipelineCommand.tag`
@@ -13,21 +13,21 @@ pub struct SeatHold<'a> {
     pub timeout_ms: u32,
     /// `PipelineCommand.resent`
     pub resent: bool,
-    /// The trip's name.
+    /// The trip id.
     pub trip_id: &'a str,
     /// The hold's id.
     pub hold_id: [u8; 16],
-    /// The buyer's name.
+    /// The buyer id.
     pub buyer_id: &'a str,
-    /// The seats' numbers, packed: see [`SeatHold::seats`].
+    /// Seat numbers as packed varints. See [`pack_seats`] and [`SeatHold::seats`].
     pub packed_seats: &'a [u8],
-    /// The first and the last stop, where not all legs are meant.
+    /// The boarding and alighting stops, or `None` for the whole trip.
     pub legs: Option<(u32, u32)>,
-    /// Life of the hold in milliseconds; 0: the trip's default.
+    /// Time to live in milliseconds, or 0 for the trip's default.
     pub ttl_ms: u64,
 }
 
-/// Keys on the wire: the number of a field and the kind of what follows.
+/// Protobuf field keys.
 mod key {
     const VARINT: u64 = 0;
     const BYTES: u64 = 2;
@@ -41,8 +41,8 @@ mod key {
 }
 
 impl<'a> SeatHold<'a> {
-    /// Reads a `PipelineCommand`. `None` where it is another command, or written in a way that encoders do not
-    /// write: fields twice, out of order or unknown, or nothing that can be read at all.
+    /// Decodes a `PipelineCommand`. Returns `None` for other commands, malformed input, and
+    /// unknown, duplicate or out-of-order fields. The caller must then decode it with prost.
     #[must_use]
     #[inline]
     pub fn read(command: &'a [u8]) -> Option<Self> {
@@ -67,25 +67,24 @@ impl<'a> SeatHold<'a> {
         request.end().and(command.end()).map(|()| hold)
     }
 
-    /// The seats' numbers.
+    /// Iterates over the seat numbers.
     #[inline]
     pub fn seats(&self) -> impl Iterator<Item = u32> + use<'a> {
         let mut seats = Fields::of(self.packed_seats);
-        // What does not decode was not read.
+        // `read` has already validated the varints.
         std::iter::from_fn(move || seats.varint().map(|seat| seat as u32))
     }
 
-    /// The most that [`SeatHold::write`] writes, in bytes.
+    /// An upper bound on the bytes written by [`SeatHold::write`].
     #[must_use]
     #[inline]
     pub fn max_bytes(&self) -> usize {
-        // Four keys with lengths of five digits, the id, the legs, and the life with its key.
+        // Four keys with five-byte lengths, plus the id, legs and TTL fields.
         const FIXED: usize = 4 * 6 + 18 + 14 + 11;
         FIXED + self.trip_id.len() + self.buyer_id.len() + self.packed_seats.len()
     }
 
-    /// Writes the `PipelineCommand`'s fields but for those that the stream adds: tag, timeout and whether it
-    /// was sent before.
+    /// Writes the `PipelineCommand` fields that are not part of the [`Addition`].
     #[inline(always)]
     pub fn write(&self, into: &mut Writer<'_>) {
         let request = into.begin(key::HOLD);
@@ -101,7 +100,7 @@ impl<'a> SeatHold<'a> {
     }
 }
 
-/// Packs seats' numbers as [`SeatHold::packed_seats`] has them.
+/// Encodes seat numbers for [`SeatHold::packed_seats`].
 pub fn pack_seats(seats: impl IntoIterator<Item = u32>, into: &mut Vec<u8>) {
     seats.into_iter().for_each(|seat| put_varint(seat.into(), into));
 }
@@ -138,7 +137,7 @@ mod tests {
         ]
     }
 
-    /// The message that prost makes of what was read.
+    /// Converts to prost's representation.
     fn as_message(hold: &SeatHold<'_>) -> PipelineCommand {
         let request = HoldRequest {
             trip_id: hold.trip_id.into(),
@@ -167,7 +166,7 @@ mod tests {
         }
     }
 
-    /// Whatever it reads, prost reads the same.
+    /// Any input that the fast path accepts must decode identically with prost.
     #[test]
     fn damaged_in_any_byte_it_reads_the_same_or_nothing() {
         for bytes in commands().iter().map(PipelineCommand::encode_to_vec) {

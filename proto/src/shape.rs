@@ -1,7 +1,7 @@
-//! What the lists of a message take in memory, told from its bytes before anything is decoded.
+//! Computes the decoded size of a message's repeated fields without decoding it.
 //!
-//! Lists are what makes a message grow: an element of two bytes may stand for a struct of hundreds. All
-//! else is as large as the type of the message and its bytes.
+//! Only repeated fields can amplify memory use: a two-byte element may decode to a struct of
+//! hundreds of bytes. Everything else is bounded by the message's type and encoded length.
 
 use std::fmt;
 
@@ -13,17 +13,17 @@ use crate::limits::{MAX_DECODED_LIST_BYTES, PIPELINE_WINDOW};
 use crate::pb;
 use generated::ELEMENT_BYTES;
 
-/// A message whose lists are known. Every message that a server reads is one.
+/// A message with a generated [`Shape`]. Implemented for every request type.
 pub trait Shaped {
-    /// Where its lists are.
+    /// The message's repeated fields.
     const SHAPE: &'static Shape;
 }
 
-/// Where a message has lists.
+/// Describes the repeated fields of a message type.
 #[derive(Debug)]
 pub struct Shape {
     message: &'static str,
-    /// Lists, and messages in which there are lists.
+    /// Repeated fields, and nested messages that contain any.
     fields: &'static [Field],
 }
 
@@ -31,15 +31,15 @@ pub struct Shape {
 struct Field {
     number: u32,
     name: &'static str,
-    /// What an element takes in its list; 0 for what is no list.
+    /// Decoded size of one element, or 0 if the field is not repeated.
     element_bytes: usize,
-    /// The elements are numbers without a key of their own, at least a byte each.
+    /// Whether elements use packed encoding, at one byte or more each.
     packed: bool,
-    /// The lists inside.
+    /// The nested message's shape, if it contains repeated fields.
     inside: Option<&'static Shape>,
 }
 
-/// The lists of a message take more than [`MAX_DECODED_LIST_BYTES`].
+/// A message's repeated fields exceed [`MAX_DECODED_LIST_BYTES`].
 #[derive(Debug)]
 pub struct TooMany {
     message: &'static str,
@@ -49,22 +49,22 @@ pub struct TooMany {
 impl std::error::Error for TooMany {}
 
 impl fmt::Display for TooMany {
-    /// Begins as what prost says of a field.
+    /// Starts with `Message.field:` like prost's errors, so the field name can be extracted.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Field { name, element_bytes, .. } = self.field;
         write!(
             f,
-            "{}.{name}: too many elements: those of all lists of a message may take \
-             {MAX_DECODED_LIST_BYTES} bytes of memory, and each of these takes {element_bytes}",
+            "{}.{name}: too many elements: the repeated fields of a message are limited to \
+             {MAX_DECODED_LIST_BYTES} bytes of memory, and each element takes {element_bytes}",
             self.message
         )
     }
 }
 
-/// The depth at which prost stops.
+/// prost's recursion limit.
 const MAX_DEPTH: u32 = 100;
 
-/// What an element takes on the wire at least, in bytes: its key and its length or value.
+/// Minimum encoded size of an element: a key plus a length or value.
 const MIN_ELEMENT_WIRE_BYTES: usize = 2;
 
 /// The largest element of any list, in bytes.
@@ -79,24 +79,24 @@ const LARGEST_ELEMENT_BYTES: usize = {
     largest
 };
 
-/// A message of so many bytes is within the limit whatever it holds. What comes through a pipeline is far
-/// smaller, and costs nothing here.
+/// Messages up to this size cannot exceed the limit and skip the check. Typical pipeline messages
+/// are much smaller.
 pub const UNCOUNTED_BYTES: usize =
     MAX_DECODED_LIST_BYTES / LARGEST_ELEMENT_BYTES * MIN_ELEMENT_WIRE_BYTES;
 
 const _: () = {
     let command = size_of::<pb::PipelineCommand>();
-    // What is beyond the window is answered command by command, not with the end of the stream.
+    // Exceeding the window must fail individual commands, not the whole stream.
     assert!(4 * PIPELINE_WINDOW * command <= MAX_DECODED_LIST_BYTES);
-    assert!(command < 300, "the protocol's documentation says so");
+    assert!(command < 300, "inventory.proto documents this bound");
     assert!(size_of::<u64>() <= LARGEST_ELEMENT_BYTES / MIN_ELEMENT_WIRE_BYTES, "packed numbers");
 };
 
 impl Shape {
-    /// Counts the lists of a message. One that cannot be read is counted as far as prost will read it.
+    /// Checks the decoded size. A malformed message is counted up to where prost would fail.
     ///
     /// # Errors
-    /// When they take more than [`MAX_DECODED_LIST_BYTES`]: tells the list with which they did.
+    /// Returns the field at which the total exceeds [`MAX_DECODED_LIST_BYTES`].
     pub fn check(&'static self, mut message: &[u8]) -> Result<(), TooMany> {
         if message.len() <= UNCOUNTED_BYTES {
             return Ok(());
@@ -108,10 +108,10 @@ impl Shape {
     }
 }
 
-/// Why a count ends early.
+/// The reason counting stopped early.
 enum Stop {
     TooMany(TooMany),
-    /// prost stops here too, and says why.
+    /// Malformed input, which prost will report.
     Unreadable,
 }
 
@@ -126,8 +126,8 @@ struct Count {
 }
 
 impl Count {
-    /// Counts the message that ends where `end` bytes are left. It is read as prost reads it, which looks
-    /// for that end only after each field.
+    /// Counts a message that ends when `end` bytes remain. Like prost, checks for the end only
+    /// between fields.
     fn message(
         &mut self,
         shape: &'static Shape,

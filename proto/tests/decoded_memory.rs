@@ -1,4 +1,4 @@
-//! What reading a message allocates at most, counted: a message of 4 MiB must not become gigabytes.
+//! Measures peak allocation while decoding: a 4 MiB message must not expand to gigabytes.
 
 #![allow(clippy::unwrap_used)]
 
@@ -17,19 +17,19 @@ use seatgrid_proto as proto;
 #[global_allocator]
 static ALLOCATED: PeakAlloc = PeakAlloc;
 
-/// A list begins with room for four elements and doubles.
+/// Vectors start with capacity 4 and double.
 const ROOM_PER_ELEMENT: usize = 4;
 
-/// What a refusal allocates at most, in bytes: its words.
+/// Allocation allowed for a rejected request's error message.
 const REFUSAL_BYTES: usize = 4 << 10;
 
-/// Nothing but elements of one kind, from their number.
+/// Builds a message with the given number of identical elements.
 type Build = Box<dyn Fn(usize) -> Vec<u8>>;
 
-/// What is in the message, how it is made, how many elements are allowed, and the list that a refusal names.
+/// Description, builder, maximum element count, and the field named in the error.
 type Case = (&'static str, Build, usize, &'static str);
 
-/// A field with a length.
+/// Encodes a length-delimited field.
 fn field(number: u8, content: &[u8]) -> Vec<u8> {
     let mut out = vec![number << 3 | 2];
     prost::encoding::encode_varint(content.len() as u64, &mut out);
@@ -37,13 +37,13 @@ fn field(number: u8, content: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Elements inside of fields, the innermost first.
+/// Repeats `element` inside the nested fields `around`, innermost first.
 fn elements(element: Vec<u8>, around: &[u8]) -> Build {
     let around = around.to_vec();
     Box::new(move |n| around.iter().fold(element.repeat(n), |inner, &f| field(f, &inner)))
 }
 
-/// Reads a message; gives the most that was allocated meanwhile beside the message.
+/// Decodes a message and also returns the peak allocation, excluding the input.
 fn peak<Request: Message + Default + Shaped>(message: &[u8]) -> (Result<Request, Problem>, usize) {
     let mut message = BytesMut::from(message);
     let before = ALLOCATED.current_usage();
@@ -52,7 +52,7 @@ fn peak<Request: Message + Default + Shaped>(message: &[u8]) -> (Result<Request,
     (found, ALLOCATED.peak_usage() - before)
 }
 
-/// As many elements as are allowed are read within the bound; one more is refused before anything is.
+/// Checks that the maximum count decodes within the bound and that one more is rejected early.
 fn bounded<Request: Message + Default + Shaped>((what, build, most, list): Case) {
     let accepted = build(most);
     let (found, bytes) = peak::<Request>(&accepted);
@@ -68,7 +68,7 @@ fn bounded<Request: Message + Default + Shaped>((what, build, most, list): Case)
     assert!(bytes <= REFUSAL_BYTES, "{what}: {bytes} bytes for a refusal");
 }
 
-/// Messages that a client may send, each close to a limit of its own.
+/// Checks that a large but legitimate request is accepted.
 fn real<Request: Message + Default + Shaped + PartialEq>(what: &str, request: &Request) {
     let message = request.encode_to_vec();
     assert!((UNCOUNTED_BYTES..=MAX_REQUEST_BYTES).contains(&message.len()), "{}", message.len());
@@ -93,7 +93,7 @@ fn hold(n: usize, seats: usize) -> pb::PipelineCommand {
     }
 }
 
-/// As many seats, rows and aisles as a layout may have (`actors/src/seat_map/limits.rs`).
+/// A layout with the maximum number of seats, rows and aisles.
 fn largest_layout() -> pb::OpenTripRequest {
     let seat = |n: u32| pb::Place { seat: format!("{n:x}"), ..Default::default() };
     let row = |n| pb::Row { deck: 0, places: vec![seat(n), pb::Place::default()] };
@@ -101,13 +101,14 @@ fn largest_layout() -> pb::OpenTripRequest {
     pb::OpenTripRequest { layout: Some(layout), ..Default::default() }
 }
 
-/// One test, for the allocator counts what all threads do.
+/// A single test, because the allocator's counters are process-wide.
 #[test]
 fn what_reading_a_message_allocates_has_a_bound() {
     let fit = |element_bytes| MAX_DECODED_LIST_BYTES / element_bytes;
     let names = fit(size_of::<String>());
 
-    // Fields of OpenTripRequest: 4 the layout, 5 stops; of a layout: 2 zones, 3 rows; of a row: 2 places.
+    // Fields of OpenTripRequest: 4 the layout, 5 stops; of a layout: 2 zones, 3 rows; of a row: 2
+    // places.
     let (row, place) = (size_of::<pb::Row>(), size_of::<pb::Place>());
     let row_of_one = field(3, &field(2, b""));
     let in_one_row = (MAX_DECODED_LIST_BYTES - row) / place;
@@ -122,7 +123,8 @@ fn what_reading_a_message_allocates_has_a_bound() {
         bounded::<pb::OpenTripRequest>(case);
     }
 
-    // Field 2 of a command is a hold, 15 a batch; field 3 of a batch its commands; 4 of a hold seats.
+    // Field 2 of a command is a hold, 15 a batch; field 3 of a batch its commands; 4 of a hold
+    // seats.
     let command = size_of::<pb::PipelineCommand>();
     let hold_of_one = field(1, &field(2, &field(4, b"")));
     let holds = fit(command + size_of::<String>());
@@ -140,7 +142,7 @@ fn what_reading_a_message_allocates_has_a_bound() {
         fit(command),
         "commands",
     ));
-    // A hundred messages in each other: prost reads no deeper.
+    // 100 nested messages, which is prost's recursion limit.
     let deepest = elements(field(4, b""), &[&[2, 3][..], &[15, 3].repeat(49)].concat());
     let at_depth = (MAX_DECODED_LIST_BYTES - 50 * command) / size_of::<String>();
     bounded::<pb::BatchRequest>(("the deepest names", deepest, at_depth, "seats"));
@@ -148,7 +150,7 @@ fn what_reading_a_message_allocates_has_a_bound() {
     bounded::<pb::BlockRequest>(("empty names", elements(field(3, b""), &[]), names, "seats"));
     bounded::<pb::BlockRequest>(("short names", elements(field(3, b"A"), &[]), names, "seats"));
 
-    // Numbers, with and without a key each: larger messages than a client may send.
+    // Unpacked and packed integers. These messages exceed the client request limit.
     let numbers = fit(size_of::<u32>());
     bounded::<pb::HoldRequest>((
         "numbers",
@@ -168,7 +170,7 @@ fn what_reading_a_message_allocates_has_a_bound() {
     let records = elements(field(1, b""), &[2]);
     bounded::<pb::InstallSnapshotRequest>(("records", records, fit(record), "records"));
 
-    // A command of six bytes that begins a batch of all that follows: prost reads it before it notices.
+    // A six-byte command whose nested batch overruns it. prost decodes the batch before noticing.
     let mut batch = field(15, &field(3, b"").repeat(2_000_000));
     batch.splice(0..0, [1 << 3 | 2, 6]);
     let (found, bytes) = peak::<pb::PipelineRequest>(&batch);

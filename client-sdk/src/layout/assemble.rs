@@ -1,4 +1,4 @@
-//! Where every format ends: rows go in, a checked [`Layout`] comes out.
+//! Builds and validates a [`Layout`]. Shared by all input formats.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -11,7 +11,7 @@ use super::limits::{
 use super::model::{Layout, Row, Seat, Zone, ZoneKind};
 use super::walk::{Fault, Place};
 
-/// A layout that is being put together.
+/// A layout under construction.
 #[derive(Default)]
 pub(super) struct Assembly {
     zones: Vec<Zone>,
@@ -22,14 +22,14 @@ pub(super) struct Assembly {
     marks: Vec<Mark>,
 }
 
-/// Something that is said of seats by name, outside of their rows.
+/// A setting applied to seats by name, outside their row definitions.
 struct Mark {
     seats: Vec<String>,
     effect: Effect,
     at: Place,
 }
 
-/// What a mark does to its seats.
+/// The change that a mark applies to its seats.
 #[derive(Clone, Copy)]
 pub(super) enum Effect {
     /// Adds attributes.
@@ -51,7 +51,7 @@ impl Assembly {
         Ok(index)
     }
 
-    /// The numbered zone of that name.
+    /// Looks up a numbered zone by name.
     pub(super) fn numbered(&self, name: &str, at: &Place) -> Result<u16, Fault> {
         let problem = match self.zone_index.get(name) {
             None => Problem::UnknownZone { found: name.to_owned(), allowed: self.zone_names() },
@@ -78,18 +78,18 @@ impl Assembly {
         self.zones.iter().map(|zone| zone.name.clone()).collect()
     }
 
-    /// Says something of seats by name; they may be added later.
+    /// Records a mark. Its seats may be defined later.
     pub(super) fn mark(&mut self, seats: Vec<String>, effect: Effect, at: Place) {
         self.marks.push(Mark { seats, effect, at });
     }
 
-    /// Adds a row behind the ones that are there.
+    /// Validates and appends a row.
     pub(super) fn push_row(&mut self, row: Row, at: &Place) -> Result<(), Fault> {
         check_name("row name", &row.name, MAX_ROW_NAME_BYTES, at)?;
         if !row.deck.is_empty() {
             check_name("deck name", &row.deck, MAX_ROW_NAME_BYTES, at)?;
         }
-        check_count("places of the row", row.places.len(), MAX_PLACES_PER_ROW, at)?;
+        check_count("places in the row", row.places.len(), MAX_PLACES_PER_ROW, at)?;
         self.places += row.places.len();
         self.seats += row.places.iter().flatten().count();
         check_count("rows", self.rows.len() + 1, MAX_ROWS, at)?;
@@ -102,7 +102,7 @@ impl Assembly {
         Ok(())
     }
 
-    /// Checks what only the whole can tell, and hands it out.
+    /// Applies the marks, runs the layout-wide checks and returns the layout.
     pub(super) fn finish(mut self, name: &str, at: &Place) -> Result<Layout, Fault> {
         check_name("layout name", name, MAX_LAYOUT_NAME_BYTES, at)?;
         refuse_duplicates(&self.rows)?;
@@ -151,7 +151,6 @@ impl Assembly {
     }
 }
 
-/// A `count` of things that must not exceed `max`.
 fn check_count(what: &'static str, count: usize, max: usize, at: &Place) -> Result<(), Fault> {
     if count <= max {
         return Ok(());
@@ -160,12 +159,12 @@ fn check_count(what: &'static str, count: usize, max: usize, at: &Place) -> Resu
     Err(Fault::new(at.clone(), problem))
 }
 
-/// A name must be there, short, and printable from its first character to its last.
+/// Checks that a name has 1 to `max` bytes, no control characters and no surrounding whitespace.
 fn check_name(what: &'static str, name: &str, max: usize, at: &Place) -> Result<(), Fault> {
     let why = if name.is_empty() {
-        format!("is empty; allowed are 1 to {max} bytes")
+        format!("is empty; expected 1 to {max} bytes")
     } else if name.len() > max {
-        format!("has {} bytes; allowed are 1 to {max}", name.len())
+        format!("has {} bytes; expected 1 to {max}", name.len())
     } else if name.chars().any(char::is_control) {
         "has a control character".to_owned()
     } else if name.trim() != name {
@@ -177,7 +176,7 @@ fn check_name(what: &'static str, name: &str, max: usize, at: &Place) -> Result<
     Err(Fault::new(at.clone(), Problem::BadName { what, found, why }))
 }
 
-/// All names that are used twice, each with all the rows that use it.
+/// Reports every duplicate seat name with the rows that contain it.
 fn refuse_duplicates(rows: &[Row]) -> Result<(), Fault> {
     let mut by_name: HashMap<&str, usize> = HashMap::new();
     for seat in rows.iter().flat_map(|row| row.places.iter().flatten()) {
@@ -202,7 +201,7 @@ fn refuse_duplicates(rows: &[Row]) -> Result<(), Fault> {
     Err(Fault::new(Place::File, Problem::DuplicateSeats(seats)))
 }
 
-/// Attributes of which a seat has at most one.
+/// Groups of mutually exclusive attributes.
 const EXCLUSIVE: [&[Attribute]; 2] = [
     &[Attribute::BerthLower, Attribute::BerthMiddle, Attribute::BerthUpper],
     &[Attribute::Forward, Attribute::Backward],

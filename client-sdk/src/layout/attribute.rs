@@ -1,10 +1,11 @@
-//! What is special about a seat: a closed list of words, kept as bits.
+//! Seat attributes and attribute sets.
 
 use std::fmt;
 
-/// One property of a seat that a buyer can ask for or must know.
+/// A property of a seat.
 ///
-/// The discriminant is the bit in [`Attributes`]. The wire has other bits: see [`crate::attribute_bits`].
+/// The discriminant is the bit index in [`Attributes`]. The gRPC API uses different bits: see
+/// [`crate::attribute_bits`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Attribute {
@@ -14,11 +15,11 @@ pub enum Attribute {
     Aisle = 1,
     /// At a table.
     Table = 2,
-    /// A place for a wheelchair, or one that can be reached without steps.
+    /// A wheelchair space or a seat with step-free access.
     Accessible = 3,
-    /// Kept for whoever accompanies the guest of an accessible seat.
+    /// Intended for the companion of a guest in an accessible seat.
     Companion = 4,
-    /// Sold to women only.
+    /// Intended for women only.
     WomenOnly = 5,
     /// The lower berth of a compartment.
     BerthLower = 6,
@@ -30,7 +31,7 @@ pub enum Attribute {
     Quiet = 9,
     /// With a power socket.
     Power = 10,
-    /// With more room for the legs.
+    /// With extra legroom.
     ExtraLegroom = 11,
     /// In the family area.
     Family = 12,
@@ -43,7 +44,7 @@ pub enum Attribute {
 }
 
 impl Attribute {
-    /// Every attribute, in the order of its bits.
+    /// Every attribute, in bit order.
     pub const ALL: [Self; 16] = [
         Self::Window,
         Self::Aisle,
@@ -63,7 +64,7 @@ impl Attribute {
         Self::Backward,
     ];
 
-    /// The words of [`Attribute::ALL`], as they are written in a layout file.
+    /// The names used in layout files, in the order of [`Attribute::ALL`].
     pub const NAMES: [&'static str; 16] = [
         "window",
         "aisle",
@@ -83,13 +84,13 @@ impl Attribute {
         "backward",
     ];
 
-    /// The word for this attribute in a layout file.
+    /// The name used in layout files.
     #[must_use]
     pub fn name(self) -> &'static str {
         Self::NAMES[self as usize]
     }
 
-    /// The attribute that a word stands for, if it is one of [`Attribute::NAMES`].
+    /// Parses one of [`Attribute::NAMES`].
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::NAMES.iter().position(|known| *known == name).map(|index| Self::ALL[index])
@@ -104,7 +105,7 @@ impl Attributes {
     /// The empty set.
     pub const NONE: Self = Self(0);
 
-    /// The set with these bits; bits that stand for no attribute are refused.
+    /// Creates a set from a bitmask. Returns `None` if an unknown bit is set.
     #[must_use]
     pub fn from_bits(bits: u32) -> Option<Self> {
         (bits >> Attribute::ALL.len() == 0).then_some(Self(bits))
@@ -133,25 +134,25 @@ impl Attributes {
         self.0 |= 1 << attribute as u32;
     }
 
-    /// What is in either set.
+    /// The attributes in either set.
     #[must_use]
     pub fn union(self, other: Self) -> Self {
         Self(self.0 | other.0)
     }
 
-    /// What is in both sets.
+    /// The attributes in both sets.
     #[must_use]
     pub fn intersection(self, other: Self) -> Self {
         Self(self.0 & other.0)
     }
 
-    /// What is in this set and not in `other`.
+    /// The attributes in this set but not in `other`.
     #[must_use]
     pub fn difference(self, other: Self) -> Self {
         Self(self.0 & !other.0)
     }
 
-    /// The attributes in the order of their bits.
+    /// Iterates in bit order.
     pub fn iter(self) -> impl Iterator<Item = Attribute> {
         Attribute::ALL.into_iter().filter(move |attribute| self.contains(*attribute))
     }
@@ -165,7 +166,7 @@ impl FromIterator<Attribute> for Attributes {
     }
 }
 
-/// The words, with commas between them; nothing for the empty set.
+/// Formats the set as comma-separated names.
 impl fmt::Display for Attributes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let words: Vec<&str> = self.iter().map(Attribute::name).collect();

@@ -1,32 +1,32 @@
-//! Why a layout was refused: where, what was found, what is allowed, and a hint.
+//! Layout errors, with source locations and hints.
 
 use std::{fmt, io};
 
 use super::attribute::Attribute;
 use super::limits::MAX_FILE_BYTES;
 
-/// A layout that was refused.
+/// A layout file could not be read or is invalid.
 #[derive(Debug, thiserror::Error)]
 #[error("{file}{at}: {problem}")]
 pub struct LayoutError {
-    /// The file, as the caller named it.
+    /// The file name given by the caller.
     pub file: String,
-    /// The spot in the file.
+    /// The location in the file.
     pub at: Spot,
-    /// What is wrong there.
+    /// The cause.
     #[source]
     pub problem: Box<Problem>,
 }
 
 impl LayoutError {
-    /// What to do about it, where there is something to say.
+    /// A suggested fix, if there is one.
     #[must_use]
     pub fn hint(&self) -> Option<String> {
         self.problem.hint()
     }
 }
 
-/// A spot in a layout file: as much of it as is known.
+/// A location in a layout file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Spot {
     /// Line, from 1.
@@ -52,76 +52,76 @@ impl fmt::Display for Spot {
     }
 }
 
-/// What is wrong with a layout.
+/// The cause of a [`LayoutError`].
 #[derive(Debug, thiserror::Error)]
 pub enum Problem {
     /// The file cannot be opened or read.
     #[error("cannot be read: {0}")]
     Io(#[from] io::Error),
     /// The file is larger than [`MAX_FILE_BYTES`].
-    #[error("the file has {found_bytes} bytes; at most {max} are read", max = MAX_FILE_BYTES)]
+    #[error("the file is {found_bytes} bytes; the limit is {max}", max = MAX_FILE_BYTES)]
     FileTooLarge {
         /// Its size.
         found_bytes: u64,
     },
-    /// The file has nothing in it.
+    /// The file is empty.
     #[error("the file is empty")]
     EmptyFile,
     /// The file is not UTF-8.
-    #[error("is not UTF-8 text: the byte at offset {offset} fits no character")]
+    #[error("is not UTF-8 text: invalid byte at offset {offset}")]
     NotText {
-        /// Bytes before the first bad one.
+        /// Offset of the first invalid byte.
         offset: usize,
     },
-    /// The file is not well-formed.
+    /// The file is not valid JSON.
     #[error("is not valid JSON: {0}")]
     Syntax(String),
-    /// A key that the format does not have.
-    #[error("`{key}` is not a key here; allowed are {}", quoted(allowed))]
+    /// An unknown key.
+    #[error("unknown key `{key}`; expected one of {}", quoted(allowed))]
     UnknownKey {
         /// The key that was found.
         key: String,
-        /// The keys that may stand there.
+        /// The keys allowed in this position.
         allowed: Vec<&'static str>,
     },
-    /// A key that must be there and is not; one of several, if several would do.
+    /// A required key is missing. Any one of the listed keys is enough.
     #[error("`{}` is missing", .0.join("` or `"))]
     MissingKey(Vec<&'static str>),
-    /// Two keys of which only one may stand there.
-    #[error("`{0}` and `{1}` cannot stand together")]
+    /// Two mutually exclusive keys are both present.
+    #[error("`{0}` and `{1}` are mutually exclusive")]
     Conflict(&'static str, &'static str),
-    /// A value of another kind.
-    #[error("found {found}, allowed is {allowed}")]
+    /// A value has the wrong type or form.
+    #[error("found {found}, expected {allowed}")]
     WrongType {
-        /// What was found.
+        /// Description of the actual value.
         found: String,
-        /// What may stand there.
+        /// Description of the expected value.
         allowed: &'static str,
     },
     /// A number or a count outside its limits.
-    #[error("{what}: found {found}, allowed are {min} to {max}")]
+    #[error("{what}: found {found}, expected {min} to {max}")]
     OutOfRange {
-        /// What is counted.
+        /// The name of the quantity.
         what: &'static str,
-        /// The count.
+        /// The actual value.
         found: i64,
-        /// The least that is allowed.
+        /// The inclusive minimum.
         min: i64,
-        /// The most that is allowed.
+        /// The inclusive maximum.
         max: i64,
     },
     /// A name that is empty, too long or not printable.
     #[error("{what} {found:?} {why}")]
     BadName {
-        /// What is named.
+        /// The kind of name, such as "seat name".
         what: &'static str,
         /// The name that was found.
         found: String,
-        /// The rule that it breaks.
+        /// The violated rule.
         why: String,
     },
     /// A zone that was not declared.
-    #[error("zone `{found}` is not declared; declared are {}", quoted(allowed))]
+    #[error("zone `{found}` is not declared; declared zones: {}", quoted(allowed))]
     UnknownZone {
         /// The zone that was found.
         found: String,
@@ -131,22 +131,22 @@ pub enum Problem {
     /// A zone that was declared twice.
     #[error("zone `{0}` is declared twice")]
     DuplicateZone(String),
-    /// Seats in a zone that has no numbered seats.
+    /// Numbered seats are assigned to a general-admission zone.
     #[error("zone `{0}` is general admission (it has a capacity) and cannot hold numbered seats")]
     NotNumbered(String),
-    /// A row whose zone nobody says.
-    #[error("the row says no zone, and the layout has several: {}", quoted(.0))]
+    /// A row has no zone and there is no default.
+    #[error("the row has no zone, and the layout has several: {}", quoted(.0))]
     NoZone(Vec<String>),
     /// A numbered zone without seats.
-    #[error("zone `{0}` has no seat and no capacity")]
+    #[error("zone `{0}` has no seats and no capacity")]
     UnusedZone(String),
-    /// A word that is no attribute.
-    #[error("`{found}` is not an attribute; allowed are {}", attribute_words())]
+    /// An unknown attribute.
+    #[error("`{found}` is not an attribute; expected one of {}", attribute_words())]
     UnknownAttribute {
         /// The word that was found.
         found: String,
     },
-    /// A seat with two attributes that exclude each other.
+    /// A seat has two mutually exclusive attributes.
     #[error("seat {seat} cannot be both {first} and {second}")]
     Contradiction {
         /// The seat.
@@ -156,21 +156,21 @@ pub enum Problem {
         /// The other.
         second: &'static str,
     },
-    /// A row pattern that cannot be read.
+    /// An invalid row pattern.
     #[error("pattern {pattern:?} {why}")]
     BadPattern {
         /// The pattern.
         pattern: String,
-        /// The rule that it breaks.
+        /// The violated rule.
         why: String,
     },
-    /// Seat names that are used more than once: all of them.
+    /// Seat names are used more than once.
     #[error("{}", duplicates(.0))]
     DuplicateSeats(Vec<DuplicateSeat>),
-    /// Seats that are referred to and do not exist: all of them.
-    #[error("no row has the seat{} {}", if .0.len() == 1 { "" } else { "s" }, .0.join(", "))]
+    /// Referenced seats do not exist.
+    #[error("unknown seat{} {}", if .0.len() == 1 { "" } else { "s" }, .0.join(", "))]
     UnknownSeats(Vec<String>),
-    /// Nothing to sell.
+    /// The layout has no seats and no general-admission zone.
     #[error("has neither a numbered seat nor a general-admission zone")]
     Empty,
 }
@@ -191,16 +191,16 @@ impl Problem {
             Self::UnknownZone { found, allowed } => nearest(found, allowed),
             Self::UnknownAttribute { found } => nearest(found, &Attribute::NAMES),
             Self::DuplicateSeats(_) => Some(
-                "a `seat_name` such as \"{deck}-{row}{place}\" tells the seats of decks apart".into(),
+                "a `seat_name` such as \"{deck}-{row}{place}\" makes names unique across decks".into(),
             ),
             Self::NoZone(_) => {
-                Some("say `zone` in the row, in its deck, or once at the top as the default".into())
+                Some("set `zone` on the row, on its deck, or at the top level".into())
             }
             Self::UnusedZone(zone) => Some(format!(
-                "give it a `capacity` if nobody has a seat there, or name it: \"zone\": \"{zone}\""
+                "set `capacity` for general admission, or assign rows with \"zone\": \"{zone}\""
             )),
             Self::BadPattern { .. } => Some(
-                "write one character a place (\"AB_CD\") or words (\"1..14 _ 15..28\"); `_` is a gap"
+                "use one character per place (\"AB_CD\") or words (\"1..14 _ 15..28\"); `_` is a gap"
                     .into(),
             ),
             _ => None,
@@ -223,9 +223,9 @@ fn duplicates(seats: &[DuplicateSeat]) -> String {
     format!("{} seat name(s) used more than once: {}", seats.len(), listed.join(", "))
 }
 
-/// `did you mean …?` for the word that takes the fewest keystrokes to reach, if they are few.
+/// Suggests the closest allowed word, if its edit distance is small.
 fn nearest<S: AsRef<str>>(found: &str, allowed: &[S]) -> Option<String> {
-    // The distance grows with the product of the lengths; nobody mistypes a page.
+    // Edit distance is quadratic, and input this long is not a typo.
     if found.len() > 64 {
         return None;
     }
@@ -237,7 +237,7 @@ fn nearest<S: AsRef<str>>(found: &str, allowed: &[S]) -> Option<String> {
         .map(|(_, word)| format!("did you mean `{}`?", word.as_ref()))
 }
 
-/// How many letters must be inserted, removed or replaced to make `to` of `from`.
+/// The Levenshtein distance between two strings.
 fn keystrokes(from: &str, to: &str) -> usize {
     let to: Vec<char> = to.chars().collect();
     let mut row: Vec<usize> = (0..=to.len()).collect();

@@ -1,4 +1,4 @@
-//! JSON as it was written: keys in order, none twice, and the line of every value.
+//! A JSON tree that preserves key order and rejects duplicate keys, with source location lookup.
 
 use std::fmt;
 
@@ -18,7 +18,7 @@ pub(super) enum Node {
 }
 
 impl Node {
-    /// What it is, in words for an error.
+    /// Describes the value for an error message.
     pub(super) fn describe(&self) -> String {
         match self {
             Self::Null => "null".into(),
@@ -26,9 +26,9 @@ impl Node {
             Self::Integer(value) => format!("the number {value}"),
             Self::Real(value) => format!("the number {value}"),
             Self::Text(value) if value.chars().count() > 40 => {
-                format!("the text {:?}…", value.chars().take(40).collect::<String>())
+                format!("the string {:?}…", value.chars().take(40).collect::<String>())
             }
-            Self::Text(value) => format!("the text {value:?}"),
+            Self::Text(value) => format!("the string {value:?}"),
             Self::List(_) => "a list".into(),
             Self::Object(_) => "an object".into(),
         }
@@ -103,23 +103,23 @@ impl<'de> Visitor<'de> for NodeVisitor {
         keys.sort_unstable();
         match keys.windows(2).find(|pair| pair[0] == pair[1]) {
             Some(pair) => {
-                Err(A::Error::custom(format!("`{}` stands twice in this object", pair[0])))
+                Err(A::Error::custom(format!("`{}` appears twice in this object", pair[0])))
             }
             None => Ok(Node::Object(members)),
         }
     }
 }
 
-/// One step into a JSON value.
+/// One segment of a JSON path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step<'a> {
-    /// Into the member of an object.
+    /// An object key.
     Key(&'a str),
-    /// Into the item of a list.
+    /// An array index.
     Index(usize),
 }
 
-/// A path as people write it: `coaches[1].rows[0].pattern`.
+/// Formats a path, such as `coaches[1].rows[0].pattern`.
 pub(super) fn path_text(path: &[Step<'_>]) -> String {
     let mut text = String::new();
     for step in path {
@@ -132,10 +132,9 @@ pub(super) fn path_text(path: &[Step<'_>]) -> String {
     text
 }
 
-/// Line and column, both from 1, of what `path` leads to in `text`, which is known to be valid JSON.
+/// Returns the one-based line and column of `path` in `text`, which must be valid JSON.
 ///
-/// Only a refusal asks for this, so a second scan costs nothing that matters, and values need not
-/// carry positions.
+/// Only errors need a location, so rescanning is cheaper than storing one in every value.
 pub(super) fn locate(text: &str, path: &[Step<'_>]) -> (u32, u32) {
     let mut scan = Scan { bytes: text.as_bytes(), at: 0 };
     for step in path {

@@ -1,14 +1,13 @@
-//! Layouts of coaches, trains and halls, read from files that people write.
+//! Parses layout files for coaches, trains and halls.
 //!
-//! The format is described in `docs/layout-format.md`; samples stand in `samples/layouts/`. A file
-//! is one of three things, told apart by what is in it:
+//! See `docs/layout-format.md` and the samples in `samples/layouts/`. The format is detected from
+//! the content:
 //!
-//! - JSON of our own, short through patterns: `{"from": 1, "to": 12, "pattern": "AB_CD"}`;
-//! - a drawing, with rows such as `1A 1B _ 1C 1D`;
-//! - a seating plan of pretix, which has a key `categories`.
+//! - Seatgrid JSON, with row patterns such as `{"from": 1, "to": 12, "pattern": "AB_CD"}`;
+//! - a text drawing, with rows such as `1A 1B _ 1C 1D`;
+//! - a pretix seating plan, recognized by its `categories` key.
 //!
-//! Whatever it was, the outcome is the same plain [`Layout`], or a [`LayoutError`] that names the
-//! file, the line, what was found and what is allowed. Nothing is dropped silently.
+//! Each yields a [`Layout`], or a [`LayoutError`] with the location and the expected value.
 //!
 //! ```
 //! use seatgrid_client_sdk::layout::Layout;
@@ -56,14 +55,14 @@ impl Layout {
     /// Reads a layout file.
     ///
     /// # Errors
-    /// If the file cannot be read or breaks a rule of the format.
+    /// Fails if the file cannot be read or is not a valid layout.
     pub fn read(path: impl AsRef<Path>) -> Result<Self, LayoutError> {
         let path = path.as_ref();
         let file = path.display().to_string();
         let refuse = |problem| refused(&file, Spot::default(), problem);
         let mut bytes = Vec::new();
         let opened = File::open(path).map_err(|error| refuse(Problem::Io(error)))?;
-        // One byte past the limit tells a file that is too large from one that just fits.
+        // Read one extra byte to detect an oversized file.
         let read = opened.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes);
         read.map_err(|error| refuse(Problem::Io(error)))?;
         let text = String::from_utf8(bytes).map_err(|error| {
@@ -72,10 +71,10 @@ impl Layout {
         Self::parse(&file, &text)
     }
 
-    /// Reads a layout that is already in memory; `file` is what errors call it.
+    /// Parses a layout from a string. `file` is used only in error messages.
     ///
     /// # Errors
-    /// If the text breaks a rule of the format.
+    /// Fails if the text is not a valid layout.
     pub fn parse(file: &str, text: &str) -> Result<Self, LayoutError> {
         let found_bytes = text.len() as u64;
         if found_bytes > MAX_FILE_BYTES {
@@ -103,7 +102,7 @@ fn refused(file: &str, at: Spot, problem: Problem) -> LayoutError {
 fn syntax_error(file: &str, error: &serde_json::Error) -> LayoutError {
     let number = |number: usize| Some(u32::try_from(number).unwrap_or(u32::MAX));
     let at = Spot { line: number(error.line()), column: number(error.column()), path: None };
-    // The library appends the position, which stands in front already.
+    // Strip serde_json's location suffix, since `LayoutError` prints the location itself.
     let message = error.to_string();
     let message = message.split(" at line ").next().unwrap_or_default().to_owned();
     refused(file, at, Problem::Syntax(message))

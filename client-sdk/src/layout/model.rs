@@ -1,40 +1,39 @@
-//! The layout itself: plain data, checked once when it is read.
+//! The layout data model.
 
 use super::attribute::Attributes;
 
-/// The static geometry of a coach, a train or a hall.
+/// The seating plan of a coach, train or hall.
 ///
-/// A layout that came from [`Layout::read`] or [`Layout::parse`] keeps every rule of
-/// `docs/layout-format.md`: seat names are unique, every seat's zone exists and is numbered, and
-/// every limit of [`super::limits`] holds. The fields are public because a layout is data; whoever
-/// builds one by hand answers for these rules.
+/// [`Layout::read`] and [`Layout::parse`] enforce the rules in `docs/layout-format.md`: seat names
+/// are unique, every seat is in a numbered zone, and all [`super::limits`] hold. Code that builds a
+/// layout directly must uphold the same rules.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Layout {
-    /// What people call it, such as `Coach 50`.
+    /// Display name, such as `Coach 50`.
     pub name: String,
-    /// The fare classes, in the order in which they were declared.
+    /// The fare classes, in declaration order.
     pub zones: Vec<Zone>,
-    /// The rows of every deck, front to back; rows of one deck stand together.
+    /// All rows, front to back, grouped by deck.
     pub rows: Vec<Row>,
 }
 
 /// A fare or seat class.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Zone {
-    /// What people call it, such as `First`.
+    /// Display name, such as `First`.
     pub name: String,
-    /// Whether its seats have names, or it is a counter.
+    /// Numbered seating or general admission.
     pub kind: ZoneKind,
 }
 
 /// How a zone is sold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ZoneKind {
-    /// Seat by seat: its seats stand in the rows.
+    /// Sold by seat. The seats are listed in the rows.
     Numbered,
-    /// By number of people: it has no seats in any row.
+    /// Sold by quantity, without assigned seats.
     GeneralAdmission {
-        /// How many people it admits.
+        /// The number of places.
         capacity: u32,
     },
 }
@@ -42,7 +41,7 @@ pub enum ZoneKind {
 /// One row of places, left to right.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
-    /// The row's number or letter, unique only for the eye.
+    /// The row's display label. Need not be unique.
     pub name: String,
     /// The deck, coach or section that the row is in; empty in a layout that has only one.
     pub deck: String,
@@ -57,7 +56,7 @@ pub struct Seat {
     pub name: String,
     /// Index into [`Layout::zones`].
     pub zone: u16,
-    /// What is special about it.
+    /// The seat's attributes.
     pub attributes: Attributes,
 }
 
@@ -67,13 +66,13 @@ impl Layout {
         self.rows.iter().flat_map(|row| row.places.iter().flatten())
     }
 
-    /// How many numbered seats there are.
+    /// The number of numbered seats.
     #[must_use]
     pub fn seat_count(&self) -> usize {
         self.seats().count()
     }
 
-    /// How many people the general-admission zones admit together.
+    /// The total capacity of all general-admission zones.
     #[must_use]
     pub fn general_admission_capacity(&self) -> u64 {
         self.zones

@@ -1,4 +1,4 @@
-//! The layout format of `docs/layout-format.md`.
+//! Parses the JSON format described in `docs/layout-format.md`.
 
 use super::assemble::{Assembly, Effect};
 use super::attribute::Attribute;
@@ -39,7 +39,7 @@ const DECK_KEYS: &[&str] = &[
     "first_number",
     "rows",
 ];
-/// Three words for the same thing: whichever fits the vehicle or the hall.
+/// Synonymous keys for the list of decks.
 const DECKS: [&str; 3] = ["decks", "coaches", "sections"];
 
 /// Reads a whole layout.
@@ -112,7 +112,7 @@ fn read_decks(root: &Cursor<'_>, scope: &Scope, assembly: &mut Assembly) -> Resu
             }
             Ok(())
         }
-        // A layout of standing places only has no rows.
+        // A layout with only general admission has no rows.
         (None, _, None) => Ok(()),
     }
 }

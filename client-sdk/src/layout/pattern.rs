@@ -1,14 +1,14 @@
-//! Shorthand: one text that stands for the places of a row, and one that makes seat names of them.
+//! Row patterns and seat name templates.
 
 use super::limits::MAX_PLACES_PER_ROW;
 
-/// The word for a gap, in a pattern and in a drawn layout.
+/// Marks a gap in patterns and drawings.
 pub(super) const GAP: char = '_';
 
-/// What a pattern stands for, left to right: the label of each place, `None` for a gap.
+/// Expands a pattern into labels, left to right, with `None` for gaps.
 ///
-/// `AB_CD` is read letter by letter; a pattern with a space or `..` is read word by word, where
-/// `1..14` stands for fourteen places (and `14..1` for the same ones from the other side).
+/// `AB_CD` is split into characters. A pattern containing whitespace or `..` is split into words,
+/// and ranges such as `1..14` or `14..1` are expanded.
 pub(super) fn labels(pattern: &str) -> Result<Vec<Option<String>>, String> {
     let mut labels = Vec::new();
     if pattern.contains("..") || pattern.contains(char::is_whitespace) {
@@ -26,7 +26,7 @@ pub(super) fn labels(pattern: &str) -> Result<Vec<Option<String>>, String> {
         }
     }
     if labels.is_empty() {
-        return Err("stands for no place at all".into());
+        return Err("is empty".into());
     }
     bounded(labels.len())?;
     Ok(labels)
@@ -59,12 +59,12 @@ fn push_word(word: &str, labels: &mut Vec<Option<String>>) -> Result<(), String>
 
 fn bounded(places: usize) -> Result<(), String> {
     if places > MAX_PLACES_PER_ROW {
-        return Err(format!("stands for {places} places; a row has at most {MAX_PLACES_PER_ROW}"));
+        return Err(format!("expands to {places} places; a row has at most {MAX_PLACES_PER_ROW}"));
     }
     Ok(())
 }
 
-/// How the seats of a pattern are named, such as `{deck}-{row}{place}`.
+/// A seat name template, such as `{deck}-{row}{place}`.
 #[derive(Clone, Debug)]
 pub(super) struct SeatName(Vec<Part>);
 
@@ -82,12 +82,12 @@ enum Field {
     Number,
 }
 
-/// What a seat name can be made of.
+/// The values available to a seat name template.
 pub(super) struct SeatNameInput<'a> {
     pub(super) deck: &'a str,
     pub(super) row: &'a str,
     pub(super) place: &'a str,
-    /// The running number of the seat in its deck.
+    /// The seat's sequence number within its deck.
     pub(super) number: u32,
 }
 
@@ -118,7 +118,9 @@ impl SeatName {
         let tells_seats_apart =
             |part: &Part| matches!(part, Part::Field { field: Field::Place | Field::Number, .. });
         if !parts.iter().any(tells_seats_apart) {
-            return Err("names all seats of a row alike; it needs {place} or {number}".into());
+            return Err(
+                "gives all seats in a row the same name; it needs {place} or {number}".into()
+            );
         }
         Ok(Self(parts))
     }
@@ -132,18 +134,18 @@ impl SeatName {
             "number" => Field::Number,
             _ => {
                 return Err(format!(
-                    "has {{{name}}}; allowed are {{deck}}, {{coach}}, {{section}}, \
+                    "has {{{name}}}; expected one of {{deck}}, {{coach}}, {{section}}, \
                      {{row}}, {{place}}, {{number}}"
                 ));
             }
         };
         match width.parse() {
             Ok(width) if width <= 9 => Ok(Part::Field { field, width }),
-            _ => Err(format!("has the width {width:?}; allowed are 0 to 9 digits, as {{row:02}}")),
+            _ => Err(format!("has the width {width:?}; expected 0 to 9 digits, as {{row:02}}")),
         }
     }
 
-    /// The name of one seat; values shorter than their width get zeros in front.
+    /// Renders one seat name, zero-padding each value to its width.
     pub(super) fn of(&self, input: &SeatNameInput<'_>) -> String {
         let mut name = String::new();
         for part in &self.0 {

@@ -1,8 +1,7 @@
-//! Seating plans of pretix: rows of seats at pixel positions.
+//! Imports pretix seating plans, which place seats at pixel coordinates.
 //!
-//! Categories become zones, plan zones become sections, and a seat's `seat_guid` becomes its name.
-//! Everything that only draws the plan (areas, colours, labels, radii) is passed over, and so are
-//! keys that later versions of the plan format added.
+//! Categories become zones, plan zones become decks, and `seat_guid` becomes the seat name.
+//! Presentation data (areas, colours, labels, radii) and unknown keys are ignored.
 
 use super::assemble::Assembly;
 use super::attribute::Attributes;
@@ -10,10 +9,10 @@ use super::json::Node;
 use super::model::{Layout, Row, Seat, ZoneKind};
 use super::walk::{Cursor, Fault};
 
-/// Most gaps that one hole between two neighbours is drawn with.
+/// Maximum gaps inserted between two neighbouring seats.
 const MAX_GAPS: usize = 8;
 
-/// Whether this is a seating plan rather than a layout of ours.
+/// Whether the document is a pretix plan.
 pub(super) fn is_plan(root: &Node) -> bool {
     root.get("categories").is_some()
 }
@@ -25,7 +24,7 @@ pub(super) fn read(root: &Cursor<'_>) -> Result<Layout, Fault> {
     let used = used_categories(root)?;
     for category in root.need("categories")?.items()? {
         let name = category.need("name")?;
-        // A price list may have more classes than this hall has seats for.
+        // A plan may declare categories that no seat uses.
         if used.contains(&name.text()?) {
             assembly.declare(name.text()?, ZoneKind::Numbered, &name.place())?;
         }
@@ -49,7 +48,7 @@ pub(super) fn read(root: &Cursor<'_>) -> Result<Layout, Fault> {
     assembly.finish(name.text()?.trim(), &name.place())
 }
 
-/// The categories that a seat has; one that is not declared is refused later, at its seat.
+/// The categories used by any seat. Undeclared ones are reported later, at the seat's location.
 fn used_categories<'a>(root: &Cursor<'a>) -> Result<Vec<&'a str>, Fault> {
     let mut used = Vec::new();
     for zone in root.need("zones")?.items()? {
@@ -65,7 +64,7 @@ fn used_categories<'a>(root: &Cursor<'a>) -> Result<Vec<&'a str>, Fault> {
     Ok(used)
 }
 
-/// A seat and where it stands in the plan.
+/// A seat with its coordinates.
 struct Placed {
     seat: Seat,
     x: f64,
@@ -85,7 +84,7 @@ fn read_seats(row: &Cursor<'_>, assembly: &Assembly) -> Result<Vec<Option<Seat>>
     Ok(with_gaps(placed))
 }
 
-/// A UUID loses its hyphens, because a seat name has at most 32 bytes; any other id stays as it is.
+/// Strips the hyphens from a UUID to fit the 32-byte name limit. Other ids are unchanged.
 fn seat_name(guid: &str) -> String {
     let guid = guid.trim();
     let hyphens = |(index, byte)| matches!(index, 8 | 13 | 18 | 23) == (byte == b'-');
@@ -95,8 +94,7 @@ fn seat_name(guid: &str) -> String {
     guid.to_owned()
 }
 
-/// The seats from left to right (or from top to bottom, in a row that runs that way), with a gap
-/// wherever neighbours stand further apart than the seats of this row usually do.
+/// Sorts seats along the row's main axis and inserts gaps where the spacing is unusually wide.
 fn with_gaps(mut placed: Vec<Placed>) -> Vec<Option<Seat>> {
     let spread = |of: fn(&Placed) -> f64| {
         let values = || placed.iter().map(of);
@@ -111,7 +109,7 @@ fn with_gaps(mut placed: Vec<Placed>) -> Vec<Option<Seat>> {
         .windows(2)
         .map(|pair| (pair[1].x - pair[0].x).hypot(pair[1].y - pair[0].y))
         .collect();
-    // The lower quartile: in a row of pairs, half of the distances are aisles.
+    // Use the lower quartile as the pitch: in a row of pairs, half of the distances are aisles.
     let mut sorted = distances.clone();
     sorted.sort_by(f64::total_cmp);
     let pitch = sorted.get(sorted.len() / 4).copied().unwrap_or(0.0);

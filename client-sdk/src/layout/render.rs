@@ -1,11 +1,11 @@
-//! A layout as text for a terminal.
+//! Renders a layout as text.
 
 use std::fmt::Write as _;
 
 use super::attribute::{Attribute, Attributes};
 use super::model::{Layout, Row, Seat, ZoneKind};
 
-/// The letter behind a seat that has the attribute; window and aisle can be seen.
+/// The suffix for each attribute. Window and aisle are evident from the seat's position.
 const LETTERS: [(Attribute, char); 14] = [
     (Attribute::Table, 't'),
     (Attribute::Accessible, 'a'),
@@ -24,8 +24,8 @@ const LETTERS: [(Attribute, char); 14] = [
 ];
 
 impl Layout {
-    /// Draws the layout for a terminal: a line a row, what all names of the row begin with on the
-    /// left, its zone on the right, and a letter for each thing that is special about a seat.
+    /// Renders the layout for a terminal, one line per row: the common prefix of its seat names,
+    /// each seat with one letter per attribute, and the zone.
     #[must_use]
     pub fn render_text(&self) -> String {
         let mut out = String::new();
@@ -64,14 +64,14 @@ impl Layout {
             let _ = match zone.kind {
                 ZoneKind::Numbered => writeln!(out, "  {name}  {count} seats"),
                 ZoneKind::GeneralAdmission { capacity } => {
-                    writeln!(out, "  {name}  {capacity} places without numbers")
+                    writeln!(out, "  {name}  {capacity} unnumbered places")
                 }
             };
         }
     }
 
     fn render_deck(&self, rows: &[Row], out: &mut String, shown: &mut Attributes) {
-        // What all seats of a deck have is said once, in its heading; likewise for a row.
+        // Attributes shared by a whole deck or row are printed once.
         let seats = rows.iter().flat_map(|row| row.places.iter().flatten());
         let of_deck = common_attributes(seats.clone());
         let zones_of_deck = self.zones_of(seats.clone());
@@ -106,7 +106,7 @@ impl Layout {
         render_lines(&lines, out);
     }
 
-    /// The names of the zones of some seats, each once.
+    /// The distinct zone names of `seats`.
     fn zones_of<'a>(&'a self, seats: impl Iterator<Item = &'a Seat>) -> Vec<&'a str> {
         let mut names: Vec<&str> = Vec::new();
         for seat in seats {
@@ -126,7 +126,7 @@ struct Line<'a> {
     tail: String,
 }
 
-/// Draws rows below each other: places of the same index share a column.
+/// Prints rows with their places aligned in columns.
 fn render_lines(lines: &[Line<'_>], out: &mut String) {
     let left = lines.iter().map(|line| columns(line.prefix)).max().unwrap_or(0);
     let longest = lines.iter().map(|line| line.cells.len()).max().unwrap_or(0);
@@ -144,14 +144,14 @@ fn render_lines(lines: &[Line<'_>], out: &mut String) {
     }
 }
 
-/// What all these seats have, apart from what can be seen.
+/// The attributes shared by all `seats`, excluding window and aisle.
 fn common_attributes<'a>(seats: impl Iterator<Item = &'a Seat>) -> Attributes {
     let drawn: Attributes = LETTERS.iter().map(|(attribute, _)| *attribute).collect();
     let all = seats.map(|seat| seat.attributes).reduce(Attributes::intersection);
     all.unwrap_or_default().intersection(drawn)
 }
 
-/// A seat without what its row says already.
+/// Formats a seat without its row's prefix and shared attributes.
 fn cell(seat: &Seat, prefix: &str, of_row: Attributes) -> String {
     let own = seat.attributes.difference(of_row);
     let letters: String = LETTERS
@@ -163,7 +163,7 @@ fn cell(seat: &Seat, prefix: &str, of_row: Attributes) -> String {
     if letters.is_empty() { name.to_owned() } else { format!("{name}'{letters}") }
 }
 
-/// What all seat names of a row begin with, short of splitting a number or leaving nothing over.
+/// The common prefix of a row's seat names. Never splits a number. Empty for a single seat.
 fn common_prefix(row: &Row) -> &str {
     let mut names = row.places.iter().flatten().map(|seat| seat.name.as_str());
     let Some(first) = names.next() else { return "" };

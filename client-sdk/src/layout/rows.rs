@@ -1,4 +1,4 @@
-//! The rows of one deck, from shorthand to seats.
+//! Expands the row definitions of a deck into seats.
 
 use super::assemble::Assembly;
 use super::attribute::{Attribute, Attributes};
@@ -27,14 +27,14 @@ const ROW_KEYS: &[&str] = &[
 ];
 const SEAT_KEYS: &[&str] = &["name", "zone", "attributes"];
 
-/// A deck that is being filled with rows.
+/// A deck under construction.
 pub(super) struct Deck<'a> {
     name: &'a str,
     scope: &'a Scope,
     assembly: &'a mut Assembly,
-    /// The running number of its next seat.
+    /// The sequence number of the next seat.
     number: u32,
-    /// How many rows it has so far.
+    /// The number of rows added so far.
     rows: usize,
 }
 
@@ -44,7 +44,7 @@ impl<'a> Deck<'a> {
         Self { name, scope, assembly, number: scope.first_number.unwrap_or(1), rows: 0 }
     }
 
-    /// `rows` is a list, or the only row object.
+    /// Accepts a list of rows or a single row object.
     pub(super) fn read_rows(&mut self, rows: &Cursor<'_>) -> Result<(), Fault> {
         match rows.node() {
             Node::Object(_) => self.read_row(rows),
@@ -52,7 +52,7 @@ impl<'a> Deck<'a> {
         }
     }
 
-    /// A row is an object, or simply the list of its seats.
+    /// Accepts a row object or a plain list of seats.
     fn read_row(&mut self, row: &Cursor<'_>) -> Result<(), Fault> {
         if matches!(row.node(), Node::List(_)) {
             let name = (self.rows + 1).to_string();
@@ -83,7 +83,7 @@ impl<'a> Deck<'a> {
         }
     }
 
-    /// The names of the rows that one object stands for: always at least one.
+    /// Expands a row object into one or more row names.
     fn row_names(&self, row: &Cursor<'_>) -> Result<Vec<String>, Fault> {
         let (from, to) = match (row.get("row"), row.get("from"), row.get("to")) {
             (Some(_), Some(from), _) => return Err(from.fault(Problem::Conflict("row", "from"))),
@@ -118,13 +118,13 @@ impl<'a> Deck<'a> {
         };
         let named: Vec<String> = names.into_iter().filter(|name| !except.contains(name)).collect();
         if named.is_empty() {
-            let allowed = "at least one row that is not excepted";
+            let allowed = "at least one row not listed in `except`";
             return Err(row.fault(Problem::WrongType { found: "no row".into(), allowed }));
         }
         Ok(named)
     }
 
-    /// One row of a pattern.
+    /// Adds a row defined by a pattern.
     fn push_pattern(
         &mut self,
         name: String,
@@ -149,7 +149,7 @@ impl<'a> Deck<'a> {
         self.push(name, at, places, scope)
     }
 
-    /// One row whose seats are written out.
+    /// Adds a row whose seats are listed individually.
     fn push_places(
         &mut self,
         name: String,
@@ -204,7 +204,7 @@ impl<'a> Deck<'a> {
     }
 }
 
-/// The byte of a text that is one capital letter.
+/// Parses a single uppercase ASCII letter.
 fn letter(text: &str) -> Option<u8> {
     match text.as_bytes() {
         [letter @ b'A'..=b'Z'] => Some(*letter),
@@ -212,7 +212,7 @@ fn letter(text: &str) -> Option<u8> {
     }
 }
 
-/// The ends of a row are at the windows; a seat beside a gap is at the aisle.
+/// Marks the ends of a row as window seats and seats next to a gap as aisle seats.
 pub(super) fn derive_attributes(places: &mut [Option<Seat>], derive: Attributes) {
     let taken: Vec<bool> = places.iter().map(Option::is_some).collect();
     let last = taken.len().saturating_sub(1);

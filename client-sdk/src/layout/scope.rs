@@ -1,4 +1,4 @@
-//! What one level of a layout says for everything inside it.
+//! Inherited layout settings.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use super::error::Problem;
 use super::pattern::SeatName;
 use super::walk::{Cursor, Fault};
 
-/// What the layout says for all its decks, a deck for all its rows, and a row for all its seats.
+/// Defaults passed down from layout to deck to row to seat.
 #[derive(Clone, Default)]
 pub(super) struct Scope {
     pub(super) zone: Option<u16>,
@@ -16,14 +16,14 @@ pub(super) struct Scope {
     /// Attributes by the label of the place in a pattern.
     pub(super) columns: BTreeMap<String, Attributes>,
     pub(super) seat_name: SeatName,
-    /// [`Attribute::Window`] and [`Attribute::Aisle`], where they follow from the gaps.
+    /// Which of [`Attribute::Window`] and [`Attribute::Aisle`] to infer from seat positions.
     pub(super) derive: Attributes,
-    /// The running number of a deck's first seat; 1 if nobody says.
+    /// The sequence number of each deck's first seat. Defaults to 1.
     pub(super) first_number: Option<u32>,
 }
 
 impl Scope {
-    /// This scope with what `object` says itself: attributes add up, everything else replaces.
+    /// Applies the settings of `object`. Attributes are merged and other settings are overridden.
     pub(super) fn narrowed(&self, object: &Cursor<'_>, assembly: &Assembly) -> Result<Self, Fault> {
         let mut scope = self.clone();
         if let Some(zone) = object.get("zone") {

@@ -1,4 +1,4 @@
-//! The drawn variant of the format: rows are lines, seats are words, `_` is a gap.
+//! Parses text drawings: one line per row, one word per seat, and `_` for a gap.
 
 use super::assemble::{Assembly, Effect};
 use super::attribute::{Attribute, Attributes};
@@ -9,7 +9,7 @@ use super::pattern::GAP;
 use super::rows::derive_attributes;
 use super::walk::{Fault, Place};
 
-/// The words before a colon, besides those of the attributes.
+/// Keys allowed before a colon, in addition to attribute names.
 const WORDS: [&str; 7] = ["name", "zone", "standing", "deck", "coach", "section", "derive"];
 
 /// Reads a whole drawing.
@@ -26,7 +26,7 @@ pub(super) fn read(text: &str) -> Result<Layout, Fault> {
     drawing.assembly.finish(&name, &at)
 }
 
-/// A drawing that is being read, with what the lines above said for those below.
+/// Parser state, including the settings that apply to subsequent rows.
 #[derive(Default)]
 struct Drawing {
     name: Option<(String, Place)>,
@@ -68,7 +68,7 @@ impl Drawing {
         Ok(())
     }
 
-    /// The rows below are in this zone; the first mention declares it.
+    /// Selects the zone for subsequent rows, declaring it on first use.
     fn enter_zone(&mut self, name: &str, at: &Place) -> Result<u16, Fault> {
         if self.assembly.zone_names().iter().any(|known| known == name) {
             self.assembly.numbered(name, at)
@@ -83,7 +83,7 @@ impl Drawing {
             .rsplit_once(char::is_whitespace)
             .and_then(|(name, capacity)| Some((name.trim(), capacity.parse::<u32>().ok()?)));
         let Some((name, capacity)) = parsed else {
-            let allowed = "a zone and how many it admits: `standing: Floor 400`";
+            let allowed = "a zone and its capacity: `standing: Floor 400`";
             let problem = Problem::WrongType { found: format!("{rest:?}"), allowed };
             return Err(Fault::new(at.clone(), problem));
         };

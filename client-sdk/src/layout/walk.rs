@@ -1,29 +1,29 @@
-//! A walk through JSON that always knows where it is, so that every refusal can say so.
+//! A JSON cursor that tracks its path for error messages.
 
 use super::attribute::{Attribute, Attributes};
 use super::error::Problem;
 use super::json::{Node, Step, locate, path_text};
 use super::{LayoutError, Spot};
 
-/// A refusal on its way to the caller: it knows the spot but not yet the file.
+/// A parse error that is not yet associated with a file.
 #[derive(Debug)]
 pub(super) struct Fault {
     at: Place,
     problem: Box<Problem>,
 }
 
-/// A spot, in the terms of the format that is being read.
+/// An unresolved source location.
 #[derive(Clone, Debug)]
 pub(super) enum Place {
     /// The file as a whole.
     File,
-    /// A JSON path as text, and the line and column that it leads to are found later.
+    /// A JSON path, resolved to a line and column later.
     Path(Vec<OwnedStep>),
     /// A line of a text file, from 1.
     Line(u32),
 }
 
-/// A [`Step`] that outlives the walk.
+/// An owned [`Step`].
 #[derive(Clone, Debug)]
 pub(super) enum OwnedStep {
     Key(String),
@@ -31,12 +31,11 @@ pub(super) enum OwnedStep {
 }
 
 impl Fault {
-    /// A refusal at a spot.
     pub(super) fn new(at: Place, problem: Problem) -> Self {
         Self { at, problem: Box::new(problem) }
     }
 
-    /// The error for the caller, with the line and column that the spot has in `text`.
+    /// Resolves the location in `text` and builds the public error.
     pub(super) fn into_error(self, file: &str, text: &str) -> LayoutError {
         let at = match &self.at {
             Place::File => Spot::default(),
@@ -65,17 +64,15 @@ pub(super) struct Cursor<'a> {
 }
 
 impl<'a> Cursor<'a> {
-    /// The whole file.
     pub(super) fn root(node: &'a Node) -> Self {
         Self { node, path: Vec::new() }
     }
 
-    /// The value itself.
     pub(super) fn node(&self) -> &'a Node {
         self.node
     }
 
-    /// Where we are.
+    /// The location of this value.
     pub(super) fn place(&self) -> Place {
         let owned = |step: &Step<'_>| match step {
             Step::Key(key) => OwnedStep::Key((*key).to_owned()),
@@ -84,7 +81,7 @@ impl<'a> Cursor<'a> {
         Place::Path(self.path.iter().map(owned).collect())
     }
 
-    /// A refusal of this value.
+    /// Creates an error at this value.
     pub(super) fn fault(&self, problem: Problem) -> Fault {
         Fault::new(self.place(), problem)
     }
@@ -100,7 +97,7 @@ impl<'a> Cursor<'a> {
         Cursor { node, path }
     }
 
-    /// The members, in the order in which they were written.
+    /// The object's members, in source order.
     pub(super) fn members(&self) -> Result<Vec<(&'a str, Cursor<'a>)>, Fault> {
         match self.node {
             Node::Object(members) => Ok(members
@@ -111,7 +108,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Refuses anything but an object whose keys are all in `allowed`.
+    /// Checks that this is an object with only the `allowed` keys.
     pub(super) fn only(&self, allowed: &[&'static str]) -> Result<(), Fault> {
         for (key, member) in self.members()? {
             if !allowed.contains(&key) {
@@ -127,7 +124,7 @@ impl<'a> Cursor<'a> {
         self.node.get(key).map(|node| self.step(node, Step::Key(key)))
     }
 
-    /// The member `key`, which must be there.
+    /// The required member `key`.
     pub(super) fn need(&self, key: &'static str) -> Result<Cursor<'a>, Fault> {
         self.get(key).ok_or_else(|| self.fault(Problem::MissingKey(vec![key])))
     }
@@ -142,33 +139,33 @@ impl<'a> Cursor<'a> {
         Ok(items.iter().enumerate().map(step))
     }
 
-    /// A text.
+    /// Reads a string.
     pub(super) fn text(&self) -> Result<&'a str, Fault> {
         match self.node {
             Node::Text(text) => Ok(text),
-            _ => Err(self.wrong_type("a text")),
+            _ => Err(self.wrong_type("a string")),
         }
     }
 
-    /// A text, or a whole number as one writes it: `"row": 13` is as good as `"row": "13"`.
+    /// Reads a string or an integer, so `"row": 13` equals `"row": "13"`.
     pub(super) fn label(&self) -> Result<String, Fault> {
         match self.node {
             Node::Text(text) => Ok(text.clone()),
             Node::Integer(number) => Ok(number.to_string()),
-            _ => Err(self.wrong_type("a text or a whole number")),
+            _ => Err(self.wrong_type("a string or an integer")),
         }
     }
 
-    /// A whole number between `min` and `max`.
+    /// Reads an integer in `min..=max`.
     pub(super) fn integer(&self, what: &'static str, min: i64, max: i64) -> Result<i64, Fault> {
         match *self.node {
             Node::Integer(found) if (min..=max).contains(&found) => Ok(found),
             Node::Integer(found) => Err(self.fault(Problem::OutOfRange { what, found, min, max })),
-            _ => Err(self.wrong_type("a whole number")),
+            _ => Err(self.wrong_type("an integer")),
         }
     }
 
-    /// Any number.
+    /// Reads any number.
     pub(super) fn number(&self) -> Result<f64, Fault> {
         match *self.node {
             Node::Integer(number) => Ok(number as f64),
@@ -177,7 +174,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// A list of attribute words.
+    /// Reads a list of attribute names.
     pub(super) fn attributes(&self) -> Result<Attributes, Fault> {
         let mut set = Attributes::NONE;
         for item in self.items()? {

@@ -1,4 +1,4 @@
-//! The task that keeps one stream open, reads its answers and watches its deadlines.
+//! The task that connects a stream, reads its replies and enforces deadlines.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,10 +14,10 @@ use super::wire::PipelineCodec;
 use crate::backoff::Backoff;
 use crate::health::Health;
 
-/// How often deadlines are looked at.
+/// Interval between deadline checks.
 const SWEEP: Duration = Duration::from_millis(10);
 
-/// Keeps `pipe` open over `channel` while commands come, until it is closed.
+/// Connects `pipe` whenever it has commands to send, until it is closed.
 pub(crate) async fn drive(pipe: Arc<Pipe>, channel: Channel, health: Arc<Health>) {
     let mut backoff = Backoff::new(Duration::from_millis(5), Duration::from_millis(200));
     let mut wake = Vec::new();
@@ -41,7 +41,7 @@ pub(crate) async fn drive(pipe: Arc<Pipe>, channel: Channel, health: Arc<Health>
     }
 }
 
-/// One opening of the stream; returns whether it ever answered.
+/// Runs one gRPC stream until it ends. Returns whether it received any reply.
 async fn run(pipe: &Arc<Pipe>, channel: &Channel, health: &Health) -> bool {
     let mut wake = Vec::new();
     let mut answered = false;
@@ -54,7 +54,7 @@ async fn run(pipe: &Arc<Pipe>, channel: &Channel, health: &Health) -> bool {
             opened = &mut opening => match opened {
                 Ok(replies) => break replies,
                 Err(status) => {
-                    tracing::debug!(%status, "a pipeline stream did not open");
+                    tracing::debug!(%status, "failed to open pipeline stream");
                     return false;
                 }
             },
@@ -72,13 +72,13 @@ async fn run(pipe: &Arc<Pipe>, channel: &Channel, health: &Health) -> bool {
                     }
                     answered = true;
                     if let Err(error) = pipe.deliver(replies, &mut wake) {
-                        tracing::debug!(%error, "a reply cannot be read");
+                        tracing::debug!(%error, "failed to decode reply");
                         return answered;
                     }
                 }
                 Ok(None) => return answered,
                 Err(status) => {
-                    tracing::debug!(%status, "a pipeline stream broke");
+                    tracing::debug!(%status, "pipeline stream failed");
                     return answered;
                 }
             },

@@ -1,4 +1,4 @@
-//! The lanes that ask on a stream, and where their answers collect.
+//! Delivers a stream's replies to the lanes that use it.
 
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, Waker};
@@ -10,16 +10,16 @@ use proto::replies::Answer;
 
 use super::slots::Lost;
 
-/// An answer on a lane, with the number that the caller gave its command.
+/// The result of a command submitted through a [`Lane`](crate::Lane).
 #[derive(Debug)]
 pub struct Completion {
-    /// The caller's number for the command.
+    /// The token passed with the command.
     pub token: u64,
-    /// The answer, a problem included, or why there is none.
+    /// The reply, which may be an error, or the reason none arrived.
     pub outcome: Result<Answer, Lost>,
 }
 
-/// Where the answers of a lane collect.
+/// A lane's completion queue.
 #[derive(Debug, Default)]
 pub(crate) struct LaneQueue {
     state: Mutex<LaneState>,
@@ -32,7 +32,7 @@ struct LaneState {
 }
 
 impl LaneQueue {
-    /// Moves answers in; returns whom to wake.
+    /// Enqueues completions and returns the waker to notify.
     fn append(&self, new: &mut Vec<Completion>) -> Option<Waker> {
         let mut state = self.state.lock();
         if state.done.is_empty() {
@@ -43,7 +43,7 @@ impl LaneQueue {
         state.waker.take()
     }
 
-    /// Answers a command that was never sent.
+    /// Completes a command that was rejected before being sent.
     pub(crate) fn refuse(&self, token: u64, problem: Problem) {
         let outcome = Ok(Reply::Problem(problem.into()).into());
         let mut state = self.state.lock();
@@ -53,7 +53,7 @@ impl LaneQueue {
         waker.into_iter().for_each(Waker::wake);
     }
 
-    /// Moves all answers out, or leaves a waker.
+    /// Takes all completions, or registers the waker if there are none.
     pub(crate) fn poll_drain(&self, into: &mut Vec<Completion>, cx: &mut Context<'_>) -> Poll<()> {
         let mut state = self.state.lock();
         if state.done.is_empty() {
@@ -68,39 +68,39 @@ impl LaneQueue {
         Poll::Ready(())
     }
 
-    /// Moves out what is there.
+    /// Takes all completions without waiting.
     pub(crate) fn drain(&self, into: &mut Vec<Completion>) {
         into.append(&mut self.state.lock().done);
     }
 }
 
-/// The lanes that a stream knows, each at a place. Commands name the place: what counts references to a lane, or locks
-/// it, goes from the caller's processor to the stream's and back, and would do so for every command.
+/// The lanes that use a stream. Commands refer to a lane by index, because cloning its `Arc` or
+/// locking it per command would bounce a cache line between cores.
 #[derive(Debug, Default)]
 pub(crate) struct Lanes {
     known: Vec<Known>,
-    /// Places with answers that their lanes do not have yet.
+    /// Indexes of lanes with buffered completions.
     answered: Vec<u32>,
 }
 
 #[derive(Debug)]
 struct Known {
     lane: Weak<LaneQueue>,
-    /// Its commands that wait for their answers.
+    /// Commands awaiting a reply.
     in_flight: usize,
-    /// Answers that it does not have yet.
+    /// Completions not yet flushed to the lane.
     done: Vec<Completion>,
 }
 
 impl Known {
-    /// Whether nobody will ask from this place again, and no answer will come to it.
+    /// Whether the lane was dropped and has no outstanding commands.
     fn is_free(&self) -> bool {
         self.in_flight == 0 && self.done.is_empty() && self.lane.strong_count() == 0
     }
 }
 
 impl Lanes {
-    /// Counts a command in; returns the place of its lane, which is looked for where it was last.
+    /// Registers an in-flight command and returns its lane's index. `last` is a lookup hint.
     pub(crate) fn ask(&mut self, lane: &Arc<LaneQueue>, last: u32) -> u32 {
         let is_its = |known: &Known| known.lane.as_ptr() == Arc::as_ptr(lane);
         let place = if self.known.get(last as usize).is_some_and(is_its) {
@@ -126,7 +126,7 @@ impl Lanes {
         }
     }
 
-    /// Takes an answer, which the lane has after the next [`Self::hand_over`].
+    /// Buffers a completion until the next [`Self::hand_over`].
     #[inline(always)]
     pub(crate) fn answer(
         &mut self,
@@ -142,7 +142,7 @@ impl Lanes {
         known.done.last().expect("one was added")
     }
 
-    /// Gives each lane its answers, and adds whom to wake.
+    /// Moves buffered completions to their lanes and collects the wakers.
     pub(crate) fn hand_over(&mut self, wake: &mut Vec<Waker>) {
         for place in self.answered.drain(..) {
             let known = &mut self.known[place as usize];
@@ -173,7 +173,7 @@ mod tests {
         let (mut lanes, mut wake) = (Lanes::default(), Vec::new());
         let queues: [Arc<LaneQueue>; 3] = Default::default();
         let places = queues.each_ref().map(|queue| lanes.ask(queue, 0));
-        // A wrong place is no harm, nor is one that nobody has.
+        // Wrong and out-of-range hints are harmless.
         assert_eq!([9, 0, 1].map(|last| lanes.ask(&queues[1], last)), [places[1]; 3]);
         for (token, place) in [(0, 0), (1, 1), (2, 2), (3, 1), (4, 1)] {
             answer(&mut lanes, places[place], token);

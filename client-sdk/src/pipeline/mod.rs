@@ -1,9 +1,8 @@
-//! Many commands in flight on one stream.
+//! Multiplexes commands over one gRPC stream.
 //!
-//! A caller's command is encoded once, straight into the message that waits to be sent; the stream takes
-//! whatever waits as one message whenever the transport asks for more. While one message is written, the
-//! next fills up: batches grow with the load by themselves. An answer finds its caller through the tag,
-//! which is the number of a slot and a generation.
+//! Each command is encoded once and appended to a pending message, which the transport takes when
+//! it is ready. The next message fills while one is being sent, so batch size grows with load.
+//! Replies are matched to callers by tag: a slot index plus a generation.
 
 mod driver;
 mod lanes;

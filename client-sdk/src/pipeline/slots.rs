@@ -1,4 +1,4 @@
-//! Who waits for which answer.
+//! Maps the tags of in-flight commands to their callers.
 
 use std::collections::VecDeque;
 use std::task::{Context, Poll, Waker};
@@ -8,43 +8,43 @@ use proto::replies::Answer;
 
 use super::lanes::{Completion, Lanes};
 
-/// Bits of a tag that hold the number of the slot.
+/// Tag bits for the slot index.
 const SLOT_BITS: u32 = 14;
 
-/// Bits of a tag that hold the slot's generation: a late or repeated answer of an earlier use of the slot
-/// must not be taken for the present one's. Together 28 bits, four bytes on the wire.
+/// Tag bits for the generation, which detects late or duplicate replies to a slot's earlier use.
+/// The whole 28-bit tag fits a four-byte varint.
 const GENERATION_BITS: u32 = 14;
 
-/// Most slots of one stream.
+/// Maximum slots per stream.
 pub(crate) const MAX_SLOTS: usize = 1 << SLOT_BITS;
 
-// A window of commands in flight fits, with room for answers that nobody has picked up yet.
+// Slots must cover a full window plus replies that have not been collected yet.
 const _: () = assert!(MAX_SLOTS >= 2 * proto::limits::PIPELINE_WINDOW);
 
 const NO_SLOT: u32 = u32::MAX;
 
-/// What became of a command that was given to a stream.
+/// The result of a submitted command.
 pub(crate) type Outcome = Result<Answer, Lost>;
 
-/// Why no answer came.
+/// The reason a command got no reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lost {
-    /// The command never left: it was not carried out.
+    /// The command was never sent and did not execute.
     NotSent,
-    /// The stream broke after the command may have left: it may have been carried out.
+    /// The stream failed. The command may have executed.
     Broken,
-    /// No answer came in time: it may have been carried out.
+    /// The attempt timed out. The command may have executed.
     TimedOut,
 }
 
-/// Who waits for the answer of one command.
+/// The recipient of a reply.
 #[derive(Debug)]
 pub(crate) enum Waiter {
-    /// A future, with its waker once it was polled.
+    /// A future, with its waker if it has been polled.
     Task(Option<Waker>),
-    /// The lane at a place of [`Lanes`], which counts the command, with the caller's number for it.
+    /// An index into [`Lanes`] and the caller's token.
     Lane(u32, u64),
-    /// Nobody any more: the future was dropped.
+    /// The future was dropped.
     Gone,
 }
 
@@ -66,13 +66,13 @@ struct Entry {
 pub(crate) struct Slots {
     entries: Vec<Entry>,
     free: u32,
-    /// Free slots whose answer did not come in time, the oldest first. They are used again when there are no others:
-    /// by then it has come, or never will. A slot that is used at once might be at the same generation by then.
+    /// Slots freed by a timeout, oldest first. They are reused last: a busy slot's generation could
+    /// wrap around and match the late reply.
     overdue: VecDeque<u32>,
     in_flight: usize,
-    /// No command that waits has a deadline before this.
+    /// A lower bound on the deadlines of all in-flight commands.
     earliest: Option<Instant>,
-    /// The lanes that have asked.
+    /// The lanes that use this stream.
     pub(crate) lanes: Lanes,
 }
 
@@ -90,19 +90,19 @@ impl Default for Slots {
 }
 
 impl Slots {
-    /// Commands that wait for their answers.
+    /// The number of commands awaiting a reply.
     pub(crate) fn in_flight(&self) -> usize {
         self.in_flight
     }
 
-    /// Whether a command can be taken while at most `window` may wait for their answers.
+    /// Whether a slot is free and fewer than `window` commands are in flight.
     pub(crate) fn has_room(&self, window: usize) -> bool {
         let new = self.entries.len() < MAX_SLOTS;
         let slot = self.free != NO_SLOT || new || !self.overdue.is_empty();
         slot && self.in_flight < window
     }
 
-    /// Takes a slot for a command; `None` when all are taken.
+    /// Allocates a slot and returns its tag, or `None` if all are in use.
     pub(crate) fn take(&mut self, waiter: Waiter, deadline: Instant) -> Option<u32> {
         let number = if self.free != NO_SLOT {
             self.free
@@ -123,8 +123,8 @@ impl Slots {
         Some(entry.generation << SLOT_BITS | number)
     }
 
-    /// Hands an answer to whoever waits for `tag`; to a lane with the next [`Lanes::hand_over`]. Answers that nobody
-    /// waits for are dropped: they are late, or repeated. It is asked for when its place is known, so that it is moved once.
+    /// Completes the command with `tag`, ignoring late and duplicate replies. Lanes see the result
+    /// after [`Lanes::hand_over`]. `outcome` is a closure so that the value is moved only once.
     #[inline(always)]
     pub(crate) fn complete(
         &mut self,
@@ -166,7 +166,7 @@ impl Slots {
         }
     }
 
-    /// Frees a slot, under its next generation.
+    /// Frees a slot and increments its generation.
     fn give_back(&mut self, number: u32, answered: bool) {
         let entry = &mut self.entries[number as usize];
         entry.generation = (entry.generation + 1) & ((1 << GENERATION_BITS) - 1);
@@ -179,7 +179,7 @@ impl Slots {
         }
     }
 
-    /// Picks up the answer of a future's command, or leaves its waker.
+    /// Takes a future's result, or registers its waker.
     pub(crate) fn poll(&mut self, tag: u32, cx: &mut Context<'_>) -> Poll<Outcome> {
         let number = tag & (MAX_SLOTS as u32 - 1);
         let entry = &mut self.entries[number as usize];
@@ -204,7 +204,7 @@ impl Slots {
         }
     }
 
-    /// The future was dropped before it picked its answer up.
+    /// Handles a future that was dropped before taking its result.
     pub(crate) fn abandon(&mut self, tag: u32) {
         let number = tag & (MAX_SLOTS as u32 - 1);
         let entry = &mut self.entries[number as usize];
@@ -218,12 +218,12 @@ impl Slots {
         }
     }
 
-    /// Tells everybody who waits that no answer will come.
+    /// Fails every in-flight command.
     pub(crate) fn fail_all(&mut self, lost: Lost, wake: &mut Vec<Waker>) {
         self.fail_if(|_| true, lost, wake);
     }
 
-    /// Tells those whose deadline has passed; returns how many there were.
+    /// Fails the commands whose deadline has passed and returns their count.
     pub(crate) fn sweep(&mut self, now: Instant, wake: &mut Vec<Waker>) -> usize {
         if self.earliest.is_none_or(|earliest| now < earliest) {
             return 0;
@@ -255,7 +255,7 @@ impl Slots {
     }
 }
 
-/// Whether no answer is still to come.
+/// Returns `false` if a late reply may still arrive.
 fn is_answered(outcome: &Outcome) -> bool {
     !matches!(outcome, Err(Lost::TimedOut))
 }

@@ -1,4 +1,4 @@
-//! One pipeline stream as its callers see it.
+//! The caller-facing side of a pipeline stream.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -27,21 +27,21 @@ use super::throttle::{Answered, Throttle};
 use super::wire::{Body, Sendable, put_command};
 use crate::clock::Deadline;
 
-/// Commands in one message: more would make the first of them wait for the encoding of the last.
+/// Limits how long the first command in a message waits for the last to be encoded.
 const MAX_COMMANDS_PER_MESSAGE: usize = 1_024;
 
-/// A message that has reached this size is closed, in bytes: HTTP/2 windows must hold several.
+/// Size at which a new message starts. Several must fit in the HTTP/2 window.
 const MAX_MESSAGE_BYTES: usize = 256 << 10;
 
-/// Replies that are read before the stream is locked for them: they fit the first-level cache.
+/// Replies decoded per lock acquisition, sized to fit the L1 cache.
 const REPLIES_AT_A_TIME: usize = 64;
 
-/// Why a stream did not take a command.
+/// The reason a stream rejected a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NotTaken {
-    /// As many commands are in flight as may be: wait for room.
+    /// The window is full. Wait for capacity.
     Full,
-    /// The node has refused such commands for overload of late: try again later.
+    /// The node recently reported overload. Retry later.
     HeldBack,
     /// The command is larger than a node accepts.
     TooLarge {
@@ -50,21 +50,21 @@ pub(crate) enum NotTaken {
     },
 }
 
-/// Largest command, in bytes: with its tag it fits into a message that a node accepts.
+/// Maximum command size, leaving space for its envelope within the request limit.
 const MAX_COMMAND_BYTES: usize = MAX_REQUEST_BYTES - 64;
 
-/// The shared side of one stream: callers put commands in, the driver sends them and hands answers out.
+/// Stream state shared between callers, which enqueue commands, and the driver task.
 #[derive(Debug)]
 pub(crate) struct Pipe {
     state: Mutex<State>,
     window: usize,
-    /// Whether some holds are held back.
+    /// Whether the throttle is active, readable without the lock.
     holds_back: AtomicBool,
-    /// Wakes those who wait for room in the window.
+    /// Wakes callers waiting for window capacity.
     room: Notify,
-    /// How many wait for room.
+    /// The number of such callers.
     waiting: AtomicUsize,
-    /// Wakes the driver when the first command comes to a stream that is not open.
+    /// Wakes the driver when a disconnected stream gets a command.
     pub(super) work: Notify,
 }
 
@@ -72,15 +72,15 @@ pub(crate) struct Pipe {
 struct State {
     slots: Slots,
     throttle: Throttle,
-    /// Messages that wait to be sent, oldest first; commands are added to the last.
+    /// Unsent messages, oldest first. Commands are appended to the last one.
     messages: VecDeque<Message>,
-    /// Bytes of the last one that was sent: a new one has room for as many.
+    /// Size of the last message sent, used to preallocate the next.
     usual_bytes: usize,
-    /// The transport, when it has asked for a message and there was none.
+    /// The transport's waker, while it waits for a message.
     sender: Option<Waker>,
-    /// The present opening of the stream; a sender of an earlier one gets nothing.
+    /// Incremented on each connect and disconnect, to invalidate older [`Outgoing`] streams.
     opening: u64,
-    /// Whether the present opening has taken a message.
+    /// Whether the current connection has taken any message.
     sent: bool,
     closed: bool,
 }
@@ -91,11 +91,11 @@ struct Message {
     commands: usize,
 }
 
-/// Who asks.
+/// The submitter of a command.
 enum Asker<'a> {
     /// A future.
     Task,
-    /// A lane, with its number for the command.
+    /// A lane, with its index hint and the command's token.
     Lane { lane: &'a Arc<LaneQueue>, place: &'a mut u32, token: u64 },
 }
 
@@ -122,7 +122,7 @@ impl Pipe {
         }
     }
 
-    /// Gives a command to the stream, if the window has room; `resent`: it has been sent before.
+    /// Enqueues a command unless the window is full. `resent` marks a retry.
     pub(crate) fn submit(
         self: &Arc<Self>,
         command: &Command,
@@ -134,8 +134,8 @@ impl Pipe {
         Ok(Pending { pipe: self.clone(), tag: Some(tag) })
     }
 
-    /// Gives a command to the stream whose answer goes to a lane, if the window has room. `place` is what the stream said
-    /// when the lane asked last, or any number.
+    /// Like [`Self::submit`], but delivers the reply to a lane. `place` caches the lane's index
+    /// between calls and may start with any value.
     pub(crate) fn submit_to_lane(
         &self,
         command: Sendable<'_>,
@@ -153,7 +153,8 @@ impl Pipe {
         asker: Asker<'_>,
         deadline: Deadline,
     ) -> Result<u32, NotTaken> {
-        // What may have been carried out before wants to know, and what is no hold ends one.
+        // Only new holds are throttled. Retries resolve unknown outcomes, and most other commands
+        // finish a hold.
         let resent = command.sent_before;
         let new = !resent && command.is_hold();
         if new && self.holds_back.load(Ordering::Relaxed) && !self.offer() {
@@ -174,7 +175,7 @@ impl Pipe {
         })
     }
 
-    /// Whether a new hold may be sent, while some are held back.
+    /// Asks the active throttle whether a new hold may be sent.
     fn offer(&self) -> bool {
         let mut state = self.state.lock();
         let under_way = state.slots.in_flight();
@@ -230,10 +231,10 @@ impl Pipe {
         }
     }
 
-    /// Hands the replies of one message to those who wait, who wake when all are there.
+    /// Delivers all replies in a message, then wakes their callers.
     ///
     /// # Errors
-    /// When one cannot be read: all others are handed out.
+    /// Fails if a reply is malformed. The other replies are still delivered.
     pub(super) fn deliver(
         &self,
         replies: Replies,
@@ -262,7 +263,7 @@ impl Pipe {
         done
     }
 
-    /// Hands replies to those who wait, and adds whom to wake.
+    /// Completes a batch of commands, updates the throttle and collects the wakers.
     fn hand_out(&self, replies: &mut [(u32, Option<Answer>)], wake: &mut Vec<Waker>) {
         let (mut answered, mut refused) = (Answered::default(), 0);
         let mut state = self.state.lock();
@@ -278,7 +279,7 @@ impl Pipe {
             };
             answered.holds += u64::from(is_hold);
             answered.all += u64::from(is_done);
-            // A reply without content is of a newer kind than this client knows.
+            // An empty reply has a type that this client version does not know.
             state.slots.complete(*tag, || answer.take().ok_or(Lost::Broken), wake);
         }
         state.slots.lanes.hand_over(wake);
@@ -287,14 +288,14 @@ impl Pipe {
         self.holds_back.store(state.throttle.is_engaged(), Ordering::Relaxed);
     }
 
-    /// Times out what has waited too long; returns how many commands that were.
+    /// Fails the commands whose deadline has passed and returns their count.
     pub(super) fn sweep(&self, now: Instant, wake: &mut Vec<Waker>) -> usize {
         let overdue = self.state.lock().slots.sweep(now, wake);
         self.wake_all(overdue, wake);
         overdue
     }
 
-    /// Begins a new opening of the stream: what the transport will ask for messages.
+    /// Starts a new epoch and returns the request stream for the transport.
     pub(super) fn open(self: &Arc<Self>) -> Outgoing {
         let mut state = self.state.lock();
         state.opening += 1;
@@ -303,7 +304,7 @@ impl Pipe {
         Outgoing { pipe: self.clone(), opening: state.opening, gathered: false }
     }
 
-    /// Ends the present opening: nobody's answer will come any more.
+    /// Ends the current epoch and fails every in-flight command.
     pub(super) fn fail(&self, wake: &mut Vec<Waker>) {
         let mut state = self.state.lock();
         state.opening += 1;
@@ -317,12 +318,12 @@ impl Pipe {
         self.wake_all(failed, wake);
     }
 
-    /// Whether a command waits for its answer.
+    /// Whether any command is in flight.
     pub(super) fn has_work(&self) -> bool {
         self.state.lock().slots.in_flight() > 0
     }
 
-    /// Ends the stream for good.
+    /// Closes the stream permanently.
     pub(crate) fn close(&self) {
         self.state.lock().closed = true;
         self.work.notify_one();
@@ -332,7 +333,7 @@ impl Pipe {
         self.state.lock().closed
     }
 
-    /// An answer was picked up. That makes room only where slots, not the window, were short.
+    /// Called when a result is collected. Matters only if slots ran out before the window did.
     fn slot_freed(&self) {
         if self.waiting.load(Ordering::SeqCst) > 0 {
             self.room.notify_one();
@@ -347,7 +348,7 @@ impl Pipe {
     }
 }
 
-/// Counts a waiter out, however its wait ends.
+/// Decrements the waiter count on drop.
 struct Leave<'a>(&'a AtomicUsize);
 
 impl Drop for Leave<'_> {
@@ -356,9 +357,9 @@ impl Drop for Leave<'_> {
     }
 }
 
-/// The answer of one command, in the future.
+/// A future that resolves to one command's result.
 #[derive(Debug)]
-#[must_use = "the answer comes only to who waits for it"]
+#[must_use = "dropping the future discards the reply"]
 pub(crate) struct Pending {
     pipe: Arc<Pipe>,
     tag: Option<u32>,
@@ -387,12 +388,12 @@ impl Drop for Pending {
     }
 }
 
-/// What the transport sends: it takes all that waits as one message.
+/// The stream of encoded messages polled by the transport.
 #[derive(Debug)]
 pub(super) struct Outgoing {
     pipe: Arc<Pipe>,
     opening: u64,
-    /// Others have had their turn since there was nothing to send.
+    /// Whether the stream has yielded since the queue was last empty.
     gathered: bool,
 }
 
@@ -410,8 +411,8 @@ impl Stream for Outgoing {
             state.sender = Some(cx.waker().clone());
             return Poll::Pending;
         };
-        // Whoever asks first wakes the transport, which runs next, before the others who were answered together with him:
-        // without this each would have a message of his own.
+        // Tokio runs the transport right after the first caller wakes it. Yield once so that the
+        // other ready callers can add their commands to the same message.
         if !*gathered && first.commands < state.slots.in_flight() {
             *gathered = true;
             cx.waker().wake_by_ref();
@@ -460,7 +461,8 @@ mod tests {
         assert_eq!(take(), None);
     }
 
-    /// More than are read at a time, with one that cannot be read, and one of an unknown kind where another's answer has been.
+    /// Spans several decode batches and includes a malformed reply, and a reply of unknown type
+    /// that reuses the buffer entry of an undelivered one.
     #[test]
     fn each_reply_of_a_message_reaches_who_waits_for_it() {
         let (pipe, deadline) = (Arc::new(Pipe::new(256)), Instant::now() + Duration::from_secs(5));

@@ -1,120 +1,115 @@
-//! Holds back the holds that a node would refuse for overload anyway.
+//! Adaptive client-side throttling of new holds.
 //!
-//! A refusal costs a node a good part of what an answer costs it, so a node that is asked for ten times
-//! what it can do does little but refuse. Once a node refuses, the client lets holds through at a rate a
-//! little above that at which the node answered of late, and refuses the rest itself, at once: the idea of
-//! "Handling Overload", chapter 21 of *Site Reliability Engineering* (Beyer et al., 2016), with a rate in
-//! place of a probability, so that whoever asks for less again is served at once.
+//! Rejecting a request costs a node a large part of what serving it costs, so at ten times its
+//! capacity a node does little but reject. After an `OVERLOADED` reply, the client limits holds to
+//! slightly above the node's recent throughput and rejects the rest locally. This follows "Handling
+//! Overload", chapter 21 of *Site Reliability Engineering* (Beyer et al., 2016), but uses a rate
+//! instead of a probability, so that rejections stop as soon as demand drops.
 //!
-//! Only new holds are held back: what ends a hold that was granted frees seats, or brings money.
+//! Confirms and releases are never throttled, since they complete sales or free seats.
 
 use std::time::{Duration, Instant};
 
-/// How long a part of the window lasts: ten round trips to a node that has much to do.
+/// The sampling interval, about ten round trips to a busy node.
 const PART: Duration = Duration::from_millis(50);
 
-/// Parts of the window over which a node's rate is taken.
+/// Intervals in the sliding window that measures throughput.
 const PARTS: usize = 6;
 
-/// Parts for which the best rate counts, and once more as many: a node that stands still for a moment, for a snapshot
-/// or an election, can do as much after it as before.
+/// The peak rate is kept for one to two times this many intervals, so that a brief stall, such as a
+/// snapshot or election, does not lower the capacity estimate.
 const BEST_FOR: u64 = 20;
 
-/// What is let through for each hold that is answered, once the node refuses: what is more finds out
-/// whether it can do more.
+/// The rate limit after a rejection, relative to the peak rate. The excess probes for capacity.
 const PROBE: f64 = 1.05;
 
-/// By what the rate grows with each part in which nothing was refused.
+/// Growth factor of the limit per interval without rejections.
 const GROWTH: f64 = 1.1;
 
-/// By what the rate grows with each part, whatever was answered, once a whole window has passed in which the node
-/// neither refused nor kept anything waiting for long: it is well again, and few holds are no sign that it can do few.
+/// Growth factor per interval after a full window without rejections or long queues. It ignores the
+/// peak rate, since low throughput then reflects demand rather than capacity.
 const RETURN: f64 = 2.0;
 
-/// The most that is let through for each hold that is answered. What is beyond what the node can do only
-/// waits there, until it refuses: its queues are never used up to find out how fast it is.
+/// Cap on [`GROWTH`], relative to the peak rate. Probing harder would only fill the node's queues.
 const CEILING: f64 = 1.3;
 
-/// Holds let through in each part, whatever became of those before: without any nobody would learn that
-/// the node is well again.
+/// Minimum holds per interval, so that the client notices when the node recovers.
 const LEAST: f64 = 4.0;
 
-/// What is let through at once after a silence, as a share of a part: a node would have to queue more.
+/// Maximum burst, as a fraction of one interval's limit. The node would have to queue a larger one.
 const BURST: f64 = 0.1;
 
-/// Parts that commands under way may need in all, those that end holds among them: a little less than a node lets
-/// commands wait, for it would refuse what is more. With much less its entries become smaller, so that it does less, and
-/// is asked for less again.
+/// Cap on in-flight commands of all kinds, in intervals of work at the peak rate. It is slightly
+/// below the queueing delay at which a node sheds load. A much lower cap would shrink the node's
+/// batches, lowering its throughput and in turn the cap.
 const UNDER_WAY: f64 = 4.0;
 
-/// Commands that may be under way, however slow the node is.
+/// Lower bound on the in-flight cap.
 const LEAST_UNDER_WAY: f64 = 16.0;
 
-/// When a hold that was held back may be tried again.
+/// The retry delay reported for a throttled hold.
 pub(crate) const HELD_BACK_RETRY: Duration = PART;
 
-/// What one stream may be asked for.
+/// The throttle of one stream.
 #[derive(Debug)]
 pub(crate) struct Throttle {
     started: Instant,
-    /// The number of the present part.
+    /// The sequence number of the current interval.
     number: u64,
     present: Part,
-    /// What was answered in each part of the window in which the node had something to do, by the part's number
-    /// modulo [`PARTS`].
+    /// A ring buffer of reply counts per interval, with `None` for idle intervals.
     answered: [Option<Answered>; PARTS],
-    /// The best rates of the present [`BEST_FOR`] parts, and of those before them.
+    /// Peak rates of the current and previous periods of [`BEST_FOR`] intervals.
     best: [Rate; 2],
-    /// Commands under way when the throttle was asked last.
+    /// The most recently reported in-flight count.
     under_way: usize,
-    /// The limit, once the node has refused something.
+    /// `Some` while throttling is active.
     limit: Option<Limit>,
 }
 
-/// What a node has answered otherwise than with a refusal for overload.
+/// Counts of replies, excluding overload rejections.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Answered {
-    /// Holds that it granted, or refused for their seats.
+    /// Holds granted or refused by the seat map.
     pub(crate) holds: u64,
     /// Commands of all kinds.
     pub(crate) all: u64,
 }
 
-/// As [`Answered`], in a part on average.
+/// [`Answered`], averaged per interval.
 #[derive(Clone, Copy, Debug, Default)]
 struct Rate {
     holds: f64,
     all: f64,
 }
 
-/// What happened in a part.
+/// The counters of one interval.
 #[derive(Debug, Default)]
 struct Part {
     answered: Answered,
-    /// Holds that the node refused for overload.
+    /// Holds that the node rejected with `OVERLOADED`.
     refused: u64,
-    /// Holds that were held back.
+    /// Holds rejected locally.
     held_back: u64,
-    /// Whether some were for what was under way.
+    /// Whether the in-flight cap was reached.
     full: bool,
 }
 
 #[derive(Debug)]
 struct Limit {
-    /// Holds let through in a part.
+    /// Holds allowed per interval.
     rate: f64,
-    /// Holds that may be let through now.
+    /// Tokens currently available.
     left: f64,
-    /// Up to when `left` was filled.
+    /// Time of the last refill.
     filled: Instant,
-    /// Parts in a row in which the node refused nothing, and not too much was under way.
+    /// Consecutive intervals without node rejections and below the in-flight cap.
     well: usize,
-    /// Parts in a row in which nothing was held back, either.
+    /// Consecutive intervals that also had no local rejections.
     calm: usize,
 }
 
 impl Throttle {
-    /// Of a stream that nothing was asked of.
     pub(crate) fn new(now: Instant) -> Self {
         let present = Part::default();
         Self {
@@ -128,12 +123,12 @@ impl Throttle {
         }
     }
 
-    /// Whether holds have to be offered.
+    /// Whether new holds must go through [`Self::offer`].
     pub(crate) fn is_engaged(&self) -> bool {
         self.limit.is_some()
     }
 
-    /// A caller asks for a hold while so many commands are under way; returns whether it may be sent.
+    /// Returns whether a new hold may be sent, and takes a token if so.
     pub(crate) fn offer(&mut self, now: Instant, under_way: usize) -> bool {
         self.turn(now, under_way);
         let most = (UNDER_WAY * self.best().all).max(LEAST_UNDER_WAY);
@@ -150,7 +145,7 @@ impl Throttle {
         passes
     }
 
-    /// The node answered so much and refused so many holds for overload; so many commands are still under way.
+    /// Records replies and overload rejections. The first rejection activates the throttle.
     pub(crate) fn note(&mut self, now: Instant, new: Answered, refused: u64, under_way: usize) {
         self.turn(now, under_way);
         self.present.answered.holds += new.holds;
@@ -162,16 +157,16 @@ impl Throttle {
         }
     }
 
-    /// What the node answers in a part while nothing holds it up.
+    /// The node's estimated capacity per interval.
     fn best(&self) -> Rate {
         self.best[0].or(self.best[1])
     }
 
-    /// Closes the parts that are over.
+    /// Closes the intervals that have elapsed.
     fn turn(&mut self, now: Instant, under_way: usize) {
         let since = now.saturating_duration_since(self.started).as_millis() / PART.as_millis();
         let number = u64::try_from(since).unwrap_or(u64::MAX);
-        // After a pause of more than a window nothing that was seen before it counts.
+        // Two windows are enough to flush the samples after a long pause.
         for _ in 0..number.saturating_sub(self.number).min(2 * PARTS as u64) {
             self.close_part();
             self.number += 1;
@@ -207,7 +202,7 @@ impl Throttle {
 }
 
 impl Rate {
-    /// The mean of the parts in which the node had something to do.
+    /// The mean over non-idle intervals.
     fn mean(parts: &[Option<Answered>]) -> Self {
         let busy = parts.iter().flatten();
         let count = busy.clone().count().max(1) as f64;
@@ -215,14 +210,14 @@ impl Rate {
         Self { holds: mean(|part| part.holds), all: mean(|part| part.all) }
     }
 
-    /// The better of two, each kind by itself.
+    /// The field-wise maximum.
     fn or(self, other: Self) -> Self {
         Self { holds: self.holds.max(other.holds), all: self.all.max(other.all) }
     }
 }
 
 impl Limit {
-    /// Adds what may be let through for the time that has passed, up to [`BURST`] of a part.
+    /// Adds tokens for the elapsed time, up to the [`BURST`] limit.
     fn fill(&mut self, now: Instant) {
         let parts = now.saturating_duration_since(self.filled).as_secs_f64() / PART.as_secs_f64();
         self.left = (self.left + parts * self.rate).min((self.rate * BURST).max(1.0));
@@ -236,8 +231,9 @@ mod tests {
 
     use super::*;
 
-    /// A node that can do so many holds a millisecond, queues what it does in ten, and refuses the rest.
-    /// Returns how many of `offered` a millisecond were sent and carried out in `ms` milliseconds.
+    /// Simulates a node that serves `capacity` holds per millisecond, queues 10 ms of work and
+    /// rejects the rest. Offers `offered` holds per millisecond and returns the totals sent and
+    /// served.
     fn course(
         throttle: &mut Throttle,
         begin: Instant,
@@ -317,12 +313,12 @@ mod tests {
         assert!(sent >= 490_000, "{sent} of 500,000 were sent");
     }
 
-    /// Each hold is given back at once, and each answer takes 150 ms at least. The node can do 20 commands a
-    /// millisecond, lets them wait for a quarter of a second, and stands still for some time in each second.
+    /// Each hold is released immediately and replies take at least 150 ms. The node serves 20
+    /// commands per millisecond, queues for up to 250 ms, and stalls for 200 ms of every second.
     #[test]
     fn a_node_that_stumbles_is_asked_for_all_that_it_can_do() {
         let (begin, mut throttle) = (Instant::now(), Throttle::new(Instant::now()));
-        // Holds and releases that wait, and those that were carried out, by the time at which their answer comes.
+        // Queued commands by arrival time, and executed ones by reply time.
         let (mut waiting, mut late) = (VecDeque::new(), VecDeque::new());
         let (mut able, mut done) = (0, 0);
         for ms in 0..20_000_u64 {
@@ -356,8 +352,7 @@ mod tests {
         assert!(done * 100 >= able * 95, "{done} of {able} commands were carried out");
     }
 
-    /// Some come together, others after a while: a rate that is little more than what was answered holds some back
-    /// for ever.
+    /// With bursty traffic, a limit just above the measured rate would throttle some holds forever.
     #[test]
     fn after_the_rush_few_who_ask_are_all_served_again() {
         let begin = Instant::now();
@@ -366,7 +361,7 @@ mod tests {
         for ms in 0..8_000_u64 {
             let now = begin + Duration::from_millis(ms);
             let rush = ms < 5_000;
-            // Three at once, 83 a second.
+            // Bursts of three, 83 holds per second.
             let passed =
                 (0..3).filter(|_| ms.is_multiple_of(36) && throttle.offer(now, 0)).count() as u64;
             let refused = if rush { passed.div_ceil(2) } else { 0 };

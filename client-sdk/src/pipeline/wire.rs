@@ -1,4 +1,4 @@
-//! The stream's messages: requests that are encoded already, replies that are decoded one by one.
+//! Command encoding and the pipeline's pass-through gRPC codec.
 
 use std::cell::RefCell;
 
@@ -14,18 +14,18 @@ use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder
 /// Size of the encoder's first buffer, in bytes.
 const BUFFER_BYTES: usize = 64 << 10;
 
-/// A command as its caller has it: any, or one for which nothing is allocated, a [`SeatHold`] or a [`HoldEnd`].
+/// A borrowed command for a [`Lane`](crate::Lane): a protobuf command, or an allocation-free
+/// [`SeatHold`] or [`HoldEnd`].
 #[derive(Clone, Copy, Debug)]
 pub struct Sendable<'a> {
     pub(crate) what: What<'a>,
     pub(crate) sent_before: bool,
 }
 
-/// A command.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum What<'a> {
     Any(&'a Command),
-    /// Its tag, its timeout and whether it was sent before are the stream's.
+    /// The stream overrides the hold's `tag`, `timeout_ms` and `resent`.
     Seats(&'a SeatHold<'a>),
     End(&'a HoldEnd<'a>),
 }
@@ -49,14 +49,14 @@ impl<'a> From<&'a HoldEnd<'a>> for Sendable<'a> {
 }
 
 impl Sendable<'_> {
-    /// Says whether it may have been carried out before, by an attempt whose answer did not come. An overloaded
-    /// node refuses it later than others then, and remembers what it answers.
+    /// Marks the command as a retry after an unknown outcome. The node then stores its result, even
+    /// a refusal, and prefers it over new commands when shedding load.
     #[must_use]
     pub fn sent_before(self, sent_before: bool) -> Self {
         Self { sent_before, ..self }
     }
 
-    /// Whether it makes a hold.
+    /// Whether the command creates a hold.
     pub(crate) fn is_hold(self) -> bool {
         match self.what {
             What::Any(command) => matches!(
@@ -68,11 +68,12 @@ impl Sendable<'_> {
         }
     }
 
-    /// Does something with what it says, which is without what the stream adds to it.
+    /// Calls `work` with the command's body. A protobuf command is always encoded by prost, so it
+    /// keeps fields that the fast paths do not support.
     #[inline]
     pub(crate) fn with_body<T>(self, work: impl FnOnce(Body<'_>) -> T) -> T {
         thread_local! {
-            /// Where commands are encoded before the stream is locked.
+            /// Allows encoding outside the stream's lock.
             static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
         }
         match self.what {
@@ -87,7 +88,8 @@ impl Sendable<'_> {
     }
 }
 
-/// A command that is ready to be put into a message. A hold of seats, or its end, is written there about as soon as it would be copied.
+/// A command without its envelope. The fast-path variants are encoded directly into the message,
+/// which costs about as much as copying them.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Body<'a> {
     Encoded(&'a [u8]),
@@ -96,7 +98,7 @@ pub(crate) enum Body<'a> {
 }
 
 impl Body<'_> {
-    /// The most that it takes in a message, in bytes.
+    /// An upper bound on the encoded size.
     pub(crate) fn max_bytes(self) -> usize {
         match self {
             Self::Encoded(bytes) => bytes.len(),
@@ -125,7 +127,7 @@ pub(crate) fn put_command(added: Addition, body: Body<'_>, into: &mut Vec<u8>) {
     );
 }
 
-/// Requests are bytes that are encoded already.
+/// Passes encoded messages through unchanged.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct PipelineCodec;
 
@@ -220,7 +222,7 @@ mod tests {
         }
     }
 
-    /// However it was given to a stream, and whether or not it was sent before.
+    /// Covers both input forms, with and without `resent`.
     #[test]
     fn a_hold_by_numbers_is_read_in_the_short_way() {
         let hold = HoldRequest {

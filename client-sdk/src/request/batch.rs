@@ -1,4 +1,4 @@
-//! Several commands on one trip, all or none.
+//! Atomic batches.
 
 use proto::ids::{CommandId, TripId};
 use proto::pb;
@@ -10,15 +10,14 @@ use super::{
 };
 use crate::id::new_command_id;
 
-/// Several commands on one trip, carried out all or none.
+/// Executes several commands on one trip atomically.
 ///
-/// The answers come in the order of the commands. Each command is about the batch's trip, whatever trip
-/// it was built with.
+/// Replies are in command order. The batch is rejected if a command names a different trip.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Batch {
     /// The trip.
     pub trip: TripId,
-    /// The id of the whole batch.
+    /// The idempotency key of the whole batch.
     pub id: CommandId,
     commands: Vec<pb::PipelineCommand>,
 }
@@ -38,34 +37,34 @@ macro_rules! batch_commands {
 }
 
 batch_commands! {
-    hold Hold "holds named seats";
-    hold_best HoldBest "holds the best seats";
+    hold Hold "holds specific seats";
+    hold_best HoldBest "holds seats chosen by the server";
     hold_quantity HoldQuantity "holds places of a zone";
-    extend Extend "gives a hold more time";
-    begin_payment BeginPayment "pins a hold";
+    extend Extend "extends a hold";
+    begin_payment BeginPayment "starts a payment";
     confirm Confirm "turns a hold into a booking";
-    release Release "gives a hold back";
-    cancel Cancel "gives seats of a booking back";
+    release Release "releases a hold";
+    cancel Cancel "cancels all or part of a booking";
     swap Swap "exchanges seats";
-    block Block "takes seats out of sale";
+    block Block "withdraws seats from sale";
     unblock Unblock "puts seats back on sale";
-    set_sale SetSale "freezes, thaws or closes the sale";
+    set_sale SetSale "pauses, resumes or closes the sale";
 }
 
 impl Batch {
-    /// A batch without commands.
+    /// Creates an empty batch.
     #[must_use]
     pub fn new(trip: &TripId) -> Self {
         Self { trip: trip.clone(), id: new_command_id(), commands: Vec::new() }
     }
 
-    /// How many commands there are.
+    /// The number of commands.
     #[must_use]
     pub fn len(&self) -> usize {
         self.commands.len()
     }
 
-    /// Whether there is no command.
+    /// Whether the batch has no commands.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.commands.is_empty()

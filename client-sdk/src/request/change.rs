@@ -1,4 +1,4 @@
-//! What can be done with a hold or a booking.
+//! Requests that change an existing hold or booking.
 
 use std::time::Duration;
 
@@ -12,57 +12,60 @@ use super::{Request, command_bytes, hold_bytes, strings, wire_ms};
 use crate::id::new_command_id;
 use crate::reply::Held;
 
-/// Gives a hold more time.
+/// Extends a hold's TTL.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Extend {
     /// The trip.
     pub trip: TripId,
     /// The hold.
     pub hold: HoldId,
-    /// The id of this command: extending twice is meant twice, a retry is not.
+    /// The idempotency key, which distinguishes a second extension from a retry.
     pub id: CommandId,
-    /// New life from now; the trip's default unless set.
+    /// The new TTL from now, or `None` for the trip's default.
     pub ttl: Option<Duration>,
 }
 
-/// Pins a hold while its buyer pays. A second payment pins it anew.
+/// Keeps a hold from expiring during payment.
 ///
-/// After [`Error::Unknown`](crate::Error::Unknown) send the same value again: one that is made anew is a second payment,
-/// which is refused with `HOLD_CAP_REACHED` when the hold has come to the longest life that its trip allows.
+/// After [`Error::Unknown`](crate::Error::Unknown), resend the same value. A newly built request
+/// starts a second payment window, and fails with `HOLD_CAP_REACHED` if the hold has reached its
+/// maximum lifetime.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BeginPayment {
     /// The trip.
     pub trip: TripId,
     /// The hold.
     pub hold: HoldId,
-    /// The id of this command: another payment has another one, a retry has not.
+    /// The idempotency key, which distinguishes a second payment from a retry.
     pub id: CommandId,
-    /// How long; the trip's longest unless set.
+    /// The payment window, or `None` for the trip's maximum.
     pub window: Option<Duration>,
 }
 
 /// Turns a hold into a booking.
 ///
-/// Confirms of one hold that ask for the same are one command, also when the process that made the first has died and the
-/// hold comes from a database: each gets the first answer. One with another fence or policy is another command. Where the
-/// hold is a booking already, it is refused with `HOLD_CONFIRMED`; so is one that comes when the first answer has been
-/// forgotten, after a day at most. That code is no reason to give money back, unless somebody else may have paid for the hold.
+/// Identical confirms of a hold count as one command and return the same result, even if they come
+/// from different processes. A different fence or late policy makes a different command.
+///
+/// If the hold is already booked, a different command fails with `HOLD_CONFIRMED`. So does a retry
+/// after the original result has been discarded (within 24 hours). Do not refund on that code
+/// unless another payment may have confirmed the hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Confirm {
     /// The trip.
     pub trip: TripId,
     /// The hold.
     pub hold: HoldId,
-    /// The id of this command. Absent, it follows from what is asked for; with one of its own a confirm that was refused
-    /// because the seats were lost can be asked for anew.
+    /// The idempotency key, derived from the other fields if `None`. Set a new one to try again
+    /// after a confirm was refused because its seats were lost.
     pub id: Option<CommandId>,
-    /// The fence of the hold's answer; not checked when absent.
+    /// The expected fencing token, or `None` to skip the check.
     pub fence: Option<Fence>,
-    /// What to do when the hold has expired; the trip's policy unless set.
+    /// Applies if the hold has expired. Defaults to the trip's policy.
     pub late: LatePolicy,
 }
 
-/// Gives a hold back. Repeating it is one command.
+/// Releases a hold. Repeating the request is idempotent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Release {
     /// The trip.
@@ -71,40 +74,40 @@ pub struct Release {
     pub hold: HoldId,
 }
 
-/// Gives seats of a booking back.
+/// Cancels all or part of a booking.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cancel {
     /// The trip.
     pub trip: TripId,
     /// The booking.
     pub hold: HoldId,
-    /// The id of this command. Absent for the whole booking, of which there is one cancellation.
+    /// The idempotency key. `None` when cancelling the whole booking, which happens only once.
     pub id: Option<CommandId>,
-    /// Seats to give back; all of the booking when empty.
+    /// Seats to cancel. If empty and `quantity` is 0, cancels the whole booking.
     pub seats: Vec<String>,
-    /// Places of a general-admission booking to give back.
+    /// General-admission places to cancel.
     pub quantity: u32,
 }
 
-/// Exchanges seats of a hold or booking, all or none.
+/// Atomically exchanges seats of a hold or booking.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Swap {
     /// The trip.
     pub trip: TripId,
     /// The hold or booking.
     pub hold: HoldId,
-    /// The id of this command.
+    /// The idempotency key.
     pub id: CommandId,
-    /// The fence of the hold's answer; not checked when absent.
+    /// The expected fencing token, or `None` to skip the check.
     pub fence: Option<Fence>,
-    /// Seats given back.
+    /// Seats to give up.
     pub give: Vec<String>,
-    /// Seats taken instead.
+    /// Replacement seats.
     pub take: Vec<String>,
 }
 
 impl Extend {
-    /// More time for a hold, counted from now.
+    /// Extends a hold to `ttl` from now.
     #[must_use]
     pub fn new(trip: &TripId, hold: HoldId, ttl: Duration) -> Self {
         Self { trip: trip.clone(), hold, id: new_command_id(), ttl: Some(ttl) }
@@ -112,13 +115,13 @@ impl Extend {
 }
 
 impl BeginPayment {
-    /// Pins a hold for the trip's longest payment window.
+    /// Starts a payment with the trip's maximum window.
     #[must_use]
     pub fn new(trip: &TripId, hold: HoldId) -> Self {
         Self { trip: trip.clone(), hold, id: new_command_id(), window: None }
     }
 
-    /// Sets how long the hold is pinned.
+    /// Sets the payment window.
     #[must_use]
     pub fn window(mut self, window: Duration) -> Self {
         self.window = Some(window);
@@ -133,14 +136,14 @@ impl Confirm {
         Self { trip: trip.clone(), hold, id: None, fence: None, late: LatePolicy::Unspecified }
     }
 
-    /// Checks the fence of the hold's answer.
+    /// Sets the expected fencing token.
     #[must_use]
     pub fn fence(mut self, fence: Fence) -> Self {
         self.fence = Some(fence);
         self
     }
 
-    /// Sets what to do when the hold has expired.
+    /// Sets the policy for an expired hold.
     #[must_use]
     pub fn late(mut self, late: LatePolicy) -> Self {
         self.late = late;
@@ -149,7 +152,7 @@ impl Confirm {
 }
 
 impl Release {
-    /// Gives a hold back.
+    /// Releases a hold and frees its seats.
     #[must_use]
     pub fn new(trip: &TripId, hold: HoldId) -> Self {
         Self { trip: trip.clone(), hold }
@@ -157,13 +160,13 @@ impl Release {
 }
 
 impl Cancel {
-    /// Gives all of a booking back.
+    /// Cancels the whole booking.
     #[must_use]
     pub fn all(trip: &TripId, hold: HoldId) -> Self {
         Self { trip: trip.clone(), hold, id: None, seats: Vec::new(), quantity: 0 }
     }
 
-    /// Gives these seats back.
+    /// Cancels the given seats.
     #[must_use]
     pub fn seats(
         trip: &TripId,
@@ -173,7 +176,7 @@ impl Cancel {
         Self { seats: strings(seats), id: Some(new_command_id()), ..Self::all(trip, hold) }
     }
 
-    /// Gives so many places of a general-admission booking back.
+    /// Cancels `quantity` places of a general-admission booking.
     #[must_use]
     pub fn quantity(trip: &TripId, hold: HoldId, quantity: u32) -> Self {
         Self { quantity, id: Some(new_command_id()), ..Self::all(trip, hold) }
@@ -181,7 +184,7 @@ impl Cancel {
 }
 
 impl Swap {
-    /// Gives some seats back and takes as many others.
+    /// Exchanges the seats in `give` for the same number of seats in `take`.
     #[must_use]
     pub fn new(
         trip: &TripId,
@@ -193,7 +196,7 @@ impl Swap {
         Self { trip: trip.clone(), hold, id: new_command_id(), fence: None, give, take }
     }
 
-    /// Checks the fence of the hold's answer.
+    /// Sets the expected fencing token.
     #[must_use]
     pub fn fence(mut self, fence: Fence) -> Self {
         self.fence = Some(fence);
@@ -201,7 +204,7 @@ impl Swap {
     }
 }
 
-/// Confirms what was held, with its fence.
+/// Confirms the hold and checks its fencing token.
 impl From<&Held> for Confirm {
     fn from(held: &Held) -> Self {
         Self::new(&held.trip, held.hold).fence(held.fence)
@@ -214,7 +217,7 @@ impl From<&Held> for Release {
     }
 }
 
-/// A payment of its own each time.
+/// Each conversion generates a new id and so starts a new payment.
 impl From<&Held> for BeginPayment {
     fn from(held: &Held) -> Self {
         Self::new(&held.trip, held.hold)

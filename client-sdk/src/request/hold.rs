@@ -1,4 +1,4 @@
-//! Holding seats.
+//! Requests that create holds.
 
 use std::time::Duration;
 
@@ -9,75 +9,75 @@ use proto::pb::pipeline_command::Command;
 use super::{Request, hold_bytes, strings, wire_legs, wire_ms};
 use crate::id::new_hold_id;
 
-/// Holds named seats, all or none.
+/// Holds specific seats atomically.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hold {
     /// The trip.
     pub trip: TripId,
-    /// The id of the hold: a retry carries the same one.
+    /// The hold's id, which is also the idempotency key.
     pub id: HoldId,
-    /// Who holds; anonymous unless set.
+    /// The buyer. Anonymous by default.
     pub buyer: BuyerId,
     /// Names of the seats.
     pub seats: Vec<String>,
-    /// Or their numbers, as a listing of the trip gives them.
+    /// Seat numbers from [`Client::trip`](crate::Client::trip), as an alternative to `seats`.
     pub seat_numbers: Vec<u32>,
-    /// The legs; the whole trip unless set.
+    /// The legs, or `None` for the whole trip.
     pub legs: Option<Legs>,
-    /// How long; the trip's default unless set.
+    /// Time to live, or `None` for the trip's default.
     pub ttl: Option<Duration>,
 }
 
-/// Holds the best seats that the cluster finds.
+/// Holds seats chosen by the server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HoldBest {
     /// The trip.
     pub trip: TripId,
-    /// The id of the hold: a retry carries the same one.
+    /// The hold's id, which is also the idempotency key.
     pub id: HoldId,
-    /// Who holds; anonymous unless set.
+    /// The buyer. Anonymous by default.
     pub buyer: BuyerId,
-    /// How many seats.
+    /// The number of seats.
     pub quantity: u32,
-    /// Only in this zone; any numbered zone when empty.
+    /// Restricts the search to this zone. Empty allows any numbered zone.
     pub zone: String,
-    /// Attributes that every seat must have, as a set of bits.
+    /// Attributes that every seat must have. Build the mask with [`crate::attribute_bits`].
     pub require: u32,
     /// Attributes that no seat may have.
     pub avoid: u32,
-    /// Attributes that come first.
+    /// Attributes to prefer.
     pub prefer: u32,
-    /// Refuse rather than split the party.
+    /// Requires adjacent seats.
     pub adjacent: bool,
-    /// The legs; the whole trip unless set.
+    /// The legs, or `None` for the whole trip.
     pub legs: Option<Legs>,
-    /// How long; the trip's default unless set.
+    /// Time to live, or `None` for the trip's default.
     pub ttl: Option<Duration>,
 }
 
-/// Holds places of a general-admission zone.
+/// Holds places in a general-admission zone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HoldQuantity {
     /// The trip.
     pub trip: TripId,
-    /// The id of the hold: a retry carries the same one.
+    /// The hold's id, which is also the idempotency key.
     pub id: HoldId,
-    /// Who holds; anonymous unless set.
+    /// The buyer. Anonymous by default.
     pub buyer: BuyerId,
     /// The zone.
     pub zone: String,
-    /// How many places.
+    /// The number of places.
     pub quantity: u32,
-    /// The legs; the whole trip unless set.
+    /// The legs, or `None` for the whole trip.
     pub legs: Option<Legs>,
-    /// How long; the trip's default unless set.
+    /// Time to live, or `None` for the trip's default.
     pub ttl: Option<Duration>,
 }
 
 macro_rules! hold_settings {
     ($name:ident) => {
         impl $name {
-            /// Sets who holds.
+            /// Sets the buyer.
             #[must_use]
             pub fn buyer(mut self, buyer: BuyerId) -> Self {
                 self.buyer = buyer;
@@ -91,14 +91,14 @@ macro_rules! hold_settings {
                 self
             }
 
-            /// Sets how long the hold lasts.
+            /// Sets the time to live.
             #[must_use]
             pub fn ttl(mut self, ttl: Duration) -> Self {
                 self.ttl = Some(ttl);
                 self
             }
 
-            /// Sets the id, to send again what was sent before.
+            /// Sets the id, for example to retry an earlier request.
             #[must_use]
             pub fn id(mut self, id: HoldId) -> Self {
                 self.id = id;
@@ -113,7 +113,7 @@ hold_settings!(HoldBest);
 hold_settings!(HoldQuantity);
 
 impl Hold {
-    /// Seats by name.
+    /// Holds seats by name.
     #[must_use]
     pub fn seats(trip: &TripId, seats: impl IntoIterator<Item = impl Into<String>>) -> Self {
         Self {
@@ -127,7 +127,7 @@ impl Hold {
         }
     }
 
-    /// Seats by number: smaller on the wire.
+    /// Holds seats by number, which is more compact on the wire.
     #[must_use]
     pub fn numbers(trip: &TripId, numbers: impl IntoIterator<Item = u32>) -> Self {
         let seat_numbers = numbers.into_iter().collect();
@@ -136,7 +136,7 @@ impl Hold {
 }
 
 impl HoldBest {
-    /// So many seats, wherever they are best.
+    /// Holds `quantity` seats chosen by the server.
     #[must_use]
     pub fn new(trip: &TripId, quantity: u32) -> Self {
         Self {
@@ -154,14 +154,14 @@ impl HoldBest {
         }
     }
 
-    /// Only in this zone.
+    /// Restricts the search to a zone.
     #[must_use]
     pub fn zone(mut self, zone: impl Into<String>) -> Self {
         self.zone = zone.into();
         self
     }
 
-    /// Refuse rather than split the party.
+    /// Requires adjacent seats.
     #[must_use]
     pub fn adjacent(mut self) -> Self {
         self.adjacent = true;
@@ -170,7 +170,7 @@ impl HoldBest {
 }
 
 impl HoldQuantity {
-    /// So many places of a zone.
+    /// Holds `quantity` places in `zone`.
     #[must_use]
     pub fn new(trip: &TripId, zone: impl Into<String>, quantity: u32) -> Self {
         Self {

@@ -1,9 +1,11 @@
-//! What can be asked for: one type for each command, with its id inside.
+//! Request types, one per command.
 //!
-//! A request makes its id when it is built. Whoever sends the same request again, after an
-//! [`Error::Unknown`](crate::Error::Unknown) or after a restart, gets the first answer. A client remembers for some
-//! minutes whose calls ended without an answer, and tells the node when one of them comes again. So send one request
-//! again when the call before has ended, and not beside it.
+//! A request's idempotency key is fixed when it is built. Resending the same request, after
+//! [`Error::Unknown`](crate::Error::Unknown) or a restart, returns the original result while the
+//! cluster retains it.
+//!
+//! The client tracks calls with unknown outcomes for a few minutes and marks them as retries when
+//! they are resent. For this to work, resend a request only after the previous call has ended.
 
 mod batch;
 mod change;
@@ -24,12 +26,12 @@ pub use self::hold::{Hold, HoldBest, HoldQuantity};
 pub use self::stock::{Block, SaleAction, SetSale, Unblock};
 pub use self::trip::OpenTrip;
 
-/// A request that travels on a pipeline.
+/// A request that can be sent on a pipeline.
 pub(crate) trait Request {
-    /// The trip that it is about.
+    /// The trip, used for routing.
     fn trip(&self) -> &proto::ids::TripId;
 
-    /// What goes over the wire.
+    /// Converts to the protobuf command.
     fn into_command(self) -> Command;
 }
 
@@ -45,8 +47,8 @@ fn wire_legs(legs: Option<Legs>) -> Option<pb::Legs> {
     legs.map(|legs| pb::Legs { from: legs.from().into(), to: legs.to().into() })
 }
 
-/// Whole milliseconds, at least one, rounded up so that a short time never becomes the default; zero for
-/// none.
+/// Converts to milliseconds, with 0 for `None`. Rounds up to at least 1, since 0 selects the
+/// default.
 fn wire_ms(time: Option<Duration>) -> u64 {
     let ms = |time: Duration| u64::try_from(time.as_nanos().div_ceil(1_000_000));
     time.map_or(0, |time| ms(time).unwrap_or(u64::MAX).max(1))

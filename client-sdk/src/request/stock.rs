@@ -1,4 +1,4 @@
-//! Taking seats out of sale, and stopping the sale.
+//! Requests that block seats or change the sale state.
 
 use proto::ids::{CommandId, Legs, TripId};
 use proto::pb;
@@ -8,22 +8,22 @@ use proto::pb::pipeline_command::Command;
 use super::{Request, command_bytes, strings, wire_legs};
 use crate::id::new_command_id;
 
-/// Takes free seats out of sale.
+/// Withdraws free seats from sale.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Block {
     /// The trip.
     pub trip: TripId,
-    /// The id of this command, which names the block from then on.
+    /// The idempotency key, which becomes the block's id.
     pub id: CommandId,
     /// Names of the seats.
     pub seats: Vec<String>,
-    /// Or a general-admission zone, of which `quantity` places are blocked.
+    /// A general-admission zone, used with `quantity` instead of `seats`.
     pub zone: String,
-    /// Places of the zone.
+    /// The number of places to block in `zone`.
     pub quantity: u32,
-    /// The legs; the whole trip unless set.
+    /// The legs, or `None` for the whole trip.
     pub legs: Option<Legs>,
-    /// Why, for people.
+    /// A human-readable reason.
     pub reason: String,
 }
 
@@ -32,24 +32,24 @@ pub struct Block {
 pub struct Unblock {
     /// The trip.
     pub trip: TripId,
-    /// The block: the id of the command that made it.
+    /// The id of the [`Block`] request.
     pub block: CommandId,
-    /// The id of this command.
+    /// The idempotency key.
     pub id: CommandId,
-    /// Seats to put back; all of the block when empty.
+    /// Seats to unblock. If empty and `quantity` is 0, removes the whole block.
     pub seats: Vec<String>,
-    /// Places of a general-admission zone to put back.
+    /// General-admission places to unblock.
     pub quantity: u32,
 }
 
-/// Freezes, thaws or closes the sale of a trip.
+/// Pauses, resumes or closes the sale of a trip.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SetSale {
     /// The trip.
     pub trip: TripId,
-    /// The id of this command.
+    /// The idempotency key.
     pub id: CommandId,
-    /// What to do.
+    /// The change to apply.
     pub action: SaleAction,
 }
 
@@ -74,7 +74,7 @@ impl Block {
         Self { zone: zone.into(), quantity, ..Self::seats(trip, [""; 0]) }
     }
 
-    /// Says why.
+    /// Sets the reason.
     #[must_use]
     pub fn reason(mut self, reason: impl Into<String>) -> Self {
         self.reason = reason.into();
@@ -83,7 +83,7 @@ impl Block {
 }
 
 impl Unblock {
-    /// Puts all of a block back on sale.
+    /// Removes the whole block.
     #[must_use]
     pub fn all(trip: &TripId, block: CommandId) -> Self {
         Self { trip: trip.clone(), block, id: new_command_id(), seats: Vec::new(), quantity: 0 }
@@ -91,7 +91,7 @@ impl Unblock {
 }
 
 impl SetSale {
-    /// Freezes, thaws or closes the sale.
+    /// Pauses, resumes or closes the sale.
     #[must_use]
     pub fn new(trip: &TripId, action: SaleAction) -> Self {
         Self { trip: trip.clone(), id: new_command_id(), action }

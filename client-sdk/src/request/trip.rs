@@ -1,4 +1,4 @@
-//! Opening a trip.
+//! The request that opens a trip.
 
 use bytes::Bytes;
 use proto::ids::{CommandId, TripId};
@@ -10,31 +10,31 @@ use crate::wire_layout::wire_layout;
 
 /// Opens a trip for sale.
 ///
-/// Without an id of its own, opening the same trip again is a repetition: it gets the first answer.
+/// Without an explicit id, opening the same trip again is a retry and returns the original result.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OpenTrip {
     /// The trip.
     pub trip: TripId,
-    /// The id of this command; derived from the trip's when absent.
+    /// The idempotency key, derived from the trip id if `None`.
     pub id: Option<CommandId>,
-    /// For people.
+    /// The display title.
     pub title: String,
-    /// The seats.
+    /// The seating plan.
     pub layout: pb::Layout,
-    /// The stops, at least two; one leg when empty.
+    /// At least two stops, or empty for a single leg.
     pub stops: Vec<pb::Stop>,
-    /// What the trip allows; zeroes stand for defaults.
+    /// The sale rules. Zero values select the defaults.
     pub rules: pb::SaleRules,
 }
 
 impl OpenTrip {
-    /// A trip of one leg with this layout and default rules.
+    /// Creates a single-leg trip with default rules.
     #[must_use]
     pub fn new(trip: &TripId, layout: &Layout) -> Self {
         Self::with_wire_layout(trip, wire_layout(layout))
     }
 
-    /// The same with a layout in its wire form, for callers that open many trips of one layout.
+    /// Like [`OpenTrip::new`], with a layout already converted for reuse across many trips.
     #[must_use]
     pub fn with_wire_layout(trip: &TripId, layout: pb::Layout) -> Self {
         Self {
@@ -61,7 +61,7 @@ impl OpenTrip {
         self
     }
 
-    /// Sets stops that have a name and nothing else.
+    /// Sets the stops from names alone.
     #[must_use]
     pub fn stop_names(self, names: impl IntoIterator<Item = impl Into<String>>) -> Self {
         let stop = |name: String| pb::Stop { name, ..Default::default() };

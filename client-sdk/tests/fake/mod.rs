@@ -1,4 +1,4 @@
-//! A node in this process that answers as it is told: commands go to a function, topology is fixed.
+//! An in-process fake node with scripted replies and topology.
 #![allow(dead_code, unreachable_pub, clippy::unwrap_used)]
 
 use std::net::SocketAddr;
@@ -21,13 +21,13 @@ use tonic::{Request, Response, Status, Streaming};
 pub type Events = Pin<Box<dyn Stream<Item = Result<pb::WatchResponse, Status>> + Send>>;
 type Outbound = Pin<Box<dyn Stream<Item = Result<Replies, Status>> + Send>>;
 
-/// What a node does with one command: any number of replies, or none.
+/// Produces zero or more replies to a command.
 pub type Answer = Arc<dyn Fn(&PipelineCommand) -> Vec<PipelineReply> + Send + Sync>;
 
-/// What a node sends to a watcher who has a version.
+/// Produces the watch events after a given version.
 pub type Feed = Arc<dyn Fn(u64) -> Events + Send + Sync>;
 
-/// What tests look at and turn.
+/// A handle for inspecting and controlling the fake node.
 #[derive(Clone)]
 pub struct Node {
     pub address: SocketAddr,
@@ -47,9 +47,9 @@ struct State {
     /// Ends every pipeline when it changes.
     cut: watch::Sender<u64>,
     silent: AtomicBool,
-    /// Lists of trips still to be refused for overload.
+    /// The number of upcoming `ListTrips` calls to reject with `OVERLOADED`.
     busy_lists: AtomicUsize,
-    /// Connections outlive a server that is dropped: what comes over them is turned away.
+    /// Rejects requests on connections that outlive the stopped server.
     stopped: AtomicBool,
 }
 
@@ -79,7 +79,7 @@ impl Node {
         Self::serve(listener, topology, answer, feed)
     }
 
-    /// Starts a node on a listener of one's own.
+    /// Starts a node on an existing listener.
     pub fn serve(
         listener: tokio::net::TcpListener,
         topology: watch::Receiver<pb::GetTopologyResponse>,
@@ -121,17 +121,17 @@ impl Node {
         self.state.cut.send_modify(|n| *n += 1);
     }
 
-    /// Takes commands and answers none of them.
+    /// Makes the node accept commands without replying.
     pub fn set_silent(&self, silent: bool) {
         self.state.silent.store(silent, Ordering::SeqCst);
     }
 
-    /// Has too much to do for the next lists of trips.
+    /// Rejects the next `count` `ListTrips` calls with `OVERLOADED`.
     pub fn refuse_lists(&self, count: usize) {
         self.state.busy_lists.store(count, Ordering::SeqCst);
     }
 
-    /// Stops listening and drops what runs.
+    /// Stops the server and breaks its pipelines.
     pub fn stop(&self) {
         self.state.stopped.store(true, Ordering::SeqCst);
         self.cut();
@@ -178,7 +178,7 @@ pub async fn single(answer: Answer) -> Node {
     Node::serve(listener, rx, answer, None)
 }
 
-/// An answer that every hold, confirm and release succeeds.
+/// Replies with success.
 pub fn yes(command: &PipelineCommand) -> Vec<PipelineReply> {
     use pb::pipeline_command::Command;
     let reply = match command.command.as_ref().unwrap() {
@@ -197,7 +197,7 @@ pub fn yes(command: &PipelineCommand) -> Vec<PipelineReply> {
     vec![PipelineReply { tag: command.tag, reply: Some(reply) }]
 }
 
-/// An answer with a problem.
+/// Replies with `problem`.
 pub fn problem(command: &PipelineCommand, problem: pb::Problem) -> Vec<PipelineReply> {
     vec![PipelineReply { tag: command.tag, reply: Some(Reply::Problem(problem.into())) }]
 }

@@ -18,7 +18,7 @@ fn trip() -> TripId {
     TripId::new("trip-1").unwrap()
 }
 
-/// A node that writes down which commands come.
+/// A node that records the types of the commands it receives.
 async fn recording() -> (Node, Arc<Mutex<Vec<&'static str>>>) {
     let seen: Arc<Mutex<Vec<&'static str>>> = Arc::default();
     let log = seen.clone();
@@ -66,7 +66,7 @@ async fn a_guarded_call_that_is_dropped_releases_what_it_may_have_held() {
     until("the hold", || node.commands() == 1).await;
     node.set_silent(false);
     call.abort();
-    // Not before the hold: a release of what nobody holds yet releases nothing.
+    // The release must follow the hold, or it would have no effect.
     until("the release", || *seen.lock().unwrap() == ["hold", "release"]).await;
 }
 
@@ -81,7 +81,7 @@ async fn a_confirm_that_is_dropped_releases_nothing() {
     confirm.abort();
     assert!(confirm.await.unwrap_err().is_cancelled());
     node.set_silent(false);
-    // What the guard would send goes before these.
+    // Any release from the guard would arrive before these finish.
     for _ in 0..3 {
         let _held = client.hold(Hold::seats(&trip(), ["1B"])).await.unwrap();
     }
@@ -153,7 +153,7 @@ async fn a_watch_resumes_after_a_break_and_repairs_gaps() {
             0 => vec![snapshot(4), change(5), change(6)],
             // Leaves 8 out.
             6 => vec![change(6), change(7), change(9)],
-            // Has forgotten what came between.
+            // The intermediate changes are no longer retained.
             7 => vec![snapshot(20), change(21)],
             _ => return futures::stream::pending().boxed(),
         };

@@ -1,4 +1,4 @@
-//! The three formats, where a sample does not show them: scopes, lists, drawings, pretix plans.
+//! Format features that the samples do not cover: scopes, lists, drawings and pretix plans.
 
 use seatgrid_client_sdk::layout::{Layout, ZoneKind};
 
@@ -77,10 +77,7 @@ fn attributes_add_up_and_everything_else_is_replaced() {
 fn a_hall_may_have_standing_places_only() {
     let hall = parse(r#"{"name": "Club", "zones": [{"name": "Floor", "capacity": 900}]}"#);
     assert_eq!((hall.seat_count(), hall.general_admission_capacity()), (0, 900));
-    assert_eq!(
-        hall.render_text(),
-        "Club: 0 seats, 1 zone(s)\n  Floor  900 places without numbers\n"
-    );
+    assert_eq!(hall.render_text(), "Club: 0 seats, 1 zone(s)\n  Floor  900 unnumbered places\n");
 }
 
 #[test]
@@ -176,7 +173,7 @@ fn pretix_guids_are_seat_names() {
     let error = Layout::parse("plan.json", &stranger).expect_err("the category is not declared");
     assert!(
         error.to_string().contains(
-            "zones[0].rows[0].seats[0].category: zone `B` is not declared; declared are `A`"
+            "zones[0].rows[0].seats[0].category: zone `B` is not declared; declared zones: `A`"
         ),
         "{error}"
     );

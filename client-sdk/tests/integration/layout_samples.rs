@@ -1,4 +1,4 @@
-//! Every sample layout is read and counted; what a terminal shows is kept letter by letter.
+//! Parses every sample layout and checks seat counts and rendered output.
 
 use std::path::Path;
 
@@ -83,11 +83,11 @@ fn a_hall_with_standing_places() {
 #[test]
 fn a_seating_plan_of_pretix() {
     let hall = sample("pretix-hall.json");
-    // Nobody sits in Cat C.
+    // Cat C has no seats.
     assert_eq!(zones(&hall), [("Cat A", 16), ("Cat B", 20)]);
     let decks: Vec<&str> = hall.rows.iter().map(|row| row.deck.as_str()).collect();
     assert_eq!(decks, ["Parquet", "Parquet", "Parquet", "Gallery", "Gallery"]);
-    // Seats stand 25 apart, and 75 across the aisle: room for two.
+    // Seats are 25 apart and 75 across the aisle, which makes two gaps.
     let taken: Vec<bool> = hall.rows[0].places.iter().map(Option::is_some).collect();
     assert_eq!(taken, [true, true, true, true, false, false, true, true, true, true]);
 }
@@ -130,7 +130,7 @@ fn what_a_deck_or_a_row_has_in_common_is_shown_once() {
 Half a night train: 18 seats, 3 zone(s)
   Sleeper  9 seats
   Seat     9 seats
-  Bar      20 places without numbers
+  Bar      20 unnumbered places
 
 1: 6 seats, Sleeper, quiet
    1-9 | L'l U'u

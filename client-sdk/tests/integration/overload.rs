@@ -1,4 +1,4 @@
-//! Holds against a node that has too much to do.
+//! Client behaviour against an overloaded node.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use seatgrid_client_sdk::{Answer, Client, Completion, Lane, Options, new_hold_id
 use crate::fake;
 use crate::fake::{problem, yes};
 
-/// Holds asked for at once, in the time of a few parts of the throttle's window.
+/// The size of a burst that completes within a few throttle intervals.
 const CROWD: u64 = 2_000;
 
 fn hold() -> Command {
@@ -24,7 +24,7 @@ fn release() -> Command {
     Command::Release(ReleaseRequest { trip_id: "trip-1".into(), hold_id, ..Default::default() })
 }
 
-/// A client of a node that refuses every hold for overload, and releases what it is asked to.
+/// Connects to a node that rejects all holds with `OVERLOADED` and accepts releases.
 async fn overloaded() -> (fake::Node, Client, ShardId) {
     let node = fake::single(Arc::new(|command: &PipelineCommand| match &command.command {
         Some(Command::Hold(_)) => problem(command, Problem::new(Code::Overloaded, "too much")),
@@ -37,7 +37,7 @@ async fn overloaded() -> (fake::Node, Client, ShardId) {
     (node, client, shard)
 }
 
-/// Submits so many commands, and takes all their answers.
+/// Submits `count` commands and collects their completions.
 async fn crowd(
     lane: &mut Lane,
     shard: ShardId,

@@ -1,4 +1,4 @@
-//! Calls against nodes that misbehave: what is retried, with which id, and what the caller is told.
+//! Retries, idempotency keys and errors against faulty nodes.
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -35,7 +35,7 @@ fn hold_id(command: &PipelineCommand) -> Vec<u8> {
     }
 }
 
-/// Waits until something is so.
+/// Polls until a condition holds.
 async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(20);
     while !is_so() {
@@ -55,7 +55,7 @@ async fn a_hold_is_answered_with_its_fence() {
 
 #[tokio::test]
 async fn many_callers_share_one_stream_and_each_gets_its_own_answer() {
-    // The answer of a release carries the number that its hold id ends with.
+    // Each reply carries a checksum of its hold id in `fence`.
     let node = fake::single(Arc::new(|command: &PipelineCommand| {
         let fence = hold_id(command).iter().map(|&byte| u64::from(byte)).sum();
         problem(command, Problem { fence, ..Problem::new(Code::HoldLost, "") })
@@ -83,7 +83,7 @@ async fn many_callers_share_one_stream_and_each_gets_its_own_answer() {
 async fn a_broken_stream_is_opened_again_and_the_same_id_is_sent() {
     let seen: Arc<Mutex<Vec<Vec<u8>>>> = Arc::default();
     let ids = seen.clone();
-    // The first time, no answer comes.
+    // Drop the first reply.
     let node = fake::single(Arc::new(move |command: &PipelineCommand| {
         let mut ids = ids.lock().unwrap();
         ids.push(hold_id(command));
@@ -118,7 +118,7 @@ async fn a_silent_attempt_is_made_again_with_the_same_id() {
     assert!(attempts.load(Ordering::SeqCst) >= 2);
 }
 
-/// Two nodes; the topology says that the first leads, and it does not.
+/// Starts two nodes with a stale topology that names the first as leader.
 async fn redirected(hint: bool) -> (Node, Node) {
     let (one, two) = (
         TcpListener::bind("127.0.0.1:0").await.unwrap(),
@@ -130,7 +130,7 @@ async fn redirected(hint: bool) -> (Node, Node) {
     let leader = hint.then(|| LeaderHint { shard: 0, node_id: 2, endpoint: endpoints[1].clone() });
     let newer = topology(&endpoints, &[2], 2);
     let not_leader = move |command: &PipelineCommand| {
-        // From now on, whoever asks learns the new leader.
+        // Later topology requests return the new leader.
         tx.send_replace(newer.clone());
         problem(command, Problem { leader: leader.clone(), ..Problem::new(Code::NotLeader, "") })
     };
@@ -185,7 +185,7 @@ async fn repeated_answers_reach_nobody_twice() {
     let client = Client::connect([&node.endpoint], quick()).await.unwrap();
     for _ in 0..200 {
         let held = client.hold(Hold::seats(&trip(), ["1A"])).await.unwrap();
-        // Were a stale answer taken, it would be one of another kind.
+        // Accepting a duplicate reply would fail here, because it has the wrong type.
         assert!(client.release(&held).await.is_ok());
     }
 }
@@ -243,7 +243,7 @@ async fn silence_until_the_deadline_leaves_the_outcome_unknown() {
     assert!(matches!(error, Error::Unknown { .. }), "{error:?}");
 }
 
-/// A node that writes down which commands say that they were sent before, and a client that is soon out of patience.
+/// A node that records each command's `resent` flag, and a client with a short deadline.
 async fn noting() -> (Node, Client, Arc<Mutex<Vec<bool>>>) {
     let seen: Arc<Mutex<Vec<bool>>> = Arc::default();
     let log = seen.clone();
@@ -257,7 +257,7 @@ async fn noting() -> (Node, Client, Arc<Mutex<Vec<bool>>>) {
     (node, client, seen)
 }
 
-/// An earlier copy may still be on its way: the node has to remember what it answers to this one.
+/// The original may still be in flight, so the node must store the retry's result.
 #[tokio::test]
 async fn a_request_whose_outcome_is_unknown_says_so_when_it_is_sent_again() {
     let (node, client, seen) = noting().await;
@@ -322,7 +322,7 @@ async fn a_full_window_makes_callers_wait_and_loses_nobody() {
     for task in tasks {
         task.await.unwrap().unwrap();
     }
-    // Answers that wait to be picked up keep their slots, so that some more than the window are used.
+    // Uncollected replies keep their slots, so slot use can exceed the window.
     assert!(most.load(Ordering::SeqCst) <= 16, "{most:?} slots");
 }
 

@@ -1,24 +1,24 @@
-//! Writing a message by hand.
+//! A protobuf writer that reserves space once per message.
 //!
-//! Whoever appends to a `Vec` field by field looks at its capacity and stores its length each time. Here room for a whole
-//! message is made once, and the place in it stays in a register. What does not fit is only counted, as by C's `snprintf`,
-//! and written again where there is enough.
+//! This avoids updating a `Vec`'s length and checking its capacity for every field. Like C's
+//! `snprintf`, the writer only counts bytes that do not fit. The message is then written again into
+//! a larger buffer.
 
 use super::{PAIR, two_digits};
 
-/// Room that [`append`] takes behind what is there, in bytes: nearly every command and every reply fits.
+/// Bytes that [`append`] reserves up front, enough for almost every command and reply.
 pub const ROOM_BYTES: usize = 160;
 
-/// Bytes of a word. A number is written as a whole one, so that there has to be room for one more behind a message.
+/// Varints are stored as whole words, so the buffer needs this much slack after a message.
 const WORD_BYTES: usize = 8;
 
-/// Bits of a number whose digits fit a word.
+/// Width of the largest value whose varint fits in one word.
 const WORD_BITS: usize = 7 * WORD_BYTES;
 
-/// The bit of each digit in a word that says that another follows.
+/// The varint continuation bit of each byte in a word.
 const CONTINUED: u64 = 0x8080_8080_8080_8080;
 
-/// Appends a number in base 128, the lowest digit first. Most have one digit.
+/// Appends a varint.
 #[inline]
 pub fn put_varint(number: u64, into: &mut Vec<u8>) {
     if number < 0x80 {
@@ -33,24 +33,25 @@ fn put_long_varint(number: u64, into: &mut Vec<u8>) {
         return prost::encoding::encode_varint(number, into);
     }
     let ((word, count), start) = (digits(number), into.len());
-    // As many bytes every time: that is one store, and no call.
+    // A fixed-size copy compiles to a single store.
     into.extend_from_slice(&word.to_le_bytes());
     into.truncate(start + count);
 }
 
-/// The digits of a number of up to [`WORD_BITS`], one a byte, the lowest first, and how many they are.
+/// Encodes a value of up to [`WORD_BITS`] bits. Returns the varint as a little-endian word, and its
+/// length in bytes.
 #[inline(always)]
 fn digits(number: u64) -> (u64, usize) {
     let more = (number | 1).ilog2() as usize / 7;
-    // All at once, by halves of halves.
+    // Spread the 7-bit groups into bytes in three steps: 28, 14 and 7 bits.
     let halves = number & 0x0fff_ffff | (number & 0x00ff_ffff_f000_0000) << 4;
     let quarters = halves & 0x0000_3fff_0000_3fff | (halves & 0x0fff_c000_0fff_c000) << 2;
     let spread = quarters & 0x007f_007f_007f_007f | (quarters & 0x3f80_3f80_3f80_3f80) << 1;
     (spread | CONTINUED & ((1 << (8 * more)) - 1), 1 + more)
 }
 
-/// Appends the fields that `write` writes. It is called once more where they are more than fit [`ROOM_BYTES`], and has to
-/// write the same then.
+/// Appends the fields written by `write`. If they do not fit in [`ROOM_BYTES`], `write` is called a
+/// second time and must produce the same output.
 #[inline(always)]
 pub fn append(into: &mut Vec<u8>, write: impl Fn(&mut Writer<'_>)) {
     let start = into.len();
@@ -70,28 +71,28 @@ pub fn append(into: &mut Vec<u8>, write: impl Fn(&mut Writer<'_>)) {
 fn write_again(room: &mut [u8], write: impl Fn(&mut Writer<'_>)) {
     let mut writer = Writer { room, at: 0 };
     write(&mut writer);
-    assert_eq!(writer.at + WORD_BYTES, writer.room.len(), "the same is written twice");
+    assert_eq!(writer.at + WORD_BYTES, writer.room.len(), "both passes write the same bytes");
 }
 
-/// Writes fields, one behind the other: see [`append`].
+/// Writes protobuf fields in sequence. See [`append`].
 #[derive(Debug)]
 pub struct Writer<'a> {
     room: &'a mut [u8],
-    /// Where the next byte belongs; it may be beyond the room.
+    /// Offset of the next byte, possibly past the end of the buffer.
     at: usize,
 }
 
-/// A message within another one that is being written. Its length is filled in at its end: it nearly always takes one
-/// byte, and nobody has to count ahead.
+/// An open nested message. [`Writer::end`] fills in its length, which almost always fits the one
+/// byte reserved for it. This saves a separate sizing pass.
 #[derive(Debug)]
-#[must_use = "it has no length until it is ended"]
+#[must_use = "pass it to `Writer::end` to write its length"]
 pub struct Nested {
-    /// Where its fields begin.
+    /// Offset of its first field.
     start: usize,
 }
 
 impl Writer<'_> {
-    /// A number with its key; nothing where it is zero.
+    /// Writes a varint field unless it is zero.
     #[inline(always)]
     pub fn number(&mut self, key: u64, number: u64) {
         if number != 0 {
@@ -99,7 +100,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Bytes with their key; nothing where there are none.
+    /// Writes a bytes field unless it is empty.
     #[inline(always)]
     pub(crate) fn bytes(&mut self, key: u64, bytes: &[u8]) {
         if !bytes.is_empty() {
@@ -107,14 +108,14 @@ impl Writer<'_> {
         }
     }
 
-    /// An element of a list with its key, also an empty one.
+    /// Writes one element of a repeated field, even if it is empty.
     #[inline(always)]
     pub(crate) fn element(&mut self, key: u64, bytes: &[u8]) {
         self.head(key, bytes.len() as u64);
         self.encoded(bytes);
     }
 
-    /// A message of two numbers with its key.
+    /// Writes a nested message with two varint fields.
     #[inline(always)]
     pub(crate) fn pair(&mut self, key: u64, (first, second): (u64, u64)) {
         let pair = self.begin(key);
@@ -123,7 +124,7 @@ impl Writer<'_> {
         self.end(pair);
     }
 
-    /// Bytes as they are, such as fields that prost has encoded.
+    /// Copies bytes that are already encoded.
     #[inline(always)]
     pub fn encoded(&mut self, bytes: &[u8]) {
         if let Some(room) = self.room.get_mut(self.at..self.at + bytes.len()) {
@@ -132,14 +133,14 @@ impl Writer<'_> {
         self.at += bytes.len();
     }
 
-    /// The key of a message. What is written from now on are its fields.
+    /// Opens a nested message, which contains the fields written until [`Writer::end`].
     #[inline(always)]
     pub fn begin(&mut self, key: u64) -> Nested {
         self.head(key, 0);
         Nested { start: self.at }
     }
 
-    /// Ends a message, after those that were begun within it.
+    /// Closes a nested message. Inner messages must be closed first.
     #[inline(always)]
     pub fn end(&mut self, Nested { start }: Nested) {
         let length = self.at - start;
@@ -150,7 +151,7 @@ impl Writer<'_> {
         }
     }
 
-    /// A key, and a number or a length.
+    /// Writes a key followed by a value or length.
     #[inline(always)]
     fn head(&mut self, key: u64, number: u64) {
         if key < 0x80 && number < 0x80 {
@@ -178,8 +179,8 @@ impl Writer<'_> {
     }
 }
 
-/// Moves the fields at `start` behind a length of several bytes; says by how many. It borrows no [`Writer`], so that
-/// those stay in registers.
+/// Shifts the fields at `start` to fit a multi-byte length and returns the distance. Takes a slice
+/// so that [`Writer`] can stay in registers.
 #[cold]
 fn put_long_length(room: &mut [u8], start: usize, length: usize) -> usize {
     let (word, count) = digits(length as u64);
@@ -197,7 +198,7 @@ mod tests {
     use super::super::Fields;
     use super::*;
 
-    /// What is appended behind a byte that was there.
+    /// Returns the bytes that `write` appends to a non-empty buffer.
     fn written(write: impl Fn(&mut Writer<'_>)) -> Vec<u8> {
         let mut all = vec![7];
         append(&mut all, write);
@@ -218,7 +219,7 @@ mod tests {
             assert_eq!(ours, theirs, "{number}");
             assert_eq!(written(|writer| writer.varint(number)), theirs[1..], "{number}");
             assert_eq!(Fields::of(&ours[1..]).varint(), Some(number));
-            // The next one is not read along with it.
+            // Trailing bytes must stay unread.
             ours.extend([0xff; 9]);
             let mut fields = Fields::of(&ours[1..]);
             assert_eq!((fields.varint(), fields.rest.len()), (Some(number), 9));
@@ -240,7 +241,7 @@ mod tests {
         }
     }
 
-    /// A number of each length ends at each place around the end of the room, too.
+    /// Also places varints of every length at every offset near the end of the reserved space.
     #[test]
     fn messages_within_each_other_get_their_lengths_however_long_they_are() {
         let short = (0..2 * ROOM_BYTES).flat_map(|length| (0..10).map(move |more| (length, more)));

@@ -1,20 +1,20 @@
-//! Where a hold lies in time and on the way: moments and legs.
+//! Timestamps and leg ranges.
 
 use std::fmt;
 use std::num::NonZeroU32;
 
 use super::{InvalidId, InvalidReason};
 
-/// A moment of log time, in milliseconds since 1970-01-01 UTC. The leader stamps it into the entry; it
-/// never runs backwards within a shard.
+/// Log time in Unix milliseconds. The leader records it in each entry, and it never decreases
+/// within a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Timestamp(u64);
 
 impl Timestamp {
-    /// The end of time: later than every deadline.
+    /// The largest timestamp, later than every deadline.
     pub const MAX: Self = Self(u64::MAX);
 
-    /// The moment so many milliseconds after 1970-01-01 UTC.
+    /// Creates a timestamp from Unix milliseconds.
     pub const fn from_unix_ms(unix_ms: u64) -> Self {
         Self(unix_ms)
     }
@@ -24,12 +24,12 @@ impl Timestamp {
         self.0
     }
 
-    /// The moment `ms` milliseconds later, or the end of time.
+    /// Adds `ms` milliseconds, saturating at [`Timestamp::MAX`].
     pub const fn plus_ms(self, ms: u64) -> Self {
         Self(self.0.saturating_add(ms))
     }
 
-    /// Milliseconds from `earlier` to this moment, or 0 when it is not earlier.
+    /// Milliseconds elapsed since `earlier`, saturating at 0.
     pub const fn ms_since(self, earlier: Self) -> u64 {
         self.0.saturating_sub(earlier.0)
     }
@@ -41,11 +41,10 @@ impl fmt::Display for Timestamp {
     }
 }
 
-/// A run of legs of a trip, from one stop to a later one: at least one leg by construction. Leg `n`
-/// goes from stop `n` to stop `n + 1`.
+/// A non-empty range of legs. Leg `n` runs from stop `n` to stop `n + 1`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Legs(
-    /// Both stops, the first in the high half: of two numbers that are written apart a processor waits to read both.
+    /// `from << 16 | to`. Two separate fields would cause store-forwarding stalls when copied.
     NonZeroU32,
 );
 
@@ -70,17 +69,17 @@ impl Legs {
         self.0.get() as u16
     }
 
-    /// How many legs: at least 1.
+    /// The number of legs, at least 1.
     pub const fn count(self) -> u16 {
         self.to() - self.from()
     }
 
-    /// Whether both runs have a leg in common.
+    /// Whether the two ranges share a leg.
     pub const fn overlaps(self, other: Self) -> bool {
         self.from() < other.to() && other.from() < self.to()
     }
 
-    /// Whether the run covers this leg.
+    /// Whether the range includes `leg`.
     pub const fn contains(self, leg: u16) -> bool {
         self.from() <= leg && leg < self.to()
     }

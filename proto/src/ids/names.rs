@@ -1,4 +1,4 @@
-//! Names that people choose: of trips and of buyers.
+//! User-chosen string ids for trips and buyers.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,12 +7,13 @@ use super::text::{Text, graphic};
 
 use super::{InvalidId, InvalidReason, MAX_BUYER_ID_BYTES, MAX_TRIP_ID_BYTES};
 
-/// The name of a trip: 1 to [`MAX_TRIP_ID_BYTES`] bytes of UTF-8 without blanks and control characters.
+/// A trip id: 1 to [`MAX_TRIP_ID_BYTES`] bytes of UTF-8 without whitespace or control characters.
+/// Cloning never allocates.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TripId(Text);
 
 impl TripId {
-    /// Checks the text and takes it as a trip's name.
+    /// Validates `text` as a trip id.
     #[inline(always)]
     pub fn new(text: &str) -> Result<Self, InvalidId> {
         if text.is_empty() {
@@ -22,32 +23,32 @@ impl TripId {
         Ok(Self(text.into()))
     }
 
-    /// The name as text.
+    /// The id as a string.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-/// Who holds or books: 0 to [`MAX_BUYER_ID_BYTES`] bytes of UTF-8 without blanks and control
-/// characters. The empty buyer is anonymous. A clone copies a short text and shares a longer one.
+/// A buyer id: up to [`MAX_BUYER_ID_BYTES`] bytes of UTF-8 without whitespace or control
+/// characters. An empty id means an anonymous buyer. Cloning never allocates.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct BuyerId(Text);
 
 impl BuyerId {
-    /// Checks the text and takes it as a buyer's name.
+    /// Validates `text` as a buyer id.
     #[inline(always)]
     pub fn new(text: &str) -> Result<Self, InvalidId> {
         check_text("buyer_id", text, MAX_BUYER_ID_BYTES)?;
         Ok(Self(text.into()))
     }
 
-    /// As [`BuyerId::new`], for bytes that may be no text; `None` where they are no buyer's name.
+    /// Like [`BuyerId::new`], but for raw bytes. Returns `None` if they are invalid.
     pub fn from_utf8(bytes: &[u8]) -> Option<Self> {
         let mut buyer = Self::default();
         buyer.set(bytes).map(|()| buyer)
     }
 
-    /// Takes another name, in place; `None` where the bytes are no buyer's name.
+    /// Replaces the id. Returns `None` and leaves it unchanged if `bytes` is invalid.
     #[inline(always)]
     #[must_use]
     pub fn set(&mut self, bytes: &[u8]) -> Option<()> {
@@ -56,18 +57,18 @@ impl BuyerId {
         (text.len() <= MAX_BUYER_ID_BYTES).then(|| self.0 = text.into())
     }
 
-    /// The name as text, empty for the anonymous buyer.
+    /// The id as a string, empty for an anonymous buyer.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Whether the buyer did not give a name.
+    /// Whether the id is empty.
     pub fn is_anonymous(&self) -> bool {
         self.0.is_empty()
     }
 }
 
-/// Refuses text that is too long or holds a character that would break a line, a log or a key.
+/// Rejects text that is too long or has characters that are unsafe in log lines and keys.
 #[inline(always)]
 fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), InvalidId> {
     if text.len() > max {

@@ -1,4 +1,4 @@
-//! Numbers that the cluster gives: of shards, nodes, seats and zones, and places in the log.
+//! Numeric ids for shards, nodes, seats and zones, and log positions.
 
 use std::fmt;
 
@@ -11,12 +11,12 @@ macro_rules! number_id {
         pub struct $name($number);
 
         impl $name {
-            /// Takes the number as it is.
+            /// Wraps a raw value.
             pub const fn new(number: $number) -> Self {
                 Self(number)
             }
 
-            /// The number.
+            /// Returns the raw value.
             pub const fn get(self) -> $number {
                 self.0
             }
@@ -35,16 +35,16 @@ number_id! {
     ShardId, u32
 }
 number_id! {
-    /// A node: one process of the cluster. Never used again after its node has left.
+    /// A node in the cluster. Ids of removed nodes are never reused.
     NodeId, u64
 }
 number_id! {
-    /// The place of an entry in its shard's log, from 1; 0 is before the first entry.
+    /// The index of an entry in a shard's log. The first entry has index 1.
     LogIndex, u64
 }
 number_id! {
-    /// The fencing number of a hold: the log position at which it was granted, as a number. A later
-    /// grant of the same seat always has a larger one. Checked at confirm.
+    /// A hold's fencing token, checked on confirm. It is the log position of the grant, so a later
+    /// grant of the same seat always has a larger token.
     Fence, u64
 }
 number_id! {
@@ -70,22 +70,22 @@ impl ZoneNo {
     }
 }
 
-/// Where a command stands in its shard's log: the entry's index and the command's place in the entry,
-/// packed so that comparing two positions compares the commands' order.
+/// A command's position in a shard's log: the entry index and the offset within the entry.
+/// Positions compare in execution order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct LogPosition(u64);
 
 impl LogPosition {
-    /// The position of the command at place `slot` (from 0) of the entry at `index`.
+    /// The position of the command at zero-based offset `slot` in entry `index`.
     ///
     /// # Panics
-    /// If `index` is beyond [`MAX_LOG_INDEX`].
+    /// Panics if `index` exceeds [`MAX_LOG_INDEX`].
     pub const fn new(index: LogIndex, slot: u16) -> Self {
-        assert!(index.0 <= MAX_LOG_INDEX, "a log index beyond 48 bits");
+        assert!(index.0 <= MAX_LOG_INDEX, "log index exceeds 48 bits");
         Self(index.0 << SLOT_BITS | slot as u64)
     }
 
-    /// Takes a packed position as it is.
+    /// The inverse of [`LogPosition::packed`].
     pub const fn from_packed(packed: u64) -> Self {
         Self(packed)
     }
@@ -100,7 +100,7 @@ impl LogPosition {
         LogIndex(self.0 >> SLOT_BITS)
     }
 
-    /// The place of the command in the entry, from 0.
+    /// The command's zero-based offset within the entry.
     pub const fn slot(self) -> u16 {
         (self.0 & (MAX_COMMANDS_PER_ENTRY as u64 - 1)) as u16
     }

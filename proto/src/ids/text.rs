@@ -6,7 +6,8 @@ use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 use std::sync::Arc;
 
-/// The text that bytes are, if they are UTF-8. Nearly every name is ASCII, which takes a look at eight bytes at a time.
+/// The text that bytes are, if they are UTF-8. Nearly every name is ASCII, which takes a look at
+/// eight bytes at a time.
 #[must_use]
 #[inline]
 #[expect(unsafe_code, reason = "what is ASCII need not be checked again to be UTF-8")]
@@ -22,7 +23,8 @@ pub fn text_of(bytes: &[u8]) -> Option<&str> {
 #[inline(always)]
 #[expect(unsafe_code, reason = "what is ASCII need not be checked again to be UTF-8")]
 pub(super) fn graphic(bytes: &[u8]) -> Option<&str> {
-    // The high bit is set beyond ASCII, after `~` plus one, and before `!` minus `!`. Only such bytes carry or borrow.
+    // The high bit is set beyond ASCII, after `~` plus one, and before `!` minus `!`. Only such
+    // bytes carry or borrow.
     let others = |word: u64| word | word.wrapping_add(each(1)) | word.wrapping_sub(each(b'!'));
     // SAFETY: every byte is ASCII.
     (marks(bytes, others) == 0).then(|| unsafe { std::str::from_utf8_unchecked(bytes) })
@@ -33,7 +35,8 @@ const fn each(byte: u8) -> u64 {
     u64::from_ne_bytes([byte; 8])
 }
 
-/// The high bits that `mark` gives of words which together have all these bytes, some twice, and no others.
+/// The high bits that `mark` gives of words which together have all these bytes, some twice, and no
+/// others.
 #[inline(always)]
 fn marks(bytes: &[u8], mark: impl Fn(u64) -> u64) -> u64 {
     let word = |bytes: &[u8; 8]| mark(u64::from_le_bytes(*bytes));
@@ -52,7 +55,8 @@ fn marks(bytes: &[u8], mark: impl Fn(u64) -> u64) -> u64 {
 /// Bytes of a text that is kept in place.
 const IN_PLACE: usize = 20;
 
-/// Text of up to [`IN_PLACE`] bytes in place; a longer one is shared, so that a clone never copies it.
+/// Text of up to [`IN_PLACE`] bytes in place; a longer one is shared, so that a clone never copies
+/// it.
 #[derive(Clone)]
 pub(super) enum Text {
     /// The length, and the text. Two bytes and words: a copy of a single byte and seven others is
@@ -66,7 +70,8 @@ pub(super) enum Text {
 pub(super) struct Chars([u8; IN_PLACE]);
 
 impl Chars {
-    /// At most [`IN_PLACE`] bytes, put together in registers: a copy of any length is a call, and goes through memory.
+    /// At most [`IN_PLACE`] bytes, put together in registers: a copy of any length is a call, and
+    /// goes through memory.
     #[inline(always)]
     fn of(bytes: &[u8]) -> Self {
         let from = |at: usize| first_word(bytes.get(at..).unwrap_or_default()).to_le_bytes();
@@ -78,7 +83,8 @@ impl Chars {
     }
 }
 
-/// The first eight bytes, the first one lowest, with zeros for those that are missing. Fewer are read in pieces that overlap.
+/// The first eight bytes, the first one lowest, with zeros for those that are missing. Fewer are
+/// read in pieces that overlap.
 #[inline(always)]
 fn first_word(bytes: &[u8]) -> u64 {
     let half = |bytes: &[u8; 4]| u64::from(u32::from_le_bytes(*bytes));

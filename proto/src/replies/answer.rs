@@ -1,4 +1,4 @@
-//! An answer that is decoded as far as its caller looks at it.
+//! Lazily decoded replies.
 
 use std::fmt;
 
@@ -7,26 +7,25 @@ use super::problem::{is_problem, problem};
 use crate::pb::pipeline_reply::Reply;
 use crate::pb::{Code, Problem};
 
-/// The longest refusal that is kept as its bytes. Two seats that somebody else has fit, with two others that
-/// would do; so do one and four.
+/// Maximum size of a refusal stored in encoded form. Fits two conflicting seats with two
+/// alternatives, or one with four.
 pub(super) const MAX_TAKEN_BYTES: usize = 63;
 
-/// What a node answered to a command.
+/// A node's reply to a command.
 ///
-/// Whoever only wants to know whether the command was carried out, and if not, why, asks
-/// [`Answer::refusal`]; [`Answer::into_reply`] has all that the node said.
+/// [`Answer::refusal`] checks the outcome cheaply. [`Answer::into_reply`] decodes the full reply.
 #[derive(Clone, Debug)]
 pub enum Answer {
-    /// Refused with [`Code::SeatTaken`]: somebody else has the seats. Nearly all answers of a trip that is
-    /// sold out are this one, and few callers want to know more: it is decoded when one does. A refusal
-    /// with many particulars may also come as a [`Reply::Problem`].
+    /// A [`Code::SeatTaken`] refusal, decoded on demand. Almost all replies on a sold-out trip are
+    /// of this kind, and few callers need the details. A larger refusal arrives as a
+    /// [`Reply::Problem`] instead.
     Taken(Taken),
-    /// Any answer, decoded.
+    /// A fully decoded reply.
     Reply(Reply),
 }
 
 impl Answer {
-    /// Why the command was not carried out; `None` where it was.
+    /// The error code, or `None` if the command succeeded.
     #[must_use]
     pub fn refusal(&self) -> Option<Code> {
         match self {
@@ -36,7 +35,7 @@ impl Answer {
         }
     }
 
-    /// All that the node said.
+    /// Decodes the full reply.
     #[must_use]
     pub fn into_reply(self) -> Reply {
         match self {
@@ -52,17 +51,17 @@ impl From<Reply> for Answer {
     }
 }
 
-/// A refusal with [`Code::SeatTaken`], as its bytes.
+/// An encoded [`Code::SeatTaken`] refusal.
 #[derive(Clone, Copy)]
 pub struct Taken {
-    /// Of `bytes`, those that count.
+    /// Length of the used prefix of `bytes`.
     length: u8,
-    /// [`problem`] reads them.
+    /// Validated, so [`problem`] always decodes them.
     bytes: [u8; MAX_TAKEN_BYTES],
 }
 
 impl Taken {
-    /// Keeps a problem. `None` where it has another code, is too long, or [`problem`] does not read it.
+    /// Returns `None` if the problem has another code, is too long, or needs prost to decode.
     pub(super) fn new(problem: &[u8]) -> Option<Self> {
         const BEGIN: [u8; 2] = [key::CODE as u8, Code::SeatTaken as u8];
         let mut bytes = [0; MAX_TAKEN_BYTES];
@@ -74,10 +73,10 @@ impl Taken {
         Some(Self { length: problem.len() as u8, bytes })
     }
 
-    /// The seats that stand in the way, and whatever else the node says. Decodes it each time.
+    /// Decodes the refusal. The result is not cached.
     #[must_use]
     pub fn problem(&self) -> Problem {
-        problem(&self.bytes[..self.length.into()]).expect("only what can be read is kept")
+        problem(&self.bytes[..self.length.into()]).expect("validated in `Taken::new`")
     }
 }
 

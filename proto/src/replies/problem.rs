@@ -1,11 +1,11 @@
-//! Problems, read part by part: whoever only wants to know that one can be read keeps nothing of it.
+//! A visitor-based `Problem` decoder that can also validate without allocating.
 
 use super::key;
 use crate::fields::Fields;
 use crate::ids::text_of;
 use crate::pb::{BlockingSeat, Legs, Position, Problem};
 
-/// What a problem says, as far as a refusal for want of seats goes.
+/// A field used by `SEAT_TAKEN` refusals.
 enum Part<'a> {
     Code(i32),
     /// The seat, and its `legs` and `state`.
@@ -15,7 +15,7 @@ enum Part<'a> {
     Position(Option<Position>),
 }
 
-/// Reads a problem. `None` where it says something else, too, or in a way that encoders do not write.
+/// Decodes a problem. Returns `None` if it has any other field or a non-canonical encoding.
 pub(super) fn problem(bytes: &[u8]) -> Option<Problem> {
     let mut problem = Problem::default();
     parts(bytes, |part| match part {
@@ -30,7 +30,7 @@ pub(super) fn problem(bytes: &[u8]) -> Option<Problem> {
     Some(problem)
 }
 
-/// Whether [`problem`] reads these bytes. It allocates nothing.
+/// Whether [`problem`] would succeed. Does not allocate.
 pub(super) fn is_problem(bytes: &[u8]) -> bool {
     parts(bytes, |_| {}).is_some()
 }

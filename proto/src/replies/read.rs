@@ -1,5 +1,4 @@
-//! Replies of a pipeline, read one after the other. The commonest, that seats are held, bought or given back and that
-//! somebody else has them, are read straight from the bytes; what this does not read, prost does.
+//! Decodes a pipeline reply, trying the fast path before prost.
 
 use prost::{DecodeError, Message as _};
 
@@ -11,20 +10,20 @@ use crate::pb::{
     ConfirmResponse, HoldResponse, PipelineReply, ReleaseResponse, pipeline_reply::Reply,
 };
 
-/// Reads a `PipelineReply`: the tag of a command and its answer, `None` where that is of a kind that this
-/// version does not know.
+/// Decodes a `PipelineReply` into its tag and reply. The reply is `None` if its type is unknown to
+/// this version.
 ///
 /// # Errors
-/// When the bytes are none. All of them are checked, also what is decoded later.
+/// Fails on malformed input, including in lazily decoded parts.
 pub fn read_reply(reply: &[u8]) -> Result<(u32, Option<Answer>), DecodeError> {
     let mut answer = None;
     read_reply_into(reply, &mut answer).map(|tag| (tag, answer))
 }
 
-/// As [`read_reply`], with the answer written where it stays: a processor waits to move what it has just written in pieces.
+/// Like [`read_reply`], but decodes in place, which avoids a store-forwarding stall.
 ///
 /// # Errors
-/// As [`read_reply`]; `into` is as it was then.
+/// Fails on malformed input, leaving `into` unchanged.
 pub fn read_reply_into(reply: &[u8], into: &mut Option<Answer>) -> Result<u32, DecodeError> {
     if let Some(tag) = short(reply, into) {
         return Ok(tag);
@@ -34,7 +33,7 @@ pub fn read_reply_into(reply: &[u8], into: &mut Option<Answer>) -> Result<u32, D
     Ok(tag)
 }
 
-/// The shorter way. `None` where it is another reply, or written in a way that encoders do not write.
+/// Returns `None` for other reply types, unknown fields and non-canonical encodings.
 #[inline(always)]
 fn short(reply: &[u8], into: &mut Option<Answer>) -> Option<u32> {
     let mut fields = Fields::of(reply);
@@ -131,7 +130,7 @@ mod tests {
         crate::fields::append(into, |into| into.bytes(key, bytes));
     }
 
-    /// As prost has it.
+    /// Converts to prost's representation.
     fn whole((tag, answer): (u32, Option<Answer>)) -> PipelineReply {
         PipelineReply { tag, reply: answer.map(Answer::into_reply) }
     }
@@ -161,7 +160,7 @@ mod tests {
         }
     }
 
-    /// As encoders may write it that send one message in parts.
+    /// Protobuf merges repeated occurrences of a singular message field.
     #[test]
     fn a_message_that_comes_twice_has_the_fields_of_both() {
         let place = |shard, index| Some(Position { shard, index });
@@ -185,7 +184,7 @@ mod tests {
         }
     }
 
-    /// Of every shape that a node writes, and with a field that only newer nodes know.
+    /// Covers every refusal size a node produces, with and without an unknown field.
     #[test]
     fn a_refusal_that_is_decoded_later_says_what_it_says_at_once() {
         let shapes = (0..=16).flat_map(|blocking| (0..=5).map(move |instead| (blocking, instead)));
@@ -210,7 +209,7 @@ mod tests {
         assert!(kept > 10, "{kept}");
     }
 
-    /// What prost does not read is an error at once, also in a refusal that would be decoded later.
+    /// Malformed input fails immediately, even inside a lazily decoded refusal.
     #[test]
     fn damaged_in_any_byte_they_are_read_as_prost_reads_them() {
         for reply in replies() {
