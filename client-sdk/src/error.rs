@@ -6,7 +6,7 @@ use proto::code::{Actor, Retry, meaning};
 use proto::ids::{Fence, Timestamp};
 use proto::pb::{BlockingSeat, Code, Problem};
 
-use crate::position::Position;
+use crate::reply::position::Position;
 
 /// The reason a call failed.
 ///

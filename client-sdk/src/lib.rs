@@ -28,71 +28,50 @@
 #![warn(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod attempt;
-mod backoff;
-mod breaker;
-mod budget;
-mod call;
 mod client;
 mod clock;
-mod cluster;
-mod commands;
 mod error;
-mod faults;
-mod guard;
-mod health;
-mod id;
-mod lane;
 pub mod layout;
-mod line;
-mod member;
-mod node;
-mod open_trip;
 mod options;
 mod pipeline;
-mod position;
-mod reads;
-mod refresh;
 mod reply;
 pub mod request;
 mod retry;
-mod seat_map_view;
+mod spans;
 mod topology;
-mod unanswered;
 mod watch;
-mod wire_layout;
 
-pub use proto::hold_end::{Ending, HoldEnd};
-pub use proto::seat_hold::{SeatHold, pack_seats};
+pub use proto::pipeline::hold_end::{Ending, HoldEnd};
+pub use proto::pipeline::seat_hold::{SeatHold, pack_seats};
 pub use proto::{code, ids, pb};
 
 /// The retry loop without a transport, for simulators that supply their own nodes and randomness.
 #[doc(hidden)]
 pub mod simulation {
-    pub use crate::attempt::Failure;
-    pub use crate::health::Health;
-    pub use crate::member::Member;
-    pub use crate::refresh::{keep_fresh, read};
     pub use crate::retry::Shared;
+    pub use crate::retry::attempt::Failure;
+    pub use crate::topology::health::Health;
+    pub use crate::topology::member::Member;
+    pub use crate::topology::refresh::{keep_fresh, read};
 }
 
 pub use self::client::Client;
-pub use self::cluster::SNAPSHOT_PATIENCE;
+pub use self::client::cluster::SNAPSHOT_PATIENCE;
+pub use self::client::faults::Faults;
+pub use self::client::guard::HoldGuard;
+pub use self::client::lane::{Advice, Answer, Completion, Lane, Lost, Sendable, Taken};
+pub use self::client::reads::TripView;
 pub use self::error::{Error, Invalid, Refusal};
-pub use self::faults::Faults;
-pub use self::guard::HoldGuard;
-pub use self::id::{new_command_id, new_hold_id};
-pub use self::lane::{Advice, Answer, Completion, Lane, Lost, Sendable, Taken};
+pub use self::layout::wire::{attribute_bits, wire_layout};
 pub use self::options::Options;
-pub use self::position::Position;
-pub use self::reads::TripView;
+pub use self::reply::position::Position;
 pub use self::reply::{
     Batched, Blocked, Confirmed, Done, Extended, Held, Opened, PaymentBegun, Reduced, Swapped,
 };
+pub use self::request::id::{new_command_id, new_hold_id};
 pub use self::request::{
     Batch, BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, OpenTrip,
     Release, SaleAction, SetSale, Swap, Unblock,
 };
-pub use self::seat_map_view::{Gap, SeatMapView, SeatView};
+pub use self::watch::view::{Gap, SeatMapView, SeatView};
 pub use self::watch::{Event, Watch};
-pub use self::wire_layout::{attribute_bits, wire_layout};

@@ -12,15 +12,14 @@
 
 pub mod code;
 pub mod codec;
-pub mod fields;
-pub mod hold_end;
+mod deprecated;
 pub mod ids;
 pub mod limits;
-pub mod line;
 pub mod pb;
 pub mod pipeline;
 pub mod problem;
-pub mod replies;
 pub mod ring;
-pub mod seat_hold;
-pub mod shape;
+pub mod spans;
+
+#[allow(deprecated)]
+pub use self::deprecated::{fields, hold_end, line, replies, seat_hold, shape};

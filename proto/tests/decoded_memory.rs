@@ -6,12 +6,12 @@ use peak_alloc::PeakAlloc;
 use prost::Message;
 use prost::bytes::{Bytes, BytesMut};
 use proto::codec::read;
+use proto::codec::shape::{Shaped, UNCOUNTED_BYTES};
 use proto::limits::{
     MAX_BATCH_COMMANDS, MAX_DECODED_LIST_BYTES, MAX_REQUEST_BYTES, PIPELINE_WINDOW,
 };
 use proto::pb::pipeline_command::Command;
 use proto::pb::{self, Code, Problem};
-use proto::shape::{Shaped, UNCOUNTED_BYTES};
 use seatgrid_proto as proto;
 
 #[global_allocator]

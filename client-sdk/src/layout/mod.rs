@@ -24,8 +24,9 @@
 //! # Ok::<(), seatgrid_client_sdk::layout::LayoutError>(())
 //! ```
 
-mod assemble;
 mod attribute;
+mod builder;
+mod cursor;
 mod error;
 mod json;
 pub mod limits;
@@ -37,7 +38,7 @@ mod render;
 mod rows;
 mod scope;
 mod text;
-mod walk;
+pub(crate) mod wire;
 
 use std::fs::File;
 use std::io::Read;
@@ -47,9 +48,9 @@ pub use self::attribute::{Attribute, Attributes};
 pub use self::error::{DuplicateSeat, LayoutError, Problem, Spot};
 pub use self::model::{Layout, Row, Seat, Zone, ZoneKind};
 
+use self::cursor::Cursor;
 use self::json::Node;
 use self::limits::MAX_FILE_BYTES;
-use self::walk::Cursor;
 
 impl Layout {
     /// Reads a layout file.

@@ -1,13 +1,13 @@
 //! Parses the JSON format described in `docs/layout-format.md`.
 
-use super::assemble::{Assembly, Effect};
 use super::attribute::Attribute;
+use super::builder::{Assembly, Effect};
+use super::cursor::{Cursor, Fault};
 use super::error::Problem;
 use super::limits::MAX_CAPACITY;
 use super::model::{Layout, ZoneKind};
 use super::rows::Deck;
 use super::scope::Scope;
-use super::walk::{Cursor, Fault};
 
 const LAYOUT_KEYS: &[&str] = &[
     "format",

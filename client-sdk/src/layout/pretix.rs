@@ -3,11 +3,11 @@
 //! Categories become zones, plan zones become decks, and `seat_guid` becomes the seat name.
 //! Presentation data (areas, colours, labels, radii) and unknown keys are ignored.
 
-use super::assemble::Assembly;
 use super::attribute::Attributes;
+use super::builder::Assembly;
+use super::cursor::{Cursor, Fault};
 use super::json::Node;
 use super::model::{Layout, Row, Seat, ZoneKind};
-use super::walk::{Cursor, Fault};
 
 /// Maximum gaps inserted between two neighbouring seats.
 const MAX_GAPS: usize = 8;

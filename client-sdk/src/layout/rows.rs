@@ -1,14 +1,14 @@
 //! Expands the row definitions of a deck into seats.
 
-use super::assemble::Assembly;
 use super::attribute::{Attribute, Attributes};
+use super::builder::Assembly;
+use super::cursor::{Cursor, Fault};
 use super::error::Problem;
 use super::json::Node;
 use super::limits::MAX_ROWS;
 use super::model::{Row, Seat};
 use super::pattern::{SeatNameInput, labels};
 use super::scope::Scope;
-use super::walk::{Cursor, Fault};
 
 const ROW_KEYS: &[&str] = &[
     "row",

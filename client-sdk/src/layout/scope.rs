@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::assemble::Assembly;
 use super::attribute::{Attribute, Attributes};
+use super::builder::Assembly;
+use super::cursor::{Cursor, Fault};
 use super::error::Problem;
 use super::pattern::SeatName;
-use super::walk::{Cursor, Fault};
 
 /// Defaults passed down from layout to deck to row to seat.
 #[derive(Clone, Default)]

@@ -1,13 +1,13 @@
 //! Parses text drawings: one line per row, one word per seat, and `_` for a gap.
 
-use super::assemble::{Assembly, Effect};
 use super::attribute::{Attribute, Attributes};
+use super::builder::{Assembly, Effect};
+use super::cursor::{Fault, Place};
 use super::error::Problem;
 use super::limits::MAX_CAPACITY;
 use super::model::{Layout, Row, Seat, ZoneKind};
 use super::pattern::GAP;
 use super::rows::derive_attributes;
-use super::walk::{Fault, Place};
 
 /// Keys allowed before a colon, in addition to attribute names.
 const WORDS: [&str; 7] = ["name", "zone", "standing", "deck", "coach", "section", "derive"];

@@ -11,8 +11,8 @@ use tonic::{Request, Status, Streaming};
 
 use super::stream::Pipe;
 use super::wire::PipelineCodec;
-use crate::backoff::Backoff;
-use crate::health::Health;
+use crate::retry::backoff::Backoff;
+use crate::topology::health::Health;
 
 /// Interval between deadline checks.
 const SWEEP: Duration = Duration::from_millis(10);

@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 use parking_lot::Mutex;
 use proto::pb::Problem;
 use proto::pb::pipeline_reply::Reply;
-use proto::replies::Answer;
+use proto::pipeline::replies::Answer;
 
 use super::slots::Lost;
 

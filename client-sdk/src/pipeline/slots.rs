@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::task::{Context, Poll, Waker};
 use std::time::Instant;
 
-use proto::replies::Answer;
+use proto::pipeline::replies::Answer;
 
 use super::lanes::{Completion, Lanes};
 

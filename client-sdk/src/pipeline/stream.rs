@@ -12,13 +12,13 @@ use futures::Stream;
 use parking_lot::Mutex;
 use prost::DecodeError;
 use proto::code::{Retry, meaning};
-use proto::fields::ROOM_BYTES;
 use proto::limits::MAX_REQUEST_BYTES;
 use proto::pb::Code;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
+use proto::pipeline::fields::ROOM_BYTES;
+use proto::pipeline::replies::{Answer, read_reply_into};
 use proto::pipeline::{Addition, Replies};
-use proto::replies::{Answer, read_reply_into};
 use tokio::sync::Notify;
 
 use super::lanes::LaneQueue;

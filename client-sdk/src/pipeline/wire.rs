@@ -3,11 +3,11 @@
 use std::cell::RefCell;
 
 use bytes::{Buf, BufMut};
-use proto::fields::append;
-use proto::hold_end::HoldEnd;
 use proto::pb::pipeline_command::Command;
+use proto::pipeline::fields::append;
+use proto::pipeline::hold_end::HoldEnd;
+use proto::pipeline::seat_hold::SeatHold;
 use proto::pipeline::{Addition, Replies};
-use proto::seat_hold::SeatHold;
 use tonic::Status;
 use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 

@@ -8,7 +8,7 @@ use super::{
     BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, Release, Request,
     SetSale, Swap, Unblock, command_bytes,
 };
-use crate::id::new_command_id;
+use crate::request::id::new_command_id;
 
 /// Executes several commands on one trip atomically.
 ///

@@ -9,8 +9,8 @@ use proto::pb::LatePolicy;
 use proto::pb::pipeline_command::Command;
 
 use super::{Request, command_bytes, hold_bytes, strings, wire_ms};
-use crate::id::new_command_id;
 use crate::reply::Held;
+use crate::request::id::new_command_id;
 
 /// Extends a hold's TTL.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -320,7 +320,7 @@ impl Request for Swap {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::new_hold_id;
+    use crate::request::id::new_hold_id;
 
     fn trip() -> TripId {
         TripId::new("trip").unwrap()

@@ -7,7 +7,7 @@ use proto::pb;
 use proto::pb::pipeline_command::Command;
 
 use super::{Request, hold_bytes, strings, wire_legs, wire_ms};
-use crate::id::new_hold_id;
+use crate::request::id::new_hold_id;
 
 /// Holds specific seats atomically.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -10,6 +10,7 @@
 mod batch;
 mod change;
 mod hold;
+pub(crate) mod id;
 mod stock;
 mod trip;
 

@@ -6,7 +6,7 @@ pub use proto::pb::SaleAction;
 use proto::pb::pipeline_command::Command;
 
 use super::{Request, command_bytes, strings, wire_legs};
-use crate::id::new_command_id;
+use crate::request::id::new_command_id;
 
 /// Withdraws free seats from sale.
 #[derive(Clone, Debug, PartialEq, Eq)]

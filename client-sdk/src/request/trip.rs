@@ -6,7 +6,7 @@ use proto::pb;
 
 use super::command_bytes;
 use crate::layout::Layout;
-use crate::wire_layout::wire_layout;
+use crate::layout::wire::wire_layout;
 
 /// Opens a trip for sale.
 ///

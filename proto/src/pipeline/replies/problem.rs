@@ -1,9 +1,9 @@
 //! A visitor-based `Problem` decoder that can also validate without allocating.
 
 use super::key;
-use crate::fields::Fields;
 use crate::ids::text_of;
 use crate::pb::{BlockingSeat, Legs, Position, Problem};
+use crate::pipeline::fields::Fields;
 
 /// A field used by `SEAT_TAKEN` refusals.
 enum Part<'a> {

@@ -8,16 +8,16 @@ use std::time::Duration;
 use proto::code::{Retry, meaning};
 use proto::ids::ShardId;
 use proto::pb::pipeline_reply::Reply;
-pub use proto::replies::{Answer, Taken};
+pub use proto::pipeline::replies::{Answer, Taken};
 
-use crate::attempt::{held_back, too_large};
-use crate::call::Shared;
+use crate::client::call::Shared;
 use crate::clock::Patience;
-use crate::line;
-use crate::node::Node;
 pub use crate::pipeline::{Completion, Lost, Sendable};
 use crate::pipeline::{LaneQueue, NotTaken};
+use crate::retry::attempt::{held_back, too_large};
+use crate::spans;
 use crate::topology::KnownLeaders;
+use crate::topology::node::Node;
 
 /// Submits commands directly to the pipelines and collects their replies in one queue. Intended for
 /// load generators, importers and gateways with thousands of commands in flight.
@@ -106,7 +106,7 @@ impl Lane {
             }
         };
         let pipe = node.pipe_of(self.number);
-        line::offered(shard, command);
+        spans::offered(shard, command);
         if at >= self.places.len() {
             self.places.resize(at + 1, 0);
         }

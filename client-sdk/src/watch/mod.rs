@@ -1,5 +1,7 @@
 //! Streams a trip's changes in order and without gaps.
 
+pub(crate) mod view;
+
 use std::time::{Duration, Instant};
 
 use proto::ids::{ShardId, TripId};
@@ -9,10 +11,10 @@ use proto::pb::changes_client::ChangesClient;
 use proto::pb::watch_response;
 use tonic::Streaming;
 
-use crate::attempt::{Attempts, Failure, Verdict};
-use crate::backoff::Backoff;
 use crate::client::Client;
 use crate::error::Error;
+use crate::retry::attempt::{Attempts, Failure, Verdict};
+use crate::retry::backoff::Backoff;
 
 /// An event from a [`Watch`].
 #[derive(Clone, Debug, PartialEq)]

@@ -8,8 +8,8 @@ mod read;
 use prost::bytes::Bytes;
 use prost::encoding::message;
 
-use crate::fields::{ROOM_BYTES, Writer, append};
 use crate::pb::{Code, PipelineReply, SeatState};
+use crate::pipeline::fields::{ROOM_BYTES, Writer, append};
 use crate::pipeline::{NUMBER, Replies, USUAL_BYTES};
 
 pub use self::answer::{Answer, Taken};

@@ -11,10 +11,10 @@ use proto::pb::inventory_client::InventoryClient;
 use tokio::time::Instant;
 use tonic::transport::Channel;
 
-use crate::call::timed;
 use crate::client::Client;
+use crate::client::call::timed;
 use crate::error::Error;
-use crate::node::Node;
+use crate::topology::node::Node;
 
 /// Options for [`Client::trip`]. The default is a linearizable read of the whole trip's totals.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

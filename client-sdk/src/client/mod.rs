@@ -1,15 +1,24 @@
 //! [`Client`] and its methods, grouped by subject.
 
+mod call;
+pub(crate) mod cluster;
+mod commands;
+pub(crate) mod faults;
+pub(crate) mod guard;
+pub(crate) mod lane;
+mod open_trip;
+pub(crate) mod reads;
+
 use std::sync::Arc;
 use std::time::Instant;
 
 use proto::ids::{ShardId, TripId};
 
-use crate::call::Shared;
+use crate::client::call::Shared;
+use crate::client::lane::Lane;
 use crate::error::Error;
-use crate::lane::Lane;
 use crate::options::Options;
-use crate::refresh;
+use crate::topology::refresh;
 
 /// A client for one cluster. Create it once and clone it: clones are cheap and share connections.
 #[derive(Clone, Debug)]

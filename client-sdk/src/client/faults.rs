@@ -9,10 +9,10 @@ use proto::pb::faults_client::FaultsClient;
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::Channel;
 
-use crate::call::timed;
 use crate::client::Client;
+use crate::client::call::timed;
 use crate::error::Error;
-use crate::node::Node;
+use crate::topology::node::Node;
 
 /// A client for the fault injection API.
 ///

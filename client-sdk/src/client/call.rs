@@ -7,15 +7,15 @@ use std::time::Duration;
 use proto::ids::ShardId;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
-use proto::replies::Answer;
+use proto::pipeline::replies::Answer;
 use tokio::time::Instant;
 
-use crate::attempt::{Failure, held_back, too_large};
 use crate::error::Error;
-use crate::node::Node;
 use crate::pipeline::{Lost, NotTaken};
 use crate::retry;
-use crate::unanswered::Question;
+use crate::retry::attempt::{Failure, held_back, too_large};
+use crate::retry::unanswered::Question;
+use crate::topology::node::Node;
 
 /// State shared by all clones of a client.
 pub(crate) type Shared = retry::Shared<Node>;

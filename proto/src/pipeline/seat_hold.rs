@@ -1,8 +1,8 @@
 //! Allocation-free encoding and decoding of the most common command, a hold by seat numbers. The
 //! wire format is an ordinary `PipelineCommand`.
 
-use crate::fields::{Fields, Writer, put_varint};
 use crate::pipeline::Addition;
+use crate::pipeline::fields::{Fields, Writer, put_varint};
 
 /// A borrowed `HoldRequest` by seat numbers, with the fields of its `PipelineCommand`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -159,7 +159,7 @@ mod tests {
             let hold = SeatHold::read(&bytes).expect("it is a hold by numbers");
             assert_eq!(as_message(&hold), message);
             let mut written = Vec::new();
-            crate::fields::append(&mut written, |into| hold.write(into));
+            crate::pipeline::fields::append(&mut written, |into| hold.write(into));
             assert!(written.len() <= hold.max_bytes());
             let bare = PipelineCommand { command: message.command, ..Default::default() };
             assert_eq!(written, bare.encode_to_vec());
@@ -170,7 +170,7 @@ mod tests {
     #[test]
     fn damaged_in_any_byte_it_reads_the_same_or_nothing() {
         for bytes in commands().iter().map(PipelineCommand::encode_to_vec) {
-            for damaged in crate::fields::damaged(&bytes) {
+            for damaged in crate::pipeline::fields::damaged(&bytes) {
                 if let Some(hold) = SeatHold::read(&damaged) {
                     let whole = PipelineCommand::decode(damaged.as_slice());
                     assert_eq!(whole, Ok(as_message(&hold)), "{damaged:?}");

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::attribute::{Attribute, Attributes};
+use super::cursor::{Fault, Place};
 use super::error::{DuplicateSeat, Problem};
 use super::limits::{
     MAX_LAYOUT_NAME_BYTES, MAX_PLACES, MAX_PLACES_PER_ROW, MAX_ROW_NAME_BYTES, MAX_ROWS,
     MAX_SEAT_NAME_BYTES, MAX_SEATS, MAX_ZONE_NAME_BYTES, MAX_ZONES,
 };
 use super::model::{Layout, Row, Seat, Zone, ZoneKind};
-use super::walk::{Fault, Place};
 
 /// A layout under construction.
 #[derive(Default)]

@@ -9,12 +9,12 @@ use proto::pb;
 use proto::pb::cluster_client::ClusterClient;
 use tonic::transport::Channel;
 
-use crate::attempt::{Attempts, Failure, Verdict};
-use crate::call::timed;
 use crate::client::Client;
+use crate::client::call::timed;
 use crate::error::Error;
-use crate::node::{Node, with_scheme};
-use crate::refresh;
+use crate::retry::attempt::{Attempts, Failure, Verdict};
+use crate::topology::node::{Node, with_scheme};
+use crate::topology::refresh;
 
 /// The timeout of [`Client::snapshot_now`].
 pub const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(300);

@@ -1,5 +1,10 @@
 //! The retry loop: sends attempts to the shard's leader until a final reply or the deadline.
 
+pub(crate) mod attempt;
+pub(crate) mod backoff;
+mod budget;
+pub(crate) mod unanswered;
+
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,14 +12,14 @@ use std::time::Duration;
 use proto::ids::ShardId;
 use tokio::time::Instant;
 
-use crate::attempt::{Attempts, Failure, Verdict};
-use crate::backoff::Backoff;
-use crate::budget::RetryBudget;
 use crate::error::Error;
-use crate::member::Member;
 use crate::options::Options;
+use crate::retry::attempt::{Attempts, Failure, Verdict};
+use crate::retry::backoff::Backoff;
+use crate::retry::budget::RetryBudget;
+use crate::retry::unanswered::Unanswered;
+use crate::topology::member::Member;
 use crate::topology::{Route, Topology};
-use crate::unanswered::Unanswered;
 
 /// Leader hints that one call follows without backoff. Limits loops between nodes with stale hints.
 const MAX_REDIRECTS: u32 = 4;

@@ -4,6 +4,8 @@
 //! and checks a request's decoded size before allocating. Clients use tonic's codec, since a
 //! malformed response really is a server bug.
 
+pub mod shape;
+
 use std::error::Error;
 use std::marker::PhantomData;
 
@@ -12,9 +14,9 @@ use prost::bytes::{Buf, BufMut as _};
 use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
+use crate::codec::shape::Shaped;
 use crate::pb::{PipelineRequest, Problem};
 use crate::pipeline::{Commands, Replies};
-use crate::shape::Shaped;
 
 /// The prefix of prost's decode errors, before the field path.
 const PREAMBLE: &str = "failed to decode Protobuf message: ";
@@ -181,7 +183,7 @@ mod tests {
 
     #[test]
     fn a_message_that_is_large_enough_to_be_counted_is_unreadable_in_the_same_words() {
-        let padding = "x".repeat(crate::shape::UNCOUNTED_BYTES);
+        let padding = "x".repeat(crate::codec::shape::UNCOUNTED_BYTES);
         let hold = HoldRequest { buyer_id: padding, ..Default::default() };
         for (garbage, field) in
             [(&b"\x00"[..], ""), (b"\x22\x01\xff", "seats"), (b"\x22\x09", "seats")]

@@ -9,9 +9,9 @@ use proto::pb::cluster_client::ClusterClient;
 use proto::pb::{GetTopologyRequest, GetTopologyResponse};
 
 use crate::error::Error;
-use crate::member::Member;
-use crate::node::Node;
 use crate::retry::Shared;
+use crate::topology::member::Member;
+use crate::topology::node::Node;
 
 /// Minimum time between refreshes, so that a burst of failures triggers only one.
 const LEAST_PAUSE: Duration = Duration::from_millis(50);

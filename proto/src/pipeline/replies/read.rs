@@ -5,10 +5,10 @@ use prost::{DecodeError, Message as _};
 use super::answer::{Answer, Taken};
 use super::key;
 use super::problem::{position, problem};
-use crate::fields::Fields;
 use crate::pb::{
     ConfirmResponse, HoldResponse, PipelineReply, ReleaseResponse, pipeline_reply::Reply,
 };
+use crate::pipeline::fields::Fields;
 
 /// Decodes a `PipelineReply` into its tag and reply. The reply is `None` if its type is unknown to
 /// this version.
@@ -127,7 +127,7 @@ mod tests {
     }
 
     fn put_bytes(key: u64, bytes: &[u8], into: &mut Vec<u8>) {
-        crate::fields::append(into, |into| into.bytes(key, bytes));
+        crate::pipeline::fields::append(into, |into| into.bytes(key, bytes));
     }
 
     /// Converts to prost's representation.
@@ -213,7 +213,7 @@ mod tests {
     #[test]
     fn damaged_in_any_byte_they_are_read_as_prost_reads_them() {
         for reply in replies() {
-            for damaged in crate::fields::damaged(&reply.encode_to_vec()) {
+            for damaged in crate::pipeline::fields::damaged(&reply.encode_to_vec()) {
                 let expected = PipelineReply::decode(damaged.as_slice());
                 assert_eq!(read_reply(&damaged).map(whole), expected);
             }

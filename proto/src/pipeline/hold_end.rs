@@ -1,9 +1,9 @@
 //! Allocation-free encoding and decoding of confirm and release commands. The wire format is an
 //! ordinary `PipelineCommand`.
 
-use crate::fields::{Fields, Writer};
 use crate::pb::{ConfirmRequest, ReleaseRequest};
 use crate::pipeline::Addition;
+use crate::pipeline::fields::{Fields, Writer};
 
 /// A borrowed `ConfirmRequest` or `ReleaseRequest`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -172,7 +172,7 @@ mod tests {
             let (added, end) = HoldEnd::read(&bytes).expect("it ends a hold");
             assert_eq!(Some((added, end)), borrowed(&message));
             let mut written = Vec::new();
-            crate::fields::append(&mut written, |into| end.write(into));
+            crate::pipeline::fields::append(&mut written, |into| end.write(into));
             assert!(written.len() <= end.max_bytes());
             let bare = PipelineCommand { command: message.command, ..Default::default() };
             assert_eq!(written, bare.encode_to_vec());
@@ -183,7 +183,7 @@ mod tests {
     #[test]
     fn damaged_in_any_byte_it_reads_the_same_or_nothing() {
         for bytes in commands().iter().map(PipelineCommand::encode_to_vec) {
-            for damaged in crate::fields::damaged(&bytes) {
+            for damaged in crate::pipeline::fields::damaged(&bytes) {
                 if let Some(read) = HoldEnd::read(&damaged) {
                     let whole =
                         PipelineCommand::decode(damaged.as_slice()).expect("prost reads it");

@@ -10,12 +10,12 @@ use proto::pb::open_trip_stream_request::Part;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 
-use crate::call::timed;
 use crate::client::Client;
+use crate::client::call::timed;
 use crate::error::Error;
-use crate::node::Node;
 use crate::reply::{Opened, unexpected};
 use crate::request::OpenTrip;
+use crate::topology::node::Node;
 
 /// Larger requests use `OpenTripStream`, so they neither delay other pipelined commands nor hit the
 /// message size limit.

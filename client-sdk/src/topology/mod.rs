@@ -1,5 +1,11 @@
 //! The client's view of the cluster: nodes, their health, and shard leaders.
 
+mod breaker;
+pub(crate) mod health;
+pub(crate) mod member;
+pub(crate) mod node;
+pub(crate) mod refresh;
+
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
@@ -11,8 +17,8 @@ use proto::ring::{MAX_SHARDS, shard_of};
 use tokio::sync::Notify;
 
 use crate::error::Error;
-use crate::member::Member;
-use crate::node::with_scheme;
+use crate::topology::member::Member;
+use crate::topology::node::with_scheme;
 
 /// The cached topology, and a connection to every node in it.
 pub(crate) struct Topology<N: Member> {
@@ -238,8 +244,8 @@ impl<N: Member> State<N> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::Node;
     use crate::options::Options;
+    use crate::topology::node::Node;
     use proto::pb::{NodeInfo, ShardInfo};
 
     type Topology = super::Topology<Node>;

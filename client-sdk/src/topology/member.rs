@@ -5,7 +5,7 @@ use std::future::Future;
 use proto::pb::GetTopologyResponse;
 
 use crate::error::Error;
-use crate::health::Health;
+use crate::topology::health::Health;
 
 /// A cluster node, backed by gRPC connections in a [`Client`](crate::Client) or by a simulator.
 pub trait Member: Send + Sync + Sized + 'static {

@@ -5,8 +5,8 @@ use std::time::Instant;
 
 use parking_lot::Mutex;
 
-use crate::breaker::Breaker;
 use crate::options::Options;
+use crate::topology::breaker::Breaker;
 
 /// A circuit breaker behind an atomic flag, so checking a healthy node takes no lock.
 #[derive(Debug)]

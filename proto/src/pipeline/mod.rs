@@ -4,6 +4,11 @@
 //! together. The most common commands ([`seat_hold`], [`hold_end`]) and [`replies`] also have
 //! hand-written, allocation-free fast paths.
 
+pub mod fields;
+pub mod hold_end;
+pub mod replies;
+pub mod seat_hold;
+
 use std::marker::PhantomData;
 
 use prost::bytes::Bytes;
@@ -12,8 +17,8 @@ use prost::encoding::{
 };
 use prost::{DecodeError, Message};
 
-use crate::fields::{Fields, Writer};
 use crate::pb::{PipelineCommand, PipelineReply};
+use crate::pipeline::fields::{Fields, Writer};
 
 /// The field number of `PipelineRequest.commands` and `PipelineResponse.replies`.
 pub(crate) const NUMBER: u32 = 1;

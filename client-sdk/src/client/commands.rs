@@ -7,7 +7,6 @@ use proto::pb::pipeline_reply::Reply;
 
 use crate::client::Client;
 use crate::error::Error;
-use crate::line;
 use crate::reply::{
     Batched, Blocked, Confirmed, Done, Extended, Held, PaymentBegun, Reduced, Swapped, unexpected,
 };
@@ -15,6 +14,7 @@ use crate::request::{
     Batch, BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, Release,
     Request, SetSale, Swap, Unblock,
 };
+use crate::spans;
 
 /// Sends a request and unwraps the expected reply variant.
 macro_rules! answer {
@@ -59,9 +59,9 @@ impl Client {
         seats: Vec<String>,
         request: impl Request,
     ) -> Result<Held, Error> {
-        let span = line::begins(|| self.shared.topology.shard_of(&trip), &trip, hold);
+        let span = spans::begins(|| self.shared.topology.shard_of(&trip), &trip, hold);
         let held = self.take_held(request).await;
-        line::ends(&span, &held);
+        spans::ends(&span, &held);
         Ok(Held::new(trip, hold, seats, held?))
     }
 

@@ -9,11 +9,11 @@ use proto::pb::GetTopologyResponse;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::error::Error;
-use crate::health::Health;
-use crate::member::Member;
 use crate::options::Options;
 use crate::pipeline::{Pipe, drive};
-use crate::refresh;
+use crate::topology::health::Health;
+use crate::topology::member::Member;
+use crate::topology::refresh;
 
 /// Idle time before TCP keepalive probes start.
 const TCP_KEEPALIVE: Duration = Duration::from_secs(20);

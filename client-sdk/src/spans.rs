@@ -1,9 +1,9 @@
-//! The SDK's tracing span for holds. See [`proto::line`].
+//! The SDK's tracing span for holds. See [`proto::spans`].
 
 use proto::code::meaning;
 use proto::ids::{HoldId, ShardId, TripId};
-use proto::line::{SDK_HOLD, TARGET};
 use proto::pb::pipeline_command::Command;
+use proto::spans::{SDK_HOLD, TARGET};
 use tracing::field::Empty;
 use tracing::{Level, Span, span_enabled, trace_span};
 
