@@ -20,13 +20,13 @@ impl Deadline {
 
 /// Computes deadlines for a fixed timeout, reading the precise clock once per tick.
 #[derive(Debug)]
-pub(crate) struct Patience {
+pub(crate) struct DeadlineCache {
     length: Duration,
     /// The last deadline, and the tick in which it was set.
     last: Option<(Duration, Deadline)>,
 }
 
-impl Patience {
+impl DeadlineCache {
     pub(crate) fn new(length: Duration) -> Self {
         Self { length, last: None }
     }
@@ -35,7 +35,7 @@ impl Patience {
     #[inline]
     pub(crate) fn deadline(&mut self) -> Deadline {
         // Ticks are only compared for equality, so wall-clock adjustments are harmless.
-        self.deadline_in(about_unix(), Instant::now)
+        self.deadline_in(coarse_unix_time(), Instant::now)
     }
 
     #[inline]
@@ -51,7 +51,7 @@ impl Patience {
 }
 
 /// Approximate time since the Unix epoch.
-pub(crate) fn about_unix() -> Duration {
+pub(crate) fn coarse_unix_time() -> Duration {
     #[cfg(target_os = "linux")]
     {
         use rustix::time::{ClockId, clock_gettime};
@@ -74,17 +74,17 @@ mod tests {
     const ABOUT: Duration = Duration::from_millis(500);
 
     #[test]
-    fn the_clock_goes_with_the_exact_one() {
+    fn coarse_clock_tracks_the_precise_clock() {
         let exact = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-        assert!(exact.abs_diff(about_unix()) < ABOUT);
+        assert!(exact.abs_diff(coarse_unix_time()) < ABOUT);
     }
 
     #[test]
     fn a_deadline_is_set_once_in_a_tick_wherever_the_clock_is_set_to() {
         let (start, ms) = (Instant::now(), Duration::from_millis);
-        let mut patience = Patience::new(ms(100));
+        let mut deadlines = DeadlineCache::new(ms(100));
         for (tick, now, at) in [(50, 0, 100), (50, 3, 100), (54, 4, 104), (1, 8, 108)] {
-            let deadline = patience.deadline_in(ms(tick), || start + ms(now));
+            let deadline = deadlines.deadline_in(ms(tick), || start + ms(now));
             assert_eq!(deadline, Deadline { at: start + ms(at), timeout_ms: 100 });
         }
     }

@@ -127,7 +127,7 @@ impl Error {
     }
 
     /// Whether the request may have executed despite the failure.
-    pub(crate) fn leaves_doubt(&self) -> bool {
+    pub(crate) fn may_have_executed(&self) -> bool {
         matches!(self, Self::Unknown { .. } | Self::Internal { .. } | Self::Protocol { .. })
     }
 
@@ -231,7 +231,7 @@ mod tests {
     use proto::code::TABLE;
 
     #[test]
-    fn every_code_of_the_table_becomes_the_error_of_who_must_act() {
+    fn every_code_maps_to_the_expected_variant() {
         for row in TABLE {
             let error = Error::from(Problem::new(row.code, "why"));
             let as_expected = match (row.actor, row.retry) {

@@ -30,6 +30,7 @@
 
 mod client;
 mod clock;
+mod deprecated;
 mod error;
 pub mod layout;
 mod options;
@@ -56,11 +57,13 @@ pub mod simulation {
 }
 
 pub use self::client::Client;
-pub use self::client::cluster::SNAPSHOT_PATIENCE;
+pub use self::client::cluster::SNAPSHOT_TIMEOUT;
 pub use self::client::faults::Faults;
 pub use self::client::guard::HoldGuard;
 pub use self::client::lane::{Advice, Answer, Completion, Lane, Lost, Sendable, Taken};
 pub use self::client::reads::TripView;
+#[allow(deprecated)]
+pub use self::deprecated::SNAPSHOT_PATIENCE;
 pub use self::error::{Error, Invalid, Refusal};
 pub use self::layout::wire::{attribute_bits, wire_layout};
 pub use self::options::Options;

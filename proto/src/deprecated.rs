@@ -34,4 +34,12 @@ pub mod shape {
 #[deprecated(note = "use `spans`")]
 pub mod line {
     pub use crate::spans::*;
+
+    /// Renamed to [`crate::spans::ALL`].
+    #[deprecated(note = "use `spans::ALL`")]
+    pub const STATIONS: [&str; 8] = ALL;
 }
+
+/// Renamed to [`crate::pipeline::Envelope`].
+#[deprecated(note = "use `Envelope`")]
+pub type Addition = crate::pipeline::Envelope;

@@ -24,7 +24,7 @@ pub const SEAT_MAP_HOLD: &str = "seat_map.hold";
 pub const NODE_REPLY: &str = "node.reply";
 
 /// All span names, in the order a hold produces them.
-pub const STATIONS: [&str; 8] = [
+pub const ALL: [&str; 8] = [
     SDK_HOLD,
     NODE_HOLD,
     SHARD_ROUTE,

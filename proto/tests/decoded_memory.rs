@@ -103,7 +103,7 @@ fn largest_layout() -> pb::OpenTripRequest {
 
 /// A single test, because the allocator's counters are process-wide.
 #[test]
-fn what_reading_a_message_allocates_has_a_bound() {
+fn decoding_allocation_is_bounded() {
     let fit = |element_bytes| MAX_DECODED_LIST_BYTES / element_bytes;
     let names = fit(size_of::<String>());
 

@@ -11,10 +11,10 @@ use proto::pipeline::replies::Answer;
 use tokio::time::Instant;
 
 use crate::error::Error;
-use crate::pipeline::{Lost, NotTaken};
+use crate::pipeline::{Lost, SubmitError};
 use crate::retry;
-use crate::retry::attempt::{Failure, held_back, too_large};
-use crate::retry::unanswered::Question;
+use crate::retry::attempt::{Failure, throttled, too_large};
+use crate::retry::unanswered::TrackedCall;
 use crate::topology::node::Node;
 
 /// State shared by all clones of a client.
@@ -24,14 +24,14 @@ impl Shared {
     /// Sends a command to the leader of `shard`, retrying until the deadline.
     pub(crate) async fn execute(&self, shard: ShardId, command: &Command) -> Result<Reply, Error> {
         let deadline = Instant::now() + self.options.deadline;
-        let patience = self.options.attempt_timeout;
-        let question = self.unanswered.ask(command);
+        let timeout = self.options.attempt_timeout;
+        let tracked = self.unanswered.track(command);
         let attempt =
-            |node, resent| send(node, &question, resent, deadline.min(Instant::now() + patience));
-        let asked_before = question.asked_before();
-        let answer = self.further_attempts(asked_before, shard, deadline, attempt).await;
-        if !answer.as_ref().is_err_and(Error::leaves_doubt) {
-            question.answered();
+            |node, resent| send(node, &tracked, resent, deadline.min(Instant::now() + timeout));
+        let is_retry = tracked.is_retry();
+        let answer = self.further_attempts(is_retry, shard, deadline, attempt).await;
+        if !answer.as_ref().is_err_and(Error::may_have_executed) {
+            tracked.answered();
         }
         answer
     }
@@ -49,7 +49,7 @@ impl Shared {
     /// Like [`Self::unary`], with a custom attempt timeout.
     pub(crate) async fn unary_within<T, F, R>(
         &self,
-        patience: Duration,
+        timeout: Duration,
         shard: ShardId,
         mut call: F,
     ) -> Result<T, Error>
@@ -59,7 +59,7 @@ impl Shared {
     {
         let deadline = Instant::now() + self.options.deadline;
         let attempt = |node: Arc<Node>, _| {
-            let until = deadline.min(Instant::now() + patience);
+            let until = deadline.min(Instant::now() + timeout);
             let left = until.saturating_duration_since(Instant::now());
             bounded(call(node.clone(), left), node, until)
         };
@@ -70,36 +70,36 @@ impl Shared {
 /// One attempt over a pipeline.
 async fn send(
     node: Arc<Node>,
-    question: &Question<'_>,
+    tracked: &TrackedCall<'_>,
     resent: bool,
     until: Instant,
 ) -> Result<Reply, Failure> {
     let pending = loop {
         let pipe = node.pipe();
-        match pipe.submit(question.command(), resent, until.into_std()) {
+        match pipe.submit(tracked.command(), resent, until.into_std()) {
             Ok(pending) => break pending,
-            Err(NotTaken::TooLarge { bytes }) => return Err(too_large(bytes).into()),
-            Err(NotTaken::HeldBack) => return Err(held_back().into()),
-            Err(NotTaken::Full) => {
+            Err(SubmitError::TooLarge { bytes }) => return Err(too_large(bytes).into()),
+            Err(SubmitError::Throttled) => return Err(throttled().into()),
+            Err(SubmitError::Full) => {
                 let room = tokio::time::timeout_at(until, pipe.room());
                 room.await.map_err(|_| Failure::Lost(Lost::NotSent))?;
             }
         }
     };
-    question.set_in_doubt(true);
+    tracked.set_in_doubt(true);
     let failure = match pending.await.map(Answer::into_reply) {
         Ok(Reply::Problem(problem)) => (*problem).into(),
         Ok(reply) => return Ok(reply),
         Err(lost) => Failure::Lost(lost),
     };
-    question.set_in_doubt(resent || failure.leaves_doubt());
+    tracked.set_in_doubt(resent || failure.may_have_executed());
     Err(failure)
 }
 
 /// Wraps a message in a request with a `grpc-timeout` header.
-pub(crate) fn timed<T>(message: T, patience: Duration) -> tonic::Request<T> {
+pub(crate) fn timed<T>(message: T, timeout: Duration) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
-    request.set_timeout(patience);
+    request.set_timeout(timeout);
     request
 }
 

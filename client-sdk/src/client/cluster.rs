@@ -17,16 +17,16 @@ use crate::topology::node::{Node, with_scheme};
 use crate::topology::refresh;
 
 /// The timeout of [`Client::snapshot_now`].
-pub const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(300);
+pub const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(300);
 
-type Answer<T> = Result<tonic::Response<T>, tonic::Status>;
+type RpcResult<T> = Result<tonic::Response<T>, tonic::Status>;
 
 impl Client {
     /// Returns the topology reported by the first node that responds.
     pub async fn topology(&self) -> Result<pb::GetTopologyResponse, Error> {
         let mut last = Error::Unavailable { message: "no known nodes".into() };
         for node in self.shared.topology.nodes() {
-            match refresh::ask(&node).await {
+            match refresh::fetch(&node).await {
                 Ok(view) => {
                     self.shared.topology.merge(&view)?;
                     return Ok(view);
@@ -41,7 +41,7 @@ impl Client {
     pub async fn status(&self, endpoint: &str) -> Result<pb::GetStatusResponse, Error> {
         let node = self.node(endpoint)?;
         let mut cluster = cluster(&node);
-        self.at(&node, cluster.get_status(pb::GetStatusRequest {})).await
+        self.call_node(&node, cluster.get_status(pb::GetStatusRequest {})).await
     }
 
     /// Transfers leadership of a shard to `to`, or to any other voter if `None`.
@@ -52,17 +52,17 @@ impl Client {
             Ok(cluster(&node).transfer_leader(timed(request, left)).await?.into_inner())
         };
         // An election takes longer than a command.
-        let patience = self.shared.options.deadline;
-        self.shared.unary_within(patience, shard, call).await.map(drop)
+        let timeout = self.shared.options.deadline;
+        self.shared.unary_within(timeout, shard, call).await.map(drop)
     }
 
-    /// Snapshots every replica on the node at `endpoint`. Waits up to [`SNAPSHOT_PATIENCE`] for the
+    /// Snapshots every replica on the node at `endpoint`. Waits up to [`SNAPSHOT_TIMEOUT`] for the
     /// changed state to be written.
     pub async fn snapshot_now(&self, endpoint: &str) -> Result<pb::SnapshotNowResponse, Error> {
         let node = self.node(endpoint)?;
         let mut cluster = cluster(&node);
         let call = cluster.snapshot_now(pb::SnapshotNowRequest {});
-        self.at_within(SNAPSHOT_PATIENCE, &node, call).await
+        self.call_node_within(SNAPSHOT_TIMEOUT, &node, call).await
     }
 
     /// Appends an audit entry to a shard's log and returns its index.
@@ -84,7 +84,7 @@ impl Client {
         let node = self.node(endpoint)?;
         let mut cluster = cluster(&node);
         let request = pb::GetAuditRequest { shard: shard.get(), index };
-        self.at(&node, cluster.get_audit(request)).await
+        self.call_node(&node, cluster.get_audit(request)).await
     }
 
     /// Returns the known node at `endpoint`, or creates a new connection.
@@ -98,28 +98,28 @@ impl Client {
     }
 
     /// Makes one call to a specific node, with the default deadline and no retries.
-    pub(crate) async fn at<T>(
+    pub(crate) async fn call_node<T>(
         &self,
         node: &Node,
-        call: impl Future<Output = Answer<T>>,
+        call: impl Future<Output = RpcResult<T>>,
     ) -> Result<T, Error> {
-        self.at_within(self.shared.options.deadline, node, call).await
+        self.call_node_within(self.shared.options.deadline, node, call).await
     }
 
     /// Like [`Self::call_node`], with a custom timeout.
-    pub(crate) async fn at_within<T>(
+    pub(crate) async fn call_node_within<T>(
         &self,
-        patience: Duration,
+        timeout: Duration,
         node: &Node,
-        call: impl Future<Output = Answer<T>>,
+        call: impl Future<Output = RpcResult<T>>,
     ) -> Result<T, Error> {
-        let failure = match tokio::time::timeout(patience, call).await {
+        let failure = match tokio::time::timeout(timeout, call).await {
             Ok(Ok(answer)) => return Ok(answer.into_inner()),
             Ok(Err(status)) => Failure::from(status),
             Err(_) => Failure::Lost(crate::pipeline::Lost::TimedOut),
         };
         let mut attempts = Attempts::default();
-        match attempts.judge(failure) {
+        match attempts.classify(failure) {
             Verdict::Final(error) => Err(error),
             Verdict::Again { .. } => Err(attempts.give_up(&format!("endpoint {}", node.endpoint))),
         }

@@ -59,9 +59,9 @@ impl Client {
         seats: Vec<String>,
         request: impl Request,
     ) -> Result<Held, Error> {
-        let span = spans::begins(|| self.shared.topology.shard_of(&trip), &trip, hold);
+        let span = spans::start_hold(|| self.shared.topology.shard_of(&trip), &trip, hold);
         let held = self.take_held(request).await;
-        spans::ends(&span, &held);
+        spans::record_outcome(&span, &held);
         Ok(Held::new(trip, hold, seats, held?))
     }
 

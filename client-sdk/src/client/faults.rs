@@ -46,7 +46,7 @@ impl Faults {
     ) -> Result<pb::OrderedFault, Error> {
         let node = self.client.node(endpoint)?;
         let mut faults = faults(&node);
-        let ordered = self.client.at(&node, faults.order_fault(self.signed(order))).await?;
+        let ordered = self.client.call_node(&node, faults.order_fault(self.signed(order))).await?;
         ordered.fault.ok_or_else(|| Error::protocol("OrderFaultResponse has no fault"))
     }
 
@@ -55,7 +55,7 @@ impl Faults {
         let node = self.client.node(endpoint)?;
         let mut faults = faults(&node);
         let list = self.signed(pb::ListFaultsRequest {});
-        self.client.at(&node, faults.list_faults(list)).await
+        self.client.call_node(&node, faults.list_faults(list)).await
     }
 
     /// Stops one fault on the node at `endpoint`, or all if `None`. Returns the number stopped.
@@ -63,7 +63,7 @@ impl Faults {
         let node = self.client.node(endpoint)?;
         let mut faults = faults(&node);
         let end = self.signed(pb::EndFaultRequest { fault_id: fault.unwrap_or(0) });
-        Ok(self.client.at(&node, faults.end_fault(end)).await?.ended)
+        Ok(self.client.call_node(&node, faults.end_fault(end)).await?.ended)
     }
 
     /// Expires one hold, or all live holds of the trip if `None`. Returns the number expired.

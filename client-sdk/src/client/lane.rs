@@ -11,10 +11,10 @@ use proto::pb::pipeline_reply::Reply;
 pub use proto::pipeline::replies::{Answer, Taken};
 
 use crate::client::call::Shared;
-use crate::clock::Patience;
+use crate::clock::DeadlineCache;
 pub use crate::pipeline::{Completion, Lost, Sendable};
-use crate::pipeline::{LaneQueue, NotTaken};
-use crate::retry::attempt::{held_back, too_large};
+use crate::pipeline::{LaneQueue, SubmitError};
+use crate::retry::attempt::{throttled, too_large};
 use crate::spans;
 use crate::topology::KnownLeaders;
 use crate::topology::node::Node;
@@ -28,7 +28,7 @@ use crate::topology::node::Node;
 pub struct Lane {
     shared: Arc<Shared>,
     leaders: KnownLeaders<Node>,
-    patience: Patience,
+    deadlines: DeadlineCache,
     queue: Arc<LaneQueue>,
     /// Per shard, this lane's last known index in the leader stream's lane table.
     places: Vec<u32>,
@@ -55,7 +55,7 @@ impl Lane {
         static NEXT: AtomicUsize = AtomicUsize::new(0);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
         Self {
-            patience: Patience::new(shared.options.attempt_timeout),
+            deadlines: DeadlineCache::new(shared.options.attempt_timeout),
             shared,
             leaders: KnownLeaders::default(),
             queue: Arc::default(),
@@ -96,7 +96,7 @@ impl Lane {
         token: u64,
     ) -> bool {
         let command = command.into();
-        let (topology, deadline) = (&self.shared.topology, self.patience.deadline());
+        let (topology, deadline) = (&self.shared.topology, self.deadlines.deadline());
         let any;
         let (node, at) = match self.leaders.of(topology, shard) {
             Some(leader) => (leader, shard.get() as usize),
@@ -106,7 +106,7 @@ impl Lane {
             }
         };
         let pipe = node.pipe_of(self.number);
-        spans::offered(shard, command);
+        spans::lane_submit(shard, command);
         if at >= self.places.len() {
             self.places.resize(at + 1, 0);
         }
@@ -115,15 +115,15 @@ impl Lane {
                 self.in_flight += 1;
                 true
             }
-            Err(NotTaken::Full) => false,
-            Err(NotTaken::TooLarge { bytes }) => {
+            Err(SubmitError::Full) => false,
+            Err(SubmitError::TooLarge { bytes }) => {
                 self.in_flight += 1;
                 self.queue.refuse(token, too_large(bytes));
                 true
             }
-            Err(NotTaken::HeldBack) => {
+            Err(SubmitError::Throttled) => {
                 self.in_flight += 1;
-                self.queue.refuse(token, held_back());
+                self.queue.refuse(token, throttled());
                 true
             }
         }
@@ -140,18 +140,18 @@ impl Lane {
         tokio::task::consume_budget().await;
         let before = into.len();
         poll_fn(|cx| self.queue.poll_drain(into, cx)).await;
-        self.note(&into[before..]);
+        self.record(&into[before..]);
     }
 
     /// Appends the available completions to `into` without waiting.
     pub fn completed_now(&mut self, into: &mut Vec<Completion>) {
         let before = into.len();
         self.queue.drain(into);
-        self.note(&into[before..]);
+        self.record(&into[before..]);
     }
 
     /// Updates the in-flight count and applies leader hints.
-    fn note(&mut self, completions: &[Completion]) {
+    fn record(&mut self, completions: &[Completion]) {
         self.in_flight -= completions.len();
         for completion in completions {
             match &completion.outcome {

@@ -37,9 +37,9 @@ impl Client {
             };
         }
         let parts = Arc::new(parts_of(request));
-        let patience = self.shared.options.deadline;
+        let timeout = self.shared.options.deadline;
         let call = |node, left| stream(node, parts.clone(), left);
-        let response = self.shared.unary_within(patience, shard, call).await?;
+        let response = self.shared.unary_within(timeout, shard, call).await?;
         let opened =
             response.opened.ok_or_else(|| Error::protocol("empty OpenTripStreamResponse"))?;
         Ok(opened.into())

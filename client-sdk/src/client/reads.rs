@@ -163,10 +163,10 @@ impl Client {
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
             let call = timed(request.clone(), left);
-            let page = self.at_within(left, node, inventory(node).list_trips(call)).await;
+            let page = self.call_node_within(left, node, inventory(node).list_trips(call)).await;
             match page {
                 Err(Error::Overloaded { retry_after, .. })
-                    if self.shared.wait_out(retry_after, deadline).await => {}
+                    if self.shared.wait_for_retry(retry_after, deadline).await => {}
                 page => return page,
             }
         }

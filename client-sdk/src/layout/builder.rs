@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use super::attribute::{Attribute, Attributes};
-use super::cursor::{Fault, Place};
+use super::cursor::{ParseError, Place};
 use super::error::{DuplicateSeat, Problem};
 use super::limits::{
     MAX_LAYOUT_NAME_BYTES, MAX_PLACES, MAX_PLACES_PER_ROW, MAX_ROW_NAME_BYTES, MAX_ROWS,
@@ -13,7 +13,7 @@ use super::model::{Layout, Row, Seat, Zone, ZoneKind};
 
 /// A layout under construction.
 #[derive(Default)]
-pub(super) struct Assembly {
+pub(super) struct Builder {
     zones: Vec<Zone>,
     zone_index: HashMap<String, u16>,
     rows: Vec<Row>,
@@ -38,21 +38,26 @@ pub(super) enum Effect {
     Zone(u16),
 }
 
-impl Assembly {
+impl Builder {
     /// Declares a zone.
-    pub(super) fn declare(&mut self, name: &str, kind: ZoneKind, at: &Place) -> Result<u16, Fault> {
+    pub(super) fn declare(
+        &mut self,
+        name: &str,
+        kind: ZoneKind,
+        at: &Place,
+    ) -> Result<u16, ParseError> {
         check_name("zone name", name, MAX_ZONE_NAME_BYTES, at)?;
         check_count("zones", self.zones.len() + 1, MAX_ZONES, at)?;
         let index = self.zones.len() as u16;
         if self.zone_index.insert(name.to_owned(), index).is_some() {
-            return Err(Fault::new(at.clone(), Problem::DuplicateZone(name.to_owned())));
+            return Err(ParseError::new(at.clone(), Problem::DuplicateZone(name.to_owned())));
         }
         self.zones.push(Zone { name: name.to_owned(), kind });
         Ok(index)
     }
 
     /// Looks up a numbered zone by name.
-    pub(super) fn numbered(&self, name: &str, at: &Place) -> Result<u16, Fault> {
+    pub(super) fn numbered(&self, name: &str, at: &Place) -> Result<u16, ParseError> {
         let problem = match self.zone_index.get(name) {
             None => Problem::UnknownZone { found: name.to_owned(), allowed: self.zone_names() },
             Some(index) if self.zones[usize::from(*index)].kind == ZoneKind::Numbered => {
@@ -60,7 +65,7 @@ impl Assembly {
             }
             Some(_) => Problem::NotNumbered(name.to_owned()),
         };
-        Err(Fault::new(at.clone(), problem))
+        Err(ParseError::new(at.clone(), problem))
     }
 
     /// The only numbered zone, if there is exactly one.
@@ -84,7 +89,7 @@ impl Assembly {
     }
 
     /// Validates and appends a row.
-    pub(super) fn push_row(&mut self, row: Row, at: &Place) -> Result<(), Fault> {
+    pub(super) fn push_row(&mut self, row: Row, at: &Place) -> Result<(), ParseError> {
         check_name("row name", &row.name, MAX_ROW_NAME_BYTES, at)?;
         if !row.deck.is_empty() {
             check_name("deck name", &row.deck, MAX_ROW_NAME_BYTES, at)?;
@@ -103,28 +108,28 @@ impl Assembly {
     }
 
     /// Applies the marks, runs the layout-wide checks and returns the layout.
-    pub(super) fn finish(mut self, name: &str, at: &Place) -> Result<Layout, Fault> {
+    pub(super) fn finish(mut self, name: &str, at: &Place) -> Result<Layout, ParseError> {
         check_name("layout name", name, MAX_LAYOUT_NAME_BYTES, at)?;
-        refuse_duplicates(&self.rows)?;
+        check_duplicates(&self.rows)?;
         self.apply_marks()?;
         let counters = self.zones.iter().any(|zone| zone.kind != ZoneKind::Numbered);
         if self.seats == 0 && !counters {
-            return Err(Fault::new(Place::File, Problem::Empty));
+            return Err(ParseError::new(Place::File, Problem::Empty));
         }
         let mut used = vec![false; self.zones.len()];
         for seat in self.rows.iter().flat_map(|row| row.places.iter().flatten()) {
             used[usize::from(seat.zone)] = true;
-            refuse_contradiction(seat)?;
+            check_exclusive(seat)?;
         }
         for (zone, used) in self.zones.iter().zip(used) {
             if !used && zone.kind == ZoneKind::Numbered {
-                return Err(Fault::new(Place::File, Problem::UnusedZone(zone.name.clone())));
+                return Err(ParseError::new(Place::File, Problem::UnusedZone(zone.name.clone())));
             }
         }
         Ok(Layout { name: name.to_owned(), zones: self.zones, rows: self.rows })
     }
 
-    fn apply_marks(&mut self) -> Result<(), Fault> {
+    fn apply_marks(&mut self) -> Result<(), ParseError> {
         if self.marks.is_empty() {
             return Ok(());
         }
@@ -144,23 +149,23 @@ impl Assembly {
                 }
             }
             if !unknown.is_empty() {
-                return Err(Fault::new(mark.at.clone(), Problem::UnknownSeats(unknown)));
+                return Err(ParseError::new(mark.at.clone(), Problem::UnknownSeats(unknown)));
             }
         }
         Ok(())
     }
 }
 
-fn check_count(what: &'static str, count: usize, max: usize, at: &Place) -> Result<(), Fault> {
+fn check_count(what: &'static str, count: usize, max: usize, at: &Place) -> Result<(), ParseError> {
     if count <= max {
         return Ok(());
     }
     let problem = Problem::OutOfRange { what, found: count as i64, min: 0, max: max as i64 };
-    Err(Fault::new(at.clone(), problem))
+    Err(ParseError::new(at.clone(), problem))
 }
 
 /// Checks that a name has 1 to `max` bytes, no control characters and no surrounding whitespace.
-fn check_name(what: &'static str, name: &str, max: usize, at: &Place) -> Result<(), Fault> {
+fn check_name(what: &'static str, name: &str, max: usize, at: &Place) -> Result<(), ParseError> {
     let why = if name.is_empty() {
         format!("is empty; expected 1 to {max} bytes")
     } else if name.len() > max {
@@ -173,11 +178,11 @@ fn check_name(what: &'static str, name: &str, max: usize, at: &Place) -> Result<
         return Ok(());
     };
     let found = name.chars().take(80).collect();
-    Err(Fault::new(at.clone(), Problem::BadName { what, found, why }))
+    Err(ParseError::new(at.clone(), Problem::BadName { what, found, why }))
 }
 
 /// Reports every duplicate seat name with the rows that contain it.
-fn refuse_duplicates(rows: &[Row]) -> Result<(), Fault> {
+fn check_duplicates(rows: &[Row]) -> Result<(), ParseError> {
     let mut by_name: HashMap<&str, usize> = HashMap::new();
     for seat in rows.iter().flat_map(|row| row.places.iter().flatten()) {
         *by_name.entry(&seat.name).or_default() += 1;
@@ -198,7 +203,7 @@ fn refuse_duplicates(rows: &[Row]) -> Result<(), Fault> {
         .into_iter()
         .map(|(name, rows)| DuplicateSeat { name: name.to_owned(), rows })
         .collect();
-    Err(Fault::new(Place::File, Problem::DuplicateSeats(seats)))
+    Err(ParseError::new(Place::File, Problem::DuplicateSeats(seats)))
 }
 
 /// Groups of mutually exclusive attributes.
@@ -207,7 +212,7 @@ const EXCLUSIVE: [&[Attribute]; 2] = [
     &[Attribute::Forward, Attribute::Backward],
 ];
 
-fn refuse_contradiction(seat: &Seat) -> Result<(), Fault> {
+fn check_exclusive(seat: &Seat) -> Result<(), ParseError> {
     for group in EXCLUSIVE {
         let mut has = group.iter().filter(|attribute| seat.attributes.contains(**attribute));
         if let (Some(first), Some(second)) = (has.next(), has.next()) {
@@ -216,7 +221,7 @@ fn refuse_contradiction(seat: &Seat) -> Result<(), Fault> {
                 first: first.name(),
                 second: second.name(),
             };
-            return Err(Fault::new(Place::File, problem));
+            return Err(ParseError::new(Place::File, problem));
         }
     }
     Ok(())

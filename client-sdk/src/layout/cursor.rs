@@ -3,11 +3,11 @@
 use super::attribute::{Attribute, Attributes};
 use super::error::Problem;
 use super::json::{Node, Step, locate, path_text};
-use super::{LayoutError, Spot};
+use super::{LayoutError, Location};
 
 /// A parse error that is not yet associated with a file.
 #[derive(Debug)]
-pub(super) struct Fault {
+pub(super) struct ParseError {
     at: Place,
     problem: Box<Problem>,
 }
@@ -30,7 +30,7 @@ pub(super) enum OwnedStep {
     Index(usize),
 }
 
-impl Fault {
+impl ParseError {
     pub(super) fn new(at: Place, problem: Problem) -> Self {
         Self { at, problem: Box::new(problem) }
     }
@@ -38,8 +38,8 @@ impl Fault {
     /// Resolves the location in `text` and builds the public error.
     pub(super) fn into_error(self, file: &str, text: &str) -> LayoutError {
         let at = match &self.at {
-            Place::File => Spot::default(),
-            Place::Line(line) => Spot { line: Some(*line), ..Spot::default() },
+            Place::File => Location::default(),
+            Place::Line(line) => Location { line: Some(*line), ..Location::default() },
             Place::Path(steps) => {
                 let steps: Vec<Step<'_>> = steps
                     .iter()
@@ -49,7 +49,7 @@ impl Fault {
                     })
                     .collect();
                 let (line, column) = locate(text, &steps);
-                Spot { line: Some(line), column: Some(column), path: Some(path_text(&steps)) }
+                Location { line: Some(line), column: Some(column), path: Some(path_text(&steps)) }
             }
         };
         LayoutError { file: file.to_owned(), at, problem: self.problem }
@@ -82,12 +82,12 @@ impl<'a> Cursor<'a> {
     }
 
     /// Creates an error at this value.
-    pub(super) fn fault(&self, problem: Problem) -> Fault {
-        Fault::new(self.place(), problem)
+    pub(super) fn error(&self, problem: Problem) -> ParseError {
+        ParseError::new(self.place(), problem)
     }
 
-    fn wrong_type(&self, allowed: &'static str) -> Fault {
-        self.fault(Problem::WrongType { found: self.node.describe(), allowed })
+    fn wrong_type(&self, allowed: &'static str) -> ParseError {
+        self.error(Problem::WrongType { found: self.node.describe(), allowed })
     }
 
     fn step(&self, node: &'a Node, step: Step<'a>) -> Cursor<'a> {
@@ -98,7 +98,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// The object's members, in source order.
-    pub(super) fn members(&self) -> Result<Vec<(&'a str, Cursor<'a>)>, Fault> {
+    pub(super) fn members(&self) -> Result<Vec<(&'a str, Cursor<'a>)>, ParseError> {
         match self.node {
             Node::Object(members) => Ok(members
                 .iter()
@@ -109,11 +109,11 @@ impl<'a> Cursor<'a> {
     }
 
     /// Checks that this is an object with only the `allowed` keys.
-    pub(super) fn only(&self, allowed: &[&'static str]) -> Result<(), Fault> {
+    pub(super) fn only(&self, allowed: &[&'static str]) -> Result<(), ParseError> {
         for (key, member) in self.members()? {
             if !allowed.contains(&key) {
                 let allowed = allowed.to_vec();
-                return Err(member.fault(Problem::UnknownKey { key: key.to_owned(), allowed }));
+                return Err(member.error(Problem::UnknownKey { key: key.to_owned(), allowed }));
             }
         }
         Ok(())
@@ -125,12 +125,12 @@ impl<'a> Cursor<'a> {
     }
 
     /// The required member `key`.
-    pub(super) fn need(&self, key: &'static str) -> Result<Cursor<'a>, Fault> {
-        self.get(key).ok_or_else(|| self.fault(Problem::MissingKey(vec![key])))
+    pub(super) fn need(&self, key: &'static str) -> Result<Cursor<'a>, ParseError> {
+        self.get(key).ok_or_else(|| self.error(Problem::MissingKey(vec![key])))
     }
 
     /// The items of a list.
-    pub(super) fn items(&self) -> Result<impl Iterator<Item = Cursor<'a>> + use<'a>, Fault> {
+    pub(super) fn items(&self) -> Result<impl Iterator<Item = Cursor<'a>> + use<'a>, ParseError> {
         let Node::List(items) = self.node else {
             return Err(self.wrong_type("a list"));
         };
@@ -140,7 +140,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads a string.
-    pub(super) fn text(&self) -> Result<&'a str, Fault> {
+    pub(super) fn text(&self) -> Result<&'a str, ParseError> {
         match self.node {
             Node::Text(text) => Ok(text),
             _ => Err(self.wrong_type("a string")),
@@ -148,7 +148,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads a string or an integer, so `"row": 13` equals `"row": "13"`.
-    pub(super) fn label(&self) -> Result<String, Fault> {
+    pub(super) fn label(&self) -> Result<String, ParseError> {
         match self.node {
             Node::Text(text) => Ok(text.clone()),
             Node::Integer(number) => Ok(number.to_string()),
@@ -157,16 +157,21 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads an integer in `min..=max`.
-    pub(super) fn integer(&self, what: &'static str, min: i64, max: i64) -> Result<i64, Fault> {
+    pub(super) fn integer(
+        &self,
+        what: &'static str,
+        min: i64,
+        max: i64,
+    ) -> Result<i64, ParseError> {
         match *self.node {
             Node::Integer(found) if (min..=max).contains(&found) => Ok(found),
-            Node::Integer(found) => Err(self.fault(Problem::OutOfRange { what, found, min, max })),
+            Node::Integer(found) => Err(self.error(Problem::OutOfRange { what, found, min, max })),
             _ => Err(self.wrong_type("an integer")),
         }
     }
 
     /// Reads any number.
-    pub(super) fn number(&self) -> Result<f64, Fault> {
+    pub(super) fn number(&self) -> Result<f64, ParseError> {
         match *self.node {
             Node::Integer(number) => Ok(number as f64),
             Node::Real(number) => Ok(number),
@@ -175,12 +180,12 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads a list of attribute names.
-    pub(super) fn attributes(&self) -> Result<Attributes, Fault> {
+    pub(super) fn attributes(&self) -> Result<Attributes, ParseError> {
         let mut set = Attributes::NONE;
         for item in self.items()? {
             let word = item.text()?;
             let attribute = Attribute::from_name(word)
-                .ok_or_else(|| item.fault(Problem::UnknownAttribute { found: word.to_owned() }))?;
+                .ok_or_else(|| item.error(Problem::UnknownAttribute { found: word.to_owned() }))?;
             set.insert(attribute);
         }
         Ok(set)

@@ -12,7 +12,7 @@ pub struct LayoutError {
     /// The file name given by the caller.
     pub file: String,
     /// The location in the file.
-    pub at: Spot,
+    pub at: Location,
     /// The cause.
     #[source]
     pub problem: Box<Problem>,
@@ -28,7 +28,7 @@ impl LayoutError {
 
 /// A location in a layout file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Spot {
+pub struct Location {
     /// Line, from 1.
     pub line: Option<u32>,
     /// Column in characters, from 1.
@@ -37,7 +37,7 @@ pub struct Spot {
     pub path: Option<String>,
 }
 
-impl fmt::Display for Spot {
+impl fmt::Display for Location {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(line) = self.line {
             write!(f, ":{line}")?;
@@ -231,14 +231,14 @@ fn nearest<S: AsRef<str>>(found: &str, allowed: &[S]) -> Option<String> {
     }
     allowed
         .iter()
-        .map(|word| (keystrokes(&found.to_lowercase(), &word.as_ref().to_lowercase()), word))
+        .map(|word| (edit_distance(&found.to_lowercase(), &word.as_ref().to_lowercase()), word))
         .min_by_key(|(distance, _)| *distance)
         .filter(|(distance, _)| *distance <= 1 + found.len() / 4)
         .map(|(_, word)| format!("did you mean `{}`?", word.as_ref()))
 }
 
 /// The Levenshtein distance between two strings.
-fn keystrokes(from: &str, to: &str) -> usize {
+fn edit_distance(from: &str, to: &str) -> usize {
     let to: Vec<char> = to.chars().collect();
     let mut row: Vec<usize> = (0..=to.len()).collect();
     for (i, a) in from.chars().enumerate() {

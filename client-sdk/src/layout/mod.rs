@@ -45,8 +45,10 @@ use std::io::Read;
 use std::path::Path;
 
 pub use self::attribute::{Attribute, Attributes};
-pub use self::error::{DuplicateSeat, LayoutError, Problem, Spot};
+pub use self::error::{DuplicateSeat, LayoutError, Location, Problem};
 pub use self::model::{Layout, Row, Seat, Zone, ZoneKind};
+#[allow(deprecated)]
+pub use crate::deprecated::Spot;
 
 use self::cursor::Cursor;
 use self::json::Node;
@@ -60,7 +62,7 @@ impl Layout {
     pub fn read(path: impl AsRef<Path>) -> Result<Self, LayoutError> {
         let path = path.as_ref();
         let file = path.display().to_string();
-        let refuse = |problem| refused(&file, Spot::default(), problem);
+        let refuse = |problem| refused(&file, Location::default(), problem);
         let mut bytes = Vec::new();
         let opened = File::open(path).map_err(|error| refuse(Problem::Io(error)))?;
         // Read one extra byte to detect an oversized file.
@@ -79,11 +81,11 @@ impl Layout {
     pub fn parse(file: &str, text: &str) -> Result<Self, LayoutError> {
         let found_bytes = text.len() as u64;
         if found_bytes > MAX_FILE_BYTES {
-            return Err(refused(file, Spot::default(), Problem::FileTooLarge { found_bytes }));
+            return Err(refused(file, Location::default(), Problem::FileTooLarge { found_bytes }));
         }
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         if text.trim().is_empty() {
-            return Err(refused(file, Spot::default(), Problem::EmptyFile));
+            return Err(refused(file, Location::default(), Problem::EmptyFile));
         }
         let layout = if text.trim_start().starts_with(['{', '[']) {
             let root: Node = serde_json::from_str(text).map_err(|e| syntax_error(file, &e))?;
@@ -92,17 +94,17 @@ impl Layout {
         } else {
             text::read(text)
         };
-        layout.map_err(|fault| fault.into_error(file, text))
+        layout.map_err(|error| error.into_error(file, text))
     }
 }
 
-fn refused(file: &str, at: Spot, problem: Problem) -> LayoutError {
+fn refused(file: &str, at: Location, problem: Problem) -> LayoutError {
     LayoutError { file: file.to_owned(), at, problem: Box::new(problem) }
 }
 
 fn syntax_error(file: &str, error: &serde_json::Error) -> LayoutError {
     let number = |number: usize| Some(u32::try_from(number).unwrap_or(u32::MAX));
-    let at = Spot { line: number(error.line()), column: number(error.column()), path: None };
+    let at = Location { line: number(error.line()), column: number(error.column()), path: None };
     // Strip serde_json's location suffix, since `LayoutError` prints the location itself.
     let message = error.to_string();
     let message = message.split(" at line ").next().unwrap_or_default().to_owned();

@@ -1,8 +1,8 @@
 //! Parses the JSON format described in `docs/layout-format.md`.
 
 use super::attribute::Attribute;
-use super::builder::{Assembly, Effect};
-use super::cursor::{Cursor, Fault};
+use super::builder::{Builder, Effect};
+use super::cursor::{Cursor, ParseError};
 use super::error::Problem;
 use super::limits::MAX_CAPACITY;
 use super::model::{Layout, ZoneKind};
@@ -43,72 +43,72 @@ const DECK_KEYS: &[&str] = &[
 const DECKS: [&str; 3] = ["decks", "coaches", "sections"];
 
 /// Reads a whole layout.
-pub(super) fn read(root: &Cursor<'_>) -> Result<Layout, Fault> {
+pub(super) fn read(root: &Cursor<'_>) -> Result<Layout, ParseError> {
     root.only(LAYOUT_KEYS)?;
     if let Some(format) = root.get("format") {
         format.integer("format version", 1, 1)?;
     }
     let name = root.need("name")?;
     let title = name.text()?;
-    let mut assembly = Assembly::default();
+    let mut builder = Builder::default();
     let mut seats_of_zones = Vec::new();
     for zone in root.need("zones")?.items()? {
-        read_zone(&zone, &mut assembly, &mut seats_of_zones)?;
+        read_zone(&zone, &mut builder, &mut seats_of_zones)?;
     }
-    let scope = Scope { zone: assembly.only_numbered(), ..Scope::default() };
-    let scope = scope.narrowed(root, &assembly)?;
-    read_decks(root, &scope, &mut assembly)?;
+    let scope = Scope { zone: builder.only_numbered(), ..Scope::default() };
+    let scope = scope.narrowed(root, &builder)?;
+    read_decks(root, &scope, &mut builder)?;
     for (seats, effect) in seats_of_zones {
         let names = seats.items()?.map(|seat| seat.label()).collect::<Result<_, _>>()?;
-        assembly.mark(names, effect, seats.place());
+        builder.mark(names, effect, seats.place());
     }
     if let Some(marks) = root.get("marks") {
         marks.only(&Attribute::NAMES)?;
         for (word, seats) in marks.members()? {
             let names = seats.items()?.map(|seat| seat.label()).collect::<Result<_, _>>()?;
             let added = Attribute::from_name(word).into_iter().collect();
-            assembly.mark(names, Effect::Attributes(added), seats.place());
+            builder.mark(names, Effect::Attributes(added), seats.place());
         }
     }
-    assembly.finish(title, &name.place())
+    builder.finish(title, &name.place())
 }
 
 fn read_zone<'a>(
     zone: &Cursor<'a>,
-    assembly: &mut Assembly,
+    builder: &mut Builder,
     seats_of_zones: &mut Vec<(Cursor<'a>, Effect)>,
-) -> Result<(), Fault> {
+) -> Result<(), ParseError> {
     zone.only(ZONE_KEYS)?;
     let name = zone.need("name")?;
     let kind = match zone.get("capacity") {
         None => ZoneKind::Numbered,
         Some(_) if zone.get("seats").is_some() => {
-            return Err(zone.fault(Problem::Conflict("capacity", "seats")));
+            return Err(zone.error(Problem::Conflict("capacity", "seats")));
         }
         Some(capacity) => {
             let capacity = capacity.integer("capacity", 1, i64::from(MAX_CAPACITY))?;
             ZoneKind::GeneralAdmission { capacity: capacity as u32 }
         }
     };
-    let index = assembly.declare(name.text()?, kind, &name.place())?;
+    let index = builder.declare(name.text()?, kind, &name.place())?;
     if let Some(seats) = zone.get("seats") {
         seats_of_zones.push((seats, Effect::Zone(index)));
     }
     Ok(())
 }
 
-fn read_decks(root: &Cursor<'_>, scope: &Scope, assembly: &mut Assembly) -> Result<(), Fault> {
+fn read_decks(root: &Cursor<'_>, scope: &Scope, builder: &mut Builder) -> Result<(), ParseError> {
     let mut lists = DECKS.into_iter().filter_map(|key| root.get(key).map(|list| (key, list)));
     let (decks, second) = (lists.next(), lists.next());
     match (decks, second, root.get("rows")) {
         (Some((first, _)), Some((second, _)), _) => {
-            Err(root.fault(Problem::Conflict(first, second)))
+            Err(root.error(Problem::Conflict(first, second)))
         }
-        (Some((deck, _)), None, Some(_)) => Err(root.fault(Problem::Conflict("rows", deck))),
-        (None, _, Some(rows)) => Deck::new("", scope, assembly).read_rows(&rows),
+        (Some((deck, _)), None, Some(_)) => Err(root.error(Problem::Conflict("rows", deck))),
+        (None, _, Some(rows)) => Deck::new("", scope, builder).read_rows(&rows),
         (Some((_, decks)), None, None) => {
             for deck in decks.items()? {
-                read_deck(&deck, scope, assembly)?;
+                read_deck(&deck, scope, builder)?;
             }
             Ok(())
         }
@@ -117,20 +117,20 @@ fn read_decks(root: &Cursor<'_>, scope: &Scope, assembly: &mut Assembly) -> Resu
     }
 }
 
-fn read_deck(deck: &Cursor<'_>, scope: &Scope, assembly: &mut Assembly) -> Result<(), Fault> {
+fn read_deck(deck: &Cursor<'_>, scope: &Scope, builder: &mut Builder) -> Result<(), ParseError> {
     deck.only(DECK_KEYS)?;
     let names = match (deck.get("name"), deck.get("names")) {
-        (Some(_), Some(_)) => return Err(deck.fault(Problem::Conflict("name", "names"))),
+        (Some(_), Some(_)) => return Err(deck.error(Problem::Conflict("name", "names"))),
         (Some(name), None) => vec![name.label()?],
         (None, Some(names)) => {
             names.items()?.map(|name| name.label()).collect::<Result<Vec<_>, _>>()?
         }
-        (None, None) => return Err(deck.fault(Problem::MissingKey(vec!["name", "names"]))),
+        (None, None) => return Err(deck.error(Problem::MissingKey(vec!["name", "names"]))),
     };
-    let scope = scope.narrowed(deck, assembly)?;
+    let scope = scope.narrowed(deck, builder)?;
     let rows = deck.need("rows")?;
     for name in names {
-        Deck::new(&name, &scope, assembly).read_rows(&rows)?;
+        Deck::new(&name, &scope, builder).read_rows(&rows)?;
     }
     Ok(())
 }

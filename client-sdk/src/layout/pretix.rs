@@ -4,8 +4,8 @@
 //! Presentation data (areas, colours, labels, radii) and unknown keys are ignored.
 
 use super::attribute::Attributes;
-use super::builder::Assembly;
-use super::cursor::{Cursor, Fault};
+use super::builder::Builder;
+use super::cursor::{Cursor, ParseError};
 use super::json::Node;
 use super::model::{Layout, Row, Seat, ZoneKind};
 
@@ -18,15 +18,15 @@ pub(super) fn is_plan(root: &Node) -> bool {
 }
 
 /// Reads a whole plan.
-pub(super) fn read(root: &Cursor<'_>) -> Result<Layout, Fault> {
+pub(super) fn read(root: &Cursor<'_>) -> Result<Layout, ParseError> {
     let name = root.need("name")?;
-    let mut assembly = Assembly::default();
+    let mut builder = Builder::default();
     let used = used_categories(root)?;
     for category in root.need("categories")?.items()? {
         let name = category.need("name")?;
         // A plan may declare categories that no seat uses.
         if used.contains(&name.text()?) {
-            assembly.declare(name.text()?, ZoneKind::Numbered, &name.place())?;
+            builder.declare(name.text()?, ZoneKind::Numbered, &name.place())?;
         }
     }
     for (number, zone) in (1..).zip(root.need("zones")?.items()?) {
@@ -39,17 +39,17 @@ pub(super) fn read(root: &Cursor<'_>) -> Result<Layout, Fault> {
                 Some(name) if !name.trim().is_empty() => name.trim().to_owned(),
                 _ => number.to_string(),
             };
-            let places = read_seats(&row, &assembly)?;
+            let places = read_seats(&row, &builder)?;
             if !places.is_empty() {
-                assembly.push_row(Row { name, deck: deck.clone(), places }, &row.place())?;
+                builder.push_row(Row { name, deck: deck.clone(), places }, &row.place())?;
             }
         }
     }
-    assembly.finish(name.text()?.trim(), &name.place())
+    builder.finish(name.text()?.trim(), &name.place())
 }
 
 /// The categories used by any seat. Undeclared ones are reported later, at the seat's location.
-fn used_categories<'a>(root: &Cursor<'a>) -> Result<Vec<&'a str>, Fault> {
+fn used_categories<'a>(root: &Cursor<'a>) -> Result<Vec<&'a str>, ParseError> {
     let mut used = Vec::new();
     for zone in root.need("zones")?.items()? {
         for row in zone.need("rows")?.items()? {
@@ -71,11 +71,11 @@ struct Placed {
     y: f64,
 }
 
-fn read_seats(row: &Cursor<'_>, assembly: &Assembly) -> Result<Vec<Option<Seat>>, Fault> {
+fn read_seats(row: &Cursor<'_>, builder: &Builder) -> Result<Vec<Option<Seat>>, ParseError> {
     let mut placed = Vec::new();
     for seat in row.need("seats")?.items()? {
         let category = seat.need("category")?;
-        let zone = assembly.numbered(category.text()?, &category.place())?;
+        let zone = builder.numbered(category.text()?, &category.place())?;
         let position = seat.need("position")?;
         let (x, y) = (position.need("x")?.number()?, position.need("y")?.number()?);
         let name = seat_name(seat.need("seat_guid")?.text()?);

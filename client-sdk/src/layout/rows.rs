@@ -1,8 +1,8 @@
 //! Expands the row definitions of a deck into seats.
 
 use super::attribute::{Attribute, Attributes};
-use super::builder::Assembly;
-use super::cursor::{Cursor, Fault};
+use super::builder::Builder;
+use super::cursor::{Cursor, ParseError};
 use super::error::Problem;
 use super::json::Node;
 use super::limits::MAX_ROWS;
@@ -31,7 +31,7 @@ const SEAT_KEYS: &[&str] = &["name", "zone", "attributes"];
 pub(super) struct Deck<'a> {
     name: &'a str,
     scope: &'a Scope,
-    assembly: &'a mut Assembly,
+    builder: &'a mut Builder,
     /// The sequence number of the next seat.
     number: u32,
     /// The number of rows added so far.
@@ -40,12 +40,12 @@ pub(super) struct Deck<'a> {
 
 impl<'a> Deck<'a> {
     /// An empty deck.
-    pub(super) fn new(name: &'a str, scope: &'a Scope, assembly: &'a mut Assembly) -> Self {
-        Self { name, scope, assembly, number: scope.first_number.unwrap_or(1), rows: 0 }
+    pub(super) fn new(name: &'a str, scope: &'a Scope, builder: &'a mut Builder) -> Self {
+        Self { name, scope, builder, number: scope.first_number.unwrap_or(1), rows: 0 }
     }
 
     /// Accepts a list of rows or a single row object.
-    pub(super) fn read_rows(&mut self, rows: &Cursor<'_>) -> Result<(), Fault> {
+    pub(super) fn read_rows(&mut self, rows: &Cursor<'_>) -> Result<(), ParseError> {
         match rows.node() {
             Node::Object(_) => self.read_row(rows),
             _ => rows.items()?.try_for_each(|row| self.read_row(&row)),
@@ -53,20 +53,20 @@ impl<'a> Deck<'a> {
     }
 
     /// Accepts a row object or a plain list of seats.
-    fn read_row(&mut self, row: &Cursor<'_>) -> Result<(), Fault> {
+    fn read_row(&mut self, row: &Cursor<'_>) -> Result<(), ParseError> {
         if matches!(row.node(), Node::List(_)) {
             let name = (self.rows + 1).to_string();
             return self.push_places(name, row, row, &self.scope.clone());
         }
         row.only(ROW_KEYS)?;
-        let scope = self.scope.narrowed(row, self.assembly)?;
+        let scope = self.scope.narrowed(row, self.builder)?;
         match (row.get("pattern"), row.get("places")) {
-            (Some(_), Some(_)) => Err(row.fault(Problem::Conflict("pattern", "places"))),
-            (None, None) => Err(row.fault(Problem::MissingKey(vec!["pattern", "places"]))),
+            (Some(_), Some(_)) => Err(row.error(Problem::Conflict("pattern", "places"))),
+            (None, None) => Err(row.error(Problem::MissingKey(vec!["pattern", "places"]))),
             (Some(pattern), None) => {
                 let text = pattern.text()?;
                 let labels = labels(text).map_err(|why| {
-                    pattern.fault(Problem::BadPattern { pattern: text.to_owned(), why })
+                    pattern.error(Problem::BadPattern { pattern: text.to_owned(), why })
                 })?;
                 for name in self.row_names(row)? {
                     self.push_pattern(name, row, &labels, &scope)?;
@@ -75,7 +75,7 @@ impl<'a> Deck<'a> {
             }
             (None, Some(places)) => {
                 if let Some(from) = row.get("from") {
-                    return Err(from.fault(Problem::Conflict("from", "places")));
+                    return Err(from.error(Problem::Conflict("from", "places")));
                 }
                 let name = self.row_names(row)?.remove(0);
                 self.push_places(name, row, &places, &scope)
@@ -84,11 +84,11 @@ impl<'a> Deck<'a> {
     }
 
     /// Expands a row object into one or more row names.
-    fn row_names(&self, row: &Cursor<'_>) -> Result<Vec<String>, Fault> {
+    fn row_names(&self, row: &Cursor<'_>) -> Result<Vec<String>, ParseError> {
         let (from, to) = match (row.get("row"), row.get("from"), row.get("to")) {
-            (Some(_), Some(from), _) => return Err(from.fault(Problem::Conflict("row", "from"))),
-            (_, Some(_), None) => return Err(row.fault(Problem::MissingKey(vec!["to"]))),
-            (_, None, Some(_)) => return Err(row.fault(Problem::MissingKey(vec!["from"]))),
+            (Some(_), Some(from), _) => return Err(from.error(Problem::Conflict("row", "from"))),
+            (_, Some(_), None) => return Err(row.error(Problem::MissingKey(vec!["to"]))),
+            (_, None, Some(_)) => return Err(row.error(Problem::MissingKey(vec!["from"]))),
             (Some(name), None, None) => return Ok(vec![name.label()?]),
             (None, None, None) => return Ok(vec![(self.rows + 1).to_string()]),
             (None, Some(from), Some(to)) => (from, to),
@@ -107,7 +107,7 @@ impl<'a> Deck<'a> {
                 _ => {
                     let found = format!("{first:?} to {last:?}");
                     let allowed = "two letters from A to Z in order, or two numbers";
-                    return Err(from.fault(Problem::WrongType { found, allowed }));
+                    return Err(from.error(Problem::WrongType { found, allowed }));
                 }
             },
             _ => {
@@ -119,7 +119,7 @@ impl<'a> Deck<'a> {
         let named: Vec<String> = names.into_iter().filter(|name| !except.contains(name)).collect();
         if named.is_empty() {
             let allowed = "at least one row not listed in `except`";
-            return Err(row.fault(Problem::WrongType { found: "no row".into(), allowed }));
+            return Err(row.error(Problem::WrongType { found: "no row".into(), allowed }));
         }
         Ok(named)
     }
@@ -131,7 +131,7 @@ impl<'a> Deck<'a> {
         at: &Cursor<'_>,
         labels: &[Option<String>],
         scope: &Scope,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), ParseError> {
         let zone = self.zone(at, scope)?;
         let mut places = Vec::with_capacity(labels.len());
         for label in labels {
@@ -156,7 +156,7 @@ impl<'a> Deck<'a> {
         at: &Cursor<'_>,
         list: &Cursor<'_>,
         scope: &Scope,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), ParseError> {
         let mut places = Vec::new();
         for item in list.items()? {
             if matches!(item.node(), Node::Null) {
@@ -167,7 +167,7 @@ impl<'a> Deck<'a> {
             let name = if matches!(item.node(), Node::Object(_)) {
                 item.only(SEAT_KEYS)?;
                 if let Some(own) = item.get("zone") {
-                    zone = Some(self.assembly.numbered(own.text()?, &own.place())?);
+                    zone = Some(self.builder.numbered(own.text()?, &own.place())?);
                 }
                 if let Some(own) = item.get("attributes") {
                     attributes = attributes.union(own.attributes()?);
@@ -192,15 +192,15 @@ impl<'a> Deck<'a> {
         at: &Cursor<'_>,
         mut places: Vec<Option<Seat>>,
         scope: &Scope,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), ParseError> {
         derive_attributes(&mut places, scope.derive);
         self.rows += 1;
         let row = Row { name, deck: self.name.to_owned(), places };
-        self.assembly.push_row(row, &at.place())
+        self.builder.push_row(row, &at.place())
     }
 
-    fn zone(&self, at: &Cursor<'_>, scope: &Scope) -> Result<u16, Fault> {
-        scope.zone.ok_or_else(|| at.fault(Problem::NoZone(self.assembly.zone_names())))
+    fn zone(&self, at: &Cursor<'_>, scope: &Scope) -> Result<u16, ParseError> {
+        scope.zone.ok_or_else(|| at.error(Problem::NoZone(self.builder.zone_names())))
     }
 }
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::attribute::{Attribute, Attributes};
-use super::builder::Assembly;
-use super::cursor::{Cursor, Fault};
+use super::builder::Builder;
+use super::cursor::{Cursor, ParseError};
 use super::error::Problem;
 use super::pattern::SeatName;
 
@@ -24,10 +24,14 @@ pub(super) struct Scope {
 
 impl Scope {
     /// Applies the settings of `object`. Attributes are merged and other settings are overridden.
-    pub(super) fn narrowed(&self, object: &Cursor<'_>, assembly: &Assembly) -> Result<Self, Fault> {
+    pub(super) fn narrowed(
+        &self,
+        object: &Cursor<'_>,
+        builder: &Builder,
+    ) -> Result<Self, ParseError> {
         let mut scope = self.clone();
         if let Some(zone) = object.get("zone") {
-            scope.zone = Some(assembly.numbered(zone.text()?, &zone.place())?);
+            scope.zone = Some(builder.numbered(zone.text()?, &zone.place())?);
         }
         if let Some(attributes) = object.get("attributes") {
             scope.attributes = scope.attributes.union(attributes.attributes()?);
@@ -43,14 +47,14 @@ impl Scope {
             if !scope.derive.difference(possible).is_empty() {
                 let found = format!("[{}]", scope.derive);
                 let allowed = "a list of \"window\" and \"aisle\"";
-                return Err(derive.fault(Problem::WrongType { found, allowed }));
+                return Err(derive.error(Problem::WrongType { found, allowed }));
             }
         }
         if let Some(seat_name) = object.get("seat_name") {
             let template = seat_name.text()?;
             scope.seat_name = SeatName::parse(template).map_err(|why| {
                 let found = template.to_owned();
-                seat_name.fault(Problem::BadName { what: "seat_name", found, why })
+                seat_name.error(Problem::BadName { what: "seat_name", found, why })
             })?;
         }
         if let Some(first) = object.get("first_number") {

@@ -1,8 +1,8 @@
 //! Parses text drawings: one line per row, one word per seat, and `_` for a gap.
 
 use super::attribute::{Attribute, Attributes};
-use super::builder::{Assembly, Effect};
-use super::cursor::{Fault, Place};
+use super::builder::{Builder, Effect};
+use super::cursor::{ParseError, Place};
 use super::error::Problem;
 use super::limits::MAX_CAPACITY;
 use super::model::{Layout, Row, Seat, ZoneKind};
@@ -13,7 +13,7 @@ use super::rows::derive_attributes;
 const WORDS: [&str; 7] = ["name", "zone", "standing", "deck", "coach", "section", "derive"];
 
 /// Reads a whole drawing.
-pub(super) fn read(text: &str) -> Result<Layout, Fault> {
+pub(super) fn read(text: &str) -> Result<Layout, ParseError> {
     let mut drawing = Drawing::default();
     for (number, line) in (1..).zip(text.lines()) {
         let line = line.split('#').next().unwrap_or_default().trim();
@@ -21,16 +21,16 @@ pub(super) fn read(text: &str) -> Result<Layout, Fault> {
             drawing.read_line(line, &Place::Line(number))?;
         }
     }
-    let missing = || Fault::new(Place::File, Problem::MissingKey(vec!["name: …"]));
+    let missing = || ParseError::new(Place::File, Problem::MissingKey(vec!["name: …"]));
     let (name, at) = drawing.name.ok_or_else(missing)?;
-    drawing.assembly.finish(&name, &at)
+    drawing.builder.finish(&name, &at)
 }
 
 /// Parser state, including the settings that apply to subsequent rows.
 #[derive(Default)]
 struct Drawing {
     name: Option<(String, Place)>,
-    assembly: Assembly,
+    builder: Builder,
     zone: Option<u16>,
     deck: String,
     derive: Attributes,
@@ -38,7 +38,7 @@ struct Drawing {
 }
 
 impl Drawing {
-    fn read_line(&mut self, line: &str, at: &Place) -> Result<(), Fault> {
+    fn read_line(&mut self, line: &str, at: &Place) -> Result<(), ParseError> {
         let Some((word, rest)) = line.split_once(':') else {
             return self.read_row(line, at);
         };
@@ -56,12 +56,12 @@ impl Drawing {
                 Some(attribute) => {
                     let seats = rest.split_whitespace().map(str::to_owned).collect();
                     let effect = Effect::Attributes([attribute].into_iter().collect());
-                    self.assembly.mark(seats, effect, at.clone());
+                    self.builder.mark(seats, effect, at.clone());
                 }
                 None => {
                     let allowed = WORDS.into_iter().chain(Attribute::NAMES).collect();
                     let problem = Problem::UnknownKey { key: word.to_owned(), allowed };
-                    return Err(Fault::new(at.clone(), problem));
+                    return Err(ParseError::new(at.clone(), problem));
                 }
             },
         }
@@ -69,36 +69,36 @@ impl Drawing {
     }
 
     /// Selects the zone for subsequent rows, declaring it on first use.
-    fn enter_zone(&mut self, name: &str, at: &Place) -> Result<u16, Fault> {
-        if self.assembly.zone_names().iter().any(|known| known == name) {
-            self.assembly.numbered(name, at)
+    fn enter_zone(&mut self, name: &str, at: &Place) -> Result<u16, ParseError> {
+        if self.builder.zone_names().iter().any(|known| known == name) {
+            self.builder.numbered(name, at)
         } else {
-            self.assembly.declare(name, ZoneKind::Numbered, at)
+            self.builder.declare(name, ZoneKind::Numbered, at)
         }
     }
 
     /// `standing: Floor 400`
-    fn read_standing(&mut self, rest: &str, at: &Place) -> Result<(), Fault> {
+    fn read_standing(&mut self, rest: &str, at: &Place) -> Result<(), ParseError> {
         let parsed = rest
             .rsplit_once(char::is_whitespace)
             .and_then(|(name, capacity)| Some((name.trim(), capacity.parse::<u32>().ok()?)));
         let Some((name, capacity)) = parsed else {
             let allowed = "a zone and its capacity: `standing: Floor 400`";
             let problem = Problem::WrongType { found: format!("{rest:?}"), allowed };
-            return Err(Fault::new(at.clone(), problem));
+            return Err(ParseError::new(at.clone(), problem));
         };
         if !(1..=MAX_CAPACITY).contains(&capacity) {
             let (found, max) = (i64::from(capacity), i64::from(MAX_CAPACITY));
             let problem = Problem::OutOfRange { what: "capacity", found, min: 1, max };
-            return Err(Fault::new(at.clone(), problem));
+            return Err(ParseError::new(at.clone(), problem));
         }
-        self.assembly.declare(name, ZoneKind::GeneralAdmission { capacity }, at).map(drop)
+        self.builder.declare(name, ZoneKind::GeneralAdmission { capacity }, at).map(drop)
     }
 
     /// `1A 1B _ 1C 1D`, or with a name for the row in front: `12 | 1 2 3 _ 4 5 6`
-    fn read_row(&mut self, line: &str, at: &Place) -> Result<(), Fault> {
+    fn read_row(&mut self, line: &str, at: &Place) -> Result<(), ParseError> {
         let Some(zone) = self.zone else {
-            return Err(Fault::new(at.clone(), Problem::MissingKey(vec!["zone: …"])));
+            return Err(ParseError::new(at.clone(), Problem::MissingKey(vec!["zone: …"])));
         };
         self.rows_of_deck += 1;
         let (name, drawn) = match line.split_once('|') {
@@ -115,18 +115,18 @@ impl Drawing {
             }
         }
         derive_attributes(&mut places, self.derive);
-        self.assembly.push_row(Row { name, deck: self.deck.clone(), places }, at)
+        self.builder.push_row(Row { name, deck: self.deck.clone(), places }, at)
     }
 }
 
-fn read_derive(words: &str, at: &Place) -> Result<Attributes, Fault> {
+fn read_derive(words: &str, at: &Place) -> Result<Attributes, ParseError> {
     words
         .split_whitespace()
         .map(|word| match Attribute::from_name(word) {
             Some(attribute @ (Attribute::Window | Attribute::Aisle)) => Ok(attribute),
             _ => {
                 let (found, allowed) = (format!("{word:?}"), "`window`, `aisle` or both");
-                Err(Fault::new(at.clone(), Problem::WrongType { found, allowed }))
+                Err(ParseError::new(at.clone(), Problem::WrongType { found, allowed }))
             }
         })
         .collect()

@@ -78,13 +78,13 @@ impl LaneQueue {
 /// locking it per command would bounce a cache line between cores.
 #[derive(Debug, Default)]
 pub(crate) struct Lanes {
-    known: Vec<Known>,
+    known: Vec<LaneEntry>,
     /// Indexes of lanes with buffered completions.
     answered: Vec<u32>,
 }
 
 #[derive(Debug)]
-struct Known {
+struct LaneEntry {
     lane: Weak<LaneQueue>,
     /// Commands awaiting a reply.
     in_flight: usize,
@@ -92,7 +92,7 @@ struct Known {
     done: Vec<Completion>,
 }
 
-impl Known {
+impl LaneEntry {
     /// Whether the lane was dropped and has no outstanding commands.
     fn is_free(&self) -> bool {
         self.in_flight == 0 && self.done.is_empty() && self.lane.strong_count() == 0
@@ -101,23 +101,23 @@ impl Known {
 
 impl Lanes {
     /// Registers an in-flight command and returns its lane's index. `last` is a lookup hint.
-    pub(crate) fn ask(&mut self, lane: &Arc<LaneQueue>, last: u32) -> u32 {
-        let is_its = |known: &Known| known.lane.as_ptr() == Arc::as_ptr(lane);
-        let place = if self.known.get(last as usize).is_some_and(is_its) {
+    pub(crate) fn register(&mut self, lane: &Arc<LaneQueue>, last: u32) -> u32 {
+        let is_its = |known: &LaneEntry| known.lane.as_ptr() == Arc::as_ptr(lane);
+        let index = if self.known.get(last as usize).is_some_and(is_its) {
             last as usize
         } else {
             self.known.iter().position(is_its).unwrap_or_else(|| self.add(lane))
         };
-        self.known[place].in_flight += 1;
-        place as u32
+        self.known[index].in_flight += 1;
+        index as u32
     }
 
     fn add(&mut self, lane: &Arc<LaneQueue>) -> usize {
-        let new = Known { lane: Arc::downgrade(lane), in_flight: 0, done: Vec::new() };
-        match self.known.iter().position(Known::is_free) {
-            Some(place) => {
-                self.known[place] = new;
-                place
+        let new = LaneEntry { lane: Arc::downgrade(lane), in_flight: 0, done: Vec::new() };
+        match self.known.iter().position(LaneEntry::is_free) {
+            Some(index) => {
+                self.known[index] = new;
+                index
             }
             None => {
                 self.known.push(new);
@@ -126,26 +126,26 @@ impl Lanes {
         }
     }
 
-    /// Buffers a completion until the next [`Self::hand_over`].
+    /// Buffers a completion until the next [`Self::flush`].
     #[inline(always)]
     pub(crate) fn answer(
         &mut self,
-        place: u32,
+        index: u32,
         completion: impl FnOnce() -> Completion,
     ) -> &Completion {
-        let known = &mut self.known[place as usize];
+        let known = &mut self.known[index as usize];
         known.in_flight -= 1;
         if known.done.is_empty() {
-            self.answered.push(place);
+            self.answered.push(index);
         }
         known.done.extend(std::iter::once_with(completion));
         known.done.last().expect("one was added")
     }
 
     /// Moves buffered completions to their lanes and collects the wakers.
-    pub(crate) fn hand_over(&mut self, wake: &mut Vec<Waker>) {
-        for place in self.answered.drain(..) {
-            let known = &mut self.known[place as usize];
+    pub(crate) fn flush(&mut self, wake: &mut Vec<Waker>) {
+        for index in self.answered.drain(..) {
+            let known = &mut self.known[index as usize];
             match known.lane.upgrade() {
                 Some(lane) => wake.extend(lane.append(&mut known.done)),
                 None => known.done.clear(),
@@ -158,8 +158,8 @@ impl Lanes {
 mod tests {
     use super::*;
 
-    fn answer(lanes: &mut Lanes, place: u32, token: u64) {
-        lanes.answer(place, || Completion { token, outcome: Err(Lost::Broken) });
+    fn answer(lanes: &mut Lanes, index: u32, token: u64) {
+        lanes.answer(index, || Completion { token, outcome: Err(Lost::Broken) });
     }
 
     fn tokens(lane: &LaneQueue) -> Vec<u64> {
@@ -172,16 +172,16 @@ mod tests {
     fn each_lane_gets_its_own_answers() {
         let (mut lanes, mut wake) = (Lanes::default(), Vec::new());
         let queues: [Arc<LaneQueue>; 3] = Default::default();
-        let places = queues.each_ref().map(|queue| lanes.ask(queue, 0));
+        let places = queues.each_ref().map(|queue| lanes.register(queue, 0));
         // Wrong and out-of-range hints are harmless.
-        assert_eq!([9, 0, 1].map(|last| lanes.ask(&queues[1], last)), [places[1]; 3]);
-        for (token, place) in [(0, 0), (1, 1), (2, 2), (3, 1), (4, 1)] {
-            answer(&mut lanes, places[place], token);
+        assert_eq!([9, 0, 1].map(|last| lanes.register(&queues[1], last)), [places[1]; 3]);
+        for (token, index) in [(0, 0), (1, 1), (2, 2), (3, 1), (4, 1)] {
+            answer(&mut lanes, places[index], token);
         }
         assert!(tokens(&queues[1]).is_empty());
-        lanes.hand_over(&mut wake);
+        lanes.flush(&mut wake);
         answer(&mut lanes, places[1], 5);
-        lanes.hand_over(&mut wake);
+        lanes.flush(&mut wake);
         assert_eq!(
             queues.each_ref().map(|queue| tokens(queue)),
             [vec![0], vec![1, 3, 4, 5], vec![2]]
@@ -189,32 +189,32 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_is_woken_once_for_all_answers_that_come_together() {
+    fn a_lane_is_woken_once_per_flush() {
         let (mut lanes, mut wake) = (Lanes::default(), Vec::new());
         let queue = Arc::<LaneQueue>::default();
-        let place = lanes.ask(&queue, 0);
-        lanes.ask(&queue, place);
+        let index = lanes.register(&queue, 0);
+        lanes.register(&queue, index);
         let mut cx = Context::from_waker(Waker::noop());
         assert!(queue.poll_drain(&mut Vec::new(), &mut cx).is_pending());
-        (0..2).for_each(|token| answer(&mut lanes, place, token));
-        lanes.hand_over(&mut wake);
+        (0..2).for_each(|token| answer(&mut lanes, index, token));
+        lanes.flush(&mut wake);
         assert_eq!(wake.len(), 1);
         assert!(queue.poll_drain(&mut Vec::new(), &mut cx).is_ready());
     }
 
     #[test]
-    fn the_place_of_a_lane_that_has_gone_is_taken_once_its_last_answer_has_come() {
+    fn a_dropped_lanes_index_is_reused_after_its_last_reply() {
         let (mut lanes, mut wake) = (Lanes::default(), Vec::new());
-        let gone = lanes.ask(&Arc::default(), 0);
+        let gone = lanes.register(&Arc::default(), 0);
         let next = Arc::<LaneQueue>::default();
-        let place = lanes.ask(&next, gone);
-        assert_ne!(place, gone, "an answer that is under way would go to the wrong lane");
+        let index = lanes.register(&next, gone);
+        assert_ne!(index, gone, "an answer that is under way would go to the wrong lane");
         answer(&mut lanes, gone, 1);
-        lanes.hand_over(&mut wake);
+        lanes.flush(&mut wake);
         let after = Arc::<LaneQueue>::default();
-        assert_eq!(lanes.ask(&after, place), gone);
+        assert_eq!(lanes.register(&after, index), gone);
         answer(&mut lanes, gone, 2);
-        lanes.hand_over(&mut wake);
+        lanes.flush(&mut wake);
         assert_eq!((tokens(&next), tokens(&after)), (vec![], vec![2]));
     }
 }

@@ -124,7 +124,7 @@ impl Slots {
     }
 
     /// Completes the command with `tag`, ignoring late and duplicate replies. Lanes see the result
-    /// after [`Lanes::hand_over`]. `outcome` is a closure so that the value is moved only once.
+    /// after [`Lanes::flush`]. `outcome` is a closure so that the value is moved only once.
     #[inline(always)]
     pub(crate) fn complete(
         &mut self,
@@ -157,17 +157,17 @@ impl Slots {
                 wake.extend(waker.take());
                 entry.slot = Slot::Done(outcome());
             }
-            Waiter::Lane(place, token) => {
-                let done = self.lanes.answer(place, || Completion { token, outcome: outcome() });
+            Waiter::Lane(index, token) => {
+                let done = self.lanes.answer(index, || Completion { token, outcome: outcome() });
                 let answered = is_answered(&done.outcome);
-                self.give_back(number, answered);
+                self.free_slot(number, answered);
             }
-            Waiter::Gone => self.give_back(number, is_answered(&outcome())),
+            Waiter::Gone => self.free_slot(number, is_answered(&outcome())),
         }
     }
 
     /// Frees a slot and increments its generation.
-    fn give_back(&mut self, number: u32, answered: bool) {
+    fn free_slot(&mut self, number: u32, answered: bool) {
         let entry = &mut self.entries[number as usize];
         entry.generation = (entry.generation + 1) & ((1 << GENERATION_BITS) - 1);
         if answered {
@@ -195,7 +195,7 @@ impl Slots {
             Slot::Done(_) => {
                 let slot = std::mem::replace(&mut entry.slot, Slot::Free { next: NO_SLOT });
                 let Slot::Done(outcome) = slot else { unreachable!("matched above") };
-                self.give_back(number, is_answered(&outcome));
+                self.free_slot(number, is_answered(&outcome));
                 Poll::Ready(outcome)
             }
             Slot::Free { .. } | Slot::Waiting { .. } => {
@@ -212,7 +212,7 @@ impl Slots {
             Slot::Waiting { waiter, .. } => *waiter = Waiter::Gone,
             Slot::Done(outcome) => {
                 let answered = is_answered(outcome);
-                self.give_back(number, answered);
+                self.free_slot(number, answered);
             }
             Slot::Free { .. } => unreachable!("a future gives its slot back once"),
         }
@@ -250,7 +250,7 @@ impl Slots {
                 self.finish(number as u32, || Err(lost), wake);
             }
         }
-        self.lanes.hand_over(wake);
+        self.lanes.flush(wake);
         before - self.in_flight
     }
 }
@@ -326,7 +326,7 @@ mod tests {
     #[test]
     fn a_slot_whose_answer_may_still_come_is_used_again_last() {
         let (mut slots, mut wake, now) = (Slots::default(), Vec::new(), Instant::now());
-        let lane = slots.lanes.ask(&Arc::default(), 0);
+        let lane = slots.lanes.register(&Arc::default(), 0);
         let overdue = slots.take(Waiter::Lane(lane, 1), now).unwrap();
         assert_eq!(slots.sweep(now, &mut wake), 1);
         for _ in 0..2 << GENERATION_BITS {
@@ -356,8 +356,8 @@ mod tests {
         let lane = Arc::new(LaneQueue::default());
         let tags: Vec<u32> = (0..3)
             .map(|token| {
-                let place = slots.lanes.ask(&lane, 0);
-                slots.take(Waiter::Lane(place, token), now).unwrap()
+                let index = slots.lanes.register(&lane, 0);
+                slots.take(Waiter::Lane(index, token), now).unwrap()
             })
             .collect();
         slots.complete(tags[2], reply, &mut wake);

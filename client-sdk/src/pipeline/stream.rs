@@ -18,7 +18,7 @@ use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pipeline::fields::ROOM_BYTES;
 use proto::pipeline::replies::{Answer, read_reply_into};
-use proto::pipeline::{Addition, Replies};
+use proto::pipeline::{Envelope, Replies};
 use tokio::sync::Notify;
 
 use super::lanes::LaneQueue;
@@ -34,15 +34,15 @@ const MAX_COMMANDS_PER_MESSAGE: usize = 1_024;
 const MAX_MESSAGE_BYTES: usize = 256 << 10;
 
 /// Replies decoded per lock acquisition, sized to fit the L1 cache.
-const REPLIES_AT_A_TIME: usize = 64;
+const REPLY_BATCH_SIZE: usize = 64;
 
 /// The reason a stream rejected a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum NotTaken {
+pub(crate) enum SubmitError {
     /// The window is full. Wait for capacity.
     Full,
     /// The node recently reported overload. Retry later.
-    HeldBack,
+    Throttled,
     /// The command is larger than a node accepts.
     TooLarge {
         /// Its size in bytes.
@@ -59,7 +59,7 @@ pub(crate) struct Pipe {
     state: Mutex<State>,
     window: usize,
     /// Whether the throttle is active, readable without the lock.
-    holds_back: AtomicBool,
+    throttling: AtomicBool,
     /// Wakes callers waiting for window capacity.
     room: Notify,
     /// The number of such callers.
@@ -79,7 +79,7 @@ struct State {
     /// The transport's waker, while it waits for a message.
     sender: Option<Waker>,
     /// Incremented on each connect and disconnect, to invalidate older [`Outgoing`] streams.
-    opening: u64,
+    epoch: u64,
     /// Whether the current connection has taken any message.
     sent: bool,
     closed: bool,
@@ -92,11 +92,11 @@ struct Message {
 }
 
 /// The submitter of a command.
-enum Asker<'a> {
+enum Caller<'a> {
     /// A future.
     Task,
     /// A lane, with its index hint and the command's token.
-    Lane { lane: &'a Arc<LaneQueue>, place: &'a mut u32, token: u64 },
+    Lane { lane: &'a Arc<LaneQueue>, index: &'a mut u32, token: u64 },
 }
 
 impl Pipe {
@@ -108,14 +108,14 @@ impl Pipe {
             messages: VecDeque::new(),
             usual_bytes: 0,
             sender: None,
-            opening: 0,
+            epoch: 0,
             sent: false,
             closed: false,
         };
         Self {
             state: Mutex::new(state),
             window,
-            holds_back: AtomicBool::new(false),
+            throttling: AtomicBool::new(false),
             room: Notify::new(),
             waiting: AtomicUsize::new(0),
             work: Notify::new(),
@@ -128,44 +128,44 @@ impl Pipe {
         command: &Command,
         resent: bool,
         deadline: Instant,
-    ) -> Result<Pending, NotTaken> {
+    ) -> Result<Pending, SubmitError> {
         let command = Sendable::from(command).sent_before(resent);
-        let tag = self.put(command, Asker::Task, Deadline::new(deadline, Instant::now()))?;
+        let tag = self.put(command, Caller::Task, Deadline::new(deadline, Instant::now()))?;
         Ok(Pending { pipe: self.clone(), tag: Some(tag) })
     }
 
-    /// Like [`Self::submit`], but delivers the reply to a lane. `place` caches the lane's index
+    /// Like [`Self::submit`], but delivers the reply to a lane. `index` caches the lane's index
     /// between calls and may start with any value.
     pub(crate) fn submit_to_lane(
         &self,
         command: Sendable<'_>,
         deadline: Deadline,
         lane: &Arc<LaneQueue>,
-        place: &mut u32,
+        index: &mut u32,
         token: u64,
-    ) -> Result<(), NotTaken> {
-        self.put(command, Asker::Lane { lane, place, token }, deadline).map(drop)
+    ) -> Result<(), SubmitError> {
+        self.put(command, Caller::Lane { lane, index, token }, deadline).map(drop)
     }
 
     fn put(
         &self,
         command: Sendable<'_>,
-        asker: Asker<'_>,
+        caller: Caller<'_>,
         deadline: Deadline,
-    ) -> Result<u32, NotTaken> {
+    ) -> Result<u32, SubmitError> {
         // Only new holds are throttled. Retries resolve unknown outcomes, and most other commands
         // finish a hold.
         let resent = command.sent_before;
         let new = !resent && command.is_hold();
-        if new && self.holds_back.load(Ordering::Relaxed) && !self.offer() {
-            return Err(NotTaken::HeldBack);
+        if new && self.throttling.load(Ordering::Relaxed) && !self.offer() {
+            return Err(SubmitError::Throttled);
         }
-        let added = Addition { tag: 0, timeout_ms: deadline.timeout_ms, resent };
+        let envelope = Envelope { tag: 0, timeout_ms: deadline.timeout_ms, resent };
         command.with_body(|body| {
             if body.max_bytes() > MAX_COMMAND_BYTES {
-                return Err(NotTaken::TooLarge { bytes: body.max_bytes() });
+                return Err(SubmitError::TooLarge { bytes: body.max_bytes() });
             }
-            let (tag, sender, idle) = self.append(body, added, asker, deadline.at)?;
+            let (tag, sender, idle) = self.append(body, envelope, caller, deadline.at)?;
             match sender {
                 Some(sender) => sender.wake(),
                 None if idle => self.work.notify_one(),
@@ -178,28 +178,28 @@ impl Pipe {
     /// Asks the active throttle whether a new hold may be sent.
     fn offer(&self) -> bool {
         let mut state = self.state.lock();
-        let under_way = state.slots.in_flight();
-        let passes = state.throttle.offer(Instant::now(), under_way);
-        self.holds_back.store(state.throttle.is_engaged(), Ordering::Relaxed);
+        let in_flight = state.slots.in_flight();
+        let passes = state.throttle.offer(Instant::now(), in_flight);
+        self.throttling.store(state.throttle.is_engaged(), Ordering::Relaxed);
         passes
     }
 
     fn append(
         &self,
         body: Body<'_>,
-        added: Addition,
-        asker: Asker<'_>,
+        envelope: Envelope,
+        caller: Caller<'_>,
         deadline: Instant,
-    ) -> Result<(u32, Option<Waker>, bool), NotTaken> {
+    ) -> Result<(u32, Option<Waker>, bool), SubmitError> {
         let mut state = self.state.lock();
         if !state.slots.has_room(self.window) {
-            return Err(NotTaken::Full);
+            return Err(SubmitError::Full);
         }
-        let waiter = match asker {
-            Asker::Task => Waiter::Task(None),
-            Asker::Lane { lane, place, token } => {
-                *place = state.slots.lanes.ask(lane, *place);
-                Waiter::Lane(*place, token)
+        let waiter = match caller {
+            Caller::Task => Waiter::Task(None),
+            Caller::Lane { lane, index, token } => {
+                *index = state.slots.lanes.register(lane, *index);
+                Waiter::Lane(*index, token)
             }
         };
         let tag = state.slots.take(waiter, deadline).expect("there is room");
@@ -213,7 +213,7 @@ impl Pipe {
             state.messages.push_back(Message { bytes, commands: 0 });
         }
         let message = state.messages.back_mut().expect("one was pushed if there was none");
-        put_command(Addition { tag, ..added }, body, &mut message.bytes);
+        put_command(Envelope { tag, ..envelope }, body, &mut message.bytes);
         message.commands += 1;
         Ok((tag, state.sender.take(), idle))
     }
@@ -221,7 +221,7 @@ impl Pipe {
     /// Waits until the window may have room.
     pub(crate) async fn room(&self) {
         self.waiting.fetch_add(1, Ordering::SeqCst);
-        let _leave = Leave(&self.waiting);
+        let _leave = WaiterGuard(&self.waiting);
         let notified = self.room.notified();
         tokio::pin!(notified);
         notified.as_mut().enable();
@@ -240,10 +240,10 @@ impl Pipe {
         replies: Replies,
         wake: &mut Vec<Waker>,
     ) -> Result<(), DecodeError> {
-        let mut read = [const { (0, None) }; REPLIES_AT_A_TIME];
+        let mut read = [const { (0, None) }; REPLY_BATCH_SIZE];
         let (mut count, mut done) = (0, Ok(()));
         for reply in replies.pieces() {
-            let (tag, answer) = &mut read[count % REPLIES_AT_A_TIME];
+            let (tag, answer) = &mut read[count % REPLY_BATCH_SIZE];
             match reply.and_then(|reply| read_reply_into(reply, answer)) {
                 Ok(its) => *tag = its,
                 Err(error) => {
@@ -252,19 +252,19 @@ impl Pipe {
                 }
             }
             count += 1;
-            if count % REPLIES_AT_A_TIME == 0 {
-                self.hand_out(&mut read, wake);
+            if count % REPLY_BATCH_SIZE == 0 {
+                self.complete_batch(&mut read, wake);
             }
         }
-        if count % REPLIES_AT_A_TIME > 0 {
-            self.hand_out(&mut read[..count % REPLIES_AT_A_TIME], wake);
+        if count % REPLY_BATCH_SIZE > 0 {
+            self.complete_batch(&mut read[..count % REPLY_BATCH_SIZE], wake);
         }
         self.wake_all(count, wake);
         done
     }
 
     /// Completes a batch of commands, updates the throttle and collects the wakers.
-    fn hand_out(&self, replies: &mut [(u32, Option<Answer>)], wake: &mut Vec<Waker>) {
+    fn complete_batch(&self, replies: &mut [(u32, Option<Answer>)], wake: &mut Vec<Waker>) {
         let (mut answered, mut refused) = (Answered::default(), 0);
         let mut state = self.state.lock();
         for (tag, answer) in replies {
@@ -282,10 +282,10 @@ impl Pipe {
             // An empty reply has a type that this client version does not know.
             state.slots.complete(*tag, || answer.take().ok_or(Lost::Broken), wake);
         }
-        state.slots.lanes.hand_over(wake);
-        let under_way = state.slots.in_flight();
-        state.throttle.note(Instant::now(), answered, refused, under_way);
-        self.holds_back.store(state.throttle.is_engaged(), Ordering::Relaxed);
+        state.slots.lanes.flush(wake);
+        let in_flight = state.slots.in_flight();
+        state.throttle.record(Instant::now(), answered, refused, in_flight);
+        self.throttling.store(state.throttle.is_engaged(), Ordering::Relaxed);
     }
 
     /// Fails the commands whose deadline has passed and returns their count.
@@ -298,16 +298,16 @@ impl Pipe {
     /// Starts a new epoch and returns the request stream for the transport.
     pub(super) fn open(self: &Arc<Self>) -> Outgoing {
         let mut state = self.state.lock();
-        state.opening += 1;
+        state.epoch += 1;
         state.sent = false;
         state.sender = None;
-        Outgoing { pipe: self.clone(), opening: state.opening, gathered: false }
+        Outgoing { pipe: self.clone(), epoch: state.epoch, yielded: false }
     }
 
     /// Ends the current epoch and fails every in-flight command.
     pub(super) fn fail(&self, wake: &mut Vec<Waker>) {
         let mut state = self.state.lock();
-        state.opening += 1;
+        state.epoch += 1;
         state.messages.clear();
         let sender = state.sender.take();
         let lost = if state.sent { Lost::Broken } else { Lost::NotSent };
@@ -349,9 +349,9 @@ impl Pipe {
 }
 
 /// Decrements the waiter count on drop.
-struct Leave<'a>(&'a AtomicUsize);
+struct WaiterGuard<'a>(&'a AtomicUsize);
 
-impl Drop for Leave<'_> {
+impl Drop for WaiterGuard<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::SeqCst);
     }
@@ -392,29 +392,29 @@ impl Drop for Pending {
 #[derive(Debug)]
 pub(super) struct Outgoing {
     pipe: Arc<Pipe>,
-    opening: u64,
+    epoch: u64,
     /// Whether the stream has yielded since the queue was last empty.
-    gathered: bool,
+    yielded: bool,
 }
 
 impl Stream for Outgoing {
     type Item = Vec<u8>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Vec<u8>>> {
-        let Self { pipe, opening, gathered } = &mut *self;
+        let Self { pipe, epoch, yielded } = &mut *self;
         let mut state = pipe.state.lock();
-        if state.closed || state.opening != *opening {
+        if state.closed || state.epoch != *epoch {
             return Poll::Ready(None);
         }
         let Some(first) = state.messages.front() else {
-            *gathered = false;
+            *yielded = false;
             state.sender = Some(cx.waker().clone());
             return Poll::Pending;
         };
         // Tokio runs the transport right after the first caller wakes it. Yield once so that the
         // other ready callers can add their commands to the same message.
-        if !*gathered && first.commands < state.slots.in_flight() {
-            *gathered = true;
+        if !*yielded && first.commands < state.slots.in_flight() {
+            *yielded = true;
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
@@ -437,7 +437,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn those_who_ask_together_share_a_message_and_who_is_alone_does_not_wait() {
+    fn concurrent_commands_are_batched_and_a_single_one_is_not_delayed() {
         let pipe = Arc::new(Pipe::new(8));
         let mut outgoing = pipe.open();
         let mut take = || {
@@ -445,18 +445,18 @@ mod tests {
                 PipelineRequest::decode(&*message).expect("a request").commands.len()
             })
         };
-        let ask = || {
+        let submit = || {
             let deadline = Instant::now() + Duration::from_secs(5);
             let pending = pipe.submit(&Command::Hold(HoldRequest::default()), false, deadline);
             pending.expect("there is room")
         };
         assert_eq!(take(), None);
-        let _alone = ask();
+        let _alone = submit();
         assert_eq!(take(), Some(1));
         assert_eq!(take(), None);
-        let _first = ask();
+        let _first = submit();
         assert_eq!(take(), None, "others may follow");
-        let _second = ask();
+        let _second = submit();
         assert_eq!(take(), Some(2));
         assert_eq!(take(), None);
     }
@@ -464,12 +464,13 @@ mod tests {
     /// Spans several decode batches and includes a malformed reply, and a reply of unknown type
     /// that reuses the buffer entry of an undelivered one.
     #[test]
-    fn each_reply_of_a_message_reaches_who_waits_for_it() {
+    fn each_reply_reaches_its_caller() {
         let (pipe, deadline) = (Arc::new(Pipe::new(256)), Instant::now() + Duration::from_secs(5));
-        let ask = |_| pipe.submit(&Command::Hold(HoldRequest::default()), false, deadline).unwrap();
-        let waiting: Vec<Pending> = (0..2 * REPLIES_AT_A_TIME + 3).map(ask).collect();
+        let submit =
+            |_| pipe.submit(&Command::Hold(HoldRequest::default()), false, deadline).unwrap();
+        let waiting: Vec<Pending> = (0..2 * REPLY_BATCH_SIZE + 3).map(submit).collect();
         let held = |fence| Some(Reply::Held(pb::HoldResponse { fence, ..Default::default() }));
-        let of = |n: u64| held(n).filter(|_| n != REPLIES_AT_A_TIME as u64 - 1);
+        let of = |n: u64| held(n).filter(|_| n != REPLY_BATCH_SIZE as u64 - 1);
         let replies = (0..).zip(&waiting).map(|(n, one)| (one.tag.unwrap(), of(n)));
         let replies = std::iter::once((u32::MAX, held(7))).chain(replies);
         let replies: Replies =

@@ -7,7 +7,7 @@ use proto::pb::pipeline_command::Command;
 use proto::pipeline::fields::append;
 use proto::pipeline::hold_end::HoldEnd;
 use proto::pipeline::seat_hold::SeatHold;
-use proto::pipeline::{Addition, Replies};
+use proto::pipeline::{Envelope, Replies};
 use tonic::Status;
 use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
@@ -18,12 +18,12 @@ const BUFFER_BYTES: usize = 64 << 10;
 /// [`SeatHold`] or [`HoldEnd`].
 #[derive(Clone, Copy, Debug)]
 pub struct Sendable<'a> {
-    pub(crate) what: What<'a>,
+    pub(crate) command: CommandRef<'a>,
     pub(crate) sent_before: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum What<'a> {
+pub(crate) enum CommandRef<'a> {
     Any(&'a Command),
     /// The stream overrides the hold's `tag`, `timeout_ms` and `resent`.
     Seats(&'a SeatHold<'a>),
@@ -32,19 +32,19 @@ pub(crate) enum What<'a> {
 
 impl<'a> From<&'a Command> for Sendable<'a> {
     fn from(command: &'a Command) -> Self {
-        Self { what: What::Any(command), sent_before: false }
+        Self { command: CommandRef::Any(command), sent_before: false }
     }
 }
 
 impl<'a> From<&'a SeatHold<'a>> for Sendable<'a> {
     fn from(hold: &'a SeatHold<'a>) -> Self {
-        Self { what: What::Seats(hold), sent_before: false }
+        Self { command: CommandRef::Seats(hold), sent_before: false }
     }
 }
 
 impl<'a> From<&'a HoldEnd<'a>> for Sendable<'a> {
     fn from(end: &'a HoldEnd<'a>) -> Self {
-        Self { what: What::End(end), sent_before: false }
+        Self { command: CommandRef::End(end), sent_before: false }
     }
 }
 
@@ -58,13 +58,13 @@ impl Sendable<'_> {
 
     /// Whether the command creates a hold.
     pub(crate) fn is_hold(self) -> bool {
-        match self.what {
-            What::Any(command) => matches!(
+        match self.command {
+            CommandRef::Any(command) => matches!(
                 command,
                 Command::Hold(_) | Command::HoldBest(_) | Command::HoldQuantity(_)
             ),
-            What::Seats(_) => true,
-            What::End(_) => false,
+            CommandRef::Seats(_) => true,
+            CommandRef::End(_) => false,
         }
     }
 
@@ -76,10 +76,10 @@ impl Sendable<'_> {
             /// Allows encoding outside the stream's lock.
             static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
         }
-        match self.what {
-            What::Seats(hold) => work(Body::Seats(hold)),
-            What::End(end) => work(Body::End(end)),
-            What::Any(command) => SCRATCH.with_borrow_mut(|bytes| {
+        match self.command {
+            CommandRef::Seats(hold) => work(Body::Seats(hold)),
+            CommandRef::End(end) => work(Body::End(end)),
+            CommandRef::Any(command) => SCRATCH.with_borrow_mut(|bytes| {
                 bytes.clear();
                 command.encode(bytes);
                 work(Body::Encoded(bytes))
@@ -109,12 +109,12 @@ impl Body<'_> {
 }
 
 /// Appends one entry of `PipelineRequest.commands`.
-pub(crate) fn put_command(added: Addition, body: Body<'_>, into: &mut Vec<u8>) {
+pub(crate) fn put_command(envelope: Envelope, body: Body<'_>, into: &mut Vec<u8>) {
     append(
         into,
         #[inline(always)]
         move |into| {
-            added.write_around(
+            envelope.write_around(
                 into,
                 #[inline(always)]
                 |into| match body {
@@ -182,7 +182,7 @@ mod tests {
     use proto::pipeline::Commands;
 
     #[test]
-    fn what_is_put_together_by_hand_reads_back_as_the_message() {
+    fn encoded_commands_decode_with_prost() {
         let hold = HoldRequest {
             trip_id: "trip-1".into(),
             hold_id: vec![7; 16].into(),
@@ -194,8 +194,8 @@ mod tests {
         let commands = [(1, Command::Hold(hold)), (0x0fff_ffff, Command::Release(release))];
         let mut message = Vec::new();
         for (tag, command) in &commands {
-            let added = Addition { tag: *tag, timeout_ms: 300, resent: *tag == 1 };
-            Sendable::from(command).with_body(|body| put_command(added, body, &mut message));
+            let envelope = Envelope { tag: *tag, timeout_ms: 300, resent: *tag == 1 };
+            Sendable::from(command).with_body(|body| put_command(envelope, body, &mut message));
         }
         let read = PipelineRequest::decode(message.as_slice()).unwrap();
         let expected = commands.map(|(tag, command)| PipelineCommand {
@@ -208,23 +208,23 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_hold_is_read_in_the_short_way() {
+    fn a_release_decodes_on_the_fast_path() {
         let (trip_id, hold_id) = ("trip-1".into(), vec![7; 16].into());
         let release = ReleaseRequest { trip_id, hold_id, command_id: vec![8; 16].into() };
         let (command, borrowed) = (Command::Release(release.clone()), HoldEnd::from(&release));
         for sendable in [Sendable::from(&command), Sendable::from(&borrowed)] {
             let mut message = Vec::new();
-            let added = Addition { tag: 9, timeout_ms: 300, resent: true };
-            sendable.with_body(|body| put_command(added, body, &mut message));
+            let envelope = Envelope { tag: 9, timeout_ms: 300, resent: true };
+            sendable.with_body(|body| put_command(envelope, body, &mut message));
             let commands = Commands::from(Bytes::from(message));
             let read = commands.pieces().next().and_then(Result::ok).and_then(HoldEnd::read);
-            assert_eq!(read, Some((added, borrowed)));
+            assert_eq!(read, Some((envelope, borrowed)));
         }
     }
 
     /// Covers both input forms, with and without `resent`.
     #[test]
-    fn a_hold_by_numbers_is_read_in_the_short_way() {
+    fn a_hold_by_numbers_decodes_on_the_fast_path() {
         let hold = HoldRequest {
             trip_id: "trip-1".into(),
             hold_id: vec![7; 16].into(),
@@ -247,8 +247,8 @@ mod tests {
         for sendable in [Sendable::from(&command), Sendable::from(&borrowed)] {
             for resent in [false, true] {
                 let mut message = Vec::new();
-                let added = Addition { tag: 9, timeout_ms: 300, resent };
-                sendable.with_body(|body| put_command(added, body, &mut message));
+                let envelope = Envelope { tag: 9, timeout_ms: 300, resent };
+                sendable.with_body(|body| put_command(envelope, body, &mut message));
                 let commands = Commands::from(Bytes::from(message));
                 let read = commands.pieces().next().and_then(Result::ok).and_then(SeatHold::read);
                 let expected = SeatHold { tag: 9, timeout_ms: 300, resent, ..borrowed };

@@ -3,7 +3,7 @@
 use proto::ids::{CommandId, HoldId};
 use rand::RngExt as _;
 
-use crate::clock::about_unix;
+use crate::clock::coarse_unix_time;
 
 /// Generates a hold id: a UUIDv7, so ids sort roughly by creation time.
 ///
@@ -29,7 +29,7 @@ fn uuid_v7(unix_ms: u64, random: u128) -> [u8; 16] {
 }
 
 fn unix_ms() -> u64 {
-    u64::try_from(about_unix().as_millis()).unwrap_or(u64::MAX) & 0xffff_ffff_ffff
+    u64::try_from(coarse_unix_time().as_millis()).unwrap_or(u64::MAX) & 0xffff_ffff_ffff
 }
 
 #[cfg(test)]

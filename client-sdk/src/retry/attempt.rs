@@ -7,7 +7,7 @@ use proto::limits::MAX_REQUEST_BYTES;
 use proto::pb::{Code, LeaderHint, Problem};
 
 use crate::error::Error;
-use crate::pipeline::{HELD_BACK_RETRY, Lost};
+use crate::pipeline::{Lost, THROTTLED_RETRY_DELAY};
 
 /// The reason an attempt failed.
 #[derive(Clone, Debug)]
@@ -20,7 +20,7 @@ pub enum Failure {
 
 impl Failure {
     /// Whether the request may have executed despite the failure.
-    pub(crate) fn leaves_doubt(&self) -> bool {
+    pub(crate) fn may_have_executed(&self) -> bool {
         match self {
             Self::Problem(problem) => {
                 matches!(problem.code(), Code::UnknownOutcome | Code::DeadlineExceeded)
@@ -57,8 +57,8 @@ pub(crate) fn too_large(bytes: usize) -> Problem {
 }
 
 /// The error for a hold rejected by client-side throttling.
-pub(crate) fn held_back() -> Problem {
-    let retry_after_ms = u64::try_from(HELD_BACK_RETRY.as_millis()).unwrap_or(u64::MAX);
+pub(crate) fn throttled() -> Problem {
+    let retry_after_ms = u64::try_from(THROTTLED_RETRY_DELAY.as_millis()).unwrap_or(u64::MAX);
     let message = "hold not sent: throttled by the client because the node is overloaded";
     Problem { retry_after_ms, ..Problem::new(Code::Overloaded, message) }
 }
@@ -97,8 +97,8 @@ impl Attempts {
     }
 
     /// Records a failure and applies the retry policy of its error code.
-    pub(crate) fn judge(&mut self, failure: Failure) -> Verdict {
-        self.maybe_done |= failure.leaves_doubt();
+    pub(crate) fn classify(&mut self, failure: Failure) -> Verdict {
+        self.maybe_done |= failure.may_have_executed();
         let verdict = match &failure {
             Failure::Lost(_) => Verdict::Again { after: Duration::ZERO, leader: None },
             Failure::Problem(problem) if meaning(problem.code()).retry == Retry::SameId => {
@@ -144,16 +144,16 @@ mod tests {
     }
 
     #[test]
-    fn only_codes_that_a_retry_can_mend_are_tried_again() {
+    fn only_retryable_codes_are_retried() {
         for row in proto::code::TABLE {
-            let verdict = Attempts::default().judge(problem(row.code));
+            let verdict = Attempts::default().classify(problem(row.code));
             let again = matches!(verdict, Verdict::Again { .. });
             assert_eq!(again, row.retry == Retry::SameId, "{}", row.name);
         }
     }
 
     #[test]
-    fn a_connection_that_breaks_is_no_answer_whatever_it_is_called() {
+    fn transport_errors_count_as_lost_replies() {
         use h2::Reason;
         for reason in [Reason::NO_ERROR, Reason::INTERNAL_ERROR, Reason::ENHANCE_YOUR_CALM] {
             let status = tonic::Status::from_error(Box::new(h2::Error::from(reason)));
@@ -168,8 +168,8 @@ mod tests {
     #[test]
     fn a_call_that_was_never_sent_did_not_happen() {
         let mut attempts = Attempts::default();
-        attempts.judge(Failure::Lost(Lost::NotSent));
-        attempts.judge(problem(Code::NotLeader));
+        attempts.classify(Failure::Lost(Lost::NotSent));
+        attempts.classify(problem(Code::NotLeader));
         assert!(matches!(attempts.give_up("late"), Error::Unavailable { .. }));
         assert!(matches!(Attempts::default().give_up("late"), Error::DeadlineExceeded { .. }));
     }
@@ -178,23 +178,23 @@ mod tests {
     fn one_lost_answer_leaves_the_outcome_unknown_whatever_comes_later() {
         for lost in [Failure::Lost(Lost::Broken), Failure::Lost(Lost::TimedOut)] {
             let mut attempts = Attempts::default();
-            attempts.judge(lost);
-            attempts.judge(problem(Code::Overloaded));
+            attempts.classify(lost);
+            attempts.classify(problem(Code::Overloaded));
             assert!(matches!(attempts.give_up("late"), Error::Unknown { .. }));
         }
     }
 
     #[test]
-    fn what_an_earlier_call_left_unknown_stays_so_until_it_is_answered() {
+    fn unknown_outcome_carries_over_from_an_earlier_call() {
         let mut attempts = Attempts::new(true);
-        attempts.judge(Failure::Lost(Lost::NotSent));
+        attempts.classify(Failure::Lost(Lost::NotSent));
         assert!(matches!(attempts.give_up("late"), Error::Unknown { .. }));
     }
 
     #[test]
     fn overload_names_its_delay() {
         let mut attempts = Attempts::default();
-        let verdict = attempts.judge(problem(Code::Overloaded));
+        let verdict = attempts.classify(problem(Code::Overloaded));
         let seven = Duration::from_millis(7);
         assert!(matches!(verdict, Verdict::Again { after, .. } if after == seven));
         let error = attempts.give_up("late");

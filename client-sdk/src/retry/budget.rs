@@ -39,7 +39,7 @@ impl RetryBudget {
 
     /// Takes a token for a retry, if one is available. `now_ms` must be monotonic.
     pub(crate) fn withdraw(&self, now_ms: u64) -> bool {
-        self.trickle(now_ms);
+        self.refill(now_ms);
         let taken = self.tokens_milli.fetch_sub(MILLI, Ordering::Relaxed);
         if taken >= MILLI {
             return true;
@@ -48,7 +48,7 @@ impl RetryBudget {
         false
     }
 
-    fn trickle(&self, now_ms: u64) {
+    fn refill(&self, now_ms: u64) {
         let before_ms = self.filled_at_ms.fetch_max(now_ms, Ordering::Relaxed);
         let passed_ms = i64::try_from(now_ms.saturating_sub(before_ms)).unwrap_or(i64::MAX);
         if before_ms == 0 || passed_ms == 0 {
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn time_alone_earns_a_trickle() {
+    fn budget_refills_over_time() {
         let budget = RetryBudget::new(0.0, 10, 5);
         for _ in 0..5 {
             assert!(budget.withdraw(1_000));
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quiet_day_does_not_earn_more_than_the_burst() {
+    fn refill_is_capped_at_the_burst() {
         let budget = RetryBudget::new(1.0, 1_000, 3);
         (0..100).for_each(|_| budget.deposit());
         assert!(budget.withdraw(1));

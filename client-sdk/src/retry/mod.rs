@@ -114,7 +114,7 @@ impl<N: Member> Shared<N> {
             if allowed {
                 match attempt(route.node.clone(), attempts.maybe_done()).await {
                     Ok(answer) => return Ok(answer),
-                    Err(failure) => match attempts.judge(failure) {
+                    Err(failure) => match attempts.classify(failure) {
                         Verdict::Final(error) => return Err(error),
                         Verdict::Again { after: wait, leader: hint } => {
                             (after, leader) = (wait, hint);
@@ -127,12 +127,13 @@ impl<N: Member> Shared<N> {
                 continue;
             }
             let wait = after + backoff.next((self.random)());
-            let mut rest = self.rest(&route, wait, deadline).await;
+            let mut outcome = self.back_off(&route, wait, deadline).await;
             // If the retry budget is empty, wait for a token or a new leader.
-            while allowed && rest == Rest::Over && !self.budget.withdraw(self.now_ms()) {
-                rest = self.rest(&route, backoff.next((self.random)()), deadline).await;
+            while allowed && outcome == WaitOutcome::Elapsed && !self.budget.withdraw(self.now_ms())
+            {
+                outcome = self.back_off(&route, backoff.next((self.random)()), deadline).await;
             }
-            if rest == Rest::Deadline {
+            if outcome == WaitOutcome::Deadline {
                 return Err(attempts.give_up("no time left to retry"));
             }
         }
@@ -140,7 +141,7 @@ impl<N: Member> Shared<N> {
 
     /// Sleeps for an overloaded node's retry delay plus jitter. Returns `false` immediately if that
     /// would pass the deadline or the retry budget is empty.
-    pub(crate) async fn wait_out(&self, asked: Duration, deadline: Instant) -> bool {
+    pub(crate) async fn wait_for_retry(&self, asked: Duration, deadline: Instant) -> bool {
         let mut backoff = Backoff::new(self.options.backoff_base, self.options.backoff_cap);
         let until = Instant::now() + asked + backoff.next((self.random)());
         let may = until < deadline && self.budget.withdraw(self.now_ms());
@@ -166,27 +167,27 @@ impl<N: Member> Shared<N> {
     }
 
     /// Waits before the next attempt, returning early if the leader changes.
-    async fn rest(&self, route: &Route<N>, wait: Duration, deadline: Instant) -> Rest {
+    async fn back_off(&self, route: &Route<N>, wait: Duration, deadline: Instant) -> WaitOutcome {
         self.topology.stale.notify_one();
         let until = Instant::now() + wait;
         if until >= deadline {
-            return Rest::Deadline;
+            return WaitOutcome::Deadline;
         }
         tokio::select! {
             biased;
-            () = self.topology.moved_since(route) => Rest::Moved,
-            () = tokio::time::sleep_until(until) => Rest::Over,
+            () = self.topology.moved_since(route) => WaitOutcome::LeaderChanged,
+            () = tokio::time::sleep_until(until) => WaitOutcome::Elapsed,
         }
     }
 }
 
 /// How a wait before the next attempt ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Rest {
+enum WaitOutcome {
     /// The delay elapsed. The next attempt is charged to the retry budget.
-    Over,
+    Elapsed,
     /// The leader changed. The first attempt at the new leader is not charged.
-    Moved,
+    LeaderChanged,
     /// The delay would pass the deadline.
     Deadline,
 }

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// Minimum retention, unless [`MAX_YOUNG`] is reached. Callers retry within seconds or minutes.
-const KEEP: Duration = Duration::from_secs(300);
+const RETENTION: Duration = Duration::from_secs(300);
 
 /// Maximum keys per generation. Two full generations take about 2 MiB.
 const MAX_YOUNG: usize = 1 << 16;
@@ -27,20 +27,20 @@ pub(crate) struct Unanswered {
 /// Tracks one call. If dropped while the outcome is unknown, including on cancellation, it adds the
 /// command to [`Unanswered`].
 #[derive(Debug)]
-pub(crate) struct Question<'a> {
+pub(crate) struct TrackedCall<'a> {
     all: &'a Unanswered,
     command: &'a Command,
     /// Whether an earlier call with this command had an unknown outcome.
-    asked_before: bool,
+    is_retry: bool,
     /// Whether the command may have executed or may still execute.
     in_doubt: AtomicBool,
 }
 
 impl Unanswered {
     /// Starts tracking a call.
-    pub(crate) fn ask<'a>(&'a self, command: &'a Command) -> Question<'a> {
-        let asked_before = self.any.load(Ordering::Relaxed) && self.has(command);
-        Question { all: self, command, asked_before, in_doubt: asked_before.into() }
+    pub(crate) fn track<'a>(&'a self, command: &'a Command) -> TrackedCall<'a> {
+        let is_retry = self.any.load(Ordering::Relaxed) && self.has(command);
+        TrackedCall { all: self, command, is_retry, in_doubt: is_retry.into() }
     }
 
     #[cold]
@@ -73,14 +73,14 @@ impl Unanswered {
     }
 }
 
-impl<'a> Question<'a> {
+impl<'a> TrackedCall<'a> {
     pub(crate) fn command(&self) -> &'a Command {
         self.command
     }
 
     /// Whether an earlier call with this command had an unknown outcome.
-    pub(crate) fn asked_before(&self) -> bool {
-        self.asked_before
+    pub(crate) fn is_retry(&self) -> bool {
+        self.is_retry
     }
 
     /// Records whether the command may have executed or may still execute.
@@ -91,13 +91,13 @@ impl<'a> Question<'a> {
     /// Marks the outcome as known.
     pub(crate) fn answered(self) {
         self.set_in_doubt(false);
-        if self.asked_before {
+        if self.is_retry {
             self.all.remove(self.command);
         }
     }
 }
 
-impl Drop for Question<'_> {
+impl Drop for TrackedCall<'_> {
     fn drop(&mut self) {
         if *self.in_doubt.get_mut() {
             self.all.add(self.command);
@@ -159,7 +159,7 @@ impl Commands {
     /// Rotates the generations if due, and returns the evicted keys.
     fn forget_old(&mut self, now: Instant) -> BTreeSet<u64> {
         let since = *self.since.get_or_insert(now);
-        if now - since < KEEP && self.young.len() < MAX_YOUNG {
+        if now - since < RETENTION && self.young.len() < MAX_YOUNG {
             return BTreeSet::new();
         }
         self.since = Some(now);
@@ -178,37 +178,37 @@ mod tests {
 
     /// Simulates a call cancelled while its command is in flight.
     fn leave(all: &Unanswered, command: &Command) {
-        all.ask(command).set_in_doubt(true);
+        all.track(command).set_in_doubt(true);
     }
 
     #[test]
-    fn only_what_may_have_been_carried_out_was_asked_before() {
+    fn only_unknown_outcomes_are_tracked() {
         let (all, one, other) = (Unanswered::default(), command("one"), command("other"));
-        drop(all.ask(&one));
-        assert!(!all.ask(&one).asked_before(), "it was never sent");
+        drop(all.track(&one));
+        assert!(!all.track(&one).is_retry(), "it was never sent");
         leave(&all, &one);
-        assert!(all.ask(&one).asked_before());
-        assert!(!all.ask(&other).asked_before());
+        assert!(all.track(&one).is_retry());
+        assert!(!all.track(&other).is_retry());
         // The command stays tracked until it gets a reply.
-        assert!(all.ask(&one).asked_before());
-        all.ask(&one).answered();
-        assert!(!all.ask(&one).asked_before());
+        assert!(all.track(&one).is_retry());
+        all.track(&one).answered();
+        assert!(!all.track(&one).is_retry());
         assert!(!all.any.load(Ordering::Relaxed), "the next call pays nothing");
     }
 
     #[test]
-    fn what_nobody_asks_again_is_forgotten() {
+    fn old_entries_are_evicted() {
         let (mut commands, begin) = (Commands::default(), Instant::now());
         commands.forget_old(begin);
         commands.add(1);
-        commands.forget_old(begin + KEEP);
+        commands.forget_old(begin + RETENTION);
         assert!(commands.has(1));
-        commands.forget_old(begin + 2 * KEEP);
+        commands.forget_old(begin + 2 * RETENTION);
         assert!(commands.is_empty());
     }
 
     #[test]
-    fn many_do_not_take_more_and_more_memory() {
+    fn memory_is_bounded() {
         let (mut commands, now) = (Commands::default(), Instant::now());
         for key in 0..10 * MAX_YOUNG as u64 {
             commands.forget_old(now);

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 #[derive(Debug)]
 pub(crate) struct Breaker {
     threshold: u32,
-    rest: Duration,
+    cooldown: Duration,
     state: State,
 }
 
@@ -22,8 +22,8 @@ enum State {
 
 impl Breaker {
     /// Opens for `cooldown` after `threshold` consecutive failures.
-    pub(crate) fn new(threshold: u32, rest: Duration) -> Self {
-        Self { threshold: threshold.max(1), rest, state: State::Closed { failures: 0 } }
+    pub(crate) fn new(threshold: u32, cooldown: Duration) -> Self {
+        Self { threshold: threshold.max(1), cooldown, state: State::Closed { failures: 0 } }
     }
 
     /// Whether a request is allowed. The first one after the cooldown becomes the probe.
@@ -31,7 +31,7 @@ impl Breaker {
         match self.state {
             State::Closed { .. } => true,
             State::Open { until } | State::Probing { until } if now >= until => {
-                self.state = State::Probing { until: now + self.rest };
+                self.state = State::Probing { until: now + self.cooldown };
                 true
             }
             State::Open { .. } | State::Probing { .. } => false,
@@ -49,7 +49,7 @@ impl Breaker {
             State::Closed { failures } if failures + 1 < self.threshold => {
                 State::Closed { failures: failures + 1 }
             }
-            _ => State::Open { until: now + self.rest },
+            _ => State::Open { until: now + self.cooldown },
         };
     }
 
@@ -63,10 +63,10 @@ impl Breaker {
 mod tests {
     use super::*;
 
-    const REST: Duration = Duration::from_millis(100);
+    const COOLDOWN: Duration = Duration::from_millis(100);
 
     fn opened(now: Instant) -> Breaker {
-        let mut breaker = Breaker::new(3, REST);
+        let mut breaker = Breaker::new(3, COOLDOWN);
         for _ in 0..3 {
             assert!(breaker.allow(now));
             breaker.failure(now);
@@ -77,7 +77,7 @@ mod tests {
     #[test]
     fn it_opens_only_after_failures_in_a_row() {
         let now = Instant::now();
-        let mut breaker = Breaker::new(3, REST);
+        let mut breaker = Breaker::new(3, COOLDOWN);
         for _ in 0..10 {
             breaker.failure(now);
             breaker.failure(now);
@@ -88,12 +88,12 @@ mod tests {
     }
 
     #[test]
-    fn one_probe_passes_after_the_rest() {
+    fn one_probe_passes_after_the_cooldown() {
         let now = Instant::now();
         let mut breaker = opened(now);
-        assert!(!breaker.allow(now + REST / 2));
-        assert!(breaker.allow(now + REST));
-        assert!(!breaker.allow(now + REST), "a second probe must wait for the first");
+        assert!(!breaker.allow(now + COOLDOWN / 2));
+        assert!(breaker.allow(now + COOLDOWN));
+        assert!(!breaker.allow(now + COOLDOWN), "a second probe must wait for the first");
         breaker.success();
         assert!(breaker.is_closed());
     }
@@ -102,17 +102,17 @@ mod tests {
     fn a_failed_probe_opens_it_again() {
         let now = Instant::now();
         let mut breaker = opened(now);
-        assert!(breaker.allow(now + REST));
-        breaker.failure(now + REST);
-        assert!(!breaker.allow(now + REST + REST / 2));
-        assert!(breaker.allow(now + REST + REST));
+        assert!(breaker.allow(now + COOLDOWN));
+        breaker.failure(now + COOLDOWN);
+        assert!(!breaker.allow(now + COOLDOWN + COOLDOWN / 2));
+        assert!(breaker.allow(now + COOLDOWN + COOLDOWN));
     }
 
     #[test]
-    fn a_probe_that_is_never_heard_of_does_not_block_for_ever() {
+    fn a_lost_probe_does_not_block_forever() {
         let now = Instant::now();
         let mut breaker = opened(now);
-        assert!(breaker.allow(now + REST));
-        assert!(breaker.allow(now + REST + REST));
+        assert!(breaker.allow(now + COOLDOWN));
+        assert!(breaker.allow(now + COOLDOWN + COOLDOWN));
     }
 }

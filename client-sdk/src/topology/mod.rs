@@ -27,7 +27,7 @@ pub(crate) struct Topology<N: Member> {
     /// The shard count, or 0 until it is known. It never changes afterwards.
     shard_count: AtomicU32,
     /// Incremented on every leader change, to invalidate [`KnownLeaders`].
-    news: AtomicU64,
+    version: AtomicU64,
     /// Wakes calls waiting for a leader change.
     moved: Notify,
     /// Wakes the refresh task.
@@ -78,7 +78,7 @@ impl<N: Member> Topology<N> {
             setting,
             state: RwLock::new(state),
             shard_count: AtomicU32::new(0),
-            news: AtomicU64::new(0),
+            version: AtomicU64::new(0),
             moved: Notify::new(),
             stale: Notify::new(),
         })
@@ -140,7 +140,7 @@ impl<N: Member> Topology<N> {
         }
         *shard = Shard { leader: Some(at), term: shard.term, moves: shard.moves + 1 };
         drop(state);
-        self.news.fetch_add(1, Ordering::Release);
+        self.version.fetch_add(1, Ordering::Release);
         self.moved.notify_waiters();
         true
     }
@@ -175,7 +175,7 @@ impl<N: Member> Topology<N> {
         }
         drop(state);
         if moved {
-            self.news.fetch_add(1, Ordering::Release);
+            self.version.fetch_add(1, Ordering::Release);
             self.moved.notify_waiters();
         }
         Ok(())
@@ -199,24 +199,24 @@ impl<N: Member> Topology<N> {
 /// A per-caller cache of shard leaders, which avoids the shared lock until a leader changes.
 #[derive(Debug)]
 pub(crate) struct KnownLeaders<N> {
-    /// The [`Topology::news`] that the entries belong to.
-    news: u64,
+    /// The [`Topology::version`] that the entries belong to.
+    version: u64,
     by_shard: Vec<Option<Arc<N>>>,
 }
 
 impl<N> Default for KnownLeaders<N> {
     fn default() -> Self {
-        Self { news: 0, by_shard: Vec::new() }
+        Self { version: 0, by_shard: Vec::new() }
     }
 }
 
 impl<N: Member> KnownLeaders<N> {
     /// The shard's leader, if known.
     pub(crate) fn of(&mut self, topology: &Topology<N>, shard: ShardId) -> Option<&Arc<N>> {
-        let (news, at) = (topology.news.load(Ordering::Acquire), shard.get() as usize);
-        if news != self.news {
+        let (version, at) = (topology.version.load(Ordering::Acquire), shard.get() as usize);
+        if version != self.version {
             self.by_shard.clear();
-            self.news = news;
+            self.version = version;
         }
         if self.by_shard.get(at).is_none_or(Option::is_none) {
             // Only existing shards have leaders, which bounds the resize below.
@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_hint_moves_a_leader_and_wakes_who_waits() {
+    async fn a_hint_updates_the_leader_and_wakes_waiters() {
         let topology = Topology::new(&[endpoint(1)], Options::default()).unwrap();
         topology.merge(&view(&[(2, 5)])).unwrap();
         let route = topology.route(ShardId::new(0), 0);
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_keeps_leaders_hears_of_a_new_one() {
+    async fn a_leader_change_invalidates_the_cache() {
         let topology = Topology::new(&[endpoint(1)], Options::default()).unwrap();
         let mut known = KnownLeaders::default();
         let mut leader = |topology: &Topology, shard| {

@@ -87,7 +87,7 @@ impl Member for Node {
     }
 
     async fn view(&self) -> Result<GetTopologyResponse, Error> {
-        refresh::ask(self).await
+        refresh::fetch(self).await
     }
 }
 

@@ -14,10 +14,10 @@ use crate::topology::member::Member;
 use crate::topology::node::Node;
 
 /// Minimum time between refreshes, so that a burst of failures triggers only one.
-const LEAST_PAUSE: Duration = Duration::from_millis(50);
+const MIN_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Timeout for one node's response.
-const PATIENCE: Duration = Duration::from_millis(500);
+const TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Refreshes the topology periodically and on demand, until the last client is dropped.
 pub async fn keep_fresh<N: Member>(shared: Weak<Shared<N>>) {
@@ -25,10 +25,10 @@ pub async fn keep_fresh<N: Member>(shared: Weak<Shared<N>>) {
         let Some(pause) = shared.upgrade().map(|shared| shared.options.topology_refresh) else {
             return;
         };
-        tokio::time::sleep(LEAST_PAUSE).await;
+        tokio::time::sleep(MIN_INTERVAL).await;
         // Wake every second to check whether the client has been dropped.
         let asked = async {
-            let mut waited = LEAST_PAUSE;
+            let mut waited = MIN_INTERVAL;
             while waited < pause {
                 let Some(strong) = shared.upgrade() else { return };
                 let step = Duration::from_secs(1);
@@ -62,10 +62,10 @@ pub async fn read<N: Member>(shared: &Arc<Shared<N>>) -> Result<(), Error> {
 }
 
 /// Fetches one node's view of the topology.
-pub(crate) async fn ask(node: &Node) -> Result<GetTopologyResponse, Error> {
+pub(crate) async fn fetch(node: &Node) -> Result<GetTopologyResponse, Error> {
     let mut cluster = ClusterClient::new(node.channel.clone());
     let call = cluster.get_topology(GetTopologyRequest {});
-    match tokio::time::timeout(PATIENCE, call).await {
+    match tokio::time::timeout(TIMEOUT, call).await {
         Ok(Ok(view)) => Ok(view.into_inner()),
         Ok(Err(status)) => Err(Error::Unavailable {
             message: format!("{} is unreachable: {}", node.endpoint, describe(&status)),

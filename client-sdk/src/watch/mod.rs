@@ -110,8 +110,8 @@ impl Watch {
         };
         let mut changes = ChangesClient::new(route.node.channel.clone())
             .max_decoding_message_size(MAX_RESPONSE_BYTES);
-        let patience = shared.options.attempt_timeout + shared.options.connect_timeout;
-        match tokio::time::timeout(patience, changes.watch(request)).await {
+        let timeout = shared.options.attempt_timeout + shared.options.connect_timeout;
+        match tokio::time::timeout(timeout, changes.watch(request)).await {
             Ok(Ok(stream)) => {
                 self.stream = Some(stream.into_inner());
                 Ok(())
@@ -132,7 +132,7 @@ impl Watch {
     }
 
     async fn refused_or_lost(&mut self, failure: Failure) -> Result<(), Error> {
-        match Attempts::default().judge(failure) {
+        match Attempts::default().classify(failure) {
             Verdict::Final(error) => Err(error),
             Verdict::Again { after, leader } => {
                 let moved = leader.is_some_and(|hint| self.client.shared.topology.learn(&hint));

@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_is_told_and_changes_nothing() {
+    fn a_gap_is_reported_and_changes_nothing() {
         let mut view = SeatMapView::default();
         view.apply(&snapshot(4)).unwrap();
         let before = view.clone();

@@ -17,7 +17,7 @@ fn rows(rows: &str) -> String {
 }
 
 #[test]
-fn a_refusal_points_at_the_spot_and_says_what_is_allowed() {
+fn an_error_has_a_location_and_a_hint() {
     let text = r#"{
   "name": "X",
   "zones": [{ "name": "First" }, { "name": "Second" }],
@@ -110,7 +110,7 @@ fn marks_must_name_seats_that_exist() {
 }
 
 #[test]
-fn limits_are_kept_before_memory_is_taken() {
+fn limits_are_checked_before_allocating() {
     let numbers = |last: usize| rows(&format!(r#"{{"row": 1, "pattern": "1..{last}"}}"#));
     assert!(refusal(&numbers(4_000_000_000)).0.contains("a row has at most 4096"));
     assert!(refusal(&numbers(MAX_PLACES_PER_ROW + 1)).0.contains("expands to 4097 places"));

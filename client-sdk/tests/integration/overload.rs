@@ -56,7 +56,7 @@ async fn crowd(
 }
 
 #[tokio::test]
-async fn once_a_node_refuses_most_holds_stay_with_the_client_and_are_told_so() {
+async fn holds_are_throttled_after_an_overload_reply() {
     let (node, client, shard) = overloaded().await;
     let mut lane = client.lane();
     crowd(&mut lane, shard, 1, hold).await;
@@ -68,7 +68,7 @@ async fn once_a_node_refuses_most_holds_stay_with_the_client_and_are_told_so() {
 }
 
 #[tokio::test]
-async fn what_ends_a_hold_is_never_held_back() {
+async fn releases_are_never_throttled() {
     let (node, client, shard) = overloaded().await;
     let mut lane = client.lane();
     crowd(&mut lane, shard, 1, hold).await;
@@ -79,7 +79,7 @@ async fn what_ends_a_hold_is_never_held_back() {
 }
 
 #[tokio::test]
-async fn a_list_of_trips_is_asked_for_again() {
+async fn list_trips_retries_on_overload() {
     let (node, client, _) = overloaded().await;
     node.refuse_lists(2);
     assert_eq!(client.list_trips("", 10).await.unwrap().len(), 10);

@@ -177,7 +177,7 @@ async fn a_dead_leader_is_replaced_by_the_next() {
 }
 
 #[tokio::test]
-async fn repeated_answers_reach_nobody_twice() {
+async fn duplicate_replies_are_ignored() {
     let node = fake::single(Arc::new(|command: &PipelineCommand| {
         [yes(command), yes(command), yes(command)].concat()
     }))
@@ -191,7 +191,7 @@ async fn repeated_answers_reach_nobody_twice() {
 }
 
 #[tokio::test]
-async fn overload_is_waited_out_or_told_at_once() {
+async fn overload_is_retried_only_within_the_deadline() {
     let busy = Problem { retry_after_ms: 30, ..Problem::new(Code::Overloaded, "busy") };
     let attempts = Arc::new(AtomicUsize::new(0));
     let count = attempts.clone();
@@ -259,7 +259,7 @@ async fn noting() -> (Node, Client, Arc<Mutex<Vec<bool>>>) {
 
 /// The original may still be in flight, so the node must store the retry's result.
 #[tokio::test]
-async fn a_request_whose_outcome_is_unknown_says_so_when_it_is_sent_again() {
+async fn a_retry_after_an_unknown_outcome_is_marked_resent() {
     let (node, client, seen) = noting().await;
     node.set_silent(true);
     let hold = Hold::seats(&trip(), ["1A"]);
@@ -272,7 +272,7 @@ async fn a_request_whose_outcome_is_unknown_says_so_when_it_is_sent_again() {
 }
 
 #[tokio::test]
-async fn a_request_whose_caller_went_away_says_so_when_it_is_sent_again() {
+async fn a_retry_after_cancellation_is_marked_resent() {
     let (node, client, seen) = noting().await;
     node.set_silent(true);
     let release = Release::new(&trip(), new_hold_id());
@@ -303,7 +303,7 @@ async fn without_any_node_nothing_happened() {
 }
 
 #[tokio::test]
-async fn a_full_window_makes_callers_wait_and_loses_nobody() {
+async fn a_full_window_applies_backpressure() {
     let most = Arc::new(AtomicUsize::new(0));
     let in_message = most.clone();
     let node = fake::single(Arc::new(move |command: &PipelineCommand| {
@@ -327,7 +327,7 @@ async fn a_full_window_makes_callers_wait_and_loses_nobody() {
 }
 
 #[tokio::test]
-async fn a_caller_that_goes_away_leaves_the_stream_in_order() {
+async fn cancellation_leaves_the_stream_usable() {
     let node = fake::single(Arc::new(yes)).await;
     let client = Client::connect([&node.endpoint], quick()).await.unwrap();
     for _ in 0..100 {

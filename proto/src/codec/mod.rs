@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn text_that_is_not_utf8_is_the_callers_fault_and_names_the_field() {
+    fn invalid_utf8_is_rejected_with_the_field_name() {
         let hold = field(1, b"\xff\xfe");
         let problem = refused::<HoldRequest>(&hold);
         assert_eq!((problem.code(), problem.field.as_str()), (Code::InvalidArgument, "trip_id"));
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_that_is_large_enough_to_be_counted_is_unreadable_in_the_same_words() {
+    fn size_check_preserves_decode_errors() {
         let padding = "x".repeat(crate::codec::shape::UNCOUNTED_BYTES);
         let hold = HoldRequest { buyer_id: padding, ..Default::default() };
         for (garbage, field) in
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_message_at_all_names_no_field() {
+    fn garbage_names_no_field() {
         for garbage in [&b"\x00"[..], b"\x07", b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff"] {
             let problem = refused::<HoldRequest>(garbage);
             assert_eq!((problem.code(), problem.field.as_str()), (Code::InvalidArgument, ""));

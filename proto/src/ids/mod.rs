@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn time_stops_at_its_end() {
+    fn timestamp_arithmetic_saturates() {
         assert_eq!(Timestamp::from_unix_ms(5).plus_ms(u64::MAX), Timestamp::MAX);
         assert_eq!(Timestamp::from_unix_ms(5).ms_since(Timestamp::from_unix_ms(9)), 0);
     }

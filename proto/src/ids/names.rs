@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bytes_are_a_buyer_where_the_text_is_one() {
+    fn from_utf8_agrees_with_new() {
         let long = "x".repeat(MAX_BUYER_ID_BYTES + 1);
         let texts =
             ["", "alice", "buyer-1234567890-1234567890", "größe", "a b", "a\u{7f}", "~!", &long];

@@ -2,7 +2,7 @@
 //! ordinary `PipelineCommand`.
 
 use crate::pb::{ConfirmRequest, ReleaseRequest};
-use crate::pipeline::Addition;
+use crate::pipeline::Envelope;
 use crate::pipeline::fields::{Fields, Writer};
 
 /// A borrowed `ConfirmRequest` or `ReleaseRequest`.
@@ -50,8 +50,8 @@ impl<'a> HoldEnd<'a> {
     /// unknown, duplicate or out-of-order fields. The caller must then decode it with prost.
     #[must_use]
     #[inline]
-    pub fn read(command: &'a [u8]) -> Option<(Addition, Self)> {
-        Addition::read_around(command, |command| {
+    pub fn read(command: &'a [u8]) -> Option<(Envelope, Self)> {
+        Envelope::read_around(command, |command| {
             let confirms = command.has(key::CONFIRM);
             if !confirms && !command.has(key::RELEASE) {
                 return None;
@@ -82,7 +82,7 @@ impl<'a> HoldEnd<'a> {
         FIXED + self.trip_id.len() + self.hold_id.len() + self.command_id.len()
     }
 
-    /// Writes the `PipelineCommand` fields that are not part of the [`Addition`].
+    /// Writes the `PipelineCommand` fields that are not part of the [`Envelope`].
     #[inline]
     pub fn write(&self, into: &mut Writer<'_>) {
         let request = into.begin(match self.ending {
@@ -155,22 +155,22 @@ mod tests {
     }
 
     /// The expected fast-path result for a message decoded by prost.
-    fn borrowed(message: &PipelineCommand) -> Option<(Addition, HoldEnd<'_>)> {
+    fn borrowed(message: &PipelineCommand) -> Option<(Envelope, HoldEnd<'_>)> {
         let end = match message.command.as_ref()? {
             Command::Confirm(confirm) => confirm.into(),
             Command::Release(release) => release.into(),
             _ => return None,
         };
         let PipelineCommand { tag, timeout_ms, resent, .. } = *message;
-        Some((Addition { tag, timeout_ms, resent }, end))
+        Some((Envelope { tag, timeout_ms, resent }, end))
     }
 
     #[test]
-    fn it_reads_and_writes_what_prost_does() {
+    fn encoding_and_decoding_match_prost() {
         for message in commands() {
             let bytes = message.encode_to_vec();
-            let (added, end) = HoldEnd::read(&bytes).expect("it ends a hold");
-            assert_eq!(Some((added, end)), borrowed(&message));
+            let (envelope, end) = HoldEnd::read(&bytes).expect("it ends a hold");
+            assert_eq!(Some((envelope, end)), borrowed(&message));
             let mut written = Vec::new();
             crate::pipeline::fields::append(&mut written, |into| end.write(into));
             assert!(written.len() <= end.max_bytes());
@@ -181,7 +181,7 @@ mod tests {
 
     /// Any input that the fast path accepts must decode identically with prost.
     #[test]
-    fn damaged_in_any_byte_it_reads_the_same_or_nothing() {
+    fn corrupt_input_matches_prost_or_falls_back() {
         for bytes in commands().iter().map(PipelineCommand::encode_to_vec) {
             for damaged in crate::pipeline::fields::damaged(&bytes) {
                 if let Some(read) = HoldEnd::read(&damaged) {

@@ -17,20 +17,22 @@ use prost::encoding::{
 };
 use prost::{DecodeError, Message};
 
+#[allow(deprecated)]
+pub use crate::deprecated::Addition;
 use crate::pb::{PipelineCommand, PipelineReply};
 use crate::pipeline::fields::{Fields, Writer};
 
 /// The field number of `PipelineRequest.commands` and `PipelineResponse.replies`.
-pub(crate) const NUMBER: u32 = 1;
+pub(crate) const FIELD_NUMBER: u32 = 1;
 
 /// The protobuf key of each element.
-const KEY: u8 = (NUMBER as u8) << 3 | WireType::LengthDelimited as u8;
+const KEY: u8 = (FIELD_NUMBER as u8) << 3 | WireType::LengthDelimited as u8;
 
 /// Bytes to reserve per element. Few commands or replies are larger.
-pub(crate) const USUAL_BYTES: usize = 64;
+pub(crate) const TYPICAL_ELEMENT_BYTES: usize = 64;
 
 /// Encoded size of a small element: an id and little else.
-const LEAST_USUAL_BYTES: usize = 32;
+const SMALL_ELEMENT_BYTES: usize = 32;
 
 /// An encoded `PipelineRequest`.
 pub type Commands = Elements<PipelineCommand>;
@@ -40,7 +42,7 @@ pub type Replies = Elements<PipelineReply>;
 
 /// The fields of a `PipelineCommand` other than the command itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Addition {
+pub struct Envelope {
     /// Matches the reply to the command.
     pub tag: u32,
     /// Timeout in milliseconds, or 0 for none.
@@ -49,7 +51,7 @@ pub struct Addition {
     pub resent: bool,
 }
 
-impl Addition {
+impl Envelope {
     /// Protobuf keys. All three fields are varints.
     pub(crate) const TAG: u64 = 1 << 3;
     pub(crate) const TIMEOUT_MS: u64 = 16 << 3;
@@ -99,7 +101,7 @@ impl<T> Elements<T> {
     /// A generous estimate of the element count, for preallocation.
     #[must_use]
     pub fn usual_count(&self) -> usize {
-        self.bytes.len() / LEAST_USUAL_BYTES + 1
+        self.bytes.len() / SMALL_ELEMENT_BYTES + 1
     }
 
     /// Iterates over the encoded elements, stopping after the first framing error.
@@ -131,8 +133,8 @@ impl<T> From<Bytes> for Elements<T> {
 impl<T: Message> FromIterator<T> for Elements<T> {
     fn from_iter<I: IntoIterator<Item = T>>(all: I) -> Self {
         let all = all.into_iter();
-        let mut bytes = Vec::with_capacity(all.size_hint().0 * USUAL_BYTES);
-        all.for_each(|one| message::encode(NUMBER, &one, &mut bytes));
+        let mut bytes = Vec::with_capacity(all.size_hint().0 * TYPICAL_ELEMENT_BYTES);
+        all.for_each(|one| message::encode(FIELD_NUMBER, &one, &mut bytes));
         Bytes::from(bytes).into()
     }
 }
@@ -173,7 +175,7 @@ impl<'a> Pieces<'a> {
         let (number, wire_type) = decode_key(&mut self.rest)?;
         let mut content = self.rest;
         skip_field(wire_type, number, &mut self.rest, DecodeContext::default())?;
-        if number != NUMBER {
+        if number != FIELD_NUMBER {
             return Ok(None);
         }
         check_wire_type(WireType::LengthDelimited, wire_type)?;
@@ -209,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_one_by_one_is_the_whole_message() {
+    fn incremental_encoding_matches_prost() {
         let held = HoldResponse { fence: 7, ..Default::default() };
         let problem = Problem { message: "no".into(), ..Default::default() };
         let replies = vec![
@@ -225,7 +227,7 @@ mod tests {
 
     /// Incremental decoding agrees with prost, including on corrupted input.
     #[test]
-    fn what_is_read_one_by_one_is_the_whole_message() {
+    fn incremental_decoding_matches_prost() {
         let mut bytes = request().encode_to_vec();
         assert_eq!(all(&bytes), Ok(request().commands));
         // An unknown field from a newer version.

@@ -1,7 +1,7 @@
 //! Allocation-free encoding and decoding of the most common command, a hold by seat numbers. The
 //! wire format is an ordinary `PipelineCommand`.
 
-use crate::pipeline::Addition;
+use crate::pipeline::Envelope;
 use crate::pipeline::fields::{Fields, Writer, put_varint};
 
 /// A borrowed `HoldRequest` by seat numbers, with the fields of its `PipelineCommand`.
@@ -47,7 +47,7 @@ impl<'a> SeatHold<'a> {
     #[inline]
     pub fn read(command: &'a [u8]) -> Option<Self> {
         let mut command = Fields::of(command);
-        let tag = command.number(Addition::TAG)? as u32;
+        let tag = command.number(Envelope::TAG)? as u32;
         let mut request = Fields::of(command.bytes(key::HOLD)?);
         let hold = Self {
             tag,
@@ -57,8 +57,8 @@ impl<'a> SeatHold<'a> {
             packed_seats: request.bytes(key::SEAT_NUMBERS)?,
             legs: request.pair(key::LEGS)?.map(|(from, to)| (from as u32, to as u32)),
             ttl_ms: request.number(key::TTL_MS)?,
-            timeout_ms: command.number(Addition::TIMEOUT_MS)? as u32,
-            resent: command.number(Addition::RESENT)? != 0,
+            timeout_ms: command.number(Envelope::TIMEOUT_MS)? as u32,
+            resent: command.number(Envelope::RESENT)? != 0,
         };
         let mut seats = Fields::of(hold.packed_seats);
         while seats.end().is_none() {
@@ -84,7 +84,7 @@ impl<'a> SeatHold<'a> {
         FIXED + self.trip_id.len() + self.buyer_id.len() + self.packed_seats.len()
     }
 
-    /// Writes the `PipelineCommand` fields that are not part of the [`Addition`].
+    /// Writes the `PipelineCommand` fields that are not part of the [`Envelope`].
     #[inline(always)]
     pub fn write(&self, into: &mut Writer<'_>) {
         let request = into.begin(key::HOLD);
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn it_reads_and_writes_what_prost_does() {
+    fn encoding_and_decoding_match_prost() {
         for message in commands() {
             let bytes = message.encode_to_vec();
             let hold = SeatHold::read(&bytes).expect("it is a hold by numbers");
@@ -168,7 +168,7 @@ mod tests {
 
     /// Any input that the fast path accepts must decode identically with prost.
     #[test]
-    fn damaged_in_any_byte_it_reads_the_same_or_nothing() {
+    fn corrupt_input_matches_prost_or_falls_back() {
         for bytes in commands().iter().map(PipelineCommand::encode_to_vec) {
             for damaged in crate::pipeline::fields::damaged(&bytes) {
                 if let Some(hold) = SeatHold::read(&damaged) {

@@ -9,14 +9,14 @@ use crate::ids::text_of;
 pub use self::write::{Nested, ROOM_BYTES, Writer, append, put_varint};
 
 /// Longest varint decoded inline. Six bytes fit a Unix timestamp in milliseconds.
-const USUAL_DIGITS: usize = 6;
+const INLINE_VARINT_BYTES: usize = 6;
 
 /// Keys of a message with two varint fields, such as `Legs` and `Position`.
 const PAIR: (u64, u64) = (1 << 3, 2 << 3);
 
 /// Encodes a value from 128 to 16,383 as a varint.
 #[inline(always)]
-fn two_digits(number: u64) -> [u8; 2] {
+fn two_byte_varint(number: u64) -> [u8; 2] {
     [number as u8 | 0x80, (number >> 7) as u8]
 }
 
@@ -38,8 +38,10 @@ impl<'a> Fields<'a> {
     #[inline(always)]
     pub(crate) fn has(&mut self, key: u64) -> bool {
         self.rest = match *self.rest {
-            [digit, ref rest @ ..] if key < 0x80 && digit == key as u8 => rest,
-            [low, high, ref rest @ ..] if key >= 0x80 && [low, high] == two_digits(key) => rest,
+            [byte, ref rest @ ..] if key < 0x80 && byte == key as u8 => rest,
+            [low, high, ref rest @ ..] if key >= 0x80 && [low, high] == two_byte_varint(key) => {
+                rest
+            }
             _ => return false,
         };
         true
@@ -85,10 +87,10 @@ impl<'a> Fields<'a> {
     #[inline(always)]
     pub(crate) fn varint(&mut self) -> Option<u64> {
         let mut number = 0;
-        for at in 0..USUAL_DIGITS {
-            let digit = *self.rest.get(at)?;
-            number |= u64::from(digit & 0x7f) << (7 * at);
-            if digit < 0x80 {
+        for at in 0..INLINE_VARINT_BYTES {
+            let byte = *self.rest.get(at)?;
+            number |= u64::from(byte & 0x7f) << (7 * at);
+            if byte < 0x80 {
                 self.rest = &self.rest[at + 1..];
                 return Some(number);
             }
@@ -131,8 +133,8 @@ mod tests {
         // Includes non-canonical varints: zero-padded, overlong and unterminated.
         let bytes = [0x80, 0x81, 0xff, 0, 1, 0x7f];
         for number in 0..bytes.len().pow(5) {
-            let digit = |at: u32| bytes[number / bytes.len().pow(at) % bytes.len()];
-            let long: Vec<u8> = (0..12).map(|at| digit(at % 5)).collect();
+            let byte = |at: u32| bytes[number / bytes.len().pow(at) % bytes.len()];
+            let long: Vec<u8> = (0..12).map(|at| byte(at % 5)).collect();
             for length in [3, 7, 8, 12] {
                 let (mut ours, mut theirs) = (Fields::of(&long[..length]), &long[..length]);
                 let read = decode_varint(&mut theirs).ok();

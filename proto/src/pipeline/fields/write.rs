@@ -4,7 +4,7 @@
 //! `snprintf`, the writer only counts bytes that do not fit. The message is then written again into
 //! a larger buffer.
 
-use super::{PAIR, two_digits};
+use super::{PAIR, two_byte_varint};
 
 /// Bytes that [`append`] reserves up front, enough for almost every command and reply.
 pub const ROOM_BYTES: usize = 160;
@@ -32,7 +32,7 @@ fn put_long_varint(number: u64, into: &mut Vec<u8>) {
     if number >> WORD_BITS != 0 {
         return prost::encoding::encode_varint(number, into);
     }
-    let ((word, count), start) = (digits(number), into.len());
+    let ((word, count), start) = (varint_word(number), into.len());
     // A fixed-size copy compiles to a single store.
     into.extend_from_slice(&word.to_le_bytes());
     into.truncate(start + count);
@@ -41,7 +41,7 @@ fn put_long_varint(number: u64, into: &mut Vec<u8>) {
 /// Encodes a value of up to [`WORD_BITS`] bits. Returns the varint as a little-endian word, and its
 /// length in bytes.
 #[inline(always)]
-fn digits(number: u64) -> (u64, usize) {
+fn varint_word(number: u64) -> (u64, usize) {
     let more = (number | 1).ilog2() as usize / 7;
     // Spread the 7-bit groups into bytes in three steps: 28, 14 and 7 bits.
     let halves = number & 0x0fff_ffff | (number & 0x00ff_ffff_f000_0000) << 4;
@@ -56,7 +56,7 @@ fn digits(number: u64) -> (u64, usize) {
 pub fn append(into: &mut Vec<u8>, write: impl Fn(&mut Writer<'_>)) {
     let start = into.len();
     into.extend_from_slice(&[0; ROOM_BYTES]);
-    let mut writer = Writer { room: &mut into[start..][..ROOM_BYTES], at: 0 };
+    let mut writer = Writer { buffer: &mut into[start..][..ROOM_BYTES], at: 0 };
     write(&mut writer);
     let length = writer.at;
     if length + WORD_BYTES > ROOM_BYTES {
@@ -68,16 +68,16 @@ pub fn append(into: &mut Vec<u8>, write: impl Fn(&mut Writer<'_>)) {
 
 #[cold]
 #[inline(never)]
-fn write_again(room: &mut [u8], write: impl Fn(&mut Writer<'_>)) {
-    let mut writer = Writer { room, at: 0 };
+fn write_again(buffer: &mut [u8], write: impl Fn(&mut Writer<'_>)) {
+    let mut writer = Writer { buffer, at: 0 };
     write(&mut writer);
-    assert_eq!(writer.at + WORD_BYTES, writer.room.len(), "both passes write the same bytes");
+    assert_eq!(writer.at + WORD_BYTES, writer.buffer.len(), "both passes write the same bytes");
 }
 
 /// Writes protobuf fields in sequence. See [`append`].
 #[derive(Debug)]
 pub struct Writer<'a> {
-    room: &'a mut [u8],
+    buffer: &'a mut [u8],
     /// Offset of the next byte, possibly past the end of the buffer.
     at: usize,
 }
@@ -127,8 +127,8 @@ impl Writer<'_> {
     /// Copies bytes that are already encoded.
     #[inline(always)]
     pub fn encoded(&mut self, bytes: &[u8]) {
-        if let Some(room) = self.room.get_mut(self.at..self.at + bytes.len()) {
-            room.copy_from_slice(bytes);
+        if let Some(buffer) = self.buffer.get_mut(self.at..self.at + bytes.len()) {
+            buffer.copy_from_slice(bytes);
         }
         self.at += bytes.len();
     }
@@ -145,9 +145,9 @@ impl Writer<'_> {
     pub fn end(&mut self, Nested { start }: Nested) {
         let length = self.at - start;
         if length >= 0x80 {
-            self.at += put_long_length(self.room, start, length);
-        } else if let Some(digit) = self.room.get_mut(start - 1) {
-            *digit = length as u8;
+            self.at += put_long_length(self.buffer, start, length);
+        } else if let Some(byte) = self.buffer.get_mut(start - 1) {
+            *byte = length as u8;
         }
     }
 
@@ -164,14 +164,16 @@ impl Writer<'_> {
     #[inline(always)]
     fn varint(&mut self, mut number: u64) {
         if number >> WORD_BITS != 0 {
-            self.encoded(&(digits(number & ((1 << WORD_BITS) - 1)).0 | CONTINUED).to_le_bytes());
+            self.encoded(
+                &(varint_word(number & ((1 << WORD_BITS) - 1)).0 | CONTINUED).to_le_bytes(),
+            );
             number >>= WORD_BITS;
         }
         match number {
             ..0x80 => self.encoded(&[number as u8]),
-            0x80..0x4000 => self.encoded(&two_digits(number)),
+            0x80..0x4000 => self.encoded(&two_byte_varint(number)),
             _ => {
-                let (word, count) = digits(number);
+                let (word, count) = varint_word(number);
                 self.encoded(&word.to_le_bytes());
                 self.at -= WORD_BYTES - count;
             }
@@ -182,9 +184,9 @@ impl Writer<'_> {
 /// Shifts the fields at `start` to fit a multi-byte length and returns the distance. Takes a slice
 /// so that [`Writer`] can stay in registers.
 #[cold]
-fn put_long_length(room: &mut [u8], start: usize, length: usize) -> usize {
-    let (word, count) = digits(length as u64);
-    if let Some(message) = room.get_mut(start - 1..start - 1 + count + length) {
+fn put_long_length(buffer: &mut [u8], start: usize, length: usize) -> usize {
+    let (word, count) = varint_word(length as u64);
+    if let Some(message) = buffer.get_mut(start - 1..start - 1 + count + length) {
         message.copy_within(1..=length, count);
         message[..count].copy_from_slice(&word.to_le_bytes()[..count]);
     }
@@ -243,7 +245,7 @@ mod tests {
 
     /// Also places varints of every length at every offset near the end of the reserved space.
     #[test]
-    fn messages_within_each_other_get_their_lengths_however_long_they_are() {
+    fn nested_messages_of_any_length_match_prost() {
         let short = (0..2 * ROOM_BYTES).flat_map(|length| (0..10).map(move |more| (length, more)));
         for (length, more) in short.chain((16_365..16_390).chain([1 << 21]).map(|long| (long, 0))) {
             let content: Vec<u8> = (0..length).map(|at| at as u8).collect();

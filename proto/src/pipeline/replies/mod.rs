@@ -10,7 +10,7 @@ use prost::encoding::message;
 
 use crate::pb::{Code, PipelineReply, SeatState};
 use crate::pipeline::fields::{ROOM_BYTES, Writer, append};
-use crate::pipeline::{NUMBER, Replies, USUAL_BYTES};
+use crate::pipeline::{FIELD_NUMBER, Replies, TYPICAL_ELEMENT_BYTES};
 
 pub use self::answer::{Answer, Taken};
 pub use self::read::{read_reply, read_reply_into};
@@ -19,7 +19,7 @@ pub use self::read::{read_reply, read_reply_into};
 mod key {
     const VARINT: u64 = 0;
     const BYTES: u64 = 2;
-    pub(super) const REPLIES: u64 = (super::NUMBER as u64) << 3 | BYTES;
+    pub(super) const REPLIES: u64 = (super::FIELD_NUMBER as u64) << 3 | BYTES;
     pub(super) const TAG: u64 = 1 << 3 | VARINT;
     pub(super) const PROBLEM: u64 = 2 << 3 | BYTES;
     pub(super) const HELD: u64 = 3 << 3 | BYTES;
@@ -57,12 +57,12 @@ impl ReplyWriter {
 
     /// Reserves space for `replies` more replies.
     pub fn reserve(&mut self, replies: usize) {
-        self.message.reserve(replies * USUAL_BYTES + ROOM_BYTES);
+        self.message.reserve(replies * TYPICAL_ELEMENT_BYTES + ROOM_BYTES);
     }
 
     /// Appends a reply.
     pub fn push(&mut self, reply: &PipelineReply) {
-        message::encode(NUMBER, reply, &mut self.message);
+        message::encode(FIELD_NUMBER, reply, &mut self.message);
         self.count += 1;
     }
 
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_that_is_written_in_place_is_what_prost_writes() {
+    fn seat_taken_encoding_matches_prost() {
         let long = "x".repeat(300);
         let problems = [
             problem(&[("14A", 0, 1, SeatState::Sold)], 0, &[]),
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_hold_that_is_written_in_place_is_what_prost_writes() {
+    fn confirm_and_release_encoding_matches_prost() {
         let (mut replies, mut all) = (ReplyWriter::default(), Vec::new());
         for (tag, fence) in [(0, 0), (1, 1), (300, 1 << 40), (u32::MAX, u64::MAX)] {
             let (shard, index, reacquired) = (tag / 2, fence / 3, tag % 2 == 1);
@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hold_that_is_written_in_place_is_what_prost_writes() {
+    fn hold_encoding_matches_prost() {
         let (mut replies, mut all) = (ReplyWriter::default(), Vec::new());
         for (tag, number) in [(0, 0), (1, 1), (300, 1 << 40), (u32::MAX, u64::MAX)] {
             let position = Position { shard: number as u32, index: number };

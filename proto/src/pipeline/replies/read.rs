@@ -25,7 +25,7 @@ pub fn read_reply(reply: &[u8]) -> Result<(u32, Option<Answer>), DecodeError> {
 /// # Errors
 /// Fails on malformed input, leaving `into` unchanged.
 pub fn read_reply_into(reply: &[u8], into: &mut Option<Answer>) -> Result<u32, DecodeError> {
-    if let Some(tag) = short(reply, into) {
+    if let Some(tag) = read_fast(reply, into) {
         return Ok(tag);
     }
     let PipelineReply { tag, reply } = PipelineReply::decode(reply)?;
@@ -35,7 +35,7 @@ pub fn read_reply_into(reply: &[u8], into: &mut Option<Answer>) -> Result<u32, D
 
 /// Returns `None` for other reply types, unknown fields and non-canonical encodings.
 #[inline(always)]
-fn short(reply: &[u8], into: &mut Option<Answer>) -> Option<u32> {
+fn read_fast(reply: &[u8], into: &mut Option<Answer>) -> Option<u32> {
     let mut fields = Fields::of(reply);
     let tag = fields.number(key::TAG)? as u32;
     let kinds = [key::HELD, key::PROBLEM, key::CONFIRMED, key::RELEASED];
@@ -136,10 +136,11 @@ mod tests {
     }
 
     #[test]
-    fn the_commonest_are_read_in_the_short_way_as_prost_reads_them() {
+    fn common_replies_use_the_fast_path() {
         for reply in replies() {
             let mut answer = None;
-            let read = short(&reply.encode_to_vec(), &mut answer).map(|tag| whole((tag, answer)));
+            let read =
+                read_fast(&reply.encode_to_vec(), &mut answer).map(|tag| whole((tag, answer)));
             assert_eq!(read, Some(reply));
         }
     }
@@ -155,7 +156,7 @@ mod tests {
         ];
         for reply in others.map(|reply| PipelineReply { tag: 7, reply }) {
             let bytes = reply.encode_to_vec();
-            assert!(short(&bytes, &mut None).is_none());
+            assert!(read_fast(&bytes, &mut None).is_none());
             assert_eq!(read_reply(&bytes).map(whole), Ok(reply));
         }
     }
@@ -186,7 +187,7 @@ mod tests {
 
     /// Covers every refusal size a node produces, with and without an unknown field.
     #[test]
-    fn a_refusal_that_is_decoded_later_says_what_it_says_at_once() {
+    fn lazy_decoding_matches_prost() {
         let shapes = (0..=16).flat_map(|blocking| (0..=5).map(move |instead| (blocking, instead)));
         let mut kept = 0;
         for problem in shapes.map(|(blocking, instead)| taken(blocking, instead)) {
@@ -211,7 +212,7 @@ mod tests {
 
     /// Malformed input fails immediately, even inside a lazily decoded refusal.
     #[test]
-    fn damaged_in_any_byte_they_are_read_as_prost_reads_them() {
+    fn corrupt_input_matches_prost() {
         for reply in replies() {
             for damaged in crate::pipeline::fields::damaged(&reply.encode_to_vec()) {
                 let expected = PipelineReply::decode(damaged.as_slice());
