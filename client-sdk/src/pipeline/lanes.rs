@@ -127,7 +127,7 @@ impl Lanes {
     }
 
     /// Buffers a completion until the next [`Self::flush`].
-    #[inline(always)]
+    #[inline]
     pub(crate) fn answer(
         &mut self,
         index: u32,

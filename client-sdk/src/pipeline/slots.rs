@@ -125,7 +125,7 @@ impl Slots {
 
     /// Completes the command with `tag`, ignoring late and duplicate replies. Lanes see the result
     /// after [`Lanes::flush`]. `outcome` is a closure so that the value is moved only once.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn complete(
         &mut self,
         tag: u32,
@@ -145,7 +145,7 @@ impl Slots {
         })
     }
 
-    #[inline(always)]
+    #[inline]
     fn finish(&mut self, number: u32, outcome: impl FnOnce() -> Outcome, wake: &mut Vec<Waker>) {
         let entry = &mut self.entries[number as usize];
         let Slot::Waiting { waiter, .. } = &mut entry.slot else {

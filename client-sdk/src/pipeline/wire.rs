@@ -110,21 +110,13 @@ impl Body<'_> {
 
 /// Appends one entry of `PipelineRequest.commands`.
 pub(crate) fn put_command(envelope: Envelope, body: Body<'_>, into: &mut Vec<u8>) {
-    append(
-        into,
-        #[inline(always)]
-        move |into| {
-            envelope.write_around(
-                into,
-                #[inline(always)]
-                |into| match body {
-                    Body::Encoded(bytes) => into.encoded(bytes),
-                    Body::Seats(hold) => hold.write(into),
-                    Body::End(end) => end.write(into),
-                },
-            );
-        },
-    );
+    append(into, move |into| {
+        envelope.write_around(into, |into| match body {
+            Body::Encoded(bytes) => into.encoded(bytes),
+            Body::Seats(hold) => hold.write(into),
+            Body::End(end) => end.write(into),
+        });
+    });
 }
 
 /// Passes encoded messages through unchanged.

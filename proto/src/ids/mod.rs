@@ -6,16 +6,14 @@
 mod extent;
 mod names;
 mod numbers;
-mod text;
 mod uuid;
 
 use std::error::Error;
 use std::fmt;
 
 pub use extent::{Legs, Timestamp};
-pub use names::{BuyerId, TripId};
+pub use names::{BuyerId, TripId, text_of};
 pub use numbers::{Fence, LogIndex, LogPosition, NodeId, SeatNo, ShardId, ZoneNo};
-pub use text::text_of;
 pub use uuid::{CommandId, HoldId};
 
 /// Maximum length of a trip id. Fits a tenant, route and departure in one readable key.

@@ -3,18 +3,18 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::text::{Text, graphic};
+use smol_str::SmolStr;
 
 use super::{InvalidId, InvalidReason, MAX_BUYER_ID_BYTES, MAX_TRIP_ID_BYTES};
 
 /// A trip id: 1 to [`MAX_TRIP_ID_BYTES`] bytes of UTF-8 without whitespace or control characters.
 /// Cloning never allocates.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct TripId(Text);
+pub struct TripId(SmolStr);
 
 impl TripId {
     /// Validates `text` as a trip id.
-    #[inline(always)]
+    #[inline]
     pub fn new(text: &str) -> Result<Self, InvalidId> {
         if text.is_empty() {
             return Err(InvalidId { field: "trip_id", reason: InvalidReason::Empty });
@@ -24,6 +24,7 @@ impl TripId {
     }
 
     /// The id as a string.
+    #[inline]
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -32,50 +33,63 @@ impl TripId {
 /// A buyer id: up to [`MAX_BUYER_ID_BYTES`] bytes of UTF-8 without whitespace or control
 /// characters. An empty id means an anonymous buyer. Cloning never allocates.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
-pub struct BuyerId(Text);
+pub struct BuyerId(SmolStr);
 
 impl BuyerId {
     /// Validates `text` as a buyer id.
-    #[inline(always)]
+    #[inline]
     pub fn new(text: &str) -> Result<Self, InvalidId> {
         check_text("buyer_id", text, MAX_BUYER_ID_BYTES)?;
         Ok(Self(text.into()))
     }
 
     /// Like [`BuyerId::new`], but for raw bytes. Returns `None` if they are invalid.
+    #[inline]
     pub fn from_utf8(bytes: &[u8]) -> Option<Self> {
-        let mut buyer = Self::default();
-        buyer.set(bytes).map(|()| buyer)
+        Self::new(text_of(bytes)?).ok()
     }
 
     /// Replaces the id. Returns `None` and leaves it unchanged if `bytes` is invalid.
-    #[inline(always)]
+    #[inline]
     #[must_use]
     pub fn set(&mut self, bytes: &[u8]) -> Option<()> {
-        let checked = |text: &&str| check_characters("buyer_id", text).is_ok();
-        let text = graphic(bytes).or_else(|| std::str::from_utf8(bytes).ok().filter(checked))?;
-        (text.len() <= MAX_BUYER_ID_BYTES).then(|| self.0 = text.into())
+        Self::from_utf8(bytes).map(|buyer| *self = buyer)
     }
 
     /// The id as a string, empty for an anonymous buyer.
+    #[inline]
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
     /// Whether the id is empty.
+    #[inline]
     pub fn is_anonymous(&self) -> bool {
         self.0.is_empty()
     }
 }
 
+/// Validates UTF-8, with an inlined fast path for ASCII. Every replica calls this for the ids in
+/// every command.
+#[must_use]
+#[inline]
+#[expect(unsafe_code, reason = "std has no stable safe conversion from ASCII bytes to `str`")]
+pub fn text_of(bytes: &[u8]) -> Option<&str> {
+    if bytes.is_ascii() {
+        // SAFETY: ASCII is valid UTF-8.
+        return Some(unsafe { std::str::from_utf8_unchecked(bytes) });
+    }
+    std::str::from_utf8(bytes).ok()
+}
+
 /// Rejects text that is too long or has characters that are unsafe in log lines and keys.
-#[inline(always)]
+#[inline]
 fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), InvalidId> {
     if text.len() > max {
         let reason = InvalidReason::TooLong { bytes: text.len(), max };
         return Err(InvalidId { field, reason });
     }
-    if graphic(text.as_bytes()).is_some() {
+    if text.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Ok(());
     }
     check_characters(field, text)
@@ -124,7 +138,21 @@ text_id!(BuyerId);
 
 #[cfg(test)]
 mod tests {
+    use std::hash::{BuildHasher as _, RandomState};
+
     use super::*;
+
+    #[test]
+    fn inline_and_heap_ids_sort_and_hash_like_str() {
+        let texts = ["a", "b", "größe", &"a".repeat(23), &"a".repeat(24)];
+        let (id, hasher) = (|text| TripId::new(text).unwrap(), RandomState::new());
+        for a in texts {
+            assert_eq!(hasher.hash_one(id(a)), hasher.hash_one(a));
+            for b in texts {
+                assert_eq!(id(a).cmp(&id(b)), a.cmp(b));
+            }
+        }
+    }
 
     #[test]
     fn from_utf8_agrees_with_new() {

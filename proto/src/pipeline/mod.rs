@@ -58,7 +58,7 @@ impl Envelope {
     pub(crate) const RESENT: u64 = 17 << 3;
 
     /// Decodes a `PipelineCommand`, using `read` for the command. On `None`, fall back to prost.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn read_around<'a, T>(
         message: &'a [u8],
         read: impl FnOnce(&mut Fields<'a>) -> Option<T>,
@@ -73,7 +73,7 @@ impl Envelope {
 
     /// Writes one element of `PipelineRequest.commands`, using `write` for the command. Fields are
     /// in ascending order, as the node's fast path requires.
-    #[inline(always)]
+    #[inline]
     pub fn write_around(self, into: &mut Writer<'_>, write: impl FnOnce(&mut Writer<'_>)) {
         let command = into.begin(KEY.into());
         into.number(Self::TAG, self.tag.into());

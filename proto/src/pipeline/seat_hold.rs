@@ -85,7 +85,7 @@ impl<'a> SeatHold<'a> {
     }
 
     /// Writes the `PipelineCommand` fields that are not part of the [`Envelope`].
-    #[inline(always)]
+    #[inline]
     pub fn write(&self, into: &mut Writer<'_>) {
         let request = into.begin(key::HOLD);
         into.bytes(key::TRIP_ID, self.trip_id.as_bytes());

@@ -15,7 +15,7 @@ const INLINE_VARINT_BYTES: usize = 6;
 const PAIR: (u64, u64) = (1 << 3, 2 << 3);
 
 /// Encodes a value from 128 to 16,383 as a varint.
-#[inline(always)]
+#[inline]
 fn two_byte_varint(number: u64) -> [u8; 2] {
     [number as u8 | 0x80, (number >> 7) as u8]
 }
@@ -29,13 +29,13 @@ pub(crate) struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    #[inline(always)]
+    #[inline]
     pub(crate) fn of(message: &'a [u8]) -> Self {
         Self { rest: message }
     }
 
     /// Consumes a one- or two-byte key if it comes next.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn has(&mut self, key: u64) -> bool {
         self.rest = match *self.rest {
             [byte, ref rest @ ..] if key < 0x80 && byte == key as u8 => rest,
@@ -48,25 +48,25 @@ impl<'a> Fields<'a> {
     }
 
     /// Reads a varint field, or 0 if absent.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn number(&mut self, key: u64) -> Option<u64> {
         if self.has(key) { self.varint() } else { Some(0) }
     }
 
     /// Reads a bytes field, or an empty slice if absent.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn bytes(&mut self, key: u64) -> Option<&'a [u8]> {
         if self.has(key) { self.content() } else { Some(&[]) }
     }
 
     /// Reads a string field, or an empty string if absent.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn text(&mut self, key: u64) -> Option<&'a str> {
         text_of(self.bytes(key)?)
     }
 
     /// Reads a message with two varint fields, or `Some(None)` if absent.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn pair(&mut self, key: u64) -> Option<Option<(u64, u64)>> {
         if !self.has(key) {
             return Some(None);
@@ -77,14 +77,14 @@ impl<'a> Fields<'a> {
     }
 
     /// Reads a length-delimited value whose key has been consumed.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn content(&mut self) -> Option<&'a [u8]> {
         let length = usize::try_from(self.varint()?).ok()?;
         self.rest.split_off(..length)
     }
 
     /// Reads a varint without a key.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn varint(&mut self) -> Option<u64> {
         let mut number = 0;
         for at in 0..INLINE_VARINT_BYTES {
@@ -100,7 +100,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Returns `Some` if the whole message has been consumed.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn end(&self) -> Option<()> {
         self.rest.is_empty().then_some(())
     }

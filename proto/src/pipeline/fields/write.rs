@@ -40,7 +40,7 @@ fn put_long_varint(number: u64, into: &mut Vec<u8>) {
 
 /// Encodes a value of up to [`WORD_BITS`] bits. Returns the varint as a little-endian word, and its
 /// length in bytes.
-#[inline(always)]
+#[inline]
 fn varint_word(number: u64) -> (u64, usize) {
     let more = (number | 1).ilog2() as usize / 7;
     // Spread the 7-bit groups into bytes in three steps: 28, 14 and 7 bits.
@@ -52,7 +52,7 @@ fn varint_word(number: u64) -> (u64, usize) {
 
 /// Appends the fields written by `write`. If they do not fit in [`ROOM_BYTES`], `write` is called a
 /// second time and must produce the same output.
-#[inline(always)]
+#[inline]
 pub fn append(into: &mut Vec<u8>, write: impl Fn(&mut Writer<'_>)) {
     let start = into.len();
     into.extend_from_slice(&[0; ROOM_BYTES]);
@@ -93,7 +93,7 @@ pub struct Nested {
 
 impl Writer<'_> {
     /// Writes a varint field unless it is zero.
-    #[inline(always)]
+    #[inline]
     pub fn number(&mut self, key: u64, number: u64) {
         if number != 0 {
             self.head(key, number);
@@ -101,7 +101,7 @@ impl Writer<'_> {
     }
 
     /// Writes a bytes field unless it is empty.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn bytes(&mut self, key: u64, bytes: &[u8]) {
         if !bytes.is_empty() {
             self.element(key, bytes);
@@ -109,14 +109,14 @@ impl Writer<'_> {
     }
 
     /// Writes one element of a repeated field, even if it is empty.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn element(&mut self, key: u64, bytes: &[u8]) {
         self.head(key, bytes.len() as u64);
         self.encoded(bytes);
     }
 
     /// Writes a nested message with two varint fields.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn pair(&mut self, key: u64, (first, second): (u64, u64)) {
         let pair = self.begin(key);
         self.number(PAIR.0, first);
@@ -125,7 +125,7 @@ impl Writer<'_> {
     }
 
     /// Copies bytes that are already encoded.
-    #[inline(always)]
+    #[inline]
     pub fn encoded(&mut self, bytes: &[u8]) {
         if let Some(buffer) = self.buffer.get_mut(self.at..self.at + bytes.len()) {
             buffer.copy_from_slice(bytes);
@@ -134,14 +134,14 @@ impl Writer<'_> {
     }
 
     /// Opens a nested message, which contains the fields written until [`Writer::end`].
-    #[inline(always)]
+    #[inline]
     pub fn begin(&mut self, key: u64) -> Nested {
         self.head(key, 0);
         Nested { start: self.at }
     }
 
     /// Closes a nested message. Inner messages must be closed first.
-    #[inline(always)]
+    #[inline]
     pub fn end(&mut self, Nested { start }: Nested) {
         let length = self.at - start;
         if length >= 0x80 {
@@ -152,7 +152,7 @@ impl Writer<'_> {
     }
 
     /// Writes a key followed by a value or length.
-    #[inline(always)]
+    #[inline]
     fn head(&mut self, key: u64, number: u64) {
         if key < 0x80 && number < 0x80 {
             return self.encoded(&[key as u8, number as u8]);
@@ -161,7 +161,7 @@ impl Writer<'_> {
         self.varint(number);
     }
 
-    #[inline(always)]
+    #[inline]
     fn varint(&mut self, mut number: u64) {
         if number >> WORD_BITS != 0 {
             self.encoded(

@@ -67,35 +67,26 @@ impl ReplyWriter {
     }
 
     /// Appends a reply. `kind` is the key of its oneof variant and `write` writes its fields.
-    #[inline(always)]
+    #[inline]
     fn write(&mut self, tag: u32, kind: u64, write: impl Fn(&mut Writer<'_>)) {
-        append(
-            &mut self.message,
-            #[inline(always)]
-            |into| {
-                let reply = into.begin(key::REPLIES);
-                into.number(key::TAG, tag.into());
-                let content = into.begin(kind);
-                write(into);
-                into.end(content);
-                into.end(reply);
-            },
-        );
+        append(&mut self.message, |into| {
+            let reply = into.begin(key::REPLIES);
+            into.number(key::TAG, tag.into());
+            let content = into.begin(kind);
+            write(into);
+            into.end(content);
+            into.end(reply);
+        });
         self.count += 1;
     }
 
     /// Appends a `HoldResponse` without seat names.
     pub fn held(&mut self, tag: u32, fence: u64, expires_at_ms: u64, (shard, index): (u32, u64)) {
-        self.write(
-            tag,
-            key::HELD,
-            #[inline(always)]
-            move |into| {
-                into.number(key::FENCE, fence);
-                into.number(key::EXPIRES_AT_MS, expires_at_ms);
-                into.pair(key::HELD_POSITION, (shard.into(), index));
-            },
-        );
+        self.write(tag, key::HELD, move |into| {
+            into.number(key::FENCE, fence);
+            into.number(key::EXPIRES_AT_MS, expires_at_ms);
+            into.pair(key::HELD_POSITION, (shard.into(), index));
+        });
     }
 
     /// Appends a `ConfirmResponse`.
@@ -106,26 +97,18 @@ impl ReplyWriter {
         reacquired: bool,
         (shard, index): (u32, u64),
     ) {
-        self.write(
-            tag,
-            key::CONFIRMED,
-            #[inline(always)]
-            move |into| {
-                into.pair(key::ENDED_POSITION, (shard.into(), index));
-                into.number(key::REACQUIRED, reacquired.into());
-                into.number(key::CONFIRMED_FENCE, fence);
-            },
-        );
+        self.write(tag, key::CONFIRMED, move |into| {
+            into.pair(key::ENDED_POSITION, (shard.into(), index));
+            into.number(key::REACQUIRED, reacquired.into());
+            into.number(key::CONFIRMED_FENCE, fence);
+        });
     }
 
     /// Appends a `ReleaseResponse`.
     pub fn released(&mut self, tag: u32, (shard, index): (u32, u64)) {
-        self.write(
-            tag,
-            key::RELEASED,
-            #[inline(always)]
-            move |into| into.pair(key::ENDED_POSITION, (shard.into(), index)),
-        );
+        self.write(tag, key::RELEASED, move |into| {
+            into.pair(key::ENDED_POSITION, (shard.into(), index))
+        });
     }
 
     /// Appends a `SEAT_TAKEN` problem.
@@ -139,26 +122,21 @@ impl ReplyWriter {
         Blocking: Iterator<Item = (Name, (u32, u32), SeatState)> + Clone,
         Alternatives: Iterator<Item = Name> + Clone,
     {
-        self.write(
-            tag,
-            key::PROBLEM,
-            #[inline(always)]
-            move |into| {
-                into.number(key::CODE, Code::SeatTaken as u64);
-                for (seat, (from, to), state) in taken.blocking.clone() {
-                    let blocking = into.begin(key::BLOCKING);
-                    into.bytes(key::SEAT, seat.as_ref().as_bytes());
-                    into.pair(key::LEGS, (from.into(), to.into()));
-                    into.number(key::STATE, state as u64);
-                    into.end(blocking);
-                }
-                into.number(key::RETRY_AT_MS, taken.retry_at_ms);
-                for seat in taken.alternatives.clone() {
-                    into.element(key::ALTERNATIVES, seat.as_ref().as_bytes());
-                }
-                into.pair(key::POSITION, (taken.position.0.into(), taken.position.1));
-            },
-        );
+        self.write(tag, key::PROBLEM, move |into| {
+            into.number(key::CODE, Code::SeatTaken as u64);
+            for (seat, (from, to), state) in taken.blocking.clone() {
+                let blocking = into.begin(key::BLOCKING);
+                into.bytes(key::SEAT, seat.as_ref().as_bytes());
+                into.pair(key::LEGS, (from.into(), to.into()));
+                into.number(key::STATE, state as u64);
+                into.end(blocking);
+            }
+            into.number(key::RETRY_AT_MS, taken.retry_at_ms);
+            for seat in taken.alternatives.clone() {
+                into.element(key::ALTERNATIVES, seat.as_ref().as_bytes());
+            }
+            into.pair(key::POSITION, (taken.position.0.into(), taken.position.1));
+        });
     }
 
     /// Returns the message and resets the writer.

@@ -34,7 +34,7 @@ pub fn read_reply_into(reply: &[u8], into: &mut Option<Answer>) -> Result<u32, D
 }
 
 /// Returns `None` for other reply types, unknown fields and non-canonical encodings.
-#[inline(always)]
+#[inline]
 fn read_fast(reply: &[u8], into: &mut Option<Answer>) -> Option<u32> {
     let mut fields = Fields::of(reply);
     let tag = fields.number(key::TAG)? as u32;
@@ -54,7 +54,7 @@ fn read_fast(reply: &[u8], into: &mut Option<Answer>) -> Option<u32> {
     Some(tag)
 }
 
-#[inline(always)]
+#[inline]
 fn held(reply: &[u8]) -> Option<HoldResponse> {
     let mut fields = Fields::of(reply);
     let fence = fields.number(key::FENCE)?;
@@ -63,7 +63,7 @@ fn held(reply: &[u8]) -> Option<HoldResponse> {
     fields.end().map(|()| HoldResponse { fence, expires_at_ms, position, ..Default::default() })
 }
 
-#[inline(always)]
+#[inline]
 fn confirmed(reply: &[u8]) -> Option<ConfirmResponse> {
     let mut fields = Fields::of(reply);
     let position = fields.pair(key::ENDED_POSITION)?.map(position);
@@ -72,7 +72,7 @@ fn confirmed(reply: &[u8]) -> Option<ConfirmResponse> {
     fields.end().map(|()| ConfirmResponse { position, reacquired, fence })
 }
 
-#[inline(always)]
+#[inline]
 fn released(reply: &[u8]) -> Option<ReleaseResponse> {
     let mut fields = Fields::of(reply);
     let position = fields.pair(key::ENDED_POSITION)?.map(position);
