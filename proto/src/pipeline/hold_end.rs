@@ -85,14 +85,15 @@ impl<'a> HoldEnd<'a> {
     /// Writes the `PipelineCommand` fields that are not part of the [`Envelope`].
     #[inline]
     pub fn write(&self, into: &mut Writer<'_>) {
-        let request = into.begin(match self.ending {
+        let Self { trip_id, hold_id, command_id, ending } = *self;
+        let request = into.begin(match ending {
             Ending::Confirm { .. } => key::CONFIRM,
             Ending::Release => key::RELEASE,
         });
-        into.bytes(key::TRIP_ID, self.trip_id.as_bytes());
-        into.bytes(key::HOLD_ID, self.hold_id);
-        into.bytes(key::COMMAND_ID, self.command_id);
-        if let Ending::Confirm { fence, late } = self.ending {
+        into.bytes(key::TRIP_ID, trip_id.as_bytes());
+        into.bytes(key::HOLD_ID, hold_id);
+        into.bytes(key::COMMAND_ID, command_id);
+        if let Ending::Confirm { fence, late } = ending {
             into.number(key::FENCE, fence);
             into.number(key::LATE, i64::from(late).cast_unsigned());
         }
@@ -120,6 +121,7 @@ mod tests {
 
     use super::*;
     use crate::pb::{CancelRequest, PipelineCommand, pipeline_command::Command};
+    use crate::pipeline::fields::with_unknown_field;
 
     fn commands() -> Vec<PipelineCommand> {
         let confirm = |trip: &str, id_bytes, fence, late| {
@@ -190,6 +192,16 @@ mod tests {
                     assert_eq!(borrowed(&whole), Some(read), "{damaged:?}");
                 }
             }
+        }
+    }
+
+    #[test]
+    fn an_unknown_field_at_any_depth_falls_back_to_prost() {
+        for (sample, path) in [(0, &[][..]), (0, &[7]), (4, &[8])] {
+            let message = commands().remove(sample);
+            let bytes = with_unknown_field(&message.encode_to_vec(), path);
+            assert_eq!(HoldEnd::read(&bytes), None, "{path:?}");
+            assert_eq!(PipelineCommand::decode(bytes.as_slice()), Ok(message));
         }
     }
 

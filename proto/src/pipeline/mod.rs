@@ -4,6 +4,7 @@
 //! together. The most common commands ([`seat_hold`], [`hold_end`]) and [`replies`] also have
 //! hand-written, allocation-free fast paths.
 
+mod field_check;
 pub mod fields;
 pub mod hold_end;
 pub mod replies;
@@ -75,11 +76,12 @@ impl Envelope {
     /// in ascending order, as the node's fast path requires.
     #[inline]
     pub fn write_around(self, into: &mut Writer<'_>, write: impl FnOnce(&mut Writer<'_>)) {
+        let Self { tag, timeout_ms, resent } = self;
         let command = into.begin(KEY.into());
-        into.number(Self::TAG, self.tag.into());
+        into.number(Self::TAG, tag.into());
         write(into);
-        into.number(Self::TIMEOUT_MS, self.timeout_ms.into());
-        into.number(Self::RESENT, self.resent.into());
+        into.number(Self::TIMEOUT_MS, timeout_ms.into());
+        into.number(Self::RESENT, resent.into());
         into.end(command);
     }
 }

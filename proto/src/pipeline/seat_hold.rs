@@ -87,15 +87,26 @@ impl<'a> SeatHold<'a> {
     /// Writes the `PipelineCommand` fields that are not part of the [`Envelope`].
     #[inline]
     pub fn write(&self, into: &mut Writer<'_>) {
+        let Self {
+            tag: _,
+            timeout_ms: _,
+            resent: _,
+            trip_id,
+            hold_id,
+            buyer_id,
+            packed_seats,
+            legs,
+            ttl_ms,
+        } = *self;
         let request = into.begin(key::HOLD);
-        into.bytes(key::TRIP_ID, self.trip_id.as_bytes());
-        into.bytes(key::HOLD_ID, &self.hold_id);
-        into.bytes(key::BUYER_ID, self.buyer_id.as_bytes());
-        into.bytes(key::SEAT_NUMBERS, self.packed_seats);
-        if let Some((from, to)) = self.legs {
+        into.bytes(key::TRIP_ID, trip_id.as_bytes());
+        into.bytes(key::HOLD_ID, &hold_id);
+        into.bytes(key::BUYER_ID, buyer_id.as_bytes());
+        into.bytes(key::SEAT_NUMBERS, packed_seats);
+        if let Some((from, to)) = legs {
             into.pair(key::LEGS, (from.into(), to.into()));
         }
-        into.number(key::TTL_MS, self.ttl_ms);
+        into.number(key::TTL_MS, ttl_ms);
         into.end(request);
     }
 }
@@ -111,6 +122,7 @@ mod tests {
 
     use super::*;
     use crate::pb::{HoldRequest, Legs, PipelineCommand, pipeline_command::Command};
+    use crate::pipeline::fields::with_unknown_field;
 
     fn command(seats: Vec<u32>, legs: Option<Legs>, ttl_ms: u64, buyer: &str) -> PipelineCommand {
         let hold = HoldRequest {
@@ -176,6 +188,16 @@ mod tests {
                     assert_eq!(whole, Ok(as_message(&hold)), "{damaged:?}");
                 }
             }
+        }
+    }
+
+    #[test]
+    fn an_unknown_field_at_any_depth_falls_back_to_prost() {
+        for (sample, path) in [(1, &[][..]), (1, &[2]), (1, &[2, 6])] {
+            let message = commands().remove(sample);
+            let bytes = with_unknown_field(&message.encode_to_vec(), path);
+            assert_eq!(SeatHold::read(&bytes), None, "{path:?}");
+            assert_eq!(PipelineCommand::decode(bytes.as_slice()), Ok(message));
         }
     }
 

@@ -124,6 +124,31 @@ pub(crate) fn damaged(bytes: &[u8]) -> impl Iterator<Item = Vec<u8>> {
     }))
 }
 
+/// Returns `message` with an unknown field appended to the nested message at `path`, a list of
+/// field numbers.
+#[cfg(test)]
+pub(crate) fn with_unknown_field(message: &[u8], path: &[u32]) -> Vec<u8> {
+    use prost::encoding::{DecodeContext, bytes, decode_key, skip_field, uint64};
+
+    let Some((&wanted, path)) = path.split_first() else {
+        let mut extended = message.to_vec();
+        uint64::encode(1_000, &1, &mut extended);
+        return extended;
+    };
+    let mut rest = message;
+    loop {
+        let mut before = message[..message.len() - rest.len()].to_vec();
+        let (number, wire_type) = decode_key(&mut rest).expect("the path exists");
+        let mut value = Fields::of(rest);
+        skip_field(wire_type, number, &mut rest, DecodeContext::default()).expect("a valid field");
+        if number == wanted {
+            let nested = with_unknown_field(value.content().expect("a message"), path);
+            bytes::encode(number, &nested, &mut before);
+            return [&before, rest].concat();
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -122,20 +122,21 @@ impl ReplyWriter {
         Blocking: Iterator<Item = (Name, (u32, u32), SeatState)> + Clone,
         Alternatives: Iterator<Item = Name> + Clone,
     {
+        let SeatsTaken { blocking, retry_at_ms, alternatives, position } = taken;
         self.write(tag, key::PROBLEM, move |into| {
             into.number(key::CODE, Code::SeatTaken as u64);
-            for (seat, (from, to), state) in taken.blocking.clone() {
+            for (seat, (from, to), state) in blocking.clone() {
                 let blocking = into.begin(key::BLOCKING);
                 into.bytes(key::SEAT, seat.as_ref().as_bytes());
                 into.pair(key::LEGS, (from.into(), to.into()));
                 into.number(key::STATE, state as u64);
                 into.end(blocking);
             }
-            into.number(key::RETRY_AT_MS, taken.retry_at_ms);
-            for seat in taken.alternatives.clone() {
+            into.number(key::RETRY_AT_MS, retry_at_ms);
+            for seat in alternatives.clone() {
                 into.element(key::ALTERNATIVES, seat.as_ref().as_bytes());
             }
-            into.pair(key::POSITION, (taken.position.0.into(), taken.position.1));
+            into.pair(key::POSITION, (position.0.into(), position.1));
         });
     }
 

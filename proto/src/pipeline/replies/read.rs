@@ -60,7 +60,7 @@ fn held(reply: &[u8]) -> Option<HoldResponse> {
     let fence = fields.number(key::FENCE)?;
     let expires_at_ms = fields.number(key::EXPIRES_AT_MS)?;
     let position = fields.pair(key::HELD_POSITION)?.map(position);
-    fields.end().map(|()| HoldResponse { fence, expires_at_ms, position, ..Default::default() })
+    fields.end().map(|()| HoldResponse { fence, expires_at_ms, seats: Vec::new(), position })
 }
 
 #[inline]
@@ -86,6 +86,7 @@ mod tests {
     use crate::pb::{
         BlockingSeat, CancelResponse, Code, LeaderHint, Legs, Position, Problem, SeatState,
     };
+    use crate::pipeline::fields::with_unknown_field;
 
     fn taken(blocking: usize, alternatives: usize) -> Problem {
         let seat = |n| BlockingSeat {
@@ -142,6 +143,18 @@ mod tests {
             let read =
                 read_fast(&reply.encode_to_vec(), &mut answer).map(|tag| whole((tag, answer)));
             assert_eq!(read, Some(reply));
+        }
+    }
+
+    #[test]
+    fn an_unknown_field_at_any_depth_falls_back_to_prost() {
+        for (sample, path) in
+            [(0, &[][..]), (0, &[2]), (0, &[2, 4]), (5, &[3]), (5, &[3, 4]), (7, &[6]), (9, &[7])]
+        {
+            let message = replies().remove(sample);
+            let bytes = with_unknown_field(&message.encode_to_vec(), path);
+            assert_eq!(read_fast(&bytes, &mut None), None, "{path:?}");
+            assert_eq!(PipelineReply::decode(bytes.as_slice()), Ok(message));
         }
     }
 

@@ -1,0 +1,37 @@
+//! Fails to compile when a message with a hand-written fast path gains a field.
+//!
+//! The fast-path decoders fall back to prost on any field they do not know. The encoders do not use
+//! the generated structs, so they would silently omit it. Either add the field to the encoder and
+//! list it below, or list it under `prost_only` and use prost wherever it can be set.
+
+use crate::pb;
+
+/// Destructures each message exhaustively.
+macro_rules! check_fields {
+    ($($message:ident { $($field:ident),+ } $(prost_only { $($other:ident),+ })?;)+) => {
+        $(const _: fn(pb::$message) = |pb::$message { $($field: _,)+ $($($other: _,)+)? }| {};)+
+    };
+}
+
+check_fields! {
+    // `Elements` and `Envelope`. `Elements` skips unknown fields instead of falling back.
+    PipelineRequest { commands };
+    PipelineResponse { replies };
+    PipelineCommand { tag, command, timeout_ms, resent };
+
+    // `SeatHold` and `HoldEnd`.
+    HoldRequest { trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms } prost_only { seats };
+    ConfirmRequest { trip_id, hold_id, command_id, fence, late };
+    ReleaseRequest { trip_id, hold_id, command_id };
+    Legs { from, to };
+
+    // `ReplyWriter`.
+    PipelineReply { tag, reply };
+    HoldResponse { fence, expires_at_ms, position } prost_only { seats };
+    ConfirmResponse { position, reacquired, fence };
+    ReleaseResponse { position };
+    Problem { code, blocking, retry_at_ms, alternatives, position }
+        prost_only { message, field, retry_after_ms, leader, fence, requested, available };
+    BlockingSeat { seat, legs, state };
+    Position { shard, index };
+}
