@@ -6,10 +6,13 @@
 
 use crate::pb;
 
-/// Destructures each message exhaustively.
+/// Rebuilds each message from the listed fields, so the compiler names any that is missing.
 macro_rules! check_fields {
     ($($message:ident { $($field:ident),+ } $(prost_only { $($other:ident),+ })?;)+) => {
-        $(const _: fn(pb::$message) = |pb::$message { $($field: _,)+ $($($other: _,)+)? }| {};)+
+        $(const _: fn(pb::$message) -> pb::$message = |message| pb::$message {
+            $($field: message.$field,)+
+            $($($other: message.$other,)+)?
+        };)+
     };
 }
 
