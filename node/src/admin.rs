@@ -1,4 +1,4 @@
-//! The admin port: health, readiness, metrics. Plain HTTP, not for booking services.
+//! The admin HTTP server: liveness, readiness and metrics.
 
 use std::sync::Arc;
 
@@ -11,14 +11,14 @@ use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusRecorder};
 use crate::status::NodeState;
 use crate::telemetry;
 
-/// What the admin port serves.
+/// State shared by the handlers.
 #[derive(Clone)]
 struct Admin {
     node: NodeState,
     recorder: Arc<PrometheusRecorder>,
 }
 
-/// `/healthz`: the process runs. `/readyz`: it can serve. `/metrics`: Prometheus text.
+/// Routes `/healthz` (liveness), `/readyz` (readiness) and `/metrics` (Prometheus text).
 pub(crate) fn router(node: NodeState) -> Router {
     let recorder = Arc::new(PrometheusBuilder::new().build_recorder());
     metrics::with_local_recorder(&*recorder, telemetry::describe);
@@ -37,7 +37,7 @@ async fn ready(State(admin): State<Admin>) -> (StatusCode, &'static str) {
     }
 }
 
-/// The numbers are read where they are kept, when somebody asks.
+/// Collects the metrics from their components at scrape time.
 async fn metrics_text(State(admin): State<Admin>) -> String {
     let (reading, traffic) = (admin.node.reading().await, &admin.node.traffic);
     metrics::with_local_recorder(&*admin.recorder, || {

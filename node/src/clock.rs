@@ -1,17 +1,17 @@
-//! The system's clocks: the one place where they are read.
+//! The system clock that shard actors use.
 
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use actors::clock::Clock;
 
-/// Reads the system's clocks.
+/// A [`Clock`] backed by the OS wall and monotonic clocks.
 #[derive(Debug)]
 pub struct SystemClock {
     started: Instant,
 }
 
 impl SystemClock {
-    /// A clock whose monotonic time begins now.
+    /// Creates a clock whose monotonic time starts at zero.
     #[must_use]
     pub fn start() -> Self {
         Self { started: Instant::now() }

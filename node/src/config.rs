@@ -1,5 +1,5 @@
-//! `cluster.toml`: every key has a default but the nodes; unknown keys and settings that contradict each
-//! other are refused with their line.
+//! Parses and validates `cluster.toml`. Only the cluster id and the nodes are required. Unknown
+//! keys and inconsistent settings are reported with their line number.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,17 +14,17 @@ use toml::Spanned;
 
 use crate::text_file;
 
-/// Longest file that is read, in bytes: thousands of nodes.
+/// Maximum file size, enough for thousands of nodes.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// Why a configuration cannot be used.
+/// An unreadable or invalid configuration file.
 #[derive(Debug)]
 pub struct ConfigError {
-    /// The file.
+    /// Path of the file.
     pub path: PathBuf,
-    /// Its line, counted from 1; 0 where the file as a whole is meant.
+    /// One-based line number, or 0 if the error concerns the whole file.
     pub line: usize,
-    /// What is wrong, and what is allowed.
+    /// Description of the error.
     pub reason: String,
 }
 
@@ -39,31 +39,31 @@ impl fmt::Display for ConfigError {
 
 impl std::error::Error for ConfigError {}
 
-/// The settings of a cluster: the same file on every node.
+/// Cluster configuration, shared by all nodes.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
-    /// What all nodes share.
+    /// Cluster identity and membership.
     pub cluster: Cluster,
-    /// Consensus.
+    /// Raft timing.
     #[serde(default)]
     pub raft: Raft,
-    /// What lies on disk.
+    /// WAL and snapshot settings.
     #[serde(default)]
     pub storage: Storage,
-    /// What is taken of the memory.
+    /// Memory reservation and limits.
     #[serde(default)]
     pub memory: Memory,
-    /// How awake the machine is.
+    /// CPU power management.
     #[serde(default)]
     pub processor: Processor,
-    /// Trips in memory.
+    /// Eviction of idle trips.
     #[serde(default)]
     pub trips: Trips,
-    /// What the node tells about itself.
+    /// Logging.
     #[serde(default)]
     pub telemetry: Telemetry,
-    /// What may be ordered to go wrong.
+    /// Fault injection.
     #[serde(default)]
     pub faults: Faults,
 }
@@ -72,9 +72,9 @@ pub struct Config {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
-    /// Name of the cluster. Nodes of another name are not talked to.
+    /// Cluster name. Peers with a different name are rejected.
     pub id: String,
-    /// Shards, fixed when the cluster is founded.
+    /// Number of shards, fixed at cluster creation.
     #[serde(default = "default_shards")]
     pub shards: Spanned<u32>,
     /// `[[cluster.nodes]]`: at least one.
@@ -85,7 +85,7 @@ pub struct Cluster {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Member {
-    /// The node's number: at least 1, never used again.
+    /// Node id. Must be at least 1 and never reused.
     pub id: Spanned<u64>,
     /// Address for clients.
     pub client: Spanned<SocketAddr>,
@@ -93,9 +93,9 @@ pub struct Member {
     pub peer: Spanned<SocketAddr>,
     /// Address for metrics and health.
     pub admin: Spanned<SocketAddr>,
-    /// Where clients are told to reach it, when that is not `client`: behind a proxy.
+    /// Proxy address advertised to clients instead of `client`.
     pub client_via: Option<SocketAddr>,
-    /// Where this node dials it, when that is not `peer`: behind a proxy.
+    /// Proxy address that peers dial instead of `peer`.
     pub peer_via: Option<SocketAddr>,
 }
 
@@ -103,11 +103,11 @@ pub struct Member {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Raft {
-    /// A leader speaks at least so often, in milliseconds.
+    /// Heartbeat interval.
     pub heartbeat_ms: Spanned<u64>,
-    /// Shortest wait of a follower before it stands for election, in milliseconds.
+    /// Minimum election timeout.
     pub election_timeout_min_ms: Spanned<u64>,
-    /// Longest wait, in milliseconds. A leader's lease is somewhat shorter.
+    /// Maximum election timeout. The leader lease is slightly shorter.
     pub election_timeout_max_ms: Spanned<u64>,
 }
 
@@ -115,11 +115,11 @@ pub struct Raft {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Storage {
-    /// Size of a segment of the write-ahead log, in MiB.
+    /// WAL segment size.
     pub segment_mib: Spanned<u32>,
-    /// Log entries kept in memory, in MiB.
+    /// Size of the log entry cache.
     pub log_cache_mib: Spanned<u32>,
-    /// A node writes snapshots after so much new log, in MiB.
+    /// WAL volume between snapshots.
     pub snapshot_after_mib: Spanned<u32>,
 }
 
@@ -127,9 +127,9 @@ pub struct Storage {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Memory {
-    /// So much is taken when the node starts, in MiB: memory that is touched for the first time is slow.
+    /// Memory touched at startup to avoid page faults under load.
     pub reserve_mib: Spanned<u32>,
-    /// What has ended takes at most so much, in MiB; each shard has an equal part.
+    /// Memory limit for idempotency records, split evenly between shards.
     pub remember_mib: Spanned<u32>,
 }
 
@@ -137,7 +137,7 @@ pub struct Memory {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Processor {
-    /// No processor of the machine sleeps while the node runs: waking one takes time, and a lone hold waits for it.
+    /// Disables CPU sleep states machine-wide, which removes wake-up latency at low load.
     pub awake: Spanned<bool>,
 }
 
@@ -145,7 +145,7 @@ pub struct Processor {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Trips {
-    /// An idle trip leaves the memory after so long, in seconds.
+    /// Idle time after which a trip is evicted from memory.
     pub passivate_after_s: Spanned<u64>,
 }
 
@@ -153,9 +153,9 @@ pub struct Trips {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Telemetry {
-    /// How log lines look.
+    /// Log output format.
     pub log_format: LogFormat,
-    /// What is logged: the syntax of `RUST_LOG`, which overrides it.
+    /// Log filter in `RUST_LOG` syntax. `RUST_LOG` overrides it.
     pub log_filter: String,
 }
 
@@ -163,20 +163,20 @@ pub struct Telemetry {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Faults {
-    /// Whether faults may be ordered at all.
+    /// Enables fault injection.
     pub enabled: Spanned<bool>,
-    /// The file of the token that whoever orders one has to know.
+    /// File with the bearer token that the `Faults` service requires.
     pub token_file: Option<PathBuf>,
 }
 
-/// How log lines look.
+/// Log output format.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "lowercase")]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     #[default]
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
@@ -222,8 +222,8 @@ impl Default for Trips {
     }
 }
 
-/// A heartbeat that one follower did not answer in time is no news: the next one follows at once. Nor is a peer
-/// that takes nothing, many times a second: the node says once why.
+/// Silences openraft's warnings about missed heartbeats and rejected AppendEntries. They repeat
+/// many times per second, and the node logs the cause of a rejection once.
 const DEFAULT_LOG_FILTER: &str = concat!(
     "info,openraft=warn,openraft::core::heartbeat=error,openraft::replication=error,",
     "openraft::engine::handler::replication_handler=error,ractor=warn"
@@ -242,10 +242,10 @@ impl Default for Faults {
 }
 
 impl Config {
-    /// Reads and checks a file.
+    /// Reads and validates a file.
     ///
     /// # Errors
-    /// When it cannot be read, does not parse, has unknown keys, or contradicts itself.
+    /// If the file is unreadable or malformed, or has unknown keys or inconsistent settings.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         let text = text_file::read(path, MAX_FILE_BYTES).map_err(|e| ConfigError {
             path: path.to_owned(),
@@ -255,10 +255,10 @@ impl Config {
         Self::parse(path, &text)
     }
 
-    /// Parses and checks the text of a file.
+    /// Parses and validates `text`. `path` is only used in errors.
     ///
     /// # Errors
-    /// As [`Config::read`].
+    /// See [`Config::read`].
     pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let error = |span: Option<Range<usize>>, reason: String| {
             let line = span.map_or(0, |span| line_of(text, span.start));
@@ -275,7 +275,7 @@ impl Config {
         checked.map(|()| config)
     }
 
-    /// The member of this number.
+    /// Looks up a member by node id.
     #[must_use]
     pub fn member(&self, id: u64) -> Option<&Member> {
         self.cluster.nodes.iter().find(|node| *node.id.get_ref() == id)
@@ -288,7 +288,7 @@ impl Config {
         self.cluster.nodes.iter().map(peer).collect()
     }
 
-    /// The address that clients are told, of all nodes.
+    /// The advertised client endpoints, by node id.
     #[must_use]
     pub fn endpoints(&self) -> BTreeMap<u64, String> {
         let endpoint = |node: &Member| {
@@ -298,7 +298,7 @@ impl Config {
         self.cluster.nodes.iter().map(endpoint).collect()
     }
 
-    /// Where this node dials a peer, by the peer's address as all nodes know it; only where the two differ.
+    /// Maps each peer address to its `peer_via` address, for the nodes that set one.
     #[must_use]
     pub fn detours(&self) -> BTreeMap<String, String> {
         let detour = |node: &Member| {
@@ -314,12 +314,12 @@ impl Config {
         Duration::from_secs(*self.trips.passivate_after_s.get_ref())
     }
 
-    /// What has ended may take so many bytes of memory on the node.
+    /// The node's memory limit for idempotency records.
     pub fn remember_bytes(&self) -> usize {
         *self.memory.remember_mib.get_ref() as usize * (1 << 20)
     }
 
-    /// The inequalities between settings.
+    /// Validates ranges and the constraints between settings.
     fn check(&self) -> Result<(), (Range<usize>, String)> {
         let within = |value: &Spanned<u64>, name: &str, range: Range<u64>| {
             let found = *value.get_ref();
@@ -327,7 +327,7 @@ impl Config {
                 return Ok(());
             }
             let (min, max) = (range.start, range.end - 1);
-            Err((value.span(), format!("{name} is {found}, {min} to {max} are allowed")))
+            Err((value.span(), format!("{name} must be between {min} and {max}, got {found}")))
         };
         let wide = |value: &Spanned<u32>| Spanned::new(value.span(), u64::from(*value.get_ref()));
         let shards = wide(&self.cluster.shards);
@@ -341,7 +341,7 @@ impl Config {
         within(&wide(&self.memory.remember_mib), "memory.remember_mib", 1..1_048_577)?;
         within(&self.trips.passivate_after_s, "trips.passivate_after_s", 1..86_401)?;
         if *self.faults.enabled.get_ref() && self.faults.token_file.is_none() {
-            let reason = "faults.token_file is missing: faults are ordered with a token";
+            let reason = "faults.token_file is required when faults.enabled is true";
             return Err((self.faults.enabled.span(), reason.to_owned()));
         }
         self.check_timeouts()?;
@@ -353,7 +353,7 @@ impl Config {
         let max = &self.raft.election_timeout_max_ms;
         if *min.get_ref() < 3 * heartbeat.get_ref() {
             let reason = format!(
-                "raft.election_timeout_min_ms is {}, at least 3 heartbeats ({} ms) are needed",
+                "raft.election_timeout_min_ms is {}, but must be at least 3 heartbeats ({} ms)",
                 min.get_ref(),
                 3 * heartbeat.get_ref()
             );
@@ -361,7 +361,7 @@ impl Config {
         }
         if max.get_ref() <= min.get_ref() {
             let reason = format!(
-                "raft.election_timeout_max_ms is {}, it must be greater than \
+                "raft.election_timeout_max_ms is {}, but must be greater than \
                  raft.election_timeout_min_ms ({})",
                 max.get_ref(),
                 min.get_ref()
@@ -373,14 +373,14 @@ impl Config {
 
     fn check_members(&self) -> Result<(), (Range<usize>, String)> {
         if self.cluster.nodes.is_empty() {
-            return Err((0..0, "cluster.nodes is empty, at least one node is needed".into()));
+            return Err((0..0, "cluster.nodes must list at least one node".into()));
         }
         let mut ids = BTreeMap::new();
         let mut addresses = BTreeMap::new();
         for node in &self.cluster.nodes {
             let id = *node.id.get_ref();
             if id == 0 {
-                return Err((node.id.span(), "a node's id is at least 1".into()));
+                return Err((node.id.span(), "node id must be at least 1".into()));
             }
             if ids.insert(id, ()).is_some() {
                 return Err((node.id.span(), format!("node id {id} is used twice")));
@@ -436,11 +436,11 @@ mod tests {
     }
 
     #[test]
-    fn a_node_behind_a_proxy_is_told_and_dialled_by_another_address() {
+    fn proxy_addresses_are_advertised_and_dialled() {
         let proxied = "client_via = \"127.0.0.1:8\"\npeer_via = \"127.0.0.1:9\"\n";
         let config = parse(&format!("[cluster]\nid = \"a\"\n{NODE}{proxied}")).unwrap();
         assert_eq!(config.endpoints()[&1], "http://127.0.0.1:8");
-        assert_eq!(config.peers()[&1], "http://127.0.0.1:2", "what all nodes agree on");
+        assert_eq!(config.peers()[&1], "http://127.0.0.1:2", "the membership address is unchanged");
         assert_eq!(config.detours()["http://127.0.0.1:2"], "http://127.0.0.1:9");
         let plain = parse(&format!("[cluster]\nid = \"a\"\n{NODE}")).unwrap();
         assert_eq!(plain.endpoints()[&1], "http://127.0.0.1:1");
@@ -448,16 +448,16 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told_with_its_line() {
+    fn errors_report_their_line() {
         let cases = [
             ("[cluster]\nid = \"a\"\nshard = 3\n", 3, "unknown field `shard`"),
-            ("[cluster]\nid = \"a\"\nshards = 0\n", 3, "1 to 4096 are allowed"),
+            ("[cluster]\nid = \"a\"\nshards = 0\n", 3, "between 1 and 4096"),
             (
                 "[raft]\nheartbeat_ms = 100\nelection_timeout_min_ms = 200\n[cluster]\nid = \"a\"\n",
                 3,
                 "at least 3 heartbeats",
             ),
-            ("[faults]\nenabled = true\n[cluster]\nid = \"a\"\n", 2, "token_file is missing"),
+            ("[faults]\nenabled = true\n[cluster]\nid = \"a\"\n", 2, "token_file is required"),
             (
                 "[raft]\nelection_timeout_max_ms = 75\n[cluster]\nid = \"a\"\n",
                 2,

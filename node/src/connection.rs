@@ -1,9 +1,9 @@
-//! A connection on which answers that are ready together leave in one write.
+//! Write coalescing for gRPC connections.
 //!
-//! Each call is a task that wakes the task of its connection when it has its answer, and tokio runs who was woken last
-//! first. So the answers to one log entry would be written one by one, which costs more than to decide them. While other
-//! calls are open, a write therefore lets everybody go first who is ready to run, once. grpc-go's writer yields for the same
-//! reason. It never waits for an answer that is still to come.
+//! Each call wakes the connection task when its reply is ready, and tokio's LIFO slot runs that
+//! task next. The replies to one log entry would then be written one by one, which costs more than
+//! applying them. So while other calls are open, a write first yields once to all runnable tasks,
+//! as grpc-go's writer does. It never waits for a reply that is not ready.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -15,23 +15,23 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::Request;
 use tonic::transport::server::Connected;
 
-/// The socket of a caller.
+/// A socket that coalesces writes.
 pub(crate) struct Connection<S> {
     socket: S,
     calls: OpenCalls,
-    /// Others have gone first since the last write.
+    /// Whether the task has yielded since the last write.
     has_yielded: bool,
 }
 
-/// How many calls of a connection wait for their answers. Each of its requests has this among its extensions.
+/// The number of in-flight calls on a connection, passed to handlers as a request extension.
 #[derive(Clone, Default)]
 pub(crate) struct OpenCalls(Arc<AtomicUsize>);
 
-/// A call that counts as open until this is dropped.
+/// Guard that counts a call as in flight.
 pub(crate) struct OpenCall(OpenCalls);
 
 impl OpenCall {
-    /// That of a request; none where it has not come over a [`Connection`].
+    /// Registers the request. Returns `None` if it did not arrive over a [`Connection`].
     pub(crate) fn of<T>(request: &mut Request<T>) -> Option<Self> {
         let calls: OpenCalls = request.extensions_mut().remove()?;
         calls.0.fetch_add(1, Ordering::Relaxed);
@@ -50,13 +50,13 @@ impl<S> Connection<S> {
         Self { socket, calls: OpenCalls::default(), has_yielded: false }
     }
 
-    /// Ready when it is time to write.
+    /// Yields once per write while calls are in flight.
     fn poll_turn(&mut self, cx: &Context<'_>) -> Poll<()> {
         if self.has_yielded || self.calls.0.load(Ordering::Relaxed) == 0 {
             return Poll::Ready(());
         }
         self.has_yielded = true;
-        // Who wakes himself goes to the end of the queue.
+        // A task that wakes itself goes to the back of the run queue.
         cx.waker().wake_by_ref();
         Poll::Pending
     }
@@ -96,7 +96,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Connection<S> {
     ) -> Poll<io::Result<usize>> {
         ready!(self.poll_turn(cx));
         let written = ready!(Pin::new(&mut self.socket).poll_write_vectored(cx, pieces));
-        // Not before: who yields again while the socket is full never sleeps.
+        // Reset only after the write: yielding again on a full socket would busy-loop.
         self.has_yielded = false;
         Poll::Ready(written)
     }
@@ -139,7 +139,7 @@ mod tests {
         OpenCall::of(&mut request).unwrap()
     }
 
-    /// Tries to write a byte: whether it did, and whether it asked for another turn by itself.
+    /// Polls a one-byte write. Returns whether it completed and whether the task woke itself.
     fn try_write<S: AsyncWrite + Unpin>(connection: &mut Connection<S>) -> (bool, bool) {
         let wakes = Arc::new(Wakes::default());
         let waker = Waker::from(Arc::clone(&wakes));
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_caller_who_does_not_read_keeps_no_processor_busy() {
+    fn a_full_socket_does_not_busy_loop() {
         let (socket, _caller) = duplex(1);
         let mut connection = Connection::new(socket);
         assert_eq!(try_write(&mut connection), WRITES);
@@ -170,7 +170,8 @@ mod tests {
         assert_eq!([(); 4].map(|()| try_write(&mut connection)), [YIELDS, SLEEPS, SLEEPS, SLEEPS]);
     }
 
-    /// The sizes of the writes when so many answers are ready at once. As in h2, a write takes all that is there by then.
+    /// Returns the write sizes when `answers` replies become ready at once. As in h2, each write
+    /// drains the buffer.
     async fn writes_of(answers: usize, are_counted: bool) -> Vec<usize> {
         let mut connection = Connection::new(sink());
         let shared = Arc::new((Mutex::new(Vec::new()), Notify::new()));
@@ -195,9 +196,9 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-    async fn answers_that_are_ready_together_leave_together() {
+    async fn replies_that_are_ready_together_are_coalesced() {
         let alone = tokio::spawn(writes_of(20, false)).await.unwrap();
-        assert!(alone.len() >= 10, "tokio gathers them by itself now: {alone:?}");
+        assert!(alone.len() >= 10, "tokio now coalesces these writes itself: {alone:?}");
         let together = tokio::spawn(writes_of(20, true)).await.unwrap();
         assert!(together.len() <= 2, "{together:?}");
     }

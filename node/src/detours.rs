@@ -1,4 +1,4 @@
-//! Peers that are dialled at another address than all nodes know them by: behind a proxy.
+//! Dials peers through their `peer_via` proxy addresses.
 
 use std::collections::BTreeMap;
 
@@ -7,12 +7,12 @@ use proto::pb;
 use raft::network::{Inbound, LinkError, Transport};
 use tokio::sync::mpsc;
 
-/// A transport that takes detours. The membership of a shard has one address for each node, which all
-/// nodes agree on; where this node has another way there, it is known here alone.
+/// A transport that rewrites addresses before dialling. Overrides are local to this node and do not
+/// change the addresses in the Raft membership.
 #[derive(Debug)]
 pub(crate) struct Detours<T> {
     transport: T,
-    /// The address to dial, by the address in the membership.
+    /// Maps a membership address to the address to dial.
     ways: BTreeMap<String, String>,
 }
 

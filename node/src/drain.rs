@@ -1,4 +1,4 @@
-//! Leaving without being missed: others lead a node's shards before it closes.
+//! Leadership transfer before a graceful shutdown.
 
 use std::time::Duration;
 
@@ -8,14 +8,13 @@ use raft::{Replica, ShardLog as _};
 
 use crate::shards::{Shard, Shards};
 
-/// How long a node that is told to stop hands leadership over.
+/// Time limit for transferring all shards.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a hand-over may take before it is tried again: twice the longest election by default.
+/// Time before a transfer is retried: twice the default maximum election timeout.
 const HAND_OVER_PATIENCE: Duration = Duration::from_millis(250);
 
-/// Hands over every shard that this node leads. A shard whose followers do not take it in time is left to
-/// an election.
+/// Transfers every shard that this node leads. On timeout, a shard falls back to an election.
 pub(crate) async fn hand_leadership_over(shards: &Shards) {
     let all = join_all(shards.iter().map(hand_over));
     let _ = tokio::time::timeout(DRAIN_TIMEOUT, all).await;
@@ -23,13 +22,13 @@ pub(crate) async fn hand_leadership_over(shards: &Shards) {
 
 async fn hand_over(shard: &Shard) {
     loop {
-        // Without a quorum there is nobody to hand anything over to.
+        // Only a leader with a quorum can transfer leadership.
         if !shard.replica.leadership().confirmed {
             return;
         }
         let turn = shard.handle.shard().get() as usize;
         let Some(to) = shard.replica.successor(turn) else { return };
-        // A replica that has stopped has handed everything over.
+        // A stopped replica is no longer the leader.
         if shard.replica.hand_over(to).await.is_err() {
             return;
         }
@@ -40,7 +39,7 @@ async fn hand_over(shard: &Shard) {
     }
 }
 
-/// Completes when another replica is known to lead: only then can those who wait here be sent on.
+/// Waits until the new leader is known, so that waiting clients can be redirected to it.
 async fn led_elsewhere(replica: &Replica<ShardMachine>) {
     loop {
         let moves = replica.leadership_moves();

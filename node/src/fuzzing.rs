@@ -1,4 +1,4 @@
-//! Doors to this crate's private readers of requests and files. They are there for the fuzz targets alone.
+//! Exposes private request and file decoders to the fuzz targets.
 
 use actors::ids::TripId;
 use actors::seat_map::{Command, SeatMap};
@@ -11,27 +11,27 @@ use crate::identity::Identity;
 use crate::wire::question::{self, Question};
 use crate::wire::{Routed, TripParts};
 
-/// Reads a command of a pipeline and checks every field.
+/// Decodes and validates a pipeline command.
 ///
 /// # Errors
-/// When it cannot be read; inside, what the client is told.
+/// The outer error is a decoding failure, the inner one a validation failure.
 pub fn incoming(command: &[u8]) -> Result<Result<(TripId, Command), Problem>, DecodeError> {
     let read = crate::wire::Incoming::read(command, |read| read)?;
     Ok(read.routed.map(|routed| (routed.trip, routed.command)).map_err(|problem| *problem))
 }
 
-/// Checks every field of a request, as for a command that came from a client.
+/// Validates a client command.
 ///
 /// # Errors
-/// What the client is told.
+/// If a field is invalid.
 pub fn route(wire: pipeline_command::Command) -> Result<(TripId, Command), Problem> {
     crate::wire::route(wire).map(|routed| (routed.trip, routed.command))
 }
 
-/// What a node answers to somebody who looks at a trip. It has only this one.
+/// Runs `GetTrip` against `map`, whichever trip the request names.
 ///
 /// # Errors
-/// What the client is told.
+/// The problem that the client would receive.
 pub fn get_trip(
     request: pb::GetTripRequest,
     map: &SeatMap,
@@ -39,10 +39,10 @@ pub fn get_trip(
     question::get_trip(request).and_then(|Question { look, .. }| look(map, ShardId::new(0)))
 }
 
-/// As [`get_trip`], of a hold.
+/// Runs `GetHold` against `map`.
 ///
 /// # Errors
-/// What the client is told.
+/// The problem that the client would receive.
 pub fn get_hold(
     request: &pb::GetHoldRequest,
     map: &SeatMap,
@@ -50,10 +50,10 @@ pub fn get_hold(
     question::get_hold(request).and_then(|Question { look, .. }| look(map, ShardId::new(0)))
 }
 
-/// As [`get_trip`], of a seat.
+/// Runs `ExplainSeat` against `map`.
 ///
 /// # Errors
-/// What the client is told.
+/// The problem that the client would receive.
 pub fn explain_seat(
     request: pb::ExplainSeatRequest,
     map: &SeatMap,
@@ -61,10 +61,10 @@ pub fn explain_seat(
     question::explain_seat(request).and_then(|Question { look, .. }| look(map, ShardId::new(0)))
 }
 
-/// Puts the parts of a trip together.
+/// Reassembles a streamed trip.
 ///
 /// # Errors
-/// What the client is told.
+/// If parts are missing, out of order or too large.
 pub fn gather(
     parts: impl IntoIterator<Item = pb::OpenTripStreamRequest>,
 ) -> Result<pb::OpenTripRequest, Problem> {
@@ -73,10 +73,10 @@ pub fn gather(
     gathered.whole()
 }
 
-/// Takes an order of a fault, and lets these commands meet it.
+/// Activates a fault, evaluates it against `commands` and ends it.
 ///
 /// # Errors
-/// What the caller is told.
+/// If the fault request is invalid.
 pub fn order_fault(
     order: pb::OrderFaultRequest,
     commands: impl IntoIterator<Item = (TripId, Command)>,
@@ -86,11 +86,11 @@ pub fn order_fault(
     for (trip, command) in commands {
         let _ = faults.meet(&Routed { trip, command });
     }
-    assert_eq!(faults.end(ordered.fault_id), 1, "it is over when it is ended");
+    assert_eq!(faults.end(ordered.fault_id), 1, "exactly one fault ends");
     Ok(ordered)
 }
 
-/// Reads the text of `IDENTITY.toml` and writes it again.
+/// Parses and reserializes `IDENTITY.toml`.
 #[must_use]
 pub fn identity(text: &str) -> Option<String> {
     toml::to_string(&Identity::parse(text).ok()?).ok()

@@ -1,4 +1,4 @@
-//! Whose data directory this is: a directory of another node or cluster is refused.
+//! Prevents a node from opening the data directory of another node or cluster.
 
 use std::fs;
 use std::io::Write as _;
@@ -11,10 +11,10 @@ use crate::text_file;
 /// File in the data directory.
 const FILE: &str = "IDENTITY.toml";
 
-/// Longest file that is read, in bytes.
+/// Maximum file size.
 const MAX_BYTES: u64 = 4 << 10;
 
-/// Who wrote a data directory.
+/// The owner of a data directory.
 #[derive(Debug, Serialize, Deserialize, PartialEq, Eq)]
 pub(crate) struct Identity {
     pub(crate) cluster_id: String,
@@ -23,7 +23,7 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// Takes a new directory, or checks that an old one is this node's.
+    /// Writes the identity to a new directory, or verifies that of an existing one.
     pub(crate) fn claim(&self, dir: &Path) -> Result<(), String> {
         let path = dir.join(FILE);
         let shown = path.display();
@@ -34,8 +34,8 @@ impl Identity {
                     return Ok(());
                 }
                 Err(format!(
-                    "{shown} says node {} of cluster {:?} with {} shards, the configuration says \
-                     node {} of {:?} with {}",
+                    "{shown} belongs to node {} of cluster {:?} with {} shards, but the \
+                     configuration is for node {} of cluster {:?} with {} shards",
                     found.node_id,
                     found.cluster_id,
                     found.shards,
@@ -51,7 +51,7 @@ impl Identity {
         }
     }
 
-    /// Reads the text of the file.
+    /// Parses the file's contents.
     pub(crate) fn parse(text: &str) -> Result<Self, toml::de::Error> {
         toml::from_str(text)
     }
@@ -77,6 +77,6 @@ mod tests {
         mine.claim(dir.path()).unwrap();
         mine.claim(dir.path()).unwrap();
         let other = Identity { cluster_id: "c".into(), node_id: 2, shards: 8 };
-        assert!(other.claim(dir.path()).unwrap_err().contains("says node 1"));
+        assert!(other.claim(dir.path()).unwrap_err().contains("belongs to node 1"));
     }
 }

@@ -1,7 +1,7 @@
-//! What runs: one node of a Seatgrid cluster.
+//! The Seatgrid server: one node of a cluster.
 //!
-//! Assembly only: configuration, clocks, listeners, gRPC services, telemetry. Rules about seats are in
-//! `actors`, the log is in `raft`.
+//! This crate wires together configuration, listeners, gRPC services and telemetry. Seat rules are
+//! in `actors` and replication is in `raft`. Start reading at [`Node::start`].
 
 #![warn(missing_docs)]
 
@@ -31,7 +31,7 @@ mod threads;
 mod traffic;
 mod wire;
 
-/// What a simulator of nodes says to clients in their place.
+/// Error conversions that let simulated nodes reply like real ones.
 #[doc(hidden)]
 pub mod simulation {
     pub use crate::wire::{failure_problem, read_problem};

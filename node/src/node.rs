@@ -1,4 +1,4 @@
-//! A node, from start to stop.
+//! Node startup and shutdown.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -43,66 +43,68 @@ use crate::supervisor::Supervisor;
 use crate::threads::ReplicationThreads;
 use crate::{admin, drain, snapshots};
 
-/// Streams on one connection: a pipeline is one, a unary call is one.
+/// HTTP/2 stream limit. Each pipeline and each unary call uses one stream.
 const MAX_STREAMS_PER_CONNECTION: u32 = 16_384;
 
-/// Connections that wait to be accepted.
+/// TCP listen backlog.
 const BACKLOG: u32 = 1_024;
 
-/// How long open calls may go on once the node has drained.
+/// Grace period for in-flight calls after draining.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How often the founder of a shard looks whether it may found it.
+/// How often a node checks whether it may bootstrap a shard.
 const FOUND_AFTER: Duration = Duration::from_millis(20);
 
-/// Failures that wait to be told.
+/// Capacity of the fatal error queue.
 const FAILURES_QUEUED: usize = 16;
 
 /// Why a node could not start.
 #[derive(Debug, Error)]
 pub enum StartError {
-    /// The configuration does not know the node.
+    /// The node id is not in the configuration.
     #[error("the configuration has no node {0}")]
     UnknownNode(u64),
-    /// The data directory belongs to somebody else.
+    /// The data directory's identity is unreadable or belongs to another node.
     #[error("{0}")]
     Identity(String),
     /// The log or the snapshots could not be opened.
     #[error(transparent)]
     Open(#[from] OpenError),
-    /// An address could not be listened on.
+    /// Binding or listening failed.
     #[error("cannot listen on {address}: {source}")]
     Listen {
         /// The address.
         address: SocketAddr,
-        /// What the system said.
+        /// The OS error.
         source: std::io::Error,
     },
-    /// The threads that replicate could not be started.
-    #[error("the threads that replicate could not be started: {0}")]
+    /// The replication threads could not be started.
+    #[error("cannot start the replication threads: {0}")]
     Threads(std::io::Error),
     /// An actor could not be started.
-    #[error("an actor could not be started: {0}")]
+    #[error("cannot start an actor: {0}")]
     Actor(#[from] ractor::SpawnErr),
-    /// The token of those who may order faults cannot be used.
-    #[error("the token of [faults] cannot be used: {0}")]
+    /// The fault injection token is unreadable or invalid.
+    #[error("invalid faults.token_file: {0}")]
     FaultsToken(String),
     /// A service could not be built.
-    #[error("a service could not be built: {0}")]
+    #[error("cannot build a gRPC service: {0}")]
     Service(String),
 }
 
 impl StartError {
-    /// What the operator can do, where there is something to say.
+    /// A suggested fix for the operator, if there is one.
     #[must_use]
     pub fn hint(&self) -> Option<&'static str> {
         match self {
-            Self::UnknownNode(_) => Some("every node has a [[cluster.nodes]] of its own there"),
+            Self::UnknownNode(_) => Some("use an id listed under [[cluster.nodes]]"),
             Self::Open(error) => error.hint(),
-            Self::Listen { .. } => {
-                Some("is the node running already? its addresses are in the configuration")
+            Self::Listen { .. } => Some(
+                "check whether the node is already running, or change its configured addresses",
+            ),
+            Self::FaultsToken(_) => {
+                Some("create one with `head -c 32 /dev/urandom | base64 > FILE`")
             }
-            Self::FaultsToken(_) => Some("head -c 32 /dev/urandom | base64 > the file makes one"),
             Self::Identity(_) | Self::Threads(_) | Self::Actor(_) | Self::Service(_) => None,
         }
     }
@@ -113,14 +115,14 @@ pub struct Node {
     state: NodeState,
     raft: RaftNode<ShardMachine>,
     supervisor: ActorCell,
-    /// What listens. It ends by itself once the node closes.
+    /// Listener tasks. They exit when `closing` is set.
     servers: JoinSet<()>,
-    /// What goes on for as long as the node lives.
+    /// Background tasks, aborted at shutdown.
     tasks: JoinSet<()>,
     failures: mpsc::Receiver<String>,
     draining: watch::Sender<bool>,
     closing: watch::Sender<bool>,
-    /// Last: everything else has stopped by then.
+    /// Declared last so that it is dropped after everything that runs on it.
     _threads: ReplicationThreads,
 }
 
@@ -134,7 +136,8 @@ impl Node {
         id: u64,
         data_dir: &'a Path,
     ) -> BoxFuture<'a, Result<Self, StartError>> {
-        // An `async fn` is compiled in each program that awaits it, and this one brings all of openraft along.
+        // Boxed because an `async fn` is compiled into each crate that awaits it, and this one
+        // instantiates all of openraft.
         Box::pin(Self::bring_up(config, id, data_dir))
     }
 
@@ -145,7 +148,7 @@ impl Node {
         Identity { cluster_id: cluster_id.clone(), node_id: id, shards: shard_count }
             .claim(data_dir)
             .map_err(StartError::Identity)?;
-        // What can fail for good comes before the log is read, which takes its time.
+        // Fail on a bad token or address before the slow WAL recovery.
         let faults = Arc::new(faults(config)?);
         let [peer, client, admin] = [&member.peer, &member.client, &member.admin]
             .map(|address| Address::reserve(*address.get_ref()));
@@ -188,7 +191,7 @@ impl Node {
             let start = raft.start(number, Arc::new(handle.machine()), snapshots);
             let replica = threads.within(start).await?;
             handle.attach(Arc::new(replica.clone()));
-            // Where it is told of changes: it wakes several times for each entry.
+            // This task wakes several times per entry, so it runs on the runtime that wakes it.
             tasks.spawn_on(watch_replica(replica.clone(), failed.clone()), threads.handle());
             shards.push(Shard { handle, replica });
         }
@@ -217,21 +220,21 @@ impl Node {
         let mut node =
             Self { state, raft, supervisor, servers, tasks, failures, draining, closing, _threads };
         if let Err(error) = node.listen(client, admin) {
-            // Replicas and actors would go on by themselves, and who starts again would find the log locked.
+            // Otherwise replicas and actors keep running, and a retry finds the WAL locked.
             node.stop().await;
             return Err(error);
         }
         Ok(node)
     }
 
-    /// Serves clients and operators.
+    /// Starts the client and admin listeners.
     fn listen(&mut self, client: Address, admin: Address) -> Result<(), StartError> {
         let (clients, closing) = (client_services(&self.state)?, self.closing.subscribe());
         serve(&mut self.servers, &Handle::current(), clients, client, closing.clone())?;
         serve_admin(&mut self.servers, self.state.clone(), admin, closing)
     }
 
-    /// Completes when something broke that only a restart of the process mends; says what.
+    /// Waits for a fatal error that requires a process restart, and returns its description.
     pub async fn failed(&mut self) -> String {
         let failure = self.failures.recv().await;
         failure.unwrap_or_else(|| "the node has stopped".to_owned())
@@ -242,7 +245,8 @@ impl Node {
         self.state.shards.of(trip).handle.inject_panic(trip.clone()).await
     }
 
-    /// Hands leadership over, lets open calls end, and stops. Everything acknowledged is on disk.
+    /// Transfers leadership, lets in-flight calls finish and stops. All acknowledged commands are
+    /// on disk.
     pub async fn drain_and_stop(self) {
         self.draining.send_replace(true);
         info!(node = self.state.id, "draining");
@@ -251,7 +255,7 @@ impl Node {
     }
 
     async fn stop(mut self) {
-        // Nobody listens any more: then the servers have ended by themselves.
+        // The send fails only if the servers have already exited.
         let _ = self.closing.send(true);
         self.raft.peers().close();
         let closing = async { while self.servers.join_next().await.is_some() {} };
@@ -269,13 +273,13 @@ impl Node {
     }
 }
 
-/// Faults that may be ordered, where the configuration has them on.
+/// Sets up fault injection if the configuration enables it.
 fn faults(config: &Config) -> Result<Faults, StartError> {
     let Some(file) = config.faults.token_file.as_ref().filter(|_| *config.faults.enabled.get_ref())
     else {
         return Ok(Faults::default());
     };
-    warn!("faults can be ordered on this node by whoever has the token");
+    warn!("fault injection is enabled on this node");
     Token::read(file).map(Faults::on).map_err(StartError::FaultsToken)
 }
 
@@ -299,8 +303,8 @@ fn raft_config(config: &Config, id: u64, data_dir: &Path) -> RaftConfig {
     }
 }
 
-/// The node that a shard prefers founds it, and so leads it first: leaders begin spread out. It waits
-/// until it is sure that the shard has no past.
+/// Bootstraps the shards that prefer this node, which spreads the initial leaders. Each replica
+/// first waits for recovery to establish whether the shard already exists.
 fn found_preferred(config: &Config, id: u64, shards: &Shards, tasks: &mut JoinSet<()>) {
     let peers = config.peers();
     let nodes: Vec<NodeId> = peers.keys().map(|&id| NodeId::new(id)).collect();
@@ -314,7 +318,7 @@ fn found_preferred(config: &Config, id: u64, shards: &Shards, tasks: &mut JoinSe
                 tokio::time::sleep(FOUND_AFTER).await;
             }
             if replica.found(peers).await.is_err() {
-                warn!(shard = replica.group(), "a shard could not be founded");
+                warn!(shard = replica.group(), "failed to bootstrap a shard");
             }
         });
     }
@@ -322,11 +326,11 @@ fn found_preferred(config: &Config, id: u64, shards: &Shards, tasks: &mut JoinSe
 
 async fn watch_replica(replica: raft::Replica<ShardMachine>, failed: mpsc::Sender<String>) {
     let why = replica.failed().await;
-    // When nobody listens the node is stopping already.
+    // The send fails only if the node is already stopping.
     let _ = failed.send(format!("the replica of shard {} stopped: {why}", replica.group())).await;
 }
 
-/// A failed flush is never retried: what the disk has is unknown from then on.
+/// A failed fsync leaves the disk contents unknown, so it is fatal and never retried.
 fn stop_when_the_log_fails(raft: &RaftNode<ShardMachine>, failed: mpsc::Sender<String>) {
     raft.wal().on_failure(move |error| {
         // When the queue is full, the node is about to stop for an earlier failure.
@@ -357,8 +361,8 @@ fn client_services(state: &NodeState) -> Result<Router, StartError> {
         .add_service(reflection().build_v1alpha().map_err(failed)?))
 }
 
-/// An address on which nobody listened when it was reserved. It refuses connections until we serve there, and until then another
-/// program can still take it.
+/// A bound socket that does not listen yet. Until it does, connections are refused and another
+/// process can still take the address.
 struct Address {
     address: SocketAddr,
     socket: TcpSocket,
@@ -368,7 +372,7 @@ impl Address {
     fn reserve(address: SocketAddr) -> Result<Self, StartError> {
         let reserve = || {
             let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-            // Else the connections of the process before us would keep it for a minute.
+            // Otherwise the previous process's TIME_WAIT sockets block the port for a minute.
             socket.set_reuseaddr(true)?;
             socket.bind(address)?;
             Ok(socket)
@@ -377,14 +381,14 @@ impl Address {
         Ok(Self { address, socket })
     }
 
-    /// Listens, on the runtime that is entered.
+    /// Starts listening on the current runtime.
     fn listen(self) -> Result<TcpListener, StartError> {
         let address = self.address;
         self.socket.listen(BACKLOG).map_err(|source| StartError::Listen { address, source })
     }
 }
 
-/// Listens, and serves on the threads of `on`.
+/// Starts a gRPC server on the runtime `on`.
 fn serve(
     tasks: &mut JoinSet<()>,
     on: &Handle,
@@ -394,12 +398,12 @@ fn serve(
 ) -> Result<(), StartError> {
     let address = at.address;
     let _entered = on.enter();
-    // `Server::tcp_nodelay` does not reach sockets that come from outside: it is set here.
+    // `Server::tcp_nodelay` does not apply to a custom incoming stream.
     let incoming = TcpIncoming::from(at.listen()?).with_nodelay(Some(true)).map_ok(Connection::new);
     let served = async move {
         let served = services.serve_with_incoming_shutdown(incoming, closed(closing)).await;
         if let Err(error) = served {
-            warn!(%address, %error, "a listener stopped");
+            warn!(%address, %error, "gRPC listener failed");
         }
     };
     tasks.spawn_on(served, on);
@@ -418,7 +422,7 @@ fn serve_admin(
     tasks.spawn(async move {
         let served = axum::serve(listener, router).with_graceful_shutdown(closed(closing)).await;
         if let Err(error) = served {
-            warn!(%address, %error, "the admin port stopped");
+            warn!(%address, %error, "admin listener failed");
         }
     });
     Ok(())
@@ -429,7 +433,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_keeps_the_log_files_that_a_snapshot_sets_free() {
+    fn segments_freed_by_a_snapshot_are_kept_as_spares() {
         let spare = |storage: &str| {
             let node =
                 "id = 1\nclient = \"127.0.0.1:1\"\npeer = \"127.0.0.1:2\"\nadmin = \"127.0.0.1:3\"";

@@ -1,24 +1,24 @@
-//! Loopback ports for the nodes of a test or a chaos run, which no other one takes while a node is down.
+//! Loopback ports for test and chaos clusters that stay reserved while a node is down.
 //!
-//! A port that the system has chosen is not such a port: once it is closed, the system gives it to whoever asks next.
+//! An OS-assigned port would not work: once closed, it can be given to any other process.
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU16, Ordering};
 
-/// Ports of all clusters: below those of benchmarks, and below those that the system gives to connections.
+/// The port range, below the benchmark ports and the ephemeral range.
 const ALL: Range<u16> = 10_240..20_992;
 
-/// Ports of a cluster: three for each of seven nodes, and one to claim them with.
+/// Ports per cluster: enough for seven nodes with three ports each, plus the lock port.
 const BLOCK: u16 = 32;
 
 const BLOCKS: u16 = (ALL.end - ALL.start) / BLOCK;
 
-/// Claims of this process. Each begins to look elsewhere: the nodes of a block that was just given up may still call each other.
+/// Rotates the search start, because nodes of a just-released block may still dial each other.
 static CLAIMS: AtomicU16 = AtomicU16::new(0);
 
-/// A block of ports. Others leave it alone as long as this is there: they fail to listen on its first port.
+/// A block of ports, locked by listening on its first port until this value is dropped.
 #[derive(Debug)]
 pub struct Ports {
     free: Range<u16>,
@@ -26,13 +26,13 @@ pub struct Ports {
 }
 
 impl Ports {
-    /// Claims `count` ports that are free.
+    /// Claims `count` free ports.
     ///
     /// # Errors
-    /// When no block has them.
+    /// If no block has enough free ports.
     ///
     /// # Panics
-    /// When they are more than 31.
+    /// If `count` exceeds 31.
     pub fn claim(count: u16) -> io::Result<Self> {
         let begin = CLAIMS.fetch_add(1, Ordering::Relaxed).wrapping_add(std::process::id() as u16);
         Self::claim_from(begin % BLOCKS, count)
@@ -46,8 +46,7 @@ impl Ports {
             let ports = Self { free: first + 1..first + 1 + count, _claim: listen(first)? };
             ports.all().all(|port| listen(port).is_some()).then_some(ports)
         };
-        let none =
-            || io::Error::other(format!("no {count} ports side by side are free in {ALL:?}"));
+        let none = || io::Error::other(format!("no {count} consecutive ports are free in {ALL:?}"));
         (block..BLOCKS).chain(0..block).find_map(claim).ok_or_else(none)
     }
 

@@ -1,4 +1,4 @@
-//! Which shard has a trip, and who leads it.
+//! Routing from trips to shards, and from shards to their leaders.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,30 +19,30 @@ pub struct Shard {
     pub replica: Replica<ShardMachine>,
 }
 
-/// All shards of the node, by their numbers.
+/// The node's shards, indexed by shard id.
 #[derive(Clone, Debug)]
 pub struct Shards {
-    /// The node's own number.
+    /// The local node id.
     node: u64,
     shards: Arc<[Shard]>,
     endpoints: Arc<BTreeMap<u64, String>>,
 }
 
 impl Shards {
-    /// `node`: which one this is; `endpoints`: where clients reach each node.
+    /// Creates the table for the local `node`. `endpoints` maps node ids to client endpoints.
     #[must_use]
     pub fn new(node: u64, shards: Vec<Shard>, endpoints: BTreeMap<u64, String>) -> Self {
         Self { node, shards: shards.into(), endpoints: Arc::new(endpoints) }
     }
 
-    /// The shard that has a trip.
+    /// The shard that owns a trip.
     #[must_use]
     pub fn of(&self, trip: &TripId) -> &Shard {
         let count = u32::try_from(self.shards.len()).expect("shards are bounded by the config");
         &self.shards[ring::shard_of(trip, count).get() as usize]
     }
 
-    /// A shard by its number.
+    /// Looks up a shard by id.
     #[must_use]
     pub fn get(&self, shard: u32) -> Option<&Shard> {
         self.shards.get(shard as usize)
@@ -53,25 +53,25 @@ impl Shards {
         self.shards.iter()
     }
 
-    /// How many shards there are.
+    /// The number of shards.
     #[must_use]
     pub fn count(&self) -> usize {
         self.shards.len()
     }
 
-    /// Where clients reach a node.
+    /// The client endpoint of a node.
     #[must_use]
     pub fn endpoint(&self, node: u64) -> Option<&str> {
         self.endpoints.get(&node).map(String::as_str)
     }
 
-    /// Where clients reach every node.
+    /// The client endpoints of all nodes.
     #[must_use]
     pub fn endpoints(&self) -> &BTreeMap<u64, String> {
         &self.endpoints
     }
 
-    /// Who leads a shard; `leader` as the shard knows it.
+    /// Builds a hint for `leader`, falling back to the leader known to the local replica.
     #[must_use]
     pub fn leader(&self, shard: ShardId, leader: Option<u64>) -> Option<LeaderHint> {
         let known = || self.get(shard.get())?.replica.leadership().leader;
@@ -80,8 +80,7 @@ impl Shards {
         Some(LeaderHint { shard: shard.get(), node_id, endpoint })
     }
 
-    /// Where the commands of a shard should go that this node does not take. Never back to it: who has
-    /// just been sent away would return at once.
+    /// Like [`Self::leader`], but never points at this node, which would cause a redirect loop.
     #[must_use]
     pub fn hint(&self, shard: ShardId, leader: Option<u64>) -> Option<LeaderHint> {
         self.leader(shard, leader).filter(|leader| leader.node_id != self.node)

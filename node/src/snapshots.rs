@@ -1,6 +1,6 @@
-//! When to write snapshots: after so much new log, one shard after the other, and one node after the other: a
-//! quorum that writes none answers as fast as ever. What counts is where in its log a node is, and not what it has
-//! written since it started: however often nodes restart, each has its turn where it would have had it.
+//! Snapshot scheduling by WAL volume. Shards snapshot one at a time and nodes are staggered, so the
+//! remaining quorum keeps its normal latency. The schedule uses the absolute WAL position and
+//! therefore survives restarts.
 
 use std::time::Duration;
 
@@ -9,24 +9,24 @@ use tracing::{info, warn};
 
 use crate::shards::Shards;
 
-/// How often the size of the log is looked at.
+/// How often the WAL position is checked.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// How long one shard's snapshot may take.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A node's place among the nodes of its cluster, which all get the same log.
+/// A node's slot in the staggered schedule. All nodes receive the same log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Turn {
-    /// How many come before it.
+    /// Zero-based rank of the node.
     pub(crate) place: u64,
-    /// How many there are.
+    /// Number of nodes.
     pub(crate) nodes: u64,
 }
 
 impl Turn {
-    /// Where in its log, behind `position`, a node writes its next snapshots: each after `after_bytes`, and all evenly
-    /// spread.
+    /// The next snapshot position after `position`. Each node snapshots every `after_bytes`, at
+    /// evenly spaced offsets.
     fn next(self, after_bytes: u64, position: u64) -> u64 {
         let first = after_bytes * (self.place + 1) / self.nodes;
         let rounds = position.saturating_sub(first) / after_bytes;
@@ -34,7 +34,7 @@ impl Turn {
     }
 }
 
-/// Writes snapshots of every shard after `after_bytes` of new log, for ever.
+/// Snapshots all shards every `after_bytes` of WAL. Never returns.
 pub(crate) async fn keep_writing(shards: Shards, wal: Wal, after_bytes: u64, turn: Turn) {
     let mut next = turn.next(after_bytes, wal.stats().position);
     loop {
@@ -48,7 +48,7 @@ pub(crate) async fn keep_writing(shards: Shards, wal: Wal, after_bytes: u64, tur
             let number = shard.handle.shard();
             match shard.replica.write_snapshot(TIMEOUT).await {
                 Ok(index) => info!(shard = %number, index, "wrote a snapshot"),
-                Err(_) => warn!(shard = %number, "a snapshot was not written in time"),
+                Err(_) => warn!(shard = %number, "snapshot timed out"),
             }
         }
     }
@@ -59,20 +59,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_write_one_after_the_other_and_each_as_often_as_it_should() {
+    fn nodes_are_staggered_evenly() {
         let turns = [0, 1, 2].map(|place| Turn { place, nodes: 3 });
         assert_eq!(turns.map(|turn| turn.next(300, 0)), [100, 200, 300]);
         assert_eq!(turns.map(|turn| turn.next(300, 300)), [400, 500, 600]);
-        // Much came during the last one: the turn is missed, and the order kept.
+        // Missed slots are skipped and the offset is kept.
         assert_eq!(turns[0].next(300, 1_050), 1_300);
         assert_eq!(Turn { place: 0, nodes: 1 }.next(300, 0), 300);
     }
 
     #[test]
-    fn nodes_that_restart_together_keep_their_places_and_write_as_often() {
+    fn restarts_do_not_shift_the_schedule() {
         for place in 0..3 {
             let turn = Turn { place, nodes: 3 };
-            // Each start ends after 70 of the 300 bytes.
+            // The node restarts every 70 bytes.
             let starts = (0..3_000).step_by(70);
             let written = starts.filter(|&start| turn.next(300, start) <= start + 70);
             let places: Vec<u64> = written.map(|start| turn.next(300, start)).collect();

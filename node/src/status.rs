@@ -1,4 +1,4 @@
-//! What the node knows about itself and the cluster.
+//! State shared by the services, and the status reports built from it.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use crate::shards::Shards;
 use crate::telemetry::Reading;
 use crate::traffic::Traffic;
 
-/// The node as its services see it. Clones are cheap.
+/// A cheaply cloneable handle to the node's components.
 #[derive(Clone)]
 pub(crate) struct NodeState {
     pub(crate) id: u64,
@@ -23,22 +23,22 @@ pub(crate) struct NodeState {
     pub(crate) traffic: Arc<Traffic>,
     /// The clock of the shards.
     pub(crate) clock: Arc<dyn Clock>,
-    /// What was ordered to go wrong.
+    /// Active injected faults.
     pub(crate) faults: Arc<Faults>,
     pub(crate) started: Instant,
-    /// Becomes true when others are to take over.
+    /// Set when the node starts transferring leadership for shutdown.
     pub(crate) draining: watch::Receiver<bool>,
-    /// Becomes true when open streams have to end.
+    /// Set when open streams must end.
     pub(crate) closing: watch::Receiver<bool>,
 }
 
-/// Completes when open streams have to end, also because the node has gone.
+/// Waits until the node is closing or has been dropped.
 pub(crate) async fn closed(mut closing: watch::Receiver<bool>) {
     let _ = closing.wait_for(|&closing| closing).await;
 }
 
 impl NodeState {
-    /// Every shard has a leader that this node hears, or is itself, and the node does not drain.
+    /// Whether every shard has a live leader and the node is not draining.
     pub(crate) fn is_ready(&self) -> bool {
         let led = |shard: &crate::shards::Shard| shard.replica.is_led();
         !*self.draining.borrow() && self.shards.iter().all(led)
@@ -96,7 +96,7 @@ impl NodeState {
         }
     }
 
-    /// What a scrape reads. A shard that has stopped is left out.
+    /// Collects the values for a metrics scrape, skipping stopped shards.
     pub(crate) async fn reading(&self) -> Reading {
         let mut shards = Vec::with_capacity(self.shards.count());
         for shard in self.shards.iter() {
@@ -127,10 +127,10 @@ impl NodeState {
     }
 }
 
-/// Memory of the process, in bytes; 0 where the system does not tell.
+/// Resident memory of the process, or 0 if unavailable.
 pub(crate) fn resident_bytes() -> u64 {
     let statm = std::fs::read_to_string("/proc/self/statm").unwrap_or_default();
     let pages = statm.split(' ').nth(1).and_then(|pages| pages.parse::<u64>().ok());
-    // The page size of every platform that has this file, but for a few of no interest here.
+    // Assumes 4 KiB pages.
     pages.unwrap_or(0) * 4_096
 }

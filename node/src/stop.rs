@@ -1,12 +1,12 @@
-//! When a node's process is told to stop.
+//! Process shutdown signals.
 
 use std::io::Read as _;
 
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
 
-/// Completes on SIGTERM, on SIGINT, and when standard input ends if that counts: then no orphan outlives
-/// its parent.
+/// Waits for SIGTERM or SIGINT. With `until_stdin_ends`, EOF on stdin also counts, so that a child
+/// process exits with its parent.
 pub async fn told_to_stop(until_stdin_ends: bool) {
     let terminated = async {
         match signal(SignalKind::terminate()) {
@@ -21,14 +21,14 @@ pub async fn told_to_stop(until_stdin_ends: bool) {
     }
 }
 
-/// A thread of its own waits for the end of standard input. A read of the runtime would keep the process
-/// from ending for as long as its parent lives, after SIGTERM too.
+/// Waits for EOF on a dedicated thread. A pending tokio stdin read would block runtime shutdown for
+/// as long as the parent lives, even after SIGTERM.
 async fn stdin_ended(counts: bool) {
     let (tell, ended) = oneshot::channel();
     let wait = move || {
         let (mut stdin, mut byte) = (std::io::stdin(), [0]);
         while matches!(stdin.read(&mut byte), Ok(1..)) {}
-        // Nobody listens any more: then the node is stopping already.
+        // The send fails only if the node is already stopping.
         let _ = tell.send(());
     };
     let thread = std::thread::Builder::new().name("stdin".to_owned());

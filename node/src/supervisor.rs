@@ -1,5 +1,5 @@
-//! The root of the node's actors. When a shard's actor dies, the node stops: its memory is only right
-//! together with its log, and a restart of the process rebuilds both.
+//! The root supervisor. A failed shard actor stops the node: the actor's state must match its log,
+//! and a process restart recovers both.
 
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use tokio::sync::mpsc;
@@ -29,7 +29,7 @@ impl Actor for Supervisor {
     ) -> Result<(), ActorProcessingErr> {
         if let SupervisionEvent::ActorFailed(actor, why) = event {
             let why = format!("actor {} failed: {why}", actor.get_id());
-            error!(why, "a shard's actor failed");
+            error!(why, "shard actor failed");
             // When the queue is full, the node is about to stop for an earlier failure.
             let _ = failures.try_send(why);
         }

@@ -1,8 +1,7 @@
-//! The threads that replicate: their own, so that nodes hear each other in time whatever clients do.
+//! A dedicated runtime that isolates replication from client load.
 //!
-//! With one runtime for everything, a heartbeat waited behind every shard and every connection that had
-//! something to do. In an overload that took longer than an election timeout: leaders were deposed for
-//! nothing, and what a node could have served it did not.
+//! On a shared runtime, heartbeats queue behind shard and connection tasks. Under overload that
+//! delay exceeds the election timeout and causes needless elections.
 
 use std::future::Future;
 use std::io;
@@ -14,28 +13,29 @@ use raft::wal::Wal;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::oneshot;
 
-/// What their threads are called.
+/// Thread name.
 const NAME: &str = "replication";
 
-/// The runtime of openraft and of the links between nodes. Its threads end when this is dropped.
+/// The runtime for openraft and peer connections. Dropping it stops its threads.
 pub(crate) struct ReplicationThreads {
     handle: Handle,
     _runs: Runs,
 }
 
-/// Who runs it.
+/// Stops the runtime when dropped.
 enum Runs {
-    /// One thread, which flushes the log in between. It ends when this is dropped.
+    /// A single thread that also flushes the WAL.
     Alone(#[expect(dead_code, reason = "only dropped")] oneshot::Sender<()>),
-    /// Several.
+    /// A multi-threaded runtime.
     Together(Option<Runtime>),
 }
 
 impl ReplicationThreads {
-    /// Starts half as many threads as the runtime has that this is called on, at least one. One by itself flushes the log, too.
+    /// Starts half as many threads as the current runtime has, rounded up. If that is one, it also
+    /// flushes the WAL.
     ///
     /// # Errors
-    /// When the system gives no threads.
+    /// If the runtime or a thread cannot be created.
     pub(crate) fn start(wal: Wal) -> io::Result<Self> {
         match Handle::current().metrics().num_workers().div_ceil(2) {
             1 => Self::alone(wal),
@@ -53,18 +53,18 @@ impl ReplicationThreads {
         let runtime = Arc::new(Builder::new_current_thread().enable_all().build()?);
         let handle = runtime.handle().clone();
         let (ends, ended) = oneshot::channel();
-        // Nobody sends anything: that it is dropped is what counts.
+        // Dropping the sender is the stop signal.
         let run = move || wal.host(runtime, async { drop(ended.await) });
         std::thread::Builder::new().name(NAME.to_owned()).spawn(run)?;
         Ok(Self { handle, _runs: Runs::Alone(ends) })
     }
 
-    /// Where to spawn.
+    /// The runtime's handle.
     pub(crate) fn handle(&self) -> &Handle {
         &self.handle
     }
 
-    /// Does some work in a way that everything that it spawns is spawned here.
+    /// Polls `work` in this runtime's context, so that the tasks it spawns run here.
     pub(crate) async fn within<T>(&self, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         std::future::poll_fn(|cx| -> Poll<T> {
@@ -77,7 +77,7 @@ impl ReplicationThreads {
 
 impl Drop for Runs {
     fn drop(&mut self) {
-        // A runtime may not wait for its end within another.
+        // A blocking shutdown panics inside another runtime.
         if let Self::Together(runtime) = self
             && let Some(runtime) = runtime.take()
         {

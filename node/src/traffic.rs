@@ -1,4 +1,4 @@
-//! What the services count: streams, what they could not take, and how long answers took.
+//! Service metrics: open streams, window rejections and request latency.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -7,7 +7,7 @@ use std::time::Instant;
 use actors::ask::{Answer, AnswerSink};
 use actors::measures::{MICROS_STEPS, Steps};
 
-/// Counters of one node. Nothing here is touched for every command.
+/// Node-wide counters. Pipelines sample latency once per message to limit contention.
 #[derive(Debug, Default)]
 pub(crate) struct Traffic {
     pipelines: AtomicU64,
@@ -17,18 +17,18 @@ pub(crate) struct Traffic {
 }
 
 impl Traffic {
-    /// A pipeline is open for as long as what this returns lives.
+    /// Counts a pipeline as open until the returned guard is dropped.
     pub(crate) fn pipeline(self: &Arc<Self>) -> OpenPipeline {
         self.pipelines.fetch_add(1, Ordering::Relaxed);
         OpenPipeline(Arc::clone(self))
     }
 
-    /// A pipeline's window was full.
+    /// Counts a command rejected by a full pipeline window.
     pub(crate) fn window_refused(&self) {
         self.window_refusals.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// A command that came at `since` has its answer.
+    /// Records the latency of a command that arrived at `since`.
     pub(crate) fn answered(&self, since: Instant) {
         let micros = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
         let step = Steps::<MICROS_STEPS>::of(micros);
@@ -41,12 +41,12 @@ impl Traffic {
         self.pipelines.load(Ordering::Relaxed)
     }
 
-    /// Commands that found the window of their pipeline full.
+    /// Commands rejected by a full pipeline window.
     pub(crate) fn window_refusals(&self) -> u64 {
         self.window_refusals.load(Ordering::Relaxed)
     }
 
-    /// Microseconds from arrival to answer.
+    /// The request latency histogram, in microseconds.
     pub(crate) fn answer_micros(&self) -> Steps<MICROS_STEPS> {
         let mut steps = Steps::default();
         for (step, count) in steps.counts.iter_mut().zip(&self.answer_counts) {
@@ -66,7 +66,7 @@ impl Drop for OpenPipeline {
     }
 }
 
-/// A sink that takes the time of one command's answer: the sample of its message.
+/// A sink that records the latency of one sampled command.
 pub(crate) struct Timed {
     pub(crate) sink: Arc<dyn AnswerSink>,
     pub(crate) since: Instant,

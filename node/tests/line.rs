@@ -1,4 +1,4 @@
-//! One hold can be followed along the whole line, by its id and the names of the stations.
+//! A hold can be traced end to end by its id and the span names.
 
 #![allow(clippy::unwrap_used)]
 
@@ -21,7 +21,7 @@ use tracing::{Level, Subscriber};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt as _};
 
-/// A span as it began: its name and fields.
+/// A span's name and fields at creation.
 #[derive(Clone, Debug, Default)]
 struct Station {
     name: &'static str,
@@ -44,7 +44,7 @@ impl Station {
     }
 }
 
-/// Every station that was passed, in order.
+/// All recorded spans, in order.
 #[derive(Clone, Default)]
 struct Record(Arc<Mutex<Vec<Station>>>);
 
@@ -62,7 +62,7 @@ impl Record {
         self.0.lock().unwrap().iter().filter(|s| s.is("hold", &id)).cloned().collect()
     }
 
-    /// What the SDK and the leader told of a hold. The followers' share of the line is their own.
+    /// The SDK's and the leader's spans for a hold, without those of followers.
     fn line(&self, hold: &Hold) -> Vec<Station> {
         self.of(hold).into_iter().filter(|station| !station.is("own", "false")).collect()
     }
@@ -79,8 +79,8 @@ struct Rig {
 }
 
 impl Rig {
-    /// Asks for a seat until one attempt was enough, so that the line has no second beginning: right
-    /// after an election a hold may meet a node that does not lead.
+    /// Repeats until a hold takes a single attempt. Right after an election, a hold may reach a
+    /// follower first and produce extra spans.
     async fn hold(&self, seats: impl Iterator<Item = String>) -> (Hold, Result<Held, Error>) {
         let deadline = Instant::now() + DEADLINE;
         for seat in seats {
@@ -97,7 +97,7 @@ impl Rig {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hold_passes_every_station_in_order_and_a_refusal_does_not_reach_the_log() {
+async fn a_hold_emits_every_span_in_order_and_a_refusal_skips_the_log() {
     let record = Record::default();
     let only_the_line = Targets::new().with_target(TARGET, Level::TRACE);
     let subscriber = tracing_subscriber::registry().with(only_the_line).with(record.clone());
@@ -137,7 +137,7 @@ async fn a_hold_passes_every_station_in_order_and_a_refusal_does_not_reach_the_l
     cluster.stop().await;
 }
 
-/// Waits until both followers have applied a hold, each with a decision of its own.
+/// Waits until both followers have applied a hold.
 async fn followers_apply(record: &Record, hold: &Hold) {
     let deadline = Instant::now() + DEADLINE;
     loop {

@@ -1,4 +1,4 @@
-//! What a node tells about itself is what `docs/OBSERVABILITY.md` says, and counts what happened.
+//! The exported metrics match `docs/OBSERVABILITY.md` and have the right values.
 
 #![allow(clippy::unwrap_used)]
 
@@ -13,7 +13,7 @@ use support::{Cluster, DEADLINE};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-/// What `/metrics` of a node says.
+/// Scrapes a node's `/metrics`.
 async fn scrape(cluster: &Cluster, id: u64) -> String {
     let address = cluster.config.member(id).unwrap().admin.get_ref();
     let mut stream = TcpStream::connect(address).await.unwrap();
@@ -31,7 +31,7 @@ fn types(metrics: &str) -> BTreeMap<String, String> {
     lines.map(|line| line.split_once(' ').unwrap()).map(|(n, t)| (n.into(), t.into())).collect()
 }
 
-/// The same from the table of the documentation.
+/// Metric types by name, from the documentation table.
 fn documented() -> BTreeMap<String, String> {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/OBSERVABILITY.md");
     let text = std::fs::read_to_string(path).unwrap();
@@ -43,7 +43,7 @@ fn documented() -> BTreeMap<String, String> {
     .collect()
 }
 
-/// The sum of a series over all nodes; `labels` is how the line goes on after the name.
+/// Sums a series over all nodes.
 async fn sum(cluster: &Cluster, series: &str) -> f64 {
     let mut sum = 0.0;
     for id in cluster.running() {
@@ -68,7 +68,7 @@ async fn every_metric_is_documented_and_counts_what_happened() {
     let answered = |command: &str, outcome: &str| {
         format!("seatgrid_commands_total{{command=\"{command}\",outcome=\"{outcome}\"}}")
     };
-    // On a slow machine the client may have to ask twice: what is exact is `shard_shell.rs`'s.
+    // The client may retry on a slow machine. The shard tests check exact counts.
     assert!(sum(&cluster, &answered("hold", "OK")).await >= 2.0);
     assert!(sum(&cluster, &answered("hold", "SEAT_TAKEN")).await >= 1.0);
     assert!(sum(&cluster, &answered("confirm", "OK")).await >= 1.0);
@@ -93,7 +93,7 @@ async fn every_metric_is_documented_and_counts_what_happened() {
     cluster.stop().await;
 }
 
-/// Waits until all three replicas have the one hold that still lives.
+/// Waits until all three replicas report one live hold.
 async fn followers_count(cluster: &Cluster) {
     let deadline = Instant::now() + DEADLINE;
     while sum(cluster, "seatgrid_shard_live_holds").await != 3.0 {
@@ -122,7 +122,7 @@ async fn snapshots_and_purged_segments_are_counted() {
 
     cluster.snapshot(&[1, 2, 3]).await;
     assert_eq!((written().await, purged().await), (9.0, 0.0), "three shards on three nodes");
-    // The log is purged up to the last snapshot but one, and a shard without news writes none.
+    // The log is purged up to the second newest snapshot, and an unchanged shard writes none.
     while purged().await == 0.0 {
         open(0).await;
         cluster.snapshot(&[1, 2, 3]).await;

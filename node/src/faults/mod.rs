@@ -1,7 +1,7 @@
-//! Faults that a booking service orders, to see what its own code makes of them: see `faults.proto`.
+//! Fault injection for testing booking services. See `faults.proto`.
 //!
-//! They stand between the wire and the shard, never inside: nothing that is decided is touched. While nothing
-//! is ordered, a command costs one load of a flag.
+//! Faults act between the gRPC layer and the shard, so they never alter a seat map's decision. With
+//! no active fault, the cost per command is one atomic load.
 
 mod order;
 mod token;
@@ -21,27 +21,27 @@ pub(crate) use token::Token;
 
 use crate::wire::Routed;
 
-/// Orders at a time, at most.
+/// Maximum number of active faults.
 pub(crate) const MAX_ORDERED_FAULTS: usize = 64;
 
-/// How long an answer that is lost keeps its caller waiting, at most.
+/// Maximum time that a unary call hangs when its reply is dropped.
 pub(crate) const LONGEST_SILENCE: Duration = Duration::from_secs(60);
 
-/// What meets one command.
+/// The effect of a fault on one command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Met {
-    /// It is not carried out.
+    /// The command is rejected without being executed.
     Overloaded,
-    /// Its answer never comes.
+    /// The reply is dropped.
     Lost,
-    /// Its answer comes so much later.
+    /// The reply is delayed.
     Late(Duration),
 }
 
 /// The faults of one node.
 #[derive(Debug, Default)]
 pub(crate) struct Faults {
-    /// Who may order; nobody where faults are off.
+    /// The required bearer token, or `None` if fault injection is disabled.
     token: Option<Token>,
     any: AtomicBool,
     orders: Mutex<Orders>,
@@ -61,28 +61,28 @@ impl Orders {
 }
 
 impl Faults {
-    /// Faults may be ordered by whoever has the token.
+    /// Enables fault injection for callers that present `token`.
     pub(crate) fn on(token: Token) -> Self {
         Self { token: Some(token), ..Self::default() }
     }
 
-    /// Lets a call in that carries the token.
+    /// Checks a caller's bearer token.
     pub(crate) fn admit(&self, presented: Option<&str>) -> Result<(), Problem> {
         let denied = |why: &str| Err(Problem::new(Code::PermissionDenied, why));
         match (&self.token, presented) {
-            (None, _) => denied("no faults can be ordered here: [faults] is off"),
+            (None, _) => denied("fault injection is disabled: [faults] is off"),
             (Some(_), None) => denied("the metadata `authorization: Bearer <token>` is missing"),
             (Some(token), Some(presented)) if !token.is(presented) => denied("the token is wrong"),
             _ => Ok(()),
         }
     }
 
-    /// Takes an order; gives it with its number.
+    /// Validates and activates a fault, and returns it with its id.
     pub(crate) fn order(&self, wire: pb::OrderFaultRequest) -> Result<pb::OrderedFault, Problem> {
         let mut orders = self.orders.lock();
         orders.forget_ended();
         if orders.list.len() >= MAX_ORDERED_FAULTS {
-            let why = format!("{MAX_ORDERED_FAULTS} faults are ordered, no more are allowed");
+            let why = format!("the limit of {MAX_ORDERED_FAULTS} active faults is reached");
             return Err(Problem::new(Code::Overloaded, why));
         }
         let order = Order::read(orders.last_id + 1, wire)?;
@@ -93,14 +93,14 @@ impl Faults {
         Ok(shown)
     }
 
-    /// What is ordered now.
+    /// Lists the active faults.
     pub(crate) fn list(&self) -> Vec<pb::OrderedFault> {
         let mut orders = self.orders.lock();
         orders.forget_ended();
         orders.list.iter().map(Order::shown).collect()
     }
 
-    /// Ends an order, or all with the number 0; says how many that were.
+    /// Ends one fault, or all if `id` is 0. Returns the number ended.
     pub(crate) fn end(&self, id: u64) -> usize {
         let mut orders = self.orders.lock();
         orders.forget_ended();
@@ -110,21 +110,21 @@ impl Faults {
         before - orders.list.len()
     }
 
-    /// What an order wants done to leaders; nothing once it has ended.
+    /// Returns the parameters of a leader-change fault while it is active.
     pub(crate) fn leaders_to_change(&self, id: u64) -> Option<ChangeLeaders> {
         let mut orders = self.orders.lock();
         orders.forget_ended();
         orders.list.iter().find(|order| order.id == id)?.change_leaders()
     }
 
-    /// An order has met a leadership.
+    /// Counts a leadership transfer caused by a fault.
     pub(crate) fn met_leader(&self, id: u64) {
         if let Some(order) = self.orders.lock().list.iter_mut().find(|order| order.id == id) {
             order.met += 1;
         }
     }
 
-    /// What meets this command. The first order that fits decides.
+    /// Returns the effect of the first rule that matches the command.
     #[inline]
     pub(crate) fn meet(&self, routed: &Routed) -> Option<Met> {
         if self.any.load(Ordering::Relaxed) { self.look(routed) } else { None }
@@ -135,7 +135,7 @@ impl Faults {
         let mut orders = self.orders.lock();
         orders.forget_ended();
         self.any.store(!orders.list.is_empty(), Ordering::Relaxed);
-        // All of them look, since they remember whose holds these are.
+        // Do not short-circuit: every rule tracks its buyer's holds.
         let met: Vec<Option<Met>> =
             orders.list.iter_mut().map(|order| order.meet(routed)).collect();
         let first = met.iter().position(Option::is_some)?;
@@ -144,15 +144,15 @@ impl Faults {
     }
 }
 
-/// What a refused command is answered.
+/// The error for a command rejected by an injected overload.
 pub(crate) fn overloaded() -> Problem {
     Problem {
         retry_after_ms: actors::limits::OVERLOAD_RETRY_MS,
-        ..Problem::new(Code::Overloaded, "a fault was ordered: the command was not carried out")
+        ..Problem::new(Code::Overloaded, "injected fault: the command was not executed")
     }
 }
 
-/// Passes answers on, later.
+/// A sink that delays replies.
 pub(crate) struct Late {
     pub(crate) sink: Arc<dyn AnswerSink>,
     pub(crate) by: Duration,
@@ -168,7 +168,7 @@ impl AnswerSink for Late {
     }
 }
 
-/// Which shards a fault of leaders is about.
+/// Whether a leader-change fault applies to `shard`.
 pub(crate) fn is_meant(order: &ChangeLeaders, shard: ShardId, shards: u32) -> bool {
     order.trip.as_ref().is_none_or(|trip| proto::ring::shard_of(trip, shards) == shard)
 }

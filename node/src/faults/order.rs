@@ -1,4 +1,4 @@
-//! One order: whom it meets, what it does, and when it ends.
+//! A fault rule: its scope, effect and expiry.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -12,22 +12,22 @@ use proto::pb::{self, Problem, order_fault_request::Effect as Wire};
 use super::Met;
 use crate::wire::{self, Routed};
 
-/// How long an order may hold, in milliseconds.
+/// Allowed fault duration.
 const FOR_MS: RangeInclusive<u64> = 1..=600_000;
 
-/// By how much an answer may be late, in milliseconds.
+/// Allowed reply delay.
 const DELAY_MS: RangeInclusive<u64> = 1..=60_000;
 
-/// How often leaders may be changed, in milliseconds.
+/// Allowed interval between leader changes.
 const EVERY_MS: RangeInclusive<u64> = 200..=60_000;
 
-/// Of how many commands shares are counted.
+/// The `per_mille` value that matches every command.
 const ALL: u32 = 1_000;
 
-/// Holds of one buyer that are remembered, at most: what is asked about later ones is not met.
+/// Maximum number of holds tracked for a buyer. Commands on further holds do not match.
 const MAX_HOLDS_OF_A_BUYER: usize = 65_536;
 
-/// An order.
+/// An active fault.
 #[derive(Debug)]
 pub(super) struct Order {
     pub(super) id: u64,
@@ -37,7 +37,7 @@ pub(super) struct Order {
     trip: Option<TripId>,
     command: Option<&'static str>,
     buyer: Option<BuyerId>,
-    /// The holds of this buyer that have come by.
+    /// The holds of `buyer` seen so far.
     holds: BTreeSet<HoldId>,
     per_mille: u32,
     effect: Effect,
@@ -49,20 +49,21 @@ enum Effect {
     Leaders(Duration),
 }
 
-/// Leaders that are to be changed.
+/// Parameters of a leader-change fault.
 #[derive(Clone, Debug)]
 pub(crate) struct ChangeLeaders {
-    /// Of this trip's shard; of all shards unless given.
+    /// Restricts the fault to this trip's shard.
     pub(crate) trip: Option<TripId>,
-    /// How often.
+    /// Interval between transfers.
     pub(crate) every: Duration,
 }
 
 impl Order {
-    /// Reads an order that begins now.
+    /// Validates a request and creates a rule that starts now.
     pub(super) fn read(id: u64, wire: pb::OrderFaultRequest) -> Result<Self, Problem> {
         let scope = wire.scope.clone().unwrap_or_default();
-        let effect = wire.effect.ok_or_else(|| Problem::invalid("effect", "it is required"))?;
+        let effect =
+            wire.effect.ok_or_else(|| Problem::invalid("effect", "an effect is required"))?;
         let effect = match effect {
             Wire::DelayAnswers(delay) => {
                 let by = within("delay_answers.ms", delay.ms, DELAY_MS)?;
@@ -73,7 +74,7 @@ impl Order {
             Wire::ChangeLeaders(change) => {
                 let narrow = !scope.command.is_empty() || !scope.buyer_id.is_empty();
                 if narrow || scope.per_mille != 0 {
-                    let why = "leaders have no command, buyer or share: only a trip is allowed";
+                    let why = "leader changes can be scoped only by trip";
                     return Err(Problem::invalid("scope", why));
                 }
                 Effect::Leaders(within("change_leaders.every_ms", change.every_ms, EVERY_MS)?)
@@ -84,7 +85,7 @@ impl Order {
             0 => ALL,
             share if share <= ALL => share,
             share => {
-                let why = format!("it is {share}, 1 to {ALL} are allowed");
+                let why = format!("must be between 1 and {ALL}, got {share}");
                 return Err(Problem::invalid("scope.per_mille", why));
             }
         };
@@ -102,7 +103,7 @@ impl Order {
         })
     }
 
-    /// The order on the wire.
+    /// Converts the rule to protobuf.
     pub(super) fn shown(&self) -> pb::OrderedFault {
         let left = self.ends.saturating_duration_since(Instant::now()).as_millis();
         pb::OrderedFault {
@@ -118,7 +119,7 @@ impl Order {
         Some(ChangeLeaders { trip: self.trip.clone(), every })
     }
 
-    /// What it does to a command.
+    /// Returns the rule's effect if it matches the command.
     pub(super) fn meet(&mut self, Routed { trip, command }: &Routed) -> Option<Met> {
         let Effect::Commands(met) = self.effect else { return None };
         let fits = self.trip.as_ref().is_none_or(|wanted| wanted == trip)
@@ -146,19 +147,19 @@ fn within(field: &str, ms: u64, allowed: RangeInclusive<u64>) -> Result<Duration
         return Ok(Duration::from_millis(ms));
     }
     let (min, max) = allowed.into_inner();
-    Err(Problem::invalid(field, format!("it is {ms}, {min} to {max} are allowed")))
+    Err(Problem::invalid(field, format!("must be between {min} and {max}, got {ms}")))
 }
 
 fn command_named(name: &str) -> Result<&'static str, Problem> {
     let known = measures::NAMES.iter().copied();
     known.clone().find(|known| *known == name).ok_or_else(|| {
         let names: Vec<&str> = known.collect();
-        let why = format!("there is no command {name:?}; these are: {}", names.join(", "));
+        let why = format!("unknown command {name:?}; expected one of: {}", names.join(", "));
         Problem::invalid("scope.command", why)
     })
 }
 
-/// Who asks for a hold.
+/// The buyer of a command that creates a hold.
 fn buyer(body: &CommandBody) -> Option<&BuyerId> {
     match body {
         CommandBody::Hold(hold) => Some(&hold.buyer),
@@ -168,7 +169,7 @@ fn buyer(body: &CommandBody) -> Option<&BuyerId> {
     }
 }
 
-/// The hold that a command is about.
+/// The existing hold that a command refers to.
 fn hold(body: &CommandBody) -> Option<HoldId> {
     match body {
         CommandBody::Extend(about) => Some(about.hold),
@@ -217,14 +218,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_asked_about_a_buyers_hold_is_of_that_buyer() {
+    fn buyer_scope_matches_later_commands_on_the_hold() {
         let mut order = order(pb::FaultScope {
             trip_id: "t".into(),
             command: "confirm".into(),
             buyer_id: "ann".into(),
             per_mille: 0,
         });
-        assert_eq!(order.meet(&held("t", "ann", 1)), None, "only confirms are meant");
+        assert_eq!(order.meet(&held("t", "ann", 1)), None, "only confirms match");
         assert_eq!(order.meet(&held("t", "bob", 2)), None);
         assert_eq!(order.meet(&confirmed("t", 2)), None);
         assert_eq!(order.meet(&confirmed("u", 1)), None, "another trip");
@@ -232,14 +233,14 @@ mod tests {
     }
 
     #[test]
-    fn a_share_is_about_as_large_as_was_asked() {
+    fn per_mille_sets_the_fraction_of_matches() {
         let mut order = order(pb::FaultScope { per_mille: 250, ..Default::default() });
         let met = (1..=4_000).filter(|&n| order.meet(&held("t", "ann", n)).is_some()).count();
         assert!((800..1_200).contains(&met), "{met}");
     }
 
     #[test]
-    fn what_is_wrong_with_an_order_is_told_with_its_field() {
+    fn invalid_requests_name_the_field() {
         let lose = || Some(Wire::LoseAnswers(pb::LoseAnswers {}));
         let scope = |command: &str, per_mille| {
             Some(pb::FaultScope { command: command.into(), per_mille, ..Default::default() })

@@ -1,19 +1,19 @@
-//! The token of those who may order faults.
+//! The bearer token for fault injection.
 
 use std::path::Path;
 
 use crate::text_file;
 
-/// Fewer bytes than this are too easy to guess.
+/// Minimum token length, to resist guessing.
 const MIN_TOKEN_BYTES: usize = 16;
 
-/// More than this is not a token.
+/// Maximum token length.
 const MAX_TOKEN_BYTES: usize = 1_024;
 
-/// Longest file of one, with white space, in bytes.
+/// Maximum size of the token file, including whitespace.
 const MAX_FILE_BYTES: u64 = 4 << 10;
 
-/// A secret. It is not shown.
+/// A secret that is redacted in `Debug` output.
 pub(crate) struct Token(Vec<u8>);
 
 impl std::fmt::Debug for Token {
@@ -23,24 +23,24 @@ impl std::fmt::Debug for Token {
 }
 
 impl Token {
-    /// Reads the file of a token; white space at its ends does not count.
+    /// Reads a token file and trims surrounding whitespace.
     ///
     /// # Errors
-    /// When it cannot be read, or the token is too short or too long.
+    /// If the file is unreadable or the token length is out of range.
     pub(crate) fn read(path: &Path) -> Result<Self, String> {
         let shown = path.display();
         let text = text_file::read(path, MAX_FILE_BYTES).map_err(|e| format!("{shown}: {e}"))?;
         let token = text.trim().as_bytes();
         if !(MIN_TOKEN_BYTES..=MAX_TOKEN_BYTES).contains(&token.len()) {
             return Err(format!(
-                "{shown}: the token has {} bytes, {MIN_TOKEN_BYTES} to {MAX_TOKEN_BYTES} are allowed",
+                "{shown}: the token must be {MIN_TOKEN_BYTES} to {MAX_TOKEN_BYTES} bytes, got {}",
                 token.len()
             ));
         }
         Ok(Self(token.to_vec()))
     }
 
-    /// Whether this is it. How long that takes tells nothing about where the first wrong byte is.
+    /// Compares without revealing the position of the first mismatch through timing.
     pub(crate) fn is(&self, presented: &str) -> bool {
         let (mine, theirs) = (&self.0, presented.as_bytes());
         let differs = mine.iter().zip(theirs).fold(0, |differs, (a, b)| differs | (a ^ b));
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_whole_token_is_the_token() {
+    fn only_the_exact_token_matches() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("token");
         std::fs::write(&path, "  0123456789abcdef\n").unwrap();
@@ -71,7 +71,7 @@ mod tests {
         let path = folder.path().join("token");
         std::fs::write(&path, "secret\n").unwrap();
         let why = Token::read(&path).unwrap_err();
-        assert!(why.contains("has 6 bytes, 16 to 1024 are allowed"), "{why}");
+        assert!(why.contains("must be 16 to 1024 bytes, got 6"), "{why}");
         assert!(Token::read(&folder.path().join("none")).unwrap_err().contains("none: "));
     }
 }

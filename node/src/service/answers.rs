@@ -1,4 +1,4 @@
-//! Where answers of shards land: one waiting call, or a whole stream.
+//! Sinks that deliver shard replies to unary calls and pipeline streams.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use super::line::Followed;
 use crate::shards::Shards;
 use crate::wire::{self, Origin};
 
-/// Takes the one answer of a unary call.
+/// The sink of a unary call.
 pub(super) struct One(Mutex<Option<oneshot::Sender<Answer>>>);
 
 impl One {
@@ -27,23 +27,22 @@ impl One {
 impl AnswerSink for One {
     fn answer(&self, _tag: u32, answer: Answer) {
         if let Some(sender) = self.0.lock().take() {
-            // A caller that has gone does not want its answer any more.
+            // The send fails if the call was cancelled.
             let _ = sender.send(answer);
         }
     }
 }
 
-/// Gathers the answers of one shard to one stream until the stream's writer takes them.
+/// The sink that queues one shard's replies for a stream's writer.
 pub(super) struct Gathering {
     shard: ShardId,
     queue: Arc<Queue>,
 }
 
-/// A shard's answer, and the tag of what was asked.
+/// A reply with its shard and request tag.
 type Tagged = (ShardId, u32, Answer);
 
-/// The answers of a stream, of all shards. Bounded by the window of the stream: a command is only let in
-/// while there is room for its answer.
+/// A stream's pending replies from all shards, bounded by the stream's window.
 #[derive(Default)]
 pub(super) struct Queue {
     waiting: Mutex<Waiting>,
@@ -54,12 +53,12 @@ pub(super) struct Queue {
 #[derive(Default)]
 struct Waiting {
     answers: Vec<Tagged>,
-    /// How many were taken together last: there is room for as many when the next one comes.
+    /// Size of the previous batch, used to preallocate the next.
     usual: usize,
 }
 
 impl Waiting {
-    /// Says whether they are the first.
+    /// Appends replies and returns whether the queue was empty.
     fn add(&mut self, answers: impl Iterator<Item = Tagged>) -> bool {
         let first = self.answers.is_empty();
         if first {
@@ -83,7 +82,7 @@ impl Queue {
         Arc::new(Gathering { shard, queue: Arc::clone(self) })
     }
 
-    /// All answers there are, as soon as there is one, or none as soon as one is lost.
+    /// Waits for replies and takes them all. May return none, such as after a dropped reply.
     pub(super) async fn take(&self) -> Vec<Tagged> {
         let taken = self.waiting.lock().take();
         if !taken.is_empty() {
@@ -93,7 +92,7 @@ impl Queue {
         self.waiting.lock().take()
     }
 
-    /// An answer that was waited for will not come.
+    /// Wakes the writer after an injected fault dropped a reply.
     pub(super) fn lost(&self) {
         self.filled.notify_one();
     }
@@ -113,7 +112,7 @@ impl AnswerSink for Gathering {
     }
 }
 
-/// An answer on the wire. `verbose`: with a sentence also where programs do not need one.
+/// Converts a reply to protobuf. `verbose` adds a message even to the high-volume refusals.
 pub(super) fn encode(shards: &Shards, shard: ShardId, answer: Answer, verbose: bool) -> Reply {
     match answer {
         Answer::Decided { outcome: Ok(reply), position, layout } => {
@@ -131,7 +130,7 @@ pub(super) fn encode(shards: &Shards, shard: ShardId, answer: Answer, verbose: b
     }
 }
 
-/// Writes the answer of a shard to the command with a tag as a reply of a pipeline.
+/// Encodes a pipeline reply. Common kinds are written without building a protobuf message.
 pub(super) fn put(into: &mut ReplyWriter, shards: &Shards, (shard, tag, answer): Tagged) {
     match &answer {
         Answer::Decided { outcome: Ok(seat_map::Reply::Held(grant)), position, layout: None } => {
@@ -157,7 +156,7 @@ pub(super) fn put(into: &mut ReplyWriter, shards: &Shards, (shard, tag, answer):
     }
 }
 
-/// A reply of a pipeline.
+/// Attaches the request tag to a reply.
 pub(super) fn tagged(tag: u32, reply: Reply) -> pb::PipelineReply {
     pb::PipelineReply { tag, reply: Some(reply) }
 }
@@ -189,7 +188,7 @@ mod tests {
         Arc::new(Layout::new(spec).expect("a layout"))
     }
 
-    /// Both ways to write an answer to the command 300.
+    /// Asserts that the fast and general encoders produce the same bytes.
     fn check(outcome: Result<seat_map::Reply, Refusal>, layout: Option<Arc<Layout>>) {
         let shards = Shards::new(1, Vec::new(), Default::default());
         let position = LogPosition::new(LogIndex::new(7), 3);
@@ -201,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn holds_that_are_written_in_place_are_the_reply() {
+    fn fast_encoding_matches_for_holds() {
         for layout in [None, Some(layout())] {
             let grant = Grant {
                 hold: HoldId::from_u128(47).expect("an id"),
@@ -215,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn ends_of_holds_that_are_written_in_place_are_the_reply() {
+    fn fast_encoding_matches_for_confirms_and_releases() {
         let hold = HoldId::from_u128(47).expect("an id");
         check(Ok(seat_map::Reply::Released { hold }), None);
         for late in [Lateness::InTime, Lateness::Reacquired] {
@@ -223,9 +222,9 @@ mod tests {
         }
     }
 
-    /// With and without names: the layout has fewer seats than are told.
+    /// The refusal lists more seats than the layout has, to cover seats without names.
     #[test]
-    fn taken_seats_that_are_written_in_place_are_the_problem() {
+    fn fast_encoding_matches_for_taken_seats() {
         let blocking = |seat, state| Blocking {
             seat: SeatNo::new(seat),
             legs: Legs::new(1, 3).expect("legs"),

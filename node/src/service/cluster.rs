@@ -1,4 +1,4 @@
-//! `Cluster`: what operators and clients ask about the cluster.
+//! `Cluster`: topology, status, leadership transfer, snapshots and audits.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::shards::Shard;
 use crate::status::NodeState;
 use crate::wire;
 
-/// How long a snapshot that was asked for may take.
+/// Time limit per shard for `SnapshotNow`.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Serves `seatgrid.v1.Cluster`.
@@ -26,7 +26,7 @@ impl ClusterService {
     fn shard(&self, number: u32) -> Result<&Shard, Status> {
         self.node.shards.get(number).ok_or_else(|| {
             let count = self.node.shards.count();
-            let why = format!("there is no shard {number}, the cluster has {count}");
+            let why = format!("shard {number} does not exist; the shard count is {count}");
             Problem::invalid("shard", why).into_status()
         })
     }
@@ -69,7 +69,7 @@ impl Cluster for ClusterService {
         };
         let to = to.ok_or_else(|| {
             let voters: Vec<u64> = others().collect();
-            let why = format!("not another voter of the shard; these are: {voters:?}");
+            let why = format!("must be one of the shard's other voters: {voters:?}");
             Problem::invalid("to_node", why).into_status()
         })?;
         let stopped = |_| Problem::new(Code::ShuttingDown, "the replica has stopped").into_status();
@@ -85,7 +85,7 @@ impl Cluster for ClusterService {
             let written = shard.replica.write_snapshot(SNAPSHOT_TIMEOUT).await;
             written.map_err(|_| {
                 let shard = shard.handle.shard();
-                let why = format!("the snapshot of shard {shard} was not written in time");
+                let why = format!("the snapshot of shard {shard} timed out");
                 Problem::new(Code::Unavailable, why).into_status()
             })?;
         }

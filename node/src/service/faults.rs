@@ -1,4 +1,4 @@
-//! `Faults`: what may be ordered to go wrong.
+//! `Faults`: the fault injection API.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::faults::is_meant;
 use crate::status::NodeState;
 use crate::wire;
 
-/// What the metadata `authorization` begins with.
+/// Prefix of the `authorization` metadata value.
 const BEARER: &str = "Bearer ";
 
 /// Serves `seatgrid.v1.Faults`.
@@ -47,7 +47,7 @@ impl Service for FaultsService {
         let order = self.admit(request)?;
         let of_leaders = matches!(order.effect, Some(Effect::ChangeLeaders(_)));
         let fault = self.node.faults.order(order).map_err(Problem::into_status)?;
-        warn!(fault = fault.fault_id, order = ?fault.order, "a fault was ordered");
+        warn!(fault = fault.fault_id, order = ?fault.order, "fault injection started");
         if of_leaders {
             tokio::spawn(change_leaders(self.node.clone(), fault.fault_id));
         }
@@ -69,7 +69,7 @@ impl Service for FaultsService {
     ) -> Result<Response<pb::EndFaultResponse>, Status> {
         let id = self.admit(request)?.fault_id;
         let ended = self.node.faults.end(id);
-        warn!(fault = id, ended, "ordered faults were ended");
+        warn!(fault = id, ended, "fault injection ended");
         let ended = u32::try_from(ended).unwrap_or(u32::MAX);
         Ok(Response::new(pb::EndFaultResponse { ended }))
     }
@@ -82,7 +82,7 @@ impl Service for FaultsService {
         let trip = wire::trip_id(&request.trip_id).map_err(Problem::into_status)?;
         let named = (!request.hold_id.is_empty()).then(|| wire::hold_id(&request.hold_id));
         let hold = named.transpose().map_err(Problem::into_status)?;
-        warn!(%trip, ?hold, "holds were told to expire");
+        warn!(%trip, ?hold, "forcing hold expiry");
         let shard = self.node.shards.of(&trip);
         let (sink, answer) = One::new();
         let body = CommandBody::ExpireNow(ExpireNow { hold });
@@ -108,7 +108,7 @@ impl Service for FaultsService {
     }
 }
 
-/// Hands shards over that this node leads, until the order ends.
+/// Periodically transfers the shards that this node leads, until the fault ends.
 async fn change_leaders(node: NodeState, fault: u64) {
     let mut turn = 0;
     while let Some(order) = node.faults.leaders_to_change(fault) {
@@ -116,7 +116,7 @@ async fn change_leaders(node: NodeState, fault: u64) {
         for shard in node.shards.iter().filter(|s| is_meant(&order, s.handle.shard(), shards)) {
             let leads = shard.replica.leadership().leads;
             if let Some(to) = shard.replica.successor(turn).filter(|_| leads) {
-                // A replica that has stopped leads nothing.
+                // This fails only if the replica has stopped.
                 let _ = shard.replica.hand_over(to).await;
                 node.faults.met_leader(fault);
             }
@@ -126,8 +126,8 @@ async fn change_leaders(node: NodeState, fault: u64) {
     }
 }
 
-/// Keeps a caller waiting whose answer is lost, for as long as a patient one waits.
+/// Simulates a lost reply by stalling the call for `longest`.
 pub(super) async fn silence(longest: Duration) -> Status {
     tokio::time::sleep(longest).await;
-    Problem::new(Code::UnknownOutcome, "a fault was ordered: the answer is lost").into_status()
+    Problem::new(Code::UnknownOutcome, "injected fault: the reply was dropped").into_status()
 }

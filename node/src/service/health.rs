@@ -1,4 +1,4 @@
-//! `grpc.health.v1.Health`: whether a balancer should send callers here. What it says is what `/readyz` says.
+//! `grpc.health.v1.Health`: readiness for load balancers, equivalent to `/readyz`.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 
 use crate::status::{NodeState, closed};
 
-/// Services whose health can be asked for; the empty name is the node as a whole. They all stand or fall together.
+/// Known service names, which share one status. The empty name stands for the whole node.
 const SERVICES: [&str; 5] = [
     "",
     "seatgrid.v1.Inventory",
@@ -20,11 +20,11 @@ const SERVICES: [&str; 5] = [
     "seatgrid.v1.Faults",
 ];
 
-/// How often a watcher's node is looked at.
+/// How often a watch polls readiness.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// At so many looks in a row a shard has no leader before watchers are told. Every node sees an election: would each
-/// say so at once, balancers had nobody left for the other shards.
+/// Consecutive failed polls before a watch reports `NOT_SERVING`. Every node observes an election,
+/// so reporting it at once would leave balancers with no backend for the healthy shards.
 const LOOKS_WITHOUT_LEADER: u32 = 10;
 
 /// Serves `grpc.health.v1.Health`.
@@ -47,7 +47,7 @@ impl Health for HealthService {
         request: Request<HealthCheckRequest>,
     ) -> Result<Response<HealthCheckResponse>, Status> {
         if !is_known(request.get_ref()) {
-            return Err(Status::not_found("the node has no such service"));
+            return Err(Status::not_found("unknown service"));
         }
         Ok(Response::new(response(now(&self.node))))
     }
@@ -84,15 +84,15 @@ fn now(node: &NodeState) -> ServingStatus {
     if node.is_ready() { ServingStatus::Serving } else { ServingStatus::NotServing }
 }
 
-/// What a watcher is told after `told`, once it is true; `None` when open streams have to end. Who was told that the
-/// node serves hears first that it does not.
+/// Waits for the status that follows `previous`, or returns `None` at shutdown. `NOT_SERVING` is
+/// always sent before the stream ends.
 async fn next(node: &NodeState, told: Option<ServingStatus>) -> Option<ServingStatus> {
     match told {
         None => Some(now(node)),
         Some(ServingStatus::Serving) => {
             let mut draining = node.draining.clone();
             tokio::select! {
-                // An error says that the node has gone.
+                // An error means that the node was dropped.
                 _ = draining.wait_for(|&draining| draining) => {}
                 () = stays(node, false, LOOKS_WITHOUT_LEADER) => {}
             }
@@ -105,7 +105,7 @@ async fn next(node: &NodeState, told: Option<ServingStatus>) -> Option<ServingSt
     }
 }
 
-/// Completes when the node was ready, or was not, at so many looks in a row.
+/// Waits until readiness equals `ready` for `polls` consecutive polls.
 async fn stays(node: &NodeState, ready: bool, looks: u32) {
     let mut seen = 0;
     while seen < looks {

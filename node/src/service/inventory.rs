@@ -1,4 +1,4 @@
-//! `Inventory`: commands one by one, the pipeline, and reads.
+//! `Inventory`: unary commands, the pipeline and reads.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -24,7 +24,7 @@ use crate::status::NodeState;
 use crate::wire::question::{self, Look, Question};
 use crate::wire::{self, TripParts};
 
-/// Trips on a page when the caller does not say.
+/// Default page size of `ListTrips`.
 const DEFAULT_PAGE_SIZE: u32 = 100;
 
 /// Serves `seatgrid.v1.Inventory`.
@@ -37,11 +37,11 @@ impl InventoryService {
         Self { node }
     }
 
-    /// Sends a command to its trip and waits for the answer.
+    /// Sends a command to its shard and waits for the reply.
     async fn ask(&self, mut request: Request<Wire>) -> Result<Reply, Status> {
         let came = Instant::now();
         let open = OpenCall::of(&mut request);
-        debug_assert!(open.is_some(), "a caller comes over a `Connection`");
+        debug_assert!(open.is_some(), "every call arrives over a `Connection`");
         let (resent, wire) = (is_resent(&request), request.into_inner());
         let routed = wire::route(wire).map_err(Problem::into_status)?;
         let hold = if is_followed() { line::arrived(&routed) } else { None };
@@ -56,7 +56,7 @@ impl InventoryService {
         let (sink, answer) = One::new();
         let waiter = Waiter { sink, tag: 0 };
         let (trip, command) = (routed.trip, routed.command);
-        // When the caller's time is over, this future is dropped.
+        // The gRPC deadline is enforced by dropping this future.
         let wanted_until_ms = NEVER;
         shard.handle.admit(vec![Ask { trip, command, waiter, resent, wanted_until_ms }]);
         let stopped = || Problem::new(Code::ShuttingDown, "the node is stopping").into_status();
@@ -76,7 +76,7 @@ impl InventoryService {
         }
     }
 
-    /// Looks at a trip.
+    /// Runs a query against a trip's seat map.
     async fn look<T: Send + 'static>(
         &self,
         question: Result<Question<impl Look<T>>, Problem>,
@@ -92,21 +92,21 @@ impl InventoryService {
     }
 }
 
-/// What gRPC libraries say when they send a call again by themselves: how many attempts there were before.
+/// Metadata that gRPC libraries set on automatic retries: the number of earlier attempts.
 const ATTEMPTS_KEY: &str = "grpc-previous-rpc-attempts";
 
-/// Whether the caller has sent this call before.
+/// Whether the call is a retry.
 fn is_resent<T>(request: &Request<T>) -> bool {
     request.metadata().get(ATTEMPTS_KEY).is_some_and(|attempts| attempts != "0")
 }
 
-/// A command's reply came back as something else: a defect of ours.
+/// The internal error for a reply of the wrong type.
 pub(super) fn mixed_up() -> Status {
-    Problem::new(Code::Internal, "the reply is of another kind than the command").into_status()
+    Problem::new(Code::Internal, "the reply type does not match the command").into_status()
 }
 
-/// Writes the methods whose command and reply have a name of their own. A macro inside an `async_trait`
-/// is expanded after it, so the signatures stand here as it would have made them.
+/// Generates the unary handlers. `async_trait` expands before this macro, so the signatures are
+/// written in their desugared form.
 macro_rules! unary {
     ($($method:ident $request:ident $wire:ident => $reply:ident $response:ident;)*) => {$(
         fn $method<'life0, 'async_trait>(
@@ -239,7 +239,7 @@ impl Inventory for InventoryService {
     }
 }
 
-/// Puts the parts of a huge trip together.
+/// Reassembles a streamed trip.
 async fn gather_trip(
     mut stream: Streaming<pb::OpenTripStreamRequest>,
 ) -> Result<pb::OpenTripRequest, Status> {
@@ -250,7 +250,7 @@ async fn gather_trip(
     parts.whole().map_err(Problem::into_status)
 }
 
-/// The service, with the limits of its messages.
+/// Builds the service with its message size limits.
 pub(crate) fn server(node: NodeState) -> pb::inventory_server::InventoryServer<InventoryService> {
     use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
     let service = Arc::new(InventoryService::new(node));

@@ -1,4 +1,4 @@
-//! The node's stations on the line of a hold: see [`proto::line`].
+//! Tracing spans for a hold's arrival, routing and reply.
 
 use std::collections::BTreeMap;
 
@@ -11,18 +11,18 @@ use tracing::trace_span;
 
 use crate::wire::Routed;
 
-/// Which holds of a stream wait for their answers, by their tags: none unless somebody follows them.
+/// A stream's in-flight holds by tag. Empty unless hold tracing is enabled.
 #[derive(Default)]
 pub(super) struct Followed(Mutex<BTreeMap<u32, HoldId>>);
 
 impl Followed {
-    /// A hold has been let in.
+    /// Records an admitted hold.
     #[cold]
     pub(super) fn add(&self, tag: u32, hold: HoldId) {
         self.0.lock().insert(tag, hold);
     }
 
-    /// Answers are about to leave.
+    /// Emits the reply span of each traced hold in `answers`.
     #[cold]
     pub(super) fn replied(&self, answers: &[(ShardId, u32, Answer)]) {
         let mut followed = self.0.lock();
@@ -34,7 +34,7 @@ impl Followed {
     }
 }
 
-/// A command has been read from the wire; gives the id of the hold that it asks for.
+/// If the command creates a hold, emits the arrival span and returns the hold id.
 #[cold]
 pub(super) fn arrived(routed: &Routed) -> Option<HoldId> {
     let hold = hold_of(&routed.command)?;
@@ -42,14 +42,14 @@ pub(super) fn arrived(routed: &Routed) -> Option<HoldId> {
     Some(hold)
 }
 
-/// The shard of a hold's trip is known.
+/// Emits the routing span.
 #[cold]
 pub(super) fn routed(hold: HoldId, routed: &Routed, shard: ShardId) {
     let (trip, shard) = (&routed.trip, shard.get());
     let _ = trace_span!(target: TARGET, SHARD_ROUTE, %hold, %trip, shard);
 }
 
-/// The answer of a hold is about to leave.
+/// Emits the reply span.
 #[cold]
 pub(super) fn replied(hold: HoldId, outcome: &str) {
     let _ = trace_span!(target: TARGET, NODE_REPLY, %hold, %outcome);

@@ -1,4 +1,4 @@
-//! The gRPC services: decode, route, ask, encode. No rule about seats.
+//! The gRPC services. Handlers decode, route, call a shard and encode; they contain no seat rules.
 
 mod answers;
 mod changes;

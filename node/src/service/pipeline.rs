@@ -1,4 +1,4 @@
-//! The pipeline: many commands of many callers over one stream, answers in any order.
+//! `Pipeline`: multiplexes tagged commands over one stream. Replies may be out of order.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -29,20 +29,20 @@ use crate::status::{NodeState, closed};
 use crate::traffic::{OpenPipeline, Timed, Traffic};
 use crate::wire::{Incoming, Routed};
 
-/// Answers in one message, at most.
+/// Maximum number of replies in one message.
 const MAX_REPLIES_PER_MESSAGE: usize = 2_048;
 
-/// Messages whose refusals wait for the writer. One message may be nothing but refusals: a client that
-/// reads none of them must not be able to pile them up.
+/// Capacity of the queue of rejected batches. Rejections bypass the window, so this bound applies
+/// backpressure to a client that does not read them.
 const REFUSALS_QUEUED: usize = 1;
 
-/// What the client sends, until the node closes.
+/// The request stream, which ends at shutdown.
 type Inbound = BoxStream<'static, Result<Commands, Status>>;
 
-/// What the writer sends next.
+/// The response stream.
 type Outbound = BoxStream<'static, Result<Replies, Status>>;
 
-/// Serves one stream: a task reads it, the returned stream writes it.
+/// Spawns a task that reads `requests` and returns the response stream.
 pub(super) fn serve(node: &NodeState, requests: Streaming<Commands>) -> Outbound {
     let shards = node.shards.clone();
     let queue = Arc::new(Queue::default());
@@ -74,13 +74,13 @@ fn shard_id(number: usize) -> ShardId {
     ShardId::new(u32::try_from(number).expect("shards are bounded by the config"))
 }
 
-/// Commands of a stream that wait for their answers: never more than [`PIPELINE_WINDOW`]. Only the stream's reader lets
-/// any in, so that room which it has seen stays until it does.
+/// Counts a stream's in-flight commands, up to [`PIPELINE_WINDOW`]. Only the reader increments it,
+/// so capacity cannot shrink between its check and its increment.
 #[derive(Default)]
 struct Window(AtomicUsize);
 
 impl Window {
-    /// How many more may be let in.
+    /// Remaining capacity.
     fn room(&self) -> usize {
         PIPELINE_WINDOW - self.0.load(Ordering::Relaxed)
     }
@@ -109,24 +109,24 @@ struct Reader {
     faults: Arc<Faults>,
 }
 
-/// Refusals of commands, or why the rest of the stream cannot be read.
+/// Replies to rejected commands, or the error that ends the stream.
 type Refused = Result<Vec<pb::PipelineReply>, Status>;
 
-/// The commands of one message, while it is read.
+/// Admission state for one request message.
 struct Intake {
-    /// Whether somebody follows holds.
+    /// Whether hold tracing is enabled.
     followed: bool,
-    /// When it came, in milliseconds of the clock.
+    /// Arrival time on the monotonic clock.
     now_ms: u64,
-    /// The same, until its first command is let in: that is the sample of how long answers take.
+    /// Arrival time, taken by the first admitted command as the message's latency sample.
     sample: Option<Instant>,
-    /// Commands that a shard will probably get.
+    /// Expected commands per shard, for preallocation.
     usual: usize,
-    /// How many were let in. They enter the window together.
+    /// Number of admitted commands, added to the window in one step.
     count: usize,
-    /// Those that were let in.
+    /// Admitted commands.
     by_shard: BTreeMap<ShardId, Vec<Ask>>,
-    /// The answers to the others.
+    /// Replies to rejected commands.
     refused: Vec<pb::PipelineReply>,
 }
 
@@ -141,7 +141,7 @@ impl Reader {
         while let Some(request) = requests.next().await {
             let refused = request.and_then(|commands| self.admit(commands));
             if let Err(status) = &refused {
-                debug!(%status, "a pipeline ended");
+                debug!(%status, "pipeline stream failed");
             }
             let last = refused.is_err();
             let nothing = refused.as_ref().is_ok_and(Vec::is_empty);
@@ -151,14 +151,14 @@ impl Reader {
         }
     }
 
-    /// Hands commands to their shards; gives the answers to those that went nowhere. Of a message that cannot
-    /// be read to its end none is carried out.
+    /// Dispatches commands to their shards and returns the rejections. If any part of the message
+    /// fails to decode, none of its commands run.
     fn admit(&self, commands: Commands) -> Refused {
         let mut intake = Intake {
             followed: is_followed(),
             now_ms: self.clock.monotonic_ms(),
             sample: Some(Instant::now()),
-            // No more than the window are let in.
+            // The window bounds the preallocation.
             usual: commands.usual_count().min(PIPELINE_WINDOW) / self.shards.count().max(1),
             count: 0,
             by_shard: BTreeMap::new(),
@@ -181,7 +181,7 @@ impl Reader {
         Ok(intake.refused)
     }
 
-    /// Puts a command with those of its shard, or refuses it. It is large, and moved once: to its place.
+    /// Adds a command to its shard's batch, or rejects it.
     #[inline(always)]
     fn take(&self, command: Incoming, intake: &mut Intake) {
         let Incoming { tag, timeout_ms, resent, routed } = command;
@@ -202,7 +202,7 @@ impl Reader {
         ));
     }
 
-    /// Lets a command in: gives its shard, and who waits for its answer.
+    /// Checks faults and the window, then returns the command's shard and reply destination.
     #[inline(always)]
     fn let_in(
         &self,
@@ -224,7 +224,7 @@ impl Reader {
                 retry_after_ms: OVERLOAD_RETRY_MS,
                 ..Problem::new(
                     Code::Overloaded,
-                    format!("{PIPELINE_WINDOW} commands of this stream wait for their answers"),
+                    format!("all {PIPELINE_WINDOW} in-flight slots of this stream are in use"),
                 )
             }));
         }
@@ -251,7 +251,7 @@ impl Reader {
     }
 }
 
-/// Where answers go that a fault loses. They are waited for no more.
+/// A sink that drops replies for an injected fault and frees their window slots.
 struct Lost {
     in_flight: Arc<Window>,
     queue: Arc<Queue>,
@@ -269,17 +269,17 @@ struct Writer {
     queue: Arc<Queue>,
     in_flight: Arc<Window>,
     refused: mpsc::Receiver<Refused>,
-    /// The reader still reads.
+    /// Whether the reader is still running.
     open: bool,
-    /// Why it does not, when the client's message was at fault: the last word of the stream.
+    /// The reader's error, sent as the final status after all pending replies.
     broken: Option<Status>,
-    /// Messages that are ready, the first one first.
+    /// Encoded messages in send order.
     ready: VecDeque<Replies>,
     _pipeline: OpenPipeline,
 }
 
 impl Writer {
-    /// The next message. The stream ends once the client has stopped sending and has all its answers.
+    /// Returns the next message, or `None` once the requests have ended and all have replies.
     async fn next(&mut self) -> Option<Result<Replies, Status>> {
         loop {
             if let Some(message) = self.ready.pop_front() {
@@ -325,10 +325,10 @@ mod tests {
     use futures::FutureExt as _;
 
     #[test]
-    fn a_client_that_reads_no_refusals_is_not_read_any_further() {
+    fn unread_rejections_apply_backpressure() {
         let read = Arc::new(AtomicUsize::new(0));
         let count = Arc::clone(&read);
-        // Without end: commands that need no shard to be refused.
+        // An endless stream of invalid commands, which are rejected without a shard.
         let requests = futures::stream::repeat_with(move || {
             count.fetch_add(1, Ordering::Relaxed);
             Ok(vec![pb::PipelineCommand::default(); 100].into_iter().collect())
@@ -347,7 +347,7 @@ mod tests {
         let mut reading = std::pin::pin!(reader.run(requests.boxed()));
         assert!(reading.as_mut().now_or_never().is_none());
         assert_eq!(read.load(Ordering::Relaxed), REFUSALS_QUEUED + 1);
-        // Each message of refusals that is read lets one more in.
+        // Consuming one batch of rejections admits one more message.
         assert_eq!(refused.try_recv().unwrap().unwrap().len(), 100);
         assert!(reading.as_mut().now_or_never().is_none());
         assert_eq!(read.load(Ordering::Relaxed), REFUSALS_QUEUED + 2);

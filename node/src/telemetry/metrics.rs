@@ -1,6 +1,6 @@
-//! What `/metrics` says: numbers read where they are kept, when somebody asks.
+//! Prometheus metrics, collected at scrape time.
 //!
-//! `docs/OBSERVABILITY.md` has a table of them; a test compares.
+//! A test checks them against the table in `docs/OBSERVABILITY.md`.
 
 use actors::measures::Measures;
 use actors::shard::Counts;
@@ -11,25 +11,25 @@ use raft::wal::WalStats;
 use super::histogram::Histogram;
 use crate::traffic::Traffic;
 
-/// Microseconds of a second.
+/// Microseconds per second.
 const MICROS: f64 = 1e6;
 
-/// What a scrape reads.
+/// The values collected for one scrape.
 pub(crate) struct Reading {
-    /// As operators see the node.
+    /// The node's `GetStatus` response.
     pub(crate) status: pb::GetStatusResponse,
     pub(crate) ready: bool,
     pub(crate) wal: WalStats,
-    /// Snapshots that all replicas have written.
+    /// Snapshots written by all local replicas.
     pub(crate) snapshots: u64,
-    /// Faults that are ordered now.
+    /// Number of active injected faults.
     pub(crate) faults: usize,
-    /// Every shard by its number.
+    /// Metrics by shard id.
     pub(crate) shards: Vec<(u32, Counts, Box<Measures>)>,
 }
 
 impl Reading {
-    /// Puts everything but the histograms into the current recorder.
+    /// Publishes counters and gauges to the current recorder.
     pub(crate) fn publish(&self, traffic: &Traffic) {
         self.node(traffic);
         self.replicas();
@@ -111,7 +111,7 @@ impl Reading {
         way("through_log", all.through_log);
     }
 
-    /// Puts what commands and reads could not be taken into the current recorder.
+    /// Publishes the overload rejections of each queue to the current recorder.
     pub(crate) fn overloads(&self, traffic: &Traffic) {
         let queue = |queue: &'static str, count: u64| {
             counter!("seatgrid_overload_refusals_total", "queue" => queue).absolute(count);
@@ -123,25 +123,25 @@ impl Reading {
         queue("entry", self.total().answers().filter(overloaded).map(|(.., count)| count).sum());
     }
 
-    /// All shards together.
+    /// Sums the metrics of all shards.
     fn total(&self) -> Measures {
         let mut all = Measures::default();
         self.shards.iter().for_each(|(_, _, measures)| all.add_all(measures));
         all
     }
 
-    /// Appends the histograms to a text in Prometheus' format.
+    /// Appends the histograms in Prometheus text format.
     pub(crate) fn write_histograms(&self, traffic: &Traffic, text: &mut String) {
         let (all, answer_micros) = (self.total(), traffic.answer_micros());
-        let answer = ("seatgrid_answer_seconds", "Time from a command's arrival to its answer.");
+        let answer = ("seatgrid_answer_seconds", "Command latency from arrival to reply.");
         Histogram::of(answer, &answer_micros, MICROS).write(text);
         let commit = ("seatgrid_commit_seconds", "Time from proposing an entry to applying it.");
         Histogram::of(commit, &all.commit_micros, MICROS).write(text);
-        let entry = ("seatgrid_entry_commands", "Commands in an entry of the log.");
+        let entry = ("seatgrid_entry_commands", "Commands per log entry.");
         Histogram::of(entry, &all.entry_commands, 1.0).write(text);
         Histogram {
             name: "seatgrid_wal_flush_seconds",
-            help: "Time of a write to the log with its flush.",
+            help: "WAL write latency, including fsync.",
             counts: &self.wal.flush_time_steps,
             sum: self.wal.flush_time_sum.as_secs_f64(),
             per: MICROS,
@@ -150,46 +150,43 @@ impl Reading {
     }
 }
 
-/// Says what each metric means.
+/// Registers the help text of each metric.
 pub(crate) fn describe() {
-    describe_gauge!("seatgrid_build_info", "Version of the program.");
-    describe_gauge!("seatgrid_resident_bytes", "Memory of the process.");
-    describe_gauge!("seatgrid_ready", "1 while the node can serve.");
-    describe_gauge!("seatgrid_faults_ordered", "Faults that are ordered on this node now.");
-    describe_gauge!("seatgrid_pipelines_open", "Pipeline streams that are open.");
-    describe_counter!("seatgrid_commands_total", "Commands answered by the node's shards.");
-    describe_counter!("seatgrid_answers_total", "Answers without the log, and through it.");
+    describe_gauge!("seatgrid_build_info", "Seatgrid version.");
+    describe_gauge!("seatgrid_resident_bytes", "Resident memory of the process.");
+    describe_gauge!("seatgrid_ready", "1 if the node is ready to serve.");
+    describe_gauge!("seatgrid_faults_ordered", "Active injected faults.");
+    describe_gauge!("seatgrid_pipelines_open", "Open pipeline streams.");
+    describe_counter!("seatgrid_commands_total", "Commands by type and outcome.");
+    describe_counter!("seatgrid_answers_total", "Replies by path: before or through the log.");
     describe_counter!(
         "seatgrid_overload_refusals_total",
-        "Commands and reads refused by a full queue."
+        "Commands and reads rejected because a queue was full."
     );
-    describe_gauge!("seatgrid_shard_leads", "1 where this replica leads the shard.");
+    describe_gauge!("seatgrid_shard_leads", "1 if this replica is the leader.");
     describe_gauge!("seatgrid_shard_term", "Raft term of the shard.");
-    describe_gauge!("seatgrid_shard_last_log_index", "Last entry in the shard's log.");
-    describe_gauge!("seatgrid_shard_applied_index", "Last applied entry of the shard.");
-    describe_gauge!("seatgrid_shard_snapshot_index", "Entry of the shard's newest snapshot.");
-    describe_gauge!("seatgrid_shard_trips", "Trips of the shard.");
-    describe_gauge!("seatgrid_shard_active_trips", "Trips of the shard in memory.");
-    describe_gauge!("seatgrid_shard_passive_trips", "Trips of the shard on disk only.");
-    describe_gauge!("seatgrid_shard_fenced_trips", "Trips fenced after a defect: must be 0.");
-    describe_gauge!("seatgrid_shard_live_holds", "Holds of the shard that have not ended.");
-    describe_gauge!("seatgrid_shard_remembered_bytes", "Memory of what has ended.");
-    describe_gauge!("seatgrid_shard_remember_seconds", "How long what has ended is remembered.");
+    describe_gauge!("seatgrid_shard_last_log_index", "Index of the last log entry.");
+    describe_gauge!("seatgrid_shard_applied_index", "Index of the last applied entry.");
+    describe_gauge!("seatgrid_shard_snapshot_index", "Log index of the newest snapshot.");
+    describe_gauge!("seatgrid_shard_trips", "Trips in the shard.");
+    describe_gauge!("seatgrid_shard_active_trips", "Trips in memory.");
+    describe_gauge!("seatgrid_shard_passive_trips", "Trips evicted to disk.");
+    describe_gauge!("seatgrid_shard_fenced_trips", "Trips disabled after an internal error.");
+    describe_gauge!("seatgrid_shard_live_holds", "Live holds.");
+    describe_gauge!("seatgrid_shard_remembered_bytes", "Memory used by idempotency records.");
+    describe_gauge!("seatgrid_shard_remember_seconds", "Current idempotency window.");
     describe_gauge!("seatgrid_shard_watchers", "Watchers of the shard's trips on this node.");
-    describe_gauge!("seatgrid_shard_mailbox_commands", "Commands that wait for the shard.");
-    describe_gauge!("seatgrid_shard_waiting_commands", "Commands that wait for their entry.");
-    describe_gauge!("seatgrid_shard_waiting_reads", "Reads that wait for the shard.");
-    describe_gauge!("seatgrid_shard_entries_in_flight", "Entries that wait for their quorum.");
-    describe_counter!("seatgrid_shard_expired_holds_total", "Holds that expired here as leader.");
-    describe_counter!("seatgrid_shard_leader_changes_total", "Times that another node led.");
+    describe_gauge!("seatgrid_shard_mailbox_commands", "Commands queued for the shard.");
+    describe_gauge!("seatgrid_shard_waiting_commands", "Commands waiting for a log entry.");
+    describe_gauge!("seatgrid_shard_waiting_reads", "Reads queued for the shard.");
+    describe_gauge!("seatgrid_shard_entries_in_flight", "Entries proposed but not applied.");
+    describe_counter!("seatgrid_shard_expired_holds_total", "Holds expired under this leader.");
+    describe_counter!("seatgrid_shard_leader_changes_total", "Leader changes observed.");
     describe_counter!("seatgrid_wal_records_total", "Records written to the write-ahead log.");
     describe_counter!("seatgrid_wal_appended_bytes_total", "Bytes written to the log.");
-    describe_gauge!("seatgrid_wal_flush_seconds_max", "Longest flush.");
-    describe_gauge!("seatgrid_wal_queued_bytes", "Bytes that wait for their flush.");
-    describe_gauge!("seatgrid_wal_segments", "Segment files of the log.");
-    describe_counter!(
-        "seatgrid_wal_purged_segments_total",
-        "Segments that nobody needed any more."
-    );
-    describe_counter!("seatgrid_snapshots_written_total", "Snapshots of the node's replicas.");
+    describe_gauge!("seatgrid_wal_flush_seconds_max", "Highest WAL write latency since startup.");
+    describe_gauge!("seatgrid_wal_queued_bytes", "Bytes waiting to be flushed.");
+    describe_gauge!("seatgrid_wal_segments", "WAL segment files in use.");
+    describe_counter!("seatgrid_wal_purged_segments_total", "WAL segments freed after snapshots.");
+    describe_counter!("seatgrid_snapshots_written_total", "Shard snapshots written.");
 }

@@ -1,4 +1,4 @@
-//! Commands of a pipeline, each as it comes.
+//! Decodes pipeline commands.
 
 use actors::ids::{BuyerId, HoldId, SeatNo, TripId};
 use actors::seat_map::{Command, CommandBody, Hold, Seats};
@@ -10,17 +10,17 @@ use proto::seat_hold::SeatHold;
 
 use super::request::{Routed, hold_end, legs, route};
 
-/// A command with what the stream adds to it.
+/// A decoded command with its pipeline envelope.
 pub(crate) struct Incoming {
     pub(crate) tag: u32,
     pub(crate) timeout_ms: u32,
     pub(crate) resent: bool,
-    /// The problem is in a box: it is larger than a command, and its room would be moved with each.
+    /// The problem is boxed because it is larger than a command and would make every move costlier.
     pub(crate) routed: Result<Routed, Box<Problem>>,
 }
 
 impl Incoming {
-    /// Reads a `PipelineCommand`, and gives it to `take`: a processor would wait to move it out of here.
+    /// Decodes a `PipelineCommand` and passes it to `take`, which avoids copying a return value.
     #[inline(always)]
     pub(crate) fn read<T>(command: &[u8], take: impl FnOnce(Self) -> T) -> Result<T, DecodeError> {
         if let Some(hold) = SeatHold::read(command)
@@ -34,7 +34,7 @@ impl Incoming {
 
     #[inline(never)]
     fn decode(command: &[u8]) -> Result<Self, DecodeError> {
-        // What is wrong with one that is not good is told by the longer way.
+        // Invalid commands fall through to the general path, which reports the error.
         if let Some((Addition { tag, timeout_ms, resent }, end)) = HoldEnd::read(command)
             && let Ok(trip) = TripId::new(end.trip_id)
             && let Ok(command) = hold_end(&end)
@@ -43,12 +43,12 @@ impl Incoming {
         }
         let PipelineCommand { tag, timeout_ms, resent, command } =
             PipelineCommand::decode(command)?;
-        let command = command.ok_or_else(|| Problem::invalid("command", "it is empty"));
+        let command = command.ok_or_else(|| Problem::invalid("command", "a command is required"));
         Ok(Self { tag, timeout_ms, resent, routed: command.and_then(route).map_err(Box::new) })
     }
 }
 
-/// The shorter way of [`route`]. What is wrong with a hold that is not good is told by the longer one.
+/// Fast path of [`route`]. Returns `None` for an invalid hold, which the general path reports.
 #[inline(always)]
 fn seat_hold(hold: &SeatHold<'_>) -> Option<Routed> {
     let trip = TripId::new(hold.trip_id).ok()?;

@@ -1,4 +1,4 @@
-//! Trips to be opened: layout, stops, rules.
+//! Converts the layout, stops and rules of an `OpenTrip` request.
 
 use std::sync::Arc;
 
@@ -19,10 +19,10 @@ const _: () = {
     let zones = MAX_ZONES * size_of::<pb::Zone>();
     let stops = (MAX_LEGS + 1) * size_of::<pb::Stop>();
     let command = size_of::<pb::PipelineCommand>();
-    assert!(command + rows + zones + stops <= MAX_DECODED_LIST_BYTES, "the largest trip is read");
+    assert!(command + rows + zones + stops <= MAX_DECODED_LIST_BYTES, "the largest trip must fit");
 };
 
-/// Reads a trip as it is put on sale.
+/// Validates the request and builds the command body.
 pub(super) fn open(r: pb::OpenTripRequest) -> Result<Open, Problem> {
     let wire = r.layout.ok_or_else(|| Problem::invalid("layout", "a layout is required"))?;
     let layout = Layout::new(spec(wire)?).map_err(layout_problem)?;
@@ -43,7 +43,7 @@ fn layout_problem(fault: LayoutFault) -> Problem {
     Problem { code: code.into(), field: "layout".into(), ..problem }
 }
 
-/// Seats get their numbers in the order of the rows.
+/// Numbers the seats in row order.
 fn spec(wire: pb::Layout) -> Result<LayoutSpec, Problem> {
     let zones = wire.zones.into_iter().map(|zone| ZoneSpec {
         name: zone.name.into(),
@@ -56,7 +56,7 @@ fn spec(wire: pb::Layout) -> Result<LayoutSpec, Problem> {
     for (number, row) in wire.rows.into_iter().enumerate() {
         let invalid = |what: &str, found: u32, max: u32| Problem {
             field: format!("layout.rows[{number}].{what}"),
-            ..Problem::new(Code::InvalidLayout, format!("{found} is beyond {max}"))
+            ..Problem::new(Code::InvalidLayout, format!("must be at most {max}, got {found}"))
         };
         let deck = u8::try_from(row.deck).map_err(|_| invalid("deck", row.deck, 255))?;
         let mut places = Vec::with_capacity(row.places.len());
@@ -67,7 +67,7 @@ fn spec(wire: pb::Layout) -> Result<LayoutSpec, Problem> {
             }
             let zone = u16::try_from(place.zone);
             let zone = zone.map_err(|_| invalid("places.zone", place.zone, 1_023))?;
-            let seat = u32::try_from(spec.seats.len()).expect("a message has fewer seats");
+            let seat = u32::try_from(spec.seats.len()).expect("the message size is bounded");
             places.push(Some(SeatNo::new(seat)));
             spec.seats.push(SeatSpec {
                 name: place.seat.into(),
@@ -81,7 +81,7 @@ fn spec(wire: pb::Layout) -> Result<LayoutSpec, Problem> {
     Ok(spec)
 }
 
-/// No stops stand for an event: one leg from its beginning to its end.
+/// A trip without stops is an event, modelled as a single leg.
 fn stops(wire: Vec<pb::Stop>) -> Box<[Stop]> {
     let time = |ms: u64| (ms > 0).then(|| Timestamp::from_unix_ms(ms));
     let event = |name: &str| Stop {
@@ -104,8 +104,8 @@ fn stops(wire: Vec<pb::Stop>) -> Box<[Stop]> {
     wire.into_iter().map(stop).collect()
 }
 
-/// Zero stands for the default. A longest time below the default of a shorter one takes that down too,
-/// so that a caller may set one limit alone.
+/// Zero selects the default. Defaults adapt to the limits that are set, so a caller can set one TTL
+/// limit without contradicting the others.
 fn rules(wire: pb::SaleRules) -> Result<Rules, Problem> {
     let default = Rules::default();
     let late = late_policy(wire.late())?.unwrap_or(default.late);

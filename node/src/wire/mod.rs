@@ -1,4 +1,4 @@
-//! Between the wire and the seat map: requests in, replies, problems and views out.
+//! Conversions between protobuf messages and seat map types.
 
 mod incoming;
 mod layout;

@@ -1,4 +1,4 @@
-//! Refusals and failures as problems.
+//! Converts refusals and failures to `Problem` messages.
 
 use std::borrow::Cow;
 
@@ -13,7 +13,7 @@ use proto::replies::{ReplyWriter, SeatsTaken};
 
 use super::reply::Origin;
 
-/// An id that is not valid.
+/// Converts an id validation error.
 pub(crate) fn invalid_id(error: &InvalidId) -> Problem {
     Problem::invalid(error.field, error.to_string())
 }
@@ -37,14 +37,14 @@ fn state(class: Class) -> pb::SeatState {
     }
 }
 
-/// A seat map's no. `verbose`: with a sentence also where programs do not need one.
+/// Converts a refusal. Taken-seat and stock refusals get a message only if `verbose` is set.
 pub(crate) fn refusal_problem(
     refusal: &Refusal,
     layout: Option<&Layout>,
     verbose: bool,
 ) -> Problem {
     let code = match refusal {
-        // In a rush nearly all of them: not by its name.
+        // The most frequent refusal under load skips the lookup by name.
         Refusal::SeatsTaken(_) => Code::SeatTaken,
         _ => {
             let name = format!("CODE_{}", refusal.code());
@@ -91,7 +91,7 @@ pub(crate) fn refusal_problem(
     problem
 }
 
-/// The request field at fault, for refusals of the request's shape.
+/// The offending request field of a validation refusal.
 fn field(refusal: &Refusal) -> &'static str {
     match refusal {
         Refusal::UnknownSeat(_) | Refusal::DuplicateSeat { .. } => "seats",
@@ -108,7 +108,7 @@ fn field(refusal: &Refusal) -> &'static str {
     }
 }
 
-/// The refusal's own sentence, with seats by name where the layout is known.
+/// The refusal's message, with seat names if the layout is known.
 fn sentence(refusal: &Refusal, layout: Option<&Layout>) -> String {
     match (refusal, layout) {
         (Refusal::SeatsTaken(taken), Some(_)) => {
@@ -117,7 +117,7 @@ fn sentence(refusal: &Refusal, layout: Option<&Layout>) -> String {
             format!("not free: {}", seats.join(", "))
         }
         (Refusal::DuplicateSeat { seat }, Some(_)) => {
-            format!("seat {} is named twice", seat_name(layout, *seat))
+            format!("seat {} is listed twice", seat_name(layout, *seat))
         }
         (Refusal::NotInHold { seat: Some(seat) }, Some(_)) => {
             format!("seat {} is not part of the hold", seat_name(layout, *seat))
@@ -138,8 +138,7 @@ fn seats_taken(problem: &mut Problem, taken: &Taken, layout: Option<&Layout>) {
     problem.alternatives = alternatives.collect();
 }
 
-/// Writes what [`refusal_problem`] makes of seats that are taken, for a program, as the reply to a command of a
-/// pipeline.
+/// Encodes a taken-seat refusal directly. Equivalent to a non-verbose [`refusal_problem`].
 pub(crate) fn put_taken(
     replies: &mut ReplyWriter,
     tag: u32,
@@ -157,7 +156,7 @@ pub(crate) fn put_taken(
     replies.seats_taken(tag, SeatsTaken { blocking, retry_at_ms, alternatives, position });
 }
 
-/// What the system could not do. `hint` knows the leader's address.
+/// Converts a shard failure. `hint` resolves the leader's address.
 pub fn failure_problem(
     failure: Failure,
     hint: impl FnOnce(Option<u64>) -> Option<LeaderHint>,
@@ -171,24 +170,24 @@ pub fn failure_problem(
             retry_after_ms: OVERLOAD_RETRY_MS,
             ..Problem::new(Code::Overloaded, "too many commands are waiting")
         },
-        Failure::TooLarge => Problem::new(Code::TooLarge, "the command is larger than allowed"),
+        Failure::TooLarge => Problem::new(Code::TooLarge, "the command exceeds the size limit"),
         Failure::Unknown => Problem::new(
             Code::UnknownOutcome,
-            "leadership changed while the command was in the log; send it again with the same id",
+            "leadership changed while the command was in flight; retry with the same id",
         ),
         Failure::Fenced => Problem::new(
             Code::TripFenced,
-            "a defect was found in this trip; it takes no commands until an operator has looked",
+            "the trip is disabled after an internal error and needs operator attention",
         ),
         Failure::Stopped => Problem::new(Code::ShuttingDown, "the node is stopping"),
         Failure::Late => Problem::new(
             Code::DeadlineExceeded,
-            "the time to wait was over before the command had its turn; nothing happened",
+            "the deadline passed while the command was queued; it was not executed",
         ),
     }
 }
 
-/// Why a trip could not be read.
+/// Converts a read failure. `hint` resolves the leader's address.
 pub fn read_problem(
     failure: ReadFailure,
     hint: impl FnOnce(Option<u64>) -> Option<LeaderHint>,
@@ -196,7 +195,7 @@ pub fn read_problem(
     match failure {
         ReadFailure::NotLeader { leads: true, .. } => Problem {
             retry_after_ms: OVERLOAD_RETRY_MS,
-            ..Problem::new(Code::Unavailable, "the leader's lease is not confirmed just now")
+            ..Problem::new(Code::Unavailable, "the leader's lease is not confirmed; retry shortly")
         },
         ReadFailure::NotLeader { leader, .. } => {
             failure_problem(Failure::NotLeader { leader }, hint)
@@ -209,7 +208,7 @@ pub fn read_problem(
         ReadFailure::Damaged(why) => Problem::new(Code::Internal, why),
         ReadFailure::TooManyWatchers => Problem {
             retry_after_ms: OVERLOAD_RETRY_MS,
-            ..Problem::new(Code::Overloaded, "the trip has as many watchers as are allowed")
+            ..Problem::new(Code::Overloaded, "the trip has reached its watcher limit")
         },
         ReadFailure::Overloaded => Problem {
             retry_after_ms: OVERLOAD_RETRY_MS,

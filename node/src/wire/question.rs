@@ -1,4 +1,4 @@
-//! Questions about one trip: whom they are about, with every field checked, and how a seat map answers them.
+//! Validates read requests and turns them into queries on a seat map.
 
 use actors::ids::TripId;
 use actors::seat_map::SeatMap;
@@ -7,7 +7,7 @@ use proto::pb::{self, Problem, ReadMode};
 
 use super::{explain, hold_id, hold_view, legs, trip_id, trip_view};
 
-/// What looks at a seat map for an answer.
+/// A function that computes a response from a seat map.
 pub(crate) trait Look<Answer>:
     FnOnce(&SeatMap, ShardId) -> Result<Answer, Problem> + Send + 'static
 {
@@ -18,15 +18,15 @@ impl<F, Answer> Look<Answer> for F where
 {
 }
 
-/// A question, and what looks at the seat map for it.
+/// A validated read of one trip.
 pub(crate) struct Question<L> {
     pub(crate) trip: TripId,
-    /// A replica may answer from what it has, however old that is.
+    /// Allows any replica to serve the read, with unbounded staleness.
     pub(crate) stale: bool,
     pub(crate) look: L,
 }
 
-/// A trip, its totals and, on request, its seats.
+/// Queries a trip's totals and optionally its seats.
 pub(crate) fn get_trip(
     request: pb::GetTripRequest,
 ) -> Result<Question<impl Look<pb::GetTripResponse>>, Problem> {
@@ -36,7 +36,7 @@ pub(crate) fn get_trip(
     Ok(Question { trip, stale, look })
 }
 
-/// A hold or booking.
+/// Queries a hold or booking.
 pub(crate) fn get_hold(
     request: &pb::GetHoldRequest,
 ) -> Result<Question<impl Look<pb::GetHoldResponse> + use<>>, Problem> {
@@ -45,7 +45,7 @@ pub(crate) fn get_hold(
     Ok(Question { trip, stale: request.mode() == ReadMode::Stale, look })
 }
 
-/// Who has a seat, and why.
+/// Queries a seat's owners and history.
 pub(crate) fn explain_seat(
     request: pb::ExplainSeatRequest,
 ) -> Result<Question<impl Look<pb::ExplainSeatResponse>>, Problem> {

@@ -1,4 +1,4 @@
-//! Replies of the seat map on the wire.
+//! Converts successful replies to protobuf.
 
 use actors::ids::LogPosition;
 use actors::seat_map::{Grant, Lateness, Layout, Reply};
@@ -7,7 +7,7 @@ use proto::pb::{self, pipeline_reply::Reply as Wire};
 
 use super::problem::seat_name;
 
-/// Where an answer was decided.
+/// The shard and log position at which a command was decided.
 #[derive(Clone, Copy)]
 pub(crate) struct Origin {
     pub(crate) shard: ShardId,
@@ -20,7 +20,7 @@ impl Origin {
     }
 }
 
-/// A yes of the seat map. `layout` is there where seats have to be named.
+/// Converts a reply. `layout` is given when the response must include seat names.
 pub(crate) fn reply(reply: &Reply, origin: Origin, layout: Option<&Layout>) -> Wire {
     let position = Some(origin.wire());
     match reply {

@@ -1,4 +1,4 @@
-//! Requests: every field checked, a typed command out.
+//! Validates requests and converts them to commands.
 
 use std::sync::Arc;
 
@@ -19,16 +19,16 @@ use super::problem::invalid_id;
 
 const _: () = {
     let command = size_of::<pb::PipelineCommand>() + MAX_SEATS_PER_COMMAND * size_of::<String>();
-    assert!(MAX_BATCH_COMMANDS * command <= MAX_DECODED_LIST_BYTES, "the largest batch is read");
+    assert!(MAX_BATCH_COMMANDS * command <= MAX_DECODED_LIST_BYTES, "the largest batch must fit");
 };
 
-/// A command and the trip that it is for.
+/// A command and its target trip.
 pub(crate) struct Routed {
     pub(crate) trip: TripId,
     pub(crate) command: Command,
 }
 
-/// Reads a command from the wire.
+/// Validates a request and extracts its trip and command.
 pub(crate) fn route(wire: Wire) -> Result<Routed, Problem> {
     let trip = trip_id(trip_of(&wire))?;
     let command = command(wire)?;
@@ -62,7 +62,7 @@ fn trip_of(wire: &Wire) -> &str {
     }
 }
 
-/// One line a command.
+/// Dispatches to the converter for the command type.
 fn command(wire: Wire) -> Result<Command, Problem> {
     match wire {
         Wire::Hold(r) => hold(r),
@@ -89,9 +89,9 @@ fn hold(r: pb::HoldRequest) -> Result<Command, Problem> {
             let numbers: SeatList = r.seat_numbers.into_iter().map(SeatNo::new).collect();
             Seats::Numbers(numbers)
         }
-        (true, true) => return Err(Problem::invalid("seats", "name at least one seat")),
+        (true, true) => return Err(Problem::invalid("seats", "at least one seat is required")),
         (false, false) => {
-            return Err(Problem::invalid("seats", "give seats or seat_numbers, not both"));
+            return Err(Problem::invalid("seats", "set either seats or seat_numbers, not both"));
         }
     };
     let body = Hold { buyer: buyer_id(&r.buyer_id)?, seats, legs: legs(r.legs)?, ttl_ms: r.ttl_ms };
@@ -136,7 +136,7 @@ fn begin_payment(r: &pb::BeginPaymentRequest) -> Result<Command, Problem> {
     Ok(Command { id, body: CommandBody::BeginPayment(body) })
 }
 
-/// A confirm or a release.
+/// Converts a confirm or release.
 #[inline]
 pub(super) fn hold_end(end: &HoldEnd<'_>) -> Result<Command, Problem> {
     let hold = hold_id(end.hold_id)?;
@@ -153,8 +153,8 @@ pub(super) fn hold_end(end: &HoldEnd<'_>) -> Result<Command, Problem> {
     Ok(Command { id, body: CommandBody::Confirm(body) })
 }
 
-/// What tells one confirm from another: one that asks for something else, such as a late hold to be taken again, is another
-/// command, and is not told what the first one was.
+/// Input for a confirm's derived id. It includes the fence and late policy, so that a confirm with
+/// different options is a new command rather than a replay.
 fn asked_of_confirm(hold: HoldId, fence: u64, late: i32) -> [u8; 28] {
     let mut asked = [0; 28];
     asked[..16].copy_from_slice(hold.as_bytes());
@@ -184,7 +184,7 @@ fn block(r: pb::BlockRequest) -> Result<Command, Problem> {
     let stock = match (r.seats.is_empty(), r.zone.is_empty()) {
         (false, true) => Stock::Seats(names(r.seats)),
         (true, false) => Stock::Quantity { zone: ZoneRef::Name(r.zone.into()), count: r.quantity },
-        _ => return Err(Problem::invalid("seats", "give seats, or a zone and a quantity")),
+        _ => return Err(Problem::invalid("seats", "set either seats, or zone and quantity")),
     };
     let body = Block { stock, legs: legs(r.legs)?, note: Note::new(&r.reason) };
     Ok(Command { id: command_id(&r.command_id)?, body: CommandBody::Block(body) })
@@ -224,7 +224,9 @@ fn batch(r: pb::BatchRequest) -> Result<Command, Problem> {
     };
     if r.commands.len() > MAX_BATCH_COMMANDS {
         let many = r.commands.len();
-        return Err(invalid(format!("{many} commands, at most {MAX_BATCH_COMMANDS} are allowed")));
+        return Err(invalid(format!(
+            "at most {MAX_BATCH_COMMANDS} commands are allowed, got {many}"
+        )));
     }
     let mut commands = Vec::with_capacity(r.commands.len());
     for (place, inner) in r.commands.into_iter().enumerate() {
@@ -258,11 +260,11 @@ fn part(seats: Vec<String>, quantity: u32) -> Result<Part, Problem> {
         (true, 0) => Ok(Part::All),
         (true, quantity) => Ok(Part::Quantity(quantity)),
         (false, 0) => Ok(Part::Seats(names(seats))),
-        (false, _) => Err(Problem::invalid("quantity", "give seats or a quantity, not both")),
+        (false, _) => Err(Problem::invalid("quantity", "set either seats or quantity, not both")),
     }
 }
 
-/// The legs asked for; none means the whole trip.
+/// Validates a leg range. `None` means the whole trip.
 pub(crate) fn legs(wire: Option<pb::Legs>) -> Result<Span, Problem> {
     let Some(pb::Legs { from, to }) = wire else { return Ok(Span::Whole) };
     let invalid = || Problem {
@@ -293,7 +295,8 @@ fn command_id(bytes: &[u8]) -> Result<CommandId, Problem> {
     CommandId::from_slice(bytes).map_err(|e| invalid_id(&e))
 }
 
-/// Kinds of commands whose id may be left out: such a command is done once a hold.
+/// Hash seeds for commands whose id is optional. A derived id makes the command idempotent per
+/// hold, or per trip for `Open`.
 #[derive(Clone, Copy)]
 enum Kind {
     BeginPayment = 1,
@@ -303,7 +306,7 @@ enum Kind {
     Open,
 }
 
-/// An id for a command that nobody repeats.
+/// A random id for a command that is never retried.
 pub(crate) fn new_command_id() -> CommandId {
     CommandId::from_u128(rand::random::<u128>() | 1).expect("the lowest bit is set")
 }

@@ -1,13 +1,13 @@
-//! A trip that comes in parts, since it is too large for one message.
+//! Reassembles a trip that is too large for one message.
 
 use actors::seat_map::limits::{MAX_PLACES, MAX_ROWS, MAX_SEAT_NAME_BYTES, MAX_SEATS};
 use proto::pb::open_trip_stream_request::Part;
 use proto::pb::{self, Code, Problem};
 
-/// All seat names of a streamed trip, at most, in bytes: those of the largest layout.
+/// Maximum total size of seat names, matching the largest valid layout.
 const MAX_SEAT_NAMES_BYTES: usize = MAX_SEATS * MAX_SEAT_NAME_BYTES;
 
-/// What has come of a trip. Its size is bounded by the limits of a layout.
+/// The parts received so far, bounded by the layout limits.
 #[derive(Debug, Default)]
 pub(crate) struct TripParts {
     trip: Option<pb::OpenTripRequest>,
@@ -40,18 +40,18 @@ impl TripParts {
                 }
             }
             (Some(Part::Header(_)), Some(_)) => {
-                return Err(Problem::invalid("header", "there is one"));
+                return Err(Problem::invalid("header", "the header was sent twice"));
             }
             (Some(Part::Rows(_)), None) => {
-                return Err(Problem::invalid("rows", "the header comes first"));
+                return Err(Problem::invalid("rows", "the header must be sent before the rows"));
             }
-            (None, _) => return Err(Problem::invalid("part", "it is empty")),
+            (None, _) => return Err(Problem::invalid("part", "a header or rows are required")),
         }
         Ok(())
     }
 
-    /// The whole trip.
+    /// Returns the assembled request.
     pub(crate) fn whole(self) -> Result<pb::OpenTripRequest, Problem> {
-        self.trip.ok_or_else(|| Problem::invalid("header", "it is required"))
+        self.trip.ok_or_else(|| Problem::invalid("header", "a header is required"))
     }
 }

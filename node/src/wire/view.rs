@@ -1,4 +1,4 @@
-//! Seat maps for reading.
+//! Converts seat map state to protobuf for reads and watches.
 
 use actors::ids::{HoldId, Legs, LogPosition, SeatNo};
 use actors::seat_map::{
@@ -16,7 +16,7 @@ fn origin(shard: ShardId, position: LogPosition) -> Option<pb::Position> {
     Some(Origin { shard, position }.wire())
 }
 
-/// The legs of a span on this trip.
+/// Resolves a span to a leg range within the trip.
 fn resolve(map: &SeatMap, span: Span) -> Result<Legs, Problem> {
     let last = map.trip().leg_count();
     match span {
@@ -26,7 +26,7 @@ fn resolve(map: &SeatMap, span: Span) -> Result<Legs, Problem> {
             field: "legs".into(),
             ..Problem::new(
                 Code::InvalidLegs,
-                format!("the legs {legs} go beyond the last stop, which is {last}"),
+                format!("legs {legs} extend past the last stop ({last})"),
             )
         }),
     }
@@ -78,8 +78,8 @@ fn add(sum: pb::Totals, other: pb::Totals) -> pb::Totals {
     }
 }
 
-/// Numbered seats count once, by what takes them most lastingly on any of the legs; places of general
-/// admission by the fullest leg.
+/// Counts each numbered seat once, by its most permanent state on any of the legs. General
+/// admission zones report their fullest leg.
 fn zone_totals(map: &SeatMap, zone: ZoneNo, legs: Legs) -> pb::Totals {
     let layout = &map.trip().layout;
     let numbered = layout.zone(zone).is_some_and(|zone| zone.kind == ZoneKind::Numbered);
@@ -182,7 +182,8 @@ pub(crate) fn hold_view(
     shard: ShardId,
     hold: HoldId,
 ) -> Result<pb::GetHoldResponse, Problem> {
-    let unknown = || Problem::new(Code::UnknownHold, "there is no such hold, or it was forgotten");
+    let unknown =
+        || Problem::new(Code::UnknownHold, "the hold does not exist or is no longer retained");
     let found = map.view().hold(hold).ok_or_else(unknown)?;
     let layout = &map.trip().layout;
     let state = match found.state {
@@ -218,7 +219,7 @@ fn quantity(places: &Places, layout: &Layout) -> (String, u32) {
     }
 }
 
-/// Who has a seat, and what happened to it.
+/// A seat's current owners and recent history.
 pub(crate) fn explain(
     map: &SeatMap,
     shard: ShardId,

@@ -1,4 +1,4 @@
-//! Whatever comes in gets a typed answer that names the field, and the node goes on serving.
+//! Invalid input gets a typed error that names the field, and the node keeps serving.
 
 use std::io::Write as _;
 use std::net::TcpStream;
@@ -12,7 +12,7 @@ use proto::pb::{self, Code, Problem};
 
 use crate::support::{Cluster, hold_request, trip_of};
 
-/// What is wrong, the request, and the code and field of the answer.
+/// A description, the request, and the expected code and field.
 type Case = (&'static str, Wire, Code, &'static str);
 
 fn hold(change: impl FnOnce(&mut pb::HoldRequest)) -> Wire {
@@ -107,7 +107,7 @@ fn unknown_zone(r: &mut pb::OpenTripRequest) {
 }
 
 async fn pipelined(cluster: &Cluster, command: &Wire) -> Problem {
-    // The leader answers; others say where it is.
+    // Followers only redirect to the leader.
     loop {
         for id in cluster.running() {
             let command = pb::PipelineCommand {
@@ -142,7 +142,7 @@ async fn bad_requests_get_typed_answers_that_name_the_field() {
         assert_eq!(problem.field, field, "{what}: {problem:?}");
         assert!(!problem.sentence().is_empty(), "{what}");
     }
-    // Nothing of it had an effect.
+    // No invalid request changed the trip.
     let totals = cluster.trip("trip").await.totals.unwrap();
     assert_eq!((totals.free, totals.held), (7, 1));
     cluster.audit().await;
@@ -152,11 +152,11 @@ async fn bad_requests_get_typed_answers_that_name_the_field() {
 /// Commands of one flood.
 const FLOOD: u32 = 3 * PIPELINE_WINDOW as u32;
 
-/// Resident memory that four floods may add to a process of three nodes, in bytes: far less than they
-/// would take if anything of them piled up, far more than what allocators keep.
+/// Allowed memory growth of three nodes over four floods: well above allocator retention and well
+/// below what a leak would add.
 const FLOOD_MEMORY_BYTES: u64 = 512 << 20;
 
-/// Sends a flood in one message; gives how many commands were refused for want of room in the window.
+/// Sends a flood in one message and returns the number of window rejections.
 async fn flood(cluster: &Cluster, node: u64) -> usize {
     let command = |tag| pb::PipelineCommand {
         tag,
@@ -195,7 +195,7 @@ async fn a_flood_is_answered_to_the_last_command() {
     let before = resident_bytes(&cluster).await;
     let beyond = FLOOD as usize - PIPELINE_WINDOW;
     assert_eq!(flood(&cluster, 1).await, beyond, "what is beyond the window is refused");
-    // Of all nodes at once, for one of them leads.
+    // Flood every node so that the leader is included.
     tokio::join!(flood(&cluster, 1), flood(&cluster, 2), flood(&cluster, 3));
     let after = resident_bytes(&cluster).await;
     assert!(before > 0 && after < before + FLOOD_MEMORY_BYTES, "{before} bytes became {after}");
@@ -231,7 +231,7 @@ async fn garbage_and_oversized_messages_do_not_stop_a_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_trip_streamed_with_endless_names_is_not_gathered() {
+async fn a_streamed_trip_with_oversized_names_is_rejected() {
     let cluster = Cluster::start().await;
     let part = |part| pb::OpenTripStreamRequest { part: Some(part) };
     let place = pb::Place { seat: "x".repeat(1 << 20), ..Default::default() };

@@ -1,4 +1,4 @@
-//! Three real nodes: what clients were told survives stops, and replicas agree.
+//! On three nodes, acknowledged commands survive restarts and replicas agree.
 
 use std::net::TcpListener;
 use std::time::{Duration, Instant};
@@ -32,7 +32,7 @@ async fn a_seat_is_held_and_confirmed_once() {
     cluster.stop().await;
 }
 
-/// With so many threads a node has two that replicate, and the log its own.
+/// Enough workers for two replication threads and a separate WAL thread.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn what_was_confirmed_survives_stops_and_snapshots() {
     let mut cluster = Cluster::start().await;
@@ -70,13 +70,13 @@ async fn what_was_confirmed_survives_stops_and_snapshots() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_never_runs_for_long_writes_snapshots_too() {
-    // Node 3 is the last of three: its first turn is after a whole MiB.
+    // Node 3 has the last slot, so its first snapshot is due after a full MiB.
     let mut cluster = Cluster::with_settings("[storage]\nsnapshot_after_mib = 1\n").await;
     let status = async |cluster: &Cluster| {
         let mut client = cluster.cluster_client(3).await;
         client.get_status(pb::GetStatusRequest {}).await.unwrap().into_inner()
     };
-    // A layout that the shard has seen before would take no room in the log.
+    // Use distinct layouts, because repeated ones are deduplicated in the log.
     let mut seats = 4_000;
     for start in 0..2 {
         while status(&cluster).await.log.unwrap().appended_bytes < 600 << 10 {
@@ -118,7 +118,7 @@ async fn a_node_that_missed_everything_catches_up_from_a_snapshot() {
                 let written = client.snapshot_now(pb::SnapshotNowRequest {}).await.unwrap();
                 written.into_inner().replicas.swap_remove(shard)
             };
-            // A follower hears a moment later that the last entry counts.
+            // Followers learn the commit index slightly later.
             let newest = cluster.trip("trip").await.position.unwrap().index >> 16;
             let end = Instant::now() + DEADLINE;
             while replica().await.snapshot_index < newest {
@@ -130,7 +130,7 @@ async fn a_node_that_missed_everything_catches_up_from_a_snapshot() {
     cluster.start_node(3).await;
     cluster.wait_until_led().await;
     cluster.audit().await;
-    // The replicas' log began after what node 3 needed: only a snapshot can have brought it.
+    // The entries that node 3 needed were purged, so it must have installed a snapshot.
     let replica = async |id| {
         let mut client = cluster.cluster_client(id).await;
         let status = client.get_status(pb::GetStatusRequest {}).await.unwrap();
@@ -145,7 +145,7 @@ async fn a_node_that_missed_everything_catches_up_from_a_snapshot() {
 async fn a_node_that_loses_a_port_while_it_starts_leaves_its_data_unlocked() {
     let mut cluster = Cluster::start().await;
     cluster.stop_node(2).await;
-    // Two may have an address as long as neither listens: the second one fails when all shards run already.
+    // Two sockets can bind one address until either listens, so this fails after the shards start.
     let member = &mut cluster.config.cluster.nodes[1];
     let admin = std::mem::replace(&mut member.admin, member.client.clone());
     let refused = cluster.try_start_node(2).await.unwrap_err();

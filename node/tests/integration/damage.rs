@@ -1,5 +1,5 @@
-//! Bytes on the disk of one node go bad: the others serve on, nothing bad is ever used, and in the end all
-//! three replicas are equal and have every booking.
+//! Disk corruption on one node: the others keep serving, corrupt data is never used, and all
+//! replicas converge with every booking.
 
 use std::fs;
 use std::os::unix::fs::FileExt as _;
@@ -19,7 +19,7 @@ const BROKEN: u64 = 3;
 /// Trips, each with two booked seats: one from before the snapshots and one from after them.
 const TRIPS: u128 = 6;
 
-/// Where in a sector a torn write stops: behind the header of the batch, in its first record.
+/// Sector offset of a torn write: after the batch header, inside the first record.
 const TORN_AT: usize = 80;
 
 /// A cluster with bookings, two snapshots of everything, and more bookings; one node is stopped.
@@ -80,7 +80,7 @@ fn last_segment(cluster: &Cluster) -> PathBuf {
     segments.filter(named).filter(|path| !places(path, b"trip-").is_empty()).max().unwrap()
 }
 
-/// Where bytes occur in a file.
+/// Finds a byte sequence in a file.
 fn places(path: &Path, what: &[u8]) -> Vec<usize> {
     let bytes = fs::read(path).unwrap();
     bytes.windows(what.len()).enumerate().filter(|(_, w)| *w == what).map(|(at, _)| at).collect()
@@ -105,7 +105,7 @@ fn copy_dir(from: &Path, to: &Path) {
     }
 }
 
-/// What a kill leaves in the middle of a write: a batch whose first bytes reached the disk.
+/// Simulates a crash during a write: only the first bytes of a batch reach the disk.
 fn tear_the_next_batch(dir: &Path, segment: &Path) {
     let before = fs::read(segment).unwrap();
     let (wal, _) = Wal::open(Arc::new(RealDisk::new()), dir, Options::default()).unwrap();
@@ -123,7 +123,7 @@ async fn a_torn_end_of_the_log_is_cut_and_the_node_serves() {
     let mut cluster = cluster().await;
     let (dir, segment) = (wal_dir(&cluster), last_segment(&cluster));
     tear_the_next_batch(&dir, &segment);
-    // What was made is what it should be: looked at on a copy, for opening the log repairs it.
+    // Verify the damage on a copy, because opening the log repairs it.
     let copy = tempfile::tempdir().unwrap();
     copy_dir(&dir, copy.path());
     let opened = Wal::open(Arc::new(RealDisk::new()), copy.path(), Options::default());
@@ -138,7 +138,7 @@ async fn a_torn_end_of_the_log_is_cut_and_the_node_serves() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_log_is_put_aside_and_the_others_give_back_what_it_had() {
+async fn a_corrupt_log_is_quarantined_and_recovered_from_peers() {
     type Damage = fn(&Path);
     let damages: [(&str, Damage); 4] = [
         ("a bit of a record", |path| {
@@ -159,7 +159,7 @@ async fn a_damaged_log_is_put_aside_and_the_others_give_back_what_it_had() {
         book(&cluster, 0, 2_000 + n, sold[n as usize]).await;
         cluster.try_start_node(BROKEN).await.unwrap();
         everything_is_there(&cluster, &sold).await;
-        // Whatever was bad is kept for who wants to know.
+        // The corrupt files are kept for inspection.
         let name = segment.file_name().unwrap().to_str().unwrap();
         let kept = wal_dir(&cluster).join(format!("damaged-{}-{name}", n + 1));
         assert!(fs::read(kept).ok() == damaged, "{what}");
@@ -176,7 +176,7 @@ async fn a_damaged_store_is_never_used(damage: impl FnOnce(&Path)) {
     book(&cluster, 0, 1_000, "2B").await;
     cluster.start_node(BROKEN).await;
     everything_is_there(&cluster, &["2B"]).await;
-    // Its snapshots are good again: it can stand on them without the others' help.
+    // The rebuilt snapshots are usable without peers.
     cluster.snapshot(&[1, 2, 3]).await;
     cluster.stop_node(BROKEN).await;
     cluster.try_start_node(BROKEN).await.unwrap();
@@ -185,7 +185,7 @@ async fn a_damaged_store_is_never_used(damage: impl FnOnce(&Path)) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_snapshot_store_that_breaks_off_is_rebuilt() {
+async fn a_truncated_snapshot_store_is_rebuilt() {
     a_damaged_store_is_never_used(|store| {
         let db = store.join("db");
         let used = places(&db, b"trip-").pop().unwrap() as u64;

@@ -1,4 +1,4 @@
-//! Leaders that go and trips that break: what others notice of it.
+//! Leader failures and trip panics, as clients observe them.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use seatgrid_client_sdk::{Client, Event, Hold, Options};
 
 use crate::support::Cluster;
 
-/// Trips of one shard, as the cluster tells it.
+/// Trips that the cluster assigns to the same shard.
 async fn trips_of_one_shard(cluster: &Cluster, count: usize) -> Vec<String> {
     let mut by_shard: Vec<Vec<String>> = vec![Vec::new(); 3];
     for n in 0.. {
@@ -50,7 +50,7 @@ async fn a_panic_in_one_trip_fences_it_alone_on_every_replica() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_watch_goes_on_without_a_gap_when_its_leader_is_gone() {
+async fn a_watch_resumes_without_a_gap_after_leader_loss() {
     let mut cluster = Cluster::start().await;
     cluster.open("trip", 40).await;
     let endpoints: Vec<String> = (1..=3).map(|id| cluster.endpoint(id)).collect();
@@ -82,12 +82,12 @@ async fn a_watch_goes_on_without_a_gap_when_its_leader_is_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_closes_when_others_lead_its_shards() {
+async fn a_node_transfers_leadership_before_it_stops() {
     let mut cluster = Cluster::start().await;
     cluster.wait_until_led().await;
     for gone in 1..=3 {
         cluster.stop_node(gone).await;
-        // Asked once, when it has closed: who waits for an election now would wait for nothing.
+        // Check once without polling: the transfer must be complete when the node stops.
         let mut led = BTreeSet::new();
         for id in cluster.running() {
             let mut client = cluster.cluster_client(id).await;

@@ -1,4 +1,4 @@
-//! Faults that a booking service orders on its staging cluster, and what its SDK makes of them.
+//! Injected faults, as the SDK observes them.
 
 use std::time::{Duration, Instant};
 
@@ -14,7 +14,7 @@ use crate::support::Cluster;
 
 const TOKEN: &str = "a token that nobody guesses";
 
-/// A cluster that takes orders, a client that is soon out of patience, and the file of the token.
+/// A cluster with faults enabled, a client with short timeouts, and the token file.
 async fn staging() -> (Cluster, Client, tempfile::NamedTempFile) {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), TOKEN).unwrap();
@@ -44,7 +44,7 @@ fn scope(trip: &str, command: &str, buyer: &str) -> Option<pb::FaultScope> {
     })
 }
 
-/// Orders the same of every node.
+/// Injects the same fault on every node.
 async fn order(cluster: &Cluster, faults: &Faults, scope: Option<pb::FaultScope>, effect: Effect) {
     let order = pb::OrderFaultRequest { scope, effect: Some(effect), for_ms: 60_000 };
     for id in 1..=3 {
@@ -61,7 +61,7 @@ async fn end_all(cluster: &Cluster, faults: &Faults) -> u32 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nothing_can_be_ordered_without_the_switch_and_the_token() {
+async fn fault_injection_requires_the_setting_and_the_token() {
     let (cluster, client, _file) = staging().await;
     let lose = || pb::OrderFaultRequest {
         scope: None,
@@ -106,7 +106,7 @@ async fn a_confirm_whose_answer_was_lost_has_happened_once() {
     let hers = hold("trip", "ann", "1A").await;
     let unknown = client.confirm(Confirm::new(&trip("trip"), hers)).await.unwrap_err();
     assert!(matches!(unknown, Error::Unknown { .. }), "{unknown}");
-    // Others are not met: another buyer, another trip.
+    // Other buyers and trips are unaffected.
     let his = hold("trip", "bob", "1B").await;
     client.confirm(Confirm::new(&trip("trip"), his)).await.unwrap();
     let elsewhere = hold("other", "ann", "1A").await;
@@ -161,8 +161,7 @@ async fn late_answers_and_overload_are_what_the_sdk_sees() {
 
     let overloaded = Effect::RefuseOverloaded(pb::RefuseOverloaded {});
     order(&cluster, &faults, scope("trip", "", ""), overloaded).await;
-    // Where the machine stands still for as long as an attempt may take, the outcome is unknown: whoever asks
-    // again is told.
+    // A machine stall can time out an attempt with an unknown outcome. A retry resolves it.
     let deadline = Instant::now() + Duration::from_secs(10);
     let error = loop {
         match client.hold(Hold::seats(&trip("trip"), ["3B"])).await.unwrap_err() {
@@ -178,7 +177,7 @@ async fn late_answers_and_overload_are_what_the_sdk_sees() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn holds_expire_and_leaders_change_on_order() {
+async fn injected_faults_expire_holds_and_change_leaders() {
     let (cluster, client, _file) = staging().await;
     let faults = Faults::new(&client, TOKEN).unwrap();
     let first = client.hold(Hold::seats(&trip("trip"), ["4A"])).await.unwrap().hold;
@@ -218,7 +217,7 @@ async fn a_fault_ends_by_itself() {
     for id in 1..=3 {
         faults.order(&cluster.endpoint(id), order.clone()).await.unwrap();
     }
-    // Longer than the fault, within the client's patience.
+    // Longer than the fault and shorter than the client's deadline.
     let _held = client.hold(Hold::seats(&trip("trip"), ["5A"])).await.unwrap();
     let until = Instant::now() + support::DEADLINE;
     while !faults.list(&cluster.endpoint(1)).await.unwrap().faults.is_empty() {
@@ -229,7 +228,7 @@ async fn a_fault_ends_by_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_second_payment_and_another_confirm_are_not_taken_for_the_first() {
+async fn a_second_payment_or_different_confirm_is_not_a_replay() {
     let (cluster, client, _file) = staging().await;
     let faults = Faults::new(&client, TOKEN).unwrap();
     let held = client.hold(Hold::seats(&trip("trip"), ["5A"])).await.unwrap();
@@ -241,7 +240,7 @@ async fn a_second_payment_and_another_confirm_are_not_taken_for_the_first() {
     assert_eq!(client.begin_payment(retry).await.unwrap(), second);
     assert!(client.begin_payment(pay(600)).await.unwrap().position > second.position);
 
-    // A refusal that the log remembers: that of a confirm that was sent again.
+    // A resent confirm goes through the log, so its refusal is recorded.
     faults.expire_now(&trip("trip"), Some(held.hold)).await.unwrap();
     let lost = Effect::LoseAnswers(pb::LoseAnswers {});
     order(&cluster, &faults, scope("trip", "confirm", ""), lost).await;

@@ -1,4 +1,4 @@
-//! What balancers and their probes hear of a node.
+//! Health checks, as load balancers observe them.
 
 use tonic::transport::Channel;
 use tonic::{Code, Streaming};
@@ -25,18 +25,18 @@ async fn watch(
     health.watch(request).await.unwrap().into_inner()
 }
 
-/// The next thing that a watcher is told; `None` when the stream has ended.
+/// The next status, or `None` at the end of the stream.
 async fn next(watched: &mut Streaming<HealthCheckResponse>) -> Option<ServingStatus> {
     let told = tokio::time::timeout(DEADLINE, watched.message()).await.unwrap();
     told.unwrap().map(|response| response.status())
 }
 
-/// Waits until a watcher is told so. On a slow disk a leader may be deposed, and the node has served or not before.
+/// Waits for a status. A slow disk can cause elections, so earlier statuses are skipped.
 async fn until_told(watched: &mut Streaming<HealthCheckResponse>, expected: ServingStatus) {
     while next(watched).await.unwrap() != expected {}
 }
 
-/// What a watcher is told last, before the stream ends.
+/// The final status of the stream.
 async fn last(watched: &mut Streaming<HealthCheckResponse>) -> Option<ServingStatus> {
     let mut last = None;
     while let Some(told) = next(watched).await {
@@ -46,7 +46,7 @@ async fn last(watched: &mut Streaming<HealthCheckResponse>) -> Option<ServingSta
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_says_that_it_does_not_serve_before_it_stops_and_while_nobody_leads() {
+async fn not_serving_is_reported_at_shutdown_and_without_a_leader() {
     let mut cluster = Cluster::start().await;
     let mut health = HealthClient::new(cluster.channel(1).await);
     for service in [NODE, "seatgrid.v1.Inventory"] {
@@ -64,13 +64,13 @@ async fn a_node_says_that_it_does_not_serve_before_it_stops_and_while_nobody_lea
     assert_eq!(last(&mut watched).await, Some(ServingStatus::NotServing));
     assert_eq!(next(&mut unknown).await, None);
 
-    // The last one has been handed all shards, and nobody confirms that it leads them.
+    // The last node has taken over all shards but has no quorum.
     cluster.stop_node(2).await;
     let mut health = HealthClient::new(cluster.channel(3).await);
     let mut watched = watch(&mut health, NODE).await;
     until_told(&mut watched, ServingStatus::NotServing).await;
 
-    // A node alone has no leader, and elects none.
+    // A single node cannot elect a leader.
     cluster.stop_node(3).await;
     cluster.start_node(2).await;
     let mut health = HealthClient::new(cluster.channel(2).await);

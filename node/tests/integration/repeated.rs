@@ -1,6 +1,6 @@
-//! Requests that come again, to every node, before and after leaders and processes change: one answer.
+//! A retried request gets the same reply from every node, across leader changes and restarts.
 
-// Some kinds of requests have no other fields than those that are named.
+// Some request types have no fields beyond those set here.
 #![allow(clippy::needless_update)]
 
 use prost::Message;
@@ -14,7 +14,7 @@ use crate::support::{Cluster, hold_request, trip_of};
 
 const TRIP: &str = "trip";
 
-/// What a caller is told: the bytes of an answer, or of a refusal.
+/// An encoded reply or refusal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Told {
     Yes(Vec<u8>),
@@ -33,7 +33,7 @@ fn told<T: Message>(answer: Result<Response<T>, Status>) -> Result<Told, Code> {
     }
 }
 
-/// A call that says how often it was made before.
+/// A request that carries its number of previous attempts.
 fn again<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.metadata_mut().insert("grpc-previous-rpc-attempts", "1".parse().unwrap());
@@ -42,7 +42,7 @@ fn again<T>(message: T) -> Request<T> {
 
 macro_rules! asks {
     ($($method:ident($request:ident),)+) => {
-        /// Every unary request that changes something.
+        /// Every mutating unary request.
         #[allow(non_camel_case_types)]
         #[derive(Clone, Debug)]
         enum Ask {
@@ -63,7 +63,7 @@ macro_rules! asks {
             }
         }
 
-        /// How many kinds there are.
+        /// The number of request types.
         const KINDS: usize = [$(stringify!($method)),+].len();
     };
 }
@@ -89,8 +89,8 @@ fn id(n: u128) -> bytes::Bytes {
     n.to_be_bytes().to_vec().into()
 }
 
-/// One after the other: every kind with a yes where a trip of seats has one, and several refusals. The id of
-/// each command is its place.
+/// A sequence with one success of each type that applies to seated trips, and several refusals.
+/// Each command's id is its position.
 fn asks() -> Vec<Ask> {
     let mut asks = Vec::new();
     let mut say = |ask: fn(String, bytes::Bytes) -> Ask| {
@@ -158,7 +158,7 @@ fn part(tag: u32, hold: u128, seat: &str) -> pb::PipelineCommand {
     pb::PipelineCommand { tag, command, ..Default::default() }
 }
 
-/// Asks everything of one node, which has to lead the trip.
+/// Sends all requests to one node, which must be the trip's leader.
 async fn ask_all(cluster: &Cluster, node: u64) -> Vec<Told> {
     let mut answers = Vec::new();
     for ask in asks() {

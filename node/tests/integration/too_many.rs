@@ -1,5 +1,5 @@
-//! Messages of four million bytes whose lists would take hundreds of megabytes: they are refused before they
-//! are decoded, each with its answer, and nobody else notices.
+//! Messages of 4 MB whose lists would decode to hundreds of MB are rejected before decoding,
+//! without affecting other clients.
 
 use futures::StreamExt as _;
 use prost::Message as _;
@@ -13,7 +13,7 @@ use tonic_prost::ProstCodec;
 
 use crate::support::{Cluster, hold_request};
 
-/// The fields 1 to 4 of any message, by a caller that does not care what they are.
+/// Raw fields 1 to 4 of any message.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Fields {
     #[prost(bytes = "vec", repeated, tag = "1")]
@@ -26,7 +26,7 @@ struct Fields {
     fourth: Vec<Vec<u8>>,
 }
 
-/// Empty elements, of two bytes each: nearly as many as a message has room for.
+/// Two-byte empty elements that nearly fill a message.
 fn elements() -> Vec<Vec<u8>> {
     vec![Vec::new(); MAX_REQUEST_BYTES / 2 - 1_000]
 }
@@ -53,7 +53,7 @@ fn assert_names_the_list(status: &Status, list: &str) {
 async fn only_the_pipeline_with_the_flood_of_empty_commands_ends() {
     let cluster = Cluster::start().await;
     cluster.open("trip", 8).await;
-    // A pipeline of somebody else, open all the time, over the same listener.
+    // Another client's pipeline stays open on the same listener.
     let mut client = cluster.inventory(1).await;
     let (commands, requests) = tokio::sync::mpsc::channel(4);
     let requests = tokio_stream::wrappers::ReceiverStream::new(requests);
@@ -81,7 +81,7 @@ async fn only_the_pipeline_with_the_flood_of_empty_commands_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn lists_without_end_are_refused_by_every_call_that_has_lists() {
+async fn oversized_lists_are_rejected_by_every_call() {
     let cluster = Cluster::start().await;
     cluster.open("trip", 8).await;
     let batch = Fields { third: elements(), ..Default::default() };
@@ -109,10 +109,10 @@ async fn lists_without_end_are_refused_by_every_call_that_has_lists() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn lists_without_end_are_refused_in_parts_of_a_trip_and_of_a_snapshot() {
+async fn oversized_lists_are_rejected_in_trip_and_snapshot_streams() {
     let cluster = Cluster::start().await;
     cluster.open("trip", 8).await;
-    // Field 2 is the rows of the one and the records of the other, and both are field 1 of that.
+    // Trip rows and snapshot records are both field 1 of the message in field 2.
     let part = Fields { first: elements(), ..Default::default() }.encode_to_vec();
     let part = Fields { second: vec![part], ..Default::default() };
     let send = async |channel, method| {

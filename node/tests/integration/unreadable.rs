@@ -1,5 +1,4 @@
-//! Messages that are no messages of the protocol are the caller's fault: INVALID_ARGUMENT, never INTERNAL,
-//! and nobody else notices.
+//! Malformed messages get `INVALID_ARGUMENT`, never `INTERNAL`, and do not affect other clients.
 
 use futures::StreamExt as _;
 use proto::pb::pipeline_command::Command as Wire;
@@ -11,7 +10,7 @@ use tonic_prost::ProstCodec;
 
 use crate::support::{Cluster, hold_request};
 
-/// `HoldRequest`, and every other request that begins with a trip id, by a caller that does not check it.
+/// Any request whose first field is a trip id, without UTF-8 validation.
 #[derive(Clone, PartialEq, prost::Message)]
 struct RawTrip {
     #[prost(bytes = "vec", tag = "1")]
@@ -42,7 +41,7 @@ fn path(method: &'static str) -> PathAndQuery {
     PathAndQuery::from_static(method)
 }
 
-/// Calls a method of one request with a trip id that is not UTF-8.
+/// Calls a unary method with a trip id that is not UTF-8.
 async fn raw_call(cluster: &Cluster, method: &'static str) -> Status {
     let mut grpc = tonic::client::Grpc::new(cluster.channel(1).await);
     grpc.ready().await.unwrap();
@@ -50,7 +49,7 @@ async fn raw_call(cluster: &Cluster, method: &'static str) -> Status {
     grpc.unary(Request::new(not_utf8()), path(method), codec).await.unwrap_err()
 }
 
-/// Sends messages on a pipeline of its own; gives the tags that were answered, and how it ended.
+/// Sends messages on a new pipeline. Returns the answered tags and the final status.
 async fn raw_pipeline(cluster: &Cluster, messages: Vec<RawPipeline>) -> (Vec<u32>, Option<Status>) {
     let mut grpc = tonic::client::Grpc::new(cluster.channel(1).await);
     grpc.ready().await.unwrap();
@@ -110,7 +109,7 @@ async fn a_trip_id_that_is_not_utf8_is_an_invalid_argument_of_every_call() {
 async fn only_the_pipeline_with_the_unreadable_message_ends() {
     let cluster = Cluster::start().await;
     cluster.open("trip", 8).await;
-    // A pipeline of somebody else, open all the time, over the same listener.
+    // Another client's pipeline stays open on the same listener.
     let mut client = cluster.inventory(1).await;
     let (commands, requests) = tokio::sync::mpsc::channel(4);
     let requests = tokio_stream::wrappers::ReceiverStream::new(requests);

@@ -16,11 +16,11 @@ use tokio::runtime::{Builder, Runtime};
 use tonic::transport::Channel;
 use tonic::{Code as GrpcCode, Status};
 
-/// Everything that a test waits for comes about within this time, or the test fails.
+/// Timeout for every condition that a test waits on.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(30);
 
-/// Several clusters of a build without optimisation share a machine here: nobody is to be taken for dead
-/// because it is slow.
+/// Long timeouts, because several debug-build clusters share the machine and slow nodes must not
+/// trigger elections.
 const PATIENT: &str = "[raft]\nheartbeat_ms = 50\nelection_timeout_min_ms = 200\n\
                        election_timeout_max_ms = 300\n";
 
@@ -32,13 +32,12 @@ pub(crate) struct Cluster {
     _ports: Ports,
 }
 
-/// A runtime with everything that one node does. When it is dropped all of it ends where it stands, as with a
-/// killed process.
+/// One node's runtime. Dropping it aborts all tasks, like killing a process.
 struct Mortal(Option<Runtime>);
 
 impl Drop for Mortal {
     fn drop(&mut self) {
-        // A runtime may not wait for its end within another.
+        // A blocking shutdown panics inside another runtime.
         self.0.take().unwrap().shutdown_background();
     }
 }
@@ -97,7 +96,7 @@ impl Cluster {
         self.nodes[id as usize - 1] = Some(started.await.unwrap());
     }
 
-    /// Ends the node that can be killed without a farewell: it hands nothing over, and answers nobody any more.
+    /// Kills that node without transferring leadership or finishing calls.
     pub(crate) fn kill_node(&mut self, id: u64) {
         let (mortal, runtime) = self.mortal.take().unwrap();
         assert_eq!(mortal, id);
@@ -112,7 +111,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Has nodes write a snapshot of every shard.
+    /// Snapshots every shard on the given nodes.
     pub(crate) async fn snapshot(&self, nodes: &[u64]) {
         for &id in nodes {
             let mut client = self.cluster_client(id).await;
@@ -189,7 +188,7 @@ impl Cluster {
         topology.shards.iter().find(|found| found.shard == shard).unwrap().leader
     }
 
-    /// Calls the leader of a trip's shard, as often as it takes.
+    /// Calls the leader of a trip's shard, with retries.
     pub(crate) async fn call<T, F>(
         &self,
         call: impl Fn(InventoryClient<Channel>) -> F,
@@ -281,7 +280,7 @@ impl Cluster {
         }
     }
 
-    /// Asks whoever leads the shard by now; gives the index of the audit's mark.
+    /// Starts an audit on the current leader and returns its log index.
     async fn start_audit(&self, shard: u32) -> u64 {
         let deadline = Instant::now() + DEADLINE;
         loop {
@@ -319,7 +318,7 @@ fn passes(status: &Status) -> bool {
         || status.code() == GrpcCode::Unavailable
 }
 
-/// Starts a node as soon as its earlier life is over: its listeners may still be closing.
+/// Starts a node, retrying while its previous listeners are still closing.
 async fn start(config: &Config, id: u64, dir: &Path, deadline: Instant) -> Node {
     loop {
         match Node::start(config, id, dir).await {
