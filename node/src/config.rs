@@ -300,12 +300,12 @@ impl Config {
 
     /// Maps each peer address to its `peer_via` address, for the nodes that set one.
     #[must_use]
-    pub fn detours(&self) -> BTreeMap<String, String> {
-        let detour = |node: &Member| {
+    pub fn dial_overrides(&self) -> BTreeMap<String, String> {
+        let entry = |node: &Member| {
             let via = node.peer_via?;
             Some((format!("http://{}", node.peer.get_ref()), format!("http://{via}")))
         };
-        self.cluster.nodes.iter().filter_map(detour).collect()
+        self.cluster.nodes.iter().filter_map(entry).collect()
     }
 
     /// How long an idle trip stays in memory.
@@ -441,10 +441,10 @@ mod tests {
         let config = parse(&format!("[cluster]\nid = \"a\"\n{NODE}{proxied}")).unwrap();
         assert_eq!(config.endpoints()[&1], "http://127.0.0.1:8");
         assert_eq!(config.peers()[&1], "http://127.0.0.1:2", "the membership address is unchanged");
-        assert_eq!(config.detours()["http://127.0.0.1:2"], "http://127.0.0.1:9");
+        assert_eq!(config.dial_overrides()["http://127.0.0.1:2"], "http://127.0.0.1:9");
         let plain = parse(&format!("[cluster]\nid = \"a\"\n{NODE}")).unwrap();
         assert_eq!(plain.endpoints()[&1], "http://127.0.0.1:1");
-        assert!(plain.detours().is_empty());
+        assert!(plain.dial_overrides().is_empty());
     }
 
     #[test]

@@ -7,8 +7,8 @@ use proto::ids::ShardId;
 use proto::pb::{self, Problem, pipeline_command};
 
 use crate::faults::Faults;
-use crate::identity::Identity;
-use crate::wire::question::{self, Question};
+use crate::lifecycle::identity::Identity;
+use crate::wire::query::{self, Query};
 use crate::wire::{Routed, TripParts};
 
 /// Decodes and validates a pipeline command.
@@ -36,7 +36,7 @@ pub fn get_trip(
     request: pb::GetTripRequest,
     map: &SeatMap,
 ) -> Result<pb::GetTripResponse, Problem> {
-    question::get_trip(request).and_then(|Question { look, .. }| look(map, ShardId::new(0)))
+    query::get_trip(request).and_then(|Query { read, .. }| read(map, ShardId::new(0)))
 }
 
 /// Runs `GetHold` against `map`.
@@ -47,7 +47,7 @@ pub fn get_hold(
     request: &pb::GetHoldRequest,
     map: &SeatMap,
 ) -> Result<pb::GetHoldResponse, Problem> {
-    question::get_hold(request).and_then(|Question { look, .. }| look(map, ShardId::new(0)))
+    query::get_hold(request).and_then(|Query { read, .. }| read(map, ShardId::new(0)))
 }
 
 /// Runs `ExplainSeat` against `map`.
@@ -58,7 +58,7 @@ pub fn explain_seat(
     request: pb::ExplainSeatRequest,
     map: &SeatMap,
 ) -> Result<pb::ExplainSeatResponse, Problem> {
-    question::explain_seat(request).and_then(|Question { look, .. }| look(map, ShardId::new(0)))
+    query::explain_seat(request).and_then(|Query { read, .. }| read(map, ShardId::new(0)))
 }
 
 /// Reassembles a streamed trip.
@@ -82,9 +82,9 @@ pub fn order_fault(
     commands: impl IntoIterator<Item = (TripId, Command)>,
 ) -> Result<pb::OrderedFault, Problem> {
     let faults = Faults::default();
-    let ordered = faults.order(order)?;
+    let ordered = faults.inject(order)?;
     for (trip, command) in commands {
-        let _ = faults.meet(&Routed { trip, command });
+        let _ = faults.evaluate(&Routed { trip, command });
     }
     assert_eq!(faults.end(ordered.fault_id), 1, "exactly one fault ends");
     Ok(ordered)

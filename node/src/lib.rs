@@ -5,30 +5,20 @@
 
 #![warn(missing_docs)]
 
-mod admin;
-pub mod clock;
 pub mod config;
-mod connection;
-mod detours;
-mod drain;
+mod deprecated;
 mod faults;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
 pub mod fuzzing;
-mod identity;
+mod lifecycle;
+mod net;
 mod node;
-#[doc(hidden)]
-pub mod ports;
+mod replication;
 mod service;
-pub mod shards;
-mod snapshots;
-mod status;
-mod stop;
-mod supervisor;
+mod state;
 pub mod telemetry;
 pub mod text_file;
-mod threads;
-mod traffic;
 mod wire;
 
 /// Error conversions that let simulated nodes reply like real ones.
@@ -38,5 +28,9 @@ pub mod simulation {
 }
 
 pub use config::{Config, ConfigError};
+pub use deprecated::*;
+pub use lifecycle::signals::shutdown_signal;
+#[doc(hidden)]
+pub use net::ports;
 pub use node::{Node, StartError};
-pub use stop::told_to_stop;
+pub use state::{clock, shards};

@@ -30,18 +30,20 @@ use tracing::{info, warn};
 
 use crate::clock::SystemClock;
 use crate::config::Config;
-use crate::connection::Connection;
-use crate::detours::Detours;
 use crate::faults::{Faults, Token};
-use crate::identity::Identity;
+use crate::lifecycle::drain;
+use crate::lifecycle::identity::Identity;
+use crate::lifecycle::supervisor::Supervisor;
+use crate::net::connection::Connection;
+use crate::net::dial_overrides::DialOverrides;
+use crate::replication::snapshots;
+use crate::replication::threads::ReplicationThreads;
 use crate::service::{
     ChangesService, ClusterService, FaultsService, HealthService, inventory_server,
 };
 use crate::shards::{Shard, Shards};
-use crate::status::{NodeState, closed};
-use crate::supervisor::Supervisor;
-use crate::threads::ReplicationThreads;
-use crate::{admin, drain, snapshots};
+use crate::state::{NodeState, closed};
+use crate::telemetry::admin;
 
 /// HTTP/2 stream limit. Each pipeline and each unary call uses one stream.
 const MAX_STREAMS_PER_CONNECTION: u32 = 16_384;
@@ -53,7 +55,7 @@ const BACKLOG: u32 = 1_024;
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How often a node checks whether it may bootstrap a shard.
-const FOUND_AFTER: Duration = Duration::from_millis(20);
+const BOOTSTRAP_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Capacity of the fatal error queue.
 const FAILURES_QUEUED: usize = 16;
@@ -156,7 +158,7 @@ impl Node {
         let (raft, recovery) = RaftNode::open(
             raft_config(config, id, data_dir),
             Arc::new(RealDisk::new()),
-            Arc::new(Detours::new(GrpcTransport::default(), config.detours())),
+            Arc::new(DialOverrides::new(GrpcTransport::default(), config.dial_overrides())),
         )?;
         info!(node = id, ?recovery, "opened the write-ahead log");
 
@@ -196,7 +198,7 @@ impl Node {
             shards.push(Shard { handle, replica });
         }
         let shards = Shards::new(id, shards, config.endpoints());
-        found_preferred(config, id, &shards, &mut tasks);
+        bootstrap_preferred_shards(config, id, &shards, &mut tasks);
 
         let state = NodeState {
             id,
@@ -212,9 +214,11 @@ impl Node {
         };
         let after = u64::from(*config.storage.snapshot_after_mib.get_ref()) << 20;
         let nodes = config.endpoints();
-        let turn =
-            snapshots::Turn { place: nodes.range(..id).count() as u64, nodes: nodes.len() as u64 };
-        tasks.spawn(snapshots::keep_writing(shards, raft.wal().clone(), after, turn));
+        let schedule = snapshots::Schedule {
+            rank: nodes.range(..id).count() as u64,
+            nodes: nodes.len() as u64,
+        };
+        tasks.spawn(snapshots::run(shards, raft.wal().clone(), after, schedule));
         stop_when_the_log_fails(&raft, failed);
         let _threads = threads;
         let mut node =
@@ -250,7 +254,7 @@ impl Node {
     pub async fn drain_and_stop(self) {
         self.draining.send_replace(true);
         info!(node = self.state.id, "draining");
-        drain::hand_leadership_over(&self.state.shards).await;
+        drain::transfer_leadership(&self.state.shards).await;
         self.stop().await;
     }
 
@@ -280,13 +284,13 @@ fn faults(config: &Config) -> Result<Faults, StartError> {
         return Ok(Faults::default());
     };
     warn!("fault injection is enabled on this node");
-    Token::read(file).map(Faults::on).map_err(StartError::FaultsToken)
+    Token::read(file).map(Faults::enabled).map_err(StartError::FaultsToken)
 }
 
 fn raft_config(config: &Config, id: u64, data_dir: &Path) -> RaftConfig {
     let mib = |value: u32| u64::from(value) << 20;
     let segment = mib(*config.storage.segment_mib.get_ref()).min(u64::from(u32::MAX));
-    let set_free = mib(*config.storage.snapshot_after_mib.get_ref()).div_ceil(segment);
+    let freed_segments = mib(*config.storage.snapshot_after_mib.get_ref()).div_ceil(segment);
     RaftConfig {
         cluster_id: config.cluster.id.clone(),
         node_id: id,
@@ -299,13 +303,13 @@ fn raft_config(config: &Config, id: u64, data_dir: &Path) -> RaftConfig {
         wal_segment_bytes: u32::try_from(segment).expect("it was just bounded"),
         wal_cache_bytes: usize::try_from(mib(*config.storage.log_cache_mib.get_ref()))
             .unwrap_or(usize::MAX),
-        wal_spare_segments: set_free as usize + DEFAULT_SPARE_SEGMENTS,
+        wal_spare_segments: freed_segments as usize + DEFAULT_SPARE_SEGMENTS,
     }
 }
 
 /// Bootstraps the shards that prefer this node, which spreads the initial leaders. Each replica
 /// first waits for recovery to establish whether the shard already exists.
-fn found_preferred(config: &Config, id: u64, shards: &Shards, tasks: &mut JoinSet<()>) {
+fn bootstrap_preferred_shards(config: &Config, id: u64, shards: &Shards, tasks: &mut JoinSet<()>) {
     let peers = config.peers();
     let nodes: Vec<NodeId> = peers.keys().map(|&id| NodeId::new(id)).collect();
     for shard in shards.iter() {
@@ -315,7 +319,7 @@ fn found_preferred(config: &Config, id: u64, shards: &Shards, tasks: &mut JoinSe
         let (replica, peers) = (shard.replica.clone(), peers.clone());
         tasks.spawn(async move {
             while !replica.may_vote() {
-                tokio::time::sleep(FOUND_AFTER).await;
+                tokio::time::sleep(BOOTSTRAP_POLL_INTERVAL).await;
             }
             if replica.found(peers).await.is_err() {
                 warn!(shard = replica.group(), "failed to bootstrap a shard");

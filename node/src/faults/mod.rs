@@ -3,7 +3,7 @@
 //! Faults act between the gRPC layer and the shard, so they never alter a seat map's decision. With
 //! no active fault, the cost per command is one atomic load.
 
-mod order;
+mod rule;
 mod token;
 
 use std::sync::Arc;
@@ -15,21 +15,21 @@ use parking_lot::Mutex;
 use proto::ids::ShardId;
 use proto::pb::{self, Code, Problem};
 
-pub(crate) use order::ChangeLeaders;
-use order::Order;
+pub(crate) use rule::ChangeLeaders;
+use rule::Rule;
 pub(crate) use token::Token;
 
 use crate::wire::Routed;
 
 /// Maximum number of active faults.
-pub(crate) const MAX_ORDERED_FAULTS: usize = 64;
+pub(crate) const MAX_ACTIVE_FAULTS: usize = 64;
 
 /// Maximum time that a unary call hangs when its reply is dropped.
-pub(crate) const LONGEST_SILENCE: Duration = Duration::from_secs(60);
+pub(crate) const LOST_REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The effect of a fault on one command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Met {
+pub(crate) enum Injection {
     /// The command is rejected without being executed.
     Overloaded,
     /// The reply is dropped.
@@ -44,30 +44,30 @@ pub(crate) struct Faults {
     /// The required bearer token, or `None` if fault injection is disabled.
     token: Option<Token>,
     any: AtomicBool,
-    orders: Mutex<Orders>,
+    rules: Mutex<Rules>,
 }
 
 #[derive(Debug, Default)]
-struct Orders {
+struct Rules {
     last_id: u64,
-    list: Vec<Order>,
+    list: Vec<Rule>,
 }
 
-impl Orders {
-    fn forget_ended(&mut self) {
+impl Rules {
+    fn remove_expired(&mut self) {
         let now = Instant::now();
-        self.list.retain(|order| order.ends > now);
+        self.list.retain(|rule| rule.ends > now);
     }
 }
 
 impl Faults {
     /// Enables fault injection for callers that present `token`.
-    pub(crate) fn on(token: Token) -> Self {
+    pub(crate) fn enabled(token: Token) -> Self {
         Self { token: Some(token), ..Self::default() }
     }
 
     /// Checks a caller's bearer token.
-    pub(crate) fn admit(&self, presented: Option<&str>) -> Result<(), Problem> {
+    pub(crate) fn authorize(&self, presented: Option<&str>) -> Result<(), Problem> {
         let denied = |why: &str| Err(Problem::new(Code::PermissionDenied, why));
         match (&self.token, presented) {
             (None, _) => denied("fault injection is disabled: [faults] is off"),
@@ -78,69 +78,69 @@ impl Faults {
     }
 
     /// Validates and activates a fault, and returns it with its id.
-    pub(crate) fn order(&self, wire: pb::OrderFaultRequest) -> Result<pb::OrderedFault, Problem> {
-        let mut orders = self.orders.lock();
-        orders.forget_ended();
-        if orders.list.len() >= MAX_ORDERED_FAULTS {
-            let why = format!("the limit of {MAX_ORDERED_FAULTS} active faults is reached");
+    pub(crate) fn inject(&self, wire: pb::OrderFaultRequest) -> Result<pb::OrderedFault, Problem> {
+        let mut rules = self.rules.lock();
+        rules.remove_expired();
+        if rules.list.len() >= MAX_ACTIVE_FAULTS {
+            let why = format!("the limit of {MAX_ACTIVE_FAULTS} active faults is reached");
             return Err(Problem::new(Code::Overloaded, why));
         }
-        let order = Order::read(orders.last_id + 1, wire)?;
-        orders.last_id = order.id;
-        let shown = order.shown();
-        orders.list.push(order);
+        let rule = Rule::read(rules.last_id + 1, wire)?;
+        rules.last_id = rule.id;
+        let fault = rule.to_wire();
+        rules.list.push(rule);
         self.any.store(true, Ordering::Relaxed);
-        Ok(shown)
+        Ok(fault)
     }
 
     /// Lists the active faults.
     pub(crate) fn list(&self) -> Vec<pb::OrderedFault> {
-        let mut orders = self.orders.lock();
-        orders.forget_ended();
-        orders.list.iter().map(Order::shown).collect()
+        let mut rules = self.rules.lock();
+        rules.remove_expired();
+        rules.list.iter().map(Rule::to_wire).collect()
     }
 
     /// Ends one fault, or all if `id` is 0. Returns the number ended.
     pub(crate) fn end(&self, id: u64) -> usize {
-        let mut orders = self.orders.lock();
-        orders.forget_ended();
-        let before = orders.list.len();
-        orders.list.retain(|order| id != 0 && order.id != id);
-        self.any.store(!orders.list.is_empty(), Ordering::Relaxed);
-        before - orders.list.len()
+        let mut rules = self.rules.lock();
+        rules.remove_expired();
+        let before = rules.list.len();
+        rules.list.retain(|rule| id != 0 && rule.id != id);
+        self.any.store(!rules.list.is_empty(), Ordering::Relaxed);
+        before - rules.list.len()
     }
 
     /// Returns the parameters of a leader-change fault while it is active.
     pub(crate) fn leaders_to_change(&self, id: u64) -> Option<ChangeLeaders> {
-        let mut orders = self.orders.lock();
-        orders.forget_ended();
-        orders.list.iter().find(|order| order.id == id)?.change_leaders()
+        let mut rules = self.rules.lock();
+        rules.remove_expired();
+        rules.list.iter().find(|rule| rule.id == id)?.change_leaders()
     }
 
     /// Counts a leadership transfer caused by a fault.
-    pub(crate) fn met_leader(&self, id: u64) {
-        if let Some(order) = self.orders.lock().list.iter_mut().find(|order| order.id == id) {
-            order.met += 1;
+    pub(crate) fn count_transfer(&self, id: u64) {
+        if let Some(rule) = self.rules.lock().list.iter_mut().find(|rule| rule.id == id) {
+            rule.hits += 1;
         }
     }
 
     /// Returns the effect of the first rule that matches the command.
     #[inline]
-    pub(crate) fn meet(&self, routed: &Routed) -> Option<Met> {
-        if self.any.load(Ordering::Relaxed) { self.look(routed) } else { None }
+    pub(crate) fn evaluate(&self, routed: &Routed) -> Option<Injection> {
+        if self.any.load(Ordering::Relaxed) { self.evaluate_rules(routed) } else { None }
     }
 
     #[cold]
-    fn look(&self, routed: &Routed) -> Option<Met> {
-        let mut orders = self.orders.lock();
-        orders.forget_ended();
-        self.any.store(!orders.list.is_empty(), Ordering::Relaxed);
+    fn evaluate_rules(&self, routed: &Routed) -> Option<Injection> {
+        let mut rules = self.rules.lock();
+        rules.remove_expired();
+        self.any.store(!rules.list.is_empty(), Ordering::Relaxed);
         // Do not short-circuit: every rule tracks its buyer's holds.
-        let met: Vec<Option<Met>> =
-            orders.list.iter_mut().map(|order| order.meet(routed)).collect();
-        let first = met.iter().position(Option::is_some)?;
-        orders.list[first].met += 1;
-        met[first]
+        let effects: Vec<Option<Injection>> =
+            rules.list.iter_mut().map(|rule| rule.evaluate(routed)).collect();
+        let first = effects.iter().position(Option::is_some)?;
+        rules.list[first].hits += 1;
+        effects[first]
     }
 }
 
@@ -169,6 +169,6 @@ impl AnswerSink for Late {
 }
 
 /// Whether a leader-change fault applies to `shard`.
-pub(crate) fn is_meant(order: &ChangeLeaders, shard: ShardId, shards: u32) -> bool {
-    order.trip.as_ref().is_none_or(|trip| proto::ring::shard_of(trip, shards) == shard)
+pub(crate) fn targets_shard(rule: &ChangeLeaders, shard: ShardId, shards: u32) -> bool {
+    rule.trip.as_ref().is_none_or(|trip| proto::ring::shard_of(trip, shards) == shard)
 }

@@ -12,7 +12,7 @@ use proto::pb::{self, Problem};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
-use crate::status::{NodeState, closed};
+use crate::state::{NodeState, closed};
 use crate::wire;
 
 /// Serves `seatgrid.v1.Changes`.

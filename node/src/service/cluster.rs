@@ -7,7 +7,7 @@ use proto::pb::{self, Code, Problem};
 use tonic::{Request, Response, Status};
 
 use crate::shards::Shard;
-use crate::status::NodeState;
+use crate::state::NodeState;
 use crate::wire;
 
 /// Time limit per shard for `SnapshotNow`.

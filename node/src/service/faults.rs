@@ -12,9 +12,9 @@ use raft::ShardLog as _;
 use tonic::{Request, Response, Status};
 use tracing::warn;
 
-use super::answers::{One, encode};
-use crate::faults::is_meant;
-use crate::status::NodeState;
+use super::reply_sinks::{UnarySink, encode};
+use crate::faults::targets_shard;
+use crate::state::NodeState;
 use crate::wire;
 
 /// Prefix of the `authorization` metadata value.
@@ -30,10 +30,10 @@ impl FaultsService {
         Self { node }
     }
 
-    fn admit<T>(&self, request: Request<T>) -> Result<T, Status> {
+    fn authorize<T>(&self, request: Request<T>) -> Result<T, Status> {
         let presented = request.metadata().get("authorization");
         let presented = presented.and_then(|value| value.to_str().ok()?.strip_prefix(BEARER));
-        self.node.faults.admit(presented).map_err(Problem::into_status)?;
+        self.node.faults.authorize(presented).map_err(Problem::into_status)?;
         Ok(request.into_inner())
     }
 }
@@ -44,9 +44,9 @@ impl Service for FaultsService {
         &self,
         request: Request<pb::OrderFaultRequest>,
     ) -> Result<Response<pb::OrderFaultResponse>, Status> {
-        let order = self.admit(request)?;
+        let order = self.authorize(request)?;
         let of_leaders = matches!(order.effect, Some(Effect::ChangeLeaders(_)));
-        let fault = self.node.faults.order(order).map_err(Problem::into_status)?;
+        let fault = self.node.faults.inject(order).map_err(Problem::into_status)?;
         warn!(fault = fault.fault_id, order = ?fault.order, "fault injection started");
         if of_leaders {
             tokio::spawn(change_leaders(self.node.clone(), fault.fault_id));
@@ -58,7 +58,7 @@ impl Service for FaultsService {
         &self,
         request: Request<pb::ListFaultsRequest>,
     ) -> Result<Response<pb::ListFaultsResponse>, Status> {
-        self.admit(request)?;
+        self.authorize(request)?;
         let faults = self.node.faults.list();
         Ok(Response::new(pb::ListFaultsResponse { node_id: self.node.id, faults }))
     }
@@ -67,7 +67,7 @@ impl Service for FaultsService {
         &self,
         request: Request<pb::EndFaultRequest>,
     ) -> Result<Response<pb::EndFaultResponse>, Status> {
-        let id = self.admit(request)?.fault_id;
+        let id = self.authorize(request)?.fault_id;
         let ended = self.node.faults.end(id);
         warn!(fault = id, ended, "fault injection ended");
         let ended = u32::try_from(ended).unwrap_or(u32::MAX);
@@ -78,13 +78,13 @@ impl Service for FaultsService {
         &self,
         request: Request<pb::ExpireNowRequest>,
     ) -> Result<Response<pb::ExpireNowResponse>, Status> {
-        let request = self.admit(request)?;
+        let request = self.authorize(request)?;
         let trip = wire::trip_id(&request.trip_id).map_err(Problem::into_status)?;
         let named = (!request.hold_id.is_empty()).then(|| wire::hold_id(&request.hold_id));
         let hold = named.transpose().map_err(Problem::into_status)?;
         warn!(%trip, ?hold, "forcing hold expiry");
         let shard = self.node.shards.of(&trip);
-        let (sink, answer) = One::new();
+        let (sink, answer) = UnarySink::new();
         let body = CommandBody::ExpireNow(ExpireNow { hold });
         let command = Command { id: wire::new_command_id(), body };
         let waiter = Waiter { sink, tag: 0 };
@@ -102,7 +102,7 @@ impl Service for FaultsService {
             }
             answer => match encode(&self.node.shards, shard.handle.shard(), answer, true) {
                 Wire::Problem(problem) => Err((*problem).into_status()),
-                _ => Err(super::inventory::mixed_up()),
+                _ => Err(super::inventory::reply_mismatch()),
             },
         }
     }
@@ -110,24 +110,25 @@ impl Service for FaultsService {
 
 /// Periodically transfers the shards that this node leads, until the fault ends.
 async fn change_leaders(node: NodeState, fault: u64) {
-    let mut turn = 0;
+    let mut rotation = 0;
     while let Some(order) = node.faults.leaders_to_change(fault) {
         let shards = u32::try_from(node.shards.count()).unwrap_or(u32::MAX);
-        for shard in node.shards.iter().filter(|s| is_meant(&order, s.handle.shard(), shards)) {
+        for shard in node.shards.iter().filter(|s| targets_shard(&order, s.handle.shard(), shards))
+        {
             let leads = shard.replica.leadership().leads;
-            if let Some(to) = shard.replica.successor(turn).filter(|_| leads) {
+            if let Some(to) = shard.replica.successor(rotation).filter(|_| leads) {
                 // This fails only if the replica has stopped.
                 let _ = shard.replica.hand_over(to).await;
-                node.faults.met_leader(fault);
+                node.faults.count_transfer(fault);
             }
         }
-        turn += 1;
+        rotation += 1;
         tokio::time::sleep(order.every).await;
     }
 }
 
 /// Simulates a lost reply by stalling the call for `longest`.
-pub(super) async fn silence(longest: Duration) -> Status {
+pub(super) async fn stall(longest: Duration) -> Status {
     tokio::time::sleep(longest).await;
     Problem::new(Code::UnknownOutcome, "injected fault: the reply was dropped").into_status()
 }

@@ -9,7 +9,7 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_server::Health;
 use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 
-use crate::status::{NodeState, closed};
+use crate::state::{NodeState, closed};
 
 /// Known service names, which share one status. The empty name stands for the whole node.
 const SERVICES: [&str; 5] = [
@@ -21,11 +21,11 @@ const SERVICES: [&str; 5] = [
 ];
 
 /// How often a watch polls readiness.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Consecutive failed polls before a watch reports `NOT_SERVING`. Every node observes an election,
 /// so reporting it at once would leave balancers with no backend for the healthy shards.
-const LOOKS_WITHOUT_LEADER: u32 = 10;
+const UNREADY_POLLS: u32 = 10;
 
 /// Serves `grpc.health.v1.Health`.
 pub(crate) struct HealthService {
@@ -57,9 +57,9 @@ impl Health for HealthService {
         request: Request<HealthCheckRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
         let node = self.node.clone();
-        let told = if is_known(request.get_ref()) {
-            let next = |(node, told)| async move {
-                let status = next(&node, told).await?;
+        let statuses = if is_known(request.get_ref()) {
+            let next = |(node, previous)| async move {
+                let status = next(&node, previous).await?;
                 Some((status, (node, Some(status))))
             };
             stream::unfold((node, None), next).boxed()
@@ -68,7 +68,7 @@ impl Health for HealthService {
             let unknown = stream::iter([ServingStatus::ServiceUnknown]);
             unknown.chain(stream::pending().take_until(closing)).boxed()
         };
-        Ok(Response::new(told.map(|status| Ok(response(status))).boxed()))
+        Ok(Response::new(statuses.map(|status| Ok(response(status))).boxed()))
     }
 }
 
@@ -86,30 +86,30 @@ fn now(node: &NodeState) -> ServingStatus {
 
 /// Waits for the status that follows `previous`, or returns `None` at shutdown. `NOT_SERVING` is
 /// always sent before the stream ends.
-async fn next(node: &NodeState, told: Option<ServingStatus>) -> Option<ServingStatus> {
-    match told {
+async fn next(node: &NodeState, previous: Option<ServingStatus>) -> Option<ServingStatus> {
+    match previous {
         None => Some(now(node)),
         Some(ServingStatus::Serving) => {
             let mut draining = node.draining.clone();
             tokio::select! {
                 // An error means that the node was dropped.
                 _ = draining.wait_for(|&draining| draining) => {}
-                () = stays(node, false, LOOKS_WITHOUT_LEADER) => {}
+                () = wait_for_readiness(node, false, UNREADY_POLLS) => {}
             }
             Some(ServingStatus::NotServing)
         }
         Some(_) => tokio::select! {
             () = closed(node.closing.clone()) => None,
-            () = stays(node, true, 1) => Some(ServingStatus::Serving),
+            () = wait_for_readiness(node, true, 1) => Some(ServingStatus::Serving),
         },
     }
 }
 
 /// Waits until readiness equals `ready` for `polls` consecutive polls.
-async fn stays(node: &NodeState, ready: bool, looks: u32) {
+async fn wait_for_readiness(node: &NodeState, ready: bool, polls: u32) {
     let mut seen = 0;
-    while seen < looks {
-        tokio::time::sleep(LOOK_EVERY).await;
+    while seen < polls {
+        tokio::time::sleep(POLL_INTERVAL).await;
         seen = if node.is_ready() == ready { seen + 1 } else { 0 };
     }
 }

@@ -16,12 +16,12 @@ use proto::pb::{self, Code, Problem};
 use proto::pipeline::{Commands, Replies};
 use tonic::{Request, Response, Status, Streaming};
 
-use super::answers::{One, encode};
-use super::{line, pipeline};
-use crate::connection::OpenCall;
-use crate::faults::{self, LONGEST_SILENCE, Met};
-use crate::status::NodeState;
-use crate::wire::question::{self, Look, Question};
+use super::reply_sinks::{UnarySink, encode};
+use super::{pipeline, spans};
+use crate::faults::{self, Injection, LOST_REPLY_TIMEOUT};
+use crate::net::connection::OpenCall;
+use crate::state::NodeState;
+use crate::wire::query::{self, Query, ReadFn};
 use crate::wire::{self, TripParts};
 
 /// Default page size of `ListTrips`.
@@ -38,22 +38,22 @@ impl InventoryService {
     }
 
     /// Sends a command to its shard and waits for the reply.
-    async fn ask(&self, mut request: Request<Wire>) -> Result<Reply, Status> {
-        let came = Instant::now();
+    async fn execute(&self, mut request: Request<Wire>) -> Result<Reply, Status> {
+        let arrived_at = Instant::now();
         let open = OpenCall::of(&mut request);
         debug_assert!(open.is_some(), "every call arrives over a `Connection`");
         let (resent, wire) = (is_resent(&request), request.into_inner());
         let routed = wire::route(wire).map_err(Problem::into_status)?;
-        let hold = if is_followed() { line::arrived(&routed) } else { None };
-        let met = self.node.faults.meet(&routed);
-        if met == Some(Met::Overloaded) {
+        let hold = if is_followed() { spans::arrived(&routed) } else { None };
+        let injection = self.node.faults.evaluate(&routed);
+        if injection == Some(Injection::Overloaded) {
             return Err(faults::overloaded().into_status());
         }
         let shard = self.node.shards.of(&routed.trip);
         if let Some(hold) = hold {
-            line::routed(hold, &routed, shard.handle.shard());
+            spans::routed(hold, &routed, shard.handle.shard());
         }
-        let (sink, answer) = One::new();
+        let (sink, answer) = UnarySink::new();
         let waiter = Waiter { sink, tag: 0 };
         let (trip, command) = (routed.trip, routed.command);
         // The gRPC deadline is enforced by dropping this future.
@@ -61,14 +61,14 @@ impl InventoryService {
         shard.handle.admit(vec![Ask { trip, command, waiter, resent, wanted_until_ms }]);
         let stopped = || Problem::new(Code::ShuttingDown, "the node is stopping").into_status();
         let answer = answer.await.map_err(|_| stopped())?;
-        match met {
-            Some(Met::Late(by)) => tokio::time::sleep(by).await,
-            Some(Met::Lost) => return Err(super::faults::silence(LONGEST_SILENCE).await),
+        match injection {
+            Some(Injection::Late(by)) => tokio::time::sleep(by).await,
+            Some(Injection::Lost) => return Err(super::faults::stall(LOST_REPLY_TIMEOUT).await),
             _ => {}
         }
-        self.node.traffic.answered(came);
+        self.node.traffic.answered(arrived_at);
         if let Some(hold) = hold {
-            line::replied(hold, answer.code());
+            spans::replied(hold, answer.code());
         }
         match encode(&self.node.shards, shard.handle.shard(), answer, true) {
             Reply::Problem(problem) => Err((*problem).into_status()),
@@ -77,14 +77,14 @@ impl InventoryService {
     }
 
     /// Runs a query against a trip's seat map.
-    async fn look<T: Send + 'static>(
+    async fn run_query<T: Send + 'static>(
         &self,
-        question: Result<Question<impl Look<T>>, Problem>,
+        query: Result<Query<impl ReadFn<T>>, Problem>,
     ) -> Result<Response<T>, Status> {
-        let Question { trip, stale, look } = question.map_err(Problem::into_status)?;
+        let Query { trip, stale, read } = query.map_err(Problem::into_status)?;
         let handle = &self.node.shards.of(&trip).handle;
         let shard = handle.shard();
-        let seen = handle.read(trip, stale, move |map| look(map, shard)).await;
+        let seen = handle.read(trip, stale, move |map| read(map, shard)).await;
         let hint = |leader| self.node.shards.hint(shard, leader);
         seen.unwrap_or_else(|failure| Err(wire::read_problem(failure, hint)))
             .map(Response::new)
@@ -101,7 +101,7 @@ fn is_resent<T>(request: &Request<T>) -> bool {
 }
 
 /// The internal error for a reply of the wrong type.
-pub(super) fn mixed_up() -> Status {
+pub(super) fn reply_mismatch() -> Status {
     Problem::new(Code::Internal, "the reply type does not match the command").into_status()
 }
 
@@ -118,9 +118,9 @@ macro_rules! unary {
             Self: 'async_trait,
         {
             Box::pin(async move {
-                match self.ask(request.map(|body| Wire::$wire(body.into()))).await? {
+                match self.execute(request.map(|body| Wire::$wire(body.into()))).await? {
                     Reply::$reply(response) => Ok(Response::new(response)),
-                    _ => Err(mixed_up()),
+                    _ => Err(reply_mismatch()),
                 }
             })
         }
@@ -150,9 +150,9 @@ impl Inventory for InventoryService {
         &self,
         request: Request<pb::HoldBestRequest>,
     ) -> Result<Response<pb::HoldBestResponse>, Status> {
-        match self.ask(request.map(Wire::HoldBest)).await? {
+        match self.execute(request.map(Wire::HoldBest)).await? {
             Reply::Held(held) => Ok(Response::new(pb::HoldBestResponse { held: Some(held) })),
-            _ => Err(mixed_up()),
+            _ => Err(reply_mismatch()),
         }
     }
 
@@ -160,9 +160,9 @@ impl Inventory for InventoryService {
         &self,
         request: Request<pb::HoldQuantityRequest>,
     ) -> Result<Response<pb::HoldQuantityResponse>, Status> {
-        match self.ask(request.map(Wire::HoldQuantity)).await? {
+        match self.execute(request.map(Wire::HoldQuantity)).await? {
             Reply::Held(held) => Ok(Response::new(pb::HoldQuantityResponse { held: Some(held) })),
-            _ => Err(mixed_up()),
+            _ => Err(reply_mismatch()),
         }
     }
 
@@ -172,11 +172,11 @@ impl Inventory for InventoryService {
     ) -> Result<Response<pb::OpenTripStreamResponse>, Status> {
         let (metadata, extensions, parts) = request.into_parts();
         let trip = Wire::OpenTrip(gather_trip(parts).await?.into());
-        match self.ask(Request::from_parts(metadata, extensions, trip)).await? {
+        match self.execute(Request::from_parts(metadata, extensions, trip)).await? {
             Reply::Opened(opened) => {
                 Ok(Response::new(pb::OpenTripStreamResponse { opened: Some(opened) }))
             }
-            _ => Err(mixed_up()),
+            _ => Err(reply_mismatch()),
         }
     }
 
@@ -191,14 +191,14 @@ impl Inventory for InventoryService {
         &self,
         request: Request<pb::GetTripRequest>,
     ) -> Result<Response<pb::GetTripResponse>, Status> {
-        self.look(question::get_trip(request.into_inner())).await
+        self.run_query(query::get_trip(request.into_inner())).await
     }
 
     async fn get_hold(
         &self,
         request: Request<pb::GetHoldRequest>,
     ) -> Result<Response<pb::GetHoldResponse>, Status> {
-        self.look(question::get_hold(request.get_ref())).await
+        self.run_query(query::get_hold(request.get_ref())).await
     }
 
     async fn list_trips(
@@ -235,7 +235,7 @@ impl Inventory for InventoryService {
         &self,
         request: Request<pb::ExplainSeatRequest>,
     ) -> Result<Response<pb::ExplainSeatResponse>, Status> {
-        self.look(question::explain_seat(request.into_inner())).await
+        self.run_query(query::explain_seat(request.into_inner())).await
     }
 }
 

@@ -1,13 +1,13 @@
 //! The gRPC services. Handlers decode, route, call a shard and encode; they contain no seat rules.
 
-mod answers;
 mod changes;
 mod cluster;
 mod faults;
 mod health;
 mod inventory;
-mod line;
 mod pipeline;
+mod reply_sinks;
+mod spans;
 
 pub(crate) use changes::ChangesService;
 pub(crate) use cluster::ClusterService;

@@ -21,12 +21,12 @@ use tokio::sync::mpsc;
 use tonic::{Status, Streaming};
 use tracing::debug;
 
-use super::answers::{Gathering, Queue, put, tagged};
-use super::line;
-use crate::faults::{Faults, Late, Met, overloaded};
+use super::reply_sinks::{Queue, StreamSink, put, tagged};
+use super::spans;
+use crate::faults::{Faults, Injection, Late, overloaded};
 use crate::shards::Shards;
-use crate::status::{NodeState, closed};
-use crate::traffic::{OpenPipeline, Timed, Traffic};
+use crate::state::{NodeState, closed};
+use crate::telemetry::traffic::{OpenPipeline, Timed, Traffic};
 use crate::wire::{Incoming, Routed};
 
 /// Maximum number of replies in one message.
@@ -100,7 +100,7 @@ impl Window {
 
 struct Reader {
     shards: Shards,
-    sinks: Vec<Arc<Gathering>>,
+    sinks: Vec<Arc<StreamSink>>,
     queue: Arc<Queue>,
     in_flight: Arc<Window>,
     refusals: mpsc::Sender<Refused>,
@@ -113,15 +113,15 @@ struct Reader {
 type Refused = Result<Vec<pb::PipelineReply>, Status>;
 
 /// Admission state for one request message.
-struct Intake {
+struct Admission {
     /// Whether hold tracing is enabled.
-    followed: bool,
+    traced: bool,
     /// Arrival time on the monotonic clock.
     now_ms: u64,
     /// Arrival time, taken by the first admitted command as the message's latency sample.
     sample: Option<Instant>,
     /// Expected commands per shard, for preallocation.
-    usual: usize,
+    size_hint: usize,
     /// Number of admitted commands, added to the window in one step.
     count: usize,
     /// Admitted commands.
@@ -130,7 +130,7 @@ struct Intake {
     refused: Vec<pb::PipelineReply>,
 }
 
-impl Intake {
+impl Admission {
     fn refuse(&mut self, tag: u32, problem: Box<Problem>) {
         self.refused.push(tagged(tag, Reply::Problem(problem)));
     }
@@ -154,71 +154,71 @@ impl Reader {
     /// Dispatches commands to their shards and returns the rejections. If any part of the message
     /// fails to decode, none of its commands run.
     fn admit(&self, commands: Commands) -> Refused {
-        let mut intake = Intake {
-            followed: is_followed(),
+        let mut admission = Admission {
+            traced: is_followed(),
             now_ms: self.clock.monotonic_ms(),
             sample: Some(Instant::now()),
             // The window bounds the preallocation.
-            usual: commands.usual_count().min(PIPELINE_WINDOW) / self.shards.count().max(1),
+            size_hint: commands.usual_count().min(PIPELINE_WINDOW) / self.shards.count().max(1),
             count: 0,
             by_shard: BTreeMap::new(),
             refused: Vec::new(),
         };
         let read = commands.pieces().try_for_each(|command| {
-            Incoming::read(
-                command?,
-                #[inline(always)]
-                |command| self.take(command, &mut intake),
-            )
+            Incoming::read(command?, |command| self.take(command, &mut admission))
         });
         read.map_err(|error| unreadable(&error).into_status())?;
-        self.in_flight.enter(intake.count);
-        for (shard, asks) in intake.by_shard {
+        self.in_flight.enter(admission.count);
+        for (shard, asks) in admission.by_shard {
             if let Some(shard) = self.shards.get(shard.get()) {
                 shard.handle.admit(asks);
             }
         }
-        Ok(intake.refused)
+        Ok(admission.refused)
     }
 
     /// Adds a command to its shard's batch, or rejects it.
-    #[inline(always)]
-    fn take(&self, command: Incoming, intake: &mut Intake) {
+    fn take(&self, command: Incoming, admission: &mut Admission) {
         let Incoming { tag, timeout_ms, resent, routed } = command;
         let routed = match routed {
             Ok(routed) => routed,
-            Err(problem) => return intake.refuse(tag, problem),
+            Err(problem) => return admission.refuse(tag, problem),
         };
-        let (shard, waiter) = match self.let_in(tag, &routed, intake) {
-            Ok(let_in) => let_in,
-            Err(problem) => return intake.refuse(tag, problem),
+        let (shard, waiter) = match self.try_admit(tag, &routed, admission) {
+            Ok(try_admit) => try_admit,
+            Err(problem) => return admission.refuse(tag, problem),
         };
         let wanted_until_ms =
-            if timeout_ms > 0 { intake.now_ms.saturating_add(timeout_ms.into()) } else { NEVER };
-        let asks = intake.by_shard.entry(shard).or_insert_with(|| Vec::with_capacity(intake.usual));
-        asks.extend(std::iter::once_with(
-            #[inline(always)]
-            || Ask { trip: routed.trip, command: routed.command, waiter, resent, wanted_until_ms },
-        ));
+            if timeout_ms > 0 { admission.now_ms.saturating_add(timeout_ms.into()) } else { NEVER };
+        let asks = admission
+            .by_shard
+            .entry(shard)
+            .or_insert_with(|| Vec::with_capacity(admission.size_hint));
+        asks.push(Ask {
+            trip: routed.trip,
+            command: routed.command,
+            waiter,
+            resent,
+            wanted_until_ms,
+        });
     }
 
     /// Checks faults and the window, then returns the command's shard and reply destination.
-    #[inline(always)]
-    fn let_in(
+    fn try_admit(
         &self,
         tag: u32,
         routed: &Routed,
-        intake: &mut Intake,
+        admission: &mut Admission,
     ) -> Result<(ShardId, Waiter), Box<Problem>> {
-        let hold = if intake.followed { line::arrived(routed) } else { None };
-        let met = self.faults.meet(routed);
-        if met == Some(Met::Overloaded) {
+        let hold = if admission.traced { spans::arrived(routed) } else { None };
+        let injection = self.faults.evaluate(routed);
+        if injection == Some(Injection::Overloaded) {
             return Err(overloaded().into());
         }
-        if intake.count >= self.in_flight.room() {
+        if admission.count >= self.in_flight.room() {
             self.traffic.window_refused();
             if let Some(hold) = hold {
-                line::replied(hold, Failure::Overloaded.code());
+                spans::replied(hold, Failure::Overloaded.code());
             }
             return Err(Box::new(Problem {
                 retry_after_ms: OVERLOAD_RETRY_MS,
@@ -228,21 +228,21 @@ impl Reader {
                 )
             }));
         }
-        intake.count += 1;
+        admission.count += 1;
         let shard = self.shards.of(&routed.trip).handle.shard();
         if let Some(hold) = hold {
-            line::routed(hold, routed, shard);
-            self.queue.followed.add(tag, hold);
+            spans::routed(hold, routed, shard);
+            self.queue.traced.add(tag, hold);
         }
         let sink = Arc::clone(&self.sinks[shard.get() as usize]);
-        let sink: Arc<dyn AnswerSink> = match intake.sample.take() {
+        let sink: Arc<dyn AnswerSink> = match admission.sample.take() {
             Some(since) => Arc::new(Timed { sink, since, traffic: Arc::clone(&self.traffic) }),
             None => sink,
         };
-        let sink = match met {
-            None | Some(Met::Overloaded) => sink,
-            Some(Met::Late(by)) => Arc::new(Late { sink, by }),
-            Some(Met::Lost) => Arc::new(Lost {
+        let sink = match injection {
+            None | Some(Injection::Overloaded) => sink,
+            Some(Injection::Late(by)) => Arc::new(Late { sink, by }),
+            Some(Injection::Lost) => Arc::new(Lost {
                 in_flight: Arc::clone(&self.in_flight),
                 queue: Arc::clone(&self.queue),
             }),
@@ -292,7 +292,7 @@ impl Writer {
                 answers = self.queue.take() => {
                     self.in_flight.leave(answers.len());
                     if is_followed() {
-                        self.queue.followed.replied(&answers);
+                        self.queue.traced.replied(&answers);
                     }
                     self.ready = messages(answers, |into, one| put(into, &self.shards, one));
                 }

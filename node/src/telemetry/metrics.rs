@@ -9,7 +9,7 @@ use proto::pb;
 use raft::wal::WalStats;
 
 use super::histogram::Histogram;
-use crate::traffic::Traffic;
+use crate::telemetry::traffic::Traffic;
 
 /// Microseconds per second.
 const MICROS: f64 = 1e6;

@@ -1,7 +1,9 @@
 //! Logging, metrics and the admin HTTP server.
 
+pub(crate) mod admin;
 mod histogram;
 mod metrics;
+pub(crate) mod traffic;
 
 use std::io::IsTerminal as _;
 

@@ -21,7 +21,6 @@ pub(crate) struct Incoming {
 
 impl Incoming {
     /// Decodes a `PipelineCommand` and passes it to `take`, which avoids copying a return value.
-    #[inline(always)]
     pub(crate) fn read<T>(command: &[u8], take: impl FnOnce(Self) -> T) -> Result<T, DecodeError> {
         if let Some(hold) = SeatHold::read(command)
             && let Some(routed) = seat_hold(&hold)
@@ -49,7 +48,6 @@ impl Incoming {
 }
 
 /// Fast path of [`route`]. Returns `None` for an invalid hold, which the general path reports.
-#[inline(always)]
 fn seat_hold(hold: &SeatHold<'_>) -> Option<Routed> {
     let trip = TripId::new(hold.trip_id).ok()?;
     let id = HoldId::new(hold.hold_id).ok()?;

@@ -3,7 +3,7 @@
 mod incoming;
 mod layout;
 mod problem;
-pub(crate) mod question;
+pub(crate) mod query;
 mod reply;
 mod request;
 mod trip_parts;

@@ -147,7 +147,7 @@ pub(super) fn hold_end(end: &HoldEnd<'_>) -> Result<Command, Problem> {
     let policy = late_policy(pb::LatePolicy::try_from(late).unwrap_or_default())?;
     let body = Confirm { hold, fence: fence(number), late: policy };
     let id = match end.command_id.is_empty() {
-        true => derived(&asked_of_confirm(hold, number, late), Kind::Confirm),
+        true => derived(&confirm_id_input(hold, number, late), Kind::Confirm),
         false => command_id(end.command_id)?,
     };
     Ok(Command { id, body: CommandBody::Confirm(body) })
@@ -155,7 +155,7 @@ pub(super) fn hold_end(end: &HoldEnd<'_>) -> Result<Command, Problem> {
 
 /// Input for a confirm's derived id. It includes the fence and late policy, so that a confirm with
 /// different options is a new command rather than a replay.
-fn asked_of_confirm(hold: HoldId, fence: u64, late: i32) -> [u8; 28] {
+fn confirm_id_input(hold: HoldId, fence: u64, late: i32) -> [u8; 28] {
     let mut asked = [0; 28];
     asked[..16].copy_from_slice(hold.as_bytes());
     asked[16..24].copy_from_slice(&fence.to_be_bytes());

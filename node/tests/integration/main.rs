@@ -8,11 +8,11 @@ mod support;
 
 mod bad_input;
 mod cluster;
-mod damage;
+mod corruption;
+mod decode_limits;
 mod examples;
 mod failover;
 mod faults;
 mod health;
-mod repeated;
-mod too_many;
-mod unreadable;
+mod idempotency;
+mod malformed;

@@ -21,21 +21,21 @@ pub(crate) const DEADLINE: Duration = Duration::from_secs(30);
 
 /// Long timeouts, because several debug-build clusters share the machine and slow nodes must not
 /// trigger elections.
-const PATIENT: &str = "[raft]\nheartbeat_ms = 50\nelection_timeout_min_ms = 200\n\
+const SLOW_RAFT_TIMEOUTS: &str = "[raft]\nheartbeat_ms = 50\nelection_timeout_min_ms = 200\n\
                        election_timeout_max_ms = 300\n";
 
 pub(crate) struct Cluster {
     pub(crate) config: Config,
     dir: tempfile::TempDir,
     nodes: Vec<Option<Node>>,
-    mortal: Option<(u64, Mortal)>,
+    killable: Option<(u64, NodeRuntime)>,
     _ports: Ports,
 }
 
 /// One node's runtime. Dropping it aborts all tasks, like killing a process.
-struct Mortal(Option<Runtime>);
+struct NodeRuntime(Option<Runtime>);
 
-impl Drop for Mortal {
+impl Drop for NodeRuntime {
     fn drop(&mut self) {
         // A blocking shutdown panics inside another runtime.
         self.0.take().unwrap().shutdown_background();
@@ -50,7 +50,8 @@ impl Cluster {
 
     /// Starts three nodes with more lines in their configuration.
     pub(crate) async fn with_settings(settings: &str) -> Self {
-        let mut text = format!("{settings}\n{PATIENT}[cluster]\nid = \"test\"\nshards = 3\n");
+        let mut text =
+            format!("{settings}\n{SLOW_RAFT_TIMEOUTS}[cluster]\nid = \"test\"\nshards = 3\n");
         let claimed = Ports::claim(9).unwrap();
         let ports: Vec<u16> = claimed.all().collect();
         for n in 0..3 {
@@ -68,7 +69,7 @@ impl Cluster {
         config.telemetry.log_filter = "off".into();
         seatgrid_node::telemetry::start_logging(&config.telemetry);
         let (dir, nodes) = (tempfile::tempdir().unwrap(), vec![None, None, None]);
-        let mut cluster = Self { config, dir, nodes, mortal: None, _ports: claimed };
+        let mut cluster = Self { config, dir, nodes, killable: None, _ports: claimed };
         for id in 1..=3 {
             cluster.start_node(id).await;
         }
@@ -87,19 +88,19 @@ impl Cluster {
 
     /// Starts a node that can be killed. One at a time.
     pub(crate) async fn start_mortal_node(&mut self, id: u64) {
-        assert!(self.mortal.is_none(), "another node can be killed");
+        assert!(self.killable.is_none(), "another node can be killed");
         let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
         let (config, dir, deadline) =
             (self.config.clone(), self.data_dir(id), Instant::now() + DEADLINE);
         let started = runtime.spawn(async move { start(&config, id, &dir, deadline).await });
-        self.mortal = Some((id, Mortal(Some(runtime))));
+        self.killable = Some((id, NodeRuntime(Some(runtime))));
         self.nodes[id as usize - 1] = Some(started.await.unwrap());
     }
 
     /// Kills that node without transferring leadership or finishing calls.
     pub(crate) fn kill_node(&mut self, id: u64) {
-        let (mortal, runtime) = self.mortal.take().unwrap();
-        assert_eq!(mortal, id);
+        let (killable, runtime) = self.killable.take().unwrap();
+        assert_eq!(killable, id);
         drop(runtime);
         self.nodes[id as usize - 1] = None;
     }

@@ -10,21 +10,21 @@ use proto::pb::{self, Problem, pipeline_reply::Reply};
 use proto::replies::ReplyWriter;
 use tokio::sync::{Notify, oneshot};
 
-use super::line::Followed;
+use super::spans::TracedHolds;
 use crate::shards::Shards;
 use crate::wire::{self, Origin};
 
 /// The sink of a unary call.
-pub(super) struct One(Mutex<Option<oneshot::Sender<Answer>>>);
+pub(super) struct UnarySink(Mutex<Option<oneshot::Sender<Answer>>>);
 
-impl One {
+impl UnarySink {
     pub(super) fn new() -> (Arc<Self>, oneshot::Receiver<Answer>) {
         let (sender, answer) = oneshot::channel();
         (Arc::new(Self(Mutex::new(Some(sender)))), answer)
     }
 }
 
-impl AnswerSink for One {
+impl AnswerSink for UnarySink {
     fn answer(&self, _tag: u32, answer: Answer) {
         if let Some(sender) = self.0.lock().take() {
             // The send fails if the call was cancelled.
@@ -34,7 +34,7 @@ impl AnswerSink for One {
 }
 
 /// The sink that queues one shard's replies for a stream's writer.
-pub(super) struct Gathering {
+pub(super) struct StreamSink {
     shard: ShardId,
     queue: Arc<Queue>,
 }
@@ -47,14 +47,14 @@ type Tagged = (ShardId, u32, Answer);
 pub(super) struct Queue {
     waiting: Mutex<Waiting>,
     filled: Notify,
-    pub(super) followed: Followed,
+    pub(super) traced: TracedHolds,
 }
 
 #[derive(Default)]
 struct Waiting {
     answers: Vec<Tagged>,
     /// Size of the previous batch, used to preallocate the next.
-    usual: usize,
+    size_hint: usize,
 }
 
 impl Waiting {
@@ -62,7 +62,7 @@ impl Waiting {
     fn add(&mut self, answers: impl Iterator<Item = Tagged>) -> bool {
         let first = self.answers.is_empty();
         if first {
-            self.answers.reserve(self.usual);
+            self.answers.reserve(self.size_hint);
         }
         self.answers.extend(answers);
         first
@@ -71,15 +71,15 @@ impl Waiting {
     fn take(&mut self) -> Vec<Tagged> {
         let taken = std::mem::take(&mut self.answers);
         if !taken.is_empty() {
-            self.usual = taken.len();
+            self.size_hint = taken.len();
         }
         taken
     }
 }
 
 impl Queue {
-    pub(super) fn sink(self: &Arc<Self>, shard: ShardId) -> Arc<Gathering> {
-        Arc::new(Gathering { shard, queue: Arc::clone(self) })
+    pub(super) fn sink(self: &Arc<Self>, shard: ShardId) -> Arc<StreamSink> {
+        Arc::new(StreamSink { shard, queue: Arc::clone(self) })
     }
 
     /// Waits for replies and takes them all. May return none, such as after a dropped reply.
@@ -98,7 +98,7 @@ impl Queue {
     }
 }
 
-impl AnswerSink for Gathering {
+impl AnswerSink for StreamSink {
     fn answer(&self, tag: u32, answer: Answer) {
         self.answer_all(&mut std::iter::once((tag, answer)));
     }

@@ -23,12 +23,12 @@ use tracing_subscriber::layer::{Context, Layer, SubscriberExt as _};
 
 /// A span's name and fields at creation.
 #[derive(Clone, Debug, Default)]
-struct Station {
+struct RecordedSpan {
     name: &'static str,
     fields: BTreeMap<&'static str, String>,
 }
 
-impl Visit for Station {
+impl Visit for RecordedSpan {
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
         self.fields.insert(field.name(), format!("{value:?}"));
     }
@@ -38,7 +38,7 @@ impl Visit for Station {
     }
 }
 
-impl Station {
+impl RecordedSpan {
     fn is(&self, field: &str, value: &str) -> bool {
         self.fields.get(field).is_some_and(|found| found == value)
     }
@@ -46,30 +46,30 @@ impl Station {
 
 /// All recorded spans, in order.
 #[derive(Clone, Default)]
-struct Record(Arc<Mutex<Vec<Station>>>);
+struct Record(Arc<Mutex<Vec<RecordedSpan>>>);
 
 impl<S: Subscriber> Layer<S> for Record {
     fn on_new_span(&self, span: &Attributes<'_>, _: &Id, _: Context<'_, S>) {
-        let mut station = Station { name: span.metadata().name(), ..Station::default() };
-        span.record(&mut station);
-        self.0.lock().unwrap().push(station);
+        let mut recorded = RecordedSpan { name: span.metadata().name(), ..RecordedSpan::default() };
+        span.record(&mut recorded);
+        self.0.lock().unwrap().push(recorded);
     }
 }
 
 impl Record {
-    fn of(&self, hold: &Hold) -> Vec<Station> {
+    fn of(&self, hold: &Hold) -> Vec<RecordedSpan> {
         let id = hold.id.to_string();
         self.0.lock().unwrap().iter().filter(|s| s.is("hold", &id)).cloned().collect()
     }
 
     /// The SDK's and the leader's spans for a hold, without those of followers.
-    fn line(&self, hold: &Hold) -> Vec<Station> {
-        self.of(hold).into_iter().filter(|station| !station.is("own", "false")).collect()
+    fn trace(&self, hold: &Hold) -> Vec<RecordedSpan> {
+        self.of(hold).into_iter().filter(|recorded| !recorded.is("own", "false")).collect()
     }
 }
 
-fn names(line: &[Station]) -> Vec<&'static str> {
-    line.iter().map(|station| station.name).collect()
+fn names(trace: &[RecordedSpan]) -> Vec<&'static str> {
+    trace.iter().map(|recorded| recorded.name).collect()
 }
 
 struct Rig {
@@ -86,11 +86,11 @@ impl Rig {
         for seat in seats {
             let hold = Hold::seats(&self.trip, [seat]);
             let answer = self.client.hold(hold.clone()).await;
-            let line = self.record.line(&hold);
-            if line.iter().filter(|station| station.name == NODE_HOLD).count() == 1 {
+            let trace = self.record.trace(&hold);
+            if trace.iter().filter(|recorded| recorded.name == NODE_HOLD).count() == 1 {
                 return (hold, answer);
             }
-            assert!(Instant::now() < deadline, "no hold was answered at once: {line:?}");
+            assert!(Instant::now() < deadline, "no hold was answered at once: {trace:?}");
         }
         panic!("there are enough seats");
     }
@@ -109,9 +109,9 @@ async fn a_hold_emits_every_span_in_order_and_a_refusal_skips_the_log() {
 
     let (hold, answer) = rig.hold((1..=20).map(|row| format!("{row}A"))).await;
     assert!(answer.is_ok(), "{answer:?}");
-    let line = rig.record.line(&hold);
-    assert_eq!(names(&line), STATIONS, "{line:?}");
-    assert!(line[3].is("outcome", "PROPOSE") && line[7].is("outcome", "OK"), "{line:?}");
+    let trace = rig.record.trace(&hold);
+    assert_eq!(names(&trace), STATIONS, "{trace:?}");
+    assert!(trace[3].is("outcome", "PROPOSE") && trace[7].is("outcome", "OK"), "{trace:?}");
     followers_apply(&rig.record, &hold).await;
 
     // Only a leader whose lease is confirmed refuses before the log; on a slow machine that may take
@@ -121,17 +121,17 @@ async fn a_hold_emits_every_span_in_order_and_a_refusal_skips_the_log() {
         let taken = hold.seats[0].clone();
         let (hold, answer) = rig.hold(std::iter::repeat(taken)).await;
         assert!(matches!(answer, Err(Error::Refused(_))), "{answer:?}");
-        let line = rig.record.line(&hold);
-        let admitted = line.iter().find(|station| station.name == TRIP_ADMIT).unwrap();
+        let trace = rig.record.trace(&hold);
+        let admitted = trace.iter().find(|recorded| recorded.name == TRIP_ADMIT).unwrap();
         if admitted.is("outcome", "SEAT_TAKEN") {
             let without_log = STATIONS
                 .iter()
                 .filter(|name| ![LOG_PROPOSE, SHARD_APPLY, SEAT_MAP_HOLD].contains(name));
-            assert_eq!(names(&line), without_log.copied().collect::<Vec<_>>(), "{line:?}");
-            assert!(line.last().unwrap().is("outcome", "SEAT_TAKEN"), "{line:?}");
+            assert_eq!(names(&trace), without_log.copied().collect::<Vec<_>>(), "{trace:?}");
+            assert!(trace.last().unwrap().is("outcome", "SEAT_TAKEN"), "{trace:?}");
             break;
         }
-        assert_eq!(names(&line), STATIONS, "the log decides: {line:?}");
+        assert_eq!(names(&trace), STATIONS, "the log decides: {trace:?}");
         assert!(Instant::now() < deadline, "the lease is never confirmed");
     }
     cluster.stop().await;
@@ -142,9 +142,9 @@ async fn followers_apply(record: &Record, hold: &Hold) {
     let deadline = Instant::now() + DEADLINE;
     loop {
         let all = record.of(hold);
-        let followers: Vec<_> = all.iter().filter(|station| station.is("own", "false")).collect();
+        let followers: Vec<_> = all.iter().filter(|recorded| recorded.is("own", "false")).collect();
         if followers.len() == 4 {
-            let count = |name| followers.iter().filter(|station| station.name == name).count();
+            let count = |name| followers.iter().filter(|recorded| recorded.name == name).count();
             assert_eq!((count(SHARD_APPLY), count(SEAT_MAP_HOLD)), (2, 2), "{followers:?}");
             return;
         }

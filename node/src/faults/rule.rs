@@ -9,7 +9,7 @@ use actors::measures;
 use actors::seat_map::{Command, CommandBody};
 use proto::pb::{self, Problem, order_fault_request::Effect as Wire};
 
-use super::Met;
+use super::Injection;
 use crate::wire::{self, Routed};
 
 /// Allowed fault duration.
@@ -25,14 +25,14 @@ const EVERY_MS: RangeInclusive<u64> = 200..=60_000;
 const ALL: u32 = 1_000;
 
 /// Maximum number of holds tracked for a buyer. Commands on further holds do not match.
-const MAX_HOLDS_OF_A_BUYER: usize = 65_536;
+const MAX_TRACKED_HOLDS: usize = 65_536;
 
 /// An active fault.
 #[derive(Debug)]
-pub(super) struct Order {
+pub(super) struct Rule {
     pub(super) id: u64,
     pub(super) ends: Instant,
-    pub(super) met: u64,
+    pub(super) hits: u64,
     wire: pb::OrderFaultRequest,
     trip: Option<TripId>,
     command: Option<&'static str>,
@@ -45,7 +45,7 @@ pub(super) struct Order {
 
 #[derive(Clone, Copy, Debug)]
 enum Effect {
-    Commands(Met),
+    Commands(Injection),
     Leaders(Duration),
 }
 
@@ -58,7 +58,7 @@ pub(crate) struct ChangeLeaders {
     pub(crate) every: Duration,
 }
 
-impl Order {
+impl Rule {
     /// Validates a request and creates a rule that starts now.
     pub(super) fn read(id: u64, wire: pb::OrderFaultRequest) -> Result<Self, Problem> {
         let scope = wire.scope.clone().unwrap_or_default();
@@ -67,10 +67,10 @@ impl Order {
         let effect = match effect {
             Wire::DelayAnswers(delay) => {
                 let by = within("delay_answers.ms", delay.ms, DELAY_MS)?;
-                Effect::Commands(Met::Late(by))
+                Effect::Commands(Injection::Late(by))
             }
-            Wire::LoseAnswers(_) => Effect::Commands(Met::Lost),
-            Wire::RefuseOverloaded(_) => Effect::Commands(Met::Overloaded),
+            Wire::LoseAnswers(_) => Effect::Commands(Injection::Lost),
+            Wire::RefuseOverloaded(_) => Effect::Commands(Injection::Overloaded),
             Wire::ChangeLeaders(change) => {
                 let narrow = !scope.command.is_empty() || !scope.buyer_id.is_empty();
                 if narrow || scope.per_mille != 0 {
@@ -92,7 +92,7 @@ impl Order {
         Ok(Self {
             id,
             ends: Instant::now() + within("for_ms", wire.for_ms, FOR_MS)?,
-            met: 0,
+            hits: 0,
             trip: given(&scope.trip_id).map(|trip| wire::trip_id(&trip)).transpose()?,
             command: given(&scope.command).map(|name| command_named(&name)).transpose()?,
             buyer: given(&scope.buyer_id).map(|buyer| wire::buyer_id(&buyer)).transpose()?,
@@ -104,13 +104,13 @@ impl Order {
     }
 
     /// Converts the rule to protobuf.
-    pub(super) fn shown(&self) -> pb::OrderedFault {
+    pub(super) fn to_wire(&self) -> pb::OrderedFault {
         let left = self.ends.saturating_duration_since(Instant::now()).as_millis();
         pb::OrderedFault {
             fault_id: self.id,
             order: Some(self.wire.clone()),
             left_ms: u64::try_from(left).unwrap_or(u64::MAX),
-            met: self.met,
+            met: self.hits,
         }
     }
 
@@ -120,20 +120,20 @@ impl Order {
     }
 
     /// Returns the rule's effect if it matches the command.
-    pub(super) fn meet(&mut self, Routed { trip, command }: &Routed) -> Option<Met> {
-        let Effect::Commands(met) = self.effect else { return None };
+    pub(super) fn evaluate(&mut self, Routed { trip, command }: &Routed) -> Option<Injection> {
+        let Effect::Commands(injection) = self.effect else { return None };
         let fits = self.trip.as_ref().is_none_or(|wanted| wanted == trip)
-            && self.is_of_the_buyer(command)
+            && self.matches_buyer(command)
             && self.command.is_none_or(|wanted| wanted == measures::name(&command.body));
         let chosen = || self.per_mille == ALL || rand::random_range(0..ALL) < self.per_mille;
-        (fits && chosen()).then_some(met)
+        (fits && chosen()).then_some(injection)
     }
 
-    fn is_of_the_buyer(&mut self, command: &Command) -> bool {
+    fn matches_buyer(&mut self, command: &Command) -> bool {
         let Some(wanted) = &self.buyer else { return true };
         if let Some(buyer) = buyer(&command.body) {
             let is_theirs = buyer == wanted;
-            if is_theirs && self.holds.len() < MAX_HOLDS_OF_A_BUYER {
+            if is_theirs && self.holds.len() < MAX_TRACKED_HOLDS {
                 self.holds.insert(command.id.into());
             }
             return is_theirs;
@@ -190,10 +190,10 @@ mod tests {
 
     use super::*;
 
-    fn order(scope: pb::FaultScope) -> Order {
+    fn rule(scope: pb::FaultScope) -> Rule {
         let effect = Some(Wire::LoseAnswers(pb::LoseAnswers {}));
         let wire = pb::OrderFaultRequest { scope: Some(scope), effect, for_ms: 1_000 };
-        Order::read(1, wire).unwrap()
+        Rule::read(1, wire).unwrap()
     }
 
     fn id(number: u128) -> CommandId {
@@ -219,23 +219,23 @@ mod tests {
 
     #[test]
     fn buyer_scope_matches_later_commands_on_the_hold() {
-        let mut order = order(pb::FaultScope {
+        let mut rule = rule(pb::FaultScope {
             trip_id: "t".into(),
             command: "confirm".into(),
             buyer_id: "ann".into(),
             per_mille: 0,
         });
-        assert_eq!(order.meet(&held("t", "ann", 1)), None, "only confirms match");
-        assert_eq!(order.meet(&held("t", "bob", 2)), None);
-        assert_eq!(order.meet(&confirmed("t", 2)), None);
-        assert_eq!(order.meet(&confirmed("u", 1)), None, "another trip");
-        assert_eq!(order.meet(&confirmed("t", 1)), Some(Met::Lost));
+        assert_eq!(rule.evaluate(&held("t", "ann", 1)), None, "only confirms match");
+        assert_eq!(rule.evaluate(&held("t", "bob", 2)), None);
+        assert_eq!(rule.evaluate(&confirmed("t", 2)), None);
+        assert_eq!(rule.evaluate(&confirmed("u", 1)), None, "another trip");
+        assert_eq!(rule.evaluate(&confirmed("t", 1)), Some(Injection::Lost));
     }
 
     #[test]
     fn per_mille_sets_the_fraction_of_matches() {
-        let mut order = order(pb::FaultScope { per_mille: 250, ..Default::default() });
-        let met = (1..=4_000).filter(|&n| order.meet(&held("t", "ann", n)).is_some()).count();
+        let mut rule = rule(pb::FaultScope { per_mille: 250, ..Default::default() });
+        let met = (1..=4_000).filter(|&n| rule.evaluate(&held("t", "ann", n)).is_some()).count();
         assert!((800..1_200).contains(&met), "{met}");
     }
 
@@ -259,7 +259,7 @@ mod tests {
             (request(scope("hold", 1_001), lose(), 1), "scope.per_mille"),
         ];
         for (wire, field) in cases {
-            let problem = Order::read(1, wire).unwrap_err();
+            let problem = Rule::read(1, wire).unwrap_err();
             assert_eq!(problem.field, field, "{}", problem.message);
         }
     }

@@ -51,7 +51,7 @@ impl<S> Connection<S> {
     }
 
     /// Yields once per write while calls are in flight.
-    fn poll_turn(&mut self, cx: &Context<'_>) -> Poll<()> {
+    fn poll_yield(&mut self, cx: &Context<'_>) -> Poll<()> {
         if self.has_yielded || self.calls.0.load(Ordering::Relaxed) == 0 {
             return Poll::Ready(());
         }
@@ -94,7 +94,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Connection<S> {
         cx: &mut Context<'_>,
         pieces: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        ready!(self.poll_turn(cx));
+        ready!(self.poll_yield(cx));
         let written = ready!(Pin::new(&mut self.socket).poll_write_vectored(cx, pieces));
         // Reset only after the write: yielding again on a full socket would busy-loop.
         self.has_yielded = false;

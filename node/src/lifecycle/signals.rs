@@ -7,7 +7,7 @@ use tokio::sync::oneshot;
 
 /// Waits for SIGTERM or SIGINT. With `until_stdin_ends`, EOF on stdin also counts, so that a child
 /// process exits with its parent.
-pub async fn told_to_stop(until_stdin_ends: bool) {
+pub async fn shutdown_signal(until_stdin_ends: bool) {
     let terminated = async {
         match signal(SignalKind::terminate()) {
             Ok(mut signal) => drop(signal.recv().await),
@@ -23,16 +23,16 @@ pub async fn told_to_stop(until_stdin_ends: bool) {
 
 /// Waits for EOF on a dedicated thread. A pending tokio stdin read would block runtime shutdown for
 /// as long as the parent lives, even after SIGTERM.
-async fn stdin_ended(counts: bool) {
-    let (tell, ended) = oneshot::channel();
+async fn stdin_ended(enabled: bool) {
+    let (sender, ended) = oneshot::channel();
     let wait = move || {
         let (mut stdin, mut byte) = (std::io::stdin(), [0]);
         while matches!(stdin.read(&mut byte), Ok(1..)) {}
         // The send fails only if the node is already stopping.
-        let _ = tell.send(());
+        let _ = sender.send(());
     };
     let thread = std::thread::Builder::new().name("stdin".to_owned());
-    if !counts || thread.spawn(wait).is_err() || ended.await.is_err() {
+    if !enabled || thread.spawn(wait).is_err() || ended.await.is_err() {
         std::future::pending().await
     }
 }

@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use axum::routing::get;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusRecorder};
 
-use crate::status::NodeState;
+use crate::state::NodeState;
 use crate::telemetry;
 
 /// State shared by the handlers.

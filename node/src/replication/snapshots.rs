@@ -10,40 +10,40 @@ use tracing::{info, warn};
 use crate::shards::Shards;
 
 /// How often the WAL position is checked.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// How long one shard's snapshot may take.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A node's slot in the staggered schedule. All nodes receive the same log.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Turn {
+pub(crate) struct Schedule {
     /// Zero-based rank of the node.
-    pub(crate) place: u64,
+    pub(crate) rank: u64,
     /// Number of nodes.
     pub(crate) nodes: u64,
 }
 
-impl Turn {
+impl Schedule {
     /// The next snapshot position after `position`. Each node snapshots every `after_bytes`, at
     /// evenly spaced offsets.
     fn next(self, after_bytes: u64, position: u64) -> u64 {
-        let first = after_bytes * (self.place + 1) / self.nodes;
+        let first = after_bytes * (self.rank + 1) / self.nodes;
         let rounds = position.saturating_sub(first) / after_bytes;
         if position < first { first } else { first + (rounds + 1) * after_bytes }
     }
 }
 
 /// Snapshots all shards every `after_bytes` of WAL. Never returns.
-pub(crate) async fn keep_writing(shards: Shards, wal: Wal, after_bytes: u64, turn: Turn) {
-    let mut next = turn.next(after_bytes, wal.stats().position);
+pub(crate) async fn run(shards: Shards, wal: Wal, after_bytes: u64, schedule: Schedule) {
+    let mut next = schedule.next(after_bytes, wal.stats().position);
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let position = wal.stats().position;
         if position < next {
             continue;
         }
-        next = turn.next(after_bytes, position);
+        next = schedule.next(after_bytes, position);
         for shard in shards.iter() {
             let number = shard.handle.shard();
             match shard.replica.write_snapshot(TIMEOUT).await {
@@ -60,23 +60,23 @@ mod tests {
 
     #[test]
     fn nodes_are_staggered_evenly() {
-        let turns = [0, 1, 2].map(|place| Turn { place, nodes: 3 });
-        assert_eq!(turns.map(|turn| turn.next(300, 0)), [100, 200, 300]);
-        assert_eq!(turns.map(|turn| turn.next(300, 300)), [400, 500, 600]);
+        let schedules = [0, 1, 2].map(|rank| Schedule { rank, nodes: 3 });
+        assert_eq!(schedules.map(|schedule| schedule.next(300, 0)), [100, 200, 300]);
+        assert_eq!(schedules.map(|schedule| schedule.next(300, 300)), [400, 500, 600]);
         // Missed slots are skipped and the offset is kept.
-        assert_eq!(turns[0].next(300, 1_050), 1_300);
-        assert_eq!(Turn { place: 0, nodes: 1 }.next(300, 0), 300);
+        assert_eq!(schedules[0].next(300, 1_050), 1_300);
+        assert_eq!(Schedule { rank: 0, nodes: 1 }.next(300, 0), 300);
     }
 
     #[test]
     fn restarts_do_not_shift_the_schedule() {
-        for place in 0..3 {
-            let turn = Turn { place, nodes: 3 };
+        for rank in 0..3 {
+            let schedule = Schedule { rank, nodes: 3 };
             // The node restarts every 70 bytes.
             let starts = (0..3_000).step_by(70);
-            let written = starts.filter(|&start| turn.next(300, start) <= start + 70);
-            let places: Vec<u64> = written.map(|start| turn.next(300, start)).collect();
-            let expected: Vec<u64> = (0..10).map(|round| 100 * (place + 1) + 300 * round).collect();
+            let written = starts.filter(|&start| schedule.next(300, start) <= start + 70);
+            let places: Vec<u64> = written.map(|start| schedule.next(300, start)).collect();
+            let expected: Vec<u64> = (0..10).map(|round| 100 * (rank + 1) + 300 * round).collect();
             assert_eq!(places, expected);
         }
     }

@@ -13,9 +13,9 @@ use crate::wire::Routed;
 
 /// A stream's in-flight holds by tag. Empty unless hold tracing is enabled.
 #[derive(Default)]
-pub(super) struct Followed(Mutex<BTreeMap<u32, HoldId>>);
+pub(super) struct TracedHolds(Mutex<BTreeMap<u32, HoldId>>);
 
-impl Followed {
+impl TracedHolds {
     /// Records an admitted hold.
     #[cold]
     pub(super) fn add(&self, tag: u32, hold: HoldId) {
@@ -25,9 +25,9 @@ impl Followed {
     /// Emits the reply span of each traced hold in `answers`.
     #[cold]
     pub(super) fn replied(&self, answers: &[(ShardId, u32, Answer)]) {
-        let mut followed = self.0.lock();
+        let mut traced = self.0.lock();
         for (_, tag, answer) in answers {
-            if let Some(hold) = followed.remove(tag) {
+            if let Some(hold) = traced.remove(tag) {
                 replied(hold, answer.code());
             }
         }

@@ -10,29 +10,29 @@ use tokio::sync::mpsc;
 /// A transport that rewrites addresses before dialling. Overrides are local to this node and do not
 /// change the addresses in the Raft membership.
 #[derive(Debug)]
-pub(crate) struct Detours<T> {
+pub(crate) struct DialOverrides<T> {
     transport: T,
     /// Maps a membership address to the address to dial.
-    ways: BTreeMap<String, String>,
+    overrides: BTreeMap<String, String>,
 }
 
-impl<T: Transport> Detours<T> {
-    pub(crate) fn new(transport: T, ways: BTreeMap<String, String>) -> Self {
-        Self { transport, ways }
+impl<T: Transport> DialOverrides<T> {
+    pub(crate) fn new(transport: T, overrides: BTreeMap<String, String>) -> Self {
+        Self { transport, overrides }
     }
 
-    fn way<'a>(&'a self, addr: &'a str) -> &'a str {
-        self.ways.get(addr).map_or(addr, String::as_str)
+    fn resolve<'a>(&'a self, addr: &'a str) -> &'a str {
+        self.overrides.get(addr).map_or(addr, String::as_str)
     }
 }
 
-impl<T: Transport> Transport for Detours<T> {
+impl<T: Transport> Transport for DialOverrides<T> {
     fn replicate(
         &self,
         addr: &str,
         out: mpsc::Receiver<pb::ReplicateRequest>,
     ) -> BoxFuture<'static, Result<Inbound<pb::ReplicateResponse>, LinkError>> {
-        self.transport.replicate(self.way(addr), out)
+        self.transport.replicate(self.resolve(addr), out)
     }
 
     fn vote(
@@ -40,7 +40,7 @@ impl<T: Transport> Transport for Detours<T> {
         addr: &str,
         request: pb::VoteRequest,
     ) -> BoxFuture<'static, Result<pb::VoteResponse, LinkError>> {
-        self.transport.vote(self.way(addr), request)
+        self.transport.vote(self.resolve(addr), request)
     }
 
     fn hand_over(
@@ -48,7 +48,7 @@ impl<T: Transport> Transport for Detours<T> {
         addr: &str,
         request: pb::HandOverRequest,
     ) -> BoxFuture<'static, Result<pb::HandOverResponse, LinkError>> {
-        self.transport.hand_over(self.way(addr), request)
+        self.transport.hand_over(self.resolve(addr), request)
     }
 
     fn recall(
@@ -56,7 +56,7 @@ impl<T: Transport> Transport for Detours<T> {
         addr: &str,
         request: pb::RecallRequest,
     ) -> BoxFuture<'static, Result<pb::RecallResponse, LinkError>> {
-        self.transport.recall(self.way(addr), request)
+        self.transport.recall(self.resolve(addr), request)
     }
 
     fn install_snapshot(
@@ -64,6 +64,6 @@ impl<T: Transport> Transport for Detours<T> {
         addr: &str,
         parts: mpsc::Receiver<pb::InstallSnapshotRequest>,
     ) -> BoxFuture<'static, Result<pb::InstallSnapshotResponse, LinkError>> {
-        self.transport.install_snapshot(self.way(addr), parts)
+        self.transport.install_snapshot(self.resolve(addr), parts)
     }
 }

@@ -19,15 +19,15 @@ const NAME: &str = "replication";
 /// The runtime for openraft and peer connections. Dropping it stops its threads.
 pub(crate) struct ReplicationThreads {
     handle: Handle,
-    _runs: Runs,
+    _guard: RuntimeGuard,
 }
 
 /// Stops the runtime when dropped.
-enum Runs {
+enum RuntimeGuard {
     /// A single thread that also flushes the WAL.
-    Alone(#[expect(dead_code, reason = "only dropped")] oneshot::Sender<()>),
+    SingleThread(#[expect(dead_code, reason = "only dropped")] oneshot::Sender<()>),
     /// A multi-threaded runtime.
-    Together(Option<Runtime>),
+    MultiThread(Option<Runtime>),
 }
 
 impl ReplicationThreads {
@@ -38,25 +38,25 @@ impl ReplicationThreads {
     /// If the runtime or a thread cannot be created.
     pub(crate) fn start(wal: Wal) -> io::Result<Self> {
         match Handle::current().metrics().num_workers().div_ceil(2) {
-            1 => Self::alone(wal),
+            1 => Self::single_thread(wal),
             threads => {
                 let mut builder = Builder::new_multi_thread();
                 let runtime =
                     builder.worker_threads(threads).thread_name(NAME).enable_all().build()?;
                 let handle = runtime.handle().clone();
-                Ok(Self { handle, _runs: Runs::Together(Some(runtime)) })
+                Ok(Self { handle, _guard: RuntimeGuard::MultiThread(Some(runtime)) })
             }
         }
     }
 
-    fn alone(wal: Wal) -> io::Result<Self> {
+    fn single_thread(wal: Wal) -> io::Result<Self> {
         let runtime = Arc::new(Builder::new_current_thread().enable_all().build()?);
         let handle = runtime.handle().clone();
         let (ends, ended) = oneshot::channel();
         // Dropping the sender is the stop signal.
         let run = move || wal.host(runtime, async { drop(ended.await) });
         std::thread::Builder::new().name(NAME.to_owned()).spawn(run)?;
-        Ok(Self { handle, _runs: Runs::Alone(ends) })
+        Ok(Self { handle, _guard: RuntimeGuard::SingleThread(ends) })
     }
 
     /// The runtime's handle.
@@ -75,10 +75,10 @@ impl ReplicationThreads {
     }
 }
 
-impl Drop for Runs {
+impl Drop for RuntimeGuard {
     fn drop(&mut self) {
         // A blocking shutdown panics inside another runtime.
-        if let Self::Together(runtime) = self
+        if let Self::MultiThread(runtime) = self
             && let Some(runtime) = runtime.take()
         {
             runtime.shutdown_background();

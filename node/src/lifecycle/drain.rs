@@ -12,10 +12,10 @@ use crate::shards::{Shard, Shards};
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time before a transfer is retried: twice the default maximum election timeout.
-const HAND_OVER_PATIENCE: Duration = Duration::from_millis(250);
+const TRANSFER_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Transfers every shard that this node leads. On timeout, a shard falls back to an election.
-pub(crate) async fn hand_leadership_over(shards: &Shards) {
+pub(crate) async fn transfer_leadership(shards: &Shards) {
     let all = join_all(shards.iter().map(hand_over));
     let _ = tokio::time::timeout(DRAIN_TIMEOUT, all).await;
 }
@@ -26,21 +26,21 @@ async fn hand_over(shard: &Shard) {
         if !shard.replica.leadership().confirmed {
             return;
         }
-        let turn = shard.handle.shard().get() as usize;
-        let Some(to) = shard.replica.successor(turn) else { return };
+        let rotation = shard.handle.shard().get() as usize;
+        let Some(to) = shard.replica.successor(rotation) else { return };
         // A stopped replica is no longer the leader.
         if shard.replica.hand_over(to).await.is_err() {
             return;
         }
-        let elsewhere = led_elsewhere(&shard.replica);
-        if tokio::time::timeout(HAND_OVER_PATIENCE, elsewhere).await.is_ok() {
+        let elsewhere = wait_for_new_leader(&shard.replica);
+        if tokio::time::timeout(TRANSFER_TIMEOUT, elsewhere).await.is_ok() {
             return;
         }
     }
 }
 
 /// Waits until the new leader is known, so that waiting clients can be redirected to it.
-async fn led_elsewhere(replica: &Replica<ShardMachine>) {
+async fn wait_for_new_leader(replica: &Replica<ShardMachine>) {
     loop {
         let moves = replica.leadership_moves();
         let leadership = replica.leadership();

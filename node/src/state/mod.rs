@@ -1,5 +1,8 @@
 //! State shared by the services, and the status reports built from it.
 
+pub mod clock;
+pub mod shards;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -11,7 +14,7 @@ use tokio::sync::watch;
 use crate::faults::Faults;
 use crate::shards::Shards;
 use crate::telemetry::Reading;
-use crate::traffic::Traffic;
+use crate::telemetry::traffic::Traffic;
 
 /// A cheaply cloneable handle to the node's components.
 #[derive(Clone)]

@@ -1,0 +1,6 @@
+//! Startup checks, supervision and graceful shutdown.
+
+pub(crate) mod drain;
+pub(crate) mod identity;
+pub(crate) mod signals;
+pub(crate) mod supervisor;

@@ -1,0 +1,5 @@
+//! Socket-level support for the listeners and the peer transport.
+
+pub(crate) mod connection;
+pub(crate) mod dial_overrides;
+pub mod ports;

@@ -1,0 +1,4 @@
+//! The runtime and the snapshot schedule of the local Raft replicas.
+
+pub(crate) mod snapshots;
+pub(crate) mod threads;
