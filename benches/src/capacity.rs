@@ -1,66 +1,65 @@
-//! How many nodes a goal needs, from what one machine was measured to do.
+//! Estimates the cluster size for a target load from single-machine measurements.
 //!
-//! A hold costs processor time on three nodes, whatever their number: a cluster has so much of it for each
-//! node. What one trip can do is another ceiling: its decisions are made one after the other by one shard's
-//! leader, and no further node makes that faster.
+//! A hold costs CPU time on three replicas regardless of cluster size, so total throughput grows
+//! with the node count. One trip's throughput does not: a single leader runs its commands in order.
 
 use serde::Serialize;
 
-/// Nodes that a shard's replicas need: with fewer nothing survives the loss of one.
+/// Replicas per shard: the minimum that tolerates one node failure.
 pub const REPLICAS: u32 = 3;
 
-/// What was measured.
+/// Single-machine measurements.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Unit {
-    /// Durable holds each second over many trips, with all replicas and the callers on this machine.
+    /// Durable hold throughput over many trips, with all replicas and clients on one machine.
     pub holds_per_second: f64,
-    /// Processor time of all replicas together for such a hold, in microseconds.
+    /// CPU time per hold, summed over replicas.
     pub hold_us: f64,
-    /// Durable holds and releases each second of a single trip.
+    /// Throughput of durable holds and releases on one trip.
     pub trip_changes_per_second: f64,
-    /// The same of a single shard, whatever trip.
+    /// Throughput of durable holds and releases on one shard.
     pub shard_changes_per_second: f64,
-    /// Answers each second of a trip that is sold out.
+    /// Refusal throughput of one sold-out trip.
     pub trip_refusals_per_second: f64,
-    /// Processor time of all replicas together for such an answer, in microseconds.
+    /// CPU time per refusal, summed over replicas.
     pub refusal_us: f64,
 }
 
-/// What a cluster has to do, and what its nodes are.
+/// The target load and node size.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Goal {
-    /// Requests for holds each second, over all trips.
+    /// Hold request rate over all trips.
     pub requests_per_second: f64,
-    /// Of them so many each second for one trip.
+    /// Request rate of the busiest trip.
     pub one_trip_per_second: f64,
-    /// The share of requests that is refused since the seat is taken: 0 to 1.
+    /// Fraction of requests refused because the seat is taken.
     pub refused: f64,
-    /// Processors of a node.
+    /// CPU cores per node.
     pub cores: u32,
-    /// The share of them that may be busy: 0 to 1. The rest is for bursts, and for what a lost node leaves.
+    /// Target CPU utilization, 0 to 1. The rest is headroom for bursts and failover.
     pub busy: f64,
-    /// Nodes that may be lost at the busiest time without missing the goal.
+    /// Node failures to tolerate at peak load.
     pub spare: u32,
 }
 
-/// What follows.
+/// The estimated cluster size.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Plan {
-    /// Processor time for a request, in microseconds, over all replicas.
+    /// CPU time per request, summed over replicas.
     pub request_us: f64,
-    /// Requests each second for which a node more is enough.
+    /// Requests per second that each node adds.
     pub per_node: f64,
-    /// Nodes that the goal needs, the spare ones among them.
+    /// Required nodes, including spares.
     pub nodes: u32,
-    /// Shards that the requests need, each answering as many as the measured one.
+    /// Required shards, at the measured per-shard throughput.
     pub shards: u32,
-    /// What one trip can answer each second, of the goal's mixture of grants and refusals.
+    /// Maximum requests per second on one trip, at the goal's refusal rate.
     pub trip_ceiling: f64,
-    /// Requests each second for one trip that are beyond its ceiling; 0 where the goal is met.
+    /// Requests per second by which the busiest trip exceeds `trip_ceiling`, or 0.
     pub trip_excess: f64,
 }
 
-/// The nodes that a goal needs.
+/// Estimates the cluster size for `goal`.
 #[must_use]
 pub fn plan(unit: &Unit, goal: &Goal) -> Plan {
     let refused = goal.refused.clamp(0.0, 1.0);
@@ -69,7 +68,7 @@ pub fn plan(unit: &Unit, goal: &Goal) -> Plan {
     let per_node = f64::from(goal.cores) * goal.busy * 1e6 / request_us;
     let busy = (goal.requests_per_second / per_node).ceil();
     let shard_us = mixed(1.0 / unit.shard_changes_per_second, 1.0 / unit.trip_refusals_per_second);
-    // A trip's time for a request is one divided by its rate.
+    // Average the service times, which are the reciprocals of the rates.
     let trip_ceiling =
         1.0 / mixed(1.0 / unit.trip_changes_per_second, 1.0 / unit.trip_refusals_per_second);
     Plan {
@@ -106,18 +105,18 @@ mod tests {
 
     #[test]
     fn nodes_follow_from_the_time_that_a_request_costs() {
-        // Four busy processors do 400,000 holds of 10 us: three nodes, and a spare one.
+        // Four busy cores serve 400,000 holds/s at 10 us each: three nodes and one spare.
         let plan = plan(&UNIT, &GOAL);
         assert_eq!((plan.per_node, plan.nodes), (400_000.0, 4));
-        // Each shard does 40,000 where half of its time is left for bursts.
+        // Each shard serves 40,000/s at 50 % utilization.
         assert_eq!(plan.shards, 25);
         assert_eq!((plan.trip_ceiling.round(), plan.trip_excess.round()), (50_000.0, 10_000.0));
     }
 
     #[test]
-    fn refusals_cost_what_they_cost() {
+    fn refusals_lower_the_average_cost() {
         let plan = plan(&UNIT, &Goal { refused: 0.9, requests_per_second: 10_000_000.0, ..GOAL });
-        // 0.1 x 10 + 0.9 x 1 us: four processors do 2,105,263 of them.
+        // 0.1 x 10 + 0.9 x 1 us per request: four cores serve 2,105,263/s.
         assert_eq!(plan.nodes, 5 + 1);
         assert!((plan.request_us - 1.9).abs() < 1e-9);
         // 0.1 x 20 us + 0.9 x 1 us for a request of the trip.
@@ -125,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_goal_needs_three_nodes_all_the_same() {
+    fn the_minimum_is_three_nodes() {
         let plan = plan(&UNIT, &Goal { requests_per_second: 10.0, spare: 0, ..GOAL });
         assert_eq!(plan.nodes, REPLICAS);
     }

@@ -1,5 +1,5 @@
-//! Systems beside each other: rounds in which each has its turn, so that what else the machine does meets
-//! all of them.
+//! Runs trials against the compared systems. Each system gets one trial per round, so background
+//! noise affects them all alike.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -21,41 +21,41 @@ use crate::systems::seatgrid::{Seatgrid, Upkeep};
 use crate::watch::{Sample, Watch};
 use crate::work::{Kind, Workload};
 
-/// Connections, and requests in flight on each.
+/// Client concurrency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Load {
     /// Connections.
     pub lanes: u32,
-    /// Requests in flight on each, at most.
+    /// Maximum in-flight requests per connection.
     pub depth: u32,
 }
 
 impl Load {
-    /// Requests in flight over all connections, at most.
+    /// Maximum in-flight requests over all connections.
     #[must_use]
     pub fn outstanding(self) -> u64 {
         u64::from(self.lanes) * u64::from(self.depth)
     }
 }
 
-/// What one turn came to.
+/// The result of one trial.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Turn {
-    /// In which round it was, counted from 0: turns of a round stand beside each other.
+    /// Zero-based round. Only trials of the same round are compared.
     pub round: u32,
-    /// Answers each second, yes or no.
+    /// Replies per second, including refusals.
     pub per_second: f64,
-    /// Of all answers so many were a yes.
+    /// Granted holds.
     pub held: u64,
-    /// So many were a no: a seat was taken.
+    /// Holds refused because a seat was taken.
     #[serde(default)]
     pub taken: u64,
-    /// So many said that a hold has ended as asked for.
+    /// Successful confirms and releases.
     #[serde(default)]
     pub ended: u64,
-    /// Requests that the system could not answer.
+    /// Failed requests.
     pub failed: u64,
-    /// Holds that were granted from the first to the last request, in the warm-up, too.
+    /// Granted holds, including the warm-up.
     #[serde(default)]
     pub granted: u64,
     /// The median latency, in microseconds.
@@ -64,42 +64,41 @@ pub struct Turn {
     pub p99_us: f64,
     /// The 99.9th percentile, in microseconds.
     pub p999_us: f64,
-    /// Processor time of the servers for each answer, in microseconds.
+    /// Server CPU time per reply.
     pub server_us: f64,
-    /// Processor time of the client for each answer, in microseconds.
+    /// Client CPU time per reply.
     pub client_us: f64,
-    /// Memory of the servers at the end, in bytes.
+    /// Server memory at the end.
     pub server_bytes: u64,
-    /// The same before anything was on sale.
+    /// Server memory before trips were opened.
     #[serde(default)]
     pub empty_bytes: u64,
-    /// The same when everything was on sale, and nobody had asked.
+    /// Server memory after trips were opened, before any request.
     #[serde(default)]
     pub opened_bytes: u64,
-    /// The same after a rest, when the first was about to ask; 0 where there was none.
+    /// Server memory after the idle period, or 0 if there was none.
     #[serde(default)]
     pub asked_bytes: u64,
-    /// The share of the machine's processor time that its host gave to others meanwhile, the warm-up included; none of what
-    /// was measured before this was looked at.
+    /// CPU steal as a fraction of all CPU time, including the warm-up. Absent in older files.
     #[serde(default)]
     pub stolen: Option<f64>,
-    /// What was measured in pieces, where that was asked for.
+    /// Per-interval measurements, if requested.
     #[serde(default)]
     pub slices: Vec<Slice>,
-    /// What Seatgrid did beside answering, the warm-up included; only of a turn in pieces.
+    /// Seatgrid's background work, including the warm-up. Recorded only for sliced trials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upkeep: Option<Upkeep>,
-    /// From when to when it was measured, in seconds since 1970: once for each inventory.
+    /// Start and end of each measured pass, in Unix seconds.
     #[serde(default)]
     pub spans: Vec<(f64, f64)>,
 }
 
-/// A piece of a turn.
+/// One time interval of a trial.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct Slice {
-    /// Where it ends, in seconds after the warm-up.
+    /// End time, relative to the end of the warm-up.
     pub end_s: f64,
-    /// Answers each second.
+    /// Replies per second.
     pub per_second: f64,
     /// The median latency, in microseconds.
     pub p50_us: f64,
@@ -108,22 +107,22 @@ pub struct Slice {
     /// The 99.9th percentile, in microseconds.
     #[serde(default)]
     pub p999_us: f64,
-    /// Memory of the servers at its end, in bytes.
+    /// Server memory at the end of the interval.
     pub server_bytes: u64,
-    /// What they have on the disk at its end, in bytes.
+    /// Server disk usage at the end of the interval.
     pub disk_bytes: u64,
     /// As [`Turn::stolen`].
     #[serde(default)]
     pub stolen: Option<f64>,
 }
 
-/// Inventories that one turn sells, at most.
+/// Maximum number of inventories sold in one trial.
 const MAX_PASSES: u32 = 8;
 
-/// What something has cost before and after.
+/// Resource usage before and after a pass.
 type Costs = (Cost, Cost);
 
-/// A system that runs.
+/// A started system and its client settings.
 enum Running {
     Seatgrid(Box<Seatgrid>, Caller),
     Redis(Redis, Asking, bool),
@@ -133,13 +132,13 @@ enum Running {
     NullCall(NullCall),
 }
 
-/// A system in a contest.
+/// A running system under test.
 pub struct Contestant {
     running: Running,
 }
 
 impl Contestant {
-    /// Starts it. `program`: the binary that has Seatgrid's nodes and the null server.
+    /// Starts `system`. `program` is the `seatgrid` binary, which also provides the null servers.
     ///
     /// # Errors
     /// When it is not installed, or does not start.
@@ -164,14 +163,14 @@ impl Contestant {
         Ok(Self { running })
     }
 
-    /// One turn over so many lanes, on a new inventory. Where it is sold before the time has passed, the rest of
-    /// the time is measured on another.
+    /// Runs one trial on a fresh inventory. If that sells out early, the trial continues on
+    /// another.
     ///
     /// # Errors
     /// When a connection breaks.
     pub async fn turn(&mut self, lanes: u32, course: Course) -> io::Result<Turn> {
         let workload = match self.running {
-            // Where nothing is ever taken there is no end to what can be asked for.
+            // Null servers never sell out, so they get the endless workload.
             Running::Null(_) | Running::NullCall(_) => Workload::hot(course.workload.per_hold),
             Running::Seatgrid(_, Caller::Batch(run)) => Workload { run, ..course.workload },
             _ => course.workload,
@@ -192,7 +191,7 @@ impl Contestant {
         Ok(Turn { empty_bytes: empty.resident_bytes, ..all.turn(&course) })
     }
 
-    /// Fills a new inventory, and sells it.
+    /// Loads a fresh inventory and runs the load against it.
     async fn pass(&mut self, count: u32, course: &Course) -> io::Result<Pass> {
         let workload = &course.workload;
         match &mut self.running {
@@ -210,13 +209,13 @@ impl Contestant {
             tokio::time::sleep(course.rest).await;
         }
         if workload.kind == Kind::Hot {
-            // What is measured is the rush after it, however slowly a system sells.
+            // Sell out first, so that only refusals are measured even on a slow system.
             self.ask(count, &course.selling_out()).await?;
         }
         Ok(Pass { opened_bytes, ..self.ask(count, course).await? })
     }
 
-    /// Connects as many lanes, and lets buyers ask over them.
+    /// Connects `count` lanes and runs the load.
     async fn ask(&self, count: u32, course: &Course) -> io::Result<Pass> {
         let (workload, depth) = (&course.workload, course.depth);
         match &self.running {
@@ -243,7 +242,7 @@ impl Contestant {
         }
     }
 
-    /// Lets buyers ask over lanes that are connected; what that took is no part of what is measured.
+    /// Measures the load over connected lanes, so that connection setup is excluded.
     async fn sell<L: Lane>(&self, course: &Course, lanes: Vec<L>) -> io::Result<Pass> {
         let processes = self.processes();
         let asks = course.asks(lanes.len() as u32);
@@ -255,7 +254,7 @@ impl Contestant {
             let intervals = std::iter::once(course.warmup + slice).chain(std::iter::repeat(slice));
             Watch::start(processes.clone(), self.folders(), intervals)
         });
-        // Lanes stay until the costs have been read.
+        // Keep the lanes open until resource usage has been read.
         let (measured, _lanes) = course.run_with(lanes, asks).await?;
         let processors = (before, Processors::now().since(before));
         let client = (client, cost::own());
@@ -268,7 +267,7 @@ impl Contestant {
         Ok(Pass { opened_bytes, measured, server, client, processors, samples, upkeep, spans })
     }
 
-    /// What Seatgrid has done beside answering so far, where a course is told in pieces.
+    /// Reads Seatgrid's background work counters if the trial is sliced.
     async fn upkeep(&self, course: &Course) -> io::Result<Option<Upkeep>> {
         match (&self.running, course.slice) {
             (Running::Seatgrid(seatgrid, _), Some(_)) => seatgrid.upkeep().await.map(Some),
@@ -276,7 +275,7 @@ impl Contestant {
         }
     }
 
-    /// What it says of its version, in a line; nothing of what belongs to this program.
+    /// The version string of a third-party system.
     #[must_use]
     pub fn version(&self) -> Option<&str> {
         match &self.running {
@@ -309,15 +308,15 @@ impl Contestant {
     }
 }
 
-/// Flushes what others have written where systems keep their data. The kernel does so by itself up to minutes later,
-/// and all at once: what a build or another system has left would hold up whoever is measured then.
+/// Syncs the data file system. Otherwise delayed writeback from a build or another system could
+/// stall a measurement minutes later.
 fn settle_the_disk() {
-    // A folder that cannot be used is told by the system that starts there.
+    // An unusable directory is reported when the system starts.
     #[cfg(target_os = "linux")]
     let _ = std::fs::File::open(std::env::temp_dir()).map(rustix::fs::syncfs);
 }
 
-/// So many lanes.
+/// Connects `count` lanes in sequence.
 async fn each<L, F: Future<Output = io::Result<L>>>(
     count: u32,
     connect: impl Fn() -> F,
@@ -329,13 +328,13 @@ async fn each<L, F: Future<Output = io::Result<L>>>(
     Ok(lanes)
 }
 
-/// An inventory that was sold.
+/// The measurements for one inventory.
 struct Pass {
     opened_bytes: u64,
     measured: Measured,
     server: Costs,
     client: Costs,
-    /// Before it, and from then to its end.
+    /// CPU ticks at the start, and those elapsed during the pass.
     processors: (Processors, Processors),
     samples: Vec<Sample>,
     upkeep: Option<Upkeep>,
@@ -343,7 +342,7 @@ struct Pass {
 }
 
 impl Pass {
-    /// Adds a later one.
+    /// Merges a later pass.
     fn append(&mut self, later: Self) {
         self.measured.append(&later.measured);
         for (all, later) in [(&mut self.server, later.server), (&mut self.client, later.client)] {
@@ -363,7 +362,7 @@ impl Pass {
         };
         let us = |quantile| measured.latency(quantile).as_secs_f64() * 1e6;
         Turn {
-            // Whoever gives the turns counts the rounds.
+            // The caller sets the round.
             round: 0,
             per_second: measured.per_second(),
             held: measured.held,
@@ -388,12 +387,12 @@ impl Pass {
     }
 }
 
-/// Seconds since 1970.
+/// The current Unix time in seconds.
 fn unix_s() -> f64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64()
 }
 
-/// The pieces of a course that are whole, with what the servers took at their ends.
+/// Joins each complete interval with the resource sample taken at its end.
 fn slices(
     course: &Course,
     measured: &Measured,

@@ -1,4 +1,4 @@
-//! What processes cost: processor time and memory, as Linux counts them.
+//! CPU, memory and disk usage of processes on Linux.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -6,22 +6,22 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::Duration;
 
-/// Ticks of a second in `/proc`: it is 100 on every Linux that Debian builds for.
+/// `USER_HZ`, which is 100 on all Debian architectures.
 const TICKS_PER_SECOND: u64 = 100;
 
-/// A block of stat(2), whatever the file system's are.
+/// The unit of `st_blocks` in stat(2), independent of the file system.
 const BLOCK_BYTES: u64 = 512;
 
-/// What some processes have cost so far.
+/// Resource usage of a set of processes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cost {
-    /// Processor time, of the kernel on their behalf, too.
+    /// Cumulative user and system CPU time.
     pub processor: Duration,
-    /// Memory that they have now, in bytes; what they share counts once. 0 where only their user may look.
+    /// Proportional set size, so shared pages count once. 0 if access is denied.
     pub resident_bytes: u64,
 }
 
-/// The processes and all that they have started. The time of processes that have ended is their parents'.
+/// Usage of `roots` and their descendants, including the CPU time of exited children.
 #[must_use]
 pub fn of_trees(roots: &[u32]) -> Cost {
     let all: Vec<(u32, u32)> = processes();
@@ -44,13 +44,13 @@ pub fn of_trees(roots: &[u32]) -> Cost {
     })
 }
 
-/// This process.
+/// Usage of this process.
 #[must_use]
 pub fn own() -> Cost {
     of(std::process::id()).unwrap_or_default()
 }
 
-/// What the files of a folder take on the disk, in bytes. One that goes while it is looked at counts nothing.
+/// Disk space allocated under `folder`. Files deleted during the scan count as 0.
 #[must_use]
 pub fn disk_bytes(folder: &Path) -> u64 {
     let Ok(entries) = fs::read_dir(folder) else { return 0 };
@@ -62,43 +62,43 @@ pub fn disk_bytes(folder: &Path) -> u64 {
     entries.flatten().map(of_entry).sum()
 }
 
-/// How the time of all processors of the machine went, since it started or between two moments.
+/// Machine-wide CPU time, since boot or over an interval.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Processors {
-    /// Whatever they did with it, in ticks.
+    /// Total ticks.
     all: u64,
-    /// What the host of a virtual machine gave to others although it was wanted ("steal" in proc_stat(5)), in ticks.
+    /// Steal ticks; see proc_stat(5).
     stolen: u64,
 }
 
 impl Processors {
-    /// Since the machine started; nothing where `/proc` does not tell.
+    /// Reads the ticks since boot, or zero if `/proc/stat` is unavailable.
     #[must_use]
     pub fn now() -> Self {
         fs::read_to_string("/proc/stat").map_or(Self::default(), |stat| Self::read(&stat))
     }
 
     fn read(stat: &str) -> Self {
-        // user nice system idle iowait irq softirq steal; time of guests is within the first two.
+        // user nice system idle iowait irq softirq steal; the first two include guest time.
         let first = stat.lines().next().unwrap_or_default().split_whitespace().skip(1).take(8);
         let ticks: Vec<u64> = first.filter_map(|ticks| ticks.parse().ok()).collect();
         Self { all: ticks.iter().sum(), stolen: ticks.get(7).copied().unwrap_or(0) }
     }
 
-    /// What came after an earlier moment.
+    /// The ticks elapsed since `earlier`.
     #[must_use]
     pub fn since(self, earlier: Self) -> Self {
         let all = self.all.saturating_sub(earlier.all);
         Self { all, stolen: self.stolen.saturating_sub(earlier.stolen) }
     }
 
-    /// Both together.
+    /// The sum of two intervals.
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         Self { all: self.all + other.all, stolen: self.stolen + other.stolen }
     }
 
-    /// The share that the host gave to others.
+    /// Steal time as a fraction of the total.
     #[must_use]
     pub fn stolen(self) -> f64 {
         self.stolen as f64 / self.all.max(1) as f64
@@ -114,14 +114,14 @@ fn processes() -> Vec<(u32, u32)> {
 
 fn of(id: u32) -> Option<Cost> {
     let stat = stat(id)?;
-    // Its own time and the kernel's for it; then the same of its children that have ended.
+    // utime, stime, cutime and cstime.
     let ticks: u64 = (14..=17).filter_map(|number| field(&stat, number)).sum();
     let processor = Duration::from_millis(ticks * 1_000 / TICKS_PER_SECOND);
     let resident_bytes = proportional_bytes(id).unwrap_or(0);
     Some(Cost { processor, resident_bytes })
 }
 
-/// Memory of a process, in bytes; of what it shares with others its part.
+/// The proportional set size of a process.
 fn proportional_bytes(id: u32) -> Option<u64> {
     let rollup = fs::read_to_string(format!("/proc/{id}/smaps_rollup")).ok()?;
     let line = rollup.lines().find_map(|line| line.strip_prefix("Pss:"))?;
@@ -133,7 +133,7 @@ fn stat(id: u32) -> Option<String> {
     fs::read_to_string(format!("/proc/{id}/stat")).ok()
 }
 
-/// A field by its number in proc(5). The second, the name in brackets, may have spaces.
+/// Reads a field by its number in proc(5). Field 2, the name in parentheses, may contain spaces.
 fn field(stat: &str, number: usize) -> Option<u64> {
     let (_, rest) = stat.rsplit_once(") ")?;
     rest.split(' ').nth(number - 3)?.parse().ok()
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_host_took_is_a_share_of_all_processors_time() {
+    fn steal_is_a_fraction_of_all_cpu_time() {
         let before =
             Processors::read("cpu  700 0 100 150 10 0 20 20 7 0\ncpu0 1 1 1 1 1 1 1 1 1 1\n");
         let after = Processors::read("cpu  760 0 110 170 10 0 20 30 7 0\n");
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_process_has_started_is_counted_with_it() {
+    fn child_processes_are_included() {
         let mut child = std::process::Command::new("sleep").arg("10").spawn().expect("a sleep");
         let (alone, tree) = (own().resident_bytes, of_trees(&[std::process::id()]).resident_bytes);
         child.kill().and_then(|()| child.wait()).expect("it ends");

@@ -1,9 +1,8 @@
-//! Buyers who ask over lanes, and what was measured.
+//! Generates load over lanes and records throughput and latency.
 //!
-//! Closed loop: a lane keeps a number of requests in flight; the next is asked when one is answered.
-//! Open loop: buyers arrive at a rate (a Poisson process), whether or not anybody keeps up, and latency
-//! counts from the moment when a buyer arrived. Nothing is left out while the system is slow: who arrived before
-//! the end and has no answer yet is waited for.
+//! In a closed loop, each lane keeps a fixed number of requests in flight. In an open loop,
+//! requests arrive as a Poisson process and latency counts from the scheduled arrival. To avoid
+//! coordinated omission, the driver waits for every request that arrived before the end.
 
 use std::io;
 use std::num::NonZeroUsize;
@@ -18,62 +17,62 @@ use crate::lane::{Answer, Lane};
 use crate::pace::{self, Metronome, nanos};
 use crate::work::{Ask, Asks, Kind, Workload};
 
-/// Latencies are told apart up to this, in nanoseconds.
+/// Upper bound of the latency histograms.
 const MAX_LATENCY_NS: u64 = 60_000_000_000;
 
-/// Time at the beginning of a course that is not measured, unless it says otherwise.
+/// Default warm-up time.
 const WARMUP: Duration = Duration::from_millis(300);
 
-/// How long after its end an open loop waits for those who arrived before. Who has no answer by then has failed.
+/// How long an open loop waits for outstanding requests before counting them as failed.
 const MAX_DRAIN: Duration = Duration::from_secs(60);
 
-/// Pieces of a course, at most: each lane keeps the latencies of each, about 30 KiB.
+/// Maximum number of intervals in a run. Each costs about 30 KiB per lane.
 pub const MAX_SLICES: u32 = 1_000;
 
-/// Threads of a runtime whose lanes ask: half of the processors, at least one. The servers have the others, and threads that
-/// find nothing to do wake up all the same.
+/// Worker threads for the client runtime: half the cores, at least one. The servers need the rest,
+/// and even idle workers cost wake-ups.
 #[must_use]
 pub fn threads() -> NonZeroUsize {
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     NonZeroUsize::new(processors / 2).unwrap_or(NonZeroUsize::MIN)
 }
 
-/// How buyers come.
+/// The arrival model.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Arrivals {
-    /// The next comes when one has been answered.
+    /// Closed loop: each reply triggers the next request.
     Closed,
-    /// So many arrive each second.
+    /// Open loop at this many arrivals per second.
     Open(f64),
 }
 
-/// How long is measured, and who asks.
+/// A configured load generator.
 #[derive(Clone, Copy, Debug)]
 pub struct Course {
-    /// What is asked for.
+    /// The inventory and request pattern.
     pub workload: Workload,
-    /// Requests in flight on each lane, at most.
+    /// Maximum in-flight requests per lane.
     pub depth: u32,
-    /// How buyers come, over all lanes together.
+    /// The arrival model. A rate is the total over all lanes.
     pub arrivals: Arrivals,
-    /// How long what is on sale is left alone before anybody asks. Seatgrid's trips may leave its memory.
+    /// Idle time before the first request, during which Seatgrid may evict trips.
     pub rest: Duration,
-    /// Time at the beginning that is not measured.
+    /// Initial period that is not measured.
     pub warmup: Duration,
-    /// Time that is measured. It ends earlier when nothing is left to ask for.
+    /// Measurement time. The run ends early if the inventory sells out.
     pub duration: Duration,
-    /// Told apart are pieces of so long, at most [`MAX_SLICES`].
+    /// Length of the reporting intervals, of which there may be [`MAX_SLICES`].
     pub slice: Option<Duration>,
-    /// Decides what is asked for in which order.
+    /// Seed for the request order.
     pub seed: u64,
 }
 
-/// What was measured in a piece of a course.
+/// The measurements of one interval.
 #[derive(Clone, Debug)]
 pub struct Slice {
     /// Requests that were answered.
     pub answered: u64,
-    /// As [`Measured::latency_ns`], less exactly.
+    /// Like [`Measured::latency_ns`], with lower precision.
     pub latency_ns: Histogram<u64>,
 }
 
@@ -89,19 +88,19 @@ impl Slice {
     }
 }
 
-/// What was measured.
+/// The measurements of one run.
 #[derive(Clone, Debug)]
 pub struct Measured {
-    /// How long was measured.
+    /// Length of the measurement window.
     pub time: Duration,
     /// Whether everything was sold before the end.
     pub sold_out: bool,
-    /// Requests that were answered in that time. In an open loop some of those that are told apart below were
-    /// answered after it, and others had arrived before.
+    /// Replies received within the window. This can differ from [`Measured::answered`], which
+    /// includes late replies and, in an open loop, excludes warm-up arrivals.
     pub in_time: u64,
-    /// Requests that were answered at all, in the warm-up and after the end, too.
+    /// All replies, including those before and after the window.
     pub in_all: u64,
-    /// Holds that were granted at all.
+    /// All granted holds, including those before and after the window.
     pub held_in_all: u64,
     /// Holds that were granted.
     pub held: u64,
@@ -109,11 +108,11 @@ pub struct Measured {
     pub taken: u64,
     /// Holds that were ended.
     pub ended: u64,
-    /// Requests that the system could not answer.
+    /// Failed requests.
     pub failed: u64,
-    /// From the question, or from when the buyer arrived, to the answer, in nanoseconds.
+    /// Latency from the send (closed loop) or the scheduled arrival (open loop).
     pub latency_ns: Histogram<u64>,
-    /// The same in pieces, where the course has any, without the answers that came late.
+    /// Per-interval measurements, excluding replies after the window.
     pub slices: Vec<Slice>,
 }
 
@@ -135,14 +134,14 @@ impl Measured {
         }
     }
 
-    /// Requests that are told apart: those of a closed loop that were answered in its time, and those of an open
-    /// loop whose buyers arrived in it.
+    /// Requests with a recorded latency: those answered (closed loop) or scheduled (open loop)
+    /// after the warm-up.
     #[must_use]
     pub fn answered(&self) -> u64 {
         self.held + self.taken + self.ended
     }
 
-    /// Answers each second, yes or no.
+    /// Replies per second, including refusals.
     #[must_use]
     pub fn per_second(&self) -> f64 {
         self.in_time as f64 / self.time.as_secs_f64().max(1e-9)
@@ -154,7 +153,7 @@ impl Measured {
         Duration::from_nanos(self.latency_ns.value_at_quantile(quantile))
     }
 
-    /// Counts so many equal answers that took equally long, in nanoseconds.
+    /// Records `count` replies with the same outcome and latency.
     fn note(&mut self, answer: Answer, count: u64, ns: u64, slice: Option<usize>) {
         match answer {
             Answer::Held => self.held += count,
@@ -180,14 +179,14 @@ impl Measured {
         &mut self.slices[number]
     }
 
-    /// Adds what another lane measured in the same time.
+    /// Merges the measurements of a concurrent lane.
     fn add(&mut self, other: &Self) {
         let time = self.time.max(other.time);
         self.append(other);
         self.time = time;
     }
 
-    /// Adds what was measured later.
+    /// Merges the measurements of a later run.
     pub(crate) fn append(&mut self, other: &Self) {
         self.time += other.time;
         self.sold_out |= other.sold_out;
@@ -206,39 +205,39 @@ impl Measured {
 }
 
 impl Course {
-    /// A closed loop with so many requests in flight on each lane, in one piece.
+    /// An unsliced closed loop with `depth` requests in flight per lane.
     #[must_use]
     pub fn closed(workload: Workload, depth: u32, duration: Duration) -> Self {
         let (arrivals, rest, warmup) = (Arrivals::Closed, Duration::ZERO, WARMUP);
         Self { workload, depth, arrivals, rest, warmup, duration, slice: None, seed: 1 }
     }
 
-    /// The same buyers, who ask for every seat once, and need as long as it takes.
+    /// A variant that requests every seat once, to sell out the inventory.
     pub(crate) fn selling_out(&self) -> Self {
         let workload = Workload { kind: Kind::Spread, ..self.workload };
         let (arrivals, warmup, duration) = (Arrivals::Closed, Duration::ZERO, MAX_DRAIN);
         Self { workload, arrivals, warmup, duration, slice: None, ..*self }
     }
 
-    /// Whether all of it is told together.
+    /// Whether this is an unsliced closed loop.
     pub(crate) fn is_in_one_piece(&self) -> bool {
         self.slice.is_none() && self.arrivals == Arrivals::Closed
     }
 
-    /// The piece in which an answer came; none for those that came after the last.
+    /// The interval containing `since`, or `None` after the window.
     fn slice_at(&self, since: Duration) -> Option<usize> {
         let slice = self.slice.filter(|_| since < self.duration)?;
         Some(since.div_duration_f64(slice) as usize)
     }
 
-    /// What is asked for on each of so many lanes. Tens of millions of seats are put in order for seconds: that
-    /// is no part of what is measured.
+    /// Creates a request generator per lane. Shuffling tens of millions of seats takes seconds, so
+    /// do this before measuring.
     #[must_use]
     pub fn asks(&self, count: u32) -> Vec<Asks> {
         (0..count).map(|number| Asks::new(self.workload, (number, count), self.seed)).collect()
     }
 
-    /// Lets buyers ask over these lanes, a task each.
+    /// Runs the load with one task per lane.
     ///
     /// # Errors
     /// When a connection breaks.
@@ -247,8 +246,8 @@ impl Course {
         self.run_with(lanes, asks).await.map(|(measured, _)| measured)
     }
 
-    /// As [`Course::run`], with what [`Course::asks`] gave for as many lanes. Gives the lanes back, too: some servers
-    /// have a process for each, which ends with it.
+    /// Like [`Course::run`], with generators from [`Course::generators`]. Returns the lanes too,
+    /// because closing one may end a server process whose usage has yet to be read.
     ///
     /// # Errors
     /// When a connection breaks.
@@ -284,7 +283,7 @@ impl Course {
         Ok((all, lanes))
     }
 
-    /// Drives one lane to the end of the course.
+    /// Drives one lane until the run ends.
     fn drive<L: Lane>(
         &self,
         mut lane: L,
@@ -294,7 +293,7 @@ impl Course {
     ) -> impl Future<Output = io::Result<(Measured, L)>> + Send + use<L> {
         let course = *self;
         async move {
-            // All moments are nanoseconds from the beginning.
+            // All times are nanoseconds since `begin`.
             let clock = || nanos(begin.elapsed());
             let (from, end) = (nanos(course.warmup), nanos(course.warmup + course.duration));
             let mut measured = Measured::nothing();
@@ -320,7 +319,7 @@ impl Course {
                     asked[token as usize] = (since, ask);
                     lane.ask(&ask, token);
                 }
-                // Where a token is idle nobody waits for one.
+                // If a token is idle, no arrival is queued.
                 let waiting = course.depth as usize - idle.len();
                 if waiting == 0 && (now >= end || sold_out) {
                     break;
@@ -346,8 +345,7 @@ impl Course {
                 let kind = |&(token, answer): &(u32, Answer)| (asked[token as usize].0, answer);
                 for alike in answers.chunk_by(|a, b| kind(a) == kind(b)) {
                     let (since, answer) = kind(&alike[0]);
-                    // Whoever arrived in time counts, in a closed loop whoever was answered after the warm-up, however
-                    // late the answer is: leaving the slow ones out would flatter.
+                    // Record late replies too: omitting them would understate latency.
                     if if pace.is_some() { since >= from } else { now >= from } {
                         measured.note(answer, alike.len() as u64, now - since, slice);
                         last = now;
@@ -388,7 +386,7 @@ mod tests {
 
     use super::*;
 
-    /// Grants one request after the other, each after a while.
+    /// Grants requests one at a time, with a delay.
     struct Slow {
         asked: VecDeque<u32>,
         pause: Duration,
@@ -416,7 +414,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn all_who_arrive_in_time_are_counted_however_late_their_answers_are() {
+    async fn an_open_loop_counts_late_replies() {
         let duration = Duration::from_millis(100);
         let closed = Course::closed(Workload::spread(1), 2, duration);
         let rate = 1_000.0;
@@ -434,7 +432,7 @@ mod tests {
         assert!(measured.latency(0.9) > duration * 3, "{:?}", measured.latency(0.9));
     }
 
-    /// Answers all that was asked at once: yes for the first five seats.
+    /// Replies to all requests at once, granting only the first five seats.
     struct Together(Vec<(u32, Answer)>);
 
     impl Lane for Together {
@@ -449,7 +447,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_of_those_who_are_answered_together_counts() {
+    async fn every_reply_of_a_batch_is_counted() {
         let (workload, long) = (Workload { trips: 1, ..Workload::spread(1) }, MAX_DRAIN);
         let course = Course::closed(workload, 16, long);
         let course = Course { warmup: Duration::ZERO, slice: Some(long), ..course };
@@ -469,7 +467,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_sold_out_ends_with_its_last_answer() {
+    async fn a_sold_out_run_ends_at_its_last_reply() {
         let workload = Workload { trips: 1, seats: 4, ..Workload::spread(1) };
         let course = Course::closed(workload, 8, Duration::from_secs(600));
         let course = Course { warmup: Duration::ZERO, ..course };

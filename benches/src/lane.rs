@@ -1,31 +1,31 @@
-//! A connection over which holds are asked for.
+//! The client interface that each benchmarked system implements.
 
 use std::future::Future;
 use std::io;
 
 use crate::work::Ask;
 
-/// What came of a request.
+/// The outcome of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
     /// Every seat is held.
     Held,
     /// Some seat was taken: none is held.
     Taken,
-    /// The hold has ended as asked for.
+    /// The hold was confirmed or released.
     Ended,
-    /// The system could not: it was too busy, or a conflict has to be tried again.
+    /// The request failed, for example from overload or a conflict.
     Failed,
 }
 
-/// One connection that keeps several requests in flight, as its users would. A task drives it.
+/// A connection with several requests in flight, driven by one task.
 pub trait Lane: Send + 'static {
-    /// Takes a request, to be sent with the next call of [`Lane::answers`] at the latest. Its answer bears
-    /// the token. What ends a hold bears the token that the hold had, and comes before another hold has it.
+    /// Queues a request, to be sent by the next [`Lane::answers`] at the latest. The reply carries
+    /// `token`. A confirm or release must use its hold's token before another hold does.
     fn ask(&mut self, ask: &Ask, token: u32);
 
-    /// Sends what was taken, waits for at least one answer, and adds all that are there. Dropped before it
-    /// has ended, it has lost nothing: what it did not send is sent the next time.
+    /// Sends queued requests, waits for a reply and appends all available replies. Cancel safe:
+    /// unsent requests go out on the next call.
     ///
     /// # Errors
     /// When the connection breaks.

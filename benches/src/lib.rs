@@ -1,12 +1,10 @@
-//! Measures Seatgrid beside what people use today: the same work, on the same machine, in one run.
+//! Benchmarks Seatgrid against Redis, PostgreSQL and etcd with the same workload on one machine.
 //!
-//! * [`work`]: what buyers ask for. [`lane`]: a connection that answers. [`course`]: buyers who ask over
-//!   lanes, closed loop or open, and what was measured. [`cost`]: processor time and memory of processes.
-//!   [`watch`]: memory and disk as time goes by.
-//! * [`system`]: the systems by their names. [`systems`]: a file for each, with how it is started, and how its
-//!   users ask it best.
-//! * [`contest`]: their turns. [`results`]: what is kept of them. [`report`]: tables and a page of it.
-//! * [`capacity`]: how many nodes a goal needs.
+//! * [`workload`] generates requests and [`load_driver`] sends them over each [`lane`].
+//! * [`cost`] and [`sampler`] measure CPU, memory and disk usage.
+//! * [`system`] describes the configurations; [`systems`] has their launchers and clients.
+//! * [`comparison`] runs trials, [`results`] stores them and [`report`] renders them.
+//! * [`capacity`] estimates the cluster size for a target load.
 
 #![warn(missing_docs)]
 

@@ -1,4 +1,4 @@
-//! Arrivals at a rate, whether or not anybody keeps up.
+//! Pacing for open-loop load.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,37 +9,37 @@ use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use tokio::sync::Notify;
 
-/// Shortest and longest time between two looks at the clock, in seconds. The runtime's own timers are too coarse: they tick
-/// once a millisecond, and a hold takes less.
+/// Minimum and maximum tick interval in seconds. Tokio's 1 ms timers are too coarse for
+/// sub-millisecond latencies.
 const TICK: (f64, f64) = (250e-6, 500e-6);
 
-/// Arrivals that are worth a wake-up, where there are so many: whoever asks shares the processors with who is measured.
+/// Target arrivals per wake-up. Batching saves CPU, which the client shares with the servers.
 const ARRIVALS_PER_TICK: f64 = 25.0;
 
 /// One worker's arrivals: a Poisson process.
 #[derive(Debug)]
 pub struct Arrivals {
     start: Instant,
-    /// When the next one comes, in nanoseconds from the start.
+    /// Time of the next arrival, relative to `start`.
     next_ns: f64,
     mean_ns: f64,
     rng: SmallRng,
 }
 
 impl Arrivals {
-    /// So many arrivals a second from `start` on.
+    /// Schedules `per_second` arrivals on average, beginning at `start`.
     #[must_use]
     pub fn new(start: Instant, per_second: f64, seed: u64) -> Self {
         Self { start, next_ns: 0.0, mean_ns: 1e9 / per_second, rng: SmallRng::seed_from_u64(seed) }
     }
 
-    /// The intended moment of an arrival that is due at `now`; call until there is none.
+    /// Takes the next arrival due by `now` and returns its scheduled time. Call until `None`.
     pub fn due(&mut self, now: Instant) -> Option<Instant> {
         let intended_ns = self.due_ns(nanos(now.checked_duration_since(self.start)?))?;
         Some(self.start + Duration::from_nanos(intended_ns))
     }
 
-    /// As [`Arrivals::due`], in nanoseconds from the start, which are much cheaper to reckon with.
+    /// Like [`Arrivals::due`], in nanoseconds since the start to avoid `Instant` arithmetic.
     pub(crate) fn due_ns(&mut self, now_ns: u64) -> Option<u64> {
         let intended_ns = self.next_ns as u64;
         if intended_ns > now_ns {
@@ -51,7 +51,7 @@ impl Arrivals {
     }
 }
 
-/// A time in nanoseconds, up to some 584 years.
+/// Converts to nanoseconds, saturating at about 584 years.
 pub(crate) fn nanos(time: Duration) -> u64 {
     u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
 }
@@ -64,7 +64,7 @@ pub struct Metronome {
 }
 
 impl Metronome {
-    /// Starts the thread, for workers with so many arrivals a second together.
+    /// Starts the thread. `per_second` is the total arrival rate of all workers.
     #[must_use]
     pub fn start(workers: Vec<Arc<Notify>>, per_second: f64) -> Self {
         let tick = Duration::from_secs_f64((ARRIVALS_PER_TICK / per_second).clamp(TICK.0, TICK.1));

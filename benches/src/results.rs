@@ -1,4 +1,4 @@
-//! What was measured, in a form that can be kept, added to and drawn.
+//! Serializable benchmark results that can be merged across runs.
 
 use std::collections::BTreeMap;
 
@@ -6,85 +6,85 @@ use serde::{Deserialize, Serialize};
 
 use crate::contest::{Load, Slice, Turn};
 
-/// Everything that a report shows. Several runs add up to one of these.
+/// The results of one or more runs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Results {
-    /// Where, when and of what it was measured, a run each.
+    /// Metadata of each run.
     pub runs: Vec<Run>,
-    /// What was measured.
+    /// The measurements.
     pub rows: Vec<Row>,
     /// Systems that were not measured, and why.
     pub absent: Vec<String>,
-    /// How each system was configured, by its name: a setting a line.
+    /// Configuration lines by system name.
     pub configurations: BTreeMap<String, Vec<String>>,
 }
 
 /// One run of the command.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Run {
-    /// The command, as it was given.
+    /// The command line.
     pub command: String,
-    /// The commit of the program, where it is known, and how it was built, where that is not as usual.
+    /// The commit, if known, and any non-default build settings.
     pub commit: String,
-    /// When it began, as `2026-11-22 09:00 UTC`.
+    /// Start time, such as `2026-11-22 09:00 UTC`.
     pub date: String,
     /// The machine: processor, cores, memory, kernel.
     pub machine: String,
 }
 
-/// One system at one load, with all its turns.
+/// One system at one load, with all its trials.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Row {
-    /// In which of the runs it was measured, counted from 0.
+    /// Index into [`Results::runs`].
     #[serde(default)]
     pub run: u32,
-    /// The workload: `hot`, `spread` or `life`.
+    /// The workload's name.
     pub workload: String,
-    /// Seats of a hold.
+    /// Seats per hold.
     pub per_hold: u16,
-    /// Legs that a trip has: a hold takes some of them where there is more than one.
+    /// Legs per trip.
     pub legs: u16,
-    /// What is on sale, where it is not the workload's own size.
+    /// The inventory size, if not the workload's default.
     #[serde(default)]
     pub size: Option<Size>,
     /// The system's name.
     pub system: String,
-    /// How callers ask: `pipeline`, `unary` or `batch`.
+    /// The calling mode: `pipeline`, `unary`, `batch` or `transaction`.
     pub caller: String,
-    /// Arrivals each second in an open loop; none where the next request waits for an answer.
+    /// Arrivals per second, or `None` for a closed loop.
     pub rate: Option<f64>,
     /// Connections, and requests in flight on each.
     #[serde(flatten)]
     pub load: Load,
-    /// Whether processors were kept awake meanwhile.
+    /// Whether CPU sleep states were disabled.
     #[serde(default)]
     pub awake: bool,
-    /// Whether the servers had taken memory ahead: then it does not tell what trips and holds take.
+    /// Whether the servers reserved memory at startup, which hides per-trip and per-hold usage.
     #[serde(default)]
     pub reserved: bool,
-    /// A turn a round.
+    /// One trial per round.
     pub turns: Vec<Turn>,
 }
 
-/// How much is on sale.
+/// The size of an inventory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Size {
-    /// How many trips.
+    /// Number of trips.
     pub trips: u32,
-    /// Seats of each.
+    /// Seats per trip.
     pub seats: u32,
 }
 
-/// How fast a figure changes during a turn, in its own unit a minute.
+/// A metric's change per minute during a trial.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Trend {
-    /// Of the line that fits best (least squares).
+    /// The least-squares slope.
     pub slope: f64,
-    /// The slope's standard error, were the pieces independent of each other.
+    /// The slope's standard error, assuming independent intervals.
     pub error: f64,
 }
 
-/// The trend of a figure; none of fewer than three pieces.
+/// Fits a trend to a metric. Needs at least three intervals.
 #[must_use]
 pub fn trend(slices: &[Slice], of: impl Fn(&Slice) -> f64) -> Option<Trend> {
     let count = slices.len() as f64;
@@ -99,19 +99,19 @@ pub fn trend(slices: &[Slice], of: impl Fn(&Slice) -> f64) -> Option<Trend> {
     (slices.len() > 2).then_some(Trend { slope: slope * 60.0, error: error * 60.0 })
 }
 
-/// The middle of some figures, and their ends.
+/// The median and range of a sample.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Spread {
-    /// The smallest.
+    /// The minimum.
     pub least: f64,
-    /// The one in the middle; of an even number the upper of the two.
+    /// The median; the upper one for an even count.
     pub median: f64,
-    /// The largest.
+    /// The maximum.
     pub most: f64,
 }
 
 impl Spread {
-    /// Of some figures; all zero where there is none.
+    /// Summarizes the values. An empty sample gives zeros.
     #[must_use]
     pub fn of(figures: impl IntoIterator<Item = f64>) -> Self {
         let mut sorted: Vec<f64> = figures.into_iter().collect();
@@ -122,25 +122,25 @@ impl Spread {
 }
 
 impl Row {
-    /// One figure of all turns.
+    /// Summarizes one metric over all trials.
     #[must_use]
     pub fn figure(&self, of: impl Fn(&Turn) -> f64) -> Spread {
         Spread::of(self.turns.iter().map(of))
     }
 
-    /// Requests in flight over all connections, at most.
+    /// Maximum in-flight requests over all connections.
     #[must_use]
     pub fn outstanding(&self) -> u64 {
         self.load.outstanding()
     }
 
-    /// Whether it is a long run, told in pieces.
+    /// Whether the row has per-interval measurements.
     #[must_use]
     pub fn is_long(&self) -> bool {
         self.turns.iter().any(|turn| !turn.slices.is_empty())
     }
 
-    /// Whether another row is of the same thing.
+    /// Whether both rows have the same system, workload and load.
     #[must_use]
     pub fn is_of(&self, other: &Self) -> bool {
         let key = |row: &Self| {
@@ -161,9 +161,9 @@ impl Row {
 }
 
 impl Results {
-    /// Adds what a later run has measured. Of rows of the same thing the later one stays.
+    /// Merges a later run, whose rows replace those with the same parameters.
     pub fn add(&mut self, later: Self) {
-        let runs = u32::try_from(self.runs.len()).expect("a file of runs is read by people");
+        let runs = u32::try_from(self.runs.len()).expect("the run count fits in u32");
         self.rows.retain(|row| !later.rows.iter().any(|new| new.is_of(row)));
         self.rows.extend(later.rows.into_iter().map(|row| Row { run: row.run + runs, ..row }));
         self.runs.extend(later.runs);
@@ -174,7 +174,7 @@ impl Results {
         self.forget_replaced_runs();
     }
 
-    /// Takes out the runs of which no row is left.
+    /// Removes runs that have no rows left.
     fn forget_replaced_runs(&mut self) {
         for run in (0..self.runs.len()).rev() {
             if self.rows.iter().all(|row| row.run as usize != run) {
@@ -184,7 +184,7 @@ impl Results {
         }
     }
 
-    /// Adds a turn to its row.
+    /// Appends the trials to the matching row, or adds a new row.
     pub fn note(&mut self, of: Row) {
         match self.rows.iter_mut().find(|row| row.is_of(&of)) {
             Some(row) => row.turns.extend(of.turns),
@@ -219,14 +219,14 @@ mod tests {
     }
 
     #[test]
-    fn a_spread_is_the_middle_and_the_ends() {
+    fn a_spread_has_the_median_and_range() {
         assert_eq!(Spread::of([]), Spread::default());
         let spread = Spread { least: 1.0, median: 3.0, most: 9.0 };
         assert_eq!(Spread::of([9.0, 1.0, 3.0]), spread);
     }
 
     #[test]
-    fn a_trend_is_a_slope_a_minute_with_what_is_left_beside_it() {
+    fn a_trend_has_a_slope_per_minute_and_a_standard_error() {
         let of = |figures: &[f64]| {
             let slice = |(per_second, n)| Slice {
                 end_s: f64::from(n) * 30.0,
@@ -238,13 +238,13 @@ mod tests {
             trend(&slices, |slice| slice.per_second).map(|it| (round(it.slope), round(it.error)))
         };
         assert_eq!(of(&[9.0, 6.0, 3.0]), Some((-6.0, 0.0)));
-        // Off the mean by -1, 2 and -1, at -0.5, 0 and 0.5 minutes: the root of 6 / 0.5.
+        // Residuals -1, 2 and -1 at -0.5, 0 and 0.5 minutes give sqrt(6 / 0.5).
         assert_eq!(of(&[1.0, 4.0, 1.0]), Some((0.0, 3.464)));
         assert_eq!(of(&[1.0, 4.0]), None);
     }
 
     #[test]
-    fn a_later_run_takes_the_place_of_what_it_measured_again() {
+    fn a_later_run_replaces_matching_rows() {
         let mut all = Results::default();
         all.note(row("a", &[1.0]));
         all.note(row("b", &[2.0]));
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_goes_with_its_last_row() {
+    fn a_run_without_rows_is_removed() {
         let mut all = Results::default();
         for system in ["a", "b", "a"] {
             let (rows, runs) = (vec![row(system, &[1.0])], vec![Run::default()]);
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn results_come_back_from_their_file() {
+    fn results_round_trip_through_json() {
         let mut all = Results::default();
         all.note(Row { rate: Some(50_000.0), ..row("a", &[1.0]) });
         let text = serde_json::to_string(&all).expect("figures are written");
@@ -284,9 +284,9 @@ mod tests {
         assert!(read.rows[0].is_of(&all.rows[0]) && read.rows[0].turns[0].server_bytes == 6);
     }
 
-    /// With another last bit a figure may be rounded the other way, and a report that is written again would differ.
+    /// An inexact round trip could change the rounding in a regenerated report.
     #[test]
-    fn figures_come_back_to_their_last_bit() {
+    fn floats_round_trip_exactly() {
         let rates: Vec<f64> = (1..1000).map(|answers| f64::from(answers) / 0.007).collect();
         let text = serde_json::to_string(&row("a", &rates)).expect("figures are written");
         let read: Row = serde_json::from_str(&text).expect("and read");

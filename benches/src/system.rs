@@ -1,4 +1,4 @@
-//! The systems by their names, and what each is started with.
+//! Names and settings of the benchmarked configurations.
 
 use crate::contest::Load;
 use crate::systems::etcd::{self, Leases};
@@ -6,63 +6,63 @@ use crate::systems::postgres::{self, Way};
 use crate::systems::redis::{Asking, Persistence};
 use crate::work::{Kind, Workload};
 
-/// What the caller of Seatgrid's batches is called. It is told apart: nobody else is asked so.
+/// The calling mode of Seatgrid batches, which have no equivalent in the other systems.
 pub const BATCH: &str = "batch";
 
-/// Requests in flight at which PostgreSQL and etcd are measured, at most.
+/// Highest concurrency at which PostgreSQL and etcd are measured.
 const MAX_SLOW_OUTSTANDING: u64 = 1_024;
 
-/// A system, and how it is asked and keeps what it is told.
+/// A system with its client and durability settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum System {
     /// Three nodes; an acknowledged hold is flushed on two of them at least.
     Seatgrid {
-        /// Its shards.
+        /// Number of shards.
         shards: u32,
-        /// Memory that each node takes at its start, in MiB.
+        /// Memory that each node reserves at startup.
         reserve_mib: u32,
-        /// Seconds after which a trip leaves the memory that nobody has asked for.
+        /// Idle time after which a trip is evicted from memory.
         passivate_after_s: u32,
-        /// How it is asked.
+        /// The calling mode.
         caller: Caller,
     },
-    /// One Redis, or two.
+    /// A Redis primary with an optional replica.
     Redis {
-        /// How it is asked.
+        /// How holds are implemented.
         asking: Asking,
-        /// What it puts on the disk.
+        /// The AOF setting.
         persistence: Persistence,
-        /// Whether there is a second, for which every hold waits.
+        /// Whether every hold waits for a replica.
         replica: bool,
     },
     /// One PostgreSQL.
     Postgres {
-        /// How it is asked.
+        /// How holds are implemented.
         way: Way,
-        /// Whether it flushes before an answer.
+        /// The `synchronous_commit` setting.
         synchronous: bool,
     },
     /// Three members; an acknowledged hold is flushed on two of them at least.
     Etcd(Leases),
-    /// A server that does nothing but answer: what callers and the kernel can do on this machine.
+    /// A no-op TCP server, which shows the limit of the client and the kernel.
     Null,
-    /// The same over gRPC, a plain call for each hold.
+    /// A no-op gRPC server, with one unary call per hold.
     NullCall,
 }
 
-/// How Seatgrid is asked.
+/// How the client calls Seatgrid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Caller {
     /// Over the SDK's pipelines.
     Pipeline,
-    /// The same, with up to so many holds of a trip in a batch.
+    /// Over pipelines, in batches of up to this many holds on one trip.
     Batch(u16),
-    /// One plain call for each hold.
+    /// One unary call per hold.
     Unary,
 }
 
 impl System {
-    /// Its name in a table.
+    /// The name used in results and reports.
     #[must_use]
     pub fn name(&self) -> String {
         match self {
@@ -96,8 +96,8 @@ impl System {
         }
     }
 
-    /// How its callers ask: `pipeline` where many requests follow each other on a connection, `unary` where
-    /// each waits for its answer or is a call of its own, `transaction` where each takes several.
+    /// The calling mode: `pipeline`, `batch`, `unary` (one call or round trip per request) or
+    /// `transaction` (several round trips).
     #[must_use]
     pub fn caller(&self, load: Load) -> &'static str {
         match self {
@@ -112,22 +112,22 @@ impl System {
         }
     }
 
-    /// Why it cannot be asked for what a workload wants; none where it can.
+    /// The reason why the system cannot run `workload`, if any.
     #[must_use]
     pub fn complaint(&self, workload: &Workload) -> Option<&'static str> {
         match (self, workload.kind) {
             (Self::Seatgrid { caller: Caller::Batch(_), .. }, Kind::Hot) => {
-                Some("a batch is all or none: one taken seat answers for all of it")
+                Some("batches are atomic, so one taken seat refuses the whole batch")
             }
             (Self::Etcd(Leases::Shared), Kind::Lapse) => {
-                Some("holds that share a lease do not end by themselves")
+                Some("holds that share a lease cannot expire individually")
             }
             _ => None,
         }
     }
 
-    /// Whether it is measured at a load: a transaction is alone on its connection, and who does some ten thousand
-    /// in a second makes ten thousand callers wait for a second.
+    /// Whether the system is measured at `load`. A transaction needs its own connection, and on the
+    /// slower systems very high concurrency only adds queueing delay.
     #[must_use]
     pub fn takes(&self, load: Load) -> bool {
         match self {
@@ -137,26 +137,26 @@ impl System {
         }
     }
 
-    /// What it is started with, a setting a line.
+    /// Describes the configuration, one setting per line.
     #[must_use]
     pub fn configuration(&self) -> Vec<String> {
         let lines: &[&str] = match self {
             Self::Seatgrid { caller, .. } => {
                 let asked = match caller {
                     Caller::Pipeline => "the Rust SDK's lanes".to_owned(),
-                    Caller::Batch(size) => format!(
-                        "the Rust SDK's lanes, {size} holds of a trip in a batch, all or none"
-                    ),
+                    Caller::Batch(size) => {
+                        format!("the Rust SDK's lanes, atomic batches of {size} holds on one trip")
+                    }
                     Caller::Unary => {
-                        "a gRPC call for each hold, from a connection to each node, to the \
-                                      leader of the trip's shard"
+                        "one unary gRPC call per hold to the shard's leader, one connection per \
+                         node"
                             .to_owned()
                     }
                 };
                 return vec![
                     "seatgrid dev: three processes, every hold flushed by two of them".to_owned(),
-                    "memory.reserve_mib and trips.passivate_after_s: as the command of a run says, or \
-                     512 and 60"
+                    "memory.reserve_mib = 512 and trips.passivate_after_s = 60 unless set on the \
+                     command line"
                         .to_owned(),
                     asked,
                 ];
@@ -166,15 +166,13 @@ impl System {
                     Asking::Lua => {
                         "EVALSHA: SET … NX EX for one seat; for several EXISTS, then SET … EX for each"
                     }
-                    Asking::SetNx => {
-                        "SET … NX EX for every seat, DEL of what was got where one was taken"
-                    }
+                    Asking::SetNx => "SET … NX EX per seat; DEL rolls back a partial hold",
                 };
                 let arguments = persistence.arguments().iter();
                 let arguments = arguments.map(|word| if word.is_empty() { "''" } else { word });
                 let arguments = arguments.collect::<Vec<_>>().join(" ");
                 let mut lines = vec![asking.to_owned(), arguments];
-                let wait = "one replica; WAIT 1 10000 behind all that is sent together";
+                let wait = "one replica; WAIT 1 10000 after each pipelined write";
                 lines.extend(replica.then(|| wait.to_owned()));
                 return lines;
             }
@@ -202,10 +200,8 @@ impl System {
                     format!("three members; --quota-backend-bytes {}", etcd::QUOTA_BYTES),
                 ];
             }
-            Self::Null => &["one thread, length-prefixed frames, no decision"],
-            Self::NullCall => {
-                &["tonic, as the nodes have it; a gRPC call for each hold, no decision"]
-            }
+            Self::Null => &["one thread, length-prefixed frames, constant reply"],
+            Self::NullCall => &["tonic, one unary gRPC call per hold, constant reply"],
         };
         lines.iter().map(|line| (*line).to_owned()).collect()
     }

@@ -1,4 +1,4 @@
-//! Memory and disk of servers while they are asked.
+//! Periodic sampling of server memory and disk usage.
 
 use std::path::PathBuf;
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
@@ -7,19 +7,19 @@ use std::time::Duration;
 
 use crate::cost::{self, Processors};
 
-/// What servers took at one moment.
+/// Resource usage at one point in time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sample {
     /// Memory, in bytes.
     pub resident_bytes: u64,
     /// Disk, in bytes.
     pub disk_bytes: u64,
-    /// Time of the machine's processors until then.
+    /// Machine-wide CPU ticks since boot.
     pub processors: Processors,
 }
 
 impl Sample {
-    /// Of these processes and all that they have started, and of these folders.
+    /// Samples the given process trees and directories.
     #[must_use]
     pub fn of(processes: &[u32], folders: &[PathBuf]) -> Self {
         Self {
@@ -30,7 +30,7 @@ impl Sample {
     }
 }
 
-/// A thread that takes samples, the first after the first interval, and one at the end.
+/// A thread that takes a sample after each interval and when stopped.
 #[derive(Debug)]
 pub struct Watch {
     stop: Sender<()>,
@@ -38,7 +38,7 @@ pub struct Watch {
 }
 
 impl Watch {
-    /// Starts the thread; `intervals`: how long it waits for each sample.
+    /// Starts the thread. `intervals` gives the delay before each sample.
     #[must_use]
     pub fn start(
         processes: Vec<u32>,
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn samples_follow_what_a_process_and_a_folder_take() {
+    fn samples_include_memory_and_disk() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path();
         std::fs::create_dir(path.join("deep")).expect("a folder in it");
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn a_watch_ends_when_it_is_told() {
+    fn stopping_takes_a_final_sample() {
         let watch = Watch::start(vec![], vec![], std::iter::repeat(Duration::from_secs(3_600)));
         let samples = watch.end();
         assert_eq!(samples.len(), 1);

@@ -1,4 +1,4 @@
-//! What buyers ask for.
+//! Workload definitions and request generation.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -8,55 +8,54 @@ use rand::seq::SliceRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use serde::Serialize;
 
-/// Most seats that one hold asks for.
+/// Maximum seats per hold.
 pub const MAX_SEATS_PER_HOLD: u16 = 4;
 
-/// Legs that a hold takes of a trip with several.
+/// Legs per hold on a multi-leg trip.
 pub const LEGS_PER_HOLD: u16 = 2;
 
-/// Life of a hold, in seconds: longer than any measurement without an end.
+/// Default hold TTL, long enough that holds do not expire during a trial.
 pub const TTL_S: u32 = 300;
 
-/// Life of a hold in [`Kind::Lapse`], in seconds.
+/// Hold TTL in [`Kind::Lapse`].
 const LAPSE_TTL_S: u32 = 5;
 
-/// Life of a hold in [`Kind::Life`], in seconds: whoever leaves it to expire sees it expire.
+/// Hold TTL in [`Kind::Life`], short enough that abandoned holds expire during a trial.
 const LIFE_TTL_S: u32 = 1;
 
-/// How seats are asked for.
+/// The request pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
-    /// Everybody wants one trip, which is sold out: every answer is a no.
+    /// All requests target one sold-out trip and are refused.
     Hot,
-    /// Everybody wants something else: nearly every answer is a yes.
+    /// Requests target distinct seats, so nearly all are granted.
     Spread,
-    /// As [`Kind::Spread`], and whoever was granted a hold ends it at once: ten of sixteen buy, five give
-    /// it back, and one leaves it to expire.
+    /// Like [`Kind::Spread`]; of 16 holds, ten are confirmed, five released and one expires.
     Life,
-    /// As [`Kind::Spread`], and every hold is given back at once and asked for again later: it has no end.
+    /// Like [`Kind::Spread`], but endless: each hold is released at once and its seats reused.
     Turnover,
-    /// As [`Kind::Spread`], but holds live for seconds, nobody ends them, and they are asked for again when all
-    /// others have been: it has no end. Seats are free by then as long as a round takes longer than a hold lives.
+    /// Like [`Kind::Spread`], but endless: holds expire after a few seconds. Seats are free for
+    /// reuse as long as one cycle through the inventory takes longer than the TTL.
     Lapse,
 }
 
-/// What is on sale, and what is asked for.
+/// An inventory and a request pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Workload {
-    /// How seats are asked for.
+    /// The request pattern.
     pub kind: Kind,
-    /// How many trips there are.
+    /// Number of trips.
     pub trips: u32,
-    /// Seats of each.
+    /// Seats per trip.
     pub seats: u32,
-    /// Seats of a hold, all or none: 1 to [`MAX_SEATS_PER_HOLD`].
+    /// Seats per hold, 1 to [`MAX_SEATS_PER_HOLD`].
     pub per_hold: u16,
-    /// Legs of each trip. Of more than one a hold takes [`LEGS_PER_HOLD`] that follow each other.
+    /// Legs per trip. With several, a hold takes [`LEGS_PER_HOLD`] consecutive legs.
     pub legs: u16,
-    /// So many holds of one trip are asked for behind each other: one batch may have them.
+    /// Consecutive holds on the same trip, which can share a batch.
     pub run: u16,
-    /// How long its holds live, in seconds.
+    /// Hold TTL.
     pub ttl_s: u32,
 }
 
@@ -67,45 +66,45 @@ impl Workload {
         Self { kind: Kind::Hot, trips: 1, seats: 500, per_hold, legs: 1, run: 1, ttl_s: TTL_S }
     }
 
-    /// Ten thousand trips of 50 seats, and as many more for each further seat of a hold: they last as long.
+    /// 10,000 × `per_hold` trips of 50 seats, so larger holds take about as long to sell out.
     #[must_use]
     pub fn spread(per_hold: u16) -> Self {
         let trips = 10_000 * u32::from(per_hold);
         Self { kind: Kind::Spread, trips, seats: 50, per_hold, legs: 1, run: 1, ttl_s: TTL_S }
     }
 
-    /// One trip of 60,000 seats, held and given back without end.
+    /// One trip of 60,000 seats, held and released repeatedly.
     #[must_use]
     pub fn one_trip(per_hold: u16) -> Self {
         Self { trips: 1, seats: 60_000, ..Self::turnover(per_hold) }
     }
 
-    /// Ten thousand trips of 50 seats, and the ends of the holds.
+    /// The `spread` inventory, with confirms, releases and expiry.
     #[must_use]
     pub fn life(per_hold: u16) -> Self {
         Self { kind: Kind::Life, ttl_s: LIFE_TTL_S, ..Self::spread(per_hold) }
     }
 
-    /// Fifty trips of 500 seats, held and given back without end: they soon remember as many answers as a
-    /// trip of Seatgrid's does at most.
+    /// 50 trips of 500 seats, held and released repeatedly. This soon reaches Seatgrid's per-trip
+    /// limit on idempotency records.
     #[must_use]
     pub fn turnover(per_hold: u16) -> Self {
         Self { kind: Kind::Turnover, trips: 50, seats: 500, ..Self::spread(per_hold) }
     }
 
-    /// Ten thousand trips of 50 seats, held for seconds without end.
+    /// The `spread` inventory, with short holds that expire.
     #[must_use]
     pub fn lapse(per_hold: u16) -> Self {
         Self { kind: Kind::Lapse, ttl_s: LAPSE_TTL_S, ..Self::spread(per_hold) }
     }
 
-    /// A fifth of the trips, with eight legs: each seat is sold four times.
+    /// A fifth of the `spread` trips, with eight legs, so each seat is sold four times.
     #[must_use]
     pub fn legs(per_hold: u16) -> Self {
         Self { trips: 2_000 * u32::from(per_hold), legs: 8, ..Self::spread(per_hold) }
     }
 
-    /// Its name in a table.
+    /// The name used in results and reports.
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self.kind {
@@ -117,7 +116,7 @@ impl Workload {
         }
     }
 
-    /// Holds that can be granted in all.
+    /// The number of holds that sells out the inventory.
     #[must_use]
     pub fn capacity(&self) -> u64 {
         u64::from(self.trips) * u64::from(self.groups())
@@ -128,12 +127,12 @@ impl Workload {
         self.seats / u32::from(self.per_hold) * u32::from(self.sections())
     }
 
-    /// Into how many sections a trip's legs are divided.
+    /// The number of disjoint leg ranges per seat.
     fn sections(&self) -> u16 {
         (self.legs / LEGS_PER_HOLD).max(1)
     }
 
-    /// What the buyer of a hold that was granted asks for next; none where he leaves it as it is.
+    /// The confirm or release that follows a granted hold, if any.
     #[must_use]
     pub fn follow_up(&self, ask: &Ask) -> Option<Ask> {
         if ask.step != Step::Hold {
@@ -142,8 +141,8 @@ impl Workload {
         let step = match self.kind {
             Kind::Hot | Kind::Spread | Kind::Lapse => return None,
             Kind::Turnover => Step::Release,
-            // Of all buyers, whatever numbers they have: the upper bits of a product with 2^64 over the golden
-            // ratio (Knuth, The Art of Computer Programming 3, 6.4).
+            // Fibonacci hashing spreads any sequence of buyer ids evenly (Knuth, The Art of
+            // Computer Programming 3, 6.4).
             Kind::Life => match ask.buyer.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 60 {
                 0..10 => Step::Confirm,
                 10..15 => Step::Release,
@@ -154,35 +153,34 @@ impl Workload {
     }
 }
 
-/// What is done about a hold.
+/// The operation of a request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Step {
-    /// It is asked for.
+    /// Creates a hold.
     #[default]
     Hold,
-    /// It becomes a booking.
+    /// Confirms the hold.
     Confirm,
-    /// Its seats are given back.
+    /// Releases the hold.
     Release,
 }
 
-/// A hold that is asked for, or ended.
+/// A request to create, confirm or release a hold.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Ask {
-    /// What is done.
+    /// The operation.
     pub step: Step,
-    /// The trip, counted from 0.
+    /// Zero-based trip number.
     pub trip: u32,
-    /// The first of its seats, counted from 0; the others follow it.
+    /// Zero-based number of the first of `count` consecutive seats.
     pub first: u32,
-    /// How many seats.
+    /// Number of seats.
     pub count: u16,
-    /// Of a trip with several legs, the section that is asked for, counted from 0: each has
-    /// [`LEGS_PER_HOLD`].
+    /// On a multi-leg trip, the index of the range of [`LEGS_PER_HOLD`] legs.
     pub section: Option<u16>,
-    /// Who asks: a number that nobody else has.
+    /// A unique buyer id.
     pub buyer: u64,
-    /// How long the hold lives, in seconds.
+    /// Hold TTL.
     pub ttl_s: u32,
 }
 
@@ -192,27 +190,27 @@ impl Ask {
         self.first..self.first + u32::from(self.count)
     }
 
-    /// The legs, counted from 0; none where a trip has only one.
+    /// The zero-based leg range, or `None` for a single-leg trip.
     #[must_use]
     pub fn legs(&self) -> Option<RangeInclusive<u16>> {
         let from = self.section? * LEGS_PER_HOLD;
         Some(from..=from + LEGS_PER_HOLD - 1)
     }
 
-    /// Seats of single legs.
+    /// The number of seat-leg pairs.
     #[must_use]
     pub fn places(&self) -> u16 {
         self.count * if self.section.is_some() { LEGS_PER_HOLD } else { 1 }
     }
 }
 
-/// What one of several workers asks for. But in [`Kind::Hot`] no two workers ask for the same seats, and but
-/// in [`Kind::Turnover`] and [`Kind::Lapse`] none for the same seats twice.
+/// One worker's request sequence. Except in [`Kind::Hot`], workers get disjoint seats, which only
+/// [`Kind::Turnover`] and [`Kind::Lapse`] reuse.
 #[derive(Debug)]
 pub struct Asks {
     workload: Workload,
     rng: SmallRng,
-    /// Groups of seats that are left, but for [`Kind::Hot`]; the last is asked for next.
+    /// Remaining seat groups, taken from the back. Unused for [`Kind::Hot`].
     left: VecDeque<u32>,
     buyer: u64,
     step: u64,
@@ -235,8 +233,7 @@ impl Asks {
         Self { workload, rng, left, buyer: u64::from(worker), step: u64::from(workers) }
     }
 
-    /// What was asked for is answered. Seats that are free again by then, or will be, are asked for again when
-    /// all others have been.
+    /// Reports a completed request. Endless workloads requeue its seats after all others.
     pub fn answered(&mut self, ask: &Ask) {
         let again = matches!(
             (self.workload.kind, ask.step),
@@ -254,7 +251,7 @@ impl Asks {
 impl Iterator for Asks {
     type Item = Ask;
 
-    /// The next; none when everything that is on sale was asked for.
+    /// Returns `None` once the inventory is exhausted.
     fn next(&mut self) -> Option<Ask> {
         let Workload { seats, per_hold, .. } = self.workload;
         let sections = self.workload.sections();
@@ -315,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn of_sixteen_holds_about_ten_are_bought_and_five_given_back() {
+    fn life_confirms_ten_and_releases_five_of_sixteen_holds() {
         let workload = Workload { trips: 320, ..Workload::life(1) };
         let holds: Vec<Ask> = Asks::new(workload, (1, 4), 1).collect();
         let steps = |step| {
@@ -331,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hot_trip_is_asked_for_without_end() {
+    fn the_hot_workload_is_endless() {
         let mut asks = Asks::new(Workload::hot(4), (0, 1), 1);
         for _ in 0..10_000 {
             let ask = asks.next().expect("there is no end");
@@ -340,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_given_back_is_asked_for_again_behind_all_others() {
+    fn released_seats_are_requeued_last() {
         let workload = Workload { trips: 2, seats: 6, legs: 4, ..Workload::turnover(3) };
         let mut asks = Asks::new(workload, (0, 1), 1);
         let all: Vec<Ask> = asks.by_ref().collect();
@@ -355,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lapses_is_asked_for_again_behind_all_others() {
+    fn expiring_seats_are_requeued_last() {
         let workload = Workload { trips: 3, ..Workload::lapse(1) };
         let mut asks = Asks::new(workload, (0, 1), 1);
         let first: Vec<Ask> = asks.by_ref().take(100).collect();
@@ -368,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn holds_of_a_trip_follow_each_other_where_batches_are_asked_for() {
+    fn batched_holds_target_the_same_trip() {
         let workload = Workload { trips: 40, run: 5, ..Workload::spread(1) };
         for worker in 0..3 {
             let all: Vec<Ask> = Asks::new(workload, (worker, 3), 1).collect();

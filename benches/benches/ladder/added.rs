@@ -1,15 +1,15 @@
-//! What each layer adds, from what criterion has kept of the last measurement.
+//! Reports each layer's added cost from criterion's latest estimates.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The group of all rungs.
+/// The criterion group name.
 pub(crate) const GROUP: &str = "ladder";
 
-/// Prints a line for each rung: a hold, and how much more that is than on the rung below.
+/// Prints each stage's time per hold and its increase over the previous stage.
 pub(crate) fn print(rungs: &[&str]) {
     let Some(folder) = folder() else { return };
-    println!("| rung | ns a hold | from–to | the layer adds |\n|---|---:|---:|---:|");
+    println!("| stage | ns per hold | 95 % CI | added ns |\n|---|---:|---:|---:|");
     let mut below = None;
     for rung in rungs {
         let Some([least, median, most]) = medians(&folder.join(rung)) else {
@@ -22,7 +22,7 @@ pub(crate) fn print(rungs: &[&str]) {
     }
 }
 
-/// Where criterion keeps the group: beside the builds of this program.
+/// Criterion's output directory for the group.
 fn folder() -> Option<PathBuf> {
     let home = std::env::var_os("CRITERION_HOME").map(PathBuf::from);
     let program = std::env::current_exe().ok()?;
@@ -30,7 +30,7 @@ fn folder() -> Option<PathBuf> {
     Some(home.or_else(beside)?.join(GROUP))
 }
 
-/// The median of a rung in nanoseconds, between the ends of its 95 % confidence interval.
+/// A stage's median in nanoseconds, between the bounds of its 95 % confidence interval.
 fn medians(rung: &Path) -> Option<[f64; 3]> {
     let text = fs::read(rung.join("new/estimates.json")).ok()?;
     let all: serde_json::Value = serde_json::from_slice(&text).ok()?;

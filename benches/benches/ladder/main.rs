@@ -1,9 +1,8 @@
-//! The ladder: what a hold costs, layer by layer. Each rung adds one layer to the rung before it and is asked
-//! the same, 256 holds at a time; the difference between two rungs is what the layer costs. At the end a table
-//! says what each layer adds.
+//! Measures the cost of a hold layer by layer. Each stage adds one layer and runs the same workload
+//! in batches of 256, so the difference between stages is that layer's cost.
 //!
-//! `SEATGRID=target/release/seatgrid cargo bench -p seatgrid-benches --bench ladder`. The last rung is three
-//! processes of that program, asked over gRPC; without one it is left out, and the table says so.
+//! Run `SEATGRID=target/release/seatgrid cargo bench -p seatgrid-benches --bench ladder`. The last
+//! stage starts three processes of that binary and is skipped if `SEATGRID` is unset.
 
 mod added;
 mod processes;
@@ -22,7 +21,7 @@ use work::Work;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// The rungs by their names, the lowest first.
+/// Stage names, innermost first.
 const RUNGS: [&str; 7] = [
     "1 seat map",
     "2 trips of a follower",
@@ -50,14 +49,14 @@ fn main() {
     let mut group = criterion.benchmark_group(added::GROUP);
     group.throughput(Throughput::Elements(1));
     for (number, name) in RUNGS.iter().enumerate() {
-        // Made only when it is measured: it may be left out by its name.
+        // Built lazily, since a name filter may skip the stage.
         let mut made = None;
         if number + 1 == RUNGS.len() && std::env::var_os("SEATGRID").is_none() {
             continue;
         }
         group.bench_function(*name, |bencher| {
             let make = || Some((rung(number)?, Work::new()));
-            let (rung, work) = made.get_or_insert_with(|| make().expect("its program is named"));
+            let (rung, work) = made.get_or_insert_with(|| make().expect("SEATGRID is set"));
             bencher.iter_custom(|holds| rung.holds(work, holds));
         });
     }

@@ -1,4 +1,4 @@
-//! The last rung: three processes, asked over gRPC as the SDK asks.
+//! The last stage: three processes, called through the SDK.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -13,13 +13,13 @@ use tokio::runtime::Runtime;
 use crate::rungs::Rung;
 use crate::work::{BATCH, SEATS, TRIPS, Work};
 
-/// Memory that each node takes at its start, in MiB: more than the work needs.
+/// Memory reserved per node, more than the workload needs.
 const RESERVE_MIB: u32 = 512;
 
-/// Seconds after which trips leave the memory: later than the ladder ends.
+/// Longer than the benchmark, so that no trip is evicted.
 const PASSIVATE_AFTER_S: u32 = 3_600;
 
-/// A cluster, and holds that it has not been asked for.
+/// A cluster and its remaining requests.
 pub(crate) struct Processes {
     runtime: Runtime,
     cluster: Seatgrid,
@@ -40,7 +40,7 @@ impl Processes {
         Self { runtime, cluster, selling: None, seed: 0 }
     }
 
-    /// So many holds at once, or as many as there are; how long they took.
+    /// Times one batch of holds, limited by the remaining inventory.
     fn some(&mut self, count: u64) -> (u64, Duration) {
         let Some((lane, asks)) = &mut self.selling else { return (0, Duration::ZERO) };
         let asks: Vec<_> = asks.take(BATCH.min(count as usize)).collect();
@@ -56,7 +56,7 @@ impl Processes {
         (asks.len() as u64, time)
     }
 
-    /// Puts other trips on sale.
+    /// Opens a fresh set of trips.
     fn refill(&mut self) {
         self.seed += 1;
         let depth = BATCH as u32;

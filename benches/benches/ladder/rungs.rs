@@ -1,4 +1,4 @@
-//! The rungs: each is one layer more around the same decision.
+//! The in-process stages, each adding one layer around the seat map.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -30,13 +30,12 @@ use tonic::transport::server::TcpIncoming;
 
 use crate::work::{BATCH, TRIPS, Work, open, trip_id};
 
-/// Something that carries commands out, all of them before it returns.
+/// A stack of layers that executes commands to completion.
 pub(crate) trait Rung {
-    /// Carries commands out; returns how long that took.
+    /// Executes commands and returns the elapsed time.
     fn run(&mut self, commands: Vec<(TripId, Command)>) -> Duration;
 
-    /// Grants so many holds; returns how long that took. What is done between to have free seats again is
-    /// not counted.
+    /// Times the given number of holds, excluding the releases that free seats in between.
     fn holds(&mut self, work: &mut Work, mut count: u64) -> Duration {
         let mut time = Duration::ZERO;
         while count > 0 {
@@ -55,7 +54,7 @@ pub(crate) trait Rung {
     }
 }
 
-/// Nothing but the seat maps.
+/// The seat maps alone.
 pub(crate) struct Maps {
     maps: Vec<SeatMap>,
     index: u64,
@@ -129,7 +128,7 @@ impl ShardLog for Tape {
     }
 }
 
-/// A clock that a shard can be run by: holds of the ladder never expire.
+/// A shard clock under which the benchmark's holds never expire.
 struct Since(Instant);
 
 impl Clock for Since {
@@ -154,7 +153,7 @@ impl Actor for Root {
     }
 }
 
-/// Counts answers, and wakes whoever waits for the last.
+/// Counts replies and signals the last one.
 #[derive(Default)]
 struct Answers {
     came: AtomicU64,
@@ -219,7 +218,7 @@ impl Alone {
         Self { handle, tape, applied: 0, _dir: dir }
     }
 
-    /// What is proposed next. Fewer commands than went with the last entry gather for a moment first.
+    /// Waits for the next proposal. A batch smaller than the previous one is briefly delayed.
     async fn proposed(&self) -> Vec<Bytes> {
         const PATIENCE: Duration = Duration::from_secs(10);
         let begun = Instant::now();
@@ -243,14 +242,14 @@ impl Alone {
     }
 }
 
-/// The trips of a shard, as a follower applies them: entries are decoded, trips looked up, changes kept.
+/// A follower's apply path: decoding, trip lookup and change records.
 pub(crate) struct Trips {
     runtime: tokio::runtime::Runtime,
     leader: Alone,
     follower: Alone,
 }
 
-/// The whole shard as its leader runs it: mailbox, checks before the log, sequencer, apply, answers.
+/// A leader's shard: mailbox, prechecks, sequencer, apply and replies.
 pub(crate) struct Sequencer {
     runtime: tokio::runtime::Runtime,
     leader: Alone,
@@ -265,7 +264,7 @@ struct Log {
 }
 
 impl Log {
-    /// Entries that stay. Older ones are purged, a hundredth as many at a time.
+    /// Retained entries. Older ones are purged in steps of 1 % of this.
     const KEPT: u64 = 1_000;
 
     fn open() -> Self {
@@ -274,7 +273,7 @@ impl Log {
         Self { wal: opened.expect("a new log opens").0, next: 0, _dir: dir }
     }
 
-    /// Returns when the disk has the entries.
+    /// Returns once the entries are durable.
     fn append(&mut self, entries: &[Bytes]) {
         let indexes = self.next..;
         self.next += entries.len() as u64;

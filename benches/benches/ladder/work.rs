@@ -1,4 +1,4 @@
-//! What every rung is asked: holds of seats of many trips, in an order that visits them at random.
+//! The workload of every stage: holds across many trips in random order.
 
 use std::sync::Arc;
 
@@ -8,21 +8,21 @@ use actors::seat_map::{
     SeatSpec, Seats, Span, Stop, ZoneKind, ZoneSpec,
 };
 
-/// Trips of the inventory: more than a cache holds.
+/// Enough trips to exceed the CPU cache.
 pub(crate) const TRIPS: u32 = 1_000;
 
 /// Seats of a trip.
 pub(crate) const SEATS: u32 = 100;
 
-/// Commands handed over at once where a rung takes more than one.
+/// Commands per batch.
 pub(crate) const BATCH: usize = 256;
 
-/// An endless row of holds: the inventory is held once in a random order, then all of it is released.
+/// An endless workload that holds the whole inventory in random order, then releases it.
 pub(crate) struct Work {
     order: Vec<u32>,
     at: usize,
     next_id: u128,
-    /// What is held now.
+    /// The live holds.
     held: Vec<(u32, CommandId)>,
 }
 
@@ -73,7 +73,7 @@ impl Work {
         Self { order, at: 0, next_id: 1 << 64, held: Vec::new() }
     }
 
-    /// Up to so many holds that can be granted; none when everything is held.
+    /// The next batch of grantable holds, empty once all seats are held.
     pub(crate) fn holds(&mut self, count: usize) -> Vec<(TripId, Command)> {
         let end = self.order.len().min(self.at + count);
         let seats = self.order[self.at..end].to_vec();

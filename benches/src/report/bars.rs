@@ -1,4 +1,4 @@
-//! What a system spends, as bars in tables.
+//! Bar charts of CPU and memory usage.
 
 use super::figures::{ends, mib, three};
 use super::html::Esc;
@@ -7,7 +7,7 @@ use super::series::Styles;
 use super::tables::memory;
 use crate::results::{Row, Spread};
 
-/// Draws processor time and memory of each series at its peak, beside each other.
+/// Draws the CPU time and memory of each series at its peak.
 pub(super) fn draw(html: &mut String, styles: &Styles<'_>, section: &Section<'_>) {
     let peaks = section.peaks();
     if peaks.is_empty() {
@@ -19,7 +19,7 @@ pub(super) fn draw(html: &mut String, styles: &Styles<'_>, section: &Section<'_>
     html.push_str("</div>\n");
 }
 
-/// Processor time for each answer.
+/// Draws CPU time per reply.
 fn processor(html: &mut String, styles: &Styles<'_>, peaks: &[&Row]) {
     let spent = |row: &Row| {
         let server = row.figure(|turn| turn.server_us).median;
@@ -27,10 +27,10 @@ fn processor(html: &mut String, styles: &Styles<'_>, peaks: &[&Row]) {
     };
     let most = peaks.iter().map(|row| spent(row).0 + spent(row).1).fold(0.0, f64::max);
     html.push_str(
-        "<table>\n<caption>Processor time for an answer, at the peak <span class=soft>(\
-         <i class=\"bar server\"></i> servers, <i class=\"bar client\"></i> caller)</span>\
+        "<table>\n<caption>CPU time per reply at peak <span class=soft>(\
+         <i class=\"bar server\"></i> servers, <i class=\"bar client\"></i> client)</span>\
          </caption>\n<tr><th scope=col>system<th scope=col class=r>servers<th scope=col \
-         class=r>caller<th scope=col class=r>both</tr>\n",
+         class=r>client<th scope=col class=r>total</tr>\n",
     );
     let both = |row: &Row| spent(row).0 + spent(row).1;
     let mut sorted = peaks.to_vec();
@@ -64,7 +64,7 @@ fn memories(html: &mut String, styles: &Styles<'_>, section: &Section<'_>, peaks
     html.push_str("</table>\n");
 }
 
-/// A row of a series: its numbers, and below them a bar. A part of it is a share of the widest bar.
+/// Writes a series' values and a stacked bar. `parts` are fractions of the widest bar.
 fn put_row(
     html: &mut String,
     styles: &Styles<'_>,
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn who_spends_nothing_has_no_bar() {
+    fn zero_usage_draws_an_empty_bar() {
         let mut idle = row("Redis", 1, &[1.0]);
         let nothing = Turn { server_us: 0.0, client_us: 0.0, server_bytes: 0, ..Turn::default() };
         idle.turns = vec![nothing];

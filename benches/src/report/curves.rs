@@ -1,4 +1,4 @@
-//! Latency over throughput: a line for each series, through its loads.
+//! Latency-throughput charts, with one line per series.
 
 use super::figures::{count, duration, ends, ms, short};
 use super::html::Esc;
@@ -8,10 +8,10 @@ use super::series::Styles;
 use crate::contest::Turn;
 use crate::results::Row;
 
-/// Size of a diagram, in its own units: about a pixel of a telephone each.
+/// Chart size in SVG units, each about one pixel on a phone.
 const SIZE: (f64, f64) = (400.0, 280.0);
 
-/// Where the scales begin and end: left and right, top and bottom.
+/// Plot area: left, right, top, bottom.
 const FRAME: (f64, f64, f64, f64) = (48.0, 380.0, 10.0, 232.0);
 
 /// Which latency a diagram shows.
@@ -21,11 +21,11 @@ struct Panel {
     of: fn(&Turn) -> f64,
 }
 
-/// The diagrams beside each other.
+/// One chart per percentile.
 const PANELS: [Panel; 3] = [
-    Panel { name: "p50", meaning: "half of the answers come within", of: |turn| turn.p50_us },
-    Panel { name: "p99", meaning: "99 of 100 answers come within", of: |turn| turn.p99_us },
-    Panel { name: "p99.9", meaning: "999 of 1,000 answers come within", of: |turn| turn.p999_us },
+    Panel { name: "p50", meaning: "median latency", of: |turn| turn.p50_us },
+    Panel { name: "p99", meaning: "99th percentile latency", of: |turn| turn.p99_us },
+    Panel { name: "p99.9", meaning: "99.9th percentile latency", of: |turn| turn.p999_us },
 ];
 
 /// A series and the rows that its line goes through.
@@ -33,12 +33,12 @@ struct Curve<'a> {
     series: Series<'a>,
     /// All its rows.
     rows: Vec<&'a Row>,
-    /// Of rows with as many requests the fastest, in the order of their load.
+    /// The fastest row at each load, in load order.
     line: Vec<&'a Row>,
 }
 
-/// Draws rows of a section: a legend, and a diagram for each latency. A ceiling is not drawn: next to it
-/// everything else would stand in a corner.
+/// Draws a legend and a chart per percentile. Null servers are omitted because they would dominate
+/// the scale.
 pub(super) fn draw(html: &mut String, styles: &Styles<'_>, section: &Section<'_>, rows: &[&Row]) {
     let systems = rows.iter().copied().filter(|row| Role::of(&row.system) != Role::Ceiling);
     let rows: Vec<&Row> = systems.collect();
@@ -56,8 +56,8 @@ pub(super) fn draw(html: &mut String, styles: &Styles<'_>, section: &Section<'_>
         put!(
             html,
             "<figure>\n<figcaption><b>{}</b>: {}</figcaption>\n\
-             <svg viewBox=\"0 0 {:.0} {:.0}\" role=img aria-label=\"{} latency over answers a \
-             second; the numbers are in the tables that follow\">\n",
+             <svg viewBox=\"0 0 {:.0} {:.0}\" role=img aria-label=\"{} latency by \
+             throughput; the numbers are in the tables that follow\">\n",
             panel.name,
             panel.meaning,
             SIZE.0,
@@ -65,7 +65,7 @@ pub(super) fn draw(html: &mut String, styles: &Styles<'_>, section: &Section<'_>
             panel.name
         );
         grid(html, &across, &upward, panel);
-        // Ours last: nothing covers it.
+        // Draw Seatgrid last, on top.
         for curve in curves.iter().rev() {
             put_curve(html, (&across, &upward), styles, section, panel, curve);
         }
@@ -98,7 +98,7 @@ fn curves<'a>(rows: &[&'a Row]) -> Vec<Curve<'a>> {
         .collect()
 }
 
-/// What colours and shapes mean, with the peak of each in a closed loop.
+/// Draws the legend, with each series' closed-loop peak.
 fn legend(html: &mut String, styles: &Styles<'_>, section: &Section<'_>, curves: &[Curve<'_>]) {
     html.push_str("<ul class=legend>\n");
     for curve in curves {
@@ -130,7 +130,7 @@ fn y(upward: &Decades, latency_ms: f64) -> f64 {
     FRAME.3 - upward.share(latency_ms) * (FRAME.3 - FRAME.2)
 }
 
-/// Marks of both scales, and the longest latency that a peak may have.
+/// Draws the axis ticks and the p99 limit for peaks.
 fn grid(svg: &mut String, across: &Linear, upward: &Decades, panel: &Panel) {
     let (left, right, top, bottom) = FRAME;
     for mark in across.marks() {
@@ -160,11 +160,11 @@ fn grid(svg: &mut String, across: &Linear, upward: &Decades, panel: &Panel) {
         let at = y(upward, limit_ms);
         put!(svg, "<path class=limit d=\"M{left:.1} {at:.1}H{right:.1}\" />");
         let (x, y) = (right - 4.0, at - 5.0);
-        put!(svg, "<text class=tick x={x:.0} y={y:.1} text-anchor=end>peaks lie below</text>\n");
+        put!(svg, "<text class=tick x={x:.0} y={y:.1} text-anchor=end>p99 limit</text>\n");
     }
     put!(
         svg,
-        "<text class=tick x={:.0} y={:.0} text-anchor=middle>answers a second →</text>\n",
+        "<text class=tick x={:.0} y={:.0} text-anchor=middle>replies/s →</text>\n",
         (left + right) / 2.0,
         bottom + 36.0
     );
@@ -208,9 +208,9 @@ fn put_curve(
 
 fn tooltip(styles: &Styles<'_>, panel: &Panel, row: &Row) -> String {
     let per_second = throughput(row);
-    let asked = row.rate.map_or(String::new(), |rate| format!("asked {}/s, ", count(rate)));
+    let asked = row.rate.map_or(String::new(), |rate| format!("offered {}/s, ", count(rate)));
     format!(
-        "{}\n{asked}{} lanes × {} in flight\n{} answers/s ({})\n{} {} ms",
+        "{}\n{asked}{} lanes × {} in flight\n{} replies/s ({})\n{} {} ms",
         styles.name_of(row),
         row.load.lanes,
         row.load.depth,
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn odd_figures_are_drawn_within_too() {
+    fn extreme_values_stay_within_the_frame() {
         let mut results = Results::default();
         for (number, odd) in [0.0, -1.0, 1e300, f64::NAN, f64::INFINITY].into_iter().enumerate() {
             let turns = vec![Turn { p50_us: odd, p99_us: odd, p999_us: odd, ..turn(odd) }];

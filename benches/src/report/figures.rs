@@ -1,4 +1,4 @@
-//! Numbers as they are written.
+//! Number formatting.
 
 use crate::results::Spread;
 
@@ -15,7 +15,7 @@ pub(super) fn count(value: f64) -> String {
     text
 }
 
-/// A figure with three digits that mean something.
+/// A value with about three significant digits.
 pub(super) fn three(value: f64) -> String {
     match value.abs() {
         99.95.. => count(value),
@@ -35,7 +35,7 @@ pub(super) fn mib(bytes: f64) -> String {
     count(bytes / f64::from(1 << 20))
 }
 
-/// How many times as much.
+/// A ratio, such as `1.50×`.
 pub(super) fn times(ratio: f64) -> String {
     match ratio {
         99.5.. => format!("{}×", count(ratio)),
@@ -44,27 +44,27 @@ pub(super) fn times(ratio: f64) -> String {
     }
 }
 
-/// A share, in percent.
+/// A fraction as a whole percentage.
 pub(super) fn percent(share: f64) -> String {
     format!("{:.0} %", share * 100.0)
 }
 
-/// A small share, in percent.
+/// A fraction as a percentage with one decimal.
 pub(super) fn fine_percent(share: f64) -> String {
     format!("{:.1} %", share * 100.0)
 }
 
-/// Three digits that mean something, and a sign.
+/// Like [`three`], with an explicit sign.
 pub(super) fn signed(value: f64) -> String {
     format!("{}{}", if value < 0.0 { '-' } else { '+' }, three(value.abs()))
 }
 
-/// From the least to the most.
+/// The range as `min–max`.
 pub(super) fn ends(spread: &Spread, write: impl Fn(f64) -> String) -> String {
     format!("{}–{}", write(spread.least), write(spread.most))
 }
 
-/// A median, and behind it the ends in brackets.
+/// The median and range as `median [min–max]`.
 pub(super) fn with_ends(spread: &Spread, write: fn(f64) -> String) -> String {
     format!("{} [{}]", write(spread.median), ends(spread, write))
 }

@@ -1,4 +1,4 @@
-//! The whole comparison at a glance: systems beside workloads.
+//! The summary table: throughput ratios by system and workload.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use super::sections::{Role, Section, ratio, throughput};
 use super::words::{Side, title};
 use crate::results::{Row, Spread};
 
-/// Draws a line for each other system, with a ratio for each section that can be compared.
+/// Draws a row per other system and a column per comparable section.
 pub(super) fn draw(html: &mut String, sections: &[Section<'_>]) {
     let with_ours: Vec<(usize, &Section<'_>, &Row)> = sections
         .iter()
@@ -22,11 +22,11 @@ pub(super) fn draw(html: &mut String, sections: &[Section<'_>]) {
         return;
     }
     html.push_str(
-        "<p>How many times as many answers a second Seatgrid gives, peak against peak. \
-         <span class=soft><b class=good>✓</b> more, <b class=bad>✗</b> fewer, <b class=open>≈\
-         </b> more in some rounds and fewer in others.</span></p>\n<div class=scroll tabindex=0 role=region \
-         aria-label=\"Peak against peak\">\n<table class=glance>\n<caption>Seatgrid ÷ the \
-         other</caption>\n<tr><th scope=col>other system",
+        "<p>Seatgrid’s peak throughput relative to each system’s peak. <span class=soft><b \
+         class=good>✓</b> faster, <b class=bad>✗</b> slower, <b class=open>≈</b> varies by \
+         round.</span></p>\n<div class=scroll tabindex=0 role=region aria-label=\"Peak \
+         throughput\">\n<table class=glance>\n<caption>Speedup</caption>\n<tr><th scope=col>other \
+         system",
     );
     for (number, section, _) in &with_ours {
         let name = Esc(title(section));
@@ -43,7 +43,7 @@ pub(super) fn draw(html: &mut String, sections: &[Section<'_>]) {
         }
         html.push_str("</tr>\n");
     }
-    html.push_str("<tr class=ours><th scope=row>Seatgrid’s own peak, answers/s");
+    html.push_str("<tr class=ours><th scope=row>Seatgrid peak, replies/s");
     for (.., ours) in &with_ours {
         put!(html, "<td class=r>{}", count(throughput(ours).median));
     }
@@ -52,9 +52,9 @@ pub(super) fn draw(html: &mut String, sections: &[Section<'_>]) {
 
 fn cell(html: &mut String, ratio: &Spread) {
     let (class, sign, word) = match Side::of(ratio) {
-        Side::Faster => ("good", "✓", "more"),
-        Side::Same => ("open", "≈", "more in some rounds"),
-        Side::Slower => ("bad", "✗", "fewer"),
+        Side::Faster => ("good", "✓", "faster"),
+        Side::Same => ("open", "≈", "varies by round"),
+        Side::Slower => ("bad", "✗", "slower"),
     };
     put!(
         html,
@@ -83,7 +83,7 @@ mod tests {
         draw(&mut html, &sections(&results));
         let has = |text: &str| assert!(html.contains(text), "{text} is missing in\n{html}");
         has(
-            "<th scope=row>Redis<td class=\"r bad\"><span role=img aria-label=\"fewer\">✗</span> 0.50×",
+            "<th scope=row>Redis<td class=\"r bad\"><span role=img aria-label=\"slower\">✗</span> 0.50×",
         );
         has("<th scope=row>Postgres &lt;9&gt;<td class=\"r good\">");
         has("10.0×");

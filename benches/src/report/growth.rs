@@ -1,4 +1,4 @@
-//! How cost and memory grow with what is on sale, and what a long run changes.
+//! Tables of scaling with inventory size and of drift during long runs.
 
 use super::figures::{count, ms, signed, three, times, with_ends};
 use super::sections::ratio_of;
@@ -9,12 +9,12 @@ use crate::contest::{Slice, Turn};
 use crate::results::{Results, Row, Size, Spread, Trend, trend};
 use crate::systems::seatgrid::Upkeep;
 
-/// Points of a long run that are written down, at most.
+/// Maximum number of samples listed for a long run.
 const POINTS: usize = 12;
 
 const MIB: f64 = 1024.0 * 1024.0;
 
-/// Rows of other sizes than the workload's own, run after run, in each the smallest first. None where there is none.
+/// Tabulates the rows with a custom inventory size, if any, ordered by run and size.
 pub(super) fn growth(results: &Results) -> Option<Table> {
     let sized = results.rows.iter().filter(|row| row.size.is_some() && !row.is_long());
     let mut rows: Vec<&Row> = sized.filter(|row| !row.turns.is_empty()).collect();
@@ -22,12 +22,12 @@ pub(super) fn growth(results: &Results) -> Option<Table> {
     let size = |row: &Row| row.size.unwrap_or_default();
     let mut cells: Vec<Cell<'_>> = vec![
         cell("trips", move |row| count(size(row).trips.into())),
-        cell("seats a trip", move |row| count(size(row).seats.into())),
+        cell("seats per trip", move |row| count(size(row).seats.into())),
     ];
     cells.extend(who());
     cells.push(cell("workload", |row| row.workload.clone()));
     cells.push(cell("run", |row| (row.run + 1).to_string()));
-    cells.push(cell("µs ÷ the run's first", |row| {
+    cells.push(cell("CPU ÷ first row of run", |row| {
         let first =
             rows.iter().find(|first| first.run == row.run).filter(|first| !first.is_of(row));
         let ratio = first.and_then(|first| ratio_of(processor_us, row, first));
@@ -36,36 +36,36 @@ pub(super) fn growth(results: &Results) -> Option<Table> {
     cells.extend(rates());
     cells.extend(costs());
     let told = |bytes: Option<f64>| bytes.map_or("–".to_owned(), three);
-    cells.push(cell("bytes a trip", move |row| told(a_trip(row, size(row)))));
+    cells.push(cell("bytes per trip", move |row| told(a_trip(row, size(row)))));
     if rows.iter().any(|row| at_rest(row, size(row)).is_some()) {
-        cells.push(cell("bytes a trip at rest", move |row| told(at_rest(row, size(row)))));
+        cells.push(cell("bytes per idle trip", move |row| told(at_rest(row, size(row)))));
     }
-    cells.push(cell("bytes a hold", move |row| told(a_hold(row))));
-    let caption = "Growth: the same work on more trips, seats or shards".to_owned();
+    cells.push(cell("bytes per hold", move |row| told(a_hold(row))));
+    let caption = "Growth: scaling with trips, seats and shards".to_owned();
     (!rows.is_empty()).then(|| table(caption, &cells, &rows))
 }
 
-/// Memory of all servers for each trip that was opened, in bytes; none where they had taken it ahead.
+/// Server bytes per opened trip. `None` if memory was reserved at startup.
 fn a_trip(row: &Row, size: Size) -> Option<f64> {
     let opened = |turn: &Turn| turn.opened_bytes.saturating_sub(turn.empty_bytes) as f64;
     (!row.reserved).then(|| row.figure(opened).median / f64::from(size.trips.max(1)))
 }
 
-/// The same after the trips were left alone; none where they were not.
+/// Server bytes per trip after the idle period, if there was one.
 fn at_rest(row: &Row, size: Size) -> Option<f64> {
     let was_left = row.turns.iter().any(|turn| turn.asked_bytes > 0);
     let rested = |turn: &Turn| turn.asked_bytes.saturating_sub(turn.empty_bytes) as f64;
     (was_left && !row.reserved).then(|| row.figure(rested).median / f64::from(size.trips.max(1)))
 }
 
-/// Memory of all servers for each hold that was granted, in bytes; none where holds were given back.
+/// Server bytes per granted hold. Only for `spread`, which never releases holds.
 fn a_hold(row: &Row) -> Option<f64> {
     let grown = |turn: &Turn| turn.server_bytes.saturating_sub(turn.opened_bytes) as f64;
     (!row.reserved && row.workload == "spread")
         .then(|| row.figure(|turn| grown(turn) / turn.granted.max(1) as f64).median)
 }
 
-/// Each long run: the medians of its rounds where it has several, and what each came to on the whole and at some moments.
+/// For each long run: the medians over its rounds, then each round's summary and samples.
 pub(super) fn long_runs(results: &Results) -> Vec<Table> {
     let long = results.rows.iter().filter(|row| row.is_long());
     long.flat_map(|row| {
@@ -75,10 +75,10 @@ pub(super) fn long_runs(results: &Results) -> Vec<Table> {
     .collect()
 }
 
-/// What all rounds of a long run came to; none of a single one.
+/// The medians of a long run with more than one round.
 fn medians(row: &Row) -> Option<Table> {
     let cells = [
-        cell("answers/s", |row| with_ends(&row.figure(|turn| turn.per_second), count)),
+        cell("replies/s", |row| with_ends(&row.figure(|turn| turn.per_second), count)),
         cell("p50 ms", |row| with_ends(&row.figure(|turn| turn.p50_us), ms)),
         cell("p99 ms", |row| with_ends(&row.figure(|turn| turn.p99_us), ms)),
         cell("p99.9 ms", |row| with_ends(&row.figure(|turn| turn.p999_us), ms)),
@@ -87,26 +87,26 @@ fn medians(row: &Row) -> Option<Table> {
     (row.turns.len() > 1).then(|| table(caption, &cells, &[row]))
 }
 
-/// Who was asked for what in a long run.
+/// Describes a long run's system, workload and rate.
 fn subject(row: &Row) -> String {
-    let rate = row.rate.map_or(String::new(), |rate| format!(", {} asked/s", count(rate)));
+    let rate = row.rate.map_or(String::new(), |rate| format!(", {} offered/s", count(rate)));
     format!("{}, {}{rate}", row.system, row.workload)
 }
 
-/// A name with its unit, what a piece has of that, and how it is written.
+/// A column name, its accessor and its formatter.
 type Quantity = (&'static str, fn(&Slice) -> f64, fn(f64) -> String);
 
 const QUANTITIES: [Quantity; 7] = [
-    ("answers/s", |slice| slice.per_second, count),
+    ("replies/s", |slice| slice.per_second, count),
     ("p50 ms", |slice| slice.p50_us / 1e3, three),
     ("p99 ms", |slice| slice.p99_us / 1e3, three),
     ("p99.9 ms", |slice| slice.p999_us / 1e3, three),
     ("memory MiB", |slice| slice.server_bytes as f64 / MIB, count),
     ("disk MiB", |slice| slice.disk_bytes as f64 / MIB, count),
-    ("stolen %", |slice| slice.stolen.unwrap_or(f64::NAN) * 100.0, three),
+    ("CPU steal %", |slice| slice.stolen.unwrap_or(f64::NAN) * 100.0, three),
 ];
 
-/// What is known of a long run.
+/// The quantities that were recorded in every interval.
 fn quantities(turn: &Turn) -> impl Iterator<Item = &'static Quantity> {
     QUANTITIES.iter().filter(|(_, of, _)| turn.slices.iter().all(|slice| !of(slice).is_nan()))
 }
@@ -114,7 +114,7 @@ fn quantities(turn: &Turn) -> impl Iterator<Item = &'static Quantity> {
 fn whole(row: &Row, turn: &Turn) -> Table {
     let end = turn.slices.last().map_or(0.0, |slice| slice.end_s);
     let caption = format!(
-        "A long run: {}, {} minutes in pieces of {} s; over all of it p50 {} ms, p99 {} ms, p99.9 {} ms{}",
+        "Long run: {}, {} minutes in {} s intervals; overall p50 {} ms, p99 {} ms, p99.9 {} ms{}",
         subject(row),
         three(end / 60.0),
         three(end / turn.slices.len().max(1) as f64),
@@ -134,11 +134,11 @@ fn whole(row: &Row, turn: &Turn) -> Table {
         let [least, median, most] = [least, median, most].map(write);
         vec![(*name).to_owned(), least, median, most, slope(&turn.slices), slope(later)]
     });
-    let columns = ["figure", "least", "median", "most", "slope a minute", "in the second half"];
+    let columns = ["metric", "min", "median", "max", "slope per minute", "second-half slope"];
     words_table(caption, &columns, lines.collect())
 }
 
-/// How a caption goes on where it is known what was done beside answering.
+/// The caption suffix that lists background work.
 fn meanwhile(Upkeep { snapshots, purged_segments, expired_holds }: Upkeep) -> String {
     let [snapshots, purged, expired] =
         [snapshots, purged_segments, expired_holds].map(|number| count(number as f64));
@@ -147,7 +147,7 @@ fn meanwhile(Upkeep { snapshots, purged_segments, expired_holds }: Upkeep) -> St
     )
 }
 
-/// Some moments of a long run.
+/// Evenly spaced samples of a long run.
 fn points(turn: &Turn) -> Table {
     let step = turn.slices.len().div_ceil(POINTS).max(1);
     let lines = turn.slices.chunks(step).filter_map(|chunk| chunk.last()).map(|slice| {
@@ -155,8 +155,8 @@ fn points(turn: &Turn) -> Table {
         at.chain(quantities(turn).map(|(_, of, write)| write(of(slice)))).collect()
     });
     let names = quantities(turn).map(|(name, ..)| *name);
-    let columns: Vec<&str> = std::iter::once("until").chain(names).collect();
-    words_table("The same at some moments".to_owned(), &columns, lines.collect())
+    let columns: Vec<&str> = std::iter::once("time").chain(names).collect();
+    words_table("Samples over time".to_owned(), &columns, lines.collect())
 }
 
 #[cfg(test)]
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_told_for_each_trip_and_each_hold() {
+    fn memory_is_reported_per_trip_and_per_hold() {
         let mut results = Results::default();
         assert!(growth(&results).is_none());
         for (trips, opened_bytes) in [(1_000, 3_000_000), (10, 1_030_000)] {
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn what_left_the_memory_in_a_rest_is_told_where_anything_did() {
+    fn idle_memory_is_reported_only_after_an_idle_period() {
         let mut results = Results::default();
         for (trips, asked_bytes) in [(10, 5_000), (20, 0)] {
             let mut row = row("Seatgrid", 1, &[100.0]);
@@ -197,7 +197,7 @@ mod tests {
             results.note(row);
         }
         let table = growth(&results).expect("there are sizes");
-        let place = table.columns.iter().position(|column| column.name == "bytes a trip at rest");
+        let place = table.columns.iter().position(|column| column.name == "bytes per idle trip");
         let place = place.expect("one trip rested");
         assert_eq!([&table.lines[0].cells[place], &table.lines[1].cells[place]], ["400", "–"]);
     }
@@ -214,15 +214,15 @@ mod tests {
             results.note(row);
         }
         let table = growth(&results).expect("there are sizes");
-        let place = table.columns.iter().position(|column| column.name.starts_with("µs ÷"));
+        let place = table.columns.iter().position(|column| column.name.starts_with("CPU ÷"));
         let place = place.expect("costs are compared");
         let ratios: Vec<_> = table.lines.iter().map(|line| &line.cells[place]).collect();
-        // Each turn has 2 µs of the client: 6 of 4, 8 of 8 and 30 of 10.
+        // With 2 µs of client time per trial, the ratios are 6/4, 8/8 and 30/10.
         assert_eq!(ratios, ["–", "1.50× [1.00×–3.00×]", "–"]);
     }
 
     #[test]
-    fn several_long_runs_are_told_together_first() {
+    fn medians_precede_the_individual_long_runs() {
         let mut row = row("Seatgrid", 1, &[100.0, 300.0, 200.0]);
         row.turns.iter_mut().for_each(|turn| turn.slices = vec![Slice::default()]);
         let tables = long_runs(&Results { rows: vec![row], ..Results::default() });
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn upkeep_is_told_only_where_it_was_counted() {
+    fn background_work_is_reported_only_if_recorded() {
         let row = row("Seatgrid", 1, &[100.0]);
         let caption = |upkeep| whole(&row, &Turn { upkeep, ..Turn::default() }).caption;
         let upkeep = Upkeep { snapshots: 7, purged_segments: 30, expired_holds: 1_500 };
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_run_says_how_much_changes() {
+    fn a_long_run_reports_its_slopes() {
         let mut row = row("Seatgrid", 1, &[100.0]);
         let slice = |n: u32| Slice {
             end_s: f64::from(n) * 10.0,
@@ -253,7 +253,7 @@ mod tests {
         results.note(row);
         let tables = long_runs(&results);
         let whole = text(&tables[0]);
-        assert_eq!(whole[0], "answers/s 1,000 1,000 1,000 +0.000 ± 0.000 +0.000 ± 0.000");
+        assert_eq!(whole[0], "replies/s 1,000 1,000 1,000 +0.000 ± 0.000 +0.000 ± 0.000");
         // A MiB in ten seconds, until 118 are reached.
         assert_eq!(whole[4], "memory MiB 101 118 118 +2.87 ± 0.257 +0.000 ± 0.000");
         assert_eq!(tables[1].lines.len(), POINTS);

@@ -1,8 +1,8 @@
-//! Text inside of HTML.
+//! HTML escaping.
 
 use std::fmt;
 
-/// Writes into a string, which does not fail.
+/// `write!` to a `String`, which cannot fail.
 macro_rules! put {
     ($to:expr, $($text:tt)*) => {{
         use std::fmt::Write as _;
@@ -10,7 +10,7 @@ macro_rules! put {
     }};
 }
 
-/// A text whose characters mean nothing to HTML, also inside of a quoted attribute.
+/// Escapes a value for HTML text and quoted attributes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Esc<T>(pub(super) T);
 

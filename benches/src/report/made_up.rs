@@ -1,9 +1,9 @@
-//! Rows that nobody measured, for tests.
+//! Synthetic results for tests.
 
 use crate::contest::{Load, Turn};
 use crate::results::{Results, Row, Run};
 
-/// A turn with these answers each second.
+/// A trial with the given throughput.
 pub(super) fn turn(per_second: f64) -> Turn {
     Turn {
         per_second,
@@ -19,7 +19,7 @@ pub(super) fn turn(per_second: f64) -> Turn {
     }
 }
 
-/// A row with these answers each second, a turn each.
+/// A row with one trial per throughput in `rates`.
 pub(super) fn row(system: &str, outstanding: u32, rates: &[f64]) -> Row {
     Row {
         run: 0,
@@ -37,7 +37,7 @@ pub(super) fn row(system: &str, outstanding: u32, rates: &[f64]) -> Row {
     }
 }
 
-/// A turn a round.
+/// Assigns consecutive round numbers.
 fn rounds(turns: impl IntoIterator<Item = Turn>) -> Vec<Turn> {
     (0..).zip(turns).map(|(round, turn)| Turn { round, ..turn }).collect()
 }
@@ -49,7 +49,7 @@ pub(super) fn slow(system: &str, outstanding: u32, rates: &[f64], p99_us: f64) -
     row
 }
 
-/// A system of an example: name, caller, most answers each second, latency of one request, processor time.
+/// Name, caller, peak throughput, unloaded latency, server CPU and client CPU.
 const SYSTEMS: [(&str, &str, f64, f64, f64, f64); 10] = [
     ("Seatgrid, 3 nodes, 3 shards", "pipeline", 310_000.0, 900.0, 5.2, 1.9),
     ("Seatgrid, 3 nodes, 3 shards", "unary", 62_000.0, 1_000.0, 21.0, 14.0),
@@ -72,7 +72,7 @@ pub(super) fn example() -> Results {
         for (number, (system, caller, most, first_us, server_us, client_us)) in
             (1_u32..).zip(SYSTEMS)
         {
-            // Redis knows no conflicts: where nearly all answers are a no it is at its best.
+            // Redis is fastest when nearly all requests are refused.
             let bonus = if workload == "hot" && system.starts_with("Redis") { 1.9 } else { 1.0 };
             let most = most * scale * bonus;
             for (lanes, depth) in [(1, 1), (4, 4), (8, 32), (16, 128), (32, 256)] {

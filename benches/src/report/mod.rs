@@ -1,9 +1,8 @@
-//! Results for people: a text for the repository, and a page that needs nothing from elsewhere.
+//! Renders results as Markdown or as a self-contained HTML page.
 //!
-//! * [`markdown()`] is the text, [`page()`] is HTML without a script. Both tell the same, and are pure.
-//! * `sections` sorts what was measured and finds the peaks; `tables` has every number; `words` says what
-//!   they mean.
-//! * `curves`, `bars` and `glance` are the page's pictures; `series` gives each line its colour and shape.
+//! * [`markdown()`] and [`page()`] are pure functions that present the same data.
+//! * `sections` groups rows and finds peaks; `tables` and `text` hold the shared content.
+//! * `curves`, `bars` and `summary` draw the page's charts, styled by `series`.
 
 #[macro_use]
 mod html;

@@ -1,4 +1,4 @@
-//! Results as a page.
+//! The HTML report.
 
 use super::html::Esc;
 use super::sections::{Section, sections};
@@ -7,7 +7,7 @@ use super::tables::{self, Table};
 use super::{bars, curves, glance, growth, words};
 use crate::results::Results;
 
-/// The page of a report, as HTML that needs nothing from elsewhere.
+/// Renders the report as HTML without scripts or external resources.
 #[must_use]
 pub fn page(results: &Results) -> String {
     let sections = sections(results);
@@ -52,14 +52,14 @@ fn head(html: &mut String, results: &Results, sections: &[Section<'_>]) {
         let (date, machine) = (Esc(&run.date), Esc(&run.machine));
         put!(
             html,
-            "<p>{what} {date} on {machine}. In a run all systems have the same machine.</p>\n"
+            "<p>{what} {date} on {machine}. All systems in a run use the same machine.</p>\n"
         );
     }
     html.push_str("</header>\n");
 }
 
 fn how_to_read(html: &mut String) {
-    html.push_str("<details>\n<summary>What the words mean</summary>\n<dl>\n");
+    html.push_str("<details>\n<summary>Glossary</summary>\n<dl>\n");
     for (term, meaning) in words::terms() {
         put!(html, "<div><dt>{term}</dt><dd>{}</dd></div>\n", Esc(meaning));
     }
@@ -70,32 +70,31 @@ fn put_section(html: &mut String, styles: &Styles<'_>, number: usize, section: &
     let (title, about) = (Esc(words::title(section)), words::about(section));
     put!(html, "<section id=s{number}>\n<h2>{title}</h2>\n<p>{about}</p>\n");
     if let Some(ceiling) = words::ceiling(section) {
-        put!(html, "<p>{} It is in the tables, not in the curves.</p>\n", Esc(ceiling));
+        put!(html, "<p>{} Null servers are omitted from the charts.</p>\n", Esc(ceiling));
     }
     if !section.closed.is_empty() {
         html.push_str(
-            "<h3>Throughput and latency as more is asked at once</h3>\n<p class=note>A point is \
-             a load, and a line joins a system’s loads from few requests in flight to many. \
-             Further right is more, lower is sooner. A ring marks the peak, a thin line across \
-             a point the least and the most of its turns.</p>\n",
+            "<h3>Closed loop: throughput and latency</h3>\n<p class=note>Each point is one \
+             concurrency level; lower right is better. A ring marks the peak, and a horizontal \
+             bar shows the range over trials.</p>\n",
         );
         curves::draw(html, styles, section, &section.closed);
         bars::draw(html, styles, section);
     }
     for series in section.without_peak() {
         let name = Esc(styles.name(series));
-        put!(html, "<p>Without a peak, for its callers waited too long at every load: {name}.</p>");
+        put!(html, "<p>No peak, because p99 exceeded the limit at every load: {name}.</p>");
     }
     if !section.open.is_empty() {
         html.push_str(
-            "<h3>Latency when requests arrive at a rate</h3>\n<p class=note>A point is a rate. \
-             Who waits in a queue counts as waiting.</p>\n",
+            "<h3>Open loop: latency by arrival rate</h3>\n<p class=note>Each point is one rate. \
+             Latency includes queueing time.</p>\n",
         );
         curves::draw(html, styles, section, &section.open);
     }
     let peaks = tables::peaks(section);
     let equal = tables::equal_concurrency(section);
-    html.push_str("<details>\n<summary>Every number as tables</summary>\n");
+    html.push_str("<details>\n<summary>Detailed tables</summary>\n");
     for table in peaks.iter().chain(&equal).chain(&tables::open_loop(section)) {
         put_table(html, table);
     }
@@ -104,7 +103,7 @@ fn put_section(html: &mut String, styles: &Styles<'_>, number: usize, section: &
 
 fn configurations(html: &mut String, results: &Results) {
     if !results.configurations.is_empty() {
-        html.push_str("<section>\n<h2>How each system was configured</h2>\n<dl>\n");
+        html.push_str("<section>\n<h2>Configuration</h2>\n<dl>\n");
         for (system, settings) in &results.configurations {
             put!(html, "<div><dt>{}</dt>", Esc(system));
             for setting in settings {
@@ -115,7 +114,7 @@ fn configurations(html: &mut String, results: &Results) {
         html.push_str("</dl>\n</section>\n");
     }
     if !results.absent.is_empty() {
-        html.push_str("<section>\n<h2>What was not measured</h2>\n<ul>\n");
+        html.push_str("<section>\n<h2>Skipped systems</h2>\n<ul>\n");
         for why in &results.absent {
             put!(html, "<li>{}</li>\n", Esc(why));
         }
@@ -125,7 +124,7 @@ fn configurations(html: &mut String, results: &Results) {
 
 fn where_and_when(html: &mut String, results: &Results) {
     if let Some(runs) = tables::runs(&results.runs) {
-        html.push_str("<section>\n<h2>What was run, and where</h2>\n");
+        html.push_str("<section>\n<h2>Runs</h2>\n");
         put_table(html, &runs);
         html.push_str("</section>\n");
     }
@@ -169,13 +168,13 @@ mod tests {
     fn the_verdict_comes_first() {
         let html = page(&example());
         let place = |text: &str| html.find(text).expect("it is on the page");
-        assert!(place("<h1>At its peak Seatgrid gives") < place("<table"));
+        assert!(place("<h1>Seatgrid’s peak throughput is") < place("<table"));
         assert!(place("<table class=glance>") < place("<section id=s0>"));
-        assert!(place("<figure>") < place("Every number as tables"));
+        assert!(place("<figure>") < place("Detailed tables"));
     }
 
     #[test]
-    fn a_page_needs_nothing_from_elsewhere() {
+    fn the_page_is_self_contained() {
         let html = page(&example());
         for outside in ["http:", "https:", "<script", "<link", "@import", "url("] {
             assert!(!html.contains(outside), "{outside}");
@@ -209,6 +208,6 @@ mod tests {
         results.note(row("Redis", 1, &[]));
         assert!(page(&results).contains("<h1>Nothing was measured.</h1>"));
         results.note(slow("Redis", 1, &[1.0], 1e9));
-        assert!(page(&results).contains("waited too long at every load: Redis."));
+        assert!(page(&results).contains("at every load: Redis."));
     }
 }

@@ -1,6 +1,6 @@
-//! Scales of a diagram.
+//! Chart axes.
 
-/// Marks of a linear scale, about.
+/// Approximate number of ticks on a linear axis.
 const MARKS: f64 = 4.0;
 
 /// The shortest latency that is drawn, in milliseconds.
@@ -9,7 +9,7 @@ const SHORTEST_MS: f64 = 0.001;
 /// The largest value of a linear scale.
 const LARGEST: f64 = 1e15;
 
-/// From nothing to a round number.
+/// A linear axis from zero to a round number.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Linear {
     to: f64,
@@ -17,7 +17,7 @@ pub(super) struct Linear {
 }
 
 impl Linear {
-    /// One on which the largest value has its place.
+    /// An axis that includes `largest`.
     pub(super) fn up_to(largest: f64) -> Self {
         let largest = if largest.is_finite() { largest.clamp(1.0, LARGEST) } else { LARGEST };
         let least = largest / MARKS;
@@ -27,7 +27,7 @@ impl Linear {
         Self { to: (largest / step).ceil() * step, step }
     }
 
-    /// Where a value is, from 0 to 1.
+    /// The position of a value on the axis, 0 to 1.
     pub(super) fn share(&self, value: f64) -> f64 {
         (value.max(0.0) / self.to).clamp(0.0, 1.0)
     }
@@ -38,7 +38,7 @@ impl Linear {
     }
 }
 
-/// From a power of ten to another: ten times as long is one step up.
+/// A logarithmic axis between two powers of ten.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Decades {
     low: i32,
@@ -46,7 +46,7 @@ pub(super) struct Decades {
 }
 
 impl Decades {
-    /// One on which all values have their place.
+    /// An axis that includes all `values`.
     pub(super) fn of(values: impl Iterator<Item = f64> + Clone) -> Self {
         let bounded = values.map(|value| value.clamp(SHORTEST_MS, 1e9));
         let least = bounded.clone().fold(f64::INFINITY, f64::min).min(1e9);
@@ -55,7 +55,7 @@ impl Decades {
         Self { low, high: (most.log10().ceil() as i32).max(low + 1) }
     }
 
-    /// Where a value is, from 0 to 1.
+    /// The position of a value on the axis, 0 to 1.
     pub(super) fn share(&self, value: f64) -> f64 {
         let steps = value.max(SHORTEST_MS).log10() - f64::from(self.low);
         (steps / f64::from(self.high - self.low)).clamp(0.0, 1.0)

@@ -1,4 +1,4 @@
-//! What was measured, sorted: a section for each thing that is asked for, and the peaks within it.
+//! Groups result rows by workload and finds each system's peak.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,20 +6,20 @@ use crate::contest::Turn;
 use crate::results::{Results, Row, Spread};
 use crate::system::BATCH;
 
-/// The longest 99th percentile that a peak may have, in microseconds: callers wait no longer than this.
+/// Highest median p99 latency at which a load can count as the peak.
 pub(super) const PEAK_P99_US: f64 = 100_000.0;
 
 /// The order of workloads; others follow by their names.
 const WORKLOADS: [&str; 3] = ["spread", "hot", "life"];
 
-/// What a system is in a comparison, in the order in which systems are told.
+/// A system's role in the comparison, in display order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Role {
     /// Seatgrid in one of its configurations.
     Ours,
-    /// What people use today.
+    /// A third-party system.
     Other,
-    /// A server that decides nothing: it tells what the caller and the kernel can do, and sells no seat.
+    /// A null server, which shows the limit of the client and the kernel.
     Ceiling,
 }
 
@@ -38,37 +38,36 @@ pub(super) fn is_ours(system: &str) -> bool {
     Role::of(system) == Role::Ours
 }
 
-/// Whether a system has what it says on its disk before it says so, as it is configured.
+/// Whether the configuration fsyncs before it replies.
 fn keeps(system: &str) -> bool {
     !["no persistence", "everysec", "synchronous_commit off"]
         .iter()
         .any(|loses| system.contains(loses))
 }
 
-/// Whether a row is Seatgrid as others are asked, too: a request is a hold.
+/// Whether a row is Seatgrid with one hold per request, like the other systems.
 fn is_comparable(row: &Row) -> bool {
     is_ours(&row.system) && row.caller != BATCH
 }
 
-/// Everything that one run measured of one thing that buyers ask for. The machine is not the same in every run:
-/// only what took turns is compared.
+/// One workload's rows from one run. Runs are not compared, as machine conditions differ.
 #[derive(Clone, Debug)]
 pub(super) struct Section<'a> {
-    /// The run, counted from 0; none where the same was asked for in no other.
+    /// Zero-based run, or `None` if the workload has only one section.
     pub(super) run: Option<u32>,
     pub(super) workload: &'a str,
     pub(super) per_hold: u16,
     pub(super) legs: u16,
-    /// Whether processors were kept awake.
+    /// Whether CPU sleep states were disabled.
     pub(super) awake: bool,
-    /// Where the next request waits for an answer.
+    /// Closed-loop rows.
     pub(super) closed: Vec<&'a Row>,
-    /// Where requests arrive at a rate.
+    /// Open-loop rows.
     pub(super) open: Vec<&'a Row>,
 }
 
-/// All sections, in the order in which they are told. Rows without a turn are left out, and those that are
-/// told elsewhere: of other sizes than the workload's, and long runs.
+/// All sections in display order. Skips empty rows, and the custom sizes and long runs that
+/// `growth` reports.
 pub(super) fn sections(results: &Results) -> Vec<Section<'_>> {
     let told_here = |row: &&Row| !row.turns.is_empty() && row.size.is_none() && !row.is_long();
     let key = |row: &Row| {
@@ -96,7 +95,7 @@ pub(super) fn sections(results: &Results) -> Vec<Section<'_>> {
     by_key.into_values().flat_map(of_all_runs).collect()
 }
 
-/// The same in several runs. What arrives at a rate is compared with nothing: it stands in the first section.
+/// Combines a workload's runs. Open-loop-only runs have no ratios and join the first section.
 fn of_all_runs(runs: BTreeMap<u32, Section<'_>>) -> Vec<Section<'_>> {
     let mut sections: Vec<Section<'_>> = Vec::new();
     for run in runs.into_values() {
@@ -115,7 +114,7 @@ fn of_all_runs(runs: BTreeMap<u32, Section<'_>>) -> Vec<Section<'_>> {
     sections
 }
 
-/// Who asks whom: the load apart, rows of the same series are the same. Ours come first in their order.
+/// A system and calling mode, measured at several loads. Seatgrid sorts first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Series<'a> {
     role: Role,
@@ -133,24 +132,24 @@ impl<'a> Series<'a> {
     }
 }
 
-/// Answers each second over all turns.
+/// The throughput of a row's trials.
 pub(super) fn throughput(row: &Row) -> Spread {
     row.figure(|turn| turn.per_second)
 }
 
-/// The row with the highest median throughput; of equal ones the first.
+/// The first row with the highest median throughput.
 fn fastest<'a>(rows: impl IntoIterator<Item = &'a Row>) -> Option<&'a Row> {
     let median = |row: &Row| throughput(row).median;
     rows.into_iter().reduce(|best, row| if median(row) > median(best) { row } else { best })
 }
 
-/// How many times as much ours is, round by round: a machine that becomes faster or slower is so for both. None where
-/// they had no round together in which the other answered.
+/// Throughput ratios, taken per round so that machine drift cancels out. `None` if there is no
+/// common round in which `other` replied.
 pub(super) fn ratio(ours: &Row, other: &Row) -> Option<Spread> {
     ratio_of(|turn| turn.per_second, ours, other)
 }
 
-/// The same of any figure.
+/// Like [`ratio`], for any metric.
 pub(super) fn ratio_of(figure: fn(&Turn) -> f64, ours: &Row, other: &Row) -> Option<Spread> {
     let beside = |ours: &Turn| {
         let other = figure(other.turns.iter().find(|other| other.round == ours.round)?);
@@ -161,12 +160,12 @@ pub(super) fn ratio_of(figure: fn(&Turn) -> f64, ours: &Row, other: &Row) -> Opt
 }
 
 impl<'a> Section<'a> {
-    /// Who was asked in a closed loop, and how.
+    /// The closed-loop series.
     pub(super) fn series(&self) -> BTreeSet<Series<'a>> {
         self.closed.iter().copied().map(Series::of).collect()
     }
 
-    /// The best load of a series whose callers did not wait too long.
+    /// The fastest row of a series within [`PEAK_P99_US`].
     pub(super) fn peak(&self, series: Series<'_>) -> Option<&'a Row> {
         fastest(self.closed.iter().copied().filter(|row| {
             Series::of(row) == series && row.figure(|turn| turn.p99_us).median <= PEAK_P99_US
@@ -181,29 +180,29 @@ impl<'a> Section<'a> {
         peaks
     }
 
-    /// The series whose callers always waited too long.
+    /// The series that exceed the p99 limit at every load.
     pub(super) fn without_peak(&self) -> Vec<Series<'a>> {
         self.series().into_iter().filter(|series| self.peak(*series).is_none()).collect()
     }
 
-    /// The highest peak of other systems that keep through a crash what they say, or of those that do not.
+    /// The highest peak among the durable, or the non-durable, third-party systems.
     pub(super) fn best_other(&self, kept: bool) -> Option<&'a Row> {
         let is_one =
             |row: &&Row| Role::of(&row.system) == Role::Other && keeps(&row.system) == kept;
         fastest(self.peaks().into_iter().filter(is_one))
     }
 
-    /// Our highest peak, of those that others can be compared with.
+    /// Seatgrid's highest comparable peak.
     pub(super) fn ours(&self) -> Option<&'a Row> {
         fastest(self.peaks().into_iter().filter(|row| is_comparable(row)))
     }
 
-    /// The highest peak of a system, whichever way it was asked.
+    /// A system's highest peak over all calling modes.
     pub(super) fn peak_of(&self, system: &str) -> Option<&'a Row> {
         fastest(self.peaks().into_iter().filter(|row| row.system == system))
     }
 
-    /// Rows with as many requests in flight, the fewest first; within them the fastest first.
+    /// Groups rows by concurrency, with the fastest first in each group.
     pub(super) fn by_outstanding(&self) -> BTreeMap<u64, Vec<&'a Row>> {
         let mut groups: BTreeMap<u64, Vec<&Row>> = BTreeMap::new();
         for row in self.closed.iter().copied() {
@@ -215,7 +214,7 @@ impl<'a> Section<'a> {
         groups
     }
 
-    /// Our fastest row among some, of those that others can be compared with.
+    /// Seatgrid's fastest comparable row in `rows`.
     pub(super) fn ours_among(rows: &[&'a Row]) -> Option<&'a Row> {
         fastest(rows.iter().copied().filter(|row| is_comparable(row)))
     }
@@ -227,7 +226,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_peak_is_the_highest_throughput_that_keeps_its_callers_waiting_no_longer_than_allowed() {
+    fn the_peak_is_the_highest_throughput_within_the_p99_limit() {
         let mut results = Results::default();
         results.note(row("Seatgrid", 64, &[90.0, 100.0, 110.0]));
         results.note(slow("Seatgrid", 4096, &[500.0], PEAK_P99_US + 1.0));
@@ -247,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn the_median_turn_decides_whether_callers_waited_too_long() {
+    fn the_p99_limit_applies_to_the_median_trial() {
         let mut results = Results::default();
         for p99_us in [1.0, 2.0, PEAK_P99_US * 9.0] {
             results.note(slow("Redis", 1, &[10.0], p99_us));
@@ -256,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn a_section_for_each_thing_that_is_asked_for() {
+    fn each_workload_gets_a_section() {
         let mut results = Results::default();
         results.note(Row { workload: "other".to_owned(), ..row("Redis", 1, &[1.0]) });
         results.note(Row { workload: "hot".to_owned(), ..row("Redis", 1, &[1.0]) });
@@ -272,11 +271,11 @@ mod tests {
         let expected = expected.into_iter().chain([("other", 1, 1)]);
         assert_eq!(found, expected.map(|(a, b, c)| (a.to_owned(), b, c)).collect::<Vec<_>>());
         let all = sections(&results);
-        assert_eq!((all[0].closed.len(), all[0].open.len()), (0, 1), "no row without a turn");
+        assert_eq!((all[0].closed.len(), all[0].open.len()), (0, 1), "no row without a trial");
     }
 
     #[test]
-    fn a_batch_is_compared_with_nobody() {
+    fn batches_are_excluded_from_ratios() {
         let mut results = Results::default();
         results.note(Row { caller: BATCH.to_owned(), ..row("Seatgrid", 64, &[900.0]) });
         results.note(row("Seatgrid", 64, &[100.0]));
@@ -286,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn what_took_no_turns_together_is_not_compared() {
+    fn different_runs_are_not_compared() {
         let mut results = Results::default();
         results.note(row("Seatgrid", 1, &[1.0]));
         results.note(Row { run: 3, ..row("Redis", 1, &[1.0]) });
@@ -301,15 +300,15 @@ mod tests {
     }
 
     #[test]
-    fn what_answered_nothing_has_no_ratio() {
+    fn zero_throughput_has_no_ratio() {
         let (ours, nothing) = (row("Seatgrid", 1, &[5.0]), row("Redis", 1, &[0.0]));
         assert_eq!(ratio(&ours, &nothing), None);
     }
 
     #[test]
-    fn only_turns_of_the_same_round_have_a_ratio() {
+    fn ratios_pair_trials_of_the_same_round() {
         let (ours, mut other) = (row("Seatgrid", 1, &[60.0, 10.0]), row("Redis", 1, &[2.0, 1.0]));
-        // Its first turn failed.
+        // Its first trial failed.
         other.turns.remove(0);
         let ratio = ratio(&ours, &other).expect("they had the second round together");
         assert_eq!(ratio, Spread { least: 10.0, median: 10.0, most: 10.0 });

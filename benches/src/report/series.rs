@@ -1,14 +1,14 @@
-//! A colour and a shape for each series, the same in every picture.
+//! Assigns each series a colour and marker that are consistent across charts.
 
 use std::collections::BTreeSet;
 
 use super::sections::{Section, Series};
 use crate::results::Row;
 
-/// Colours that the style sheet has, and shapes of a point.
+/// Number of colours in the style sheet, and of marker shapes.
 const KINDS: usize = 8;
 
-/// Shapes around the origin, as large as a point is.
+/// Marker paths, centred on the origin.
 const SHAPES: [&str; KINDS] = [
     "M-4 0a4 4 0 1 0 8 0a4 4 0 1 0-8 0z",
     "M-3.6-3.6h7.2v7.2h-7.2z",
@@ -37,19 +37,19 @@ impl<'a> Styles<'a> {
         self.all.iter().position(|known| *known == series).unwrap_or(0)
     }
 
-    /// The class that has a series' colour.
+    /// The CSS class of a series.
     pub(super) fn class(&self, series: Series<'_>) -> String {
         let own = if series.is_ours() { " ours" } else { "" };
         format!("c{}{own}", self.place(series) % KINDS)
     }
 
-    /// The shape of a series' points. Where colours come again, shapes are others.
+    /// The marker of a series. Series that share a colour get different markers.
     pub(super) fn shape(&self, series: Series<'_>) -> &'static str {
         let place = self.place(series);
         SHAPES[(place + place / KINDS) % KINDS]
     }
 
-    /// A series by its name, with how it is asked where its system is asked in several ways.
+    /// The system name, plus the calling mode if the system has several.
     pub(super) fn name(&self, series: Series<'_>) -> String {
         let ways = self.all.iter().filter(|known| known.system == series.system).count();
         match ways {
@@ -72,7 +72,7 @@ mod tests {
     use crate::results::Results;
 
     #[test]
-    fn each_series_looks_like_no_other() {
+    fn every_series_has_a_distinct_style() {
         let mut results = Results::default();
         for number in 0..40 {
             results.note(row(&format!("system {number:02}"), 1, &[1.0]));
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn how_it_is_asked_is_named_where_there_is_a_choice() {
+    fn the_calling_mode_is_named_only_if_ambiguous() {
         let mut results = Results::default();
         results.note(row("a", 1, &[1.0]));
         results.note(Row { caller: "unary".to_owned(), ..row("a", 1, &[1.0]) });

@@ -1,4 +1,4 @@
-//! Every number, in tables that the text and the page share.
+//! Tables shared by the Markdown and HTML reports.
 
 use std::collections::BTreeSet;
 
@@ -17,12 +17,12 @@ pub(super) struct Column {
 /// A line of a table.
 #[derive(Clone, Debug)]
 pub(super) struct Line {
-    /// It is about Seatgrid.
+    /// Whether the line describes Seatgrid.
     pub(super) is_ours: bool,
     pub(super) cells: Vec<String>,
 }
 
-/// A table as text that nobody has escaped yet.
+/// A table of unescaped text.
 #[derive(Clone, Debug)]
 pub(super) struct Table {
     pub(super) caption: String,
@@ -30,31 +30,31 @@ pub(super) struct Table {
     pub(super) lines: Vec<Line>,
 }
 
-/// Columns that have words; all others have numbers.
-const WORDS: [&str; 7] = ["workload", "system", "asked by", "date", "commit", "machine", "command"];
+/// Text columns. All others are numeric.
+const WORDS: [&str; 7] = ["workload", "system", "caller", "date", "commit", "machine", "command"];
 
-/// What one cell of a row says, by its column.
+/// A column name and the function that formats its cell.
 pub(super) type Cell<'a> = (&'static str, Box<dyn Fn(&Row) -> String + 'a>);
 
 pub(super) fn cell<'a>(name: &'static str, of: impl Fn(&Row) -> String + 'a) -> Cell<'a> {
     (name, Box::new(of))
 }
 
-/// Who was asked, and how.
+/// Columns that identify the system and load.
 pub(super) fn who() -> Vec<Cell<'static>> {
     vec![
         cell("system", |row| row.system.clone()),
-        cell("asked by", |row| row.caller.clone()),
+        cell("caller", |row| row.caller.clone()),
         cell("lanes × depth", |row| format!("{} × {}", row.load.lanes, row.load.depth)),
     ]
 }
 
-/// How much was answered.
+/// Throughput columns.
 pub(super) fn rates() -> Vec<Cell<'static>> {
     vec![
-        cell("answers/s", |row| count(throughput(row).median)),
-        cell("from–to", |row| ends(&throughput(row), count)),
-        cell("yes", yes),
+        cell("replies/s", |row| count(throughput(row).median)),
+        cell("min–max", |row| ends(&throughput(row), count)),
+        cell("granted", yes),
     ]
 }
 
@@ -65,7 +65,7 @@ fn yes(row: &Row) -> String {
     if held + taken > 0.0 { percent(held / (held + taken)) } else { "–".to_owned() }
 }
 
-/// How long it took, and what it cost.
+/// Latency, resource and failure columns.
 pub(super) fn costs() -> Vec<Cell<'static>> {
     vec![
         cell("p50 ms", |row| ms(row.figure(|turn| turn.p50_us).median)),
@@ -73,19 +73,19 @@ pub(super) fn costs() -> Vec<Cell<'static>> {
         cell("p99.9 ms", |row| ms(row.figure(|turn| turn.p999_us).median)),
         cell("server µs", |row| three(row.figure(|turn| turn.server_us).median)),
         cell("client µs", |row| three(row.figure(|turn| turn.client_us).median)),
-        cell("µs in all", |row| with_ends(&row.figure(processor_us), three)),
+        cell("total µs", |row| with_ends(&row.figure(processor_us), three)),
         cell("MiB", |row| mib(memory(row).median)),
-        cell("stolen", stolen),
+        cell("CPU steal", stolen),
         cell("failed", |row| count(row.turns.iter().map(|turn| turn.failed as f64).sum())),
     ]
 }
 
-/// Processor time of all processes for each answer, in microseconds.
+/// Server plus client CPU time per reply.
 pub(super) fn processor_us(turn: &Turn) -> f64 {
     turn.server_us + turn.client_us
 }
 
-/// What the host took; unknown where a turn was measured before that was looked at.
+/// Median CPU steal, or a dash if any trial lacks it.
 fn stolen(row: &Row) -> String {
     let shares: Option<Vec<f64>> = row.turns.iter().map(|turn| turn.stolen).collect();
     shares.map_or("–".to_owned(), |shares| fine_percent(Spread::of(shares).median))
@@ -96,7 +96,7 @@ pub(super) fn memory(row: &Row) -> Spread {
     row.figure(|turn| turn.server_bytes as f64)
 }
 
-/// How many times as much one of our rows is; nothing beside ourselves.
+/// Seatgrid's speedup over `row`, unless that is a Seatgrid row.
 fn beside(ours: Option<&Row>, row: &Row) -> Option<Spread> {
     ours.filter(|_| !is_ours(&row.system)).and_then(|ours| ratio(ours, row))
 }
@@ -120,7 +120,7 @@ pub(super) fn table(caption: String, cells: &[Cell<'_>], rows: &[&Row]) -> Table
     }
 }
 
-/// A table whose first column has words and whose others have numbers.
+/// A table with a label column followed by numeric columns.
 pub(super) fn words_table(
     caption: String,
     columns: &[&'static str],
@@ -135,16 +135,16 @@ pub(super) fn words_table(
     }
 }
 
-/// Each series at its peak, beside our highest. None where no series has a peak.
+/// Compares each series' peak with Seatgrid's highest. `None` if there are no peaks.
 pub(super) fn peaks(section: &Section<'_>) -> Option<Table> {
     let (peaks, ours) = (section.peaks(), section.ours());
     let mut cells = who();
     cells.extend(rates());
     if ours.is_some() && peaks.iter().any(|row| !is_ours(&row.system)) {
-        cells.push(cell("Seatgrid ÷ it", move |row| {
+        cells.push(cell("speedup", move |row| {
             or_dash(beside(ours, row), |ratio| times(ratio.median))
         }));
-        cells.push(cell("ratio from–to", move |row| {
+        cells.push(cell("ratio min–max", move |row| {
             or_dash(beside(ours, row), |ratio| ends(&ratio, times))
         }));
         let ways: BTreeSet<&str> = section
@@ -154,7 +154,7 @@ pub(super) fn peaks(section: &Section<'_>) -> Option<Table> {
             .map(|series| series.caller)
             .collect();
         if ways.len() > 1 {
-            cells.push(cell("÷ it, same caller", |row| {
+            cells.push(cell("speedup, same caller", |row| {
                 let alike = peaks.iter().copied().filter(|peak| peak.caller == row.caller);
                 let ours = Section::ours_among(&alike.collect::<Vec<_>>());
                 or_dash(beside(ours, row), |ratio| times(ratio.median))
@@ -162,7 +162,7 @@ pub(super) fn peaks(section: &Section<'_>) -> Option<Table> {
         }
     }
     cells.extend(costs());
-    let caption = "Peak against peak: each system at its best load".to_owned();
+    let caption = "Peak throughput: each system at its best load".to_owned();
     (!peaks.is_empty()).then(|| table(caption, &cells, &peaks))
 }
 
@@ -174,7 +174,7 @@ pub(super) fn equal_concurrency(section: &Section<'_>) -> Vec<Table> {
         let mut cells = who();
         cells.extend(rates());
         if ours.is_some() && rows.iter().any(|row| !is_ours(&row.system)) {
-            cells.push(cell("Seatgrid ÷ it", move |row| {
+            cells.push(cell("speedup", move |row| {
                 or_dash(beside(ours, row), |ratio| times(ratio.median))
             }));
         }
@@ -186,20 +186,20 @@ pub(super) fn equal_concurrency(section: &Section<'_>) -> Vec<Table> {
     tables.collect()
 }
 
-/// Requests that arrive at a rate, the lowest first.
+/// The open-loop rows, by ascending rate.
 pub(super) fn open_loop(section: &Section<'_>) -> Option<Table> {
     let mut rows = section.open.clone();
     let rate = |row: &Row| row.rate.unwrap_or_default();
     rows.sort_by(|a, b| rate(a).total_cmp(&rate(b)).then(Series::of(a).cmp(&Series::of(b))));
-    let mut cells = vec![cell("asked/s", |row| count(rate(row)))];
+    let mut cells = vec![cell("offered/s", |row| count(rate(row)))];
     cells.extend(who());
     cells.extend(rates());
     cells.extend(costs());
-    let caption = "Open loop: requests arrive at a rate".to_owned();
+    let caption = "Open loop: latency by arrival rate".to_owned();
     (!rows.is_empty()).then(|| table(caption, &cells, &rows))
 }
 
-/// When and where it was measured.
+/// The date, commit, machine and command of each run.
 pub(super) fn runs(runs: &[Run]) -> Option<Table> {
     let columns = ["run", "date", "commit", "machine", "command"];
     let or_dash = |text: &String| if text.is_empty() { "–".to_owned() } else { text.clone() };
@@ -242,11 +242,11 @@ mod tests {
         let table = peaks(&sections[0]).expect("there are peaks");
         let systems = ["Seatgrid", "Redis", "Seatgrid", "Postgres"];
         assert_eq!(column(&table, "system"), systems);
-        assert_eq!(column(&table, "Seatgrid ÷ it"), ["–", "2.25×", "–", "4.50×"]);
+        assert_eq!(column(&table, "speedup"), ["–", "2.25×", "–", "4.50×"]);
         let spreads = ["–", "2.00×–2.44×", "–", "4.50×–4.50×"];
-        assert_eq!(column(&table, "ratio from–to"), spreads);
+        assert_eq!(column(&table, "ratio min–max"), spreads);
         let alike = ["–", "2.25×", "–", "1.50×"];
-        assert_eq!(column(&table, "÷ it, same caller"), alike);
+        assert_eq!(column(&table, "speedup, same caller"), alike);
     }
 
     #[test]
@@ -259,11 +259,11 @@ mod tests {
         let tables = equal_concurrency(&sections[0]);
         let captions: Vec<&str> = tables.iter().map(|table| table.caption.as_str()).collect();
         assert_eq!(captions, ["1 request in flight", "64 requests in flight"]);
-        assert_eq!(column(&tables[1], "Seatgrid ÷ it"), ["–", "2.00×"]);
+        assert_eq!(column(&tables[1], "speedup"), ["–", "2.00×"]);
     }
 
     #[test]
-    fn what_the_host_took_is_told_where_every_turn_knows_it() {
+    fn steal_is_reported_only_if_every_trial_has_it() {
         let mut results = Results::default();
         for (system, shares) in [("a", [Some(0.01), Some(0.04)]), ("b", [Some(0.01), None])] {
             let mut row = row(system, 1, &[1.0, 1.0]);
@@ -272,7 +272,7 @@ mod tests {
         }
         let sections = sections(&results);
         let table = peaks(&sections[0]).expect("there are peaks");
-        assert_eq!(column(&table, "stolen"), ["4.0 %", "–"]);
+        assert_eq!(column(&table, "CPU steal"), ["4.0 %", "–"]);
     }
 
     #[test]
@@ -282,8 +282,8 @@ mod tests {
         results.note(Row { rate: Some(1_000.0), ..row("Redis", 1, &[1_000.0]) });
         let sections = sections(&results);
         let table = open_loop(&sections[0]).expect("there are rates");
-        assert_eq!(column(&table, "asked/s"), ["1,000", "2,000"]);
-        assert_eq!(column(&table, "answers/s"), ["1,000", "1,990"]);
+        assert_eq!(column(&table, "offered/s"), ["1,000", "2,000"]);
+        assert_eq!(column(&table, "replies/s"), ["1,000", "1,990"]);
         assert!(peaks(&sections[0]).is_none() && equal_concurrency(&sections[0]).is_empty());
     }
 }

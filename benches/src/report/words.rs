@@ -1,4 +1,4 @@
-//! What the numbers mean, in sentences that the text and the page share.
+//! Explanatory text shared by the Markdown and HTML reports.
 
 use super::figures::{count, times};
 use super::sections::{PEAK_P99_US, Role, Section, ratio, throughput};
@@ -6,32 +6,31 @@ use crate::results::Spread;
 use crate::system::System;
 
 /// The title of a report.
-pub(super) const TITLE: &str = "Seatgrid beside other systems";
+pub(super) const TITLE: &str = "Seatgrid benchmark comparison";
 
-/// How to read the figures: a term, and what it means.
+/// The glossary, as terms and definitions.
 pub(super) fn terms() -> Vec<(&'static str, String)> {
     let limit = count(PEAK_P99_US / 1e3);
     vec![
         (
-            "answers",
-            "a yes (every seat is held), a no (some seat was taken), or that a hold has ended as \
-             asked for. “Yes” is the share of holds that were granted. What a system could not \
-             answer is counted as failed, never as an answer."
+            "replies",
+            "granted holds, refused holds, confirms and releases. “Granted” is the fraction of \
+             holds that succeeded. Failed requests are counted separately."
                 .to_owned(),
         ),
         (
             "closed loop",
-            "each caller asks again as soon as it has an answer: lanes are callers, each with a \
-             connection of its own (those of Seatgrid’s pipelines share what its SDK keeps open), \
-             and depth is how many requests each has in flight. It shows what a system can do at \
-             most; a slow system is asked less."
+            "each client sends its next request as soon as it gets a reply. Lanes are clients \
+             with their own connection (Seatgrid pipelines share the SDK’s connections), and \
+             depth is the requests in flight per lane. This measures maximum throughput; a slower \
+             system receives fewer requests."
                 .to_owned(),
         ),
         (
             "open loop",
-            "requests arrive at a rate, whether earlier ones were answered or not, and a latency \
-             counts from the arrival, of everybody who arrived in the time that is measured. It \
-             shows what buyers feel."
+            "requests arrive at a set rate regardless of replies. Latency counts from arrival and \
+             covers every request that arrived during the measurement, so it reflects what users \
+             experience."
                 .to_owned(),
         ),
         (
@@ -42,55 +41,50 @@ pub(super) fn terms() -> Vec<(&'static str, String)> {
             ),
         ),
         (
-            "figures",
-            "each system has a turn in every round. A figure is the median of its turns; from–to \
-             are the least and the most of them."
+            "trials",
+            "each system runs one trial per round. Values are medians over trials, and min–max is \
+             their range."
                 .to_owned(),
         ),
         (
-            "Seatgrid ÷ it",
-            "Seatgrid's throughput divided by the other's, in each round: above 1 Seatgrid is \
-             faster. The figure is the median of the rounds, and from–to are the least and the \
-             most of them; where 1 lies within, the two cannot be told apart. It is Seatgrid as it \
-             is asked best, a hold a request; “same caller” is Seatgrid asked in the other’s way. \
-             Only what took turns in the same run is compared."
+            "speedup",
+            "Seatgrid’s throughput divided by the other system’s in the same round and run, shown \
+             as the median and range. Above 1, Seatgrid is faster; a range that includes 1 is \
+             inconclusive. It uses Seatgrid’s fastest mode with one hold per request, while “same \
+             caller” uses the other system’s calling mode."
                 .to_owned(),
         ),
         (
             "server µs, client µs",
-            "processor time of all servers, and of the caller, for each answer. “µs in all” is the median of their sum \
-             in each turn, with the least and the most."
+            "CPU time per reply of all servers and of the client. “Total µs” is the median and \
+             range of their per-trial sum."
                 .to_owned(),
         ),
-        (
-            "MiB",
-            "memory of all servers at the end of a turn; what processes share counts once."
-                .to_owned(),
-        ),
+        ("MiB", "memory of all servers at the end of a trial; shared pages count once.".to_owned()),
         (
             "slope",
-            "by how much a figure of a long run changes in a minute, in its own unit: the line that fits the pieces \
-             best, ± its standard error. A piece resembles its neighbours, so that the true error is larger. A run \
-             begins with an empty cluster, whose memory and disk fill first."
+            "change per minute during a long run: a least-squares fit ± its standard error. \
+             Adjacent intervals are correlated, so the true error is larger. Runs start with an \
+             empty cluster, so memory and disk grow at first."
                 .to_owned(),
         ),
         (
-            "stolen",
-            "the share of the processors' time that the host of the virtual machine gave to others \
-             although it was wanted. Nobody is answered meanwhile: 1 % is enough for a long p99."
+            "CPU steal",
+            "the fraction of CPU time that the hypervisor withheld from the virtual machine. Even \
+             1 % can inflate p99 latency."
                 .to_owned(),
         ),
     ]
 }
 
-/// How a ratio is meant.
+/// The outcome of a comparison over all rounds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Side {
-    /// Ours is faster in every round.
+    /// Seatgrid is faster in every round.
     Faster,
-    /// Ours is faster in some rounds.
+    /// The range of ratios includes 1.
     Same,
-    /// Ours is slower in every round.
+    /// Seatgrid is slower in every round.
     Slower,
 }
 
@@ -104,26 +98,26 @@ impl Side {
     }
 }
 
-/// What is asked for, in a few words.
+/// The heading of a section.
 pub(super) fn title(section: &Section<'_>) -> String {
     let seats = if section.per_hold == 1 { "seat" } else { "seats" };
     let legs = match section.legs {
         0 | 1 => String::new(),
-        legs => format!(", {legs} legs a trip"),
+        legs => format!(", {legs} legs per trip"),
     };
     let run = section.run.map_or(String::new(), |run| format!(" (run {})", run + 1));
-    let awake = if section.awake { ", processors awake" } else { "" };
-    format!("{}: {} {seats} a hold{legs}{awake}{run}", section.workload, section.per_hold)
+    let awake = if section.awake { ", CPU sleep disabled" } else { "" };
+    format!("{}: {} {seats} per hold{legs}{awake}{run}", section.workload, section.per_hold)
 }
 
-/// What is asked for, in a sentence or two.
+/// Describes a section's workload and trial count.
 pub(super) fn about(section: &Section<'_>) -> String {
     let what = match section.workload {
-        "spread" => "Everybody wants something else: nearly every answer is a yes. ",
-        "hot" => "Everybody wants one trip, which was sold out before: every answer is a no. ",
-        "lapse" => "Holds are asked for, and expire after some seconds, without end. ",
-        "turnover" => "Every hold is given back at once, without end. ",
-        "life" => "Holds are asked for, and then end: the whole life of a hold. ",
+        "spread" => "Requests target distinct seats, so nearly all are granted. ",
+        "hot" => "All requests target one sold-out trip and are refused. ",
+        "lapse" => "Holds expire after a few seconds and their seats are reused. ",
+        "turnover" => "Every hold is released at once and its seats are reused. ",
+        "life" => "Each hold is confirmed, released or left to expire. ",
         _ => "",
     };
     let legs = match section.legs {
@@ -133,15 +127,14 @@ pub(super) fn about(section: &Section<'_>) -> String {
     let turns = || section.closed.iter().chain(&section.open).map(|row| row.turns.len());
     let (least, most) = (turns().min().unwrap_or(0), turns().max().unwrap_or(0));
     let turns = match (least, most) {
-        (1, 1) => "One turn at each load.".to_owned(),
-        _ if least == most => format!("{least} turns at each load."),
-        _ => format!("{least} to {most} turns at each load."),
+        (1, 1) => "One trial per load.".to_owned(),
+        _ if least == most => format!("{least} trials per load."),
+        _ => format!("{least} to {most} trials per load."),
     };
     format!("{what}{legs}{turns}")
 }
 
-/// What servers that decide nothing come to, where they were measured: nothing that is asked in these ways can be
-/// faster.
+/// Describes the upper bounds set by the null servers, if they were measured.
 pub(super) fn ceiling(section: &Section<'_>) -> Option<String> {
     let peak = |system: &System| {
         let row = section.peak_of(&system.name())?;
@@ -149,43 +142,35 @@ pub(super) fn ceiling(section: &Section<'_>) -> Option<String> {
     };
     let frames = peak(&System::Null).map(|(name, peak)| {
         format!(
-            "A server that decides nothing and says yes at once ({name}) gives {peak} answers a \
-             second over a connection like those of Redis: as much as such a caller and the \
-             kernel allow."
+            "A no-op server ({name}) reaches {peak} replies/s over Redis-style connections, which \
+             is the limit of the client and the kernel."
         )
     });
     let calls = peak(&System::NullCall).map(|(name, peak)| {
         format!(
-            "A gRPC server that decides nothing ({name}) answers {peak} single calls a second: \
-             whoever asks so cannot have more."
+            "A no-op gRPC server ({name}) reaches {peak} calls/s, which is the limit for unary \
+             clients."
         )
     });
     let told: Vec<String> = frames.into_iter().chain(calls).collect();
     (!told.is_empty()).then(|| told.join(" "))
 }
 
-/// What came of everything, in a sentence.
+/// The report's one-sentence summary.
 pub(super) fn verdict(sections: &[Section<'_>]) -> String {
     let times = match (range(sections, true), range(sections, false)) {
         (Some(kept), Some(lost)) => format!(
-            "{kept} as many answers a second as the fastest other system that keeps holds through \
-             a crash, and {lost} as many as the fastest that does not"
+            "{kept} that of the fastest durable alternative and {lost} that of the fastest \
+             non-durable one"
         ),
-        (Some(kept), None) => format!(
-            "{kept} as many answers a second as the fastest other system that keeps holds through \
-             a crash"
-        ),
-        (None, Some(lost)) => format!(
-            "{lost} as many answers a second as the fastest other system, which loses holds in a \
-             crash"
-        ),
+        (Some(kept), None) => format!("{kept} that of the fastest durable alternative"),
+        (None, Some(lost)) => format!("{lost} that of the fastest non-durable alternative"),
         (None, None) => return nothing_to_compare(sections).to_owned(),
     };
-    format!("At its peak Seatgrid gives {times}.")
+    format!("Seatgrid’s peak throughput is {times}.")
 }
 
-/// How many times as much ours is, over all workloads, beside the fastest that keep their holds through a crash, or
-/// beside the fastest that do not.
+/// The range of speedups across workloads, over the fastest durable or non-durable system.
 fn range(sections: &[Section<'_>], kept: bool) -> Option<String> {
     let compared = sections.iter().filter_map(|section| {
         ratio(section.ours()?, section.best_other(kept)?).map(|ratio| ratio.median)
@@ -201,7 +186,7 @@ fn nothing_to_compare(sections: &[Section<'_>]) -> &'static str {
     let has = |role| closed().any(|row| Role::of(&row.system) == role);
     match (has(Role::Ours), has(Role::Other)) {
         _ if sections.is_empty() => "Nothing was measured.",
-        (true, true) => "No workload has a peak of Seatgrid and one of another system.",
+        (true, true) => "No workload has a peak for both Seatgrid and another system.",
         (true, false) => "Seatgrid was measured alone: there is nothing to compare it with.",
         (false, true) => "Seatgrid was not measured.",
         (false, false) => "No closed loop was measured: there is no peak to compare.",
@@ -222,18 +207,16 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_says_how_many_times_as_much() {
+    fn the_verdict_states_the_speedup() {
         let hot = |row: Row| Row { workload: "hot".to_owned(), ..row };
         let mut rows = vec![row("Seatgrid", 1, &[300.0]), row("Redis", 1, &[150.0])];
-        let one = "At its peak Seatgrid gives 2.00× as many answers a second as the fastest other \
-                   system that keeps holds through a crash.";
+        let one = "Seatgrid’s peak throughput is 2.00× that of the fastest durable alternative.";
         assert_eq!(told(&rows), one);
         rows.push(hot(row("Seatgrid", 1, &[90.0])));
         rows.push(hot(row("Redis", 1, &[100.0])));
         rows.push(row("Redis SET NX, no persistence", 1, &[600.0]));
-        let two = "At its peak Seatgrid gives 0.90× to 2.00× as many answers a second as the \
-                   fastest other system that keeps holds through a crash, and 0.50× as many as the \
-                   fastest that does not.";
+        let two = "Seatgrid’s peak throughput is 0.90× to 2.00× that of the fastest durable \
+         alternative and 0.50× that of the fastest non-durable one.";
         assert_eq!(told(&rows), two);
     }
 
@@ -247,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_faster_in_some_rounds_only_is_not_told_apart() {
+    fn a_range_that_includes_one_is_inconclusive() {
         let of = |least, most| Side::of(&Spread { least, median: 1.1, most });
         assert_eq!(of(1.05, 1.2), Side::Faster);
         assert_eq!(of(0.95, 1.2), Side::Same);

@@ -1,8 +1,7 @@
-//! etcd: three members, and a transaction that puts a key with a lease for every seat, or for every leg of a
-//! seat, all or nothing.
+//! etcd with three members. A hold is a transaction that puts one leased key per seat and leg.
 //!
-//! Requests are calls beside each other on one HTTP/2 connection, as its clients make them. All connections
-//! go to the member that leads: the others would send every write on to it.
+//! Requests are concurrent calls on one HTTP/2 connection, as in etcd's own clients. Lanes connect
+//! to the leader to avoid forwarding.
 
 use std::error::Error as _;
 use std::io;
@@ -30,48 +29,46 @@ use crate::work::{Ask, Step, TTL_S};
 /// Members of the cluster.
 const MEMBERS: usize = 3;
 
-/// Ports of a member: for clients, and for the others.
+/// A member's client and peer port offsets.
 const PORTS: [u16; 2] = [0, 1];
 
-/// How long a call may wait for its answer before it counts as failed. etcd itself gives up after seven
-/// seconds.
+/// Call timeout, above etcd's own limit of seven seconds.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Leases that are revoked at a time.
+/// Concurrent lease revocations.
 const REVOKING: usize = 64;
 
-/// The longest answer that is read, in bytes: a list of all leases, of a dozen bytes each.
+/// Maximum response size, enough to list all leases at about 12 bytes each.
 const MAX_ANSWER_BYTES: usize = 64 << 20;
 
-/// What a member's data may grow to, in bytes. Its default, 2 GiB, is little for long measurements: what was
-/// deleted stays in the history.
+/// Backend quota. The 2 GiB default is too small for long runs, as history keeps deleted keys.
 pub(crate) const QUOTA_BYTES: u64 = 8 << 30;
 
-/// Longer than a member takes until it commits what it has written to its data file: it does every 100 ms.
+/// Time to wait for a backend commit, which etcd runs every 100 ms.
 const COMMITTED: Duration = Duration::from_millis(250);
 
-/// What the keys of all seats begin with.
+/// Prefix of all seat keys.
 const PREFIX: &str = "h/";
 
-/// The first key behind all of those.
+/// Exclusive end of the seat key range.
 const BEHIND_PREFIX: &str = "h0";
 
-/// Which lease ends a hold.
+/// How holds are assigned to leases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Leases {
-    /// One for all, granted beforehand: they would all end together. The cheapest that etcd can do.
+    /// One lease granted in advance. This is etcd's cheapest option, but all holds expire together.
     Shared,
-    /// One for each hold, granted by a call before the transaction. Where a seat was taken, it ends unused.
+    /// One lease per hold, granted before the transaction. A refused hold leaves it unused.
     PerHold,
 }
 
-/// An etcd cluster that runs. It flushes on two members at least before an answer.
+/// A running etcd cluster. At least two members fsync before a reply.
 #[derive(Debug)]
 pub struct Etcd {
     servers: Vec<Server>,
-    /// Where its members answer clients.
+    /// The members' client addresses.
     addresses: Vec<SocketAddr>,
-    /// The one that led when it was last emptied.
+    /// The leader at the last reset.
     leader: SocketAddr,
     /// The lease that holds may share.
     lease: i64,
@@ -112,7 +109,7 @@ impl Etcd {
             servers.push(Server::start(&mut command, folder.path(), ports).map_err(failed)?);
             folders.push(folder);
         }
-        // None listens before most of them run.
+        // Members listen only once a quorum is running.
         for (server, address) in servers.iter_mut().zip(&addresses) {
             server.listens(*address).await.map_err(failed)?;
         }
@@ -123,32 +120,32 @@ impl Etcd {
         Ok(started)
     }
 
-    /// What it says of its version.
+    /// The server's version string.
     #[must_use]
     pub fn version(&self) -> &str {
         &self.version
     }
 
-    /// Its processes.
+    /// The server process ids.
     #[must_use]
     pub fn processes(&self) -> Vec<u32> {
         self.servers.iter().map(Server::id).collect()
     }
 
-    /// Where its data lie.
+    /// The data directories.
     #[must_use]
     pub fn folders(&self) -> Vec<PathBuf> {
         self.folders.iter().map(|folder| folder.path().to_owned()).collect()
     }
 
-    /// Forgets every hold and every lease, and grants the lease that holds may share from now on.
+    /// Deletes all holds and leases, then grants a new shared lease.
     ///
     /// # Errors
-    /// When no member leads for long, or the one that does cannot.
+    /// If no leader completes the reset before the timeout.
     pub async fn empty(&mut self) -> io::Result<()> {
         let end = Instant::now() + START_TIMEOUT;
         loop {
-            // While members are busy or only start, another may come to lead.
+            // Leadership can change during startup or under load.
             match self.try_empty().await {
                 Err(_) if Instant::now() < end => tokio::time::sleep(POLL).await,
                 emptied => return emptied,
@@ -162,10 +159,10 @@ impl Etcd {
         let _: Nothing = call(&channel, DELETE_RANGE, all).await.map_err(io::Error::other)?;
         let granted: LeaseList =
             call(&channel, LEASES, Nothing {}).await.map_err(io::Error::other)?;
-        // A buffer of what is not yet committed is copied for every transaction. It stays as long as it was
-        // for the longest batch, here all that was deleted, until a batch has nothing for it.
+        // etcd copies its uncommitted-write buffer for every transaction. The bulk delete enlarges
+        // that buffer until a commit finds it empty.
         tokio::time::sleep(COMMITTED).await;
-        // Those that nobody revokes end by themselves, in the middle of what is measured later.
+        // Revoke old leases now so that they do not expire during a measurement.
         let revoked = granted.leases.into_iter().map(|lease| revoke(&channel, lease));
         let revoked = futures::stream::iter(revoked).buffer_unordered(REVOKING);
         revoked.try_collect::<()>().await.map_err(io::Error::other)?;
@@ -185,13 +182,13 @@ impl Etcd {
                 return Ok((*address, channel));
             }
         }
-        Err(io::Error::other("no member leads"))
+        Err(io::Error::other("etcd has no leader"))
     }
 
-    /// A connection.
+    /// Opens a connection.
     ///
     /// # Errors
-    /// When it cannot be made.
+    /// If connecting fails.
     pub async fn lane(&self, leases: Leases) -> io::Result<EtcdLane> {
         let lease = match leases {
             Leases::Shared => Some(self.lease),
@@ -210,7 +207,7 @@ async fn connect(address: SocketAddr) -> io::Result<Channel> {
 /// A connection that keeps requests in flight.
 pub struct EtcdLane {
     channel: Channel,
-    /// The lease of every hold; none when each has its own.
+    /// The shared lease, or `None` for one lease per hold.
     lease: Option<i64>,
     flying: FuturesUnordered<BoxFuture<'static, io::Result<(u32, Answer)>>>,
 }
@@ -225,7 +222,7 @@ impl Lane for EtcdLane {
             };
             match answer {
                 Ok(answer) => Ok((token, answer)),
-                // It has a source when it was not etcd that answered.
+                // Only transport errors have a source.
                 Err(status) if status.source().is_none() => Ok((token, Answer::Failed)),
                 Err(status) => Err(io::Error::other(status)),
             }
@@ -263,7 +260,7 @@ async fn hold(channel: &Channel, shared: Option<i64>, ask: &Ask) -> Result<Answe
     Ok(if done.succeeded { Answer::Held } else { Answer::Taken })
 }
 
-/// Puts the keys of a hold without its lease, or deletes them, if all of them are still the buyer's.
+/// Confirms (removes the lease) or releases (deletes the keys) if the buyer still owns them all.
 async fn end(channel: &Channel, ask: &Ask) -> Result<Answer, Status> {
     let mut transaction = TxnRequest::default();
     for key in keys(ask) {
@@ -332,10 +329,10 @@ where
         Ok(grpc.unary(Request::new(request), method, codec).await?.into_inner())
     };
     let timely = tokio::time::timeout(PATIENCE, answered).await;
-    timely.unwrap_or_else(|_| Err(Status::deadline_exceeded("etcd does not answer")))
+    timely.unwrap_or_else(|_| Err(Status::deadline_exceeded("etcd call timed out")))
 }
 
-// etcd's interface, as far as it is needed: a part of the fields of `etcdserverpb/rpc.proto`.
+// The required subset of `etcdserverpb/rpc.proto`.
 
 const TXN: &str = "/etcdserverpb.KV/Txn";
 const DELETE_RANGE: &str = "/etcdserverpb.KV/DeleteRange";
@@ -350,13 +347,13 @@ const COMPARE_CREATE_REVISION: i32 = 1;
 /// `Compare.CompareTarget`: the value of a key.
 const COMPARE_VALUE: i32 = 3;
 
-/// A request without fields, or an answer of which none is read.
+/// An empty request, or a response whose fields are ignored.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Nothing {}
 
 #[derive(Clone, PartialEq, prost::Message)]
 struct Compare {
-    /// 0: both are the same.
+    /// 0 is `EQUAL`.
     #[prost(int32, tag = "1")]
     result: i32,
     #[prost(int32, tag = "2")]
@@ -446,7 +443,7 @@ struct ResponseHeader {
 struct StatusResponse {
     #[prost(message, optional, tag = "1")]
     header: Option<ResponseHeader>,
-    /// The member that leads; 0 while none does.
+    /// The leader's member id, or 0.
     #[prost(uint64, tag = "4")]
     leader: u64,
 }

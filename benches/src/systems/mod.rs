@@ -1,4 +1,4 @@
-//! The systems that are measured: how each is started, and how its users ask it best.
+//! Launchers and clients for the benchmarked systems.
 
 pub mod etcd;
 pub mod null;
@@ -17,12 +17,12 @@ use thiserror::Error;
 /// Why a system is not measured.
 #[derive(Debug, Error)]
 pub enum Missing {
-    /// A program of it is not there.
+    /// A required program is not installed.
     #[error("{program} is not installed (Debian: apt install {package})")]
     NotInstalled {
         /// The program.
         program: &'static str,
-        /// Debian's package that has it.
+        /// The Debian package that provides it.
         package: &'static str,
     },
     /// It could not be started, or did not answer in time.
@@ -30,7 +30,7 @@ pub enum Missing {
     NotStarted {
         /// The program.
         program: &'static str,
-        /// What it or the system said.
+        /// The underlying error.
         why: io::Error,
     },
 }
@@ -47,10 +47,10 @@ fn is_program(path: &Path) -> bool {
     path.metadata().is_ok_and(|meta| meta.is_file())
 }
 
-/// What a program says of its version, in a line.
+/// The first line of a program's `--version` output.
 fn version(program: &Path) -> String {
     let told = std::process::Command::new(program).arg("--version").output();
     let text = told.map(|told| told.stdout).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
-    text.lines().next().unwrap_or("a version that it does not tell").trim().to_owned()
+    text.lines().next().unwrap_or("unknown version").trim().to_owned()
 }

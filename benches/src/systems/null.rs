@@ -1,8 +1,7 @@
-//! A server that does nothing: it says yes to every request at once. Nothing can be faster over the same
-//! connections, so it tells how much of a figure is the client's and the kernel's.
+//! A no-op TCP server that grants every request, to measure client and kernel overhead.
 //!
-//! A message is its length (four bytes, little-endian) and so many bytes. A request has its token (four
-//! bytes) and as much as a hold's would have; its answer has the token and one byte, a yes.
+//! Each message has a four-byte little-endian length prefix. A request is a four-byte token and a
+//! hold-sized payload. A reply is the token and one status byte.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -21,16 +20,16 @@ use super::server::Server;
 use crate::lane::{Answer, Lane};
 use crate::work::Ask;
 
-/// The program's subcommand that serves.
+/// The subcommand that runs the server.
 const SUBCOMMAND: &str = "bench-null-server";
 
 /// Connections that are served at a time; others wait.
 const MAX_CONNECTIONS: usize = 1_100;
 
-/// What is read at a time from a connection, in bytes: hundreds of requests.
+/// Read buffer size, enough for hundreds of requests.
 const INBOX_BYTES: usize = 64 << 10;
 
-/// The longest message, in bytes without its length. Who sends more is not listened to any longer.
+/// Maximum payload size. A larger message closes the connection.
 const MAX_MESSAGE_BYTES: usize = 1 << 10;
 
 /// Bytes of a message's length.
@@ -39,41 +38,41 @@ const LENGTH_BYTES: usize = 4;
 /// Bytes of a token.
 const TOKEN_BYTES: usize = 4;
 
-/// Bytes of an id that a client would make for its hold.
+/// Size of a hold id.
 const HOLD_ID_BYTES: usize = 16;
 
-/// The byte that says yes.
+/// The status byte of a granted hold.
 const YES: u8 = 1;
 
 const _: () = assert!(LENGTH_BYTES + MAX_MESSAGE_BYTES <= INBOX_BYTES, "a message fits");
 
-/// Answers on a port of this machine, with one thread, until it fails.
+/// Serves on a loopback port with one thread.
 ///
 /// # Errors
-/// When the port is not free, or no more connections can be taken.
+/// If binding or accepting fails.
 pub fn serve_forever(port: u16) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
     runtime.block_on(async { serve(TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?).await })
 }
 
-/// Answers everybody who connects, until it fails.
+/// Serves connections from `listener`.
 ///
 /// # Errors
-/// When no more connections can be taken.
+/// If accepting fails.
 pub async fn serve(listener: TcpListener) -> io::Result<()> {
     let free = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     loop {
-        let place = Arc::clone(&free).acquire_owned().await.expect("nobody closes it");
+        let place = Arc::clone(&free).acquire_owned().await.expect("it is never closed");
         let (stream, _) = listener.accept().await?;
         tokio::spawn(async move {
-            // One that breaks is its client's concern.
+            // The client reports connection errors.
             let _ = answer(stream).await;
             drop(place);
         });
     }
 }
 
-/// Answers one connection until it ends: all that was read at a time with one write.
+/// Serves one connection, with one write per read.
 async fn answer(mut stream: TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let (mut inbox, mut filled, mut out) = (vec![0; INBOX_BYTES], 0, Vec::new());
@@ -85,7 +84,7 @@ async fn answer(mut stream: TcpStream) -> io::Result<()> {
         let mut at = 0;
         while let Some((message, end)) = next_message(&inbox[at..filled])? {
             let token = message.first_chunk::<TOKEN_BYTES>();
-            let token = token.ok_or_else(|| io::Error::other("a request has a token"))?;
+            let token = token.ok_or_else(|| io::Error::other("the request has no token"))?;
             write_message(&mut out, &[token, &[YES]]);
             at += end;
         }
@@ -96,7 +95,7 @@ async fn answer(mut stream: TcpStream) -> io::Result<()> {
     }
 }
 
-/// The message at the beginning of what was read, and where it ends; none while it is not all there.
+/// Returns the first message and its end offset, or `None` if it is incomplete.
 fn next_message(bytes: &[u8]) -> io::Result<Option<(&[u8], usize)>> {
     let Some((length, rest)) = bytes.split_first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
     let length = u32::from_le_bytes(*length) as usize;
@@ -115,7 +114,7 @@ fn write_message(out: &mut Vec<u8>, parts: &[&[u8]]) {
     }
 }
 
-/// Starts a program's null server, with more options, on a port and in a folder of its own, and waits until it listens.
+/// Starts a null server process with extra `options` and waits until it listens.
 pub(super) async fn start(
     program: &Path,
     options: &[&str],
@@ -129,7 +128,7 @@ pub(super) async fn start(
     Ok((server, address, folder))
 }
 
-/// A null server that runs.
+/// A running null server.
 #[derive(Debug)]
 pub struct Null {
     server: Server,
@@ -152,16 +151,16 @@ impl Null {
         Ok(Self { server, address, _folder: folder })
     }
 
-    /// Its processes.
+    /// The server process ids.
     #[must_use]
     pub fn processes(&self) -> Vec<u32> {
         vec![self.server.id()]
     }
 
-    /// A connection. There is nothing to empty before.
+    /// Opens a connection.
     ///
     /// # Errors
-    /// When it cannot be made.
+    /// If connecting fails.
     pub async fn lane(&self) -> io::Result<NullLane> {
         NullLane::connect(self.address).await
     }
@@ -172,10 +171,10 @@ impl Null {
 pub struct NullLane {
     stream: TcpStream,
     out: Vec<u8>,
-    /// How much of it was sent.
+    /// Bytes of `out` already sent.
     sent: usize,
     inbox: Vec<u8>,
-    /// How much of it was read from the connection.
+    /// Number of valid bytes in `inbox`.
     filled: usize,
 }
 
@@ -190,7 +189,7 @@ impl NullLane {
         Ok(Self { stream, out: Vec::new(), sent: 0, inbox: vec![0; INBOX_BYTES], filled: 0 })
     }
 
-    /// Sends what is to be sent. Dropped half-way, it goes on where it was.
+    /// Writes the output buffer. Cancel safe.
     async fn flush(&mut self) -> io::Result<()> {
         while self.sent < self.out.len() {
             match self.stream.write(&self.out[self.sent..]).await? {
@@ -203,11 +202,11 @@ impl NullLane {
         Ok(())
     }
 
-    /// Takes the answers that are all there.
+    /// Consumes all complete replies.
     fn take(&mut self, into: &mut Vec<(u32, Answer)>) -> io::Result<()> {
         let mut at = 0;
         while let Some((message, end)) = next_message(&self.inbox[at..self.filled])? {
-            let bad = || io::Error::other("the null server answers what this client does not know");
+            let bad = || io::Error::other("unexpected reply from the null server");
             let (token, said) = message.split_first_chunk::<TOKEN_BYTES>().ok_or_else(bad)?;
             let answer = if said == [YES] { Answer::Held } else { return Err(bad()) };
             into.push((u32::from_le_bytes(*token), answer));

@@ -1,5 +1,5 @@
-//! A gRPC server that does nothing: it says yes to every hold at once. Who asks Seatgrid one call at a time asks it the
-//! same way, and it is made of what the nodes are made of, so it tells how much of such a call is not Seatgrid's.
+//! A no-op gRPC server that grants every hold. It uses the same client and gRPC stack as Seatgrid's
+//! unary calls, so it measures their transport overhead.
 
 use std::convert::Infallible;
 use std::future::{Ready, ready};
@@ -31,7 +31,7 @@ use super::server::Server;
 /// The only node, and leader of the only shard.
 const NODE: u64 = 1;
 
-/// Answers calls on a port of this machine until it fails.
+/// Serves on a loopback port.
 ///
 /// # Errors
 /// When the port is not free.
@@ -40,10 +40,10 @@ pub fn serve_forever(port: u16) -> io::Result<()> {
     runtime.block_on(async { serve(TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?).await })
 }
 
-/// Answers everybody who connects, until it fails.
+/// Serves connections from `listener`.
 ///
 /// # Errors
-/// When no more connections can be taken.
+/// If accepting fails.
 pub async fn serve(listener: TcpListener) -> io::Result<()> {
     let endpoint = format!("http://{}", listener.local_addr()?);
     let topology = GetTopologyResponse {
@@ -61,7 +61,7 @@ pub async fn serve(listener: TcpListener) -> io::Result<()> {
         .map_err(io::Error::other)
 }
 
-/// Reads every request, and gives them all the same answer.
+/// A service that decodes each request and returns a constant reply.
 struct Always<R, A> {
     answer: A,
     request: PhantomData<fn(R)>,
@@ -117,7 +117,7 @@ where
     }
 }
 
-/// Such a server that runs.
+/// A running gRPC null server.
 #[derive(Debug)]
 pub struct NullCall {
     server: Server,
@@ -144,13 +144,13 @@ impl NullCall {
         Ok(Self { server, endpoint, client, _folder: folder })
     }
 
-    /// Its processes.
+    /// The server process ids.
     #[must_use]
     pub fn processes(&self) -> Vec<u32> {
         vec![self.server.id()]
     }
 
-    /// A caller with a connection. There is nothing to empty before.
+    /// Opens a connection.
     ///
     /// # Errors
     /// When it does not answer.

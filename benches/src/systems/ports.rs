@@ -1,24 +1,23 @@
-//! Ports for servers that are started: nobody listens on them, and nobody else who looks here gets them.
+//! Reserves port ranges for benchmark servers across processes.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::atomic::{AtomicU16, Ordering};
 
-/// Where they are: below those that the system gives to connections, of which one could be taken before its
-/// server listens, even by who tries to connect to it.
+/// The first port. It is below the ephemeral range, so an outgoing connection cannot take a port
+/// before its server listens.
 const FIRST: u16 = 21_000;
 
-/// How far apart those of two servers begin.
+/// Size of each server's range.
 const STEP: u16 = 300;
 
-/// Servers that run at the same time, at most.
+/// Maximum number of concurrent servers.
 const SERVERS: u16 = 36;
 
-/// Looks that this process has taken: each begins elsewhere than the one before.
+/// Rotates the start of the search.
 static LOOKS: AtomicU16 = AtomicU16::new(0);
 
-/// Ports that are a server's own while this value lives. A server takes its time until it listens: what keeps
-/// others away meanwhile is that the last port of the range is listened on here.
+/// A port range, locked by listening on its last port until this value is dropped.
 #[derive(Debug)]
 pub(super) struct Ports {
     first: u16,
@@ -26,7 +25,7 @@ pub(super) struct Ports {
 }
 
 impl Ports {
-    /// Takes a range of which these offsets are free.
+    /// Reserves a range in which the given offsets are free.
     pub(super) fn take(offsets: &[u16]) -> io::Result<Self> {
         let listen = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok();
         let take = |first: u16| {
@@ -36,11 +35,11 @@ impl Ports {
         };
         let begin = LOOKS.fetch_add(1, Ordering::Relaxed) % SERVERS;
         let mut all = (0..SERVERS).map(|number| FIRST + STEP * ((begin + number) % SERVERS));
-        let none = || io::Error::other(format!("no {} ports are free", offsets.len()));
+        let none = || io::Error::other(format!("cannot find {} free ports", offsets.len()));
         all.find_map(take).ok_or_else(none)
     }
 
-    /// One of them on this machine.
+    /// The loopback address at `offset`.
     pub(super) fn address(&self, offset: u16) -> SocketAddr {
         (Ipv4Addr::LOCALHOST, self.first + offset).into()
     }
@@ -53,11 +52,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_one_server_has_no_other_gets() {
+    fn ranges_do_not_overlap() {
         let taken: Vec<Ports> = (0..4).map(|_| Ports::take(&[0, 1]).expect("free")).collect();
         let first: BTreeSet<u16> = taken.iter().map(|ports| ports.address(0).port()).collect();
         assert_eq!(first.len(), taken.len());
-        // A process that begins to look where this one has taken something goes on to the next.
+        // A search that starts at a locked range skips it.
         LOOKS.store((first.first().expect("four") - FIRST) / STEP, Ordering::Relaxed);
         let next = Ports::take(&[0]).expect("free").address(0).port();
         assert!(!first.contains(&next), "{next} of {first:?}");

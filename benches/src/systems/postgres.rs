@@ -22,15 +22,15 @@ use super::{Missing, version};
 use crate::lane::{Answer, Lane};
 use crate::work::{Ask, LEGS_PER_HOLD, Step, Workload};
 
-/// Connections that a server takes.
+/// The server's `max_connections`.
 const MAX_CONNECTIONS: u32 = 1_100;
 
-/// What a server is started with, beside where it listens and how it commits. Its checkpoints come by time only:
-/// none falls into a turn, and none right before it makes the first change of each page a long one.
+/// Fixed server settings. Checkpoints are deferred so that neither they nor the full-page writes
+/// after them affect a trial.
 pub(crate) const SETTINGS: [&str; 4] =
     ["fsync=on", "shared_buffers=1GB", "checkpoint_timeout=1h", "max_wal_size=64GB"];
 
-/// How a hold is asked for.
+/// How a hold is implemented in SQL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Way {
     /// A transaction: `SELECT … FOR UPDATE` of the free seats, `UPDATE`, `COMMIT`. One at a time on a
@@ -40,7 +40,7 @@ pub enum Way {
     OneStatement,
 }
 
-/// A PostgreSQL that runs.
+/// A running PostgreSQL server.
 #[derive(Debug)]
 pub struct Postgres {
     server: Server,
@@ -50,7 +50,7 @@ pub struct Postgres {
 }
 
 impl Postgres {
-    /// Starts a PostgreSQL on a port and in a folder of its own. `synchronous`: it flushes before an answer.
+    /// Starts a temporary server. `synchronous` sets `synchronous_commit`.
     ///
     /// # Errors
     /// When it is not installed, or does not start.
@@ -94,32 +94,32 @@ impl Postgres {
         Ok(started)
     }
 
-    /// What it says of its version.
+    /// The server's version string.
     #[must_use]
     pub fn version(&self) -> &str {
         &self.version
     }
 
-    /// Its processes.
+    /// The server process ids.
     #[must_use]
     pub fn processes(&self) -> Vec<u32> {
         vec![self.server.id()]
     }
 
-    /// Where its data lie.
+    /// The data directories.
     #[must_use]
     pub fn folders(&self) -> Vec<PathBuf> {
         vec![self.folder.path().to_owned()]
     }
 
-    /// Puts everything on sale, and nothing else.
+    /// Recreates the seat table with the workload's inventory.
     ///
     /// # Errors
     /// When the connection breaks.
     pub async fn fill(&self, workload: &Workload) -> io::Result<()> {
         let (trips, seats, legs) = (workload.trips, workload.seats, workload.legs);
         let client = self.connect().await?;
-        // A trip of one leg has no column for it: nobody would add one.
+        // A realistic single-leg schema has no leg column.
         let [column, key, value, rows] = match legs {
             1 => [String::new(), String::new(), String::new(), String::new()],
             _ => [
@@ -137,17 +137,17 @@ impl Postgres {
                  FROM generate_series(0, {trips} - 1) trip,
                       generate_series(0, {seats} - 1) seat{rows};"
         );
-        // Several statements at once are a transaction, in which nothing can be vacuumed.
+        // A multi-statement query is a transaction, in which VACUUM cannot run.
         for statement in [&statements, "VACUUM ANALYZE seats"] {
             client.batch_execute(statement).await.map_err(io::Error::other)?;
         }
         Ok(())
     }
 
-    /// A connection.
+    /// Opens a connection.
     ///
     /// # Errors
-    /// When it cannot be made.
+    /// If connecting fails.
     pub async fn lane(&self, way: Way, workload: &Workload) -> io::Result<PostgresLane> {
         let client = self.connect().await?;
         let prepare = |text: String| {
@@ -193,7 +193,7 @@ impl Postgres {
         })
     }
 
-    /// It listens before it answers: waits until it does.
+    /// Waits until the server accepts sessions, which is later than it starts listening.
     async fn is_ready(&self) -> io::Result<()> {
         let end = Instant::now() + START_TIMEOUT;
         loop {
@@ -210,7 +210,7 @@ impl Postgres {
         let config = format!("host=127.0.0.1 port={port} user=bench dbname=postgres");
         let (client, connection) =
             tokio_postgres::connect(&config, NoTls).await.map_err(io::Error::other)?;
-        // It ends with the client; what goes wrong is told by the requests.
+        // The task ends with the client. Its errors surface through the requests.
         tokio::spawn(connection);
         Ok(client)
     }
@@ -223,7 +223,7 @@ fn newest_programs() -> Option<PathBuf> {
     programs.filter(|path| path.join("initdb").exists()).max()
 }
 
-/// PostgreSQL does not run as root: then Debian's user of it, and his group.
+/// The `postgres` uid and gid if this process is root, as which PostgreSQL refuses to run.
 fn unprivileged_user() -> io::Result<Option<(u32, u32)>> {
     if !rustix::process::geteuid().is_root() {
         return Ok(None);
@@ -235,7 +235,7 @@ fn unprivileged_user() -> io::Result<Option<(u32, u32)>> {
         _ => None,
     });
     let mut found = found;
-    let user = found.next().ok_or_else(|| io::Error::other("there is no user postgres"))?;
+    let user = found.next().ok_or_else(|| io::Error::other("the postgres user does not exist"))?;
     Ok(Some(user))
 }
 
@@ -314,7 +314,7 @@ async fn for_update(
     ask: &Ask,
 ) -> Result<Answer, tokio_postgres::Error> {
     let words = Words::of(ask);
-    // What need not be waited for goes along with what follows it: a driver pipelines within a transaction.
+    // Pipeline BEGIN with SELECT and UPDATE with COMMIT, as drivers do.
     let place = words.place();
     let (begun, free) =
         futures::join!(client.batch_execute("BEGIN"), client.query(&statements.free, &place));
@@ -332,9 +332,9 @@ async fn for_update(
     Ok(Answer::Held)
 }
 
-/// What stands for a statement's `$1`, `$2` and so on.
+/// Statement parameters.
 struct Words {
-    /// The trip, the first and the last seat, and where a trip has several legs the first and the last.
+    /// The trip, the seat range and, for multi-leg trips, the leg range.
     place: Vec<i32>,
     buyer: i64,
 }

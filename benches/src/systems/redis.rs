@@ -1,7 +1,7 @@
-//! Redis: a key with a life for every seat, or for every leg of a seat, set by a Lua script, all or nothing, or one by one.
+//! Redis with one expiring key per seat and leg, set by an atomic Lua script or by `SET NX`.
 //!
-//! Requests are pipelined as its clients do: written one behind the other, answered in order. Where a replica has
-//! to have them, one `WAIT` stands behind all that are sent together: it is for everything before it.
+//! Requests are pipelined. With a replica, each write ends in one `WAIT`, which covers all
+//! preceding commands.
 
 use std::collections::VecDeque;
 use std::io;
@@ -20,51 +20,50 @@ use super::{Missing, installed, version};
 use crate::lane::{Answer, Lane};
 use crate::work::{Ask, Step};
 
-/// Holds every seat or none: 1, or 0 when one was taken. ARGV: the buyer, the life in seconds. A single seat needs a
-/// single call.
+/// Holds all seats and returns 1, or returns 0 if any is taken. ARGV: buyer, TTL in seconds. A
+/// single seat needs only one call.
 const HOLD: &str = "if #KEYS == 1 then \
                         return redis.call('SET', KEYS[1], ARGV[1], 'NX', 'EX', ARGV[2]) and 1 or 0 end \
                     if redis.call('EXISTS', unpack(KEYS)) > 0 then return 0 end \
                     for i = 1, #KEYS do redis.call('SET', KEYS[i], ARGV[1], 'EX', ARGV[2]) end return 1";
 
-/// Makes the holds of a buyer last, if every seat is still his: 1, or 0. ARGV: the buyer.
+/// Removes the TTLs and returns 1 if the buyer owns all seats, else 0. ARGV: buyer.
 const CONFIRM: &str = "for i = 1, #KEYS do if redis.call('GET', KEYS[i]) ~= ARGV[1] then return 0 end end \
                        for i = 1, #KEYS do redis.call('PERSIST', KEYS[i]) end return 1";
 
-/// Gives the seats of a buyer back, if every one is still his: 1, or 0. ARGV: the buyer.
+/// Deletes the keys and returns 1 if the buyer owns all seats, else 0. ARGV: buyer.
 const RELEASE: &str = "for i = 1, #KEYS do if redis.call('GET', KEYS[i]) ~= ARGV[1] then return 0 end end \
                        for i = 1, #KEYS do redis.call('DEL', KEYS[i]) end return 1";
 
-/// Waits until one replica has everything that came before: how many have it. It waits for 10 s at most, as long as
-/// a client of Seatgrid waits here: a disk that stalls makes answers late, and no failures of them.
+/// Waits for one replica. The 10 s timeout matches the Seatgrid client's, so a disk stall shows up
+/// as latency rather than failures.
 const WAIT: [&[u8]; 3] = [b"WAIT", b"1", b"10000"];
 
-/// What a key takes, in bytes.
+/// Initial capacity of a key buffer.
 const USUAL_KEY_BYTES: usize = 24;
 
-/// How a hold is asked for.
+/// How a hold is implemented in Redis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Asking {
     /// A Lua script: every seat or none.
     Lua,
-    /// `SET … NX EX` for every seat. Between the first and the last others see half of a hold; where one
-    /// was taken the client gives the others back.
+    /// `SET … NX EX` per seat. Not atomic: the client rolls back if any seat is taken.
     SetNx,
 }
 
-/// What of its data Redis puts on the disk.
+/// The AOF setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Persistence {
     /// Nothing: a crash loses every hold.
     None,
-    /// The log is flushed every second: a crash loses what came since.
+    /// Fsync every second: a crash loses the most recent holds.
     EverySecond,
-    /// The log is flushed before an answer.
+    /// Fsync before each reply.
     Always,
 }
 
 impl Persistence {
-    /// What the server is started with for it. Its log is not rewritten in the midst of a turn.
+    /// The server arguments. AOF rewriting is disabled so that it cannot disturb a trial.
     pub(crate) fn arguments(self) -> &'static [&'static str] {
         match self {
             Self::None => &["--save", "", "--appendonly", "no"],
@@ -92,7 +91,7 @@ impl Persistence {
     }
 }
 
-/// A Redis that runs, with a replica where asked for.
+/// A running Redis primary with an optional replica.
 #[derive(Debug)]
 pub struct Redis {
     servers: Vec<Server>,
@@ -137,25 +136,25 @@ impl Redis {
         Ok(Self { servers, address, scripts, folders, version: version(&program) })
     }
 
-    /// What it says of its version.
+    /// The server's version string.
     #[must_use]
     pub fn version(&self) -> &str {
         &self.version
     }
 
-    /// Its processes.
+    /// The server process ids.
     #[must_use]
     pub fn processes(&self) -> Vec<u32> {
         self.servers.iter().map(Server::id).collect()
     }
 
-    /// Where its data lie.
+    /// The data directories.
     #[must_use]
     pub fn folders(&self) -> Vec<PathBuf> {
         self.folders.iter().map(|folder| folder.path().to_owned()).collect()
     }
 
-    /// Forgets every hold.
+    /// Deletes all holds.
     ///
     /// # Errors
     /// When the connection breaks.
@@ -163,10 +162,10 @@ impl Redis {
         Wire::connect(self.address).await?.call(&[b"FLUSHALL", b"SYNC"]).await.map(drop)
     }
 
-    /// A connection. `wait_for_replica`: every hold waits until a replica has it.
+    /// Opens a connection. `wait_for_replica`: every hold waits until a replica has it.
     ///
     /// # Errors
-    /// When it cannot be made.
+    /// If connecting fails.
     pub async fn lane(&self, asking: Asking, wait_for_replica: bool) -> io::Result<RedisLane> {
         let wire = Wire::connect(self.address).await?;
         let scripts = self.scripts.clone();
@@ -175,7 +174,7 @@ impl Redis {
     }
 }
 
-/// The names under which Redis knows the scripts.
+/// The SHA digests of the loaded scripts.
 #[derive(Clone, Debug)]
 struct Scripts {
     hold: Vec<u8>,
@@ -200,22 +199,22 @@ pub struct RedisLane {
     wire: Wire,
     scripts: Scripts,
     asking: Asking,
-    /// Whether a replica has to have what is answered.
+    /// Whether replies wait for replication.
     wait: bool,
-    /// What was asked, in order.
+    /// Commands awaiting replies, in send order.
     asked: VecDeque<Asked>,
-    /// Answers that count once a replica has them.
+    /// Replies held back until `WAIT` returns.
     unconfirmed: Vec<(u32, Answer)>,
 }
 
-/// What is answered next.
+/// A command awaiting its reply.
 #[derive(Clone, Copy, Debug)]
 enum Asked {
-    /// What a lane was asked, under a token.
+    /// A request and its token.
     Ask(Ask, u32),
-    /// Seats that are given back.
+    /// The rollback of a partial hold.
     Undo,
-    /// How many replicas have everything before it.
+    /// A `WAIT`.
     Wait,
 }
 
@@ -269,7 +268,7 @@ impl Lane for RedisLane {
 }
 
 impl RedisLane {
-    /// Takes the answer to what was asked, if all of it has come.
+    /// Consumes a command's reply. Returns `false` if it is incomplete.
     fn take(&mut self, asked: Asked, into: &mut Vec<(u32, Answer)>) -> io::Result<bool> {
         let Asked::Ask(ask, token) = asked else {
             let Some((value, end)) = self.wire.peek(0)? else { return Ok(false) };
@@ -304,7 +303,7 @@ impl RedisLane {
         Ok(true)
     }
 
-    /// Gives back the seats that were granted, since others of the hold were taken.
+    /// Rolls back the granted seats of a partial hold.
     fn give_back(&mut self, ask: &Ask, granted: &[bool]) {
         let keys = keys(ask);
         let own = keys.iter().zip(granted).filter(|(_, granted)| **granted);
@@ -315,7 +314,7 @@ impl RedisLane {
     }
 }
 
-/// What an answer is worth: a change that no replica has may be lost.
+/// Counts an unreplicated write as failed.
 fn if_kept(answer: Answer, kept: bool) -> Answer {
     match answer {
         Answer::Held | Answer::Ended if !kept => Answer::Failed,
@@ -343,7 +342,7 @@ fn keys(ask: &Ask) -> Vec<Vec<u8>> {
     }
 }
 
-/// An answer in Redis's protocol, as far as it is needed.
+/// The required subset of RESP values.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Value {
     Number(i64),
@@ -351,15 +350,15 @@ enum Value {
     Nothing,
 }
 
-/// A connection and what is on it.
+/// A buffered RESP connection.
 #[derive(Debug)]
 struct Wire {
     stream: TcpStream,
     out: Vec<u8>,
-    /// How much of it was sent.
+    /// Bytes of `out` already sent.
     sent: usize,
     inbox: Vec<u8>,
-    /// How far the inbox was read.
+    /// Read offset in `inbox`.
     at: usize,
 }
 
@@ -370,7 +369,7 @@ impl Wire {
         Ok(Self { stream, out: Vec::new(), sent: 0, inbox: Vec::new(), at: 0 })
     }
 
-    /// Sends what is to be sent. Dropped half-way, it goes on where it was.
+    /// Writes the output buffer. Cancel safe.
     async fn flush(&mut self) -> io::Result<()> {
         while self.sent < self.out.len() {
             self.sent += self.stream.write(&self.out[self.sent..]).await?;
@@ -392,12 +391,12 @@ impl Wire {
         }
     }
 
-    /// The value that begins so far behind what was read, and where it ends; none while it is not all there.
+    /// Parses the value at unread offset `from` and returns it with its end, if it is complete.
     fn peek(&self, from: usize) -> io::Result<Option<(Value, usize)>> {
         let bytes = &self.inbox[self.at + from..];
         let Some(line) = bytes.windows(2).position(|pair| pair == b"\r\n") else { return Ok(None) };
         let end = line + 2;
-        let bad = || io::Error::other("redis answers what this client does not know");
+        let bad = || io::Error::other("unexpected reply from Redis");
         let (kind, text) = bytes[..line].split_first().ok_or_else(bad)?;
         let text = std::str::from_utf8(text).map_err(|_| bad())?;
         match kind {
@@ -424,7 +423,7 @@ impl Wire {
         let end = Instant::now() + START_TIMEOUT;
         while self.call(&WAIT).await? != "1" {
             if Instant::now() >= end {
-                return Err(io::Error::other("the replica does not follow"));
+                return Err(io::Error::other("the replica did not sync in time"));
             }
         }
         Ok(())

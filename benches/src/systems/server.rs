@@ -1,4 +1,4 @@
-//! A server's process, which ends with this value.
+//! A server process that is stopped on drop.
 
 use std::io;
 use std::net::SocketAddr;
@@ -10,25 +10,25 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::ports::Ports;
 
-/// How long a server may take until it listens, or follows: much else may run beside it.
+/// Time limit for startup and replica sync, generous for busy machines.
 pub(super) const START_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How often it is asked whether it listens.
+/// Polling interval.
 pub(super) const POLL: Duration = Duration::from_millis(20);
 
-/// How long a server may take to stop when it is asked to; then it is killed.
+/// Grace period before a server is killed.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A process that serves.
+/// A running server process.
 #[derive(Debug)]
 pub(super) struct Server {
     child: Child,
-    /// Nobody else's while it runs.
+    /// Keeps the ports reserved.
     _ports: Ports,
 }
 
 impl Server {
-    /// Starts a program in a folder, on these ports. What it says goes to the file `log` there.
+    /// Runs `command` in `folder`, with its output in the file `log`.
     pub(super) fn start(command: &mut Command, folder: &Path, ports: Ports) -> io::Result<Self> {
         let log = std::fs::File::create(folder.join("log"))?;
         let command = command.current_dir(folder).stdin(Stdio::null());
@@ -36,17 +36,17 @@ impl Server {
         Ok(Self { child, _ports: ports })
     }
 
-    /// Its process.
+    /// The process id.
     pub(super) fn id(&self) -> u32 {
         self.child.id()
     }
 
-    /// Waits until somebody listens at an address.
+    /// Waits until `address` accepts connections.
     pub(super) async fn listens(&mut self, address: SocketAddr) -> io::Result<()> {
         let end = Instant::now() + START_TIMEOUT;
         loop {
             if let Some(status) = self.child.try_wait()? {
-                return Err(io::Error::other(format!("it ended: {status}")));
+                return Err(io::Error::other(format!("the process exited: {status}")));
             }
             match tokio::net::TcpStream::connect(address).await {
                 Ok(_) => return Ok(()),
@@ -58,7 +58,7 @@ impl Server {
 }
 
 impl Server {
-    /// Asks it to stop, with what it has started, and waits until it has.
+    /// Sends SIGINT, which lets the server stop its children, and waits for it to exit.
     fn stop(&mut self) -> io::Result<()> {
         let id = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw);
         kill_process(id.ok_or(io::ErrorKind::NotFound)?, Signal::INT)?;
@@ -74,10 +74,10 @@ impl Server {
 }
 
 impl Drop for Server {
-    /// The next system gets a machine on which this one does nothing any more.
+    /// Blocks until the process is gone, so that it cannot disturb the next measurement.
     fn drop(&mut self) {
         if self.stop().is_err() {
-            // One that has ended by itself is not there to be killed.
+            // This fails if the process has already exited.
             let _ = self.child.kill();
             let _ = self.child.wait();
         }

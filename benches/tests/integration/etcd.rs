@@ -1,4 +1,4 @@
-//! An etcd cluster does what is asked of it, where it is installed.
+//! Tests of the etcd driver, skipped if etcd is not installed.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use seatgrid_benches::systems::Missing;
 use seatgrid_benches::systems::etcd::{Etcd, Leases};
 use seatgrid_benches::work::{Ask, Asks, Step, Workload};
 
-/// A cluster; none, and a message, where it is not installed.
+/// Starts a cluster, or prints a notice if etcd is not installed.
 async fn started() -> Option<Etcd> {
     match Etcd::start().await {
         Err(missing @ Missing::NotInstalled { .. }) => {
@@ -35,7 +35,7 @@ async fn etcd_holds_every_seat_once() {
         let workload = Workload { trips: 4, ..kind };
         let course = course(workload);
         etcd.empty().await.unwrap();
-        // Nothing is forgotten in between: the second time every seat is taken.
+        // Without a reset, the second pass finds every seat taken.
         for expected in [(workload.capacity(), 0, 0), (0, workload.capacity(), 0)] {
             let lanes = [etcd.lane(leases).await.unwrap(), etcd.lane(leases).await.unwrap()];
             let measured = course.run(lanes.into()).await.unwrap();
@@ -45,7 +45,7 @@ async fn etcd_holds_every_seat_once() {
 }
 
 #[tokio::test]
-async fn etcd_frees_what_is_given_back_and_nothing_else() {
+async fn etcd_frees_only_released_seats() {
     let Some(etcd) = started().await else { return };
     let workload = Workload { trips: 4, ..Workload::life(1) };
     let next = Asks::new(workload, (0, 1), 1).filter_map(|ask| workload.follow_up(&ask));

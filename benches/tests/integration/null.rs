@@ -1,4 +1,4 @@
-//! The null server says yes to every request, once.
+//! The null server grants every request exactly once.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -20,7 +20,7 @@ async fn served() -> SocketAddr {
 }
 
 #[tokio::test]
-async fn every_request_is_answered_with_yes() {
+async fn every_request_is_granted() {
     let address = served().await;
     let workload = Workload { trips: 200, ..Workload::spread(1) };
     let course = Course::closed(workload, 16, Duration::from_secs(20));
@@ -51,7 +51,7 @@ async fn every_answer_bears_its_token() {
 }
 
 #[tokio::test]
-async fn who_sends_too_long_a_message_or_one_without_a_token_is_hung_up_on() {
+async fn an_oversized_or_tokenless_message_closes_the_connection() {
     let address = served().await;
     for message in [u32::MAX.to_le_bytes(), 0_u32.to_le_bytes()] {
         let mut stream = TcpStream::connect(address).await.unwrap();
@@ -61,7 +61,7 @@ async fn who_sends_too_long_a_message_or_one_without_a_token_is_hung_up_on() {
 }
 
 #[tokio::test]
-async fn a_program_that_does_not_serve_is_told() {
+async fn a_server_that_fails_to_start_is_reported() {
     let started = Null::start(Path::new("/bin/false")).await;
     assert!(matches!(started, Err(Missing::NotStarted { .. })), "{started:?}");
 }

@@ -1,4 +1,4 @@
-//! The peers that are installed here do what is asked of them; those that are not are told.
+//! Tests of the Redis and PostgreSQL drivers, skipped with a notice if not installed.
 
 use std::process::Command;
 use std::time::Duration;
@@ -10,17 +10,17 @@ use seatgrid_benches::systems::postgres::{Postgres, Way};
 use seatgrid_benches::systems::redis::{Asking, Persistence, Redis};
 use seatgrid_benches::work::{Ask, Asks, Step, TTL_S, Workload};
 
-/// What is sold out ends earlier.
+/// A run that ends early once the inventory sells out.
 fn course(workload: Workload) -> Course {
     Course { warmup: Duration::ZERO, ..Course::closed(workload, 16, Duration::from_secs(120)) }
 }
 
-/// Holds and their ends. None expires meanwhile, however slow the machine is.
+/// Holds with confirms and releases, and a TTL that outlasts the test.
 fn life(trips: u32, per_hold: u16) -> Workload {
     Workload { trips, ttl_s: TTL_S, ..Workload::life(per_hold) }
 }
 
-/// Of all holds of a workload so many are free again, when two lanes have asked for them.
+/// The number of holds that two lanes release.
 fn freed(workload: Workload) -> u64 {
     let asks = [0, 1].map(|lane| Asks::new(workload, (lane, 2), 1));
     let next = asks.into_iter().flatten().filter_map(|ask| workload.follow_up(&ask));
@@ -48,7 +48,7 @@ async fn redis_holds_every_seat_once() {
             let measured = course(workload).run(lanes.into()).await.unwrap();
             let answers = (measured.held, measured.taken, measured.failed);
             assert_eq!(answers, (workload.capacity(), 0, 0));
-            // Nothing was forgotten in between: every seat is taken now.
+            // Without a reset, every seat is now taken.
             let lane = redis.lane(asking, replica).await.unwrap();
             let again = course(workload).run(vec![lane]).await.unwrap();
             assert_eq!((again.held, again.taken), (0, workload.capacity()));
@@ -57,7 +57,7 @@ async fn redis_holds_every_seat_once() {
 }
 
 #[tokio::test]
-async fn a_replica_that_stands_still_makes_answers_late_and_no_failures() {
+async fn a_stalled_replica_delays_replies_without_failures() {
     let redis = match Redis::start(Persistence::None, true).await {
         Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
         started => started.unwrap(),
@@ -78,7 +78,7 @@ async fn a_replica_that_stands_still_makes_answers_late_and_no_failures() {
 }
 
 #[tokio::test]
-async fn redis_frees_what_is_given_back_and_nothing_else() {
+async fn redis_frees_only_released_seats() {
     let redis = match Redis::start(Persistence::None, false).await {
         Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
         started => started.unwrap(),
@@ -98,7 +98,7 @@ async fn redis_frees_what_is_given_back_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn a_hold_one_by_one_that_meets_a_taken_seat_gives_the_others_back() {
+async fn set_nx_rolls_back_a_partial_hold() {
     let redis = match Redis::start(Persistence::None, false).await {
         Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
         started => started.unwrap(),
@@ -119,7 +119,7 @@ async fn a_hold_one_by_one_that_meets_a_taken_seat_gives_the_others_back() {
 }
 
 #[tokio::test]
-async fn an_open_loop_asks_at_its_rate_whether_or_not_it_is_answered() {
+async fn an_open_loop_keeps_its_arrival_rate() {
     let redis = match Redis::start(Persistence::None, false).await {
         Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
         started => started.unwrap(),
@@ -161,7 +161,7 @@ async fn postgres_holds_every_seat_once() {
 }
 
 #[tokio::test]
-async fn postgres_frees_what_is_given_back_and_nothing_else() {
+async fn postgres_frees_only_released_seats() {
     let postgres = match Postgres::start(true).await {
         Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
         started => started.unwrap(),

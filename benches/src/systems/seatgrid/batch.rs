@@ -1,4 +1,4 @@
-//! Batches over the SDK's pipelines: several commands on one trip in one request, all or none.
+//! A client that sends atomic single-trip batches over the SDK's pipelines.
 
 use std::collections::HashMap;
 use std::io;
@@ -15,19 +15,19 @@ use super::{PATIENCE, came_of, request, settled};
 use crate::lane::{Answer, Lane};
 use crate::work::{Ask, Step};
 
-/// A lane of the SDK that puts what is asked of one trip into batches.
+/// An SDK lane that batches consecutive requests for the same trip.
 pub struct BatchLane {
     lane: client_sdk::Lane,
     client: Client,
     epoch: u32,
-    /// Commands of a batch, at most.
+    /// Maximum commands per batch.
     size: usize,
-    /// The batch that is filled now.
+    /// The open batch.
     filling: Option<Batch>,
-    /// Batches that were sent or wait to be, under a number each.
+    /// Sealed batches by sequence number.
     flying: HashMap<u64, Batch>,
     sent: u64,
-    /// The hold that each token had last.
+    /// The latest hold id of each token.
     holds: Vec<HoldId>,
     waiting: Vec<u64>,
     done: Vec<Completion>,
@@ -37,10 +37,10 @@ pub struct BatchLane {
 struct Batch {
     trip: TripId,
     commands: Vec<PipelineCommand>,
-    /// Who asked for each.
+    /// The token of each command.
     tokens: Vec<u32>,
     since: Instant,
-    /// As it is sent, and sent again with the same id.
+    /// The sealed request, kept so that retries reuse its id.
     wire: Option<Wire>,
 }
 
@@ -83,7 +83,7 @@ impl Lane for BatchLane {
 }
 
 impl BatchLane {
-    /// A lane of a client, with so many commands in flight at most, and so many in a batch.
+    /// Creates a lane with up to `depth` commands in flight and `size` per batch.
     pub(super) fn new(client: &Client, epoch: u32, depth: u32, size: u16) -> Self {
         Self {
             lane: client.lane(),
@@ -99,7 +99,7 @@ impl BatchLane {
         }
     }
 
-    /// Nothing more comes into the batch that is filled now.
+    /// Closes the open batch and queues it for sending.
     fn seal(&mut self) {
         let Some(mut batch) = self.filling.take() else { return };
         batch.wire = Some(Wire::Batch(BatchRequest {
@@ -128,7 +128,7 @@ impl BatchLane {
                 if known.is_none() && self.flying.get(&number).is_some_and(waits) {
                     return self.waiting.push(number);
                 }
-                // All or none: what holds for one of them holds for all.
+                // A batch is atomic, so all its commands share the outcome.
                 let answer = known.unwrap_or(Answer::Failed);
                 into.extend(tokens.into_iter().map(|token| (token, answer)));
             }

@@ -1,4 +1,4 @@
-//! Who leads, as a node knows it.
+//! Leader discovery.
 
 use std::io;
 
@@ -9,17 +9,16 @@ use tonic::transport::{Channel, Endpoint};
 
 use crate::systems::server::{POLL, START_TIMEOUT};
 
-/// A cluster as a node knows it.
+/// One node's view of the topology.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Leaders {
     /// The endpoints of all nodes.
     pub nodes: Vec<String>,
-    /// Which of them leads, by shard.
+    /// Each shard's leader, as an index into `nodes`.
     pub leaders: Vec<usize>,
 }
 
-/// Asks a node who leads each shard, until it knows of all. A shard is without a leader for a moment whenever one
-/// is elected, and a node may begin to serve after the others have.
+/// Polls a node until it knows every shard's leader. This waits out startup and elections.
 pub(super) async fn known_by(endpoint: &str) -> io::Result<Leaders> {
     let end = Instant::now() + START_TIMEOUT;
     let mut node = ClusterClient::new(connect(endpoint)?);
@@ -38,7 +37,7 @@ pub(super) async fn known_by(endpoint: &str) -> io::Result<Leaders> {
     }
 }
 
-/// None where a shard has no leader.
+/// Returns `None` if any shard has no leader.
 fn of(topology: GetTopologyResponse) -> Option<Leaders> {
     let position = |leader: u64| topology.nodes.iter().position(|node| node.node_id == leader);
     let leaders = topology.shards.iter().map(|shard| position(shard.leader));

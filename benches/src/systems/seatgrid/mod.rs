@@ -1,5 +1,4 @@
-//! Seatgrid: three nodes as processes, asked over the SDK's pipelines, or one call at a time as a service
-//! in another language would.
+//! Seatgrid as three node processes, with pipeline, batch and unary clients.
 
 mod batch;
 mod leaders;
@@ -32,33 +31,32 @@ use super::server::{START_TIMEOUT, Server};
 use crate::lane::Answer;
 use crate::work::{Ask, Step, Workload};
 
-/// Ports that a cluster takes: for clients, for peers and for its admins, a hundred apart.
+/// Client, peer and admin port offsets.
 const PORTS: [u16; 9] = [0, 1, 2, 100, 101, 102, 200, 201, 202];
 
-/// Trips that are opened at a time.
+/// Concurrent `OpenTrip` calls.
 const OPENING: usize = 64;
 
 /// How long a command may wait for its answer before it counts as failed.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Commands in flight on a pipeline, at least.
+/// Minimum pipeline window.
 const MIN_WINDOW: usize = 64;
 
-/// Three nodes that run.
+/// A running three-node cluster.
 #[derive(Debug)]
 pub struct Seatgrid {
     server: Server,
     endpoints: Vec<String>,
     admins: [SocketAddr; 3],
     client: Client,
-    /// Inventories that were opened: each has trips of its own.
+    /// Inventory generation, part of each trip id.
     epoch: u32,
     folder: TempDir,
 }
 
 impl Seatgrid {
-    /// Starts three nodes of a program on ports and in a folder of their own. Each takes so much memory at
-    /// once, in MiB, and lets trips leave it that nobody has asked for in so many seconds.
+    /// Starts a temporary cluster with the given shard, memory and eviction settings.
     ///
     /// # Errors
     /// When they do not start.
@@ -92,7 +90,7 @@ impl Seatgrid {
         let server = Server::start(&mut command, folder.path(), ports)?;
         let endpoints: Vec<String> =
             (first..first + 3).map(|port| format!("http://127.0.0.1:{port}")).collect();
-        // Two of three would serve without the third.
+        // Check every node, since a quorum would serve without the third.
         for endpoint in &endpoints {
             leaders::known_by(endpoint).await?;
         }
@@ -101,22 +99,22 @@ impl Seatgrid {
         Ok(Self { server, endpoints, admins, client, epoch: 0, folder })
     }
 
-    /// Its processes.
+    /// The server process ids.
     #[must_use]
     pub fn processes(&self) -> Vec<u32> {
         vec![self.server.id()]
     }
 
-    /// Where its data lie.
+    /// The data directories.
     #[must_use]
     pub fn folders(&self) -> Vec<PathBuf> {
         vec![self.folder.path().to_owned()]
     }
 
-    /// Opens new trips, which are asked for from now on.
+    /// Opens a fresh set of trips for subsequent lanes.
     ///
     /// # Errors
-    /// When one is not opened.
+    /// If a trip cannot be opened.
     pub async fn fill(&mut self, workload: &Workload) -> io::Result<()> {
         self.epoch += 1;
         let layout = layout(workload.seats);
@@ -133,24 +131,24 @@ impl Seatgrid {
         opened.buffer_unordered(OPENING).try_collect().await
     }
 
-    /// Has every node write its snapshots: trips that are in one may leave the memory.
+    /// Snapshots every node, which makes idle trips evictable.
     ///
     /// # Errors
-    /// When a node does not.
+    /// If a snapshot fails.
     pub async fn write_snapshots(&self) -> io::Result<()> {
         let written = self.endpoints.iter().map(|endpoint| self.client.snapshot_now(endpoint));
         futures::future::try_join_all(written).await.map(drop).map_err(io::Error::other)
     }
 
-    /// What it has done beside answering since its start.
+    /// Background work since startup.
     ///
     /// # Errors
-    /// When a node does not tell.
+    /// If a node's metrics cannot be read.
     pub async fn upkeep(&self) -> io::Result<Upkeep> {
         Upkeep::of_nodes(&self.admins).await
     }
 
-    /// Lanes of the SDK with so many requests in flight on each, over a client of their own.
+    /// Creates `count` pipeline lanes on a new client, each with `depth` requests in flight.
     ///
     /// # Errors
     /// When the cluster does not answer.
@@ -159,7 +157,7 @@ impl Seatgrid {
         Ok((0..count).map(|_| PipelineLane::new(&client, self.epoch, depth)).collect())
     }
 
-    /// The same, which put up to `size` requests about one trip into a batch.
+    /// Like [`Self::lanes`], with batches of up to `size` requests on one trip.
     ///
     /// # Errors
     /// When the cluster does not answer.
@@ -180,7 +178,7 @@ impl Seatgrid {
         Client::connect(&self.endpoints, options).await.map_err(io::Error::other)
     }
 
-    /// Lanes of plain calls: each has connections of its own to every node.
+    /// Creates unary lanes, each with its own connection to every node.
     ///
     /// # Errors
     /// When the cluster does not answer.
@@ -193,7 +191,7 @@ impl Seatgrid {
     }
 }
 
-/// What is asked of a cluster.
+/// A protobuf request.
 #[derive(Clone, Debug)]
 enum Request {
     Hold(HoldRequest),
@@ -202,7 +200,7 @@ enum Request {
 }
 
 impl Request {
-    /// As the pipelines take it.
+    /// Converts to a pipeline command.
     fn into_wire(self) -> Wire {
         match self {
             Self::Hold(hold) => Wire::Hold(hold),
@@ -212,7 +210,7 @@ impl Request {
     }
 }
 
-/// What came of a request; none where it has to be asked again.
+/// The final outcome, or `None` if the request should be retried.
 fn settled(answer: &client_sdk::Answer) -> Option<Answer> {
     match answer {
         client_sdk::Answer::Taken(_) => Some(Answer::Taken),
@@ -220,7 +218,7 @@ fn settled(answer: &client_sdk::Answer) -> Option<Answer> {
     }
 }
 
-/// The same of a reply.
+/// Like [`settled`], for a protobuf reply.
 fn came_of(reply: &Reply) -> Option<Answer> {
     match reply {
         Reply::Held(_) => Some(Answer::Held),
@@ -230,7 +228,7 @@ fn came_of(reply: &Reply) -> Option<Answer> {
     }
 }
 
-/// Makes the request for what is asked; what ends a hold names its `hold`.
+/// Builds the protobuf request that creates or ends `hold`.
 fn request(epoch: u32, ask: &Ask, hold: HoldId) -> (TripId, Request) {
     let trip = trip(epoch, ask.trip);
     let trip_id = trip.as_str().to_owned();
@@ -265,7 +263,7 @@ fn request(epoch: u32, ask: &Ask, hold: HoldId) -> (TripId, Request) {
 fn trip(epoch: u32, number: u32) -> TripId {
     let mut name = String::new();
     trip_name(epoch, number, &mut name);
-    TripId::new(&name).expect("a short word is a trip id")
+    TripId::new(&name).expect("the generated trip id is valid")
 }
 
 fn trip_name(epoch: u32, number: u32, into: &mut String) {

@@ -1,4 +1,4 @@
-//! Requests over the SDK's pipelines: what a service in Rust does.
+//! A client that uses the SDK's pipelines, as a Rust service would.
 
 use std::collections::VecDeque;
 use std::io;
@@ -18,24 +18,24 @@ pub struct PipelineLane {
     lane: client_sdk::Lane,
     client: Client,
     epoch: u32,
-    /// What is asked under each token: it is asked again with the same id.
+    /// In-flight requests by token, kept so that retries reuse their ids.
     flying: Vec<Option<Flying>>,
-    /// The hold that each token had last.
+    /// The latest hold id of each token.
     holds: Vec<HoldId>,
-    /// What has yet to be sent, in the order in which it was asked.
+    /// Tokens waiting to be sent, in order.
     waiting: VecDeque<u32>,
-    /// What is asked again only after a while; in the order in which it was put off.
+    /// Delayed retries with their due times, in insertion order.
     put_off: VecDeque<(tokio::time::Instant, u32)>,
     done: Vec<Completion>,
     words: Words,
 }
 
-/// What is asked until it is answered.
+/// An in-flight request.
 struct Flying {
     ask: Ask,
     /// The id of a command that ends a hold.
     end: Option<CommandId>,
-    /// When it was first not answered.
+    /// Time of the first failed attempt.
     troubled_since: Option<Instant>,
 }
 
@@ -67,7 +67,7 @@ impl Lane for PipelineLane {
 }
 
 impl PipelineLane {
-    /// A lane of a client, with so many requests in flight at most.
+    /// Creates a lane with up to `depth` requests in flight.
     pub(super) fn new(client: &Client, epoch: u32, depth: u32) -> Self {
         Self {
             lane: client.lane(),
@@ -82,7 +82,7 @@ impl PipelineLane {
         }
     }
 
-    /// Waits for an answer, or until what was put off is due.
+    /// Waits for a reply or for the next retry to become due.
     async fn wait(&mut self) {
         let Some(&(due, token)) = self.put_off.front() else {
             return self.lane.completed(&mut self.done).await;
@@ -108,7 +108,7 @@ impl PipelineLane {
         }
     }
 
-    /// Asks again as the SDK advises.
+    /// Schedules a retry with the delay that the SDK advises.
     fn put_off(&mut self, completion: &Completion, token: u32) {
         match completion.advice() {
             Advice::Again { after, .. } if !after.is_zero() => {
@@ -136,10 +136,10 @@ impl PipelineLane {
     }
 }
 
-/// The words of a command, written where those of the one before were.
+/// Reusable buffers for command fields.
 #[derive(Default)]
 struct Words {
-    /// The number of the trip, and its shard. Who sells one trip has its name ready.
+    /// The previous trip and its shard, cached for single-trip workloads.
     last: Option<(u32, ShardId)>,
     trip: String,
     buyer: String,
@@ -147,7 +147,7 @@ struct Words {
 }
 
 impl Words {
-    /// Says a trip's name, and gives its shard.
+    /// Formats the trip's id and returns its shard.
     fn turn_to(&mut self, client: &Client, epoch: u32, trip: u32) -> ShardId {
         if let Some((last, shard)) = self.last
             && last == trip
@@ -156,7 +156,7 @@ impl Words {
         }
         self.trip.clear();
         trip_name(epoch, trip, &mut self.trip);
-        let name = TripId::new(&self.trip).expect("a short word is a trip id");
+        let name = TripId::new(&self.trip).expect("the generated trip id is valid");
         let shard = client.shard_of(&name);
         self.last = Some((trip, shard));
         shard

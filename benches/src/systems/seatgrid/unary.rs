@@ -1,5 +1,4 @@
-//! Plain calls, each a request and its answer: what a service in Go or Python does with code
-//! generated from the protocol.
+//! A client that makes unary calls, as generated Go or Python stubs would.
 
 use std::collections::HashMap;
 use std::io;
@@ -20,18 +19,18 @@ use super::{PATIENCE, Request, leaders, request};
 use crate::lane::{Answer, Lane};
 use crate::work::{Ask, Step};
 
-/// How long a caller waits before it asks the next node, when one could not answer.
+/// Delay before retrying on the next node.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// A caller with a connection to each node, which asks the leader of the trip's shard.
+/// A lane that connects to every node and calls the leader of the trip's shard.
 pub struct UnaryLane {
-    /// Who knows which shard a trip is of.
+    /// Maps trips to shards.
     client: Client,
     nodes: Arc<[InventoryClient<Channel>]>,
-    /// Which of them leads, by shard.
+    /// Each shard's leader, as an index into `nodes`.
     leaders: Vec<usize>,
     epoch: u32,
-    /// The hold that each token had last.
+    /// The latest hold id of each token.
     holds: HashMap<u32, HoldId>,
     flying: FuturesUnordered<BoxFuture<'static, (u32, Answer)>>,
 }
@@ -72,7 +71,7 @@ impl Lane for UnaryLane {
     }
 }
 
-/// Asks who leads; where it cannot answer, somebody else may lead now, and is asked the same with the same ids.
+/// Calls the leader. On failure, retries the nodes in rotation with the same ids.
 async fn answer(nodes: &[InventoryClient<Channel>], leader: usize, request: Request) -> Answer {
     let since = Instant::now();
     for number in leader.. {

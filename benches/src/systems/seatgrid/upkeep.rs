@@ -1,4 +1,4 @@
-//! What nodes do beside answering, as their `/metrics` count it.
+//! Background work counters, scraped from the nodes' `/metrics`.
 
 use std::io;
 use std::net::SocketAddr;
@@ -9,22 +9,22 @@ use tokio::net::TcpStream;
 
 use super::PATIENCE;
 
-/// Bytes of a node's metrics that are read, at most.
+/// Maximum size of a metrics response.
 const MAX_METRICS_BYTES: u64 = 16 << 20;
 
-/// What a cluster has done beside answering.
+/// A cluster's background work.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Upkeep {
-    /// Snapshots that were written, of all replicas together.
+    /// Snapshots written by all replicas.
     pub snapshots: u64,
-    /// Segment files of all nodes' logs that were purged.
+    /// WAL segments purged by all nodes.
     pub purged_segments: u64,
     /// Holds that expired, each counted once.
     pub expired_holds: u64,
 }
 
 impl Upkeep {
-    /// Since the start of the nodes with these admin ports.
+    /// Sums the counters of the nodes at these admin addresses.
     pub(super) async fn of_nodes(admins: &[SocketAddr]) -> io::Result<Self> {
         let mut metrics = String::new();
         for admin in admins {
@@ -41,7 +41,7 @@ impl Upkeep {
         })
     }
 
-    /// What was done after an earlier reading.
+    /// The increase since an earlier reading.
     #[must_use]
     pub fn since(self, before: Self) -> Self {
         Self {
@@ -52,14 +52,14 @@ impl Upkeep {
     }
 }
 
-/// Appends a node's answer. In HTTP/1.0 it comes in one piece, and ends with its connection.
+/// Appends a node's metrics. HTTP/1.0 avoids chunking and closes the connection at the end.
 async fn scrape(admin: SocketAddr, into: &mut String) -> io::Result<()> {
     let mut stream = TcpStream::connect(admin).await?;
     stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").await?;
     stream.take(MAX_METRICS_BYTES).read_to_string(into).await.map(drop)
 }
 
-/// A counter over all its labels. One that nobody tells is an error, and not 0.
+/// Sums a counter over all labels. A missing counter is an error.
 fn sum(metrics: &str, counter: &str) -> io::Result<u64> {
     let series = metrics.lines().filter_map(|line| line.rsplit_once(' '));
     let values = series.filter(|(series, _)| series.split('{').next() == Some(counter));
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn a_counter_that_is_not_told_is_not_taken_for_zero() {
+    fn a_missing_counter_is_an_error() {
         let error = Upkeep::of_metrics(&NODE.replace("purged", "other")).expect_err("one lacks");
         assert_eq!(error.to_string(), "no seatgrid_wal_purged_segments_total");
     }
