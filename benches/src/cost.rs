@@ -6,6 +6,9 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::Duration;
 
+#[allow(deprecated)]
+pub use crate::deprecated::Processors;
+
 /// `USER_HZ`, which is 100 on all Debian architectures.
 const TICKS_PER_SECOND: u64 = 100;
 
@@ -64,14 +67,14 @@ pub fn disk_bytes(folder: &Path) -> u64 {
 
 /// Machine-wide CPU time, since boot or over an interval.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Processors {
+pub struct CpuTicks {
     /// Total ticks.
     all: u64,
     /// Steal ticks; see proc_stat(5).
     stolen: u64,
 }
 
-impl Processors {
+impl CpuTicks {
     /// Reads the ticks since boot, or zero if `/proc/stat` is unavailable.
     #[must_use]
     pub fn now() -> Self {
@@ -156,13 +159,13 @@ mod tests {
     #[test]
     fn steal_is_a_fraction_of_all_cpu_time() {
         let before =
-            Processors::read("cpu  700 0 100 150 10 0 20 20 7 0\ncpu0 1 1 1 1 1 1 1 1 1 1\n");
-        let after = Processors::read("cpu  760 0 110 170 10 0 20 30 7 0\n");
-        assert_eq!(before, Processors { all: 1_000, stolen: 20 });
+            CpuTicks::read("cpu  700 0 100 150 10 0 20 20 7 0\ncpu0 1 1 1 1 1 1 1 1 1 1\n");
+        let after = CpuTicks::read("cpu  760 0 110 170 10 0 20 30 7 0\n");
+        assert_eq!(before, CpuTicks { all: 1_000, stolen: 20 });
         assert_eq!(after.since(before).stolen(), 0.1);
         assert_eq!(after.since(before).and(after.since(before)).stolen(), 0.1);
-        assert_eq!(Processors::read("").stolen(), 0.0);
-        assert!(Processors::now().all > 0);
+        assert_eq!(CpuTicks::read("").stolen(), 0.0);
+        assert!(CpuTicks::now().all > 0);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::future::Future;
 use std::io;
 
-use crate::work::Ask;
+use crate::workload::SeatRequest;
 
 /// The outcome of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub enum Answer {
 pub trait Lane: Send + 'static {
     /// Queues a request, to be sent by the next [`Lane::answers`] at the latest. The reply carries
     /// `token`. A confirm or release must use its hold's token before another hold does.
-    fn ask(&mut self, ask: &Ask, token: u32);
+    fn ask(&mut self, ask: &SeatRequest, token: u32);
 
     /// Sends queued requests, waits for a reply and appends all available replies. Cancel safe:
     /// unsent requests go out on the next call.

@@ -9,14 +9,18 @@
 #![warn(missing_docs)]
 
 pub mod capacity;
-pub mod contest;
+pub mod comparison;
 pub mod cost;
-pub mod course;
+mod deprecated;
 pub mod lane;
+pub mod load_driver;
 pub mod pace;
 pub mod report;
 pub mod results;
+pub mod sampler;
 pub mod system;
 pub mod systems;
-pub mod watch;
-pub mod work;
+pub mod workload;
+
+#[allow(deprecated)]
+pub use deprecated::{contest, course, watch, work};

@@ -9,6 +9,9 @@ use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use tokio::sync::Notify;
 
+#[allow(deprecated)]
+pub use crate::deprecated::Metronome;
+
 /// Minimum and maximum tick interval in seconds. Tokio's 1 ms timers are too coarse for
 /// sub-millisecond latencies.
 const TICK: (f64, f64) = (250e-6, 500e-6);
@@ -58,12 +61,12 @@ pub(crate) fn nanos(time: Duration) -> u64 {
 
 /// A thread that wakes workers at every tick.
 #[derive(Debug)]
-pub struct Metronome {
+pub struct Ticker {
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Metronome {
+impl Ticker {
     /// Starts the thread. `per_second` is the total arrival rate of all workers.
     #[must_use]
     pub fn start(workers: Vec<Arc<Notify>>, per_second: f64) -> Self {
@@ -80,7 +83,7 @@ impl Metronome {
     }
 }
 
-impl Drop for Metronome {
+impl Drop for Ticker {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {

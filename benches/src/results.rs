@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::contest::{Load, Slice, Turn};
+use crate::comparison::{Load, Slice, Trial};
 
 /// The results of one or more runs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -63,7 +63,7 @@ pub struct Row {
     #[serde(default)]
     pub reserved: bool,
     /// One trial per round.
-    pub turns: Vec<Turn>,
+    pub turns: Vec<Trial>,
 }
 
 /// The size of an inventory.
@@ -124,7 +124,7 @@ impl Spread {
 impl Row {
     /// Summarizes one metric over all trials.
     #[must_use]
-    pub fn figure(&self, of: impl Fn(&Turn) -> f64) -> Spread {
+    pub fn figure(&self, of: impl Fn(&Trial) -> f64) -> Spread {
         Spread::of(self.turns.iter().map(of))
     }
 
@@ -137,7 +137,7 @@ impl Row {
     /// Whether the row has per-interval measurements.
     #[must_use]
     pub fn is_long(&self) -> bool {
-        self.turns.iter().any(|turn| !turn.slices.is_empty())
+        self.turns.iter().any(|trial| !trial.slices.is_empty())
     }
 
     /// Whether both rows have the same system, workload and load.
@@ -185,7 +185,7 @@ impl Results {
     }
 
     /// Appends the trials to the matching row, or adds a new row.
-    pub fn note(&mut self, of: Row) {
+    pub fn record(&mut self, of: Row) {
         match self.rows.iter_mut().find(|row| row.is_of(&of)) {
             Some(row) => row.turns.extend(of.turns),
             None => self.rows.push(of),
@@ -197,8 +197,8 @@ impl Results {
 mod tests {
     use super::*;
 
-    fn turn(per_second: f64) -> Turn {
-        Turn { per_second, server_bytes: 6, ..Turn::default() }
+    fn trial(per_second: f64) -> Trial {
+        Trial { per_second, server_bytes: 6, ..Trial::default() }
     }
 
     fn row(system: &str, rates: &[f64]) -> Row {
@@ -214,7 +214,7 @@ mod tests {
             load: Load { lanes: 4, depth: 16 },
             awake: false,
             reserved: false,
-            turns: rates.iter().copied().map(turn).collect(),
+            turns: rates.iter().copied().map(trial).collect(),
         }
     }
 
@@ -246,17 +246,17 @@ mod tests {
     #[test]
     fn a_later_run_replaces_matching_rows() {
         let mut all = Results::default();
-        all.note(row("a", &[1.0]));
-        all.note(row("b", &[2.0]));
-        all.note(row("a", &[3.0]));
+        all.record(row("a", &[1.0]));
+        all.record(row("b", &[2.0]));
+        all.record(row("a", &[3.0]));
         all.runs.push(Run::default());
         assert_eq!(all.rows.len(), 2);
         assert_eq!(all.rows[0].turns.len(), 2);
         let mut later = Results::default();
-        later.note(row("a", &[7.0]));
-        later.note(Row { awake: true, ..row("b", &[8.0]) });
+        later.record(row("a", &[7.0]));
+        later.record(Row { awake: true, ..row("b", &[8.0]) });
         all.add(later);
-        let rates = |row: &Row| row.turns.iter().map(|turn| turn.per_second).collect::<Vec<_>>();
+        let rates = |row: &Row| row.turns.iter().map(|trial| trial.per_second).collect::<Vec<_>>();
         assert_eq!(
             all.rows.iter().map(rates).collect::<Vec<_>>(),
             [vec![2.0], vec![7.0], vec![8.0]]
@@ -278,7 +278,7 @@ mod tests {
     #[test]
     fn results_round_trip_through_json() {
         let mut all = Results::default();
-        all.note(Row { rate: Some(50_000.0), ..row("a", &[1.0]) });
+        all.record(Row { rate: Some(50_000.0), ..row("a", &[1.0]) });
         let text = serde_json::to_string(&all).expect("figures are written");
         let read: Results = serde_json::from_str(&text).expect("and read");
         assert!(read.rows[0].is_of(&all.rows[0]) && read.rows[0].turns[0].server_bytes == 6);
@@ -291,8 +291,8 @@ mod tests {
         let text = serde_json::to_string(&row("a", &rates)).expect("figures are written");
         let read: Row = serde_json::from_str(&text).expect("and read");
         assert_eq!(read.turns.len(), rates.len());
-        for (turn, rate) in read.turns.iter().zip(rates) {
-            assert_eq!(turn.per_second.to_bits(), rate.to_bits(), "{rate}");
+        for (trial, rate) in read.turns.iter().zip(rates) {
+            assert_eq!(trial.per_second.to_bits(), rate.to_bits(), "{rate}");
         }
     }
 }

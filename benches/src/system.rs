@@ -1,10 +1,10 @@
 //! Names and settings of the benchmarked configurations.
 
-use crate::contest::Load;
+use crate::comparison::Load;
 use crate::systems::etcd::{self, Leases};
-use crate::systems::postgres::{self, Way};
-use crate::systems::redis::{Asking, Persistence};
-use crate::work::{Kind, Workload};
+use crate::systems::postgres::{self, SqlStrategy};
+use crate::systems::redis::{Persistence, RedisStrategy};
+use crate::workload::{Kind, Workload};
 
 /// The calling mode of Seatgrid batches, which have no equivalent in the other systems.
 pub const BATCH: &str = "batch";
@@ -29,7 +29,7 @@ pub enum System {
     /// A Redis primary with an optional replica.
     Redis {
         /// How holds are implemented.
-        asking: Asking,
+        asking: RedisStrategy,
         /// The AOF setting.
         persistence: Persistence,
         /// Whether every hold waits for a replica.
@@ -38,7 +38,7 @@ pub enum System {
     /// One PostgreSQL.
     Postgres {
         /// How holds are implemented.
-        way: Way,
+        way: SqlStrategy,
         /// The `synchronous_commit` setting.
         synchronous: bool,
     },
@@ -70,21 +70,21 @@ impl System {
             Self::Seatgrid { shards, .. } => format!("Seatgrid, 3 nodes, {shards} shards"),
             Self::Redis { asking, persistence, replica } => {
                 let asking = match asking {
-                    Asking::Lua => "Lua",
-                    Asking::SetNx => "SET NX",
+                    RedisStrategy::Lua => "Lua",
+                    RedisStrategy::SetNx => "SET NX",
                 };
                 let kept = match persistence {
                     Persistence::None => "no persistence",
                     Persistence::EverySecond => "AOF everysec",
-                    Persistence::Always => "AOF always",
+                    Persistence::ConstantReply => "AOF always",
                 };
                 let wait = if *replica { " + WAIT 1" } else { "" };
                 format!("Redis {asking}{wait}, {kept}")
             }
             Self::Postgres { way, synchronous } => {
                 let way = match way {
-                    Way::ForUpdate => "FOR UPDATE",
-                    Way::OneStatement => "one UPDATE",
+                    SqlStrategy::ForUpdate => "FOR UPDATE",
+                    SqlStrategy::OneStatement => "one UPDATE",
                 };
                 let late = if *synchronous { "" } else { ", synchronous_commit off" };
                 format!("PostgreSQL, {way}{late}")
@@ -106,7 +106,7 @@ impl System {
                 "unary"
             }
             Self::Seatgrid { caller: Caller::Batch(_), .. } => BATCH,
-            Self::Postgres { way: Way::ForUpdate, .. } => "transaction",
+            Self::Postgres { way: SqlStrategy::ForUpdate, .. } => "transaction",
             _ if load.depth == 1 => "unary",
             _ => "pipeline",
         }
@@ -114,7 +114,7 @@ impl System {
 
     /// The reason why the system cannot run `workload`, if any.
     #[must_use]
-    pub fn complaint(&self, workload: &Workload) -> Option<&'static str> {
+    pub fn unsupported_reason(&self, workload: &Workload) -> Option<&'static str> {
         match (self, workload.kind) {
             (Self::Seatgrid { caller: Caller::Batch(_), .. }, Kind::Hot) => {
                 Some("batches are atomic, so one taken seat refuses the whole batch")
@@ -131,7 +131,7 @@ impl System {
     #[must_use]
     pub fn takes(&self, load: Load) -> bool {
         match self {
-            Self::Postgres { way: Way::ForUpdate, .. } => load.depth == 1,
+            Self::Postgres { way: SqlStrategy::ForUpdate, .. } => load.depth == 1,
             Self::Postgres { .. } | Self::Etcd(_) => load.outstanding() <= MAX_SLOW_OUTSTANDING,
             Self::Seatgrid { .. } | Self::Redis { .. } | Self::Null | Self::NullCall => true,
         }
@@ -142,7 +142,7 @@ impl System {
     pub fn configuration(&self) -> Vec<String> {
         let lines: &[&str] = match self {
             Self::Seatgrid { caller, .. } => {
-                let asked = match caller {
+                let client = match caller {
                     Caller::Pipeline => "the Rust SDK's lanes".to_owned(),
                     Caller::Batch(size) => {
                         format!("the Rust SDK's lanes, atomic batches of {size} holds on one trip")
@@ -158,15 +158,15 @@ impl System {
                     "memory.reserve_mib = 512 and trips.passivate_after_s = 60 unless set on the \
                      command line"
                         .to_owned(),
-                    asked,
+                    client,
                 ];
             }
             Self::Redis { asking, persistence, replica } => {
                 let asking = match asking {
-                    Asking::Lua => {
+                    RedisStrategy::Lua => {
                         "EVALSHA: SET … NX EX for one seat; for several EXISTS, then SET … EX for each"
                     }
-                    Asking::SetNx => "SET … NX EX per seat; DEL rolls back a partial hold",
+                    RedisStrategy::SetNx => "SET … NX EX per seat; DEL rolls back a partial hold",
                 };
                 let arguments = persistence.arguments().iter();
                 let arguments = arguments.map(|word| if word.is_empty() { "''" } else { word });
@@ -178,8 +178,10 @@ impl System {
             }
             Self::Postgres { way, synchronous } => {
                 let way = match way {
-                    Way::ForUpdate => "BEGIN; SELECT … FOR UPDATE; UPDATE; COMMIT, prepared",
-                    Way::OneStatement => "one UPDATE of the free seats, prepared",
+                    SqlStrategy::ForUpdate => {
+                        "BEGIN; SELECT … FOR UPDATE; UPDATE; COMMIT, prepared"
+                    }
+                    SqlStrategy::OneStatement => "one UPDATE of the free seats, prepared",
                 };
                 let commit = if *synchronous { "on" } else { "off" };
                 let settings = postgres::SETTINGS.join(" ");

@@ -4,9 +4,9 @@
 //! Run `SEATGRID=target/release/seatgrid cargo bench -p seatgrid-benches --bench ladder`. The last
 //! stage starts three processes of that binary and is skipped if `SEATGRID` is unset.
 
-mod added;
 mod processes;
-mod rungs;
+mod report;
+mod stages;
 mod work;
 
 use std::path::PathBuf;
@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use criterion::{Criterion, Throughput};
 
 use processes::Processes;
-use rungs::{Maps, Replicas, Rung, Sequencer, Trips};
+use stages::{Maps, Replicas, Sequencer, Stage, Trips};
 use work::Work;
 
 /// The allocator of the node.
@@ -22,7 +22,7 @@ use work::Work;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Stage names, innermost first.
-const RUNGS: [&str; 7] = [
+const STAGES: [&str; 7] = [
     "1 seat map",
     "2 trips of a follower",
     "3 sequencer of a leader",
@@ -32,7 +32,7 @@ const RUNGS: [&str; 7] = [
     "7 three processes over gRPC",
 ];
 
-fn rung(number: usize) -> Option<Box<dyn Rung>> {
+fn stage(number: usize) -> Option<Box<dyn Stage>> {
     Some(match number {
         0 => Box::new(Maps::new()),
         1 => Box::new(Trips::start()),
@@ -46,21 +46,21 @@ fn rung(number: usize) -> Option<Box<dyn Rung>> {
 
 fn main() {
     let mut criterion = Criterion::default().configure_from_args();
-    let mut group = criterion.benchmark_group(added::GROUP);
+    let mut group = criterion.benchmark_group(report::GROUP);
     group.throughput(Throughput::Elements(1));
-    for (number, name) in RUNGS.iter().enumerate() {
+    for (number, name) in STAGES.iter().enumerate() {
         // Built lazily, since a name filter may skip the stage.
         let mut made = None;
-        if number + 1 == RUNGS.len() && std::env::var_os("SEATGRID").is_none() {
+        if number + 1 == STAGES.len() && std::env::var_os("SEATGRID").is_none() {
             continue;
         }
         group.bench_function(*name, |bencher| {
-            let make = || Some((rung(number)?, Work::new()));
-            let (rung, work) = made.get_or_insert_with(|| make().expect("SEATGRID is set"));
-            bencher.iter_custom(|holds| rung.holds(work, holds));
+            let make = || Some((stage(number)?, Work::new()));
+            let (stage, work) = made.get_or_insert_with(|| make().expect("SEATGRID is set"));
+            bencher.iter_custom(|holds| stage.holds(work, holds));
         });
     }
     group.finish();
     criterion.final_summary();
-    added::print(&RUNGS);
+    report::print(&STAGES);
 }

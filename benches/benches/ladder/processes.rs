@@ -7,10 +7,10 @@ use actors::ids::TripId;
 use actors::seat_map::Command;
 use seatgrid_benches::lane::{Answer, Lane as _};
 use seatgrid_benches::systems::seatgrid::{PipelineLane, Seatgrid};
-use seatgrid_benches::work::{Asks, Workload};
+use seatgrid_benches::workload::{RequestGenerator, Workload};
 use tokio::runtime::Runtime;
 
-use crate::rungs::Rung;
+use crate::stages::Stage;
 use crate::work::{BATCH, SEATS, TRIPS, Work};
 
 /// Memory reserved per node, more than the workload needs.
@@ -23,7 +23,7 @@ const PASSIVATE_AFTER_S: u32 = 3_600;
 pub(crate) struct Processes {
     runtime: Runtime,
     cluster: Seatgrid,
-    selling: Option<(PipelineLane, Asks)>,
+    selling: Option<(PipelineLane, RequestGenerator)>,
     seed: u64,
 }
 
@@ -42,18 +42,18 @@ impl Processes {
 
     /// Times one batch of holds, limited by the remaining inventory.
     fn some(&mut self, count: u64) -> (u64, Duration) {
-        let Some((lane, asks)) = &mut self.selling else { return (0, Duration::ZERO) };
-        let asks: Vec<_> = asks.take(BATCH.min(count as usize)).collect();
+        let Some((lane, requests)) = &mut self.selling else { return (0, Duration::ZERO) };
+        let requests: Vec<_> = requests.take(BATCH.min(count as usize)).collect();
         let (mut answers, begun) = (Vec::new(), Instant::now());
-        for (token, ask) in (0..).zip(&asks) {
+        for (token, ask) in (0..).zip(&requests) {
             lane.ask(ask, token);
         }
-        while answers.len() < asks.len() {
+        while answers.len() < requests.len() {
             self.runtime.block_on(lane.answers(&mut answers)).expect("the nodes answer");
         }
         let time = begun.elapsed();
         assert!(answers.iter().all(|(_, answer)| *answer == Answer::Held), "a seat is taken");
-        (asks.len() as u64, time)
+        (requests.len() as u64, time)
     }
 
     /// Opens a fresh set of trips.
@@ -65,11 +65,11 @@ impl Processes {
             self.cluster.lanes(1, depth).await
         });
         let lane = lanes.expect("the nodes answer").pop().expect("one was asked for");
-        self.selling = Some((lane, Asks::new(workload(), (0, 1), self.seed)));
+        self.selling = Some((lane, RequestGenerator::new(workload(), (0, 1), self.seed)));
     }
 }
 
-impl Rung for Processes {
+impl Stage for Processes {
     fn run(&mut self, _: Vec<(TripId, Command)>) -> Duration {
         unreachable!("it asks for holds of its own")
     }

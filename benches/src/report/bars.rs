@@ -1,6 +1,6 @@
 //! Bar charts of CPU and memory usage.
 
-use super::figures::{ends, mib, three};
+use super::format::{mib, min_max, three_digits};
 use super::html::Esc;
 use super::sections::{Section, Series, is_ours};
 use super::series::Styles;
@@ -22,8 +22,8 @@ pub(super) fn draw(html: &mut String, styles: &Styles<'_>, section: &Section<'_>
 /// Draws CPU time per reply.
 fn processor(html: &mut String, styles: &Styles<'_>, peaks: &[&Row]) {
     let spent = |row: &Row| {
-        let server = row.figure(|turn| turn.server_us).median;
-        (server, row.figure(|turn| turn.client_us).median)
+        let server = row.figure(|trial| trial.server_us).median;
+        (server, row.figure(|trial| trial.client_us).median)
     };
     let most = peaks.iter().map(|row| spent(row).0 + spent(row).1).fold(0.0, f64::max);
     html.push_str(
@@ -37,7 +37,8 @@ fn processor(html: &mut String, styles: &Styles<'_>, peaks: &[&Row]) {
     sorted.sort_by(|a, b| both(a).total_cmp(&both(b)));
     for row in sorted {
         let (server, client) = spent(row);
-        let numbers = [server, client, server + client].map(|us| format!("{} µs", three(us)));
+        let numbers =
+            [server, client, server + client].map(|us| format!("{} µs", three_digits(us)));
         let parts = [("server", server / most), ("client", client / most)];
         put_row(html, styles, row, &numbers, &parts);
     }
@@ -58,7 +59,7 @@ fn memories(html: &mut String, styles: &Styles<'_>, section: &Section<'_>, peaks
         let series = Series::of(row);
         let loads = section.closed.iter().filter(|other| Series::of(other) == series);
         let all = Spread::of(loads.map(|other| memory(other).median));
-        let numbers = [mib(at_peak), ends(&all, mib)].map(|mib| format!("{mib} MiB"));
+        let numbers = [mib(at_peak), min_max(&all, mib)].map(|mib| format!("{mib} MiB"));
         put_row(html, styles, row, &numbers, &[("server", at_peak / most)]);
     }
     html.push_str("</table>\n");
@@ -90,10 +91,10 @@ fn put_row(
 
 #[cfg(test)]
 mod tests {
-    use super::super::made_up::{example, row};
+    use super::super::fixtures::{example, row};
     use super::super::sections::sections;
     use super::*;
-    use crate::contest::Turn;
+    use crate::comparison::Trial;
     use crate::results::Results;
 
     fn drawn(results: &Results) -> String {
@@ -118,10 +119,10 @@ mod tests {
     #[test]
     fn zero_usage_draws_an_empty_bar() {
         let mut idle = row("Redis", 1, &[1.0]);
-        let nothing = Turn { server_us: 0.0, client_us: 0.0, server_bytes: 0, ..Turn::default() };
-        idle.turns = vec![nothing];
+        let empty = Trial { server_us: 0.0, client_us: 0.0, server_bytes: 0, ..Trial::default() };
+        idle.turns = vec![empty];
         let mut results = Results::default();
-        results.note(idle);
+        results.record(idle);
         assert!(!drawn(&results).contains("NaN"));
     }
 }

@@ -1,11 +1,11 @@
 //! Latency-throughput charts, with one line per series.
 
-use super::figures::{count, duration, ends, ms, short};
+use super::format::{count, duration, min_max, ms, short};
 use super::html::Esc;
-use super::scale::{Decades, Linear};
+use super::scale::{Linear, LogScale};
 use super::sections::{PEAK_P99_US, Role, Section, Series, throughput};
 use super::series::Styles;
-use crate::contest::Turn;
+use crate::comparison::Trial;
 use crate::results::Row;
 
 /// Chart size in SVG units, each about one pixel on a phone.
@@ -18,14 +18,14 @@ const FRAME: (f64, f64, f64, f64) = (48.0, 380.0, 10.0, 232.0);
 struct Panel {
     name: &'static str,
     meaning: &'static str,
-    of: fn(&Turn) -> f64,
+    of: fn(&Trial) -> f64,
 }
 
 /// One chart per percentile.
 const PANELS: [Panel; 3] = [
-    Panel { name: "p50", meaning: "median latency", of: |turn| turn.p50_us },
-    Panel { name: "p99", meaning: "99th percentile latency", of: |turn| turn.p99_us },
-    Panel { name: "p99.9", meaning: "99.9th percentile latency", of: |turn| turn.p999_us },
+    Panel { name: "p50", meaning: "median latency", of: |trial| trial.p50_us },
+    Panel { name: "p99", meaning: "99th percentile latency", of: |trial| trial.p99_us },
+    Panel { name: "p99.9", meaning: "99.9th percentile latency", of: |trial| trial.p999_us },
 ];
 
 /// A series and the rows that its line goes through.
@@ -49,9 +49,9 @@ pub(super) fn draw(html: &mut String, styles: &Styles<'_>, section: &Section<'_>
     legend(html, styles, section, &curves);
     html.push_str("<div class=panels>\n");
     let most = rows.iter().map(|row| throughput(row).most).fold(0.0, f64::max);
-    let across = Linear::up_to(most);
+    let x_axis = Linear::up_to(most);
     let latencies = PANELS.iter().flat_map(|panel| rows.iter().map(|row| latency(row, panel)));
-    let upward = Decades::of(latencies);
+    let y_axis = LogScale::of(latencies);
     for panel in &PANELS {
         put!(
             html,
@@ -64,10 +64,10 @@ pub(super) fn draw(html: &mut String, styles: &Styles<'_>, section: &Section<'_>
             SIZE.1,
             panel.name
         );
-        grid(html, &across, &upward, panel);
+        grid(html, &x_axis, &y_axis, panel);
         // Draw Seatgrid last, on top.
         for curve in curves.iter().rev() {
-            put_curve(html, (&across, &upward), styles, section, panel, curve);
+            put_curve(html, (&x_axis, &y_axis), styles, section, panel, curve);
         }
         html.push_str("</svg>\n</figure>\n");
     }
@@ -122,19 +122,19 @@ fn legend(html: &mut String, styles: &Styles<'_>, section: &Section<'_>, curves:
     html.push_str("</ul>\n");
 }
 
-fn x(across: &Linear, per_second: f64) -> f64 {
-    FRAME.0 + across.share(per_second) * (FRAME.1 - FRAME.0)
+fn x(x_axis: &Linear, per_second: f64) -> f64 {
+    FRAME.0 + x_axis.share(per_second) * (FRAME.1 - FRAME.0)
 }
 
-fn y(upward: &Decades, latency_ms: f64) -> f64 {
-    FRAME.3 - upward.share(latency_ms) * (FRAME.3 - FRAME.2)
+fn y(y_axis: &LogScale, latency_ms: f64) -> f64 {
+    FRAME.3 - y_axis.share(latency_ms) * (FRAME.3 - FRAME.2)
 }
 
 /// Draws the axis ticks and the p99 limit for peaks.
-fn grid(svg: &mut String, across: &Linear, upward: &Decades, panel: &Panel) {
+fn grid(svg: &mut String, x_axis: &Linear, y_axis: &LogScale, panel: &Panel) {
     let (left, right, top, bottom) = FRAME;
-    for mark in across.marks() {
-        let at = x(across, mark);
+    for mark in x_axis.marks() {
+        let at = x(x_axis, mark);
         put!(
             svg,
             "<path class=grid d=\"M{at:.1} {top:.1}V{bottom:.1}\" /><text class=tick x={at:.1} \
@@ -143,8 +143,8 @@ fn grid(svg: &mut String, across: &Linear, upward: &Decades, panel: &Panel) {
             short(mark)
         );
     }
-    for mark in upward.marks() {
-        let at = y(upward, mark);
+    for mark in y_axis.marks() {
+        let at = y(y_axis, mark);
         put!(
             svg,
             "<path class=grid d=\"M{left:.1} {at:.1}H{right:.1}\" /><text class=tick x={:.0} \
@@ -155,9 +155,9 @@ fn grid(svg: &mut String, across: &Linear, upward: &Decades, panel: &Panel) {
         );
     }
     let limit_ms = PEAK_P99_US / 1e3;
-    let share = upward.share(limit_ms);
+    let share = y_axis.share(limit_ms);
     if panel.name == "p99" && share > 0.0 && share < 1.0 {
-        let at = y(upward, limit_ms);
+        let at = y(y_axis, limit_ms);
         put!(svg, "<path class=limit d=\"M{left:.1} {at:.1}H{right:.1}\" />");
         let (x, y) = (right - 4.0, at - 5.0);
         put!(svg, "<text class=tick x={x:.0} y={y:.1} text-anchor=end>p99 limit</text>\n");
@@ -172,13 +172,13 @@ fn grid(svg: &mut String, across: &Linear, upward: &Decades, panel: &Panel) {
 
 fn put_curve(
     svg: &mut String,
-    (across, upward): (&Linear, &Decades),
+    (x_axis, y_axis): (&Linear, &LogScale),
     styles: &Styles<'_>,
     section: &Section<'_>,
     panel: &Panel,
     curve: &Curve<'_>,
 ) {
-    let place = |row: &Row| (x(across, throughput(row).median), y(upward, latency(row, panel)));
+    let place = |row: &Row| (x(x_axis, throughput(row).median), y(y_axis, latency(row, panel)));
     put!(svg, "<g class=\"{}\">\n<path class=line d=\"", styles.class(curve.series));
     for (number, row) in curve.line.iter().enumerate() {
         let (verb, (x, y)) = (if number == 0 { 'M' } else { 'L' }, place(row));
@@ -188,7 +188,7 @@ fn put_curve(
     let peak = section.peak(curve.series);
     for row in curve.rows.iter().copied() {
         let (per_second, at) = (throughput(row), place(row));
-        let (from, to) = (x(across, per_second.least), x(across, per_second.most));
+        let (from, to) = (x(x_axis, per_second.least), x(x_axis, per_second.most));
         put!(svg, "<path class=ends d=\"M{from:.1} {:.1}H{to:.1}\" />", at.1);
         if peak.is_some_and(|peak| std::ptr::eq(peak, row)) {
             put!(svg, "<circle class=peak cx={:.1} cy={:.1} r=8 />", at.0, at.1);
@@ -208,14 +208,14 @@ fn put_curve(
 
 fn tooltip(styles: &Styles<'_>, panel: &Panel, row: &Row) -> String {
     let per_second = throughput(row);
-    let asked = row.rate.map_or(String::new(), |rate| format!("offered {}/s, ", count(rate)));
+    let offered = row.rate.map_or(String::new(), |rate| format!("offered {}/s, ", count(rate)));
     format!(
-        "{}\n{asked}{} lanes × {} in flight\n{} replies/s ({})\n{} {} ms",
+        "{}\n{offered}{} lanes × {} in flight\n{} replies/s ({})\n{} {} ms",
         styles.name_of(row),
         row.load.lanes,
         row.load.depth,
         count(per_second.median),
-        ends(&per_second, count),
+        min_max(&per_second, count),
         panel.name,
         ms(row.figure(panel.of).median)
     )
@@ -223,7 +223,7 @@ fn tooltip(styles: &Styles<'_>, panel: &Panel, row: &Row) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::made_up::{example, row, turn};
+    use super::super::fixtures::{example, row, trial};
     use super::super::sections::sections;
     use super::*;
     use crate::results::Results;
@@ -280,8 +280,8 @@ mod tests {
     fn extreme_values_stay_within_the_frame() {
         let mut results = Results::default();
         for (number, odd) in [0.0, -1.0, 1e300, f64::NAN, f64::INFINITY].into_iter().enumerate() {
-            let turns = vec![Turn { p50_us: odd, p99_us: odd, p999_us: odd, ..turn(odd) }];
-            results.note(Row { turns, ..row("Redis", number as u32, &[]) });
+            let turns = vec![Trial { p50_us: odd, p99_us: odd, p999_us: odd, ..trial(odd) }];
+            results.record(Row { turns, ..row("Redis", number as u32, &[]) });
         }
         assert_eq!(lies_within(&drawn(&results)), 5 * PANELS.len() * 2);
         assert_eq!(drawn(&Results::default()), "");

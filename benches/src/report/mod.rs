@@ -8,19 +8,19 @@
 mod html;
 mod bars;
 mod curves;
-mod figures;
-mod glance;
+mod format;
 mod growth;
 mod markdown;
 mod page;
 mod scale;
 mod sections;
 mod series;
+mod summary;
 mod tables;
-mod words;
+mod text;
 
 #[cfg(test)]
-mod made_up;
+mod fixtures;
 
 pub use markdown::markdown;
 pub use page::page;

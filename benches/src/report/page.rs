@@ -4,7 +4,7 @@ use super::html::Esc;
 use super::sections::{Section, sections};
 use super::series::Styles;
 use super::tables::{self, Table};
-use super::{bars, curves, glance, growth, words};
+use super::{bars, curves, growth, summary, text};
 use crate::results::Results;
 
 /// Renders the report as HTML without scripts or external resources.
@@ -17,12 +17,12 @@ pub fn page(results: &Results) -> String {
         html,
         "<meta name=viewport content=\"width=device-width, initial-scale=1\">\n\
          <title>{}</title>\n<style>\n{}</style>\n</head>\n<body>\n<main>\n",
-        words::TITLE,
+        text::TITLE,
         include_str!("style.css")
     );
     head(&mut html, results, &sections);
-    glance::draw(&mut html, &sections);
-    how_to_read(&mut html);
+    summary::draw(&mut html, &sections);
+    glossary(&mut html);
     for (number, section) in sections.iter().enumerate() {
         put_section(&mut html, &styles, number, section);
     }
@@ -32,7 +32,7 @@ pub fn page(results: &Results) -> String {
         html.push_str("</section>\n");
     }
     configurations(&mut html, results);
-    where_and_when(&mut html, results);
+    runs(&mut html, results);
     html.push_str("</main>\n</body>\n</html>\n");
     html
 }
@@ -41,8 +41,8 @@ fn head(html: &mut String, results: &Results, sections: &[Section<'_>]) {
     put!(
         html,
         "<header>\n<p class=soft>{}</p>\n<h1>{}</h1>\n",
-        words::TITLE,
-        Esc(words::verdict(sections))
+        text::TITLE,
+        Esc(text::verdict(sections))
     );
     if let Some(run) = results.runs.last() {
         let what = match results.runs.len() {
@@ -58,18 +58,18 @@ fn head(html: &mut String, results: &Results, sections: &[Section<'_>]) {
     html.push_str("</header>\n");
 }
 
-fn how_to_read(html: &mut String) {
+fn glossary(html: &mut String) {
     html.push_str("<details>\n<summary>Glossary</summary>\n<dl>\n");
-    for (term, meaning) in words::terms() {
+    for (term, meaning) in text::terms() {
         put!(html, "<div><dt>{term}</dt><dd>{}</dd></div>\n", Esc(meaning));
     }
     html.push_str("</dl>\n</details>\n");
 }
 
 fn put_section(html: &mut String, styles: &Styles<'_>, number: usize, section: &Section<'_>) {
-    let (title, about) = (Esc(words::title(section)), words::about(section));
+    let (title, about) = (Esc(text::title(section)), text::about(section));
     put!(html, "<section id=s{number}>\n<h2>{title}</h2>\n<p>{about}</p>\n");
-    if let Some(ceiling) = words::ceiling(section) {
+    if let Some(ceiling) = text::ceiling(section) {
         put!(html, "<p>{} Null servers are omitted from the charts.</p>\n", Esc(ceiling));
     }
     if !section.closed.is_empty() {
@@ -122,7 +122,7 @@ fn configurations(html: &mut String, results: &Results) {
     }
 }
 
-fn where_and_when(html: &mut String, results: &Results) {
+fn runs(html: &mut String, results: &Results) {
     if let Some(runs) = tables::runs(&results.runs) {
         html.push_str("<section>\n<h2>Runs</h2>\n");
         put_table(html, &runs);
@@ -160,7 +160,7 @@ fn put_table(html: &mut String, table: &Table) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::made_up::{example, row, slow};
+    use super::super::fixtures::{example, row, slow};
     use super::*;
     use crate::results::{Row, Run};
 
@@ -169,7 +169,7 @@ mod tests {
         let html = page(&example());
         let place = |text: &str| html.find(text).expect("it is on the page");
         assert!(place("<h1>Seatgrid’s peak throughput is") < place("<table"));
-        assert!(place("<table class=glance>") < place("<section id=s0>"));
+        assert!(place("<table class=summary>") < place("<section id=s0>"));
         assert!(place("<figure>") < place("Detailed tables"));
     }
 
@@ -185,9 +185,9 @@ mod tests {
     fn names_stay_text() {
         let hostile = "<script>\"'&".to_owned();
         let mut results = example();
-        results.note(Row { workload: hostile.clone(), ..row(&hostile, 1, &[1.0]) });
-        results.note(Row { workload: hostile.clone(), ..slow(&hostile, 2, &[1.0], 1e9) });
-        results.note(Row { caller: hostile.clone(), rate: Some(1.0), ..row("Redis", 1, &[1.0]) });
+        results.record(Row { workload: hostile.clone(), ..row(&hostile, 1, &[1.0]) });
+        results.record(Row { workload: hostile.clone(), ..slow(&hostile, 2, &[1.0], 1e9) });
+        results.record(Row { caller: hostile.clone(), rate: Some(1.0), ..row("Redis", 1, &[1.0]) });
         results.absent.push(hostile.clone());
         results.configurations.insert(hostile.clone(), vec![hostile.clone()]);
         let run = Run {
@@ -205,9 +205,9 @@ mod tests {
     fn a_page_of_nothing_still_says_so() {
         assert!(page(&Results::default()).contains("<h1>Nothing was measured.</h1>"));
         let mut results = Results::default();
-        results.note(row("Redis", 1, &[]));
+        results.record(row("Redis", 1, &[]));
         assert!(page(&results).contains("<h1>Nothing was measured.</h1>"));
-        results.note(slow("Redis", 1, &[1.0], 1e9));
+        results.record(slow("Redis", 1, &[1.0], 1e9));
         assert!(page(&results).contains("at every load: Redis."));
     }
 }

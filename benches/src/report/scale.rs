@@ -40,12 +40,12 @@ impl Linear {
 
 /// A logarithmic axis between two powers of ten.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Decades {
+pub(super) struct LogScale {
     low: i32,
     high: i32,
 }
 
-impl Decades {
+impl LogScale {
     /// An axis that includes all `values`.
     pub(super) fn of(values: impl Iterator<Item = f64> + Clone) -> Self {
         let bounded = values.map(|value| value.clamp(SHORTEST_MS, 1e9));
@@ -85,11 +85,11 @@ mod tests {
 
     #[test]
     fn decades_hold_their_values() {
-        let scale = Decades::of([0.3, 42.0].into_iter());
+        let scale = LogScale::of([0.3, 42.0].into_iter());
         assert_eq!(scale.marks().collect::<Vec<_>>(), [0.1, 1.0, 10.0, 100.0]);
         assert!((scale.share(1.0) - 1.0 / 3.0).abs() < 1e-9);
         for odd in [vec![], vec![0.0], vec![1.0], vec![f64::NAN], vec![f64::INFINITY]] {
-            assert!(Decades::of(odd.iter().copied()).marks().count() >= 2, "{odd:?}");
+            assert!(LogScale::of(odd.iter().copied()).marks().count() >= 2, "{odd:?}");
         }
     }
 }

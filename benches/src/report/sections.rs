@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::contest::Turn;
+use crate::comparison::Trial;
 use crate::results::{Results, Row, Spread};
 use crate::system::BATCH;
 
@@ -39,7 +39,7 @@ pub(super) fn is_ours(system: &str) -> bool {
 }
 
 /// Whether the configuration fsyncs before it replies.
-fn keeps(system: &str) -> bool {
+fn is_durable(system: &str) -> bool {
     !["no persistence", "everysec", "synchronous_commit off"]
         .iter()
         .any(|loses| system.contains(loses))
@@ -69,14 +69,14 @@ pub(super) struct Section<'a> {
 /// All sections in display order. Skips empty rows, and the custom sizes and long runs that
 /// `growth` reports.
 pub(super) fn sections(results: &Results) -> Vec<Section<'_>> {
-    let told_here = |row: &&Row| !row.turns.is_empty() && row.size.is_none() && !row.is_long();
+    let is_included = |row: &&Row| !row.turns.is_empty() && row.size.is_none() && !row.is_long();
     let key = |row: &Row| {
         let workload = row.workload.clone();
         let place = WORKLOADS.iter().position(|known| *known == workload);
         (place.unwrap_or(WORKLOADS.len()), workload, row.legs, row.per_hold)
     };
     let mut by_key: BTreeMap<_, BTreeMap<u32, Section<'_>>> = BTreeMap::new();
-    for row in results.rows.iter().filter(told_here) {
+    for row in results.rows.iter().filter(is_included) {
         let section = by_key.entry(key(row)).or_default().entry(row.run);
         let section = section.or_insert_with(|| Section {
             run: Some(row.run),
@@ -134,7 +134,7 @@ impl<'a> Series<'a> {
 
 /// The throughput of a row's trials.
 pub(super) fn throughput(row: &Row) -> Spread {
-    row.figure(|turn| turn.per_second)
+    row.figure(|trial| trial.per_second)
 }
 
 /// The first row with the highest median throughput.
@@ -146,16 +146,16 @@ fn fastest<'a>(rows: impl IntoIterator<Item = &'a Row>) -> Option<&'a Row> {
 /// Throughput ratios, taken per round so that machine drift cancels out. `None` if there is no
 /// common round in which `other` replied.
 pub(super) fn ratio(ours: &Row, other: &Row) -> Option<Spread> {
-    ratio_of(|turn| turn.per_second, ours, other)
+    ratio_of(|trial| trial.per_second, ours, other)
 }
 
 /// Like [`ratio`], for any metric.
-pub(super) fn ratio_of(figure: fn(&Turn) -> f64, ours: &Row, other: &Row) -> Option<Spread> {
-    let beside = |ours: &Turn| {
+pub(super) fn ratio_of(figure: fn(&Trial) -> f64, ours: &Row, other: &Row) -> Option<Spread> {
+    let speedup = |ours: &Trial| {
         let other = figure(other.turns.iter().find(|other| other.round == ours.round)?);
         (other > 0.0).then(|| figure(ours) / other)
     };
-    let ratios: Vec<f64> = ours.turns.iter().filter_map(beside).collect();
+    let ratios: Vec<f64> = ours.turns.iter().filter_map(speedup).collect();
     (!ratios.is_empty()).then(|| Spread::of(ratios))
 }
 
@@ -168,7 +168,7 @@ impl<'a> Section<'a> {
     /// The fastest row of a series within [`PEAK_P99_US`].
     pub(super) fn peak(&self, series: Series<'_>) -> Option<&'a Row> {
         fastest(self.closed.iter().copied().filter(|row| {
-            Series::of(row) == series && row.figure(|turn| turn.p99_us).median <= PEAK_P99_US
+            Series::of(row) == series && row.figure(|trial| trial.p99_us).median <= PEAK_P99_US
         }))
     }
 
@@ -186,9 +186,9 @@ impl<'a> Section<'a> {
     }
 
     /// The highest peak among the durable, or the non-durable, third-party systems.
-    pub(super) fn best_other(&self, kept: bool) -> Option<&'a Row> {
+    pub(super) fn best_other(&self, durable: bool) -> Option<&'a Row> {
         let is_one =
-            |row: &&Row| Role::of(&row.system) == Role::Other && keeps(&row.system) == kept;
+            |row: &&Row| Role::of(&row.system) == Role::Other && is_durable(&row.system) == durable;
         fastest(self.peaks().into_iter().filter(is_one))
     }
 
@@ -222,17 +222,17 @@ impl<'a> Section<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::made_up::{row, slow};
+    use super::super::fixtures::{row, slow};
     use super::*;
 
     #[test]
     fn the_peak_is_the_highest_throughput_within_the_p99_limit() {
         let mut results = Results::default();
-        results.note(row("Seatgrid", 64, &[90.0, 100.0, 110.0]));
-        results.note(slow("Seatgrid", 4096, &[500.0], PEAK_P99_US + 1.0));
-        results.note(slow("Redis", 64, &[40.0, 50.0, 45.0], PEAK_P99_US));
-        results.note(slow("Postgres", 64, &[900.0], PEAK_P99_US * 2.0));
-        results.note(row("null server", 64, &[9_000.0]));
+        results.record(row("Seatgrid", 64, &[90.0, 100.0, 110.0]));
+        results.record(slow("Seatgrid", 4096, &[500.0], PEAK_P99_US + 1.0));
+        results.record(slow("Redis", 64, &[40.0, 50.0, 45.0], PEAK_P99_US));
+        results.record(slow("Postgres", 64, &[900.0], PEAK_P99_US * 2.0));
+        results.record(row("null server", 64, &[9_000.0]));
         let sections = sections(&results);
         let section = &sections[0];
         let (ours, other) = (section.ours(), section.best_other(true));
@@ -249,7 +249,7 @@ mod tests {
     fn the_p99_limit_applies_to_the_median_trial() {
         let mut results = Results::default();
         for p99_us in [1.0, 2.0, PEAK_P99_US * 9.0] {
-            results.note(slow("Redis", 1, &[10.0], p99_us));
+            results.record(slow("Redis", 1, &[10.0], p99_us));
         }
         assert_eq!(sections(&results)[0].peaks().len(), 1);
     }
@@ -257,12 +257,12 @@ mod tests {
     #[test]
     fn each_workload_gets_a_section() {
         let mut results = Results::default();
-        results.note(Row { workload: "other".to_owned(), ..row("Redis", 1, &[1.0]) });
-        results.note(Row { workload: "hot".to_owned(), ..row("Redis", 1, &[1.0]) });
-        results.note(Row { per_hold: 4, ..row("Redis", 1, &[1.0]) });
-        results.note(Row { legs: 3, ..row("Redis", 1, &[1.0]) });
-        results.note(Row { rate: Some(5.0), ..row("Redis", 1, &[1.0]) });
-        results.note(row("Redis", 2, &[]));
+        results.record(Row { workload: "other".to_owned(), ..row("Redis", 1, &[1.0]) });
+        results.record(Row { workload: "hot".to_owned(), ..row("Redis", 1, &[1.0]) });
+        results.record(Row { per_hold: 4, ..row("Redis", 1, &[1.0]) });
+        results.record(Row { legs: 3, ..row("Redis", 1, &[1.0]) });
+        results.record(Row { rate: Some(5.0), ..row("Redis", 1, &[1.0]) });
+        results.record(row("Redis", 2, &[]));
         let found: Vec<_> = sections(&results)
             .iter()
             .map(|section| (section.workload.to_owned(), section.per_hold, section.legs))
@@ -277,8 +277,8 @@ mod tests {
     #[test]
     fn batches_are_excluded_from_ratios() {
         let mut results = Results::default();
-        results.note(Row { caller: BATCH.to_owned(), ..row("Seatgrid", 64, &[900.0]) });
-        results.note(row("Seatgrid", 64, &[100.0]));
+        results.record(Row { caller: BATCH.to_owned(), ..row("Seatgrid", 64, &[900.0]) });
+        results.record(row("Seatgrid", 64, &[100.0]));
         let sections = sections(&results);
         let ours = sections[0].ours().expect("it has a peak");
         assert_eq!((sections[0].peaks().len(), ours.caller.as_str()), (2, "pipeline"));
@@ -287,13 +287,13 @@ mod tests {
     #[test]
     fn different_runs_are_not_compared() {
         let mut results = Results::default();
-        results.note(row("Seatgrid", 1, &[1.0]));
-        results.note(Row { run: 3, ..row("Redis", 1, &[1.0]) });
-        results.note(Row { run: 2, rate: Some(5.0), ..row("Redis", 1, &[1.0]) });
+        results.record(row("Seatgrid", 1, &[1.0]));
+        results.record(Row { run: 3, ..row("Redis", 1, &[1.0]) });
+        results.record(Row { run: 2, rate: Some(5.0), ..row("Redis", 1, &[1.0]) });
         let sections = sections(&results);
-        let told = |s: &Section<'_>| (s.run, s.closed.len(), s.open.len());
+        let shown = |s: &Section<'_>| (s.run, s.closed.len(), s.open.len());
         assert_eq!(
-            sections.iter().map(told).collect::<Vec<_>>(),
+            sections.iter().map(shown).collect::<Vec<_>>(),
             [(Some(0), 1, 1), (Some(3), 1, 0)]
         );
         assert!(sections.iter().all(|s| s.ours().is_none() || s.best_other(true).is_none()));
@@ -301,8 +301,8 @@ mod tests {
 
     #[test]
     fn zero_throughput_has_no_ratio() {
-        let (ours, nothing) = (row("Seatgrid", 1, &[5.0]), row("Redis", 1, &[0.0]));
-        assert_eq!(ratio(&ours, &nothing), None);
+        let (ours, empty) = (row("Seatgrid", 1, &[5.0]), row("Redis", 1, &[0.0]));
+        assert_eq!(ratio(&ours, &empty), None);
     }
 
     #[test]

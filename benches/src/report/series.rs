@@ -66,7 +66,7 @@ impl<'a> Styles<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::made_up::row;
+    use super::super::fixtures::row;
     use super::super::sections::sections;
     use super::*;
     use crate::results::Results;
@@ -75,9 +75,9 @@ mod tests {
     fn every_series_has_a_distinct_style() {
         let mut results = Results::default();
         for number in 0..40 {
-            results.note(row(&format!("system {number:02}"), 1, &[1.0]));
+            results.record(row(&format!("system {number:02}"), 1, &[1.0]));
         }
-        results.note(row("Seatgrid", 1, &[1.0]));
+        results.record(row("Seatgrid", 1, &[1.0]));
         let sections = sections(&results);
         let styles = Styles::of(&sections);
         let looks: BTreeSet<(String, &str)> = sections[0]
@@ -93,9 +93,9 @@ mod tests {
     #[test]
     fn the_calling_mode_is_named_only_if_ambiguous() {
         let mut results = Results::default();
-        results.note(row("a", 1, &[1.0]));
-        results.note(Row { caller: "unary".to_owned(), ..row("a", 1, &[1.0]) });
-        results.note(row("b", 1, &[1.0]));
+        results.record(row("a", 1, &[1.0]));
+        results.record(Row { caller: "unary".to_owned(), ..row("a", 1, &[1.0]) });
+        results.record(row("b", 1, &[1.0]));
         let sections = sections(&results);
         let styles = Styles::of(&sections);
         let names: Vec<String> =

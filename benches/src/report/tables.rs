@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::figures::{count, ends, fine_percent, mib, ms, percent, three, times, with_ends};
+use super::format::{
+    count, fine_percent, mib, min_max, ms, percent, three_digits, times, with_range,
+};
 use super::sections::{Section, Series, is_ours, ratio, throughput};
-use crate::contest::Turn;
+use crate::comparison::Trial;
 use crate::results::{Row, Run, Spread};
 
 /// A column of a table.
@@ -31,7 +33,8 @@ pub(super) struct Table {
 }
 
 /// Text columns. All others are numeric.
-const WORDS: [&str; 7] = ["workload", "system", "caller", "date", "commit", "machine", "command"];
+const TEXT_COLUMNS: [&str; 7] =
+    ["workload", "system", "caller", "date", "commit", "machine", "command"];
 
 /// A column name and the function that formats its cell.
 pub(super) type Cell<'a> = (&'static str, Box<dyn Fn(&Row) -> String + 'a>);
@@ -41,7 +44,7 @@ pub(super) fn cell<'a>(name: &'static str, of: impl Fn(&Row) -> String + 'a) -> 
 }
 
 /// Columns that identify the system and load.
-pub(super) fn who() -> Vec<Cell<'static>> {
+pub(super) fn identity() -> Vec<Cell<'static>> {
     vec![
         cell("system", |row| row.system.clone()),
         cell("caller", |row| row.caller.clone()),
@@ -53,51 +56,51 @@ pub(super) fn who() -> Vec<Cell<'static>> {
 pub(super) fn rates() -> Vec<Cell<'static>> {
     vec![
         cell("replies/s", |row| count(throughput(row).median)),
-        cell("min–max", |row| ends(&throughput(row), count)),
-        cell("granted", yes),
+        cell("min–max", |row| min_max(&throughput(row), count)),
+        cell("granted", granted_share),
     ]
 }
 
 /// The share of holds that were granted.
-fn yes(row: &Row) -> String {
-    let sum = |of: fn(&Turn) -> u64| row.turns.iter().map(of).sum::<u64>() as f64;
-    let (held, taken) = (sum(|turn| turn.held), sum(|turn| turn.taken));
+fn granted_share(row: &Row) -> String {
+    let sum = |of: fn(&Trial) -> u64| row.turns.iter().map(of).sum::<u64>() as f64;
+    let (held, taken) = (sum(|trial| trial.held), sum(|trial| trial.taken));
     if held + taken > 0.0 { percent(held / (held + taken)) } else { "–".to_owned() }
 }
 
 /// Latency, resource and failure columns.
 pub(super) fn costs() -> Vec<Cell<'static>> {
     vec![
-        cell("p50 ms", |row| ms(row.figure(|turn| turn.p50_us).median)),
-        cell("p99 ms", |row| ms(row.figure(|turn| turn.p99_us).median)),
-        cell("p99.9 ms", |row| ms(row.figure(|turn| turn.p999_us).median)),
-        cell("server µs", |row| three(row.figure(|turn| turn.server_us).median)),
-        cell("client µs", |row| three(row.figure(|turn| turn.client_us).median)),
-        cell("total µs", |row| with_ends(&row.figure(processor_us), three)),
+        cell("p50 ms", |row| ms(row.figure(|trial| trial.p50_us).median)),
+        cell("p99 ms", |row| ms(row.figure(|trial| trial.p99_us).median)),
+        cell("p99.9 ms", |row| ms(row.figure(|trial| trial.p999_us).median)),
+        cell("server µs", |row| three_digits(row.figure(|trial| trial.server_us).median)),
+        cell("client µs", |row| three_digits(row.figure(|trial| trial.client_us).median)),
+        cell("total µs", |row| with_range(&row.figure(processor_us), three_digits)),
         cell("MiB", |row| mib(memory(row).median)),
         cell("CPU steal", stolen),
-        cell("failed", |row| count(row.turns.iter().map(|turn| turn.failed as f64).sum())),
+        cell("failed", |row| count(row.turns.iter().map(|trial| trial.failed as f64).sum())),
     ]
 }
 
 /// Server plus client CPU time per reply.
-pub(super) fn processor_us(turn: &Turn) -> f64 {
-    turn.server_us + turn.client_us
+pub(super) fn processor_us(trial: &Trial) -> f64 {
+    trial.server_us + trial.client_us
 }
 
 /// Median CPU steal, or a dash if any trial lacks it.
 fn stolen(row: &Row) -> String {
-    let shares: Option<Vec<f64>> = row.turns.iter().map(|turn| turn.stolen).collect();
+    let shares: Option<Vec<f64>> = row.turns.iter().map(|trial| trial.stolen).collect();
     shares.map_or("–".to_owned(), |shares| fine_percent(Spread::of(shares).median))
 }
 
 /// Memory of all servers, in bytes.
 pub(super) fn memory(row: &Row) -> Spread {
-    row.figure(|turn| turn.server_bytes as f64)
+    row.figure(|trial| trial.server_bytes as f64)
 }
 
 /// Seatgrid's speedup over `row`, unless that is a Seatgrid row.
-fn beside(ours: Option<&Row>, row: &Row) -> Option<Spread> {
+fn speedup(ours: Option<&Row>, row: &Row) -> Option<Spread> {
     ours.filter(|_| !is_ours(&row.system)).and_then(|ours| ratio(ours, row))
 }
 
@@ -106,7 +109,7 @@ pub(super) fn or_dash(ratio: Option<Spread>, write: impl Fn(Spread) -> String) -
 }
 
 pub(super) fn table(caption: String, cells: &[Cell<'_>], rows: &[&Row]) -> Table {
-    let column = |name: &'static str| Column { name, is_number: !WORDS.contains(&name) };
+    let column = |name: &'static str| Column { name, is_number: !TEXT_COLUMNS.contains(&name) };
     Table {
         caption,
         columns: cells.iter().map(|(name, _)| column(name)).collect(),
@@ -121,7 +124,7 @@ pub(super) fn table(caption: String, cells: &[Cell<'_>], rows: &[&Row]) -> Table
 }
 
 /// A table with a label column followed by numeric columns.
-pub(super) fn words_table(
+pub(super) fn labelled_table(
     caption: String,
     columns: &[&'static str],
     lines: Vec<Vec<String>>,
@@ -138,14 +141,14 @@ pub(super) fn words_table(
 /// Compares each series' peak with Seatgrid's highest. `None` if there are no peaks.
 pub(super) fn peaks(section: &Section<'_>) -> Option<Table> {
     let (peaks, ours) = (section.peaks(), section.ours());
-    let mut cells = who();
+    let mut cells = identity();
     cells.extend(rates());
     if ours.is_some() && peaks.iter().any(|row| !is_ours(&row.system)) {
         cells.push(cell("speedup", move |row| {
-            or_dash(beside(ours, row), |ratio| times(ratio.median))
+            or_dash(speedup(ours, row), |ratio| times(ratio.median))
         }));
         cells.push(cell("ratio min–max", move |row| {
-            or_dash(beside(ours, row), |ratio| ends(&ratio, times))
+            or_dash(speedup(ours, row), |ratio| min_max(&ratio, times))
         }));
         let ways: BTreeSet<&str> = section
             .series()
@@ -157,7 +160,7 @@ pub(super) fn peaks(section: &Section<'_>) -> Option<Table> {
             cells.push(cell("speedup, same caller", |row| {
                 let alike = peaks.iter().copied().filter(|peak| peak.caller == row.caller);
                 let ours = Section::ours_among(&alike.collect::<Vec<_>>());
-                or_dash(beside(ours, row), |ratio| times(ratio.median))
+                or_dash(speedup(ours, row), |ratio| times(ratio.median))
             }));
         }
     }
@@ -171,11 +174,11 @@ pub(super) fn equal_concurrency(section: &Section<'_>) -> Vec<Table> {
     let groups = section.by_outstanding();
     let tables = groups.iter().map(|(outstanding, rows)| {
         let ours = Section::ours_among(rows);
-        let mut cells = who();
+        let mut cells = identity();
         cells.extend(rates());
         if ours.is_some() && rows.iter().any(|row| !is_ours(&row.system)) {
             cells.push(cell("speedup", move |row| {
-                or_dash(beside(ours, row), |ratio| times(ratio.median))
+                or_dash(speedup(ours, row), |ratio| times(ratio.median))
             }));
         }
         cells.extend(costs());
@@ -192,7 +195,7 @@ pub(super) fn open_loop(section: &Section<'_>) -> Option<Table> {
     let rate = |row: &Row| row.rate.unwrap_or_default();
     rows.sort_by(|a, b| rate(a).total_cmp(&rate(b)).then(Series::of(a).cmp(&Series::of(b))));
     let mut cells = vec![cell("offered/s", |row| count(rate(row)))];
-    cells.extend(who());
+    cells.extend(identity());
     cells.extend(rates());
     cells.extend(costs());
     let caption = "Open loop: latency by arrival rate".to_owned();
@@ -204,8 +207,8 @@ pub(super) fn runs(runs: &[Run]) -> Option<Table> {
     let columns = ["run", "date", "commit", "machine", "command"];
     let or_dash = |text: &String| if text.is_empty() { "–".to_owned() } else { text.clone() };
     let line = |(number, run): (usize, &Run)| {
-        let told = [&run.date, &run.commit, &run.machine, &run.command].map(or_dash);
-        let cells = std::iter::once(number.to_string()).chain(told).collect();
+        let shown = [&run.date, &run.commit, &run.machine, &run.command].map(or_dash);
+        let cells = std::iter::once(number.to_string()).chain(shown).collect();
         Line { is_ours: false, cells }
     };
     (!runs.is_empty()).then(|| Table {
@@ -217,7 +220,7 @@ pub(super) fn runs(runs: &[Run]) -> Option<Table> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::made_up::{row, slow};
+    use super::super::fixtures::{row, slow};
     use super::super::sections::sections;
     use super::*;
     use crate::results::Results;
@@ -231,13 +234,13 @@ mod tests {
     #[test]
     fn peaks_are_compared_with_our_highest() {
         let mut results = Results::default();
-        results.note(row("Seatgrid", 64, &[90.0, 100.0, 110.0]));
-        results.note(slow("Seatgrid", 256, &[5_000.0], 100_001.0));
-        results.note(row("Seatgrid", 1, &[10.0]));
-        results.note(row("Redis", 1, &[40.0, 50.0, 45.0]));
+        results.record(row("Seatgrid", 64, &[90.0, 100.0, 110.0]));
+        results.record(slow("Seatgrid", 256, &[5_000.0], 100_001.0));
+        results.record(row("Seatgrid", 1, &[10.0]));
+        results.record(row("Redis", 1, &[40.0, 50.0, 45.0]));
         let unary = |row: Row| Row { caller: "unary".to_owned(), ..row };
-        results.note(unary(row("Seatgrid", 1, &[30.0])));
-        results.note(unary(row("Postgres", 1, &[20.0])));
+        results.record(unary(row("Seatgrid", 1, &[30.0])));
+        results.record(unary(row("Postgres", 1, &[20.0])));
         let sections = sections(&results);
         let table = peaks(&sections[0]).expect("there are peaks");
         let systems = ["Seatgrid", "Redis", "Seatgrid", "Postgres"];
@@ -252,9 +255,9 @@ mod tests {
     #[test]
     fn equal_concurrency_puts_rows_with_as_many_requests_together() {
         let mut results = Results::default();
-        results.note(row("Seatgrid", 64, &[100.0]));
-        results.note(row("Redis", 64, &[50.0]));
-        results.note(row("Redis", 1, &[7.0]));
+        results.record(row("Seatgrid", 64, &[100.0]));
+        results.record(row("Redis", 64, &[50.0]));
+        results.record(row("Redis", 1, &[7.0]));
         let sections = sections(&results);
         let tables = equal_concurrency(&sections[0]);
         let captions: Vec<&str> = tables.iter().map(|table| table.caption.as_str()).collect();
@@ -267,8 +270,8 @@ mod tests {
         let mut results = Results::default();
         for (system, shares) in [("a", [Some(0.01), Some(0.04)]), ("b", [Some(0.01), None])] {
             let mut row = row(system, 1, &[1.0, 1.0]);
-            row.turns.iter_mut().zip(shares).for_each(|(turn, share)| turn.stolen = share);
-            results.note(row);
+            row.turns.iter_mut().zip(shares).for_each(|(trial, share)| trial.stolen = share);
+            results.record(row);
         }
         let sections = sections(&results);
         let table = peaks(&sections[0]).expect("there are peaks");
@@ -278,8 +281,8 @@ mod tests {
     #[test]
     fn arrivals_at_a_rate_have_a_table_of_their_own() {
         let mut results = Results::default();
-        results.note(Row { rate: Some(2_000.0), ..row("Redis", 1, &[1_990.0]) });
-        results.note(Row { rate: Some(1_000.0), ..row("Redis", 1, &[1_000.0]) });
+        results.record(Row { rate: Some(2_000.0), ..row("Redis", 1, &[1_990.0]) });
+        results.record(Row { rate: Some(1_000.0), ..row("Redis", 1, &[1_000.0]) });
         let sections = sections(&results);
         let table = open_loop(&sections[0]).expect("there are rates");
         assert_eq!(column(&table, "offered/s"), ["1,000", "2,000"]);

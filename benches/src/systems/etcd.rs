@@ -24,7 +24,7 @@ use super::ports::Ports;
 use super::server::{POLL, START_TIMEOUT, Server};
 use super::{Missing, installed, version};
 use crate::lane::{Answer, Lane};
-use crate::work::{Ask, Step, TTL_S};
+use crate::workload::{SeatRequest, Step, TTL_S};
 
 /// Members of the cluster.
 const MEMBERS: usize = 3;
@@ -33,7 +33,7 @@ const MEMBERS: usize = 3;
 const PORTS: [u16; 2] = [0, 1];
 
 /// Call timeout, above etcd's own limit of seven seconds.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Concurrent lease revocations.
 const REVOKING: usize = 64;
@@ -45,13 +45,13 @@ const MAX_ANSWER_BYTES: usize = 64 << 20;
 pub(crate) const QUOTA_BYTES: u64 = 8 << 30;
 
 /// Time to wait for a backend commit, which etcd runs every 100 ms.
-const COMMITTED: Duration = Duration::from_millis(250);
+const BACKEND_COMMIT_WAIT: Duration = Duration::from_millis(250);
 
 /// Prefix of all seat keys.
 const PREFIX: &str = "h/";
 
 /// Exclusive end of the seat key range.
-const BEHIND_PREFIX: &str = "h0";
+const PREFIX_END: &str = "h0";
 
 /// How holds are assigned to leases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -111,7 +111,7 @@ impl Etcd {
         }
         // Members listen only once a quorum is running.
         for (server, address) in servers.iter_mut().zip(&addresses) {
-            server.listens(*address).await.map_err(failed)?;
+            server.wait_until_listening(*address).await.map_err(failed)?;
         }
         let leader = addresses[0];
         let version = version(&program);
@@ -155,19 +155,19 @@ impl Etcd {
 
     async fn try_empty(&mut self) -> io::Result<()> {
         let (leader, channel) = self.find_leader().await?;
-        let all = DeleteRangeRequest { key: PREFIX.into(), range_end: BEHIND_PREFIX.into() };
-        let _: Nothing = call(&channel, DELETE_RANGE, all).await.map_err(io::Error::other)?;
+        let all = DeleteRangeRequest { key: PREFIX.into(), range_end: PREFIX_END.into() };
+        let _: Empty = call(&channel, DELETE_RANGE, all).await.map_err(io::Error::other)?;
         let granted: LeaseList =
-            call(&channel, LEASES, Nothing {}).await.map_err(io::Error::other)?;
+            call(&channel, LEASES, Empty {}).await.map_err(io::Error::other)?;
         // etcd copies its uncommitted-write buffer for every transaction. The bulk delete enlarges
         // that buffer until a commit finds it empty.
-        tokio::time::sleep(COMMITTED).await;
+        tokio::time::sleep(BACKEND_COMMIT_WAIT).await;
         // Revoke old leases now so that they do not expire during a measurement.
         let revoked = granted.leases.into_iter().map(|lease| revoke(&channel, lease));
         let revoked = futures::stream::iter(revoked).buffer_unordered(REVOKING);
         revoked.try_collect::<()>().await.map_err(io::Error::other)?;
         self.lease = grant(&channel, TTL_S).await.map_err(io::Error::other)?;
-        tokio::time::sleep(COMMITTED).await;
+        tokio::time::sleep(BACKEND_COMMIT_WAIT).await;
         self.leader = leader;
         Ok(())
     }
@@ -176,7 +176,7 @@ impl Etcd {
         for address in &self.addresses {
             let channel = connect(*address).await?;
             let status: StatusResponse =
-                call(&channel, STATUS, Nothing {}).await.map_err(io::Error::other)?;
+                call(&channel, STATUS, Empty {}).await.map_err(io::Error::other)?;
             let member = status.header.map_or(0, |header| header.member_id);
             if member != 0 && member == status.leader {
                 return Ok((*address, channel));
@@ -195,7 +195,7 @@ impl Etcd {
             Leases::PerHold => None,
         };
         let channel = connect(self.leader).await?;
-        Ok(EtcdLane { channel, lease, flying: FuturesUnordered::new() })
+        Ok(EtcdLane { channel, lease, in_flight: FuturesUnordered::new() })
     }
 }
 
@@ -209,13 +209,13 @@ pub struct EtcdLane {
     channel: Channel,
     /// The shared lease, or `None` for one lease per hold.
     lease: Option<i64>,
-    flying: FuturesUnordered<BoxFuture<'static, io::Result<(u32, Answer)>>>,
+    in_flight: FuturesUnordered<BoxFuture<'static, io::Result<(u32, Answer)>>>,
 }
 
 impl Lane for EtcdLane {
-    fn ask(&mut self, ask: &Ask, token: u32) {
+    fn ask(&mut self, ask: &SeatRequest, token: u32) {
         let (channel, lease, ask) = (self.channel.clone(), self.lease, *ask);
-        self.flying.push(Box::pin(async move {
+        self.in_flight.push(Box::pin(async move {
             let answer = match ask.step {
                 Step::Hold => hold(&channel, lease, &ask).await,
                 Step::Confirm | Step::Release => end(&channel, &ask).await,
@@ -230,17 +230,17 @@ impl Lane for EtcdLane {
     }
 
     async fn answers(&mut self, into: &mut Vec<(u32, Answer)>) -> io::Result<()> {
-        if let Some(first) = self.flying.next().await {
+        if let Some(first) = self.in_flight.next().await {
             into.push(first?);
         }
-        while let Some(Some(more)) = self.flying.next().now_or_never() {
+        while let Some(Some(more)) = self.in_flight.next().now_or_never() {
             into.push(more?);
         }
         Ok(())
     }
 }
 
-async fn hold(channel: &Channel, shared: Option<i64>, ask: &Ask) -> Result<Answer, Status> {
+async fn hold(channel: &Channel, shared: Option<i64>, ask: &SeatRequest) -> Result<Answer, Status> {
     let lease = match shared {
         Some(lease) => lease,
         None => grant(channel, ask.ttl_s).await?,
@@ -261,7 +261,7 @@ async fn hold(channel: &Channel, shared: Option<i64>, ask: &Ask) -> Result<Answe
 }
 
 /// Confirms (removes the lease) or releases (deletes the keys) if the buyer still owns them all.
-async fn end(channel: &Channel, ask: &Ask) -> Result<Answer, Status> {
+async fn end(channel: &Channel, ask: &SeatRequest) -> Result<Answer, Status> {
     let mut transaction = TxnRequest::default();
     for key in keys(ask) {
         transaction.compare.push(Compare {
@@ -285,7 +285,7 @@ async fn end(channel: &Channel, ask: &Ask) -> Result<Answer, Status> {
     Ok(if done.succeeded { Answer::Ended } else { Answer::Failed })
 }
 
-fn keys(ask: &Ask) -> Vec<Vec<u8>> {
+fn keys(ask: &SeatRequest) -> Vec<Vec<u8>> {
     let trip = ask.trip;
     match ask.legs() {
         None => ask.seats().map(|seat| format!("{PREFIX}{trip}/{seat}").into_bytes()).collect(),
@@ -298,7 +298,7 @@ fn keys(ask: &Ask) -> Vec<Vec<u8>> {
     }
 }
 
-fn buyer(ask: &Ask) -> Vec<u8> {
+fn buyer(ask: &SeatRequest) -> Vec<u8> {
     ask.buyer.to_string().into_bytes()
 }
 
@@ -309,7 +309,7 @@ async fn grant(channel: &Channel, ttl_s: u32) -> Result<i64, Status> {
 }
 
 async fn revoke(channel: &Channel, lease: LeaseId) -> Result<(), Status> {
-    match call::<_, Nothing>(channel, LEASE_REVOKE, lease).await {
+    match call::<_, Empty>(channel, LEASE_REVOKE, lease).await {
         Ok(_) => Ok(()),
         Err(ended) if ended.code() == Code::NotFound => Ok(()),
         Err(status) => Err(status),
@@ -328,7 +328,7 @@ where
         let (method, codec) = (PathAndQuery::from_static(method), ProstCodec::<Q, A>::default());
         Ok(grpc.unary(Request::new(request), method, codec).await?.into_inner())
     };
-    let timely = tokio::time::timeout(PATIENCE, answered).await;
+    let timely = tokio::time::timeout(REQUEST_TIMEOUT, answered).await;
     timely.unwrap_or_else(|_| Err(Status::deadline_exceeded("etcd call timed out")))
 }
 
@@ -349,7 +349,7 @@ const COMPARE_VALUE: i32 = 3;
 
 /// An empty request, or a response whose fields are ignored.
 #[derive(Clone, PartialEq, prost::Message)]
-struct Nothing {}
+struct Empty {}
 
 #[derive(Clone, PartialEq, prost::Message)]
 struct Compare {

@@ -49,8 +49,8 @@ fn is_program(path: &Path) -> bool {
 
 /// The first line of a program's `--version` output.
 fn version(program: &Path) -> String {
-    let told = std::process::Command::new(program).arg("--version").output();
-    let text = told.map(|told| told.stdout).unwrap_or_default();
+    let output = std::process::Command::new(program).arg("--version").output();
+    let text = output.map(|output| output.stdout).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
     text.lines().next().unwrap_or("unknown version").trim().to_owned()
 }

@@ -18,7 +18,7 @@ use super::Missing;
 use super::ports::Ports;
 use super::server::Server;
 use crate::lane::{Answer, Lane};
-use crate::work::Ask;
+use crate::workload::SeatRequest;
 
 /// The subcommand that runs the server.
 const SUBCOMMAND: &str = "bench-null-server";
@@ -42,7 +42,7 @@ const TOKEN_BYTES: usize = 4;
 const HOLD_ID_BYTES: usize = 16;
 
 /// The status byte of a granted hold.
-const YES: u8 = 1;
+const GRANTED: u8 = 1;
 
 const _: () = assert!(LENGTH_BYTES + MAX_MESSAGE_BYTES <= INBOX_BYTES, "a message fits");
 
@@ -85,7 +85,7 @@ async fn answer(mut stream: TcpStream) -> io::Result<()> {
         while let Some((message, end)) = next_message(&inbox[at..filled])? {
             let token = message.first_chunk::<TOKEN_BYTES>();
             let token = token.ok_or_else(|| io::Error::other("the request has no token"))?;
-            write_message(&mut out, &[token, &[YES]]);
+            write_message(&mut out, &[token, &[GRANTED]]);
             at += end;
         }
         inbox.copy_within(at..filled, 0);
@@ -124,7 +124,7 @@ pub(super) async fn start(
     let mut command = Command::new(program);
     command.args([SUBCOMMAND, "--port", &address.port().to_string()]).args(options);
     let mut server = Server::start(&mut command, folder.path(), ports)?;
-    server.listens(address).await?;
+    server.wait_until_listening(address).await?;
     Ok((server, address, folder))
 }
 
@@ -208,7 +208,7 @@ impl NullLane {
         while let Some((message, end)) = next_message(&self.inbox[at..self.filled])? {
             let bad = || io::Error::other("unexpected reply from the null server");
             let (token, said) = message.split_first_chunk::<TOKEN_BYTES>().ok_or_else(bad)?;
-            let answer = if said == [YES] { Answer::Held } else { return Err(bad()) };
+            let answer = if said == [GRANTED] { Answer::Held } else { return Err(bad()) };
             into.push((u32::from_le_bytes(*token), answer));
             at += end;
         }
@@ -219,7 +219,7 @@ impl NullLane {
 }
 
 impl Lane for NullLane {
-    fn ask(&mut self, ask: &Ask, token: u32) {
+    fn ask(&mut self, ask: &SeatRequest, token: u32) {
         write_message(
             &mut self.out,
             &[

@@ -54,40 +54,40 @@ pub async fn serve(listener: TcpListener) -> io::Result<()> {
     };
     let held = HoldResponse { fence: 1, expires_at_ms: 1, ..Default::default() };
     tonic::transport::Server::builder()
-        .add_service(Always::<HoldRequest, _>::new(held))
-        .add_service(Always::<GetTopologyRequest, _>::new(topology))
+        .add_service(ConstantReply::<HoldRequest, _>::new(held))
+        .add_service(ConstantReply::<GetTopologyRequest, _>::new(topology))
         .serve_with_incoming(TcpIncoming::from(listener).with_nodelay(Some(true)))
         .await
         .map_err(io::Error::other)
 }
 
 /// A service that decodes each request and returns a constant reply.
-struct Always<R, A> {
+struct ConstantReply<R, A> {
     answer: A,
     request: PhantomData<fn(R)>,
 }
 
-impl<R, A> Always<R, A> {
+impl<R, A> ConstantReply<R, A> {
     fn new(answer: A) -> Self {
         Self { answer, request: PhantomData }
     }
 }
 
-impl<R, A: Clone> Clone for Always<R, A> {
+impl<R, A: Clone> Clone for ConstantReply<R, A> {
     fn clone(&self) -> Self {
         Self::new(self.answer.clone())
     }
 }
 
-impl NamedService for Always<HoldRequest, HoldResponse> {
+impl NamedService for ConstantReply<HoldRequest, HoldResponse> {
     const NAME: &'static str = "seatgrid.v1.Inventory";
 }
 
-impl NamedService for Always<GetTopologyRequest, GetTopologyResponse> {
+impl NamedService for ConstantReply<GetTopologyRequest, GetTopologyResponse> {
     const NAME: &'static str = "seatgrid.v1.Cluster";
 }
 
-impl<R, A: Clone> UnaryService<R> for Always<R, A> {
+impl<R, A: Clone> UnaryService<R> for ConstantReply<R, A> {
     type Response = A;
     type Future = Ready<Result<Response<A>, Status>>;
 
@@ -96,7 +96,7 @@ impl<R, A: Clone> UnaryService<R> for Always<R, A> {
     }
 }
 
-impl<R, A> Service<http::Request<Body>> for Always<R, A>
+impl<R, A> Service<http::Request<Body>> for ConstantReply<R, A>
 where
     R: Message + Default + 'static,
     A: Message + Clone + 'static,

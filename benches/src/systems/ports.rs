@@ -15,7 +15,7 @@ const STEP: u16 = 300;
 const SERVERS: u16 = 36;
 
 /// Rotates the start of the search.
-static LOOKS: AtomicU16 = AtomicU16::new(0);
+static SEARCHES: AtomicU16 = AtomicU16::new(0);
 
 /// A port range, locked by listening on its last port until this value is dropped.
 #[derive(Debug)]
@@ -33,7 +33,7 @@ impl Ports {
             let free = offsets.iter().all(|offset| listen(first + offset).is_some());
             free.then_some(Self { first, _claim })
         };
-        let begin = LOOKS.fetch_add(1, Ordering::Relaxed) % SERVERS;
+        let begin = SEARCHES.fetch_add(1, Ordering::Relaxed) % SERVERS;
         let mut all = (0..SERVERS).map(|number| FIRST + STEP * ((begin + number) % SERVERS));
         let none = || io::Error::other(format!("cannot find {} free ports", offsets.len()));
         all.find_map(take).ok_or_else(none)
@@ -57,7 +57,7 @@ mod tests {
         let first: BTreeSet<u16> = taken.iter().map(|ports| ports.address(0).port()).collect();
         assert_eq!(first.len(), taken.len());
         // A search that starts at a locked range skips it.
-        LOOKS.store((first.first().expect("four") - FIRST) / STEP, Ordering::Relaxed);
+        SEARCHES.store((first.first().expect("four") - FIRST) / STEP, Ordering::Relaxed);
         let next = Ports::take(&[0]).expect("free").address(0).port();
         assert!(!first.contains(&next), "{next} of {first:?}");
     }

@@ -20,7 +20,10 @@ use super::ports::Ports;
 use super::server::{POLL, START_TIMEOUT, Server};
 use super::{Missing, version};
 use crate::lane::{Answer, Lane};
-use crate::work::{Ask, LEGS_PER_HOLD, Step, Workload};
+use crate::workload::{LEGS_PER_HOLD, SeatRequest, Step, Workload};
+
+#[allow(deprecated)]
+pub use crate::deprecated::Way;
 
 /// The server's `max_connections`.
 const MAX_CONNECTIONS: u32 = 1_100;
@@ -32,9 +35,9 @@ pub(crate) const SETTINGS: [&str; 4] =
 
 /// How a hold is implemented in SQL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Way {
-    /// A transaction: `SELECT … FOR UPDATE` of the free seats, `UPDATE`, `COMMIT`. One at a time on a
-    /// connection.
+pub enum SqlStrategy {
+    /// A transaction: `SELECT … FOR UPDATE` of the free seats, `UPDATE`, `COMMIT`. One at a time on
+    /// a connection.
     ForUpdate,
     /// One statement that updates all of the seats, or none.
     OneStatement,
@@ -87,7 +90,7 @@ impl Postgres {
         let settings = settings.iter().map(String::as_str).chain(SETTINGS);
         command.arg("-D").arg(&data).args(settings.flat_map(|setting| ["-c", setting]));
         let mut server = Server::start(as_user(&mut command, user), folder.path(), ports)?;
-        server.listens(address).await?;
+        server.wait_until_listening(address).await?;
         let version = version(&programs.join("postgres"));
         let started = Self { server, address, folder, version };
         started.is_ready().await?;
@@ -148,7 +151,7 @@ impl Postgres {
     ///
     /// # Errors
     /// If connecting fails.
-    pub async fn lane(&self, way: Way, workload: &Workload) -> io::Result<PostgresLane> {
+    pub async fn lane(&self, way: SqlStrategy, workload: &Workload) -> io::Result<PostgresLane> {
         let client = self.connect().await?;
         let prepare = |text: String| {
             let client = &client;
@@ -177,19 +180,19 @@ impl Postgres {
             ),
         };
         let update = format!("UPDATE seats SET {set} WHERE {place}");
-        let his = format!("{place} AND buyer = {buyer} AND until > now()");
+        let owned = format!("{place} AND buyer = {buyer} AND until > now()");
         let statements = Statements {
             way,
             free: prepare(free).await?,
             update: prepare(update).await?,
             one: prepare(one).await?,
-            confirm: prepare(format!("UPDATE seats SET until = 'infinity' WHERE {his}")).await?,
-            release: prepare(format!("UPDATE seats SET until = '-infinity' WHERE {his}")).await?,
+            confirm: prepare(format!("UPDATE seats SET until = 'infinity' WHERE {owned}")).await?,
+            release: prepare(format!("UPDATE seats SET until = '-infinity' WHERE {owned}")).await?,
         };
         Ok(PostgresLane {
             client: Arc::new(client),
             statements: Arc::new(statements),
-            flying: FuturesUnordered::new(),
+            in_flight: FuturesUnordered::new(),
         })
     }
 
@@ -248,7 +251,7 @@ fn as_user(command: &mut Command, user: Option<(u32, u32)>) -> &mut Command {
 
 #[derive(Debug)]
 struct Statements {
-    way: Way,
+    way: SqlStrategy,
     free: Statement,
     update: Statement,
     one: Statement,
@@ -260,29 +263,33 @@ struct Statements {
 pub struct PostgresLane {
     client: Arc<Client>,
     statements: Arc<Statements>,
-    flying: FuturesUnordered<BoxFuture<'static, io::Result<(u32, Answer)>>>,
+    in_flight: FuturesUnordered<BoxFuture<'static, io::Result<(u32, Answer)>>>,
 }
 
 impl Lane for PostgresLane {
-    fn ask(&mut self, ask: &Ask, token: u32) {
+    fn ask(&mut self, ask: &SeatRequest, token: u32) {
         let (client, statements, ask) =
             (Arc::clone(&self.client), Arc::clone(&self.statements), *ask);
-        self.flying.push(Box::pin(async move {
-            let asked = match (ask.step, statements.way) {
-                (Step::Hold, Way::OneStatement) => one_statement(&client, &statements, &ask).await,
-                (Step::Hold, Way::ForUpdate) => for_update(&client, &statements, &ask).await,
+        self.in_flight.push(Box::pin(async move {
+            let outcome = match (ask.step, statements.way) {
+                (Step::Hold, SqlStrategy::OneStatement) => {
+                    one_statement(&client, &statements, &ask).await
+                }
+                (Step::Hold, SqlStrategy::ForUpdate) => {
+                    for_update(&client, &statements, &ask).await
+                }
                 (Step::Confirm, _) => end(&client, &statements.confirm, &ask).await,
                 (Step::Release, _) => end(&client, &statements.release, &ask).await,
             };
-            asked.map(|answer| (token, answer)).map_err(io::Error::other)
+            outcome.map(|answer| (token, answer)).map_err(io::Error::other)
         }));
     }
 
     async fn answers(&mut self, into: &mut Vec<(u32, Answer)>) -> io::Result<()> {
-        if let Some(first) = self.flying.next().await {
+        if let Some(first) = self.in_flight.next().await {
             into.push(first?);
         }
-        while let Some(Some(more)) = futures::FutureExt::now_or_never(self.flying.next()) {
+        while let Some(Some(more)) = futures::FutureExt::now_or_never(self.in_flight.next()) {
             into.push(more?);
         }
         Ok(())
@@ -292,9 +299,9 @@ impl Lane for PostgresLane {
 async fn one_statement(
     client: &Client,
     statements: &Statements,
-    ask: &Ask,
+    ask: &SeatRequest,
 ) -> Result<Answer, tokio_postgres::Error> {
-    let updated = client.execute(&statements.one, &Words::of(ask).all()).await?;
+    let updated = client.execute(&statements.one, &Params::of(ask).all()).await?;
     Ok(if updated == u64::from(ask.places()) { Answer::Held } else { Answer::Taken })
 }
 
@@ -302,20 +309,20 @@ async fn one_statement(
 async fn end(
     client: &Client,
     statement: &Statement,
-    ask: &Ask,
+    ask: &SeatRequest,
 ) -> Result<Answer, tokio_postgres::Error> {
-    let updated = client.execute(statement, &Words::of(ask).all()).await?;
+    let updated = client.execute(statement, &Params::of(ask).all()).await?;
     Ok(if updated == u64::from(ask.places()) { Answer::Ended } else { Answer::Failed })
 }
 
 async fn for_update(
     client: &Client,
     statements: &Statements,
-    ask: &Ask,
+    ask: &SeatRequest,
 ) -> Result<Answer, tokio_postgres::Error> {
-    let words = Words::of(ask);
+    let params = Params::of(ask);
     // Pipeline BEGIN with SELECT and UPDATE with COMMIT, as drivers do.
-    let place = words.place();
+    let place = params.place();
     let (begun, free) =
         futures::join!(client.batch_execute("BEGIN"), client.query(&statements.free, &place));
     begun?;
@@ -324,7 +331,7 @@ async fn for_update(
         client.batch_execute("ROLLBACK").await?;
         return Ok(Answer::Taken);
     }
-    let all = words.all();
+    let all = params.all();
     let (updated, committed) =
         futures::join!(client.execute(&statements.update, &all), client.batch_execute("COMMIT"));
     updated?;
@@ -333,14 +340,14 @@ async fn for_update(
 }
 
 /// Statement parameters.
-struct Words {
+struct Params {
     /// The trip, the seat range and, for multi-leg trips, the leg range.
     place: Vec<i32>,
     buyer: i64,
 }
 
-impl Words {
-    fn of(ask: &Ask) -> Self {
+impl Params {
+    fn of(ask: &SeatRequest) -> Self {
         let last = ask.first + u32::from(ask.count) - 1;
         let mut place = vec![ask.trip as i32, ask.first as i32, last as i32];
         place.extend(
@@ -350,7 +357,7 @@ impl Words {
     }
 
     fn place(&self) -> Vec<&(dyn ToSql + Sync)> {
-        self.place.iter().map(|word| word as &(dyn ToSql + Sync)).collect()
+        self.place.iter().map(|param| param as &(dyn ToSql + Sync)).collect()
     }
 
     fn all(&self) -> Vec<&(dyn ToSql + Sync)> {

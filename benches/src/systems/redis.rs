@@ -18,7 +18,10 @@ use super::ports::Ports;
 use super::server::{START_TIMEOUT, Server};
 use super::{Missing, installed, version};
 use crate::lane::{Answer, Lane};
-use crate::work::{Ask, Step};
+use crate::workload::{SeatRequest, Step};
+
+#[allow(deprecated)]
+pub use crate::deprecated::Asking;
 
 /// Holds all seats and returns 1, or returns 0 if any is taken. ARGV: buyer, TTL in seconds. A
 /// single seat needs only one call.
@@ -44,7 +47,7 @@ const USUAL_KEY_BYTES: usize = 24;
 
 /// How a hold is implemented in Redis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Asking {
+pub enum RedisStrategy {
     /// A Lua script: every seat or none.
     Lua,
     /// `SET … NX EX` per seat. Not atomic: the client rolls back if any seat is taken.
@@ -59,7 +62,7 @@ pub enum Persistence {
     /// Fsync every second: a crash loses the most recent holds.
     EverySecond,
     /// Fsync before each reply.
-    Always,
+    ConstantReply,
 }
 
 impl Persistence {
@@ -77,7 +80,7 @@ impl Persistence {
                 "--auto-aof-rewrite-percentage",
                 "0",
             ],
-            Self::Always => &[
+            Self::ConstantReply => &[
                 "--save",
                 "",
                 "--appendonly",
@@ -122,7 +125,7 @@ impl Redis {
             }
             let server = Server::start(&mut command, folder.path(), ports);
             let mut server = server.map_err(failed)?;
-            server.listens(address).await.map_err(failed)?;
+            server.wait_until_listening(address).await.map_err(failed)?;
             servers.push(server);
             folders.push(folder);
             first.get_or_insert(address);
@@ -166,11 +169,15 @@ impl Redis {
     ///
     /// # Errors
     /// If connecting fails.
-    pub async fn lane(&self, asking: Asking, wait_for_replica: bool) -> io::Result<RedisLane> {
+    pub async fn lane(
+        &self,
+        asking: RedisStrategy,
+        wait_for_replica: bool,
+    ) -> io::Result<RedisLane> {
         let wire = Wire::connect(self.address).await?;
         let scripts = self.scripts.clone();
-        let (asked, wait) = (VecDeque::new(), wait_for_replica);
-        Ok(RedisLane { wire, scripts, asking, wait, asked, unconfirmed: Vec::new() })
+        let (pending, wait) = (VecDeque::new(), wait_for_replica);
+        Ok(RedisLane { wire, scripts, asking, wait, pending, unconfirmed: Vec::new() })
     }
 }
 
@@ -198,20 +205,20 @@ impl Scripts {
 pub struct RedisLane {
     wire: Wire,
     scripts: Scripts,
-    asking: Asking,
+    asking: RedisStrategy,
     /// Whether replies wait for replication.
     wait: bool,
     /// Commands awaiting replies, in send order.
-    asked: VecDeque<Asked>,
+    pending: VecDeque<Pending>,
     /// Replies held back until `WAIT` returns.
     unconfirmed: Vec<(u32, Answer)>,
 }
 
 /// A command awaiting its reply.
 #[derive(Clone, Copy, Debug)]
-enum Asked {
+enum Pending {
     /// A request and its token.
-    Ask(Ask, u32),
+    Request(SeatRequest, u32),
     /// The rollback of a partial hold.
     Undo,
     /// A `WAIT`.
@@ -219,7 +226,7 @@ enum Asked {
 }
 
 impl Lane for RedisLane {
-    fn ask(&mut self, ask: &Ask, token: u32) {
+    fn ask(&mut self, ask: &SeatRequest, token: u32) {
         let keys = keys(ask);
         let mut digits = [(); 3].map(|()| itoa::Buffer::new());
         let [count, buyer, ttl] = &mut digits;
@@ -233,8 +240,8 @@ impl Lane for RedisLane {
             write_command(out, &words);
         };
         match (ask.step, self.asking) {
-            (Step::Hold, Asking::Lua) => run(&self.scripts.hold, &[buyer, ttl]),
-            (Step::Hold, Asking::SetNx) => {
+            (Step::Hold, RedisStrategy::Lua) => run(&self.scripts.hold, &[buyer, ttl]),
+            (Step::Hold, RedisStrategy::SetNx) => {
                 for key in &keys {
                     write_command(out, &[b"SET", key, buyer, b"NX", b"EX", ttl]);
                 }
@@ -242,22 +249,22 @@ impl Lane for RedisLane {
             (Step::Confirm, _) => run(&self.scripts.confirm, &[buyer]),
             (Step::Release, _) => run(&self.scripts.release, &[buyer]),
         }
-        self.asked.push_back(Asked::Ask(*ask, token));
+        self.pending.push_back(Pending::Request(*ask, token));
     }
 
     async fn answers(&mut self, into: &mut Vec<(u32, Answer)>) -> io::Result<()> {
         let before = into.len();
-        if self.wait && !matches!(self.asked.back(), None | Some(Asked::Wait)) {
+        if self.wait && !matches!(self.pending.back(), None | Some(Pending::Wait)) {
             write_command(&mut self.wire.out, &WAIT);
-            self.asked.push_back(Asked::Wait);
+            self.pending.push_back(Pending::Wait);
         }
         loop {
             self.wire.flush().await?;
-            while let Some(asked) = self.asked.front().copied() {
-                if !self.take(asked, into)? {
+            while let Some(pending) = self.pending.front().copied() {
+                if !self.take(pending, into)? {
                     break;
                 }
-                self.asked.pop_front();
+                self.pending.pop_front();
             }
             if into.len() > before {
                 return Ok(());
@@ -269,19 +276,21 @@ impl Lane for RedisLane {
 
 impl RedisLane {
     /// Consumes a command's reply. Returns `false` if it is incomplete.
-    fn take(&mut self, asked: Asked, into: &mut Vec<(u32, Answer)>) -> io::Result<bool> {
-        let Asked::Ask(ask, token) = asked else {
+    fn take(&mut self, pending: Pending, into: &mut Vec<(u32, Answer)>) -> io::Result<bool> {
+        let Pending::Request(ask, token) = pending else {
             let Some((value, end)) = self.wire.peek(0)? else { return Ok(false) };
             self.wire.consume(end);
-            if let Asked::Wait = asked {
+            if let Pending::Wait = pending {
                 let kept = matches!(value, Value::Number(1..));
                 let answers = self.unconfirmed.drain(..);
-                into.extend(answers.map(|(token, answer)| (token, if_kept(answer, kept))));
+                into.extend(
+                    answers.map(|(token, answer)| (token, require_replication(answer, kept))),
+                );
             }
             return Ok(true);
         };
         let (mut end, mut granted) = (0, Vec::new());
-        let one_by_one = ask.step == Step::Hold && self.asking == Asking::SetNx;
+        let one_by_one = ask.step == Step::Hold && self.asking == RedisStrategy::SetNx;
         for _ in 0..if one_by_one { ask.places() } else { 1 } {
             let Some((value, after)) = self.wire.peek(end)? else { return Ok(false) };
             granted
@@ -291,7 +300,7 @@ impl RedisLane {
         self.wire.consume(end);
         let held = granted.iter().all(|granted| *granted);
         if one_by_one && !held && granted.iter().any(|granted| *granted) {
-            self.give_back(&ask, &granted);
+            self.roll_back(&ask, &granted);
         }
         let answer = match (ask.step, held) {
             (Step::Hold, true) => Answer::Held,
@@ -304,18 +313,18 @@ impl RedisLane {
     }
 
     /// Rolls back the granted seats of a partial hold.
-    fn give_back(&mut self, ask: &Ask, granted: &[bool]) {
+    fn roll_back(&mut self, ask: &SeatRequest, granted: &[bool]) {
         let keys = keys(ask);
         let own = keys.iter().zip(granted).filter(|(_, granted)| **granted);
         let words: Vec<&[u8]> =
             std::iter::once(&b"DEL"[..]).chain(own.map(|(key, _)| key.as_slice())).collect();
         write_command(&mut self.wire.out, &words);
-        self.asked.push_back(Asked::Undo);
+        self.pending.push_back(Pending::Undo);
     }
 }
 
 /// Counts an unreplicated write as failed.
-fn if_kept(answer: Answer, kept: bool) -> Answer {
+fn require_replication(answer: Answer, kept: bool) -> Answer {
     match answer {
         Answer::Held | Answer::Ended if !kept => Answer::Failed,
         answer => answer,
@@ -323,7 +332,7 @@ fn if_kept(answer: Answer, kept: bool) -> Answer {
 }
 
 /// A key for each seat, or for each leg of each.
-fn keys(ask: &Ask) -> Vec<Vec<u8>> {
+fn keys(ask: &SeatRequest) -> Vec<Vec<u8>> {
     let key = |seat, leg: Option<u16>| {
         let mut key = Vec::with_capacity(USUAL_KEY_BYTES);
         key.push(b'h');

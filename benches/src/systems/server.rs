@@ -42,7 +42,7 @@ impl Server {
     }
 
     /// Waits until `address` accepts connections.
-    pub(super) async fn listens(&mut self, address: SocketAddr) -> io::Result<()> {
+    pub(super) async fn wait_until_listening(&mut self, address: SocketAddr) -> io::Result<()> {
         let end = Instant::now() + START_TIMEOUT;
         loop {
             if let Some(status) = self.child.try_wait()? {

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use seatgrid_benches::course::Course;
 use seatgrid_benches::lane::{Answer, Lane as _};
+use seatgrid_benches::load_driver::LoadDriver;
 use seatgrid_benches::systems::Missing;
 use seatgrid_benches::systems::etcd::{Etcd, Leases};
-use seatgrid_benches::work::{Ask, Asks, Step, Workload};
+use seatgrid_benches::workload::{RequestGenerator, SeatRequest, Step, Workload};
 
 /// Starts a cluster, or prints a notice if etcd is not installed.
 async fn started() -> Option<Etcd> {
@@ -19,8 +19,11 @@ async fn started() -> Option<Etcd> {
     }
 }
 
-fn course(workload: Workload) -> Course {
-    Course { warmup: Duration::ZERO, ..Course::closed(workload, 16, Duration::from_secs(20)) }
+fn driver(workload: Workload) -> LoadDriver {
+    LoadDriver {
+        warmup: Duration::ZERO,
+        ..LoadDriver::closed(workload, 16, Duration::from_secs(20))
+    }
 }
 
 #[tokio::test]
@@ -33,12 +36,12 @@ async fn etcd_holds_every_seat_once() {
         (Leases::Shared, Workload::legs(1)),
     ] {
         let workload = Workload { trips: 4, ..kind };
-        let course = course(workload);
+        let driver = driver(workload);
         etcd.empty().await.unwrap();
         // Without a reset, the second pass finds every seat taken.
         for expected in [(workload.capacity(), 0, 0), (0, workload.capacity(), 0)] {
             let lanes = [etcd.lane(leases).await.unwrap(), etcd.lane(leases).await.unwrap()];
-            let measured = course.run(lanes.into()).await.unwrap();
+            let measured = driver.run(lanes.into()).await.unwrap();
             assert_eq!((measured.held, measured.taken, measured.failed), expected, "{leases:?}");
         }
     }
@@ -48,11 +51,12 @@ async fn etcd_holds_every_seat_once() {
 async fn etcd_frees_only_released_seats() {
     let Some(etcd) = started().await else { return };
     let workload = Workload { trips: 4, ..Workload::life(1) };
-    let next = Asks::new(workload, (0, 1), 1).filter_map(|ask| workload.follow_up(&ask));
+    let next =
+        RequestGenerator::new(workload, (0, 1), 1).filter_map(|ask| workload.follow_up(&ask));
     let free = next.filter(|next| next.step == Step::Release).count() as u64;
     for expected in [(workload.capacity(), 0), (free, workload.capacity() - free)] {
         let lanes = vec![etcd.lane(Leases::Shared).await.unwrap()];
-        let measured = course(workload).run(lanes).await.unwrap();
+        let measured = driver(workload).run(lanes).await.unwrap();
         assert_eq!((measured.held, measured.taken, measured.failed), (expected.0, expected.1, 0));
         assert!(measured.ended > measured.held / 2, "{} were ended", measured.ended);
     }
@@ -61,7 +65,8 @@ async fn etcd_frees_only_released_seats() {
 #[tokio::test]
 async fn a_hold_that_meets_a_taken_seat_takes_none() {
     let Some(etcd) = started().await else { return };
-    let ask = |first, count| Ask { first, count, buyer: 1, ttl_s: 60, ..Ask::default() };
+    let ask =
+        |first, count| SeatRequest { first, count, buyer: 1, ttl_s: 60, ..SeatRequest::default() };
     for (first, leases) in [(0, Leases::Shared), (100, Leases::PerHold)] {
         let mut lane = etcd.lane(leases).await.unwrap();
         for (ask, expected) in [

@@ -4,4 +4,4 @@
 
 mod etcd;
 mod null;
-mod peers;
+mod redis_postgres;

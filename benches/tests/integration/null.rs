@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use seatgrid_benches::course::Course;
 use seatgrid_benches::lane::{Answer, Lane as _};
+use seatgrid_benches::load_driver::LoadDriver;
 use seatgrid_benches::systems::Missing;
 use seatgrid_benches::systems::null::{Null, NullLane, serve};
-use seatgrid_benches::work::{Ask, Workload};
+use seatgrid_benches::workload::{SeatRequest, Workload};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -23,12 +23,12 @@ async fn served() -> SocketAddr {
 async fn every_request_is_granted() {
     let address = served().await;
     let workload = Workload { trips: 200, ..Workload::spread(1) };
-    let course = Course::closed(workload, 16, Duration::from_secs(20));
-    let course = Course { warmup: Duration::ZERO, ..course };
+    let driver = LoadDriver::closed(workload, 16, Duration::from_secs(20));
+    let driver = LoadDriver { warmup: Duration::ZERO, ..driver };
     for _ in 0..2 {
         let lanes = [NullLane::connect(address), NullLane::connect(address)];
         let lanes = futures::future::try_join_all(lanes).await.unwrap();
-        let measured = course.run(lanes).await.unwrap();
+        let measured = driver.run(lanes).await.unwrap();
         let answers = (measured.held, measured.taken, measured.failed);
         assert_eq!(answers, (workload.capacity(), 0, 0));
     }
@@ -40,7 +40,10 @@ async fn every_answer_bears_its_token() {
     // More than the server reads at a time: some requests come in two parts.
     let tokens: Vec<u32> = (0..5_000).rev().collect();
     for token in &tokens {
-        lane.ask(&Ask { trip: 1, first: 2, count: 3, buyer: 4, ..Ask::default() }, *token);
+        lane.ask(
+            &SeatRequest { trip: 1, first: 2, count: 3, buyer: 4, ..SeatRequest::default() },
+            *token,
+        );
     }
     let mut answers = Vec::new();
     while answers.len() < tokens.len() {

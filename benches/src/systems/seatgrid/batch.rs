@@ -11,9 +11,9 @@ use client_sdk::pb::pipeline_reply::Reply;
 use client_sdk::pb::{BatchRequest, PipelineCommand};
 use client_sdk::{Client, Completion, new_command_id, new_hold_id};
 
-use super::{PATIENCE, came_of, request, settled};
+use super::{REQUEST_TIMEOUT, outcome_of, request, settled};
 use crate::lane::{Answer, Lane};
-use crate::work::{Ask, Step};
+use crate::workload::{SeatRequest, Step};
 
 /// An SDK lane that batches consecutive requests for the same trip.
 pub struct BatchLane {
@@ -25,7 +25,7 @@ pub struct BatchLane {
     /// The open batch.
     filling: Option<Batch>,
     /// Sealed batches by sequence number.
-    flying: HashMap<u64, Batch>,
+    in_flight: HashMap<u64, Batch>,
     sent: u64,
     /// The latest hold id of each token.
     holds: Vec<HoldId>,
@@ -45,7 +45,7 @@ struct Batch {
 }
 
 impl Lane for BatchLane {
-    fn ask(&mut self, ask: &Ask, token: u32) {
+    fn ask(&mut self, ask: &SeatRequest, token: u32) {
         let hold = &mut self.holds[token as usize];
         if ask.step == Step::Hold {
             *hold = new_hold_id();
@@ -68,7 +68,7 @@ impl Lane for BatchLane {
         let before = into.len();
         while into.len() == before {
             while let Some(number) = self.waiting.last() {
-                let batch = &self.flying[number];
+                let batch = &self.in_flight[number];
                 let wire = batch.wire.as_ref().expect("a batch that waits is sealed");
                 self.lane.submit(self.client.shard_of(&batch.trip), wire, *number).await;
                 self.waiting.pop();
@@ -91,7 +91,7 @@ impl BatchLane {
             epoch,
             size: size.into(),
             filling: None,
-            flying: HashMap::new(),
+            in_flight: HashMap::new(),
             sent: 0,
             holds: (0..depth).map(|_| new_hold_id()).collect(),
             waiting: Vec::new(),
@@ -107,7 +107,7 @@ impl BatchLane {
             command_id: Bytes::copy_from_slice(new_command_id().as_bytes()),
             commands: std::mem::take(&mut batch.commands),
         }));
-        self.flying.insert(self.sent, batch);
+        self.in_flight.insert(self.sent, batch);
         self.waiting.push(self.sent);
         self.sent += 1;
     }
@@ -115,17 +115,17 @@ impl BatchLane {
     fn take(&mut self, completion: Completion, into: &mut Vec<(u32, Answer)>) {
         let number = completion.token;
         let tokens = |batch: &Batch| batch.tokens.clone();
-        let tokens = self.flying.get(&number).map(tokens).unwrap_or_default();
+        let tokens = self.in_flight.get(&number).map(tokens).unwrap_or_default();
         match completion.outcome {
             Ok(client_sdk::Answer::Reply(Reply::Batch(all))) => {
-                let answers = all.replies.iter().map(|one| one.reply.as_ref().and_then(came_of));
+                let answers = all.replies.iter().map(|one| one.reply.as_ref().and_then(outcome_of));
                 let answers = answers.map(|answer| answer.unwrap_or(Answer::Failed));
                 into.extend(tokens.into_iter().zip(answers));
             }
             outcome => {
                 let known = outcome.ok().as_ref().and_then(settled);
-                let waits = |batch: &Batch| batch.since.elapsed() < PATIENCE;
-                if known.is_none() && self.flying.get(&number).is_some_and(waits) {
+                let waits = |batch: &Batch| batch.since.elapsed() < REQUEST_TIMEOUT;
+                if known.is_none() && self.in_flight.get(&number).is_some_and(waits) {
                     return self.waiting.push(number);
                 }
                 // A batch is atomic, so all its commands share the outcome.
@@ -133,6 +133,6 @@ impl BatchLane {
                 into.extend(tokens.into_iter().map(|token| (token, answer)));
             }
         }
-        self.flying.remove(&number);
+        self.in_flight.remove(&number);
     }
 }

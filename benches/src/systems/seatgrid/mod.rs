@@ -29,7 +29,7 @@ use super::Missing;
 use super::ports::Ports;
 use super::server::{START_TIMEOUT, Server};
 use crate::lane::Answer;
-use crate::work::{Ask, Step, Workload};
+use crate::workload::{SeatRequest, Step, Workload};
 
 /// Client, peer and admin port offsets.
 const PORTS: [u16; 9] = [0, 1, 2, 100, 101, 102, 200, 201, 202];
@@ -38,7 +38,7 @@ const PORTS: [u16; 9] = [0, 1, 2, 100, 101, 102, 200, 201, 202];
 const OPENING: usize = 64;
 
 /// How long a command may wait for its answer before it counts as failed.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Minimum pipeline window.
 const MIN_WINDOW: usize = 64;
@@ -214,12 +214,12 @@ impl Request {
 fn settled(answer: &client_sdk::Answer) -> Option<Answer> {
     match answer {
         client_sdk::Answer::Taken(_) => Some(Answer::Taken),
-        client_sdk::Answer::Reply(reply) => came_of(reply),
+        client_sdk::Answer::Reply(reply) => outcome_of(reply),
     }
 }
 
 /// Like [`settled`], for a protobuf reply.
-fn came_of(reply: &Reply) -> Option<Answer> {
+fn outcome_of(reply: &Reply) -> Option<Answer> {
     match reply {
         Reply::Held(_) => Some(Answer::Held),
         Reply::Confirmed(_) | Reply::Released(_) => Some(Answer::Ended),
@@ -229,7 +229,7 @@ fn came_of(reply: &Reply) -> Option<Answer> {
 }
 
 /// Builds the protobuf request that creates or ends `hold`.
-fn request(epoch: u32, ask: &Ask, hold: HoldId) -> (TripId, Request) {
+fn request(epoch: u32, ask: &SeatRequest, hold: HoldId) -> (TripId, Request) {
     let trip = trip(epoch, ask.trip);
     let trip_id = trip.as_str().to_owned();
     let hold_id = Bytes::copy_from_slice(hold.as_bytes());

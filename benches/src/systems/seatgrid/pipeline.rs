@@ -9,9 +9,9 @@ use client_sdk::{
     Advice, Client, Completion, Ending, HoldEnd, SeatHold, new_command_id, new_hold_id, pack_seats,
 };
 
-use super::{PATIENCE, settled, trip_name};
+use super::{REQUEST_TIMEOUT, settled, trip_name};
 use crate::lane::{Answer, Lane};
-use crate::work::{Ask, Step};
+use crate::workload::{SeatRequest, Step};
 
 /// A lane of the SDK.
 pub struct PipelineLane {
@@ -19,33 +19,33 @@ pub struct PipelineLane {
     client: Client,
     epoch: u32,
     /// In-flight requests by token, kept so that retries reuse their ids.
-    flying: Vec<Option<Flying>>,
+    in_flight: Vec<Option<InFlight>>,
     /// The latest hold id of each token.
     holds: Vec<HoldId>,
     /// Tokens waiting to be sent, in order.
     waiting: VecDeque<u32>,
     /// Delayed retries with their due times, in insertion order.
-    put_off: VecDeque<(tokio::time::Instant, u32)>,
+    retries: VecDeque<(tokio::time::Instant, u32)>,
     done: Vec<Completion>,
-    words: Words,
+    buffers: Buffers,
 }
 
 /// An in-flight request.
-struct Flying {
-    ask: Ask,
+struct InFlight {
+    ask: SeatRequest,
     /// The id of a command that ends a hold.
     end: Option<CommandId>,
     /// Time of the first failed attempt.
-    troubled_since: Option<Instant>,
+    first_failure: Option<Instant>,
 }
 
 impl Lane for PipelineLane {
-    fn ask(&mut self, ask: &Ask, token: u32) {
+    fn ask(&mut self, ask: &SeatRequest, token: u32) {
         let end = (ask.step != Step::Hold).then(new_command_id);
         if end.is_none() {
             self.holds[token as usize] = new_hold_id();
         }
-        self.flying[token as usize] = Some(Flying { ask: *ask, end, troubled_since: None });
+        self.in_flight[token as usize] = Some(InFlight { ask: *ask, end, first_failure: None });
         self.waiting.push_back(token);
     }
 
@@ -73,18 +73,18 @@ impl PipelineLane {
             lane: client.lane(),
             client: client.clone(),
             epoch,
-            flying: (0..depth).map(|_| None).collect(),
+            in_flight: (0..depth).map(|_| None).collect(),
             holds: (0..depth).map(|_| new_hold_id()).collect(),
             waiting: VecDeque::new(),
-            put_off: VecDeque::new(),
+            retries: VecDeque::new(),
             done: Vec::new(),
-            words: Words::default(),
+            buffers: Buffers::default(),
         }
     }
 
     /// Waits for a reply or for the next retry to become due.
     async fn wait(&mut self) {
-        let Some(&(due, token)) = self.put_off.front() else {
+        let Some(&(due, token)) = self.retries.front() else {
             return self.lane.completed(&mut self.done).await;
         };
         let any = self.lane.in_flight() > 0;
@@ -92,27 +92,29 @@ impl PipelineLane {
             biased;
             () = self.lane.completed(&mut self.done), if any => {}
             () = tokio::time::sleep_until(due) => {
-                self.put_off.pop_front();
+                self.retries.pop_front();
                 self.waiting.push_back(token);
             }
         }
     }
 
     async fn send(&mut self, token: u32) {
-        let Some(Flying { ask, end, .. }) = &self.flying[token as usize] else { return };
-        let shard = self.words.turn_to(&self.client, self.epoch, ask.trip);
+        let Some(InFlight { ask, end, .. }) = &self.in_flight[token as usize] else { return };
+        let shard = self.buffers.select_trip(&self.client, self.epoch, ask.trip);
         let hold = &self.holds[token as usize];
         match end {
-            None => self.lane.submit(shard, &self.words.hold(ask, *hold), token.into()).await,
-            Some(id) => self.lane.submit(shard, &self.words.end(ask, hold, id), token.into()).await,
+            None => self.lane.submit(shard, &self.buffers.hold(ask, *hold), token.into()).await,
+            Some(id) => {
+                self.lane.submit(shard, &self.buffers.end(ask, hold, id), token.into()).await
+            }
         }
     }
 
     /// Schedules a retry with the delay that the SDK advises.
-    fn put_off(&mut self, completion: &Completion, token: u32) {
+    fn schedule_retry(&mut self, completion: &Completion, token: u32) {
         match completion.advice() {
             Advice::Again { after, .. } if !after.is_zero() => {
-                self.put_off.push_back((tokio::time::Instant::now() + after, token));
+                self.retries.push_back((tokio::time::Instant::now() + after, token));
             }
             _ => self.waiting.push_back(token),
         }
@@ -123,22 +125,23 @@ impl PipelineLane {
         let answer = match completion.outcome.as_ref().ok().and_then(settled) {
             Some(answer) => answer,
             None => {
-                let flying = self.flying[token as usize].as_mut();
-                let since = flying.map(|one| *one.troubled_since.get_or_insert_with(Instant::now));
-                if since.is_some_and(|since| since.elapsed() < PATIENCE) {
-                    return self.put_off(completion, token);
+                let in_flight = self.in_flight[token as usize].as_mut();
+                let since =
+                    in_flight.map(|one| *one.first_failure.get_or_insert_with(Instant::now));
+                if since.is_some_and(|since| since.elapsed() < REQUEST_TIMEOUT) {
+                    return self.schedule_retry(completion, token);
                 }
                 Answer::Failed
             }
         };
-        self.flying[token as usize] = None;
+        self.in_flight[token as usize] = None;
         into.push((token, answer));
     }
 }
 
 /// Reusable buffers for command fields.
 #[derive(Default)]
-struct Words {
+struct Buffers {
     /// The previous trip and its shard, cached for single-trip workloads.
     last: Option<(u32, ShardId)>,
     trip: String,
@@ -146,9 +149,9 @@ struct Words {
     seats: Vec<u8>,
 }
 
-impl Words {
+impl Buffers {
     /// Formats the trip's id and returns its shard.
-    fn turn_to(&mut self, client: &Client, epoch: u32, trip: u32) -> ShardId {
+    fn select_trip(&mut self, client: &Client, epoch: u32, trip: u32) -> ShardId {
         if let Some((last, shard)) = self.last
             && last == trip
         {
@@ -162,7 +165,7 @@ impl Words {
         shard
     }
 
-    fn end<'a>(&'a self, ask: &Ask, hold: &'a HoldId, id: &'a CommandId) -> HoldEnd<'a> {
+    fn end<'a>(&'a self, ask: &SeatRequest, hold: &'a HoldId, id: &'a CommandId) -> HoldEnd<'a> {
         let ending = match ask.step {
             Step::Confirm => Ending::Confirm { fence: 0, late: 0 },
             Step::Hold | Step::Release => Ending::Release,
@@ -170,7 +173,7 @@ impl Words {
         HoldEnd { trip_id: &self.trip, hold_id: hold.as_bytes(), command_id: id.as_bytes(), ending }
     }
 
-    fn hold(&mut self, ask: &Ask, hold: HoldId) -> SeatHold<'_> {
+    fn hold(&mut self, ask: &SeatRequest, hold: HoldId) -> SeatHold<'_> {
         self.buyer.clear();
         self.seats.clear();
         self.buyer.push_str(itoa::Buffer::new().format(ask.buyer));

@@ -15,9 +15,9 @@ use futures::{FutureExt as _, StreamExt as _};
 use tonic::Status;
 use tonic::transport::Channel;
 
-use super::{PATIENCE, Request, leaders, request};
+use super::{REQUEST_TIMEOUT, Request, leaders, request};
 use crate::lane::{Answer, Lane};
-use crate::work::{Ask, Step};
+use crate::workload::{SeatRequest, Step};
 
 /// Delay before retrying on the next node.
 const PAUSE: Duration = Duration::from_millis(20);
@@ -32,7 +32,7 @@ pub struct UnaryLane {
     epoch: u32,
     /// The latest hold id of each token.
     holds: HashMap<u32, HoldId>,
-    flying: FuturesUnordered<BoxFuture<'static, (u32, Answer)>>,
+    in_flight: FuturesUnordered<BoxFuture<'static, (u32, Answer)>>,
 }
 
 impl UnaryLane {
@@ -45,13 +45,13 @@ impl UnaryLane {
         let known = leaders::known_by(endpoint).await?;
         let node = |endpoint: &String| leaders::connect(endpoint).map(InventoryClient::new);
         let nodes = known.nodes.iter().map(node).collect::<io::Result<_>>()?;
-        let (client, holds, flying) = (client.clone(), HashMap::new(), FuturesUnordered::new());
-        Ok(Self { client, nodes, leaders: known.leaders, epoch, holds, flying })
+        let (client, holds, in_flight) = (client.clone(), HashMap::new(), FuturesUnordered::new());
+        Ok(Self { client, nodes, leaders: known.leaders, epoch, holds, in_flight })
     }
 }
 
 impl Lane for UnaryLane {
-    fn ask(&mut self, ask: &Ask, token: u32) {
+    fn ask(&mut self, ask: &SeatRequest, token: u32) {
         let hold = self.holds.entry(token).or_insert_with(new_hold_id);
         if ask.step == Step::Hold {
             *hold = new_hold_id();
@@ -59,12 +59,12 @@ impl Lane for UnaryLane {
         let (trip, request) = request(self.epoch, ask, *hold);
         let leader = self.leaders[self.client.shard_of(&trip).get() as usize];
         let nodes = Arc::clone(&self.nodes);
-        self.flying.push(async move { (token, answer(&nodes, leader, request).await) }.boxed());
+        self.in_flight.push(async move { (token, answer(&nodes, leader, request).await) }.boxed());
     }
 
     async fn answers(&mut self, into: &mut Vec<(u32, Answer)>) -> io::Result<()> {
-        into.extend(self.flying.next().await);
-        while let Some(Some(more)) = self.flying.next().now_or_never() {
+        into.extend(self.in_flight.next().await);
+        while let Some(Some(more)) = self.in_flight.next().now_or_never() {
             into.push(more);
         }
         Ok(())
@@ -80,7 +80,7 @@ async fn answer(nodes: &[InventoryClient<Channel>], leader: usize, request: Requ
             Err(status) if Problem::from_status(&status).code() == Code::SeatTaken => {
                 return Answer::Taken;
             }
-            Err(_) if since.elapsed() < PATIENCE => tokio::time::sleep(PAUSE).await,
+            Err(_) if since.elapsed() < REQUEST_TIMEOUT => tokio::time::sleep(PAUSE).await,
             Err(_) => break,
         }
     }

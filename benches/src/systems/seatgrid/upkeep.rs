@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use super::PATIENCE;
+use super::REQUEST_TIMEOUT;
 
 /// Maximum size of a metrics response.
 const MAX_METRICS_BYTES: u64 = 16 << 20;
@@ -28,7 +28,7 @@ impl Upkeep {
     pub(super) async fn of_nodes(admins: &[SocketAddr]) -> io::Result<Self> {
         let mut metrics = String::new();
         for admin in admins {
-            tokio::time::timeout(PATIENCE, scrape(*admin, &mut metrics)).await??;
+            tokio::time::timeout(REQUEST_TIMEOUT, scrape(*admin, &mut metrics)).await??;
         }
         Self::of_metrics(&metrics)
     }

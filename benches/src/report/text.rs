@@ -1,6 +1,6 @@
 //! Explanatory text shared by the Markdown and HTML reports.
 
-use super::figures::{count, times};
+use super::format::{count, times};
 use super::sections::{PEAK_P99_US, Role, Section, ratio, throughput};
 use crate::results::Spread;
 use crate::system::System;
@@ -79,7 +79,7 @@ pub(super) fn terms() -> Vec<(&'static str, String)> {
 
 /// The outcome of a comparison over all rounds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Side {
+pub(super) enum Outcome {
     /// Seatgrid is faster in every round.
     Faster,
     /// The range of ratios includes 1.
@@ -88,7 +88,7 @@ pub(super) enum Side {
     Slower,
 }
 
-impl Side {
+impl Outcome {
     pub(super) fn of(ratio: &Spread) -> Self {
         match ratio {
             Spread { least, .. } if *least > 1.0 => Self::Faster,
@@ -152,28 +152,28 @@ pub(super) fn ceiling(section: &Section<'_>) -> Option<String> {
              clients."
         )
     });
-    let told: Vec<String> = frames.into_iter().chain(calls).collect();
-    (!told.is_empty()).then(|| told.join(" "))
+    let shown: Vec<String> = frames.into_iter().chain(calls).collect();
+    (!shown.is_empty()).then(|| shown.join(" "))
 }
 
 /// The report's one-sentence summary.
 pub(super) fn verdict(sections: &[Section<'_>]) -> String {
     let times = match (range(sections, true), range(sections, false)) {
-        (Some(kept), Some(lost)) => format!(
-            "{kept} that of the fastest durable alternative and {lost} that of the fastest \
+        (Some(durable), Some(volatile)) => format!(
+            "{durable} that of the fastest durable alternative and {volatile} that of the fastest \
              non-durable one"
         ),
-        (Some(kept), None) => format!("{kept} that of the fastest durable alternative"),
-        (None, Some(lost)) => format!("{lost} that of the fastest non-durable alternative"),
+        (Some(durable), None) => format!("{durable} that of the fastest durable alternative"),
+        (None, Some(volatile)) => format!("{volatile} that of the fastest non-durable alternative"),
         (None, None) => return nothing_to_compare(sections).to_owned(),
     };
     format!("Seatgrid’s peak throughput is {times}.")
 }
 
 /// The range of speedups across workloads, over the fastest durable or non-durable system.
-fn range(sections: &[Section<'_>], kept: bool) -> Option<String> {
+fn range(sections: &[Section<'_>], durable: bool) -> Option<String> {
     let compared = sections.iter().filter_map(|section| {
-        ratio(section.ours()?, section.best_other(kept)?).map(|ratio| ratio.median)
+        ratio(section.ours()?, section.best_other(durable)?).map(|ratio| ratio.median)
     });
     let compared: Vec<f64> = compared.collect();
     let least = compared.iter().copied().reduce(f64::min).map(times)?;
@@ -195,14 +195,14 @@ fn nothing_to_compare(sections: &[Section<'_>]) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use super::super::made_up::row;
+    use super::super::fixtures::row;
     use super::super::sections::sections;
     use super::*;
     use crate::results::{Results, Row};
 
-    fn told(rows: &[Row]) -> String {
+    fn shown(rows: &[Row]) -> String {
         let mut results = Results::default();
-        rows.iter().for_each(|row| results.note(row.clone()));
+        rows.iter().for_each(|row| results.record(row.clone()));
         verdict(&sections(&results))
     }
 
@@ -211,29 +211,29 @@ mod tests {
         let hot = |row: Row| Row { workload: "hot".to_owned(), ..row };
         let mut rows = vec![row("Seatgrid", 1, &[300.0]), row("Redis", 1, &[150.0])];
         let one = "Seatgrid’s peak throughput is 2.00× that of the fastest durable alternative.";
-        assert_eq!(told(&rows), one);
+        assert_eq!(shown(&rows), one);
         rows.push(hot(row("Seatgrid", 1, &[90.0])));
         rows.push(hot(row("Redis", 1, &[100.0])));
         rows.push(row("Redis SET NX, no persistence", 1, &[600.0]));
         let two = "Seatgrid’s peak throughput is 0.90× to 2.00× that of the fastest durable \
          alternative and 0.50× that of the fastest non-durable one.";
-        assert_eq!(told(&rows), two);
+        assert_eq!(shown(&rows), two);
     }
 
     #[test]
     fn a_verdict_without_a_comparison_says_why() {
-        assert_eq!(told(&[]), "Nothing was measured.");
-        assert_eq!(told(&[row("Redis", 1, &[1.0])]), "Seatgrid was not measured.");
-        assert!(told(&[row("Seatgrid", 1, &[1.0])]).contains("alone"));
+        assert_eq!(shown(&[]), "Nothing was measured.");
+        assert_eq!(shown(&[row("Redis", 1, &[1.0])]), "Seatgrid was not measured.");
+        assert!(shown(&[row("Seatgrid", 1, &[1.0])]).contains("alone"));
         let open = Row { rate: Some(1.0), ..row("Seatgrid", 1, &[1.0]) };
-        assert!(told(&[open]).contains("no peak"));
+        assert!(shown(&[open]).contains("no peak"));
     }
 
     #[test]
     fn a_range_that_includes_one_is_inconclusive() {
-        let of = |least, most| Side::of(&Spread { least, median: 1.1, most });
-        assert_eq!(of(1.05, 1.2), Side::Faster);
-        assert_eq!(of(0.95, 1.2), Side::Same);
-        assert_eq!(of(0.7, 0.9), Side::Slower);
+        let of = |least, most| Outcome::of(&Spread { least, median: 1.1, most });
+        assert_eq!(of(1.05, 1.2), Outcome::Faster);
+        assert_eq!(of(0.95, 1.2), Outcome::Same);
+        assert_eq!(of(0.7, 0.9), Outcome::Slower);
     }
 }

@@ -134,7 +134,7 @@ impl Workload {
 
     /// The confirm or release that follows a granted hold, if any.
     #[must_use]
-    pub fn follow_up(&self, ask: &Ask) -> Option<Ask> {
+    pub fn follow_up(&self, ask: &SeatRequest) -> Option<SeatRequest> {
         if ask.step != Step::Hold {
             return None;
         }
@@ -149,7 +149,7 @@ impl Workload {
                 _ => return None,
             },
         };
-        Some(Ask { step, ..*ask })
+        Some(SeatRequest { step, ..*ask })
     }
 }
 
@@ -167,7 +167,7 @@ pub enum Step {
 
 /// A request to create, confirm or release a hold.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Ask {
+pub struct SeatRequest {
     /// The operation.
     pub step: Step,
     /// Zero-based trip number.
@@ -184,7 +184,7 @@ pub struct Ask {
     pub ttl_s: u32,
 }
 
-impl Ask {
+impl SeatRequest {
     /// The seats.
     pub fn seats(&self) -> impl Iterator<Item = u32> + use<> {
         self.first..self.first + u32::from(self.count)
@@ -207,7 +207,7 @@ impl Ask {
 /// One worker's request sequence. Except in [`Kind::Hot`], workers get disjoint seats, which only
 /// [`Kind::Turnover`] and [`Kind::Lapse`] reuse.
 #[derive(Debug)]
-pub struct Asks {
+pub struct RequestGenerator {
     workload: Workload,
     rng: SmallRng,
     /// Remaining seat groups, taken from the back. Unused for [`Kind::Hot`].
@@ -216,7 +216,7 @@ pub struct Asks {
     step: u64,
 }
 
-impl Asks {
+impl RequestGenerator {
     /// The share of worker `worker` of `workers`.
     #[must_use]
     pub fn new(workload: Workload, (worker, workers): (u32, u32), seed: u64) -> Self {
@@ -234,7 +234,7 @@ impl Asks {
     }
 
     /// Reports a completed request. Endless workloads requeue its seats after all others.
-    pub fn answered(&mut self, ask: &Ask) {
+    pub fn answered(&mut self, ask: &SeatRequest) {
         let again = matches!(
             (self.workload.kind, ask.step),
             (Kind::Turnover, Step::Release) | (Kind::Lapse, Step::Hold)
@@ -248,11 +248,11 @@ impl Asks {
     }
 }
 
-impl Iterator for Asks {
-    type Item = Ask;
+impl Iterator for RequestGenerator {
+    type Item = SeatRequest;
 
     /// Returns `None` once the inventory is exhausted.
-    fn next(&mut self) -> Option<Ask> {
+    fn next(&mut self) -> Option<SeatRequest> {
         let Workload { seats, per_hold, .. } = self.workload;
         let sections = self.workload.sections();
         let (trip, first, section) = match self.workload.kind {
@@ -270,7 +270,7 @@ impl Iterator for Asks {
         let section = (self.workload.legs > 1).then_some(section);
         let (count, buyer) = (per_hold, self.buyer);
         let ttl_s = self.workload.ttl_s;
-        Some(Ask { step: Step::Hold, trip, first, count, section, buyer, ttl_s })
+        Some(SeatRequest { step: Step::Hold, trip, first, count, section, buyer, ttl_s })
     }
 }
 
@@ -283,11 +283,12 @@ mod tests {
     #[test]
     fn every_seat_is_asked_for_once() {
         let workload = Workload { trips: 7, seats: 10, ..Workload::spread(3) };
-        let mut all: Vec<Ask> = Vec::new();
+        let mut all: Vec<SeatRequest> = Vec::new();
         for worker in 0..4 {
-            all.extend(Asks::new(workload, (worker, 4), 1));
+            all.extend(RequestGenerator::new(workload, (worker, 4), 1));
         }
-        let seats = |ask: &Ask| ask.seats().map(|seat| (ask.trip, seat)).collect::<Vec<_>>();
+        let seats =
+            |ask: &SeatRequest| ask.seats().map(|seat| (ask.trip, seat)).collect::<Vec<_>>();
         let distinct: BTreeSet<(u32, u32)> = all.iter().flat_map(seats).collect();
         assert_eq!((all.len() as u64, distinct.len()), (workload.capacity(), 63));
         let buyers: BTreeSet<u64> = all.iter().map(|ask| ask.buyer).collect();
@@ -298,8 +299,8 @@ mod tests {
     #[test]
     fn every_section_of_every_seat_is_asked_for_once() {
         let workload = Workload { trips: 3, seats: 5, ..Workload::legs(2) };
-        let all: Vec<Ask> = Asks::new(workload, (0, 1), 1).collect();
-        let places = |ask: &Ask| {
+        let all: Vec<SeatRequest> = RequestGenerator::new(workload, (0, 1), 1).collect();
+        let places = |ask: &SeatRequest| {
             let (trip, legs) = (ask.trip, ask.legs().into_iter().flatten());
             let seats: Vec<u32> = ask.seats().collect();
             legs.flat_map(move |leg| seats.clone().into_iter().map(move |seat| (trip, seat, leg)))
@@ -314,7 +315,7 @@ mod tests {
     #[test]
     fn life_confirms_ten_and_releases_five_of_sixteen_holds() {
         let workload = Workload { trips: 320, ..Workload::life(1) };
-        let holds: Vec<Ask> = Asks::new(workload, (1, 4), 1).collect();
+        let holds: Vec<SeatRequest> = RequestGenerator::new(workload, (1, 4), 1).collect();
         let steps = |step| {
             let next = holds.iter().filter_map(|hold| workload.follow_up(hold));
             next.filter(|next| next.step == step).count() as f64 / holds.len() as f64
@@ -329,9 +330,9 @@ mod tests {
 
     #[test]
     fn the_hot_workload_is_endless() {
-        let mut asks = Asks::new(Workload::hot(4), (0, 1), 1);
+        let mut requests = RequestGenerator::new(Workload::hot(4), (0, 1), 1);
         for _ in 0..10_000 {
-            let ask = asks.next().expect("there is no end");
+            let ask = requests.next().expect("there is no end");
             assert!(ask.trip == 0 && ask.seats().all(|seat| seat < 500));
         }
     }
@@ -339,14 +340,14 @@ mod tests {
     #[test]
     fn released_seats_are_requeued_last() {
         let workload = Workload { trips: 2, seats: 6, legs: 4, ..Workload::turnover(3) };
-        let mut asks = Asks::new(workload, (0, 1), 1);
-        let all: Vec<Ask> = asks.by_ref().collect();
+        let mut requests = RequestGenerator::new(workload, (0, 1), 1);
+        let all: Vec<SeatRequest> = requests.by_ref().collect();
         assert_eq!(all.len(), 8);
         for ask in &all {
-            asks.answered(&workload.follow_up(ask).expect("each is given back"));
+            requests.answered(&workload.follow_up(ask).expect("each is given back"));
         }
-        let again: Vec<Ask> = asks.collect();
-        let place = |ask: &Ask| (ask.trip, ask.first, ask.section);
+        let again: Vec<SeatRequest> = requests.collect();
+        let place = |ask: &SeatRequest| (ask.trip, ask.first, ask.section);
         assert!(all.iter().map(place).eq(again.iter().map(place)));
         assert!(all.iter().zip(&again).all(|(one, other)| one.buyer < other.buyer));
     }
@@ -354,13 +355,15 @@ mod tests {
     #[test]
     fn expiring_seats_are_requeued_last() {
         let workload = Workload { trips: 3, ..Workload::lapse(1) };
-        let mut asks = Asks::new(workload, (0, 1), 1);
-        let first: Vec<Ask> = asks.by_ref().take(100).collect();
-        first.iter().for_each(|ask| asks.answered(ask));
-        let next: Vec<Ask> = asks.by_ref().take(50).collect();
-        let seats = |asks: &[Ask]| asks.iter().map(|a| (a.trip, a.first)).collect::<BTreeSet<_>>();
+        let mut requests = RequestGenerator::new(workload, (0, 1), 1);
+        let first: Vec<SeatRequest> = requests.by_ref().take(100).collect();
+        first.iter().for_each(|ask| requests.answered(ask));
+        let next: Vec<SeatRequest> = requests.by_ref().take(50).collect();
+        let seats = |requests: &[SeatRequest]| {
+            requests.iter().map(|a| (a.trip, a.first)).collect::<BTreeSet<_>>()
+        };
         assert!(seats(&first).is_disjoint(&seats(&next)));
-        assert_eq!(seats(&asks.collect::<Vec<_>>()), seats(&first));
+        assert_eq!(seats(&requests.collect::<Vec<_>>()), seats(&first));
         assert!(first.iter().all(|ask| ask.ttl_s < 10 && workload.follow_up(ask).is_none()));
     }
 
@@ -368,7 +371,7 @@ mod tests {
     fn batched_holds_target_the_same_trip() {
         let workload = Workload { trips: 40, run: 5, ..Workload::spread(1) };
         for worker in 0..3 {
-            let all: Vec<Ask> = Asks::new(workload, (worker, 3), 1).collect();
+            let all: Vec<SeatRequest> = RequestGenerator::new(workload, (worker, 3), 1).collect();
             let trips =
                 all.chunks(5).map(|run| run.iter().map(|ask| ask.trip).collect::<BTreeSet<_>>());
             assert!(trips.clone().all(|trips| trips.len() == 1));

@@ -16,7 +16,7 @@ pub(super) fn count(value: f64) -> String {
 }
 
 /// A value with about three significant digits.
-pub(super) fn three(value: f64) -> String {
+pub(super) fn three_digits(value: f64) -> String {
     match value.abs() {
         99.95.. => count(value),
         9.995.. => format!("{value:.1}"),
@@ -27,7 +27,7 @@ pub(super) fn three(value: f64) -> String {
 
 /// Microseconds, in milliseconds.
 pub(super) fn ms(us: f64) -> String {
-    three(us / 1e3)
+    three_digits(us / 1e3)
 }
 
 /// Bytes, in MiB.
@@ -54,19 +54,19 @@ pub(super) fn fine_percent(share: f64) -> String {
     format!("{:.1} %", share * 100.0)
 }
 
-/// Like [`three`], with an explicit sign.
+/// Like [`three_digits`], with an explicit sign.
 pub(super) fn signed(value: f64) -> String {
-    format!("{}{}", if value < 0.0 { '-' } else { '+' }, three(value.abs()))
+    format!("{}{}", if value < 0.0 { '-' } else { '+' }, three_digits(value.abs()))
 }
 
 /// The range as `min–max`.
-pub(super) fn ends(spread: &Spread, write: impl Fn(f64) -> String) -> String {
+pub(super) fn min_max(spread: &Spread, write: impl Fn(f64) -> String) -> String {
     format!("{}–{}", write(spread.least), write(spread.most))
 }
 
 /// The median and range as `median [min–max]`.
-pub(super) fn with_ends(spread: &Spread, write: fn(f64) -> String) -> String {
-    format!("{} [{}]", write(spread.median), ends(spread, write))
+pub(super) fn with_range(spread: &Spread, write: fn(f64) -> String) -> String {
+    format!("{} [{}]", write(spread.median), min_max(spread, write))
 }
 
 /// A count that fits an axis.
@@ -98,7 +98,7 @@ mod tests {
     #[test]
     fn numbers_can_be_read() {
         assert_eq!((count(1_234_567.4), count(12.0)), ("1,234,567".to_owned(), "12".to_owned()));
-        let shown = [0.0123, 1.234, 12.34, 123.4, 1_234.5].map(three);
+        let shown = [0.0123, 1.234, 12.34, 123.4, 1_234.5].map(three_digits);
         assert_eq!(shown, ["0.012", "1.23", "12.3", "123", "1,234"]);
         assert_eq!([-1_234.5, -0.5, 12.34].map(signed), ["-1,234", "-0.500", "+12.3"]);
         assert_eq!([0.987, 14.21, 142.0].map(times), ["0.99×", "14.2×", "142×"]);

@@ -1,11 +1,11 @@
 //! Synthetic results for tests.
 
-use crate::contest::{Load, Turn};
+use crate::comparison::{Load, Trial};
 use crate::results::{Results, Row, Run};
 
 /// A trial with the given throughput.
-pub(super) fn turn(per_second: f64) -> Turn {
-    Turn {
+pub(super) fn trial(per_second: f64) -> Trial {
+    Trial {
         per_second,
         held: 1,
         failed: 0,
@@ -15,7 +15,7 @@ pub(super) fn turn(per_second: f64) -> Turn {
         server_us: 4.0,
         client_us: 2.0,
         server_bytes: 64 << 20,
-        ..Turn::default()
+        ..Trial::default()
     }
 }
 
@@ -33,19 +33,19 @@ pub(super) fn row(system: &str, outstanding: u32, rates: &[f64]) -> Row {
         load: Load { lanes: 1, depth: outstanding },
         awake: false,
         reserved: false,
-        turns: rounds(rates.iter().copied().map(turn)),
+        turns: rounds(rates.iter().copied().map(trial)),
     }
 }
 
 /// Assigns consecutive round numbers.
-fn rounds(turns: impl IntoIterator<Item = Turn>) -> Vec<Turn> {
-    (0..).zip(turns).map(|(round, turn)| Turn { round, ..turn }).collect()
+fn rounds(turns: impl IntoIterator<Item = Trial>) -> Vec<Trial> {
+    (0..).zip(turns).map(|(round, trial)| Trial { round, ..trial }).collect()
 }
 
 /// A row with a 99th percentile.
 pub(super) fn slow(system: &str, outstanding: u32, rates: &[f64], p99_us: f64) -> Row {
     let mut row = row(system, outstanding, rates);
-    row.turns.iter_mut().for_each(|turn| turn.p99_us = p99_us);
+    row.turns.iter_mut().for_each(|trial| trial.p99_us = p99_us);
     row
 }
 
@@ -79,16 +79,16 @@ pub(super) fn example() -> Results {
                 let outstanding = f64::from(lanes * depth);
                 let per_second = most / (1.0 + most * first_us / 1e6 / outstanding);
                 let p50_us = outstanding / per_second * 1e6;
-                let turns = [0.97, 1.0, 1.0 + f64::from(number) / 90.0].map(|luck| Turn {
-                    p50_us: p50_us / luck,
-                    p99_us: p50_us * 2.2 / luck + 300.0,
-                    p999_us: p50_us * 3.5 / luck + 4_000.0,
+                let turns = [0.97, 1.0, 1.0 + f64::from(number) / 90.0].map(|noise| Trial {
+                    p50_us: p50_us / noise,
+                    p99_us: p50_us * 2.2 / noise + 300.0,
+                    p999_us: p50_us * 3.5 / noise + 4_000.0,
                     server_us,
                     client_us,
                     server_bytes: (40 + u64::from(number) * 31) << 20,
-                    ..turn(per_second * luck)
+                    ..trial(per_second * noise)
                 });
-                results.note(Row {
+                results.record(Row {
                     workload: workload.to_owned(),
                     per_hold,
                     legs,
@@ -101,13 +101,13 @@ pub(super) fn example() -> Results {
             for share in [0.25, 0.5, 0.75] {
                 let rate = (most * share / 100.0).round() * 100.0;
                 let p50_us = first_us / (1.0 - share);
-                let turns = [0.99, 1.0, 1.0].map(|luck| Turn {
-                    p50_us: p50_us * luck,
+                let turns = [0.99, 1.0, 1.0].map(|noise| Trial {
+                    p50_us: p50_us * noise,
                     p99_us: p50_us * 3.0,
                     p999_us: p50_us * 8.0,
-                    ..turn(rate * luck)
+                    ..trial(rate * noise)
                 });
-                results.note(Row {
+                results.record(Row {
                     workload: workload.to_owned(),
                     per_hold,
                     legs,

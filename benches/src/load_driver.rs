@@ -14,8 +14,8 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
 use crate::lane::{Answer, Lane};
-use crate::pace::{self, Metronome, nanos};
-use crate::work::{Ask, Asks, Kind, Workload};
+use crate::pace::{self, Ticker, nanos};
+use crate::workload::{Kind, RequestGenerator, SeatRequest, Workload};
 
 /// Upper bound of the latency histograms.
 const MAX_LATENCY_NS: u64 = 60_000_000_000;
@@ -48,7 +48,7 @@ pub enum Arrivals {
 
 /// A configured load generator.
 #[derive(Clone, Copy, Debug)]
-pub struct Course {
+pub struct LoadDriver {
     /// The inventory and request pattern.
     pub workload: Workload,
     /// Maximum in-flight requests per lane.
@@ -77,7 +77,7 @@ pub struct Slice {
 }
 
 impl Slice {
-    fn nothing() -> Self {
+    fn empty() -> Self {
         let latency_ns = Histogram::new_with_bounds(1, MAX_LATENCY_NS, 2);
         Self { answered: 0, latency_ns: latency_ns.expect("the bounds are in order") }
     }
@@ -117,7 +117,7 @@ pub struct Measured {
 }
 
 impl Measured {
-    pub(crate) fn nothing() -> Self {
+    pub(crate) fn empty() -> Self {
         let latency_ns = Histogram::new_with_bounds(1, MAX_LATENCY_NS, 3);
         Self {
             time: Duration::ZERO,
@@ -154,7 +154,7 @@ impl Measured {
     }
 
     /// Records `count` replies with the same outcome and latency.
-    fn note(&mut self, answer: Answer, count: u64, ns: u64, slice: Option<usize>) {
+    fn record(&mut self, answer: Answer, count: u64, ns: u64, slice: Option<usize>) {
         match answer {
             Answer::Held => self.held += count,
             Answer::Taken => self.taken += count,
@@ -174,7 +174,7 @@ impl Measured {
 
     fn slice(&mut self, number: usize) -> &mut Slice {
         if self.slices.len() <= number {
-            self.slices.resize_with(number + 1, Slice::nothing);
+            self.slices.resize_with(number + 1, Slice::empty);
         }
         &mut self.slices[number]
     }
@@ -204,7 +204,7 @@ impl Measured {
     }
 }
 
-impl Course {
+impl LoadDriver {
     /// An unsliced closed loop with `depth` requests in flight per lane.
     #[must_use]
     pub fn closed(workload: Workload, depth: u32, duration: Duration) -> Self {
@@ -220,7 +220,7 @@ impl Course {
     }
 
     /// Whether this is an unsliced closed loop.
-    pub(crate) fn is_in_one_piece(&self) -> bool {
+    pub(crate) fn is_unsliced_closed_loop(&self) -> bool {
         self.slice.is_none() && self.arrivals == Arrivals::Closed
     }
 
@@ -233,8 +233,10 @@ impl Course {
     /// Creates a request generator per lane. Shuffling tens of millions of seats takes seconds, so
     /// do this before measuring.
     #[must_use]
-    pub fn asks(&self, count: u32) -> Vec<Asks> {
-        (0..count).map(|number| Asks::new(self.workload, (number, count), self.seed)).collect()
+    pub fn generators(&self, count: u32) -> Vec<RequestGenerator> {
+        (0..count)
+            .map(|number| RequestGenerator::new(self.workload, (number, count), self.seed))
+            .collect()
     }
 
     /// Runs the load with one task per lane.
@@ -242,24 +244,24 @@ impl Course {
     /// # Errors
     /// When a connection breaks.
     pub async fn run<L: Lane>(&self, lanes: Vec<L>) -> io::Result<Measured> {
-        let asks = self.asks(lanes.len() as u32);
-        self.run_with(lanes, asks).await.map(|(measured, _)| measured)
+        let requests = self.generators(lanes.len() as u32);
+        self.run_with(lanes, requests).await.map(|(measured, _)| measured)
     }
 
-    /// Like [`Course::run`], with generators from [`Course::generators`]. Returns the lanes too,
-    /// because closing one may end a server process whose usage has yet to be read.
+    /// Like [`LoadDriver::run`], with generators from [`LoadDriver::generators`]. Returns the lanes
+    /// too, because closing one may end a server process whose usage has yet to be read.
     ///
     /// # Errors
     /// When a connection breaks.
     pub async fn run_with<L: Lane>(
         &self,
         lanes: Vec<L>,
-        asks: Vec<Asks>,
+        requests: Vec<RequestGenerator>,
     ) -> io::Result<(Measured, Vec<L>)> {
         let (begin, count) = (Instant::now(), lanes.len() as u32);
         let ticks: Vec<Arc<Notify>> = lanes.iter().map(|_| Arc::default()).collect();
         let mut tasks = JoinSet::new();
-        for (((number, lane), asks), tick) in (0..count).zip(lanes).zip(asks).zip(&ticks) {
+        for (((number, lane), requests), tick) in (0..count).zip(lanes).zip(requests).zip(&ticks) {
             let pace = match self.arrivals {
                 Arrivals::Closed => None,
                 Arrivals::Open(rate) => {
@@ -268,13 +270,13 @@ impl Course {
                     Some((arrivals, Arc::clone(tick)))
                 }
             };
-            tasks.spawn(self.drive(lane, asks, begin, pace));
+            tasks.spawn(self.drive(lane, requests, begin, pace));
         }
-        let _metronome = match self.arrivals {
+        let _ticker = match self.arrivals {
             Arrivals::Closed => None,
-            Arrivals::Open(rate) => Some(Metronome::start(ticks, rate)),
+            Arrivals::Open(rate) => Some(Ticker::start(ticks, rate)),
         };
-        let (mut all, mut lanes) = (Measured::nothing(), Vec::new());
+        let (mut all, mut lanes) = (Measured::empty(), Vec::new());
         while let Some(done) = tasks.join_next().await {
             let (measured, lane) = done.expect("no lane panics")?;
             all.add(&measured);
@@ -287,18 +289,18 @@ impl Course {
     fn drive<L: Lane>(
         &self,
         mut lane: L,
-        mut asks: Asks,
+        mut requests: RequestGenerator,
         begin: Instant,
         mut pace: Option<(pace::Arrivals, Arc<Notify>)>,
     ) -> impl Future<Output = io::Result<(Measured, L)>> + Send + use<L> {
-        let course = *self;
+        let driver = *self;
         async move {
             // All times are nanoseconds since `begin`.
             let clock = || nanos(begin.elapsed());
-            let (from, end) = (nanos(course.warmup), nanos(course.warmup + course.duration));
-            let mut measured = Measured::nothing();
-            let mut idle: Vec<u32> = (0..course.depth).rev().collect();
-            let mut asked = vec![(0, Ask::default()); course.depth as usize];
+            let (from, end) = (nanos(driver.warmup), nanos(driver.warmup + driver.duration));
+            let mut measured = Measured::empty();
+            let mut idle: Vec<u32> = (0..driver.depth).rev().collect();
+            let mut pending = vec![(0, SeatRequest::default()); driver.depth as usize];
             let (mut answers, mut sold_out, mut last) = (Vec::new(), false, from);
             loop {
                 let now = clock();
@@ -311,16 +313,16 @@ impl Course {
                             None => break,
                         },
                     };
-                    let Some(ask) = asks.next() else {
+                    let Some(ask) = requests.next() else {
                         sold_out = true;
                         break;
                     };
                     let Some(token) = idle.pop() else { break };
-                    asked[token as usize] = (since, ask);
+                    pending[token as usize] = (since, ask);
                     lane.ask(&ask, token);
                 }
                 // If a token is idle, no arrival is queued.
-                let waiting = course.depth as usize - idle.len();
+                let waiting = driver.depth as usize - idle.len();
                 if waiting == 0 && (now >= end || sold_out) {
                     break;
                 }
@@ -341,30 +343,30 @@ impl Course {
                 }
                 let now = clock();
                 let in_time = now >= from && now < end;
-                let slice = course.slice_at(Duration::from_nanos(now.saturating_sub(from)));
-                let kind = |&(token, answer): &(u32, Answer)| (asked[token as usize].0, answer);
+                let slice = driver.slice_at(Duration::from_nanos(now.saturating_sub(from)));
+                let kind = |&(token, answer): &(u32, Answer)| (pending[token as usize].0, answer);
                 for alike in answers.chunk_by(|a, b| kind(a) == kind(b)) {
                     let (since, answer) = kind(&alike[0]);
                     // Record late replies too: omitting them would understate latency.
                     if if pace.is_some() { since >= from } else { now >= from } {
-                        measured.note(answer, alike.len() as u64, now - since, slice);
+                        measured.record(answer, alike.len() as u64, now - since, slice);
                         last = now;
                     }
                 }
                 for (token, answer) in answers.drain(..) {
-                    let (_, ask) = asked[token as usize];
+                    let (_, ask) = pending[token as usize];
                     if answer != Answer::Failed {
-                        asks.answered(&ask);
+                        requests.answered(&ask);
                         measured.in_all += 1;
                         measured.held_in_all += u64::from(answer == Answer::Held);
                     }
                     let next = match answer {
-                        Answer::Held if now < end => course.workload.follow_up(&ask),
+                        Answer::Held if now < end => driver.workload.follow_up(&ask),
                         _ => None,
                     };
                     match next {
                         Some(next) => {
-                            asked[token as usize] = (now, next);
+                            pending[token as usize] = (now, next);
                             lane.ask(&next, token);
                         }
                         None => idle.push(token),
@@ -388,15 +390,15 @@ mod tests {
 
     /// Grants requests one at a time, with a delay.
     struct Slow {
-        asked: VecDeque<u32>,
+        pending: VecDeque<u32>,
         pause: Duration,
         /// When the next is granted.
         due: Option<tokio::time::Instant>,
     }
 
     impl Lane for Slow {
-        fn ask(&mut self, _: &Ask, token: u32) {
-            self.asked.push_back(token);
+        fn ask(&mut self, _: &SeatRequest, token: u32) {
+            self.pending.push_back(token);
         }
 
         async fn answers(&mut self, into: &mut Vec<(u32, Answer)>) -> io::Result<()> {
@@ -404,25 +406,26 @@ mod tests {
             let due = *self.due.get_or_insert_with(|| tokio::time::Instant::now() + pause);
             tokio::time::sleep_until(due).await;
             self.due = None;
-            into.extend(self.asked.pop_front().map(|token| (token, Answer::Held)));
+            into.extend(self.pending.pop_front().map(|token| (token, Answer::Held)));
             Ok(())
         }
     }
 
     fn slow(pause: Duration) -> Slow {
-        Slow { asked: VecDeque::new(), pause, due: None }
+        Slow { pending: VecDeque::new(), pause, due: None }
     }
 
     #[tokio::test]
     async fn an_open_loop_counts_late_replies() {
         let duration = Duration::from_millis(100);
-        let closed = Course::closed(Workload::spread(1), 2, duration);
+        let closed = LoadDriver::closed(Workload::spread(1), 2, duration);
         let rate = 1_000.0;
-        let course = Course { arrivals: Arrivals::Open(rate), warmup: Duration::ZERO, ..closed };
+        let driver =
+            LoadDriver { arrivals: Arrivals::Open(rate), warmup: Duration::ZERO, ..closed };
         // Ten times as many arrive as are answered.
-        let measured = course.run(vec![slow(Duration::from_millis(10))]).await.expect("it answers");
+        let measured = driver.run(vec![slow(Duration::from_millis(10))]).await.expect("it answers");
         let (begin, mut expected) = (Instant::now(), 0);
-        let mut arrivals = pace::Arrivals::new(begin, rate, course.seed);
+        let mut arrivals = pace::Arrivals::new(begin, rate, driver.seed);
         while arrivals.due(begin + duration).is_some() {
             expected += 1;
         }
@@ -436,7 +439,7 @@ mod tests {
     struct Together(Vec<(u32, Answer)>);
 
     impl Lane for Together {
-        fn ask(&mut self, ask: &Ask, token: u32) {
+        fn ask(&mut self, ask: &SeatRequest, token: u32) {
             self.0.push((token, if ask.first < 5 { Answer::Held } else { Answer::Taken }));
         }
 
@@ -449,19 +452,19 @@ mod tests {
     #[tokio::test]
     async fn every_reply_of_a_batch_is_counted() {
         let (workload, long) = (Workload { trips: 1, ..Workload::spread(1) }, MAX_DRAIN);
-        let course = Course::closed(workload, 16, long);
-        let course = Course { warmup: Duration::ZERO, slice: Some(long), ..course };
-        let measured = course.run(vec![Together(Vec::new())]).await.expect("it answers");
+        let driver = LoadDriver::closed(workload, 16, long);
+        let driver = LoadDriver { warmup: Duration::ZERO, slice: Some(long), ..driver };
+        let measured = driver.run(vec![Together(Vec::new())]).await.expect("it answers");
         assert_eq!((measured.held, measured.taken, measured.latency_ns.len()), (5, 45, 50));
         assert_eq!((measured.slices[0].answered, measured.slices[0].latency_ns.len()), (50, 50));
     }
 
     #[tokio::test]
     async fn a_stall_until_the_end_is_part_of_the_time() {
-        let course = Course::closed(Workload::spread(1), 1, Duration::from_millis(200));
-        let course = Course { warmup: Duration::ZERO, ..course };
+        let driver = LoadDriver::closed(Workload::spread(1), 1, Duration::from_millis(200));
+        let driver = LoadDriver { warmup: Duration::ZERO, ..driver };
         let measured =
-            course.run(vec![slow(Duration::from_millis(150))]).await.expect("it answers");
+            driver.run(vec![slow(Duration::from_millis(150))]).await.expect("it answers");
         assert_eq!((measured.in_time, measured.in_all, measured.sold_out), (1, 2, false));
         assert_eq!(measured.time, Duration::from_millis(200));
     }
@@ -469,9 +472,9 @@ mod tests {
     #[tokio::test]
     async fn a_sold_out_run_ends_at_its_last_reply() {
         let workload = Workload { trips: 1, seats: 4, ..Workload::spread(1) };
-        let course = Course::closed(workload, 8, Duration::from_secs(600));
-        let course = Course { warmup: Duration::ZERO, ..course };
-        let measured = course.run(vec![slow(Duration::from_millis(1))]).await.expect("it answers");
+        let driver = LoadDriver::closed(workload, 8, Duration::from_secs(600));
+        let driver = LoadDriver { warmup: Duration::ZERO, ..driver };
+        let measured = driver.run(vec![slow(Duration::from_millis(1))]).await.expect("it answers");
         assert_eq!((measured.held, measured.in_time, measured.sold_out), (4, 4, true));
         assert!(measured.time < Duration::from_secs(60), "{:?}", measured.time);
     }

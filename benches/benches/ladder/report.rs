@@ -7,17 +7,17 @@ use std::path::{Path, PathBuf};
 pub(crate) const GROUP: &str = "ladder";
 
 /// Prints each stage's time per hold and its increase over the previous stage.
-pub(crate) fn print(rungs: &[&str]) {
+pub(crate) fn print(stages: &[&str]) {
     let Some(folder) = folder() else { return };
     println!("| stage | ns per hold | 95 % CI | added ns |\n|---|---:|---:|---:|");
     let mut below = None;
-    for rung in rungs {
-        let Some([least, median, most]) = medians(&folder.join(rung)) else {
-            println!("| {rung} | not measured | | |");
+    for stage in stages {
+        let Some([least, median, most]) = medians(&folder.join(stage)) else {
+            println!("| {stage} | not measured | | |");
             continue;
         };
         let added = below.map_or(String::new(), |below| format!("{:+.0}", median - below));
-        println!("| {rung} | {median:.0} | {least:.0}–{most:.0} | {added} |");
+        println!("| {stage} | {median:.0} | {least:.0}–{most:.0} | {added} |");
         below = Some(median);
     }
 }
@@ -31,8 +31,8 @@ fn folder() -> Option<PathBuf> {
 }
 
 /// A stage's median in nanoseconds, between the bounds of its 95 % confidence interval.
-fn medians(rung: &Path) -> Option<[f64; 3]> {
-    let text = fs::read(rung.join("new/estimates.json")).ok()?;
+fn medians(stage: &Path) -> Option<[f64; 3]> {
+    let text = fs::read(stage.join("new/estimates.json")).ok()?;
     let all: serde_json::Value = serde_json::from_slice(&text).ok()?;
     let median = &all["median"];
     let interval = &median["confidence_interval"];

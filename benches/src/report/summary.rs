@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::figures::{count, ends, times};
+use super::format::{count, min_max, times};
 use super::html::Esc;
 use super::sections::{Role, Section, ratio, throughput};
-use super::words::{Side, title};
+use super::text::{Outcome, title};
 use crate::results::{Row, Spread};
 
 /// Draws a row per other system and a column per comparable section.
@@ -25,7 +25,7 @@ pub(super) fn draw(html: &mut String, sections: &[Section<'_>]) {
         "<p>Seatgrid’s peak throughput relative to each system’s peak. <span class=soft><b \
          class=good>✓</b> faster, <b class=bad>✗</b> slower, <b class=open>≈</b> varies by \
          round.</span></p>\n<div class=scroll tabindex=0 role=region aria-label=\"Peak \
-         throughput\">\n<table class=glance>\n<caption>Speedup</caption>\n<tr><th scope=col>other \
+         throughput\">\n<table class=summary>\n<caption>Speedup</caption>\n<tr><th scope=col>other \
          system",
     );
     for (number, section, _) in &with_ours {
@@ -51,23 +51,23 @@ pub(super) fn draw(html: &mut String, sections: &[Section<'_>]) {
 }
 
 fn cell(html: &mut String, ratio: &Spread) {
-    let (class, sign, word) = match Side::of(ratio) {
-        Side::Faster => ("good", "✓", "faster"),
-        Side::Same => ("open", "≈", "varies by round"),
-        Side::Slower => ("bad", "✗", "slower"),
+    let (class, sign, word) = match Outcome::of(ratio) {
+        Outcome::Faster => ("good", "✓", "faster"),
+        Outcome::Same => ("open", "≈", "varies by round"),
+        Outcome::Slower => ("bad", "✗", "slower"),
     };
     put!(
         html,
         "<td class=\"r {class}\"><span role=img aria-label=\"{word}\">{sign}</span> {}<br>\
          <small>{}</small>",
         times(ratio.median),
-        ends(ratio, times)
+        min_max(ratio, times)
     );
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::made_up::row;
+    use super::super::fixtures::row;
     use super::super::sections::sections;
     use super::*;
     use crate::results::Results;
@@ -75,10 +75,10 @@ mod tests {
     #[test]
     fn a_ratio_for_each_system_at_its_best() {
         let mut results = Results::default();
-        results.note(row("Seatgrid", 1, &[100.0]));
-        results.note(row("Redis", 1, &[40.0]));
-        results.note(row("Redis", 2, &[200.0]));
-        results.note(row("Postgres <9>", 1, &[10.0]));
+        results.record(row("Seatgrid", 1, &[100.0]));
+        results.record(row("Redis", 1, &[40.0]));
+        results.record(row("Redis", 2, &[200.0]));
+        results.record(row("Postgres <9>", 1, &[10.0]));
         let mut html = String::new();
         draw(&mut html, &sections(&results));
         let has = |text: &str| assert!(html.contains(text), "{text} is missing in\n{html}");
@@ -94,7 +94,7 @@ mod tests {
         let mut html = String::new();
         let mut results = Results::default();
         draw(&mut html, &sections(&results));
-        results.note(row("Seatgrid", 1, &[100.0]));
+        results.record(row("Seatgrid", 1, &[100.0]));
         draw(&mut html, &sections(&results));
         assert_eq!(html, "");
     }

@@ -31,7 +31,7 @@ use tonic::transport::server::TcpIncoming;
 use crate::work::{BATCH, TRIPS, Work, open, trip_id};
 
 /// A stack of layers that executes commands to completion.
-pub(crate) trait Rung {
+pub(crate) trait Stage {
     /// Executes commands and returns the elapsed time.
     fn run(&mut self, commands: Vec<(TripId, Command)>) -> Duration;
 
@@ -73,7 +73,7 @@ impl Maps {
     }
 }
 
-impl Rung for Maps {
+impl Stage for Maps {
     fn run(&mut self, commands: Vec<(TripId, Command)>) -> Duration {
         let number = |trip: &TripId| -> usize {
             let (_, number) = trip.as_str().rsplit_once('-').expect("it has a number");
@@ -94,9 +94,9 @@ impl Rung for Maps {
 
 /// A log that commits at once and costs nothing.
 #[derive(Default)]
-struct Tape(Mutex<Vec<Bytes>>);
+struct MemoryLog(Mutex<Vec<Bytes>>);
 
-impl ShardLog for Tape {
+impl ShardLog for MemoryLog {
     fn propose(
         &self,
         _term: u64,
@@ -129,9 +129,9 @@ impl ShardLog for Tape {
 }
 
 /// A shard clock under which the benchmark's holds never expire.
-struct Since(Instant);
+struct BenchClock(Instant);
 
-impl Clock for Since {
+impl Clock for BenchClock {
     fn wall_ms(&self) -> u64 {
         1_800_000_000_000 + self.monotonic_ms()
     }
@@ -176,7 +176,7 @@ impl Answers {
     }
 }
 
-fn asks(commands: Vec<(TripId, Command)>, sink: &Arc<Answers>) -> Vec<Ask> {
+fn requests(commands: Vec<(TripId, Command)>, sink: &Arc<Answers>) -> Vec<Ask> {
     let ask = |(trip, command)| Ask {
         trip,
         command,
@@ -191,7 +191,7 @@ async fn shard(snapshots: ShardSnapshots) -> ShardHandle {
     let (root, _) = Root::spawn(None, Root, ()).await.expect("an actor starts");
     let settings = ShardSettings {
         shard: ShardId::new(0),
-        clock: Arc::new(Since(Instant::now())),
+        clock: Arc::new(BenchClock(Instant::now())),
         snapshots,
         first_proposal: 1,
         passivate_after: Duration::from_secs(3_600),
@@ -201,26 +201,26 @@ async fn shard(snapshots: ShardSnapshots) -> ShardHandle {
 }
 
 /// A shard on a log that costs nothing.
-struct Alone {
+struct LocalShard {
     handle: ShardHandle,
-    tape: Arc<Tape>,
+    tape: Arc<MemoryLog>,
     applied: u64,
     _dir: TempDir,
 }
 
-impl Alone {
+impl LocalShard {
     async fn start() -> Self {
         let dir = tempfile::tempdir().expect("a folder is made");
         let (store, _) = SnapshotStore::open(dir.path()).expect("a new store opens");
         let handle = shard(store.shard(0, |_| true).expect("it is empty")).await;
-        let tape = Arc::new(Tape::default());
+        let tape = Arc::new(MemoryLog::default());
         handle.attach(tape.clone());
         Self { handle, tape, applied: 0, _dir: dir }
     }
 
     /// Waits for the next proposal. A batch smaller than the previous one is briefly delayed.
     async fn proposed(&self) -> Vec<Bytes> {
-        const PATIENCE: Duration = Duration::from_secs(10);
+        const TIMEOUT: Duration = Duration::from_secs(10);
         let begun = Instant::now();
         loop {
             let _ = self.handle.audit(0).await;
@@ -228,7 +228,7 @@ impl Alone {
             if !entries.is_empty() {
                 return entries;
             }
-            assert!(begun.elapsed() < PATIENCE, "the shard proposes nothing");
+            assert!(begun.elapsed() < TIMEOUT, "the shard proposes nothing");
         }
     }
 
@@ -245,14 +245,14 @@ impl Alone {
 /// A follower's apply path: decoding, trip lookup and change records.
 pub(crate) struct Trips {
     runtime: tokio::runtime::Runtime,
-    leader: Alone,
-    follower: Alone,
+    leader: LocalShard,
+    follower: LocalShard,
 }
 
 /// A leader's shard: mailbox, prechecks, sequencer, apply and replies.
 pub(crate) struct Sequencer {
     runtime: tokio::runtime::Runtime,
-    leader: Alone,
+    leader: LocalShard,
     log: Option<Log>,
 }
 
@@ -291,27 +291,27 @@ fn one_thread() -> tokio::runtime::Runtime {
     runtime.expect("a runtime starts")
 }
 
-fn opened(mut rung: impl Rung) -> impl Rung {
+fn opened(mut stage: impl Stage) -> impl Stage {
     for number in 0..TRIPS {
-        rung.run(vec![(trip_id(number), open(number))]);
+        stage.run(vec![(trip_id(number), open(number))]);
     }
-    rung
+    stage
 }
 
 impl Trips {
-    pub(crate) fn start() -> impl Rung {
+    pub(crate) fn start() -> impl Stage {
         let runtime = one_thread();
         let (leader, follower) =
-            runtime.block_on(async { (Alone::start().await, Alone::start().await) });
+            runtime.block_on(async { (LocalShard::start().await, LocalShard::start().await) });
         opened(Self { runtime, leader, follower })
     }
 }
 
-impl Rung for Trips {
+impl Stage for Trips {
     fn run(&mut self, commands: Vec<(TripId, Command)>) -> Duration {
         let Self { runtime, leader, follower } = self;
         runtime.block_on(async {
-            leader.handle.admit(asks(commands, &Arc::default()));
+            leader.handle.admit(requests(commands, &Arc::default()));
             let entries = leader.proposed().await;
             leader.apply(&entries).await;
             let begun = Instant::now();
@@ -322,30 +322,30 @@ impl Rung for Trips {
 }
 
 impl Sequencer {
-    pub(crate) fn start() -> impl Rung {
+    pub(crate) fn start() -> impl Stage {
         Self::on(None)
     }
 
     /// The same, with a log that is flushed before anything is applied.
-    pub(crate) fn with_log() -> impl Rung {
+    pub(crate) fn with_log() -> impl Stage {
         Self::on(Some(Log::open()))
     }
 
-    fn on(log: Option<Log>) -> impl Rung {
+    fn on(log: Option<Log>) -> impl Stage {
         let runtime = one_thread();
-        let leader = runtime.block_on(Alone::start());
+        let leader = runtime.block_on(LocalShard::start());
         opened(Self { runtime, leader, log })
     }
 }
 
-impl Rung for Sequencer {
+impl Stage for Sequencer {
     fn run(&mut self, commands: Vec<(TripId, Command)>) -> Duration {
         let Self { runtime, leader, log } = self;
         runtime.block_on(async {
             let (answers, count) = (Arc::<Answers>::default(), commands.len() as u64);
-            let asks = asks(commands, &answers);
+            let requests = requests(commands, &answers);
             let begun = Instant::now();
-            leader.handle.admit(asks);
+            leader.handle.admit(requests);
             let entries = leader.proposed().await;
             if let Some(log) = log {
                 log.append(&entries);
@@ -357,7 +357,8 @@ impl Rung for Sequencer {
     }
 }
 
-/// Replicas of one shard in this process, each with its own log on the disk, flushed before an answer.
+/// Replicas of one shard in this process, each with its own log on the disk, flushed before an
+/// answer.
 pub(crate) struct Replicas {
     runtime: tokio::runtime::Runtime,
     nodes: Vec<Member>,
@@ -371,7 +372,7 @@ struct Member {
 }
 
 impl Replicas {
-    pub(crate) fn start(count: u64) -> impl Rung {
+    pub(crate) fn start(count: u64) -> impl Stage {
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
         let runtime = runtime.expect("a runtime starts");
         let nodes = runtime.block_on(async {
@@ -431,14 +432,14 @@ impl Member {
     }
 }
 
-impl Rung for Replicas {
+impl Stage for Replicas {
     fn run(&mut self, commands: Vec<(TripId, Command)>) -> Duration {
         let Self { runtime, nodes } = self;
         runtime.block_on(async {
             let (answers, count) = (Arc::<Answers>::default(), commands.len() as u64);
-            let asks = asks(commands, &answers);
+            let requests = requests(commands, &answers);
             let begun = Instant::now();
-            nodes[0].handle.admit(asks);
+            nodes[0].handle.admit(requests);
             answers.all(count).await;
             begun.elapsed()
         })

@@ -5,7 +5,7 @@ use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use crate::cost::{self, Processors};
+use crate::cost::{self, CpuTicks};
 
 /// Resource usage at one point in time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -15,7 +15,7 @@ pub struct Sample {
     /// Disk, in bytes.
     pub disk_bytes: u64,
     /// Machine-wide CPU ticks since boot.
-    pub processors: Processors,
+    pub processors: CpuTicks,
 }
 
 impl Sample {
@@ -25,19 +25,19 @@ impl Sample {
         Self {
             resident_bytes: cost::of_trees(processes).resident_bytes,
             disk_bytes: folders.iter().map(|folder| cost::disk_bytes(folder)).sum(),
-            processors: Processors::now(),
+            processors: CpuTicks::now(),
         }
     }
 }
 
 /// A thread that takes a sample after each interval and when stopped.
 #[derive(Debug)]
-pub struct Watch {
+pub struct Sampler {
     stop: Sender<()>,
     thread: JoinHandle<Vec<Sample>>,
 }
 
-impl Watch {
+impl Sampler {
     /// Starts the thread. `intervals` gives the delay before each sample.
     #[must_use]
     pub fn start(
@@ -79,19 +79,19 @@ mod tests {
         std::fs::create_dir(path.join("deep")).expect("a folder in it");
         std::fs::write(path.join("deep/file"), vec![1; 100_000]).expect("a file");
         let intervals = std::iter::repeat_n(Duration::from_millis(5), 3);
-        let watch = Watch::start(vec![std::process::id()], vec![path.to_owned()], intervals);
-        while !watch.thread.is_finished() {
+        let sampler = Sampler::start(vec![std::process::id()], vec![path.to_owned()], intervals);
+        while !sampler.thread.is_finished() {
             std::thread::sleep(Duration::from_millis(1));
         }
-        let samples = watch.end();
+        let samples = sampler.end();
         assert_eq!(samples.len(), 3);
         assert!(samples.iter().all(|s| s.resident_bytes > 100_000 && s.disk_bytes >= 100_000));
     }
 
     #[test]
     fn stopping_takes_a_final_sample() {
-        let watch = Watch::start(vec![], vec![], std::iter::repeat(Duration::from_secs(3_600)));
-        let samples = watch.end();
+        let sampler = Sampler::start(vec![], vec![], std::iter::repeat(Duration::from_secs(3_600)));
+        let samples = sampler.end();
         assert_eq!(samples.len(), 1);
         assert_eq!((samples[0].resident_bytes, samples[0].disk_bytes), (0, 0));
     }

@@ -3,16 +3,19 @@
 use std::process::Command;
 use std::time::Duration;
 
-use seatgrid_benches::course::{Arrivals, Course};
 use seatgrid_benches::lane::{Answer, Lane as _};
+use seatgrid_benches::load_driver::{Arrivals, LoadDriver};
 use seatgrid_benches::systems::Missing;
-use seatgrid_benches::systems::postgres::{Postgres, Way};
-use seatgrid_benches::systems::redis::{Asking, Persistence, Redis};
-use seatgrid_benches::work::{Ask, Asks, Step, TTL_S, Workload};
+use seatgrid_benches::systems::postgres::{Postgres, SqlStrategy};
+use seatgrid_benches::systems::redis::{Persistence, Redis, RedisStrategy};
+use seatgrid_benches::workload::{RequestGenerator, SeatRequest, Step, TTL_S, Workload};
 
 /// A run that ends early once the inventory sells out.
-fn course(workload: Workload) -> Course {
-    Course { warmup: Duration::ZERO, ..Course::closed(workload, 16, Duration::from_secs(120)) }
+fn driver(workload: Workload) -> LoadDriver {
+    LoadDriver {
+        warmup: Duration::ZERO,
+        ..LoadDriver::closed(workload, 16, Duration::from_secs(120))
+    }
 }
 
 /// Holds with confirms and releases, and a TTL that outlasts the test.
@@ -22,17 +25,17 @@ fn life(trips: u32, per_hold: u16) -> Workload {
 
 /// The number of holds that two lanes release.
 fn freed(workload: Workload) -> u64 {
-    let asks = [0, 1].map(|lane| Asks::new(workload, (lane, 2), 1));
-    let next = asks.into_iter().flatten().filter_map(|ask| workload.follow_up(&ask));
+    let requests = [0, 1].map(|lane| RequestGenerator::new(workload, (lane, 2), 1));
+    let next = requests.into_iter().flatten().filter_map(|ask| workload.follow_up(&ask));
     next.filter(|next| next.step == Step::Release).count() as u64
 }
 
 #[tokio::test]
 async fn redis_holds_every_seat_once() {
     for (persistence, replica, asking) in [
-        (Persistence::None, false, Asking::Lua),
-        (Persistence::Always, true, Asking::Lua),
-        (Persistence::None, false, Asking::SetNx),
+        (Persistence::None, false, RedisStrategy::Lua),
+        (Persistence::ConstantReply, true, RedisStrategy::Lua),
+        (Persistence::None, false, RedisStrategy::SetNx),
     ] {
         let redis = match Redis::start(persistence, replica).await {
             Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
@@ -45,12 +48,12 @@ async fn redis_holds_every_seat_once() {
                 redis.lane(asking, replica).await.unwrap(),
                 redis.lane(asking, replica).await.unwrap(),
             ];
-            let measured = course(workload).run(lanes.into()).await.unwrap();
+            let measured = driver(workload).run(lanes.into()).await.unwrap();
             let answers = (measured.held, measured.taken, measured.failed);
             assert_eq!(answers, (workload.capacity(), 0, 0));
             // Without a reset, every seat is now taken.
             let lane = redis.lane(asking, replica).await.unwrap();
-            let again = course(workload).run(vec![lane]).await.unwrap();
+            let again = driver(workload).run(vec![lane]).await.unwrap();
             assert_eq!((again.held, again.taken), (0, workload.capacity()));
         }
     }
@@ -66,9 +69,9 @@ async fn a_stalled_replica_delays_replies_without_failures() {
         let replica = redis.processes()[1].to_string();
         assert!(Command::new("kill").args([name, replica.as_str()]).status().unwrap().success());
     };
-    let mut lane = redis.lane(Asking::Lua, true).await.unwrap();
+    let mut lane = redis.lane(RedisStrategy::Lua, true).await.unwrap();
     signal("-STOP");
-    lane.ask(&Ask { count: 1, buyer: 1, ttl_s: 60, ..Ask::default() }, 7);
+    lane.ask(&SeatRequest { count: 1, buyer: 1, ttl_s: 60, ..SeatRequest::default() }, 7);
     let mut answers = Vec::new();
     let early = tokio::time::timeout(Duration::from_millis(300), lane.answers(&mut answers)).await;
     assert!(early.is_err(), "{answers:?}");
@@ -87,10 +90,10 @@ async fn redis_frees_only_released_seats() {
     let all = workload.capacity();
     for expected in [all, freed(workload)] {
         let lanes = [
-            redis.lane(Asking::Lua, false).await.unwrap(),
-            redis.lane(Asking::Lua, false).await.unwrap(),
+            redis.lane(RedisStrategy::Lua, false).await.unwrap(),
+            redis.lane(RedisStrategy::Lua, false).await.unwrap(),
         ];
-        let measured = course(workload).run(lanes.into()).await.unwrap();
+        let measured = driver(workload).run(lanes.into()).await.unwrap();
         let answers = (measured.held, measured.taken, measured.failed);
         assert_eq!(answers, (expected, all - expected, 0));
         assert!(measured.ended > measured.held / 2, "{} were ended", measured.ended);
@@ -103,8 +106,9 @@ async fn set_nx_rolls_back_a_partial_hold() {
         Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
         started => started.unwrap(),
     };
-    let mut lane = redis.lane(Asking::SetNx, false).await.unwrap();
-    let ask = |first, count| Ask { first, count, buyer: 1, ttl_s: 60, ..Ask::default() };
+    let mut lane = redis.lane(RedisStrategy::SetNx, false).await.unwrap();
+    let ask =
+        |first, count| SeatRequest { first, count, buyer: 1, ttl_s: 60, ..SeatRequest::default() };
     for (ask, expected) in [
         (ask(1, 1), Answer::Held),
         (ask(0, 2), Answer::Taken),
@@ -125,10 +129,10 @@ async fn an_open_loop_keeps_its_arrival_rate() {
         started => started.unwrap(),
     };
     let duration = Duration::from_secs(1);
-    let course =
-        Course { arrivals: Arrivals::Open(2_000.0), duration, ..course(Workload::spread(1)) };
-    let lane = || redis.lane(Asking::Lua, false);
-    let measured = course.run(vec![lane().await.unwrap(), lane().await.unwrap()]).await.unwrap();
+    let driver =
+        LoadDriver { arrivals: Arrivals::Open(2_000.0), duration, ..driver(Workload::spread(1)) };
+    let lane = || redis.lane(RedisStrategy::Lua, false);
+    let measured = driver.run(vec![lane().await.unwrap(), lane().await.unwrap()]).await.unwrap();
     // A Poisson process of mean 2,000: six standard deviations to either side.
     assert!((1_730..2_270).contains(&measured.held), "{}", measured.held);
 }
@@ -140,21 +144,21 @@ async fn postgres_holds_every_seat_once() {
         started => started.unwrap(),
     };
     for (way, depth, kind) in [
-        (Way::OneStatement, 16, Workload::spread(1)),
-        (Way::OneStatement, 16, Workload::spread(2)),
-        (Way::OneStatement, 16, Workload::legs(1)),
-        (Way::ForUpdate, 1, Workload::spread(2)),
-        (Way::ForUpdate, 1, Workload::legs(2)),
+        (SqlStrategy::OneStatement, 16, Workload::spread(1)),
+        (SqlStrategy::OneStatement, 16, Workload::spread(2)),
+        (SqlStrategy::OneStatement, 16, Workload::legs(1)),
+        (SqlStrategy::ForUpdate, 1, Workload::spread(2)),
+        (SqlStrategy::ForUpdate, 1, Workload::legs(2)),
     ] {
         let workload = Workload { trips: 10, ..kind };
         postgres.fill(&workload).await.unwrap();
-        let course = Course { depth, ..course(workload) };
+        let driver = LoadDriver { depth, ..driver(workload) };
         for expected in [(workload.capacity(), 0), (0, workload.capacity())] {
             let mut lanes = Vec::new();
             for _ in 0..4 {
                 lanes.push(postgres.lane(way, &workload).await.unwrap());
             }
-            let measured = course.run(lanes).await.unwrap();
+            let measured = driver.run(lanes).await.unwrap();
             assert_eq!((measured.held, measured.taken), expected, "{way:?} {workload:?}");
         }
     }
@@ -170,9 +174,9 @@ async fn postgres_frees_only_released_seats() {
     let all = workload.capacity();
     postgres.fill(&workload).await.unwrap();
     for expected in [all, freed(workload)] {
-        let lane = || postgres.lane(Way::OneStatement, &workload);
+        let lane = || postgres.lane(SqlStrategy::OneStatement, &workload);
         let lanes = vec![lane().await.unwrap(), lane().await.unwrap()];
-        let measured = course(workload).run(lanes).await.unwrap();
+        let measured = driver(workload).run(lanes).await.unwrap();
         let answers = (measured.held, measured.taken, measured.failed);
         assert_eq!(answers, (expected, all - expected, 0));
         assert!(measured.ended > measured.held / 2, "{} were ended", measured.ended);

@@ -7,19 +7,19 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
 
-use crate::cost::{self, Cost, Processors};
-use crate::course::{self, Course, Measured};
+use crate::cost::{self, Cost, CpuTicks};
 use crate::lane::Lane;
+use crate::load_driver::{self, LoadDriver, Measured};
+use crate::sampler::{Sample, Sampler};
 use crate::system::{Caller, System};
 use crate::systems::Missing;
 use crate::systems::etcd::{Etcd, Leases};
 use crate::systems::null::Null;
 use crate::systems::null_call::NullCall;
-use crate::systems::postgres::{Postgres, Way};
-use crate::systems::redis::{Asking, Redis};
+use crate::systems::postgres::{Postgres, SqlStrategy};
+use crate::systems::redis::{Redis, RedisStrategy};
 use crate::systems::seatgrid::{Seatgrid, Upkeep};
-use crate::watch::{Sample, Watch};
-use crate::work::{Kind, Workload};
+use crate::workload::{Kind, Workload};
 
 /// Client concurrency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,7 +40,7 @@ impl Load {
 
 /// The result of one trial.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Turn {
+pub struct Trial {
     /// Zero-based round. Only trials of the same round are compared.
     pub round: u32,
     /// Replies per second, including refusals.
@@ -111,7 +111,7 @@ pub struct Slice {
     pub server_bytes: u64,
     /// Server disk usage at the end of the interval.
     pub disk_bytes: u64,
-    /// As [`Turn::stolen`].
+    /// As [`Trial::stolen`].
     #[serde(default)]
     pub stolen: Option<f64>,
 }
@@ -125,25 +125,25 @@ type Costs = (Cost, Cost);
 /// A started system and its client settings.
 enum Running {
     Seatgrid(Box<Seatgrid>, Caller),
-    Redis(Redis, Asking, bool),
-    Postgres(Postgres, Way),
+    Redis(Redis, RedisStrategy, bool),
+    Postgres(Postgres, SqlStrategy),
     Etcd(Etcd, Leases),
     Null(Null),
     NullCall(NullCall),
 }
 
 /// A running system under test.
-pub struct Contestant {
+pub struct Target {
     running: Running,
 }
 
-impl Contestant {
+impl Target {
     /// Starts `system`. `program` is the `seatgrid` binary, which also provides the null servers.
     ///
     /// # Errors
     /// When it is not installed, or does not start.
     pub async fn start(system: System, program: &Path) -> Result<Self, Missing> {
-        settle_the_disk();
+        sync_disk();
         let running = match system {
             System::Seatgrid { shards, reserve_mib, passivate_after_s, caller } => {
                 let started =
@@ -168,108 +168,116 @@ impl Contestant {
     ///
     /// # Errors
     /// When a connection breaks.
-    pub async fn turn(&mut self, lanes: u32, course: Course) -> io::Result<Turn> {
+    pub async fn run_trial(&mut self, lanes: u32, driver: LoadDriver) -> io::Result<Trial> {
         let workload = match self.running {
             // Null servers never sell out, so they get the endless workload.
-            Running::Null(_) | Running::NullCall(_) => Workload::hot(course.workload.per_hold),
-            Running::Seatgrid(_, Caller::Batch(run)) => Workload { run, ..course.workload },
-            _ => course.workload,
+            Running::Null(_) | Running::NullCall(_) => Workload::hot(driver.workload.per_hold),
+            Running::Seatgrid(_, Caller::Batch(run)) => Workload { run, ..driver.workload },
+            _ => driver.workload,
         };
-        let course = Course { workload, ..course };
+        let driver = LoadDriver { workload, ..driver };
         let empty = cost::of_trees(&self.processes());
-        let mut all = self.pass(lanes, &course).await?;
-        let goes_on = |all: &Pass| {
-            let rest = course.duration.saturating_sub(all.measured.time);
-            all.measured.sold_out && course.is_in_one_piece() && rest > course.duration / 10
+        let mut all = self.pass(lanes, &driver).await?;
+        let needs_another_pass = |all: &Pass| {
+            let rest = driver.duration.saturating_sub(all.measured.time);
+            all.measured.sold_out && driver.is_unsliced_closed_loop() && rest > driver.duration / 10
         };
         for _ in 1..MAX_PASSES {
-            if !goes_on(&all) {
+            if !needs_another_pass(&all) {
                 break;
             }
-            all.append(self.pass(lanes, &course).await?);
+            all.append(self.pass(lanes, &driver).await?);
         }
-        Ok(Turn { empty_bytes: empty.resident_bytes, ..all.turn(&course) })
+        Ok(Trial { empty_bytes: empty.resident_bytes, ..all.trial(&driver) })
     }
 
     /// Loads a fresh inventory and runs the load against it.
-    async fn pass(&mut self, count: u32, course: &Course) -> io::Result<Pass> {
-        let workload = &course.workload;
+    async fn pass(&mut self, count: u32, driver: &LoadDriver) -> io::Result<Pass> {
+        let workload = &driver.workload;
         match &mut self.running {
             Running::Seatgrid(seatgrid, _) => seatgrid.fill(workload).await?,
             Running::Redis(redis, ..) => redis.empty().await?,
             Running::Postgres(postgres, _) => postgres.fill(workload).await?,
             Running::Etcd(etcd, _) => etcd.empty().await?,
-            Running::Null(_) | Running::NullCall(_) => return self.ask(count, course).await,
+            Running::Null(_) | Running::NullCall(_) => {
+                return self.connect_and_measure(count, driver).await;
+            }
         }
         let opened_bytes = cost::of_trees(&self.processes()).resident_bytes;
-        if !course.rest.is_zero() {
+        if !driver.rest.is_zero() {
             if let Running::Seatgrid(seatgrid, _) = &self.running {
                 seatgrid.write_snapshots().await?;
             }
-            tokio::time::sleep(course.rest).await;
+            tokio::time::sleep(driver.rest).await;
         }
         if workload.kind == Kind::Hot {
             // Sell out first, so that only refusals are measured even on a slow system.
-            self.ask(count, &course.selling_out()).await?;
+            self.connect_and_measure(count, &driver.selling_out()).await?;
         }
-        Ok(Pass { opened_bytes, ..self.ask(count, course).await? })
+        Ok(Pass { opened_bytes, ..self.connect_and_measure(count, driver).await? })
     }
 
     /// Connects `count` lanes and runs the load.
-    async fn ask(&self, count: u32, course: &Course) -> io::Result<Pass> {
-        let (workload, depth) = (&course.workload, course.depth);
+    async fn connect_and_measure(&self, count: u32, driver: &LoadDriver) -> io::Result<Pass> {
+        let (workload, depth) = (&driver.workload, driver.depth);
         match &self.running {
             Running::Seatgrid(seatgrid, Caller::Pipeline) => {
-                self.sell(course, seatgrid.lanes(count, depth).await?).await
+                self.measure(driver, seatgrid.lanes(count, depth).await?).await
             }
             Running::Seatgrid(seatgrid, Caller::Batch(size)) => {
-                self.sell(course, seatgrid.batch_lanes(count, depth, *size).await?).await
+                self.measure(driver, seatgrid.batch_lanes(count, depth, *size).await?).await
             }
             Running::Seatgrid(seatgrid, Caller::Unary) => {
-                self.sell(course, seatgrid.unary_lanes(count).await?).await
+                self.measure(driver, seatgrid.unary_lanes(count).await?).await
             }
             Running::Redis(redis, asking, wait) => {
-                self.sell(course, each(count, || redis.lane(*asking, *wait)).await?).await
+                self.measure(driver, connect_lanes(count, || redis.lane(*asking, *wait)).await?)
+                    .await
             }
             Running::Postgres(postgres, way) => {
-                self.sell(course, each(count, || postgres.lane(*way, workload)).await?).await
+                self.measure(driver, connect_lanes(count, || postgres.lane(*way, workload)).await?)
+                    .await
             }
             Running::Etcd(etcd, leases) => {
-                self.sell(course, each(count, || etcd.lane(*leases)).await?).await
+                self.measure(driver, connect_lanes(count, || etcd.lane(*leases)).await?).await
             }
-            Running::Null(null) => self.sell(course, each(count, || null.lane()).await?).await,
-            Running::NullCall(null) => self.sell(course, each(count, || null.lane()).await?).await,
+            Running::Null(null) => {
+                self.measure(driver, connect_lanes(count, || null.lane()).await?).await
+            }
+            Running::NullCall(null) => {
+                self.measure(driver, connect_lanes(count, || null.lane()).await?).await
+            }
         }
     }
 
     /// Measures the load over connected lanes, so that connection setup is excluded.
-    async fn sell<L: Lane>(&self, course: &Course, lanes: Vec<L>) -> io::Result<Pass> {
+    async fn measure<L: Lane>(&self, driver: &LoadDriver, lanes: Vec<L>) -> io::Result<Pass> {
         let processes = self.processes();
-        let asks = course.asks(lanes.len() as u32);
-        let upkeep_before = self.upkeep(course).await?;
-        let from_unix_s = unix_s() + course.warmup.as_secs_f64();
+        let requests = driver.generators(lanes.len() as u32);
+        let upkeep_before = self.upkeep(driver).await?;
+        let from_unix_s = unix_s() + driver.warmup.as_secs_f64();
         let (server, client) = (cost::of_trees(&processes), cost::own());
-        let before = Processors::now();
-        let watch = course.slice.map(|slice| {
-            let intervals = std::iter::once(course.warmup + slice).chain(std::iter::repeat(slice));
-            Watch::start(processes.clone(), self.folders(), intervals)
+        let before = CpuTicks::now();
+        let sampler = driver.slice.map(|slice| {
+            let intervals = std::iter::once(driver.warmup + slice).chain(std::iter::repeat(slice));
+            Sampler::start(processes.clone(), self.folders(), intervals)
         });
         // Keep the lanes open until resource usage has been read.
-        let (measured, _lanes) = course.run_with(lanes, asks).await?;
-        let processors = (before, Processors::now().since(before));
+        let (measured, _lanes) = driver.run_with(lanes, requests).await?;
+        let processors = (before, CpuTicks::now().since(before));
         let client = (client, cost::own());
         let server = (server, cost::of_trees(&processes));
-        let samples = watch.map(Watch::end).unwrap_or_default();
+        let samples = sampler.map(Sampler::end).unwrap_or_default();
         let spans = vec![(from_unix_s, from_unix_s + measured.time.as_secs_f64())];
         let opened_bytes = server.0.resident_bytes;
-        let upkeep = self.upkeep(course).await?.zip(upkeep_before);
+        let upkeep = self.upkeep(driver).await?.zip(upkeep_before);
         let upkeep = upkeep.map(|(after, before)| after.since(before));
         Ok(Pass { opened_bytes, measured, server, client, processors, samples, upkeep, spans })
     }
 
     /// Reads Seatgrid's background work counters if the trial is sliced.
-    async fn upkeep(&self, course: &Course) -> io::Result<Option<Upkeep>> {
-        match (&self.running, course.slice) {
+    async fn upkeep(&self, driver: &LoadDriver) -> io::Result<Option<Upkeep>> {
+        match (&self.running, driver.slice) {
             (Running::Seatgrid(seatgrid, _), Some(_)) => seatgrid.upkeep().await.map(Some),
             _ => Ok(None),
         }
@@ -310,14 +318,14 @@ impl Contestant {
 
 /// Syncs the data file system. Otherwise delayed writeback from a build or another system could
 /// stall a measurement minutes later.
-fn settle_the_disk() {
+fn sync_disk() {
     // An unusable directory is reported when the system starts.
     #[cfg(target_os = "linux")]
     let _ = std::fs::File::open(std::env::temp_dir()).map(rustix::fs::syncfs);
 }
 
 /// Connects `count` lanes in sequence.
-async fn each<L, F: Future<Output = io::Result<L>>>(
+async fn connect_lanes<L, F: Future<Output = io::Result<L>>>(
     count: u32,
     connect: impl Fn() -> F,
 ) -> io::Result<Vec<L>> {
@@ -335,7 +343,7 @@ struct Pass {
     server: Costs,
     client: Costs,
     /// CPU ticks at the start, and those elapsed during the pass.
-    processors: (Processors, Processors),
+    processors: (CpuTicks, CpuTicks),
     samples: Vec<Sample>,
     upkeep: Option<Upkeep>,
     spans: Vec<(f64, f64)>,
@@ -353,7 +361,7 @@ impl Pass {
         self.spans.extend(later.spans);
     }
 
-    fn turn(self, course: &Course) -> Turn {
+    fn trial(self, driver: &LoadDriver) -> Trial {
         let Self { opened_bytes, measured, server, client, processors, samples, upkeep, spans } =
             self;
         let answers = measured.in_all.max(1) as f64;
@@ -361,7 +369,7 @@ impl Pass {
             after.processor.saturating_sub(before.processor).as_secs_f64() * 1e6 / answers
         };
         let us = |quantile| measured.latency(quantile).as_secs_f64() * 1e6;
-        Turn {
+        Trial {
             // The caller sets the round.
             round: 0,
             per_second: measured.per_second(),
@@ -377,10 +385,10 @@ impl Pass {
             client_us: each(client),
             empty_bytes: 0,
             opened_bytes,
-            asked_bytes: if course.rest.is_zero() { 0 } else { server.0.resident_bytes },
+            asked_bytes: if driver.rest.is_zero() { 0 } else { server.0.resident_bytes },
             server_bytes: server.1.resident_bytes,
             stolen: Some(processors.1.stolen()),
-            slices: slices(course, &measured, processors.0, &samples),
+            slices: slices(driver, &measured, processors.0, &samples),
             upkeep,
             spans,
         }
@@ -394,15 +402,15 @@ fn unix_s() -> f64 {
 
 /// Joins each complete interval with the resource sample taken at its end.
 fn slices(
-    course: &Course,
+    driver: &LoadDriver,
     measured: &Measured,
-    mut before: Processors,
+    mut before: CpuTicks,
     samples: &[Sample],
 ) -> Vec<Slice> {
-    let length = course.slice.unwrap_or_default().as_secs_f64();
+    let length = driver.slice.unwrap_or_default().as_secs_f64();
     let whole = (measured.time.as_secs_f64() / length.max(f64::MIN_POSITIVE) + 0.01) as usize;
     let pairs = (1_u32..).zip(measured.slices.iter().zip(samples)).take(whole);
-    let slice = |(number, (slice, sample)): (u32, (&course::Slice, &Sample))| {
+    let slice = |(number, (slice, sample)): (u32, (&load_driver::Slice, &Sample))| {
         let us = |quantile| slice.latency_ns.value_at_quantile(quantile) as f64 / 1e3;
         let until = std::mem::replace(&mut before, sample.processors);
         Slice {
