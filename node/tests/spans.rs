@@ -114,8 +114,8 @@ async fn a_hold_emits_every_span_in_order_and_a_refusal_skips_the_log() {
     assert!(trace[3].is("outcome", "PROPOSE") && trace[7].is("outcome", "OK"), "{trace:?}");
     followers_apply(&rig.record, &hold).await;
 
-    // Only a leader whose lease is confirmed refuses before the log; on a slow machine that may take
-    // more than one attempt.
+    // Only a leader whose lease is confirmed refuses before the log; on a slow machine that may
+    // take more than one attempt.
     let deadline = Instant::now() + DEADLINE;
     loop {
         let taken = hold.seats[0].clone();

@@ -34,7 +34,7 @@ impl Identity {
                     return Ok(());
                 }
                 Err(format!(
-                    "{shown} belongs to node {} of cluster {:?} with {} shards, but the \
+                    "{shown} says node {} of cluster {:?} with {} shards, but the \
                      configuration is for node {} of cluster {:?} with {} shards",
                     found.node_id,
                     found.cluster_id,
@@ -77,6 +77,6 @@ mod tests {
         mine.claim(dir.path()).unwrap();
         mine.claim(dir.path()).unwrap();
         let other = Identity { cluster_id: "c".into(), node_id: 2, shards: 8 };
-        assert!(other.claim(dir.path()).unwrap_err().contains("belongs to node 1"));
+        assert!(other.claim(dir.path()).unwrap_err().contains("says node 1"));
     }
 }

@@ -26,7 +26,7 @@ impl ClusterService {
     fn shard(&self, number: u32) -> Result<&Shard, Status> {
         self.node.shards.get(number).ok_or_else(|| {
             let count = self.node.shards.count();
-            let why = format!("shard {number} does not exist; the shard count is {count}");
+            let why = format!("there is no shard {number}; the shard count is {count}");
             Problem::invalid("shard", why).into_status()
         })
     }
