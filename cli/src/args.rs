@@ -1,4 +1,4 @@
-//! The command line as a tree.
+//! Top-level command-line definitions.
 
 use std::time::Duration;
 
@@ -11,10 +11,10 @@ use crate::commands::{
 use crate::output::Output;
 use crate::{check, load, value};
 
-/// Seats that are never sold twice: start, inspect and use a Seatgrid cluster.
+/// Run, inspect and use a Seatgrid seat inventory cluster.
 ///
-/// Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 refused, 5 unavailable or timed out, 130
-/// interrupted.
+/// Exit codes: 0 success, 1 failure, 2 invalid usage, 3 not found, 4 refused, 5 unavailable or
+/// timed out, 130 interrupted.
 #[derive(Debug, Parser)]
 #[command(name = "seatgrid", version, max_term_width = 100, disable_help_subcommand = true)]
 pub(crate) struct Cli {
@@ -24,11 +24,11 @@ pub(crate) struct Cli {
     pub(crate) command: Command,
 }
 
-/// What every command understands.
+/// Options accepted by every command.
 #[derive(Debug, Args)]
 pub(crate) struct Global {
-    /// Addresses of one or more nodes; the others are learned from them. Default: ports 7001 to
-    /// 7003 of 127.0.0.1.
+    /// Addresses of one or more nodes; the rest are discovered. Default: ports 7001 to 7003 on
+    /// 127.0.0.1.
     #[arg(
         long,
         global = true,
@@ -38,70 +38,77 @@ pub(crate) struct Global {
         value_name = "URL,…"
     )]
     pub(crate) endpoints: Vec<String>,
-    /// How results and errors are written.
+    /// Output format for results and errors.
     #[arg(long, short = 'o', global = true, value_enum, default_value_t = Output::Table)]
     pub(crate) output: Output,
-    /// How long one call may take, retries included.
+    /// Timeout for each request, including retries.
     #[arg(long, global = true, value_parser = value::positive_duration, default_value = "5s")]
     pub(crate) timeout: Duration,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Open trips, list them, look at them, watch them.
+    /// Open, import, publish and inspect trips.
     #[command(subcommand)]
     Trip(TripCommand),
-    /// Draw or check a layout file.
+    /// Draw or validate layout files.
     #[command(subcommand)]
     Layout(layout::LayoutCommand),
-    /// Hold seats of a trip.
+    /// Hold seats on a trip.
     Hold(hold::Args),
-    /// Give a hold more time.
+    /// Extend a hold.
     Extend(booking::ExtendArgs),
-    /// Pin a hold while its buyer pays.
+    /// Start a payment window, during which the hold does not expire.
     Pay(booking::PayArgs),
-    /// Turn a hold into a booking.
+    /// Confirm a hold, turning it into a booking.
     Confirm(booking::ConfirmArgs),
-    /// Give a hold back.
+    /// Release a hold.
     Release(booking::ReleaseArgs),
-    /// Give seats of a booking back.
+    /// Cancel all or part of a booking.
     Cancel(booking::CancelArgs),
     /// Exchange seats of a hold or booking.
     Swap(booking::SwapArgs),
-    /// Look a hold or booking up.
+    /// Show a hold or booking.
     Lookup(booking::LookupArgs),
-    /// Take free seats out of sale.
+    /// Withdraw free seats from sale.
     Block(block::BlockArgs),
     /// Put blocked seats back on sale.
     Unblock(block::UnblockArgs),
     /// Freeze, thaw or close the sale of a trip.
     #[command(subcommand)]
     Sale(sale::SaleCommand),
-    /// Ask about one seat.
+    /// Inspect a seat.
     #[command(subcommand)]
     Seat(seat::SeatCommand),
-    /// Look at the cluster and operate it.
+    /// Inspect and operate the cluster.
     #[command(subcommand)]
     Cluster(cluster::ClusterCommand),
-    /// Make a staging cluster fail on order.
+    /// Inject faults into a staging cluster.
     Fault(fault::Args),
-    /// Put a cluster under load and measure it.
+    /// Generate load and report throughput and latency.
     Load(load::args::Args),
-    /// Measure Seatgrid beside Redis, PostgreSQL and etcd.
+    /// Benchmark Seatgrid against Redis, PostgreSQL and etcd.
+    ///
+    /// Starts each system in turn on its own ports and directories, runs the same workload and
+    /// stops it. Systems that are not installed are skipped (Debian: `apt install redis-server
+    /// postgresql etcd-server`).
     Bench(Box<bench::Args>),
-    /// Say how many nodes a goal needs.
+    /// Estimate the cluster size for a target throughput.
+    ///
+    /// Measures the CPU cost of holds and refusals and the throughput of one trip on three local
+    /// nodes, then extrapolates. Measurements and estimates are reported separately.
     Capacity(capacity::Args),
-    /// Answer requests without doing anything: `bench` measures what its clients can ask for at most.
+    /// Run a no-op server, which `bench` uses to measure the load generator's own limit.
     #[command(hide = true)]
     BenchNullServer {
-        /// On this port of the machine
+        /// Local port to listen on.
         #[arg(long)]
         port: u16,
-        /// To gRPC calls
+        /// Serve gRPC.
         #[arg(long)]
         grpc: bool,
     },
-    /// Audit a cluster: replicas agree, seats add up, nothing acknowledged is lost.
+    /// Audit replica consistency, seat totals and, with a ledger, acknowledged commands.
     Check(check::Args),
     /// Start a local cluster and shop with sample trips.
     Dev(dev::Args),
@@ -117,7 +124,7 @@ pub(crate) enum Command {
     /// Manage keys of the HTTP inventory API.
     #[command(subcommand)]
     ApiKey(api_key::ApiKeyCommand),
-    /// Write a completion script for a shell.
+    /// Print a shell completion script.
     Completions(completions::Args),
 }
 
@@ -132,9 +139,9 @@ pub(crate) enum TripCommand {
     Publish(publish::Args),
     /// List trips.
     List(trip::ListArgs),
-    /// Show a trip and, on request, its seats.
+    /// Show a trip and optionally its seats.
     Show(trip::ShowArgs),
-    /// Follow the changes of a trip.
+    /// Stream changes to a trip.
     Watch(watch::Args),
 }
 

@@ -1,9 +1,9 @@
-//! Processors that stay awake, for as long as somebody asks for it.
+//! Disables CPU idle states to reduce wake-up latency.
 //!
-//! A processor without work sleeps, and takes its time to wake up: some microseconds, on a virtual machine some forty.
-//! A hold that is alone has nine threads wait for another. Linux lets a process say how long a wake-up may take
-//! (`Documentation/power/pm_qos_interface.rst`); with zero, processors poll for work. It is so for the whole machine,
-//! and costs the power that sleeping would save.
+//! Waking an idle CPU takes a few microseconds, or about 40 on a virtual machine, and a single hold
+//! involves nine thread wake-ups. Requesting zero latency through Linux PM QoS
+//! (`Documentation/power/pm_qos_interface.rst`) makes idle CPUs poll instead. This affects the
+//! whole machine and increases power use.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
@@ -11,20 +11,20 @@ use std::path::Path;
 
 use crate::failure::{Exit, Failure};
 
-/// Takes a number of microseconds, which holds until it is closed.
+/// Accepts a latency limit in microseconds, which applies until the file is closed.
 const DEVICE: &str = "/dev/cpu_dma_latency";
 
-/// Processors stay awake while this value lives.
+/// Keeps CPU idle states disabled until dropped.
 #[derive(Debug)]
 pub(crate) struct Awake {
     _device: File,
 }
 
-/// Keeps all processors of this machine awake. `asked_by`: the setting that asks for it.
+/// Disables idle states on all CPUs. `setting` names the flag or key in error messages.
 pub(crate) fn keep_awake(asked_by: &str) -> Result<Awake, Failure> {
     let device = ask(Path::new(DEVICE)).map_err(|error| {
         let failure = Failure::with_exit(Exit::Failed, format!("{asked_by}: {DEVICE}: {error}"));
-        failure.hint("processors are kept awake for root, or for who may write to that file")
+        failure.hint("disabling CPU idle states requires root or write access to that file")
     })?;
     Ok(Awake { _device: device })
 }

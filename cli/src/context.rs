@@ -1,4 +1,4 @@
-//! What every command works with.
+//! State shared by all commands.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::args::Global;
 use crate::failure::Failure;
 use crate::output::{Output, Show};
 
-/// How to reach the cluster, and how to talk to the user.
+/// Connection and output settings.
 #[derive(Clone, Debug)]
 pub(crate) struct Context {
     pub(crate) endpoints: Vec<String>,
@@ -30,16 +30,16 @@ impl From<Global> for Context {
 }
 
 impl Context {
-    /// Connects with the ordinary settings.
+    /// Connects with default options.
     pub(crate) async fn client(&self) -> Result<Client, Failure> {
         self.client_with(Options::default()).await
     }
 
-    /// Connects with settings of one's own, but for the deadline, which is the user's.
+    /// Connects with `options`, overriding the deadline with `--timeout`.
     pub(crate) async fn client_with(&self, options: Options) -> Result<Client, Failure> {
         let client = Client::connect(&self.endpoints, options.deadline(self.timeout)).await;
         client.map_err(|error| {
-            let asked = format!("asked {}", self.endpoints.join(", "));
+            let asked = format!("tried {}", self.endpoints.join(", "));
             Failure::from(error).hint(format!("{asked}; is a cluster running? see --endpoints"))
         })
     }

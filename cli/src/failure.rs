@@ -1,4 +1,4 @@
-//! Why a command did not do what was asked: what the user reads, and what a script gets.
+//! Command errors: messages, hints, JSON details and exit codes.
 
 use std::process::ExitCode;
 
@@ -13,7 +13,7 @@ use crate::gtfs::error::GtfsError;
 use crate::output::{Output, unix_ms_text};
 use crate::value::legs_text;
 
-/// What the process answers to its caller.
+/// Process exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Exit {
     Failed = 1,
@@ -24,25 +24,25 @@ pub(crate) enum Exit {
     Interrupted = 130,
 }
 
-/// A command that did not do what was asked.
+/// The error type of all commands.
 #[derive(Debug)]
 pub(crate) struct Failure {
     exit: Exit,
     message: String,
     hint: Option<String>,
-    /// What `--output json` adds.
+    /// Extra fields for `--output json`.
     detail: Value,
-    /// Everything was said already.
+    /// Exit without printing a message.
     quiet: bool,
 }
 
 impl Failure {
-    /// Something outside the cluster went wrong.
+    /// A general failure, such as a local I/O error.
     pub(crate) fn new(message: impl Into<String>) -> Self {
         Self::with_exit(Exit::Failed, message)
     }
 
-    /// The command line makes no sense.
+    /// Invalid command-line usage.
     pub(crate) fn usage(message: impl Into<String>) -> Self {
         Self::with_exit(Exit::Usage, message)
     }
@@ -56,12 +56,12 @@ impl Failure {
         Self { quiet: true, ..Self::with_exit(Exit::Interrupted, "interrupted") }
     }
 
-    /// An exit code after everything was said on standard output.
+    /// Sets only the exit code, for commands that have already printed their result.
     pub(crate) fn silent(exit: Exit) -> Self {
         Self { quiet: true, ..Self::with_exit(exit, "") }
     }
 
-    /// Adds what the user can do.
+    /// Adds a suggested next step.
     pub(crate) fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hint = Some(hint.into());
         self
@@ -129,7 +129,7 @@ impl From<Error> for Failure {
                 }
             }
             Error::Unknown { .. } => {
-                hint = Some("the same command with the same id is safe, and tells".to_owned());
+                hint = Some("retry with the same id to learn the outcome safely".to_owned());
             }
             _ => {}
         }
@@ -137,7 +137,7 @@ impl From<Error> for Failure {
     }
 }
 
-/// The command line cannot be read.
+/// Converts an argument parsing error.
 impl From<clap::Error> for Failure {
     fn from(error: clap::Error) -> Self {
         let text = error.render().to_string();
@@ -156,35 +156,33 @@ impl From<clap::Error> for Failure {
     }
 }
 
-/// gRPC's number for NOT_FOUND.
+/// The gRPC status code `NOT_FOUND`.
 const NOT_FOUND: i32 = 5;
 
 fn refusal_hint(refusal: &Refusal) -> Option<String> {
     let mut parts = Vec::new();
     parts.extend(where_to_look(refusal.code).map(str::to_owned));
     if !refusal.alternatives.is_empty() {
-        parts.push(format!("free instead: {}", refusal.alternatives.join(", ")));
+        parts.push(format!("available seats: {}", refusal.alternatives.join(", ")));
     }
     if let Some(at) = refusal.retry_at {
         parts.push(format!("try again at {}", unix_ms_text(at.as_unix_ms())));
     }
     if refusal.requested > 0 && refusal.available < refusal.requested {
-        parts.push(format!("asked for {}, {} left", refusal.requested, refusal.available));
+        parts.push(format!("{} requested, {} available", refusal.requested, refusal.available));
     }
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 
-/// Which command shows what there is instead of what was not found, or not allowed.
+/// Suggests a next step for an unknown or reused id.
 fn where_to_look(code: Code) -> Option<&'static str> {
     match code {
-        Code::TripNotFound => Some("`seatgrid trip list` shows the trips; ids are exact"),
+        Code::TripNotFound => Some("ids must match exactly; see `seatgrid trip list`"),
         Code::UnknownSeat => Some("`seatgrid trip show TRIP --seats` draws the seats"),
         Code::UnknownZone => Some("`seatgrid trip show TRIP` lists the zones"),
-        Code::UnknownHold => {
-            Some("the id is the one that `seatgrid hold` printed, of the same trip")
-        }
+        Code::UnknownHold => Some("use the id that `seatgrid hold` printed for this trip"),
         Code::IdReused => {
-            Some("a retry repeats the command exactly; another command has an id of its own")
+            Some("a retry must repeat the command exactly; use a new id for a new command")
         }
         _ => None,
     }
@@ -257,7 +255,7 @@ mod tests {
     #[test]
     fn an_error_says_what_is_wrong_and_then_what_to_do() {
         let text = failure(Code::SeatTaken).as_text();
-        assert_eq!(text, "error: seat 14A is taken\nhint: free instead: 14B\n");
+        assert_eq!(text, "error: seat 14A is taken\nhint: available seats: 14B\n");
     }
 
     #[test]

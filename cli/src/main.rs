@@ -43,15 +43,15 @@ fn main() -> ExitCode {
     }
 }
 
-/// Answers a command line that is wrong, or asks for help.
+/// Reports a parse error, or prints help or the version.
 fn not_understood(words: &[OsString], error: clap::Error) -> ExitCode {
     let output = if asks_for_json(words) { Output::Json } else { Output::Table };
     let failure = match words.iter().skip(1).find(|word| word.to_str().is_none()) {
-        // clap does not say which word it is.
+        // clap does not identify the offending argument.
         Some(word) if error.kind() == ErrorKind::InvalidUtf8 => {
             let message = format!("the argument {word:?} is not UTF-8");
             Failure::usage(message)
-                .hint("ids and names are UTF-8 text; only paths may be any bytes")
+                .hint("ids and names must be UTF-8; only paths may contain other bytes")
         }
         _ if !error.use_stderr() || output == Output::Table => error.exit(),
         _ => Failure::from(error),
@@ -60,7 +60,7 @@ fn not_understood(words: &[OsString], error: clap::Error) -> ExitCode {
     failure.exit_code()
 }
 
-/// Whether a command line that cannot be read asks for JSON all the same.
+/// Detects a request for JSON output in arguments that failed to parse.
 fn asks_for_json(words: &[OsString]) -> bool {
     let is = |word: &OsString, texts: &[&str]| texts.iter().any(|text| word == OsStr::new(text));
     let joined = ["-ojson", "-o=json", "--output=json"];
@@ -86,20 +86,20 @@ fn start(cli: Cli) -> Result<(), Failure> {
     let context = Context::from(cli.global);
     let finished = runtime.block_on(async {
         match cli.command {
-            // These end in their own way when they are interrupted.
+            // These commands handle shutdown signals themselves.
             Command::Dev(args) => commands::dev::run(args).await,
             Command::Node(args) => commands::node::run(args).await,
             Command::Edge(args) => commands::edge::run(&context, args).await,
             Command::Load(args) => load::run(&context, args).await,
             command => tokio::select! {
-                // Listened for before a command starts servers: they must not outlive it.
+                // Install the signal handler first, so that child servers are always stopped.
                 biased;
                 () = node::told_to_stop(false) => Err(Failure::interrupted()),
                 finished = commands::run(&context, command) => finished,
             },
         }
     });
-    // What still runs in the background, such as a reconnect, must not hold up the end.
+    // Background tasks, such as reconnects, must not delay exit.
     runtime.shutdown_timeout(std::time::Duration::from_millis(100));
     finished
 }

@@ -1,10 +1,10 @@
-//! Memory for nodes: taken before it is needed, and kept.
+//! Prefaults and retains heap memory for nodes.
 //!
-//! The system hands memory out in pages that it clears when they are touched for the first time, which takes
-//! microseconds each: in a rush of holds that was a sixth of all processor time. So a node touches what it
-//! will need when it starts, and its allocator gives none of it back. Where it outgrows that, a thread that gives
-//! way to all others touches what the allocator will hand out next: a large page can take milliseconds, and a shard
-//! that waits for one answers nobody. A node that is to take none gives back what it does not need.
+//! First-touch page faults take microseconds each and used a sixth of CPU time in a burst of holds.
+//! A node therefore touches its reserve at startup and stops the allocator from returning memory to
+//! the OS. Beyond the reserve, a low-priority thread prefaults a margin ahead of the allocator,
+//! because a huge-page fault can stall a shard for milliseconds. With a reserve of 0, freed memory
+//! is returned as usual.
 
 use std::hint::black_box;
 use std::time::Duration;
@@ -12,37 +12,36 @@ use std::{array, io, mem, thread};
 
 use libmimalloc_sys::{mi_option_set, mi_option_t};
 
-/// The allocator's option for how long it keeps what is freed, in milliseconds (`mi_option_purge_delay` in
-/// mimalloc.h).
+/// `mi_option_purge_delay` in mimalloc.h: milliseconds before freed memory is returned to the OS.
 const PURGE_DELAY: mi_option_t = 15;
 
-/// Bytes of a block that is taken: small enough to lie beside others, and large enough to be soon done.
+/// Allocation size for the reserve: small enough to pack densely, large enough to be fast.
 const BLOCK_BYTES: usize = 64 << 10;
 
-/// Bytes between two touches: no page is smaller.
+/// The smallest page size, used as the stride for prefaulting.
 const PAGE_BYTES: usize = 4 << 10;
 
-/// Bytes by which the margin grows. mimalloc gives 32 MiB at a time to blocks of like size: one of nearly as much lies
-/// where it will do that next.
+/// Size of one margin step. mimalloc claims 32 MiB at a time for similar-sized blocks, so an
+/// allocation just below that lands in the region it will use next.
 const STEP_BYTES: usize = 31 << 20;
 
-/// Steps of the margin: one is there while the other one is touched.
+/// One step stays available while the other is prefaulted.
 const MARGIN_STEPS: usize = 2;
 
-/// Time between two looks at the margin.
+/// Interval between margin checks.
 const MARGIN_PERIOD: Duration = Duration::from_millis(100);
 
-/// The niceness of the thread that keeps the margin: the most there is.
+/// The margin thread runs at the lowest priority.
 const MARGIN_NICENESS: i32 = 19;
 
-/// The smallest reserve with a margin, in MiB: even an idle node that keeps one comes to about as much.
+/// Smallest reserve that enables the margin. An idle node with a margin uses about this much.
 const MARGIN_FROM_MIB: u32 = 256;
 
-/// Takes so many MiB and keeps from now on whatever is freed, but not for 0. From [`MARGIN_FROM_MIB`] on it keeps a margin
-/// beyond what is in use, too.
+/// Prefaults `mib` MiB and retains freed memory, unless `mib` is 0. Reserves of at least
+/// [`MARGIN_FROM_MIB`] also start the margin thread.
 ///
 /// # Errors
-/// The system starts no thread.
+/// If the thread cannot be spawned.
 pub(crate) fn reserve(mib: u32) -> io::Result<()> {
     if mib > 0 {
         take(mib);
@@ -58,12 +57,12 @@ fn take(mib: u32) {
     let blocks = mib as usize * ((1 << 20) / BLOCK_BYTES);
     let taken: Vec<Vec<u8>> =
         (0..blocks).map(|_| touched(Vec::with_capacity(BLOCK_BYTES))).collect();
-    // What is dropped now is what the next ones get.
+    // Later allocations reuse these pages.
     drop(black_box(taken));
 }
 
 fn keep_margin() {
-    // Elsewhere niceness is the whole process's. Where it is refused the margin is kept all the same.
+    // Niceness is per thread only on Linux. Failing to set it is harmless.
     if cfg!(target_os = "linux") {
         let _ = rustix::process::setpriority_process(None, MARGIN_NICENESS);
     }
@@ -77,7 +76,7 @@ fn keep_margin() {
 /// The memory that the allocator hands out next.
 #[derive(Debug, Default)]
 struct Margin {
-    /// Where its steps lay the last time.
+    /// Addresses of the steps at the previous check.
     addresses: [usize; MARGIN_STEPS],
 }
 
@@ -87,13 +86,13 @@ impl Margin {
         let address = |step: &Vec<u8>| step.as_ptr().addr();
         let steps: [Vec<u8>; MARGIN_STEPS] = array::from_fn(|_| Vec::with_capacity(STEP_BYTES));
         let before = mem::replace(&mut self.addresses, steps.each_ref().map(address));
-        // Those that have not are given back first: others may need them meanwhile.
+        // Free unmoved steps first, so that other threads can use them during prefaulting.
         let moved = steps.map(|step| (!before.contains(&address(&step))).then_some(step));
         moved.into_iter().flatten().map(touched).for_each(drop);
     }
 }
 
-/// The block, with every page of its capacity touched.
+/// Touches every page of the block's capacity.
 fn touched(mut block: Vec<u8>) -> Vec<u8> {
     for byte in block.spare_capacity_mut().iter_mut().step_by(PAGE_BYTES) {
         byte.write(1);
@@ -103,7 +102,7 @@ fn touched(mut block: Vec<u8>) -> Vec<u8> {
 
 #[expect(unsafe_code, reason = "the allocator's options are set by a C function")]
 fn keep_what_is_freed() {
-    // SAFETY: it sets a number that the allocator reads. -1 is "never".
+    // SAFETY: this only sets an integer option of the allocator. -1 disables purging.
     unsafe { mi_option_set(PURGE_DELAY, -1) };
 }
 
@@ -119,18 +118,18 @@ mod tests {
         fields.split(' ').nth(place).expect("a field").parse().expect("a number")
     }
 
-    /// Takes a step more, and tells whether the system had to be asked for its pages.
+    /// Allocates one more step and returns whether that caused page faults.
     fn waits_for_a_step(taken: &mut Vec<Vec<u8>>) -> bool {
         let faults = || field("/proc/thread-self/stat", 7);
         let before = faults();
         taken.push(touched(Vec::with_capacity(STEP_BYTES)));
-        // Even in large pages a step has sixteen.
+        // A step spans sixteen pages even with huge pages.
         faults() - before >= 8
     }
 
     fn a_thread_keeps_the_margin() -> bool {
         let threads = std::fs::read_dir("/proc/self/task").expect("this is Linux").flatten();
-        // Those of other tests end meanwhile.
+        // Threads of other tests may exit during the scan.
         let mut stats =
             threads.filter_map(|task| std::fs::read_to_string(task.path().join("stat")).ok());
         stats.any(|stat| {
@@ -139,7 +138,7 @@ mod tests {
         })
     }
 
-    // One test: the allocator is the whole process's.
+    // A single test, because allocator state is process-wide.
     #[test]
     fn what_is_reserved_stays_and_who_outgrows_it_finds_a_margin() {
         let resident = || field("/proc/self/statm", 1) * PAGE_BYTES;
@@ -156,19 +155,19 @@ mod tests {
             margin.renew();
             waits_for_a_step(&mut taken)
         });
-        // Other tests take memory meanwhile.
+        // Other tests allocate concurrently.
         assert!(with_margin.count() <= 1);
 
         margin.renew();
         let before = resident();
         (0..100).for_each(|_| margin.renew());
-        assert!(resident() < before + 4 * STEP_BYTES, "a margin grows by itself");
+        assert!(resident() < before + 4 * STEP_BYTES, "an idle margin must not grow");
 
         drop(taken);
         reserve(MARGIN_FROM_MIB).expect("a thread can be started");
         let deadline = Instant::now() + Duration::from_secs(30);
         while !a_thread_keeps_the_margin() {
-            assert!(Instant::now() < deadline, "no thread keeps the margin and gives way");
+            assert!(Instant::now() < deadline, "no low-priority margin thread found");
             thread::yield_now();
         }
     }

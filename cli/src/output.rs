@@ -1,4 +1,4 @@
-//! How results are written: tables for people, JSON for programs.
+//! Table and JSON output.
 
 use std::io::{IsTerminal as _, Write as _};
 use std::time::Duration;
@@ -10,18 +10,18 @@ use serde::Serialize;
 
 use crate::failure::Failure;
 
-/// How results and errors are written.
+/// Output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Output {
-    /// For people.
+    /// Human-readable text.
     Table,
-    /// For programs: one JSON value, or one a line where results never end.
+    /// One JSON value, or one per line for streams.
     Json,
 }
 
-/// A result that people can read.
+/// A result with a human-readable form.
 pub(crate) trait Show {
-    /// The text, without the last line feed.
+    /// Renders the result without a trailing newline.
     fn text(&self) -> String;
 }
 
@@ -31,12 +31,12 @@ impl Output {
         let text = match self {
             Self::Table => result.text(),
             Self::Json => serde_json::to_string(result)
-                .map_err(|error| Failure::new(format!("the result cannot be written: {error}")))?,
+                .map_err(|error| Failure::new(format!("cannot encode the result: {error}")))?,
         };
         line(&text)
     }
 
-    /// Writes a message for people to standard error.
+    /// Writes a status message to standard error, except in JSON mode.
     pub(crate) fn say(self, message: &str) {
         if self == Self::Table {
             eprintln!("{message}");
@@ -44,7 +44,7 @@ impl Output {
     }
 }
 
-/// Writes a line; a reader that has gone away, such as `head`, is no error.
+/// Writes a line to standard output, ignoring a broken pipe (as with `head`).
 pub(crate) fn line(text: &str) -> Result<(), Failure> {
     match writeln!(std::io::stdout().lock(), "{text}") {
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => Err(error.into()),
@@ -52,14 +52,14 @@ pub(crate) fn line(text: &str) -> Result<(), Failure> {
     }
 }
 
-/// A table without lines, so that it can be cut and sorted.
+/// Creates a borderless table, suitable for `cut` and `sort`.
 pub(crate) fn table<const N: usize>(header: [&str; N]) -> Table {
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_header(header);
     table
 }
 
-/// The rows of a table as lines without trailing blanks.
+/// Renders a table without trailing whitespace.
 pub(crate) fn table_text(table: &Table) -> String {
     let lines: Vec<String> = table
         .lines()
@@ -68,7 +68,7 @@ pub(crate) fn table_text(table: &Table) -> String {
     lines.join("\n")
 }
 
-/// Names and values, one a line; empty values are left out.
+/// Renders aligned name-value lines, omitting empty values.
 pub(crate) fn pairs(pairs: &[(&str, String)]) -> String {
     let shown = pairs.iter().filter(|(_, value)| !value.is_empty());
     let width = shown.clone().map(|(name, _)| name.len()).max().unwrap_or(0);
@@ -76,14 +76,14 @@ pub(crate) fn pairs(pairs: &[(&str, String)]) -> String {
     lines.join("\n")
 }
 
-/// A moment as people write it, in UTC.
+/// Formats a timestamp as RFC 3339 in UTC.
 pub(crate) fn unix_ms_text(unix_ms: u64) -> String {
     let moment =
         i64::try_from(unix_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
     moment.map_or_else(|| format!("{unix_ms} ms"), |moment| format!("{moment:.0}"))
 }
 
-/// A progress bar on standard error, and nothing where that is not a terminal.
+/// Creates a progress bar on standard error, hidden unless that is a terminal.
 pub(crate) fn progress(length: u64, template: &str) -> ProgressBar {
     let bar = ProgressBar::with_draw_target(Some(length), ProgressDrawTarget::stderr_with_hz(4));
     if !std::io::stderr().is_terminal() {

@@ -1,11 +1,11 @@
-//! Values as people type them.
+//! Parses and formats argument values.
 
 use std::time::Duration;
 
 use client_sdk::ids::Legs;
 use client_sdk::pb;
 
-/// A time such as `500ms`, `30s`, `10m`, `2h` or `1d`; a bare number is seconds.
+/// Parses a duration such as `500ms`, `30s`, `10m`, `2h` or `1d`. A bare number is seconds.
 pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     let unit_at = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let (number, unit) = text.split_at(unit_at);
@@ -15,44 +15,42 @@ pub(crate) fn duration(text: &str) -> Result<Duration, String> {
         "m" | "min" => 60.0,
         "h" => 3_600.0,
         "d" => 86_400.0,
-        _ => return Err(format!("{unit} is not a unit; allowed are ms, s, m, h and d")),
+        _ => return Err(format!("unknown unit {unit:?}; valid units are ms, s, m, h and d")),
     };
-    let number: f64 = number.parse().map_err(|_| "not a time; try 30s or 10m".to_owned())?;
-    Duration::try_from_secs_f64(number * seconds)
-        .map_err(|_| "longer than any clock runs".to_owned())
+    let number: f64 = number.parse().map_err(|_| "invalid duration; try 30s or 10m".to_owned())?;
+    Duration::try_from_secs_f64(number * seconds).map_err(|_| "duration is too long".to_owned())
 }
 
-/// A time as [`duration`] reads it, at least a millisecond: for what is not given at all there is a
-/// default, which zero must not become by accident.
+/// Parses a [`duration`] of at least 1 ms. Zero would silently select the default.
 pub(crate) fn positive_duration(text: &str) -> Result<Duration, String> {
     let time = duration(text)?;
     if time < Duration::from_millis(1) {
-        return Err("must be at least 1ms; leave it out for the default".to_owned());
+        return Err("must be at least 1ms; omit the option to use the default".to_owned());
     }
     Ok(time)
 }
 
-/// The address of a node, such as `http://127.0.0.1:7001`; the scheme may be left out.
+/// Validates a node address such as `http://127.0.0.1:7001`. The scheme is optional.
 pub(crate) fn endpoint(text: &str) -> Result<String, String> {
     const TRY: &str = "try http://127.0.0.1:7001";
     let address = text.strip_prefix("http://").unwrap_or(text);
     let address = address.strip_suffix('/').unwrap_or(address);
     if address.contains('/') {
-        return Err(format!("only http:// and a host with a port are understood; {TRY}"));
+        return Err(format!("only http://HOST:PORT is supported; {TRY}"));
     }
     let Some((host, port)) = address.rsplit_once(':') else {
-        return Err(format!("has no port; {TRY}"));
+        return Err(format!("missing port; {TRY}"));
     };
     if host.is_empty() || host.contains(|c: char| c.is_whitespace() || c.is_control()) {
-        return Err(format!("has no host; {TRY}"));
+        return Err(format!("missing or invalid host; {TRY}"));
     }
     match port.parse::<u16>() {
         Ok(1..) => Ok(text.to_owned()),
-        _ => Err(format!("{port:?} is not a port; allowed are 1 to 65535")),
+        _ => Err(format!("invalid port {port:?}; expected 1 to 65535")),
     }
 }
 
-/// A rate or count such as `500`, `20k` or `1.5M`.
+/// Parses a rate or count such as `500`, `20k` or `1.5M`.
 pub(crate) fn count(text: &str) -> Result<u64, String> {
     let (number, factor) = match text.strip_suffix(['k', 'K']) {
         Some(number) => (number, 1e3),
@@ -64,27 +62,28 @@ pub(crate) fn count(text: &str) -> Result<u64, String> {
     }
 }
 
-/// Legs such as `0..2`: from stop 0 to stop 2.
+/// Parses a leg range such as `0..2`: from stop 0 to stop 2.
 pub(crate) fn legs(text: &str) -> Result<Legs, String> {
-    let (from, to) = text.split_once("..").ok_or("not legs; try 0..2, from stop 0 to stop 2")?;
+    let (from, to) =
+        text.split_once("..").ok_or("invalid leg range; try 0..2, from stop 0 to stop 2")?;
     let stop = |text: &str| {
         let number = text.parse::<u16>();
-        number.map_err(|_| format!("{text:?} is not a stop number; allowed are 0 to 65535"))
+        number.map_err(|_| format!("invalid stop number {text:?}; expected 0 to 65535"))
     };
     Legs::new(stop(from)?, stop(to)?).map_err(|error| error.to_string())
 }
 
-/// Legs as [`legs`] reads them.
+/// Formats a leg range in the syntax of [`legs`].
 pub(crate) fn legs_text(legs: pb::Legs) -> String {
     format!("{}..{}", legs.from, legs.to)
 }
 
-/// Sixteen bytes of an id as text; empty when there is none.
+/// Formats a 16-byte id. Returns an empty string for a missing or invalid id.
 pub(crate) fn id_text(bytes: &[u8]) -> String {
     client_sdk::ids::HoldId::from_slice(bytes).map(|id| id.to_string()).unwrap_or_default()
 }
 
-/// The last part of an enum's name on the wire, in lower case: `SEAT_STATE_FREE` becomes `free`.
+/// Shortens a protobuf enum name: `SEAT_STATE_FREE` becomes `free`.
 pub(crate) fn word(name: &str, prefix: &str) -> String {
     name.strip_prefix(prefix).unwrap_or(name).to_lowercase().replace('_', "-")
 }

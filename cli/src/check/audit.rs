@@ -1,4 +1,4 @@
-//! Replicas of a shard at one log index: do they agree, and do their seats add up?
+//! Compares the replicas of each shard at one log index and checks their seat totals.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -7,14 +7,14 @@ use client_sdk::ids::ShardId;
 use client_sdk::{Client, Error, pb};
 use serde::Serialize;
 
-/// How often a replica is asked whether it has reached the mark.
+/// Polling interval while a replica catches up to the audit entry.
 const POLL: Duration = Duration::from_millis(50);
 
-/// What an audit of one shard found.
+/// Audit result for one shard.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct ShardAudit {
     pub(crate) shard: u32,
-    /// Log index of the mark.
+    /// Log index of the audit entry.
     pub(crate) index: u64,
     /// Replicas that were compared.
     pub(crate) replicas: usize,
@@ -22,7 +22,7 @@ pub(crate) struct ShardAudit {
     #[serde(flatten)]
     pub(crate) counts: Counts,
     pub(crate) violations: Vec<String>,
-    /// Replicas that could not be asked, with the reason.
+    /// Replicas that could not be queried, with the reason.
     pub(crate) unchecked: Vec<String>,
 }
 
@@ -50,7 +50,7 @@ impl From<&pb::GetAuditResponse> for Counts {
     }
 }
 
-/// Audits every shard, one after the other.
+/// Audits all shards sequentially.
 pub(crate) async fn audit(client: &Client, wait: Duration) -> Result<Vec<ShardAudit>, Error> {
     let topology = client.topology().await?;
     let endpoints: HashMap<u64, String> =
@@ -72,7 +72,7 @@ async fn audit_shard(
     let index = match client.start_audit(number).await {
         Ok(index) => index,
         Err(error) => {
-            let unchecked = vec![format!("no mark could be set: {error}")];
+            let unchecked = vec![format!("cannot start the audit: {error}")];
             return ShardAudit { shard: shard.shard, unchecked, ..ShardAudit::default() };
         }
     };
@@ -91,7 +91,7 @@ async fn audit_shard(
     ShardAudit { unchecked, ..compare(shard.shard, index, &answers) }
 }
 
-/// Asks a replica until it has reached the mark.
+/// Polls a replica until it has applied the audit entry or the deadline passes.
 async fn reached(
     client: &Client,
     endpoint: &str,
@@ -102,7 +102,7 @@ async fn reached(
     loop {
         let why = match client.get_audit(endpoint, shard, index).await {
             Ok(answer) if answer.ready => return Ok(answer),
-            Ok(_) => "it has not reached the mark".to_owned(),
+            Ok(_) => "replica has not applied the audit entry".to_owned(),
             Err(error) => error.to_string(),
         };
         if Instant::now() + POLL >= deadline {
@@ -112,7 +112,7 @@ async fn reached(
     }
 }
 
-/// Compares what replicas found at one mark.
+/// Compares the replicas' results for one audit entry.
 fn compare(shard: u32, index: u64, answers: &[(u64, pb::GetAuditResponse)]) -> ShardAudit {
     let mut audit = ShardAudit { shard, index, replicas: answers.len(), ..ShardAudit::default() };
     let Some((first_node, first)) = answers.first() else { return audit };
@@ -139,7 +139,7 @@ fn compare(shard: u32, index: u64, answers: &[(u64, pb::GetAuditResponse)]) -> S
                 answer.digest, first.digest
             ));
         } else if counts != Counts::from(first) {
-            found.push(format!("nodes {first_node} and {node} count differently"));
+            found.push(format!("nodes {first_node} and {node} report different seat totals"));
         }
     }
     audit

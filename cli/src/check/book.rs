@@ -1,4 +1,4 @@
-//! A ledger, sorted by hold and by seat.
+//! An in-memory ledger, indexed by hold.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -8,17 +8,17 @@ use client_sdk::ids::HoldId;
 use crate::failure::Failure;
 use crate::load::ledger::{self, Line, Op};
 
-/// Contradictions that are shown; all are counted.
+/// Maximum number of violations listed. All are counted.
 pub(crate) const MAX_SHOWN: usize = 20;
 
-/// What became of a hold, as far as it was acknowledged.
+/// The last acknowledged state of a hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fate {
-    /// Held, and perhaps expired since.
+    /// Held; may have expired since.
     Held,
     Confirmed,
     Released,
-    /// The answer to what came last was lost.
+    /// The outcome of the last command is unknown.
     Unknown,
 }
 
@@ -30,13 +30,13 @@ pub(crate) struct Entry {
     pub(crate) seats: Vec<u32>,
     pub(crate) legs: Option<(u16, u16)>,
     pub(crate) fate: Fate,
-    /// Where the hold was granted; 0 when its answer was lost.
+    /// Log position at which the hold was granted, or 0 if the reply was lost.
     pub(crate) held_at: u64,
-    /// It had expired before it was confirmed, and its seats were taken back.
+    /// The hold expired and the confirm reacquired its seats.
     pub(crate) reacquired: bool,
 }
 
-/// A whole ledger.
+/// All holds in a ledger.
 #[derive(Debug, Default)]
 pub(crate) struct Book {
     pub(crate) trips: Vec<String>,
@@ -56,7 +56,7 @@ impl Book {
         Ok(book)
     }
 
-    /// Adds a line; false when its hold id is none.
+    /// Adds a line. Returns false if its hold id is invalid.
     fn add(&mut self, line: Line) -> bool {
         let Ok(hold) = line.hold.parse::<HoldId>() else { return false };
         let trips = &mut self.trips;
@@ -91,12 +91,12 @@ impl Book {
         true
     }
 
-    /// How many holds ended so.
+    /// Counts the holds with this last state.
     pub(crate) fn count(&self, fate: Fate) -> usize {
         self.holds.iter().filter(|hold| hold.fate == fate).count()
     }
 
-    /// Seats that were sold and granted again afterwards, or sold twice: pairs of holds.
+    /// Returns pairs of a booking and a later hold that was granted one of its seats.
     pub(crate) fn double_sales(&self) -> Vec<(usize, usize)> {
         let mut by_seat: HashMap<(u32, u32), Vec<usize>> = HashMap::new();
         for (number, hold) in self.holds.iter().enumerate() {
@@ -130,12 +130,12 @@ impl Book {
         if !overlap(sold.legs, later.legs) || later.held_at == 0 {
             return false;
         }
-        // A reacquired booking had lost its seats in between; only another sale contradicts it.
+        // A reacquired booking's seats were free for a while, so only another booking conflicts.
         !sold.reacquired || later.fate == Fate::Confirmed
     }
 }
 
-/// Whether two runs of legs share one; absent stands for all.
+/// Whether two leg ranges overlap. `None` means all legs.
 fn overlap(a: Option<(u16, u16)>, b: Option<(u16, u16)>) -> bool {
     match (a, b) {
         (Some((a_from, a_to)), Some((b_from, b_to))) => a_from < b_to && b_from < a_to,
@@ -162,7 +162,7 @@ mod tests {
         }
     }
 
-    /// What was done, the hold, the seat, its legs, and the position.
+    /// Operation, hold, seat, legs and log position.
     type Short = (Op, u8, u32, Option<(u16, u16)>, u64);
 
     fn book(lines: &[Short]) -> Book {

@@ -1,4 +1,4 @@
-//! `seatgrid check`: whether a live cluster keeps its promises.
+//! `seatgrid check`: audits a running cluster.
 
 mod audit;
 mod book;
@@ -19,18 +19,18 @@ use crate::value;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// A ledger that `load --ledger` wrote: what it says was acknowledged must still be there.
+    /// Verify the commands recorded by `load --ledger` against the cluster.
     #[arg(long, value_name = "FILE")]
     ledger: Option<PathBuf>,
-    /// How long replicas may take to reach the audit mark.
+    /// Time allowed for replicas to apply the audit entry.
     #[arg(long, default_value = "30s", value_parser = value::duration)]
     wait: Duration,
-    /// Holds of the ledger that are looked up one by one; their seats are checked in any case.
+    /// Maximum number of ledger holds to look up individually. Booked seats are always checked.
     #[arg(long, default_value_t = 100_000)]
     lookups: usize,
 }
 
-/// What a check found.
+/// The result of a check.
 #[derive(Debug, Serialize)]
 struct Verdict {
     verdict: &'static str,

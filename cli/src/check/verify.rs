@@ -1,4 +1,4 @@
-//! Whether the cluster still has what a ledger says it acknowledged.
+//! Verifies a ledger of acknowledged commands against the cluster.
 
 use std::collections::HashMap;
 
@@ -12,20 +12,20 @@ use super::book::{Book, Entry, Fate, MAX_SHOWN};
 use crate::failure::Failure;
 use crate::output::pairs;
 
-/// Reads under way at a time.
+/// Maximum number of concurrent reads.
 const READERS: usize = 128;
 
-/// What was found.
+/// The result of verifying a ledger.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct LedgerAudit {
     holds: usize,
     confirmed: usize,
     released: usize,
     unknown: usize,
-    /// Holds that were looked up one by one.
+    /// Number of holds looked up individually.
     looked_up: usize,
     pub(crate) violation_count: usize,
-    /// The first of them.
+    /// The first [`MAX_SHOWN`] violations.
     violations: Vec<String>,
     pub(crate) unchecked: Vec<String>,
 }
@@ -63,7 +63,7 @@ impl LedgerAudit {
     }
 }
 
-/// Checks a ledger against itself, against the seats of its trips, and hold by hold.
+/// Checks the ledger for double sales, then compares it with the cluster's seats and holds.
 pub(crate) async fn verify(
     client: &Client,
     book: &Book,
@@ -79,7 +79,7 @@ pub(crate) async fn verify(
     for (sold, later) in book.double_sales() {
         let (sold, later) = (&book.holds[sold], &book.holds[later]);
         audit.violation(format!(
-            "trip {}: hold {} was granted seats that hold {} had been sold",
+            "trip {}: hold {} was granted seats already sold to hold {}",
             book.trips[sold.trip as usize], later.hold, sold.hold
         ));
     }
@@ -132,7 +132,7 @@ async fn check_seats(client: &Client, book: &Book, audit: &mut LedgerAudit) -> R
         for hold in &sold[&trip] {
             for seat in &hold.seats {
                 let state = states.get(seat).copied().unwrap_or(SeatState::Unspecified);
-                // Of several reasons on several legs the map shows the most lasting one.
+                // If a seat's legs differ in state, the seat map shows the most permanent one.
                 let elsewhere = hold.legs.is_some() && state == SeatState::Blocked;
                 if state != SeatState::Sold && !elsewhere {
                     let state = state.as_str_name();
@@ -188,27 +188,27 @@ async fn check_holds(
     }
 }
 
-/// What is wrong with a hold as it was found.
+/// Describes the mismatch, if any, between a ledger entry and its lookup result.
 fn judge(hold: &Entry, found: Result<(HoldState, usize), Error>) -> Result<Option<String>, Error> {
     let (state, seats) = match found {
         Ok(found) => found,
-        // Ends of holds are remembered for a while only; bookings for ever.
+        // Released holds are retained for a limited time; bookings are permanent.
         Err(error) if error.code() == Code::UnknownHold && hold.fate == Fate::Released => {
             return Ok(None);
         }
         Err(Error::Refused(refusal)) => {
-            return Ok(Some(format!("was acknowledged, and is lost: {refusal}")));
+            return Ok(Some(format!("was acknowledged but is missing: {refusal}")));
         }
         Err(error) => return Err(error),
     };
     Ok(match (hold.fate, state) {
         (Fate::Confirmed, HoldState::Confirmed) if seats == hold.seats.len() => None,
         (Fate::Confirmed, HoldState::Confirmed) => {
-            Some(format!("was confirmed with {} seats and has {seats}", hold.seats.len()))
+            Some(format!("was confirmed with {} seats but has {seats}", hold.seats.len()))
         }
-        (Fate::Confirmed, state) => Some(format!("was confirmed and is {}", state.as_str_name())),
+        (Fate::Confirmed, state) => Some(format!("was confirmed but is {}", state.as_str_name())),
         (_, HoldState::Held | HoldState::Paying | HoldState::Confirmed) => {
-            Some(format!("was released and is {}", state.as_str_name()))
+            Some(format!("was released but is {}", state.as_str_name()))
         }
         _ => None,
     })

@@ -1,4 +1,4 @@
-//! `seatgrid block` and `unblock`: seats out of sale, and back.
+//! `seatgrid block` and `unblock`: withdraw seats from sale and return them.
 
 use clap::ArgGroup;
 use clap::builder::NonEmptyStringValueParser;
@@ -13,34 +13,34 @@ use crate::value;
 #[derive(Debug, clap::Args)]
 #[command(group = ArgGroup::new("what").required(true).args(["seats", "quantity"]))]
 pub(crate) struct BlockArgs {
-    /// The trip.
+    /// Trip id.
     trip: TripId,
-    /// Names of the seats.
+    /// Seat names.
     #[arg(value_parser = NonEmptyStringValueParser::new())]
     seats: Vec<String>,
-    /// The general-admission zone, with --quantity.
+    /// General-admission zone, with --quantity.
     #[arg(long, requires = "quantity")]
     zone: Option<String>,
-    /// So many places of the zone.
+    /// Number of places to block in the zone.
     #[arg(long, requires = "zone")]
     quantity: Option<u32>,
-    /// Legs such as 0..2; the whole trip unless given.
+    /// Leg range, such as 0..2. Default: the whole trip.
     #[arg(long, value_parser = value::legs)]
     legs: Option<Legs>,
-    /// Why, for people.
+    /// Free-text reason for the block.
     #[arg(long, default_value = "")]
     reason: String,
 }
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct UnblockArgs {
-    /// The trip.
+    /// Trip id.
     trip: TripId,
-    /// The id that `block` answered.
+    /// Block id printed by `block`.
     block: CommandId,
-    /// Seats to put back; all of the block unless given.
+    /// Seats to unblock. Default: the whole block.
     seats: Vec<String>,
-    /// Places of a general-admission zone to put back.
+    /// Number of general-admission places to unblock.
     #[arg(long, conflicts_with = "seats")]
     quantity: Option<u32>,
 }

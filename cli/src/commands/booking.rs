@@ -1,4 +1,4 @@
-//! What can be done with a hold or a booking: extend, pay, confirm, release, cancel, swap, look up.
+//! Commands on an existing hold or booking: extend, pay, confirm, release, cancel, swap, lookup.
 
 use std::time::Duration;
 
@@ -16,9 +16,9 @@ use crate::value;
 /// A hold or booking of a trip.
 #[derive(Debug, clap::Args)]
 struct Target {
-    /// The trip.
+    /// Trip id.
     trip: TripId,
-    /// The hold or booking.
+    /// Hold or booking id.
     hold: HoldId,
 }
 
@@ -26,7 +26,7 @@ struct Target {
 pub(crate) struct ExtendArgs {
     #[command(flatten)]
     target: Target,
-    /// New life of the hold, counted from now; the trip's default unless given.
+    /// New time to live, counted from now. Default: the trip's default.
     #[arg(long, value_parser = value::positive_duration)]
     ttl: Option<Duration>,
 }
@@ -35,17 +35,17 @@ pub(crate) struct ExtendArgs {
 pub(crate) struct PayArgs {
     #[command(flatten)]
     target: Target,
-    /// How long the hold is pinned; the trip's longest unless given.
+    /// Length of the payment window. Default: the trip's maximum.
     #[arg(long, value_parser = value::positive_duration)]
     window: Option<Duration>,
 }
 
-/// What a confirm does that comes after its hold has expired.
+/// Policy for confirming an expired hold.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum Late {
-    /// Refuse it.
+    /// Refuse the confirmation.
     Refuse,
-    /// Take the seats again if all of them are still free.
+    /// Reacquire the seats if all are still free.
     Reacquire,
 }
 
@@ -62,10 +62,10 @@ impl From<Late> for LatePolicy {
 pub(crate) struct ConfirmArgs {
     #[command(flatten)]
     target: Target,
-    /// The fence of the hold's answer; not checked unless given.
+    /// Require this fencing token, as printed by `hold`.
     #[arg(long)]
     fence: Option<u64>,
-    /// What to do when the hold has expired; the trip's policy unless given.
+    /// Policy if the hold has expired. Default: the trip's policy.
     #[arg(long, value_enum)]
     late: Option<Late>,
 }
@@ -80,9 +80,9 @@ pub(crate) struct ReleaseArgs {
 pub(crate) struct CancelArgs {
     #[command(flatten)]
     target: Target,
-    /// Seats to give back; all of the booking unless given.
+    /// Seats to cancel. Default: the whole booking.
     seats: Vec<String>,
-    /// Places of a general-admission booking to give back.
+    /// Number of general-admission places to cancel.
     #[arg(long, conflicts_with = "seats")]
     quantity: Option<u32>,
 }
@@ -91,13 +91,13 @@ pub(crate) struct CancelArgs {
 pub(crate) struct SwapArgs {
     #[command(flatten)]
     target: Target,
-    /// Seats given back.
+    /// Seats to give up.
     #[arg(long, required = true, value_delimiter = ',')]
     give: Vec<String>,
-    /// Seats taken instead, as many as are given.
+    /// Seats to take instead, as many as in --give.
     #[arg(long, required = true, value_delimiter = ',')]
     take: Vec<String>,
-    /// The fence of the hold's answer; not checked unless given.
+    /// Require this fencing token, as printed by `hold`.
     #[arg(long)]
     fence: Option<u64>,
 }
@@ -108,7 +108,7 @@ pub(crate) struct LookupArgs {
     target: Target,
 }
 
-/// What was done.
+/// Output of a successful command.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Outcome {
     pub(crate) done: &'static str,
@@ -136,13 +136,13 @@ impl Outcome {
 impl Show for Outcome {
     fn text(&self) -> String {
         let reacquired = self.reacquired == Some(true);
-        let done = if reacquired { "confirmed (taken back)" } else { self.done };
+        let done = if reacquired { "confirmed (seats reacquired)" } else { self.done };
         pairs(&[
-            ("done", done.to_owned()),
+            ("result", done.to_owned()),
             ("id", self.id.clone().unwrap_or_default()),
             ("until", self.until_ms.map(unix_ms_text).unwrap_or_default()),
             ("fence", self.fence.map(|fence| fence.to_string()).unwrap_or_default()),
-            ("left", self.left.map(|left| left.to_string()).unwrap_or_default()),
+            ("remaining", self.left.map(|left| left.to_string()).unwrap_or_default()),
         ])
     }
 }
@@ -205,7 +205,7 @@ pub(crate) async fn swap(context: &Context, args: SwapArgs) -> Result<(), Failur
     context.print(&Outcome { fence, ..Outcome::new("swapped", swapped.position) })
 }
 
-/// A hold or booking as it is shown.
+/// Output of `lookup`.
 #[derive(Debug, Serialize)]
 struct HoldView {
     hold: String,

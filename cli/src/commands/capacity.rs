@@ -1,4 +1,4 @@
-//! `seatgrid capacity`: how many nodes a goal needs.
+//! `seatgrid capacity`: estimates the cluster size for a target throughput.
 
 use std::path::Path;
 use std::time::Duration;
@@ -17,46 +17,42 @@ use crate::failure::{Exit, Failure};
 use crate::output::{Show, pairs, progress};
 use crate::value::duration;
 
-/// Memory that each node takes at its start, in MiB: more than the work needs.
+/// Memory each node reserves at startup; more than the workloads need.
 const RESERVE_MIB: u32 = 512;
 
-/// Seconds after which trips leave the memory: later than any turn ends.
+/// Long enough that no trip is evicted during a trial.
 const PASSIVATE_AFTER_S: u32 = 3_600;
 
-/// Connections and requests in flight on each: enough for the highest throughput.
+/// Enough concurrency to reach peak throughput.
 const LOAD: Load = Load { lanes: 4, depth: 1_024 };
 
-/// Say how many nodes a goal needs
-///
-/// Measures on this machine what a hold and a refusal cost three nodes, and what one trip can do, and computes
-/// from that what a cluster needs. What is measured and what follows from it by arithmetic is told apart.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Requests for holds each second, over all trips
+    /// Target hold requests per second across all trips.
     #[arg(long, default_value_t = 100_000.0, value_parser = per_second)]
     goal: f64,
-    /// Of them so many each second for one trip
+    /// Target requests per second for the busiest trip.
     #[arg(long, default_value_t = 10_000.0, value_parser = per_second)]
     one_trip: f64,
-    /// Of a hundred requests so many are refused since the seat is taken
+    /// Percentage of requests refused because the seat is taken.
     #[arg(long, default_value_t = 0, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100))]
     refused: u8,
-    /// Processors of a node
+    /// CPU cores per node.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u32).range(1..=1_024))]
     cores: u32,
-    /// Of a node's processors so many percent may be busy; the rest is for bursts and for a lost node's share
+    /// Target CPU utilisation. The rest is headroom for bursts and failover.
     #[arg(long, default_value_t = 60, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(1..=100))]
     busy: u8,
-    /// Nodes that may be lost at the busiest time without missing the goal
+    /// Node failures to tolerate at peak load.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(0..=1_000))]
     spare: u32,
-    /// Shards of the three nodes over which many trips are measured
+    /// Shard count for the multi-trip measurement.
     #[arg(long, default_value_t = 3)]
     shards: u32,
-    /// Times that each figure is measured; the median counts
+    /// Trials per measurement; the median is used.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     rounds: u32,
-    /// How long each time
+    /// Duration of a trial.
     #[arg(long, default_value = "3s", value_parser = duration)]
     duration: Duration,
 }
@@ -66,10 +62,10 @@ fn per_second(text: &str) -> Result<f64, String> {
     rate.ok_or_else(|| format!("{text:?} is not a number from 1 to 1000000000"))
 }
 
-/// What was measured, and what follows.
+/// Measurements and the estimate derived from them.
 #[derive(Debug, Serialize)]
 struct Report {
-    /// Processors that the three nodes and the callers shared.
+    /// CPU cores shared by the three nodes and the clients.
     measured_on_cores: usize,
     measured: Unit,
     goal: Goal,
@@ -93,12 +89,12 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
 
 async fn measure(args: &Args) -> Result<Unit, Failure> {
     let program = std::env::current_exe()?;
-    let bar = progress(4 * u64::from(args.rounds), "{wide_bar} {pos}/{len} turns, {eta} left");
+    let bar = progress(4 * u64::from(args.rounds), "{wide_bar} {pos}/{len} trials, {eta} left");
     let [mut spread, mut hot, mut trip, mut shard] = [const { Vec::new() }; 4];
     for round in 0..args.rounds {
         let turns = [(Workload::spread(1), &mut spread), (Workload::hot(1), &mut hot)];
         take_turns(args, (&program, args.shards), round, turns, &bar).await?;
-        // A trip is of one shard: there it is measured, and what the shard can do at most.
+        // A trip belongs to one shard, so measure the trip and shard limits with a single shard.
         let turns = [(Workload::one_trip(1), &mut trip), (Workload::turnover(1), &mut shard)];
         take_turns(args, (&program, 1), round, turns, &bar).await?;
     }
@@ -114,7 +110,7 @@ async fn measure(args: &Args) -> Result<Unit, Failure> {
     })
 }
 
-/// Starts three nodes with so many shards, and asks them for each of two workloads.
+/// Starts three nodes and runs one trial of each workload.
 async fn take_turns(
     args: &Args,
     (program, shards): (&Path, u32),
@@ -144,21 +140,15 @@ impl Show for Report {
     fn text(&self) -> String {
         let Self { measured, goal, plan, .. } = self;
         let measured_text = pairs(&[
-            ("holds over many trips", format!("{:.0}/s", measured.holds_per_second)),
-            ("  three replicas' time for one", format!("{:.1} µs", measured.hold_us)),
+            ("holds, many trips", format!("{:.0}/s", measured.holds_per_second)),
+            ("  CPU per hold, three replicas", format!("{:.1} µs", measured.hold_us)),
+            ("holds and releases, one trip", format!("{:.0}/s", measured.trip_changes_per_second)),
             (
-                "holds and releases of one trip",
-                format!("{:.0}/s", measured.trip_changes_per_second),
-            ),
-            (
-                "holds and releases of one shard",
+                "holds and releases, one shard",
                 format!("{:.0}/s", measured.shard_changes_per_second),
             ),
-            (
-                "refusals of one trip, sold out",
-                format!("{:.0}/s", measured.trip_refusals_per_second),
-            ),
-            ("  three replicas' time for one", format!("{:.1} µs", measured.refusal_us)),
+            ("refusals, one sold-out trip", format!("{:.0}/s", measured.trip_refusals_per_second)),
+            ("  CPU per refusal, three replicas", format!("{:.1} µs", measured.refusal_us)),
         ]);
         let plan_text = pairs(&[
             (
@@ -170,17 +160,21 @@ impl Show for Report {
                     goal.one_trip_per_second
                 ),
             ),
-            ("a node", format!("{} cores, {:.0} % of them busy", goal.cores, goal.busy * 100.0)),
-            ("requests a node adds", format!("{:.0}/s", plan.per_node)),
-            ("nodes", format!("{}, of which {} may be lost", plan.nodes, goal.spare)),
-            ("shards", format!("{} at least", plan.shards)),
+            (
+                "node size",
+                format!("{} cores at {:.0} % utilisation", goal.cores, goal.busy * 100.0),
+            ),
+            ("requests per node", format!("{:.0}/s", plan.per_node)),
+            ("nodes", format!("{}, including {} spare", plan.nodes, goal.spare)),
+            ("shards", format!("at least {}", plan.shards)),
             ("one trip", self.one_trip()),
         ]);
         format!(
-            "MEASURED here: three nodes and the callers on {} cores\n{measured_text}\n\n\
-             FOLLOWS by arithmetic: as many replicas of each shard, whatever the number of nodes; no limit but \
-             processors; a request costs what it cost here, where all were busy and entries were full: less \
-             load makes smaller entries, and each request dearer\n{plan_text}",
+            "Measured with three nodes and the clients sharing {} cores:\n{measured_text}\n\n\
+             Estimated:\n{plan_text}\n\n\
+             The estimate assumes a fixed replication factor, CPU as the only limit, and the\n\
+             per-request cost measured at saturation. At lower load, batches are smaller and\n\
+             each request costs more.",
             self.measured_on_cores
         )
     }
@@ -191,9 +185,9 @@ impl Report {
         let Plan { trip_ceiling, trip_excess, .. } = self.plan;
         if trip_excess > 0.0 {
             return format!(
-                "at most {trip_ceiling:.0}/s as measured here, where its leader shares {} cores with everybody else: \
-                 {trip_excess:.0}/s too many. A trip has one leader, so more nodes do not help; faster ones do, or \
-                 its sections as trips of their own",
+                "at most {trip_ceiling:.0}/s as measured on {} shared cores, {trip_excess:.0}/s \
+                 below the goal. A trip has one leader, so adding nodes does not help; use faster \
+                 nodes or split the trip into sections",
                 self.measured_on_cores
             );
         }

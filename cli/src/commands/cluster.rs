@@ -1,4 +1,4 @@
-//! `seatgrid cluster`: look at the cluster and operate it.
+//! `seatgrid cluster`: status, leadership transfer and snapshots.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,20 +13,20 @@ use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::output::{Show, progress, table, table_text};
 
-/// How often the progress of a snapshot is looked at.
+/// Polling interval for snapshot progress.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {
-    /// Show every node and what it does.
+    /// Show the status of each node.
     Status,
-    /// Show every shard, its leader and how far its replicas are.
+    /// Show each shard's leader and replication progress.
     Shards,
-    /// Ask the leader of a shard to hand over.
+    /// Transfer leadership of a shard.
     TransferLeader {
-        /// The shard.
+        /// Shard number.
         shard: u32,
-        /// The node that should lead; any other voter unless given.
+        /// Id of the new leader. Default: any other voter.
         #[arg(long, value_name = "NODE")]
         to: Option<u64>,
     },
@@ -46,18 +46,18 @@ pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<()
         ClusterCommand::Shards => context.print(&Shards::read(&client).await?),
         ClusterCommand::TransferLeader { shard, to } => {
             client.transfer_leader(ShardId::new(shard), to.map(NodeId::new)).await?;
-            context.output.say(&format!("shard {shard} is handed over"));
+            context.output.say(&format!("transferred leadership of shard {shard}"));
             Ok(())
         }
         ClusterCommand::Snapshot => {
             let replicas = snapshot(&client).await?;
-            context.output.say(&format!("{replicas} replicas are in their snapshots"));
+            context.output.say(&format!("snapshots of {replicas} replicas are up to date"));
             Ok(())
         }
     }
 }
 
-/// Has every node write its snapshots, all at the same time, and shows how far they are.
+/// Snapshots all nodes concurrently and shows progress. Returns the number of replicas.
 async fn snapshot(client: &Client) -> Result<usize, Failure> {
     let nodes: Vec<String> =
         client.topology().await?.nodes.into_iter().map(|node| node.endpoint).collect();
@@ -87,7 +87,7 @@ async fn snapshot(client: &Client) -> Result<usize, Failure> {
     Ok(replicas)
 }
 
-/// Where the newest snapshot of every replica stands, by node and shard; without nodes that do not answer.
+/// Returns the latest snapshot index by node and shard, skipping unreachable nodes.
 async fn snapshot_indexes(client: &Client, nodes: &[String]) -> BTreeMap<(String, u32), u64> {
     let mut indexes = BTreeMap::new();
     for endpoint in nodes {

@@ -1,4 +1,4 @@
-//! `seatgrid fault`: make a staging cluster fail on order.
+//! `seatgrid fault`: fault injection for staging clusters.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -14,10 +14,10 @@ use crate::failure::Failure;
 use crate::output::{Show, table, table_text};
 use crate::value;
 
-/// What to do about faults, and the token that allows it.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The file of the token: `token_file` in the nodes' configuration. `seatgrid dev --faults` writes it here.
+    /// File with the token configured by `faults.token_file`. The default is written by `seatgrid
+    /// dev --faults`.
     #[arg(
         long,
         global = true,
@@ -32,24 +32,24 @@ pub(crate) struct Args {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum FaultCommand {
-    /// Make something go wrong for a while, on every node or one.
+    /// Inject a fault for a limited time.
     #[command(after_help = EXAMPLES)]
     Order(OrderArgs),
-    /// List what is ordered.
+    /// List active faults.
     List,
-    /// End orders before their time.
+    /// End faults early.
     End {
-        /// Only this one; all unless given.
+        /// Fault id. Default: all faults.
         fault: Option<u64>,
-        /// Only on this node; on every node unless given.
+        /// Target node. Default: all nodes.
         #[arg(long, value_parser = value::endpoint, value_name = "URL")]
         node: Option<String>,
     },
-    /// End holds as if their time had come.
+    /// Expire holds immediately.
     Expire {
-        /// The trip.
+        /// Trip id.
         trip: TripId,
-        /// Only this hold; every live one unless given.
+        /// Hold id. Default: all live holds.
         hold: Option<HoldId>,
     },
 }
@@ -62,16 +62,16 @@ const EXAMPLES: &str = "Examples:
 #[derive(Debug, clap::Args)]
 #[command(group = ArgGroup::new("effect").required(true))]
 pub(crate) struct OrderArgs {
-    /// Commands are carried out, and answered so much later.
+    /// Apply commands but delay their replies.
     #[arg(long, group = "effect", value_parser = value::positive_duration, value_name = "DURATION")]
     delay: Option<Duration>,
-    /// Commands are carried out, and never answered.
+    /// Apply commands but drop their replies.
     #[arg(long, group = "effect")]
     lose: bool,
-    /// Commands are not carried out: OVERLOADED.
+    /// Reject commands with OVERLOADED.
     #[arg(long, group = "effect")]
     overloaded: bool,
-    /// Leaders are changed so often.
+    /// Transfer leadership at this interval.
     #[arg(long, group = "effect", value_parser = value::positive_duration, value_name = "DURATION")]
     change_leaders: Option<Duration>,
     /// Only commands on this trip.
@@ -80,16 +80,16 @@ pub(crate) struct OrderArgs {
     /// Only this command: hold, confirm, release and so on.
     #[arg(long)]
     command: Option<String>,
-    /// Only what this buyer holds, and what is asked about it.
+    /// Only this buyer's holds and later commands on them.
     #[arg(long)]
     buyer: Option<String>,
-    /// Only so many percent of them.
+    /// Percentage of matching commands to affect. Default: 100.
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u32).range(1..=100))]
     share: Option<u32>,
-    /// For how long, 10 minutes at most.
-    #[arg(long = "for", value_parser = value::positive_duration, default_value = "30s")]
+    /// Duration of the fault, at most 10 minutes.
+    #[arg(long = "for", value_name = "DURATION", value_parser = value::positive_duration, default_value = "30s")]
     lasts: Duration,
-    /// Only on this node; on every node unless given.
+    /// Target node. Default: all nodes.
     #[arg(long, value_parser = value::endpoint, value_name = "URL")]
     node: Option<String>,
 }
@@ -117,8 +117,8 @@ impl From<OrderArgs> for pb::OrderFaultRequest {
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let path = args.token_file.display();
     let token = std::fs::read_to_string(&args.token_file).map_err(|e| {
-        let hint = "faults are ordered with the token of [faults] in the nodes' configuration";
-        Failure::usage(format!("the token cannot be read: {path}: {e}")).hint(hint)
+        let hint = "pass --token-file with the token from [faults] in the node configuration";
+        Failure::usage(format!("cannot read the token file {path}: {e}")).hint(hint)
     })?;
     let client = context.client().await?;
     let faults = Faults::new(&client, &token)?;
@@ -145,18 +145,18 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
             for node in nodes(&client, node).await? {
                 ended += faults.end(&node, fault).await?;
             }
-            context.output.say(&format!("{ended} faults were ended"));
+            context.output.say(&format!("faults ended: {ended}"));
             Ok(())
         }
         FaultCommand::Expire { trip, hold } => {
             let expired = faults.expire_now(&trip, hold).await?;
-            context.output.say(&format!("{expired} holds have expired"));
+            context.output.say(&format!("holds expired: {expired}"));
             Ok(())
         }
     }
 }
 
-/// The node that was named, or all.
+/// Returns the named node, or all nodes.
 async fn nodes(client: &Client, named: Option<String>) -> Result<Vec<String>, Failure> {
     match named {
         Some(node) => Ok(vec![node]),
@@ -225,10 +225,10 @@ fn effect(effect: Option<Effect>) -> String {
 impl Show for Rows {
     fn text(&self) -> String {
         if self.0.is_empty() {
-            return "no faults are ordered".to_owned();
+            return "no active faults".to_owned();
         }
         let header =
-            ["NODE", "FAULT", "EFFECT", "TRIP", "COMMAND", "BUYER", "SHARE", "LEFT", "MET"];
+            ["NODE", "FAULT", "EFFECT", "TRIP", "COMMAND", "BUYER", "SHARE", "REMAINING", "HITS"];
         let mut rows = table(header);
         let any = |text: &str| if text.is_empty() { "any".to_owned() } else { text.to_owned() };
         for row in &self.0 {

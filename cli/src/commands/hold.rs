@@ -16,38 +16,38 @@ use crate::value;
 #[derive(Debug, clap::Args)]
 #[command(group = ArgGroup::new("what").required(true).args(["seats", "best", "quantity"]))]
 pub(crate) struct Args {
-    /// The trip.
+    /// Trip id.
     trip: TripId,
-    /// Names of the seats, all or none.
+    /// Seat names. Either all are held or none.
     #[arg(value_parser = NonEmptyStringValueParser::new())]
     seats: Vec<String>,
-    /// So many seats, where the cluster finds them best.
+    /// Hold the N best available seats.
     #[arg(long, value_name = "N")]
     best: Option<u32>,
-    /// So many places of a general-admission zone.
+    /// Hold N places in a general-admission zone.
     #[arg(long, value_name = "N", requires = "zone")]
     quantity: Option<u32>,
-    /// The zone, with --best or --quantity.
+    /// Zone for --best or --quantity.
     #[arg(long, conflicts_with = "seats")]
     zone: Option<String>,
-    /// With --best: refuse rather than split the party.
+    /// With --best, require adjacent seats.
     #[arg(long, requires = "best")]
     adjacent: bool,
-    /// Who holds.
+    /// Buyer id.
     #[arg(long, default_value = "")]
     buyer: BuyerId,
-    /// How long; the trip's default unless given.
+    /// Time to live. Default: the trip's default.
     #[arg(long, value_parser = value::positive_duration)]
     ttl: Option<Duration>,
-    /// Legs such as 0..2; the whole trip unless given.
+    /// Leg range, such as 0..2. Default: the whole trip.
     #[arg(long, value_parser = value::legs)]
     legs: Option<Legs>,
-    /// The id of the hold; a new one unless given. The same command with the same id is one hold.
+    /// Hold id, which is also the idempotency key. Default: a new id.
     #[arg(long)]
     id: Option<HoldId>,
 }
 
-/// A hold as it is shown.
+/// Output of `hold`.
 #[derive(Debug, Serialize)]
 pub(crate) struct HeldView {
     trip: String,
@@ -111,7 +111,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let held = held.map_err(|error| {
         let unknown = matches!(error, client_sdk::Error::Unknown { .. });
         let failure = Failure::from(error);
-        if unknown { failure.hint(format!("ask again with --id {id}")) } else { failure }
+        if unknown { failure.hint(format!("retry with --id {id}")) } else { failure }
     })?;
     context.print(&HeldView::from(held))
 }

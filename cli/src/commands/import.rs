@@ -1,4 +1,4 @@
-//! `seatgrid trip import`: the trips of a timetable.
+//! `seatgrid trip import`: opens trips from a timetable.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
@@ -28,39 +28,39 @@ const MAX_PLACES_IN_FLIGHT: usize = 16_384;
 /// Longer than the SDK's default: resending layouts to a busy node only adds to its backlog.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A trip that could not be opened within this time is given up.
+/// Timeout for opening one trip, including retries.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Trips that failed are shown up to this number.
+/// Maximum number of failed trips listed.
 const MAX_EXAMPLES: usize = 5;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ImportCommand {
-    /// Open the trips of a GTFS feed, a zip archive or a directory.
+    /// Open the trips of a GTFS feed.
     Gtfs(GtfsArgs),
 }
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct GtfsArgs {
-    /// The feed.
+    /// Zip archive or directory.
     feed: PathBuf,
-    /// The layout of every trip.
+    /// Layout file used for every trip.
     #[arg(long)]
     layout: PathBuf,
     /// First day, such as 2026-01-01.
     #[arg(long)]
     from: Date,
-    /// So many days.
+    /// Number of days to import.
     #[arg(long)]
     days: u32,
-    /// Sell the first day's trips on this day, and the others as much later.
+    /// Shift all dates so that --from falls on this date.
     #[arg(long, value_name = "DATE")]
     shift_to: Option<Date>,
     #[command(flatten)]
     rules: Rules,
 }
 
-/// What came of an import.
+/// The result of an import.
 #[derive(Debug, Default, Serialize)]
 struct Account {
     found: u64,
@@ -78,16 +78,16 @@ impl Show for Account {
         let refused: u64 = self.refused.values().sum();
         let head = pairs(&[
             ("trips found", self.found.to_string()),
-            ("open", self.opened.to_string()),
+            ("opened", self.opened.to_string()),
             ("not opened", refused.to_string()),
             ("seconds", format!("{:.1}", self.seconds)),
         ]);
-        let mut table = table(["COUNT", "WHAT", "WHY"]);
+        let mut table = table(["COUNT", "RESULT", "REASON"]);
         for (code, count) in &self.refused {
             table.add_row([&count.to_string(), "trip not opened", *code]);
         }
         for (reason, count) in &self.skipped_rows {
-            table.add_row([&count.to_string(), "row left out", *reason]);
+            table.add_row([&count.to_string(), "row skipped", *reason]);
         }
         for (reason, count) in &self.changed_rows {
             table.add_row([&count.to_string(), "row changed", *reason]);
@@ -173,15 +173,15 @@ fn request(
     }
 }
 
-/// A trip on its way.
+/// An `OpenTrip` command in flight or awaiting a retry.
 struct Opening {
     trip: TripId,
     command: Command,
     give_up_at: Instant,
 }
 
-/// Opens trips with a fixed number in flight. Each derives its id from the trip: a second run gets the
-/// answers of the first.
+/// Opens trips with bounded concurrency. Command ids are derived from trip ids, so repeating an
+/// import replays the original replies.
 async fn open_all(
     client: &Client,
     mut requests: impl Iterator<Item = pb::OpenTripRequest>,
@@ -244,7 +244,7 @@ async fn submit(client: &Client, lane: &mut Lane, opening: &Opening, slot: usize
     lane.submit(client.shard_of(&opening.trip), &opening.command, slot as u64).await;
 }
 
-/// Waits for answers, for ever where none is due.
+/// Waits for completions. Never returns if nothing is in flight.
 async fn wait(lane: &mut Lane, done: &mut Vec<Completion>) {
     if lane.in_flight() == 0 {
         std::future::pending::<()>().await;
@@ -260,8 +260,8 @@ impl Account {
                 return;
             }
             Ok(Reply::Problem(problem)) => (problem.code(), problem.sentence()),
-            Ok(_) => (Code::Internal, "the answer has another kind".to_owned()),
-            Err(_) => (Code::UnknownOutcome, "no answer came".to_owned()),
+            Ok(_) => (Code::Internal, "unexpected reply type".to_owned()),
+            Err(_) => (Code::UnknownOutcome, "no reply received".to_owned()),
         };
         *self.refused.entry(meaning(code).name).or_default() += 1;
         if self.examples.len() < MAX_EXAMPLES {

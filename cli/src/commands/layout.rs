@@ -1,4 +1,4 @@
-//! `seatgrid layout`: draw a layout file, or check it.
+//! `seatgrid layout`: draws and validates layout files.
 
 use std::path::PathBuf;
 
@@ -14,12 +14,12 @@ use crate::output::{Show, pairs};
 pub(crate) enum LayoutCommand {
     /// Draw a layout.
     Show {
-        /// The file.
+        /// Layout file.
         file: PathBuf,
     },
-    /// Check layout files.
+    /// Validate layout files.
     Lint {
-        /// The files.
+        /// Layout files.
         #[arg(required = true)]
         files: Vec<PathBuf>,
     },
@@ -54,7 +54,7 @@ impl Show for Lint {
             let (seats, standing) = (layout.seats, layout.general_admission);
             pairs(&[(
                 &layout.file,
-                format!("ok: {}, {seats} seats, {standing} places without seats", layout.name),
+                format!("ok: {}, {seats} seats, {standing} general-admission places", layout.name),
             )])
         });
         lines.collect::<Vec<_>>().join("\n")

@@ -1,4 +1,4 @@
-//! The commands: one file for each noun.
+//! Subcommand implementations and dispatch.
 
 pub(crate) mod api_key;
 pub(crate) mod bench;
@@ -28,7 +28,7 @@ use crate::args::{Command, TripCommand};
 use crate::context::Context;
 use crate::failure::Failure;
 
-/// Runs one command that ends when its work is done.
+/// Runs a subcommand to completion.
 pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failure> {
     match command {
         Command::Trip(TripCommand::Open(args)) => trip::open(context, args).await,
@@ -54,7 +54,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Fault(args) => fault::run(context, args).await,
         Command::Bench(args) => bench::run(context, *args).await,
         Command::Capacity(args) => capacity::run(context, args).await,
-        Command::BenchNullServer { .. } => unreachable!("it runs without a runtime"),
+        Command::BenchNullServer { .. } => unreachable!("handled before the runtime starts"),
         Command::Check(args) => crate::check::run(context, args).await,
         Command::Completions(args) => completions::run(args),
         Command::Dev(args) => dev::run(args).await,

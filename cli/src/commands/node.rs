@@ -1,4 +1,4 @@
-//! `seatgrid node`: runs one node of a cluster until it is told to stop.
+//! `seatgrid node`: runs one cluster node until shutdown.
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -10,25 +10,24 @@ use crate::awake::keep_awake;
 use crate::failure::{Exit, Failure};
 use crate::memory;
 
-/// Run one node of a cluster.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The cluster's configuration, the same file on every node.
+    /// Cluster configuration file, shared by all nodes.
     #[arg(long, default_value = "cluster.toml", env = "SEATGRID_CONFIG")]
     config: PathBuf,
-    /// Which of its nodes this is.
+    /// This node's id in the configuration.
     #[arg(long)]
     id: u64,
-    /// Where the log and the snapshots lie.
+    /// Directory for the WAL and snapshots.
     #[arg(long, env = "SEATGRID_DATA_DIR", default_value = "seatgrid-data")]
     data_dir: PathBuf,
-    /// Threads that run the node's tasks; as many as there are cores when left out.
+    /// Worker threads. Default: one per CPU core.
     #[arg(long, env = "SEATGRID_WORKERS")]
     workers: Option<NonZeroUsize>,
-    /// Memory that the node takes at its start, in MiB; as the configuration says when left out.
+    /// Memory to reserve at startup, in MiB. Overrides `memory.reserve_mib`.
     #[arg(long, env = "SEATGRID_RESERVE_MIB", value_parser = clap::value_parser!(u32).range(0..=1_048_576))]
     reserve_mib: Option<u32>,
-    /// Stop, too, when standard input ends: no orphan outlives its parent.
+    /// Also stop when stdin closes, so that the node does not outlive its parent.
     #[arg(long, hide = true)]
     until_stdin_ends: bool,
 }
@@ -39,8 +38,8 @@ impl Args {
     }
 }
 
-/// Lets the node have as many files open as the system would let it: connections count as files, and usually a program
-/// begins with 1,024. Where that is refused it has what it began with.
+/// Raises the soft limit on open files (often 1,024) to the hard limit, because each connection
+/// needs a descriptor. Failure is ignored.
 pub(super) fn allow_all_files() {
     let files = Resource::Nofile;
     let limit = getrlimit(files);
@@ -53,9 +52,11 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
     node::telemetry::start_logging(&config.telemetry);
     memory::reserve(args.reserve_mib.unwrap_or(*config.memory.reserve_mib.get_ref())).map_err(
         |error| {
-            let failure =
-                Failure::with_exit(Exit::Failed, format!("memory.reserve_mib: no thread: {error}"));
-            failure.hint("a node needs more threads than it is allowed: see `ulimit -u`")
+            let failure = Failure::with_exit(
+                Exit::Failed,
+                format!("memory.reserve_mib: cannot spawn a thread: {error}"),
+            );
+            failure.hint("raise the thread limit; see `ulimit -u`")
         },
     )?;
     let awake = *config.processor.awake.get_ref();
@@ -72,7 +73,7 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
     tokio::select! {
         why = running.failed() => {
             let failure = Failure::with_exit(Exit::Failed, why);
-            return Err(failure.hint("start the node again; what was acknowledged is on disk"));
+            return Err(failure.hint("restart the node; acknowledged commands are on disk"));
         }
         () = node::told_to_stop(args.until_stdin_ends) => {}
     }

@@ -1,4 +1,4 @@
-//! What a trip allows, as options of a command.
+//! Command-line options for sale rules.
 
 use std::time::Duration;
 
@@ -7,38 +7,38 @@ use client_sdk::pb::{LatePolicy, SaleRules};
 use super::booking::Late;
 use crate::value;
 
-/// What trips allow.
+/// Sale rules of a trip.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Rules")]
 pub(crate) struct Rules {
-    /// Holds are refused before this time, such as 2026-12-01T10:00:00Z.
+    /// Start of the sale, such as 2026-12-01T10:00:00Z.
     #[arg(long, value_name = "TIME")]
     opens_at: Option<jiff::Timestamp>,
-    /// Holds are refused from this time on.
+    /// End of the sale.
     #[arg(long, value_name = "TIME")]
     closes_at: Option<jiff::Timestamp>,
-    /// Seats that one buyer may hold and own together.
+    /// Maximum seats per buyer, held and booked combined.
     #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]
     max_per_buyer: u32,
-    /// Seats in one hold.
+    /// Maximum seats per hold.
     #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]
     max_per_hold: u32,
-    /// Shortest life of a hold.
-    #[arg(long, value_name = "TIME", value_parser = value::positive_duration)]
+    /// Minimum time to live of a hold.
+    #[arg(long, value_name = "DURATION", value_parser = value::positive_duration)]
     min_ttl: Option<Duration>,
-    /// Life of a hold whose buyer asks for none.
-    #[arg(long, value_name = "TIME", value_parser = value::positive_duration)]
+    /// Default time to live of a hold.
+    #[arg(long, value_name = "DURATION", value_parser = value::positive_duration)]
     default_ttl: Option<Duration>,
-    /// Longest life of a hold.
-    #[arg(long, value_name = "TIME", value_parser = value::positive_duration)]
+    /// Maximum time to live of a hold.
+    #[arg(long, value_name = "DURATION", value_parser = value::positive_duration)]
     max_ttl: Option<Duration>,
-    /// Longest payment window.
-    #[arg(long, value_name = "TIME", value_parser = value::positive_duration)]
+    /// Maximum payment window.
+    #[arg(long, value_name = "DURATION", value_parser = value::positive_duration)]
     payment_window: Option<Duration>,
-    /// Longest life of a hold over all extensions and payments.
-    #[arg(long, value_name = "TIME", value_parser = value::positive_duration)]
+    /// Maximum total lifetime of a hold, including extensions and payment windows.
+    #[arg(long, value_name = "DURATION", value_parser = value::positive_duration)]
     hold_cap: Option<Duration>,
-    /// What a confirm does that comes after its hold has expired.
+    /// Policy for confirming an expired hold.
     #[arg(long, value_enum)]
     late: Option<Late>,
 }

@@ -12,17 +12,17 @@ use crate::failure::Failure;
 pub(crate) enum SaleCommand {
     /// Refuse holds, extensions and swaps until thawed; holds still expire.
     Freeze {
-        /// The trip.
+        /// Trip id.
         trip: TripId,
     },
-    /// Take new holds again.
+    /// Resume a frozen sale.
     Thaw {
-        /// The trip.
+        /// Trip id.
         trip: TripId,
     },
-    /// Refuse new holds for good.
+    /// Refuse new holds permanently.
     Close {
-        /// The trip.
+        /// Trip id.
         trip: TripId,
     },
 }

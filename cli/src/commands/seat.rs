@@ -1,4 +1,4 @@
-//! `seatgrid seat explain`: who owns a seat, and how that came about.
+//! `seatgrid seat explain`: a seat's owners and history.
 
 use clap::Subcommand;
 use clap::builder::NonEmptyStringValueParser;
@@ -14,14 +14,14 @@ use crate::value::{id_text, legs_text, word};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SeatCommand {
-    /// Tell who owns a seat, and its story from the log.
+    /// Show a seat's owners and change history.
     Explain {
-        /// The trip.
+        /// Trip id.
         trip: TripId,
-        /// The seat.
+        /// Seat name.
         #[arg(value_parser = NonEmptyStringValueParser::new())]
         seat: String,
-        /// One leg, counted from 0; all legs unless given.
+        /// Leg number, starting at 0. Default: all legs.
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(..65_535))]
         leg: Option<u16>,
     },
@@ -79,7 +79,7 @@ impl Show for Explained {
                 &owner.reason,
             ]);
         }
-        let mut story = table(["VERSION", "AT", "WHAT", "LEGS", "HOLD", "BUYER"]);
+        let mut story = table(["VERSION", "TIME", "CHANGE", "LEGS", "HOLD", "BUYER"]);
         for change in &self.story {
             story.add_row([
                 change.version.to_string(),
@@ -92,7 +92,7 @@ impl Show for Explained {
         }
         let title = format!("seat {} ({})", self.seat, self.zone);
         let forgotten = if self.story_from_version > 1 {
-            format!("\n(changes before version {} are forgotten)", self.story_from_version)
+            format!("\n(changes before version {} are no longer retained)", self.story_from_version)
         } else {
             String::new()
         };

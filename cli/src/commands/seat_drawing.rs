@@ -1,4 +1,4 @@
-//! A drawing of a trip's seats: what is free has its name, what is not has a sign.
+//! Draws a seat map as text: free seats by name, others by a state symbol.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

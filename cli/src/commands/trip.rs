@@ -17,15 +17,15 @@ use crate::value::{self, word};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct OpenArgs {
-    /// The trip's id: up to 128 bytes without blanks.
+    /// Trip id: up to 128 bytes, without whitespace.
     trip: TripId,
-    /// The layout file.
+    /// Layout file.
     #[arg(long)]
     layout: PathBuf,
-    /// What people call the trip.
+    /// Display name.
     #[arg(long, default_value = "")]
     title: String,
-    /// Names of the stops, at least two; one leg unless given.
+    /// Stop names, at least two. Default: a single leg.
     #[arg(long, value_delimiter = ',', value_name = "NAME,…")]
     stops: Vec<String>,
     #[command(flatten)]
@@ -34,25 +34,25 @@ pub(crate) struct OpenArgs {
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ListArgs {
-    /// Only trips whose id begins so.
+    /// Only trips whose id starts with this prefix.
     #[arg(long, default_value = "")]
     prefix: String,
-    /// At most so many.
+    /// Maximum number of trips to list.
     #[arg(long, default_value_t = 100)]
     limit: usize,
 }
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ShowArgs {
-    /// The trip.
+    /// Trip id.
     trip: TripId,
     /// Also draw every seat.
     #[arg(long)]
     seats: bool,
-    /// Legs such as 0..2; the whole trip unless given.
+    /// Leg range, such as 0..2. Default: the whole trip.
     #[arg(long, value_parser = value::legs)]
     legs: Option<Legs>,
-    /// Take what the asked replica knows, however old.
+    /// Allow a stale read from any replica.
     #[arg(long)]
     stale: bool,
 }
@@ -78,7 +78,7 @@ impl Show for OpenedView {
 
 pub(crate) async fn open(context: &Context, args: OpenArgs) -> Result<(), Failure> {
     if args.stops.len() == 1 {
-        return Err(Failure::usage("--stops: a trip has at least two stops"));
+        return Err(Failure::usage("--stops: a trip needs at least two stops"));
     }
     if let Some(empty) = args.stops.iter().position(|name| name.trim().is_empty()) {
         return Err(Failure::usage(format!("--stops: the name of stop {} is empty", empty + 1)));
@@ -98,13 +98,14 @@ pub(crate) async fn open(context: &Context, args: OpenArgs) -> Result<(), Failur
     })
 }
 
-/// The id of the command that opens a trip comes from the trip's, so that only another body reuses it.
+/// The command id is derived from the trip id, so `IdReused` means that the trip exists with
+/// different parameters.
 fn not_opened(error: Error) -> Failure {
     let differs = error.code() == Code::IdReused;
     let failure = Failure::from(error);
     if differs {
-        let hint = "the trip is on sale already, with another title, layout, stops or rules";
-        return failure.hint(format!("{hint}: `seatgrid trip show TRIP` has them"));
+        let hint = "the trip already exists with a different title, layout, stops or rules";
+        return failure.hint(format!("{hint}; see `seatgrid trip show TRIP`"));
     }
     failure
 }
@@ -142,7 +143,9 @@ pub(crate) async fn list(context: &Context, args: ListArgs) -> Result<(), Failur
     });
     context.print(&Listing { trips: trips.collect() })?;
     if cut {
-        context.output.say(&format!("the first {} trips; see --limit and --prefix", args.limit));
+        context
+            .output
+            .say(&format!("showing the first {} trips; see --limit and --prefix", args.limit));
     }
     Ok(())
 }

@@ -22,7 +22,7 @@ pub(crate) struct CreateArgs {
     /// Full name. Default: the e-mail address.
     #[arg(long)]
     name: Option<String>,
-    /// user, organizer or admin.
+    /// Role: user, organizer or admin.
     #[arg(long, default_value = "user")]
     role: Role,
     /// Read the password from the first line of standard input.

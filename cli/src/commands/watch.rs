@@ -1,4 +1,4 @@
-//! `seatgrid trip watch`: the changes of a trip, one a line.
+//! `seatgrid trip watch`: prints changes to a trip, one per line.
 
 use client_sdk::ids::TripId;
 use client_sdk::{Event, SeatMapView, pb};
@@ -12,14 +12,14 @@ use crate::value::{id_text, legs_text, word};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The trip.
+    /// Trip id.
     trip: TripId,
-    /// The version to go on from; a snapshot comes first unless given.
+    /// Resume after this trip version. Default: start with a snapshot.
     #[arg(long, default_value_t = 0, hide_default_value = true)]
     from: u64,
 }
 
-/// A change as it is shown.
+/// Output form of a change.
 #[derive(Debug, Serialize)]
 pub(crate) struct ChangeView {
     pub(crate) version: u64,
@@ -81,7 +81,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let mut view = SeatMapView::default();
     loop {
         let event = watch.next().await?;
-        // Without a snapshot first the view knows no names; the changes are shown all the same.
+        // Without a snapshot the view has no seat names, so seats are printed by number.
         let _ = view.apply(&event);
         match event {
             Event::Snapshot(trip) => context.print(&TripText::from(*trip))?,

@@ -1,4 +1,4 @@
-//! On which days a service runs: weekdays between two dates, and exceptions to them.
+//! Service calendars: weekly patterns and date exceptions.
 
 use jiff::civil::Date;
 
@@ -29,7 +29,7 @@ const CALENDAR_DATES: [Column; 3] =
 #[derive(Clone, Debug, Default)]
 pub(super) struct Service {
     regular: Option<Regular>,
-    /// Days that differ from the regular ones, in order, each once.
+    /// Exceptions to the weekly pattern, sorted and unique by day.
     exceptions: Vec<Exception>,
 }
 
@@ -42,7 +42,7 @@ struct Exception {
 
 #[derive(Clone, Copy, Debug)]
 struct Regular {
-    /// From Monday on.
+    /// Monday first.
     weekdays: [bool; 7],
     start: Date,
     end: Date,
@@ -63,7 +63,7 @@ impl Regular {
 }
 
 impl Service {
-    /// Whether it runs on `day`.
+    /// Whether the service runs on `day`.
     pub(super) fn runs_on(&self, day: Date) -> bool {
         match self.exceptions.binary_search_by_key(&day, |exception| exception.day) {
             Ok(at) => self.exceptions[at].runs,
@@ -71,7 +71,7 @@ impl Service {
         }
     }
 
-    /// On how many days it runs.
+    /// Number of days on which the service runs.
     pub(super) fn count(&self) -> u64 {
         let mut count = self.regular.map_or(0, |regular| regular.count());
         for Exception { day, runs, .. } in &self.exceptions {
@@ -84,7 +84,7 @@ impl Service {
         count
     }
 
-    /// The first and the last day on which it could run.
+    /// First and last day on which the service could run.
     pub(super) fn span(&self) -> Option<(Date, Date)> {
         let added = || self.exceptions.iter().filter(|added| added.runs).map(|added| added.day);
         let starts = added().chain(self.regular.map(|regular| regular.start));
@@ -140,12 +140,12 @@ pub(super) fn read(
         slot(&mut ids, &mut services, &id).exceptions.push(Exception { day, runs, line });
     })?;
     for service in &mut services {
-        // The sort is stable, so the first of two rows for a day is the one that stays.
+        // The sort is stable, so deduplication keeps the first row for each day.
         service.exceptions.sort_by_key(|exception| exception.day);
         service.exceptions.dedup_by(|later, earlier| {
             let same = later.day == earlier.day;
             if same {
-                let what = format!("the day {}", later.day);
+                let what = format!("date {}", later.day);
                 report.skip("calendar_dates.txt", later.line, &what, Reason::DuplicateId);
             }
             same

@@ -1,4 +1,4 @@
-//! Why a feed cannot be read at all. What is wrong with single rows stands in the report instead.
+//! Errors that make a whole feed unreadable. Problems with single rows go into the report.
 
 use std::io;
 use std::path::PathBuf;
@@ -8,82 +8,51 @@ use super::limits::{MAX_DEPTH, MAX_ENTRIES, MAX_ROWS};
 /// A feed that cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum GtfsError {
-    /// The path, or something below it, cannot be opened.
-    #[error("{}: cannot be opened: {source}", path.display())]
-    Open {
-        /// What was to be opened.
-        path: PathBuf,
-        /// Why it cannot be.
-        source: io::Error,
-    },
-    /// The file is not a zip archive, or a damaged one.
+    /// A file or directory cannot be opened.
+    #[error("cannot open {}: {source}", path.display())]
+    Open { path: PathBuf, source: io::Error },
+    /// The file is not a valid zip archive.
     #[error(
-        "{}: is not a readable zip archive (allowed are a .zip or a directory): {source}",
+        "{}: expected a zip archive or a directory: {source}",
         path.display()
     )]
-    NotAZip {
-        /// The file.
-        path: PathBuf,
-        /// What the archive reader found.
-        source: zip::result::ZipError,
-    },
-    /// Neither the path nor a folder in it has the two files that every feed has.
+    NotAZip { path: PathBuf, source: zip::result::ZipError },
+    /// No folder contains both required files.
     #[error(
-        "{}: has no folder with trips.txt and stop_times.txt (searched {MAX_DEPTH} folders deep); found {}",
+        "{}: no folder with trips.txt and stop_times.txt (searched {MAX_DEPTH} folders deep); found {}",
         path.display(), listed(found)
     )]
     NotAFeed {
-        /// The path.
         path: PathBuf,
-        /// The first files that are there.
+        /// A sample of the files found.
         found: Vec<String>,
     },
     /// More than one folder could be the feed.
-    #[error("{}: has more than one feed: {}; name the one to read", path.display(), listed(folders))]
-    SeveralFeeds {
-        /// The path.
-        path: PathBuf,
-        /// The folders.
-        folders: Vec<String>,
-    },
+    #[error("{}: found multiple feeds: {}; pass the path of one", path.display(), listed(folders))]
+    SeveralFeeds { path: PathBuf, folders: Vec<String> },
     /// There are too many files to search.
-    #[error("{}: has more than {MAX_ENTRIES} files and folders", path.display())]
-    TooManyEntries {
-        /// The path.
-        path: PathBuf,
-    },
-    /// A column that the import cannot do without.
-    #[error("{file}, line 1: has no column `{column}`; found {}", listed(found))]
+    #[error("{}: more than {MAX_ENTRIES} files and folders", path.display())]
+    TooManyEntries { path: PathBuf },
+    /// A required column is missing.
+    #[error("{file}, line 1: missing column `{column}`; found {}", listed(found))]
     MissingColumn {
-        /// The file.
         file: &'static str,
-        /// The column.
         column: &'static str,
-        /// The columns that are there.
+        /// The columns in the header.
         found: Vec<String>,
     },
-    /// A file is too large when it is unpacked.
-    #[error("{file}: is larger than {max_bytes} bytes, the most that is unpacked")]
-    FileTooLarge {
-        /// The file.
-        file: &'static str,
-        /// The most that is allowed.
-        max_bytes: u64,
-    },
+    /// A file exceeds the uncompressed size limit.
+    #[error("{file}: uncompressed size exceeds the limit of {max_bytes} bytes")]
+    FileTooLarge { file: &'static str, max_bytes: u64 },
     /// A file has more than [`MAX_ROWS`] rows.
-    #[error("{file}: has more than {MAX_ROWS} rows")]
-    TooManyRows {
-        /// The file.
-        file: &'static str,
-    },
-    /// A file breaks off or is damaged.
-    #[error("{file}, after line {line}: cannot be read: {source}")]
+    #[error("{file}: more than {MAX_ROWS} rows")]
+    TooManyRows { file: &'static str },
+    /// A file is truncated or corrupt.
+    #[error("{file}: read failed after line {line}: {source}")]
     Unreadable {
-        /// The file.
         file: &'static str,
         /// The last line that was read.
         line: u64,
-        /// What the reader found.
         source: csv::Error,
     },
 }

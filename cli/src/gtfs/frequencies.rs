@@ -1,4 +1,4 @@
-//! Trips that run again and again: every headway from a start to an end.
+//! Expands `frequencies.txt` into departures.
 
 use super::error::GtfsError;
 use super::ids::Ids;
@@ -14,10 +14,10 @@ const FILE: &str = "frequencies.txt";
 const COLUMNS: [Column; 4] =
     [Needed("trip_id"), Needed("start_time"), Needed("end_time"), Needed("headway_secs")];
 
-/// When each trip leaves its first stop, in seconds into the service day and in order.
+/// Returns each trip's sorted departure times, in seconds into the service day.
 ///
-/// `None` is a trip that runs once, as its stop times say. Whether times are exact or only say how
-/// long one waits (`exact_times`), a seat needs a departure to be sold on, so both count alike.
+/// `None` means that the trip runs once, at its stop times. `exact_times` is ignored, because
+/// selling a seat always requires a specific departure.
 pub(super) fn read(
     source: &mut Source,
     report: &mut Report,

@@ -1,30 +1,30 @@
-//! Ids of a feed as small numbers.
+//! Interns feed ids as dense indexes.
 
 use std::collections::HashMap;
 
-/// Numbers given to ids in the order in which they were first met. Only ever asked, never walked.
+/// Indexes in first-seen order. The map is never iterated, so results are deterministic.
 #[derive(Debug, Default)]
 pub(super) struct Ids(HashMap<Box<str>, u32>);
 
 impl Ids {
-    /// The number of `id`; a new one if it was not met before.
+    /// Returns the index of `id`, assigning one if needed.
     pub(super) fn index(&mut self, id: &str) -> u32 {
         if let Some(index) = self.0.get(id) {
             return *index;
         }
-        // The limit on rows keeps this far below the largest number.
+        // The row limit keeps this far below `u32::MAX`.
         let index = self.0.len() as u32;
         self.0.insert(id.into(), index);
         index
     }
 
-    /// A number for an id that was not met before; `None` if it was.
+    /// Assigns an index to a new id. Returns `None` for a duplicate.
     pub(super) fn insert(&mut self, id: &str) -> Option<u32> {
         let next = self.0.len() as u32;
         (self.index(id) == next).then_some(next)
     }
 
-    /// The number of `id`, if it was met.
+    /// Returns the index of `id`, if known.
     pub(super) fn get(&self, id: &str) -> Option<u32> {
         self.0.get(id).copied()
     }

@@ -1,4 +1,4 @@
-//! Trips on days: what a timetable comes to.
+//! Expands a timetable into dated trips.
 
 use std::sync::Arc;
 
@@ -8,45 +8,45 @@ use super::names::trip_key;
 use super::time::{Shift, add_days, day_start_ms};
 use super::{Feed, Trip};
 
-/// One trip on one day: what is opened for sale.
+/// One departure of a trip, ready to be opened for sale.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TripInstance {
-    /// `<trip_id>@2019-03-25`, and `T06:30:00` behind it where a frequency runs the trip several
-    /// times a day. Unique in the feed, stable from import to import, at most
-    /// [`super::limits::MAX_TRIP_KEY_BYTES`] bytes without white space or control characters.
+    /// `<trip_id>@2019-03-25`, followed by `T06:30:00` for frequency-based trips. Unique in the
+    /// feed and stable across imports. At most [`super::limits::MAX_TRIP_KEY_BYTES`] bytes, without
+    /// whitespace or control characters.
     pub(crate) trip_key: String,
-    /// For people: `ICE 521 → München Hbf`.
+    /// Display name, such as `ICE 521 → München Hbf`.
     pub(crate) title: Arc<str>,
-    /// The day that the timetable counts it to; a night train may call on later ones.
+    /// The GTFS service day. An overnight trip may stop on later dates.
     pub(crate) service_date: Date,
     /// In the order of travel; at least two.
     pub(crate) stops: Vec<StopCall>,
 }
 
-/// A call of one trip on one day.
+/// A scheduled stop of a trip instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct StopCall {
     /// The feed's id of the stop.
     pub(crate) stop_id: Arc<str>,
-    /// Its name, or its id if it has none.
+    /// The stop's name, or its id if unnamed.
     pub(crate) name: Arc<str>,
-    /// When the trip comes, in Unix milliseconds; `None` at the first stop.
+    /// Arrival in Unix milliseconds; `None` at the first stop.
     pub(crate) arrival_ms: Option<i64>,
-    /// When it leaves, in Unix milliseconds; `None` at the last stop.
+    /// Departure in Unix milliseconds; `None` at the last stop.
     pub(crate) departure_ms: Option<i64>,
-    /// Whether one may get on here.
+    /// Whether passengers may board.
     pub(crate) boarding: bool,
-    /// Whether one may get off here.
+    /// Whether passengers may alight.
     pub(crate) alighting: bool,
 }
 
-/// Walks days, on each day trips, and of each trip its departures.
+/// Iterates by day, then trip, then departure.
 pub(super) struct Instances<'a> {
     feed: &'a Feed,
     shift: Shift,
     day: Date,
     end: Date,
-    /// `day` after the shift, and its second 0.
+    /// The shifted `day` and its start in Unix milliseconds.
     sold: Option<(Date, i64)>,
     /// Which services run on `day`.
     running: Vec<bool>,
@@ -101,7 +101,7 @@ impl Iterator for Instances<'_> {
 fn instance(feed: &Feed, trip: &Trip, departure: usize, day: Date, start_ms: i64) -> TripInstance {
     let calls = &feed.calls[trip.calls.clone()];
     let start = trip.departures.as_ref().map(|departures| departures[departure]);
-    // A frequency says when the trip leaves its first stop; the stop times only how long it takes.
+    // For frequency-based trips, stop times are relative to the first departure.
     let moved = start.map_or(0, |start| start - calls[0].departure);
     let ms = |seconds: i32| Some(start_ms + i64::from(seconds + moved) * 1_000);
     let last = calls.len() - 1;

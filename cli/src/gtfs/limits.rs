@@ -1,39 +1,38 @@
-//! Every limit of an import: its name, its unit and its reason.
+//! Limits of the GTFS importer.
 
-/// Most bytes that one file of a feed may have when it is unpacked: a small archive can claim to
-/// hold terabytes.
+/// Maximum uncompressed size of one file. Guards against zip bombs.
 pub(crate) const MAX_FILE_BYTES: u64 = 512 * 1024 * 1024;
 
-/// Most rows of one file: what the largest national feeds come to.
+/// Maximum rows per file, sized for the largest national feeds.
 pub(crate) const MAX_ROWS: u64 = 10_000_000;
 
-/// Most entries that are looked at when a folder or an archive is searched for the feed.
+/// Maximum directory or archive entries searched for the feed.
 pub(crate) const MAX_ENTRIES: usize = 10_000;
 
-/// How many folders deep the feed may lie in a directory.
+/// Maximum directory depth searched for the feed.
 pub(crate) const MAX_DEPTH: usize = 3;
 
-/// Longest field in bytes: a longer one is a quote that was never closed.
+/// Maximum field length. A longer field usually means an unclosed quote.
 pub(crate) const MAX_FIELD_BYTES: usize = 16 * 1024;
 
-/// Most stops of one trip: one more than the 1,024 legs that a trip can be sold on.
+/// Maximum stops per trip: one more than the limit of 1,024 legs.
 pub(crate) const MAX_STOPS_PER_TRIP: usize = 1_025;
 
-/// Most departures a day that the frequencies of one trip may stand for: one a minute.
+/// Maximum daily departures of a frequency-based trip: one per minute.
 pub(crate) const MAX_DEPARTURES_PER_DAY: usize = 1_440;
 
-/// Latest hour of a time of day; journeys of a week are past 160:00.
+/// Maximum hour in a time value. Week-long journeys exceed 160:00.
 pub(crate) const MAX_HOURS: i32 = 999;
 
-/// Furthest that a time may lie before the one ahead of it and still be mended, in seconds: a border
-/// between time zones costs an hour or two, a forgotten midnight costs most of a day.
+/// Largest backward step in stop times that is corrected. Crossing time zones causes an hour or
+/// two; a missed midnight rollover causes most of a day.
 pub(crate) const MAX_BACKSTEP_S: i32 = 12 * 3600;
 
-/// Longest trip key in bytes.
+/// Maximum length of a trip key.
 pub(crate) const MAX_TRIP_KEY_BYTES: usize = 128;
 
-/// Longest title and stop name in bytes; the rest is cut off.
+/// Titles and stop names are truncated to this length.
 pub(crate) const MAX_NAME_BYTES: usize = 256;
 
-/// How many rows are shown for each reason; all of them are counted.
+/// Example rows kept per reason. All rows are counted.
 pub(crate) const MAX_EXAMPLES_PER_REASON: usize = 10;

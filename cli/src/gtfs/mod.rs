@@ -1,13 +1,12 @@
-//! Timetables: GTFS feeds, read as they are in the wild.
+//! A lenient GTFS reader.
 //!
-//! [`read`] takes a zip archive or a directory and gives a [`Feed`]; [`Feed::instances`] walks the
-//! trips of some days, ready to be opened for sale. A feed is refused only if it cannot be read at
-//! all; a row that makes no sense is left out or mended, and [`Feed::report`] counts every one with
-//! its reason and the first few lines.
+//! [`read`] loads a zip archive or directory into a [`Feed`], and [`Feed::instances`] yields the
+//! trips in a date range. Only an unreadable feed is an error. Invalid rows are skipped or
+//! corrected, and [`Feed::report`] counts them by reason, with examples.
 //!
-//! Read are `agency`, `stops`, `routes`, `calendar`, `calendar_dates`, `trips`, `stop_times` and
-//! `frequencies`. Needed are only `trips` and `stop_times`, and at least one calendar if any trip
-//! is to run. Columns may stand in any order, and unknown ones are passed over.
+//! The reader uses `agency`, `stops`, `routes`, `calendar`, `calendar_dates`, `trips`, `stop_times`
+//! and `frequencies`. Only `trips` and `stop_times` are required, but no trip runs without one of
+//! the calendars. Columns may be in any order; unknown columns are ignored.
 
 mod calendar;
 pub(crate) mod error;
@@ -61,9 +60,9 @@ struct Trip {
     key_base: String,
     title: Arc<str>,
     service: u32,
-    /// Its part of [`Feed::calls`]; at least two.
+    /// Range in [`Feed::calls`], at least two long.
     calls: Range<usize>,
-    /// When it leaves its first stop, if that is more than what its calls say.
+    /// Departure times, if the trip is frequency-based.
     departures: Option<Vec<i32>>,
 }
 
@@ -81,7 +80,7 @@ pub(crate) fn read(path: &Path) -> Result<Feed, GtfsError> {
     read_bounded(path, limits::MAX_FILE_BYTES)
 }
 
-/// Reads a feed of which no file may have more than `max_file_bytes` when it is unpacked.
+/// Reads a feed with a custom limit on the uncompressed size of each file.
 ///
 /// # Errors
 /// As [`read`].
@@ -124,12 +123,12 @@ pub(crate) fn read_bounded(path: &Path, max_file_bytes: u64) -> Result<Feed, Gtf
 }
 
 impl Feed {
-    /// What was taken, left out and changed.
+    /// Counts of imported, skipped and corrected rows.
     pub(crate) fn report(&self) -> &Report {
         &self.report
     }
 
-    /// The name of the time zone that the times are in.
+    /// The feed's IANA time zone name.
     pub(crate) fn time_zone(&self) -> &str {
         self.time_zone.iana_name().unwrap_or("UTC")
     }
@@ -139,7 +138,7 @@ impl Feed {
         self.span
     }
 
-    /// The trips that run on `days` days from `from` on: by day, and in the order of `trips.txt`.
+    /// Yields the trips of `days` days starting at `from`, by day and then in `trips.txt` order.
     pub(crate) fn instances(
         &self,
         from: Date,
@@ -148,8 +147,7 @@ impl Feed {
         self.instances_shifted(from, days, Shift::NONE)
     }
 
-    /// The same trips, moved to other days: `from` is a day of the feed, every day that comes out is
-    /// one after the move.
+    /// Like [`Feed::instances`], but shifts the resulting dates. `from` is an unshifted date.
     pub(crate) fn instances_shifted(
         &self,
         from: Date,
@@ -159,7 +157,7 @@ impl Feed {
         Instances::new(self, from, days, shift)
     }
 
-    /// How many instances [`Feed::instances`] gives, without making them.
+    /// Counts the items of [`Feed::instances`] without building them.
     pub(crate) fn count(&self, from: Date, days: u32) -> u64 {
         let Some((mut day, end)) = self.clip(from, days) else { return 0 };
         let mut count = 0;
@@ -184,8 +182,7 @@ impl Feed {
         self.trips.iter().map(of_trip).sum()
     }
 
-    /// The days that were asked for, as far as the feed has any: the first, and the one behind the
-    /// last.
+    /// Clamps a date range to the feed's span. The end is exclusive.
     fn clip(&self, from: Date, days: u32) -> Option<(Date, Date)> {
         let (first, last) = self.span?;
         let end = add_days(from, i64::from(days)).min(add_days(last, 1));

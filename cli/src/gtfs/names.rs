@@ -1,15 +1,15 @@
-//! Names that leave the import: safe, short, and the same in every run.
+//! Deterministic, sanitised and length-limited trip keys and names.
 
 use super::limits::{MAX_NAME_BYTES, MAX_TRIP_KEY_BYTES};
 use super::time::format_seconds;
 
-/// `@2019-03-25T999:59:59` stands behind the part that comes from the trip's id.
+/// Length of the longest key suffix, such as `@2019-03-25T999:59:59`.
 const MAX_KEY_SUFFIX_BYTES: usize = 21;
 
-/// The part of a trip key that comes from the trip's id: different ids give different parts.
+/// Encodes a GTFS trip id as a unique key prefix.
 ///
-/// White space, control characters and `%` are written as `%20` and the like. An id that is too
-/// long is cut and ends in `%~` and a 128-bit hash of the whole, which no other id can end in.
+/// Whitespace, control characters and `%` are percent-encoded. An overlong id is truncated and ends
+/// in `%~` plus a 128-bit hash of the full id; no other encoded id contains `%~`.
 pub(super) fn key_base(trip_id: &str) -> String {
     let max = MAX_TRIP_KEY_BYTES - MAX_KEY_SUFFIX_BYTES;
     let mut safe = String::with_capacity(trip_id.len());
@@ -31,7 +31,7 @@ pub(super) fn key_base(trip_id: &str) -> String {
     safe + &hash
 }
 
-/// The key of one trip on one day; `start` is set where a frequency runs it several times a day.
+/// Builds the key of a trip instance. `start` is set for frequency-based trips.
 pub(super) fn trip_key(base: &str, day: jiff::civil::Date, start: Option<i32>) -> String {
     let key = match start {
         None => format!("{base}@{day}"),
@@ -41,14 +41,14 @@ pub(super) fn trip_key(base: &str, day: jiff::civil::Date, start: Option<i32>) -
     key
 }
 
-/// A name for people: no control characters, at most [`MAX_NAME_BYTES`].
+/// Replaces control characters and truncates to [`MAX_NAME_BYTES`].
 pub(super) fn display_name(name: &str) -> String {
     let mut name: String = name.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
     cut(&mut name, MAX_NAME_BYTES);
     name
 }
 
-/// `ICE 521 → München Hbf`: the route, the trip's own number if it has one, and where it goes.
+/// Joins the route, optional trip number and destination: `ICE 521 → München Hbf`.
 pub(super) fn title(route: &str, number: &str, headsign: &str) -> String {
     let mut name = route.to_owned();
     if !number.is_empty() && !route.contains(number) {
@@ -64,12 +64,12 @@ pub(super) fn title(route: &str, number: &str, headsign: &str) -> String {
     }
 }
 
-/// Shortens to at most `max` bytes, between characters.
+/// Truncates to at most `max` bytes at a character boundary.
 fn cut(text: &mut String, max: usize) {
     text.truncate(text.floor_char_boundary(max));
 }
 
-/// FNV-1a, 128 bits: part of the keys, so it must never change, as a library's default hash may.
+/// 128-bit FNV-1a. Trip keys contain it, so it must never change, unlike a default hasher.
 fn fnv1a(bytes: &[u8]) -> u128 {
     const OFFSET: u128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
     const PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;

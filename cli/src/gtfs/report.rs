@@ -1,4 +1,4 @@
-//! What an import took, what it left out, and what it changed: nothing is dropped silently.
+//! Counts imported, skipped and corrected rows, so that nothing is dropped silently.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,11 +7,11 @@ use super::limits::{
     MAX_BACKSTEP_S, MAX_DEPARTURES_PER_DAY, MAX_EXAMPLES_PER_REASON, MAX_HOURS, MAX_STOPS_PER_TRIP,
 };
 
-// The texts of the reasons say these limits in words.
+// `Reason::text` spells out these limits.
 const _: () = assert!(MAX_STOPS_PER_TRIP == 1_025 && MAX_DEPARTURES_PER_DAY == 1_440);
 const _: () = assert!(MAX_HOURS == 999 && MAX_BACKSTEP_S == 12 * 3600);
 
-/// The account of one import.
+/// Statistics of one import.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Report {
     /// Rows of each file that was read, headers not counted.
@@ -20,22 +20,21 @@ pub(crate) struct Report {
     pub(crate) trips: u64,
     /// Trip instances over all days of the feed.
     pub(crate) instances: u64,
-    /// Rows and trips that were left out.
+    /// Rows and trips that were skipped.
     pub(crate) skipped: Tally,
-    /// Rows and trips that were taken with a change.
+    /// Rows and trips that were imported with a correction.
     pub(crate) notes: Tally,
 }
 
-/// How many rows a file has.
+/// Row count of one file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct FileCount {
-    /// Its name, such as `trips.txt`.
+    /// File name, such as `trips.txt`.
     pub(crate) file: &'static str,
-    /// Its rows.
     pub(crate) rows: u64,
 }
 
-/// Things of one kind: all are counted, the first few are shown.
+/// Counts and examples by reason.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tally {
     /// How often each reason applied.
@@ -44,57 +43,56 @@ pub(crate) struct Tally {
     pub(crate) examples: Vec<Skip>,
 }
 
-/// One thing that was left out or changed.
+/// A skipped or corrected row.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Skip {
     /// The file, such as `stop_times.txt`.
     pub(crate) file: &'static str,
-    /// The line in it, from 1.
+    /// Line number, starting at 1.
     pub(crate) line: u64,
-    /// What was found there.
+    /// The offending value.
     pub(crate) what: String,
-    /// Why it was not taken as it was.
     pub(crate) reason: Reason,
 }
 
-/// Why something was left out or changed.
+/// Why a row was skipped or changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Reason {
-    /// Left out: a field that the row needs is empty.
+    /// Skipped: a required field is empty.
     MissingField,
-    /// Left out: a field is longer than the limit.
+    /// Skipped: a field is longer than the limit.
     FieldTooLong,
-    /// Left out: an earlier row has the same id.
+    /// Skipped: an earlier row has the same id.
     DuplicateId,
-    /// Left out: the date is not a day of the calendar.
+    /// Skipped: invalid date.
     BadDate,
-    /// Left out: a number is not one, or not one of those that are allowed.
+    /// Skipped: invalid or out-of-range number.
     BadNumber,
-    /// Left out: it belongs to a trip that does not exist.
+    /// Skipped: it belongs to a trip that does not exist.
     UnknownTrip,
-    /// Left out: it belongs to a trip that was left out.
+    /// Skipped: the row's trip was skipped.
     TripLeftOut,
-    /// Left out: the trip's service runs on no day.
+    /// Skipped: the trip's service runs on no day.
     UnknownService,
-    /// Left out: the trip has no stop times.
+    /// Skipped: the trip has no stop times.
     NoStopTimes,
-    /// Left out: the trip has one stop.
+    /// Skipped: the trip has one stop.
     OneStop,
-    /// Left out: the trip has too many stops.
+    /// Skipped: the trip has too many stops.
     TooManyStops,
-    /// Left out: an earlier row has the same place in the trip.
+    /// Skipped: duplicate `stop_sequence` within a trip.
     DuplicateSequence,
-    /// Left out: the trip's first or last stop has no time.
+    /// Skipped: the trip's first or last stop has no time.
     NoTimeAtEnd,
-    /// Left out: the trip's times run backwards by more than half a day.
+    /// Skipped: the trip's times run backwards by more than half a day.
     TimeRunsBack,
-    /// Left out: the frequency is not a window of time with a headway.
+    /// Skipped: invalid time window or headway.
     BadFrequency,
-    /// Left out: the frequency stands for too many departures.
+    /// Skipped: the frequency yields too many departures.
     TooManyDepartures,
     /// Changed: unreadable characters were replaced.
     NotUtf8,
-    /// Changed: no time zone is given, or an unknown one, so it is UTC.
+    /// Changed: the time zone is missing or unknown, so UTC is used.
     NoTimeZone,
     /// Changed: agencies are in several time zones; the first one counts.
     TimeZonesDiffer,
@@ -104,16 +102,16 @@ pub(crate) enum Reason {
     UnknownRoute,
     /// Changed: the time cannot be read and counts as blank.
     BadTime,
-    /// Changed: a blank time was put evenly between its neighbours.
+    /// Changed: a blank time was interpolated.
     Interpolated,
-    /// Changed: the time is before the one ahead of it, and was raised to it.
+    /// Changed: the time was earlier than the previous one and was raised to match.
     TimeRaised,
     /// Changed: two frequencies have the same departure, which runs once.
     DuplicateDeparture,
 }
 
 impl Reason {
-    /// The reason in words.
+    /// Describes the reason. These strings are JSON keys in `trip import` and must not change.
     pub(crate) fn text(self) -> &'static str {
         match self {
             Self::MissingField => "a field that is needed is empty",
@@ -152,12 +150,12 @@ impl fmt::Display for Reason {
 }
 
 impl Tally {
-    /// How many things there are in all.
+    /// Total count across all reasons.
     pub(crate) fn total(&self) -> u64 {
         self.totals.values().sum()
     }
 
-    /// How many things there are for one reason.
+    /// Count for one reason.
     pub(crate) fn of(&self, reason: Reason) -> u64 {
         self.totals.get(&reason).copied().unwrap_or(0)
     }
@@ -173,18 +171,18 @@ impl Tally {
 }
 
 impl Report {
-    /// Counts something that is left out.
+    /// Records a skipped row.
     pub(super) fn skip(&mut self, file: &'static str, line: u64, what: &str, reason: Reason) {
         self.skipped.add(file, line, what, reason);
     }
 
-    /// Counts something that is taken with a change.
+    /// Records a corrected row.
     pub(super) fn note(&mut self, file: &'static str, line: u64, what: &str, reason: Reason) {
         self.notes.add(file, line, what, reason);
     }
 }
 
-/// The whole account, for a terminal: files, totals, and for each reason the first few lines.
+/// Lists files, totals and the first few examples of each reason.
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for FileCount { file, rows } in &self.files {
@@ -192,7 +190,7 @@ impl fmt::Display for Report {
         }
         writeln!(f, "{:<20} {:>9}", "trips", self.trips)?;
         writeln!(f, "{:<20} {:>9}", "trip instances", self.instances)?;
-        for (heading, tally) in [("left out", &self.skipped), ("changed", &self.notes)] {
+        for (heading, tally) in [("skipped", &self.skipped), ("changed", &self.notes)] {
             writeln!(f, "{heading:<20} {:>9}", tally.total())?;
             for (reason, total) in &tally.totals {
                 writeln!(f, "  {total}: {reason}")?;

@@ -1,4 +1,4 @@
-//! Where the files of a feed lie: in a directory or a zip archive, on top or in a folder.
+//! Locates a feed's files in a directory or zip archive, possibly in a subfolder.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -10,7 +10,7 @@ use zip::ZipArchive;
 use super::error::GtfsError;
 use super::limits::{MAX_DEPTH, MAX_ENTRIES};
 
-/// The files that an import reads; everything else in a feed is passed over.
+/// The files that are read. All others are ignored.
 pub(super) const FILES: [&str; 8] = [
     "agency.txt",
     "stops.txt",
@@ -66,12 +66,12 @@ impl Source {
         Ok(Self { files, max_file_bytes })
     }
 
-    /// The most bytes that one file may have when it is unpacked.
+    /// Maximum uncompressed size of one file.
     pub(super) fn max_file_bytes(&self) -> u64 {
         self.max_file_bytes
     }
 
-    /// The unpacked bytes of one of [`FILES`], bounded; `None` if the feed does not have it.
+    /// Opens a size-limited reader for one of [`FILES`]. Returns `None` if the file is missing.
     pub(super) fn read(
         &mut self,
         file: &'static str,
@@ -95,7 +95,7 @@ impl Source {
     }
 }
 
-/// A reader that fails once it has given out more than its share.
+/// A reader that fails when a byte limit is exceeded.
 pub(super) struct Bounded<R> {
     inner: R,
     left: u64,
@@ -142,13 +142,13 @@ fn list_directory(
     Ok(())
 }
 
-/// The files of the folder that is the feed: the one nearest to the top that can be one.
+/// Selects the shallowest folder that contains a feed and returns its files.
 fn choose<T>(path: &Path, found: Vec<Found<T>>) -> Result<BTreeMap<&'static str, T>, GtfsError> {
     let mut names: Vec<String> = found.iter().map(|file| file.name.clone()).collect();
     let mut feeds: BTreeMap<Vec<String>, BTreeMap<&'static str, T>> = BTreeMap::new();
     for file in found {
         let known = FILES.into_iter().find(|known| file.name.eq_ignore_ascii_case(known));
-        // Archives made on a Mac hold a shadow of every file.
+        // Archives created on macOS contain a metadata copy of every file.
         let shadow = file.folders.iter().any(|folder| folder == "__MACOSX");
         if let (Some(known), false) = (known, shadow) {
             feeds.entry(file.folders).or_default().insert(known, file.at);

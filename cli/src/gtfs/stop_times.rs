@@ -1,4 +1,4 @@
-//! Where each trip calls, and when: in order, with a time at every stop.
+//! Reads `stop_times.txt`, ordering each trip's stops and filling in missing times.
 
 use std::ops::Range;
 
@@ -23,7 +23,7 @@ const COLUMNS: [Column; 7] = [
     Optional("drop_off_type"),
 ];
 
-/// One call of a trip, in seconds into its service day.
+/// A scheduled stop, with times in seconds into the service day.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Call {
     pub(super) stop: u32,
@@ -33,7 +33,7 @@ pub(super) struct Call {
     pub(super) alighting: bool,
 }
 
-/// A row as it was read.
+/// A parsed row, before correction.
 struct CallRow {
     trip: u32,
     sequence: u32,
@@ -45,13 +45,13 @@ struct CallRow {
     alighting: bool,
 }
 
-/// The calls of all trips in one list, and where in it each trip's calls stand.
+/// The calls of all trips in one list, with each trip's range.
 pub(super) struct Calls {
     pub(super) list: Vec<Call>,
     pub(super) of_trips: Vec<Range<usize>>,
 }
 
-/// Reads the stop times; trips that cannot be sold with what they have are left out.
+/// Reads the stop times and skips trips whose times are unusable.
 pub(super) fn read(
     source: &mut Source,
     report: &mut Report,
@@ -60,7 +60,7 @@ pub(super) fn read(
     stops: &mut Stops,
 ) -> Result<Calls, GtfsError> {
     let mut rows = Vec::new();
-    // Rows of a trip mostly stand together: the last one spares a search.
+    // A trip's rows are usually contiguous, so cache the last lookup.
     let mut last: Option<(String, u32)> = None;
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
         let id = fields.get(0);
@@ -132,13 +132,13 @@ fn read_row(
         line: u32::try_from(line).unwrap_or(u32::MAX),
         arrival: time(3, "arrival_time"),
         departure: time(4, "departure_time"),
-        // 1 is «not possible»; 2 and 3 ask to phone or to talk to the driver, which is possible.
+        // 1 means unavailable. 2 and 3 mean on request, which counts as available.
         boarding: fields.get(5) != "1",
         alighting: fields.get(6) != "1",
     })
 }
 
-/// Adds the calls of one trip, or says why it cannot be sold.
+/// Appends the calls of one trip, or returns the reason to skip it.
 fn push_calls(
     rows: &[CallRow],
     report: &mut Report,
@@ -184,8 +184,8 @@ fn push_calls(
     Ok(())
 }
 
-/// Arrival and departure of every row. Rows without a time lie evenly between their neighbours
-/// that have one; `None` if the first or the last row has none.
+/// Returns each row's arrival and departure, interpolating missing times. Returns `None` if the
+/// first or last row has no time.
 fn complete_times(rows: &[&CallRow]) -> Option<Vec<(i32, i32)>> {
     let mut times: Vec<(i32, i32)> = Vec::with_capacity(rows.len());
     for (position, row) in rows.iter().enumerate() {
@@ -193,7 +193,7 @@ fn complete_times(rows: &[&CallRow]) -> Option<Vec<(i32, i32)>> {
             continue;
         };
         let departure = row.departure.unwrap_or(arrival);
-        // How many rows without a time lie between the last one that had one and this one.
+        // Number of rows without a time immediately before this one.
         let blanks = (position - times.len()) as i32;
         if blanks > 0 {
             let (_, from) = *times.last()?;

@@ -1,4 +1,4 @@
-//! One file of a feed, row by row: columns by name, any order, whatever else may stand in it.
+//! Reads one CSV file of a feed, selecting columns by name.
 
 use std::borrow::Cow;
 
@@ -12,23 +12,23 @@ use super::source::Source;
 /// A column that an import reads.
 #[derive(Clone, Copy)]
 pub(super) enum Column {
-    /// Without it the file cannot be read.
+    /// A missing column is an error.
     Needed(&'static str),
-    /// Without it the field is empty.
+    /// A missing column yields empty fields.
     Optional(&'static str),
 }
 
 /// One row.
 pub(super) struct Fields<'a> {
     record: &'a ByteRecord,
-    /// Where each of the columns that were asked for stands in the record.
+    /// Position of each requested column in the record.
     columns: &'a [Option<usize>],
-    /// The line that it begins on, from 1.
+    /// First line of the row, starting at 1.
     pub(super) line: u64,
 }
 
 impl<'a> Fields<'a> {
-    /// The field of the `n`th column that was asked for: trimmed, empty if it is not there.
+    /// Returns the trimmed field of the `n`th requested column, or an empty string.
     pub(super) fn get(&self, n: usize) -> Cow<'a, str> {
         let bytes = self.columns[n].and_then(|at| self.record.get(at)).unwrap_or_default();
         match String::from_utf8_lossy(bytes) {
@@ -37,7 +37,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The field of the `n`th column as a number; `None` if it is empty or not a number from 0 on.
+    /// Parses the field of the `n`th requested column as an unsigned number.
     pub(super) fn number(&self, n: usize) -> Option<u32> {
         self.get(n).parse().ok()
     }
@@ -47,7 +47,7 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Hands every row of `file` to `each`, and counts them in the report.
+/// Calls `each` for every row of `file` and records the row count.
 ///
 /// Returns whether the feed has the file.
 pub(super) fn for_each_row(
@@ -78,7 +78,7 @@ pub(super) fn for_each_row(
             report.skip(file, line, &fields.get(0), Reason::FieldTooLong);
             continue;
         }
-        // Only in the columns that are read: nobody misses a letter in the others.
+        // Invalid UTF-8 matters only in the requested columns.
         let read = columns.iter().flatten().filter_map(|at| record.get(*at));
         for field in read.filter(|field| std::str::from_utf8(field).is_err()) {
             report.note(file, line, &String::from_utf8_lossy(field), Reason::NotUtf8);

@@ -1,7 +1,7 @@
-//! Times as GTFS counts them: seconds after noon minus twelve hours, local time of the agency.
+//! GTFS times: seconds since noon minus twelve hours, in the agency's time zone.
 //!
-//! That point is midnight on every day but those of a clock change, and keeps a timetable right on
-//! them: 08:00 is eight o'clock even if the night was an hour shorter.
+//! This origin is midnight except on daylight saving transitions, where it keeps daytime values
+//! correct: 08:00 still means 08:00 local time.
 
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
@@ -9,7 +9,7 @@ use jiff::{SignedDuration, Span};
 
 use super::limits::MAX_HOURS;
 
-/// Seconds into the service day of `H:MM:SS` (or `H:MM`), past 24:00 too; `None` if it is not one.
+/// Parses `H:MM:SS` or `H:MM` as seconds into the service day. Hours may exceed 24.
 pub(super) fn parse_seconds(text: &str) -> Option<i32> {
     let mut parts = text.split(':').map(|part| {
         let digits = (1..=3).contains(&part.len()) && part.bytes().all(|b| b.is_ascii_digit());
@@ -23,12 +23,12 @@ pub(super) fn parse_seconds(text: &str) -> Option<i32> {
     Some(hours * 3600 + minutes * 60 + seconds)
 }
 
-/// `HH:MM:SS`, with as many hours as it takes.
+/// Formats as `HH:MM:SS`. Hours may exceed 24.
 pub(super) fn format_seconds(seconds: i32) -> String {
     format!("{:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
 }
 
-/// The day of `YYYYMMDD`.
+/// Parses `YYYYMMDD`.
 pub(super) fn parse_date(text: &str) -> Option<Date> {
     if text.len() != 8 || !text.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
@@ -38,7 +38,7 @@ pub(super) fn parse_date(text: &str) -> Option<Date> {
     Date::new(year, i8::try_from(month).ok()?, i8::try_from(day).ok()?).ok()
 }
 
-/// When second 0 of a service day is, in Unix milliseconds; `None` at the end of the calendar.
+/// Start of a service day in Unix milliseconds, or `None` if out of range.
 pub(super) fn day_start_ms(day: Date, zone: &TimeZone) -> Option<i64> {
     let noon = zone.to_ambiguous_timestamp(day.at(12, 0, 0, 0)).compatible().ok()?;
     let start = noon.checked_sub(SignedDuration::from_hours(12)).ok()?;
@@ -47,11 +47,11 @@ pub(super) fn day_start_ms(day: Date, zone: &TimeZone) -> Option<i64> {
 
 /// Whole days from `from` to `to`.
 pub(super) fn days_between(from: Date, to: Date) -> i64 {
-    // Two civil dates lie at most 20,000 years apart: the span in days always exists.
+    // Civil dates are at most 20,000 years apart, so this cannot overflow.
     from.until((jiff::Unit::Day, to)).map_or(0, |span| i64::from(span.get_days()))
 }
 
-/// The day `days` after `day`, or the last one that there is.
+/// Adds days, saturating at the limits of `Date`.
 pub(super) fn add_days(day: Date, days: i64) -> Date {
     let end = if days < 0 { Date::MIN } else { Date::MAX };
     Span::new().try_days(days).and_then(|span| day.checked_add(span)).unwrap_or(end)
@@ -59,22 +59,22 @@ pub(super) fn add_days(day: Date, days: i64) -> Date {
 
 /// Moves trip instances by whole days, so that an old timetable can be sold today.
 ///
-/// Local times stay: a train at 07:30 leaves at 07:30 on the new day, whatever the clock did.
+/// Local times are preserved across daylight saving changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Shift {
     days: i64,
 }
 
 impl Shift {
-    /// Moves nothing.
+    /// No shift.
     pub(crate) const NONE: Self = Self { days: 0 };
 
-    /// Moves what runs on `from` to `to`, and every other day as far.
+    /// The shift that maps `from` to `to`.
     pub(crate) fn between(from: Date, to: Date) -> Self {
         Self { days: days_between(from, to) }
     }
 
-    /// Where a day lies after the move.
+    /// Returns the shifted date.
     pub(crate) fn apply(self, day: Date) -> Date {
         if self.days == 0 { day } else { add_days(day, self.days) }
     }

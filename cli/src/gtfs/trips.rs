@@ -1,4 +1,4 @@
-//! What stands around the stop times: agencies, stops, routes, and the list of trips.
+//! Reads agencies, stops, routes and trips.
 
 use std::sync::Arc;
 
@@ -13,14 +13,14 @@ use super::source::Source;
 use super::table::Column::{Needed, Optional};
 use super::table::{Column, for_each_row};
 
-/// A place where trips call.
+/// A stop and its display name.
 #[derive(Clone, Debug)]
 pub(super) struct Stop {
     pub(super) id: Arc<str>,
     pub(super) name: Arc<str>,
 }
 
-/// The stops of a feed; they grow when stop times name one that is not listed.
+/// The stops of a feed, including those that appear only in `stop_times.txt`.
 #[derive(Debug, Default)]
 pub(super) struct Stops {
     pub(super) ids: Ids,
@@ -28,7 +28,7 @@ pub(super) struct Stops {
 }
 
 impl Stops {
-    /// Adds a stop, unless its id was met before.
+    /// Adds a stop. Returns `None` for a duplicate id.
     pub(super) fn add(&mut self, id: &str, name: &str) -> Option<u32> {
         let index = self.ids.insert(id)?;
         let name = if name.is_empty() { id } else { name };
@@ -47,7 +47,7 @@ pub(super) struct TripRow {
     pub(super) route: Arc<str>,
     pub(super) number: String,
     pub(super) headsign: String,
-    /// It cannot be sold, and the report says why.
+    /// The trip is skipped; the report has the reason.
     pub(super) left_out: bool,
 }
 
@@ -81,7 +81,7 @@ pub(super) fn read_time_zone(
     ))
 }
 
-/// The stops with their names.
+/// Reads `stops.txt`.
 pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Stops, GtfsError> {
     const COLUMNS: [Column; 2] = [Needed("stop_id"), Optional("stop_name")];
     const FILE: &str = "stops.txt";
@@ -97,7 +97,7 @@ pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Sto
     Ok(stops)
 }
 
-/// The routes' names, by the number of their id.
+/// Reads route names, indexed by interned id.
 pub(super) fn read_routes(
     source: &mut Source,
     report: &mut Report,
@@ -119,7 +119,7 @@ pub(super) fn read_routes(
     Ok((ids, names))
 }
 
-/// The trips, by the number of their id.
+/// Reads trips, indexed by interned id.
 pub(super) fn read_trips(
     source: &mut Source,
     report: &mut Report,

@@ -1,4 +1,4 @@
-//! What a load is to be like.
+//! Options of `seatgrid load`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,131 +7,131 @@ use clap::ValueEnum;
 
 use crate::value;
 
-/// Buyers of one load, at most: each takes memory, and more than a million only take turns.
+/// Maximum number of buyers. Each uses memory, and more would only queue.
 const MAX_BUYERS: u64 = 1_000_000;
 
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Buyers at a time.
+    /// Number of concurrent buyers.
     #[arg(long, default_value = "512", value_parser = value::count)]
     pub(crate) buyers: u64,
-    /// How long.
+    /// Duration of the measurement.
     #[arg(long, default_value = "10s", value_parser = value::duration)]
     pub(crate) duration: Duration,
-    /// Time at the beginning that is not measured.
+    /// Warm-up time before the measurement.
     #[arg(long, default_value = "1s", value_parser = value::duration)]
     pub(crate) warmup: Duration,
-    /// Whether buyers wait for each other.
+    /// Closed-loop or open-loop load.
     #[arg(long, value_enum, default_value_t = Mode::Closed, requires_if("open", "rate"))]
     pub(crate) mode: Mode,
-    /// Buyers that arrive each second, in the open mode.
+    /// Buyer arrivals per second, with `--mode open`.
     #[arg(long, value_parser = value::count)]
     pub(crate) rate: Option<u64>,
-    /// What buyers do [default: life].
+    /// Workload to run. Default: life.
     ///
     /// Without --workload, --trips, --confirm and --release, every hold is released and all seats
     /// stay for sale. With any of them, the run can book seats permanently.
     #[arg(long, value_enum)]
     workload: Option<Workload>,
-    /// The trips: a trip's id, or what their ids begin with [default: all trips].
+    /// Trip id or id prefix. Default: all trips.
     #[arg(long, value_name = "ID|PREFIX")]
     pub(crate) trips: Option<String>,
-    /// At most so many trips.
+    /// Maximum number of trips to use.
     #[arg(long, default_value_t = 10_000)]
     pub(crate) max_trips: usize,
-    /// How buyers choose among trips.
+    /// Distribution of buyers across trips.
     #[arg(long, value_enum, default_value_t = Skew::Uniform)]
     pub(crate) skew: Skew,
-    /// How buyers choose their seat.
+    /// Seat selection. Default: fresh for hold-only and life, otherwise random.
     #[arg(long, value_enum)]
     pub(crate) pick: Option<Pick>,
-    /// Whether buyers ride all the way.
+    /// Legs covered by each hold.
     #[arg(long, value_enum, default_value_t = LegChoice::All)]
     pub(crate) legs: LegChoice,
-    /// Percentage of holds to confirm in the life and hot workloads [default: 20 with --workload,
-    /// --trips or --release, otherwise 0].
+    /// Percentage of holds to confirm in the life and hot workloads. Default: 20 with --workload,
+    /// --trips or --release, otherwise 0.
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100))]
     confirm: Option<u8>,
-    /// Percentage of holds to release; the rest expire [default: 75 with --workload, --trips or
-    /// --confirm, otherwise 100].
+    /// Percentage of holds to release; the rest expire. Default: 75 with --workload, --trips or
+    /// --confirm, otherwise 100.
     #[arg(long, value_name = "PERCENT", value_parser = clap::value_parser!(u8).range(0..=100))]
     release: Option<u8>,
-    /// Life of a hold.
+    /// Time to live of each hold.
     #[arg(long, default_value = "60s", value_parser = value::duration)]
     pub(crate) ttl: Duration,
-    /// Commands in flight at most; one for each buyer unless given.
+    /// Maximum commands in flight. Default: one per buyer.
     #[arg(long, value_parser = value::count)]
     pub(crate) outstanding: Option<u64>,
-    /// How long a buyer asks for a hold again that was refused for overload; as long as --timeout unless given.
+    /// How long to retry a hold rejected with OVERLOADED. Default: --timeout.
     #[arg(long, value_name = "DURATION", value_parser = value::duration)]
     pub(crate) patience: Option<Duration>,
-    /// Tasks that drive buyers; one for each processor unless given.
+    /// Worker tasks. Default: one per CPU core.
     #[arg(long)]
     pub(crate) workers: Option<usize>,
-    /// Time between reading the trips and the load, for example until they have left the memory.
+    /// Delay between reading the trips and starting the load, for example to let nodes evict them.
     #[arg(long, value_name = "DURATION", value_parser = value::duration, default_value = "0s")]
     pub(crate) settle: Duration,
-    /// Pipeline streams to each node.
+    /// Pipeline streams per node.
     #[arg(long, default_value_t = 2)]
     pub(crate) streams: usize,
     /// Write every acknowledged command to this file, for `check --ledger`.
     #[arg(long, value_name = "FILE")]
     pub(crate) ledger: Option<PathBuf>,
-    /// Write every call to this file, for `seatgrid-chaos verify`: about 300 bytes each. Where the disk is slower
-    /// than the load, the load waits for it.
+    /// Write every call to this file (about 300 bytes each), for `seatgrid-chaos verify`. A slow
+    /// disk throttles the load.
     #[arg(long, value_name = "FILE")]
     pub(crate) history: Option<PathBuf>,
-    /// Seed of every choice.
+    /// Random seed.
     #[arg(long, default_value_t = 1)]
     pub(crate) seed: u64,
 }
 
-/// Whether buyers wait for each other.
+/// Arrival model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Mode {
-    /// A buyer begins again as soon as the last life is over: as fast as the cluster can.
+    /// Each buyer starts a new hold as soon as its previous one is finished.
     Closed,
-    /// Buyers arrive at a rate, whether or not the cluster keeps up; latency counts from the arrival.
+    /// Buyers arrive at --rate regardless of replies; latency is measured from arrival.
     Open,
 }
 
-/// What buyers do.
+/// The commands that buyers send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Workload {
-    /// Hold a free seat and leave it to expire.
+    /// Hold a free seat and let the hold expire.
     HoldOnly,
-    /// Hold, then confirm, release or leave.
+    /// Hold, then confirm, release or let expire.
     Life,
-    /// The same, all on one trip, after the same seats.
+    /// Like life, with all buyers competing for one trip.
     Hot,
-    /// Ask for seats that are sold.
+    /// Request seats that are already sold.
     Refusal,
 }
 
-/// How buyers choose among trips.
+/// Distribution of buyers across trips.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Skew {
-    /// Each as likely as the next.
+    /// All trips are equally likely.
     Uniform,
     /// A few trips get most buyers.
     Zipf,
 }
 
-/// How buyers choose their seat.
+/// Seat selection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Pick {
-    /// One that should be free: measures holds that succeed.
+    /// A seat expected to be free; measures successful holds.
     Fresh,
-    /// Any: measures what happens when buyers compete.
+    /// Any seat; measures contention.
     Random,
 }
 
-/// Whether buyers ride all the way.
+/// Legs covered by each hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LegChoice {
     /// The whole trip.
     All,
-    /// Any run of legs.
+    /// A random range of legs.
     Random,
 }
 
@@ -157,7 +157,7 @@ impl Args {
         }
     }
 
-    /// How buyers choose their seat, where not given: as the workload is meant.
+    /// The seat selection given by `--pick`, or the workload's default.
     pub(crate) fn pick(&self) -> Pick {
         self.pick.unwrap_or(match self.workload() {
             Workload::HoldOnly | Workload::Life => Pick::Fresh,
@@ -165,11 +165,11 @@ impl Args {
         })
     }
 
-    /// What is wrong with the settings together.
+    /// Returns an error message if the options conflict.
     pub(crate) fn complaint(&self) -> Option<&'static str> {
         let Mix { confirm, release } = self.mix();
         if confirm + release > 100 {
-            return Some("--confirm and --release together are more than a hundred percent");
+            return Some("--confirm and --release must add up to at most 100");
         }
         if self.buyers == 0 || self.outstanding == Some(0) || self.rate == Some(0) {
             return Some("--buyers, --outstanding and --rate must be at least 1");
@@ -178,7 +178,7 @@ impl Args {
             return Some("--buyers and --outstanding may be at most 1000000");
         }
         if self.mode == Mode::Closed && self.rate.is_some() {
-            return Some("--rate goes with --mode open");
+            return Some("--rate requires --mode open");
         }
         None
     }

@@ -1,4 +1,4 @@
-//! One buyer: a hold, and what follows from it. Commands are kept and changed in place.
+//! A simulated buyer. Each cycle is a hold, optionally followed by a confirm or release.
 
 use std::time::Instant;
 
@@ -10,7 +10,7 @@ use client_sdk::{Sendable, new_hold_id};
 
 use super::stock::{Place, Trip};
 
-/// Which command of a life is under way.
+/// The current command of a cycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     Hold,
@@ -18,7 +18,7 @@ pub(crate) enum Stage {
     Release,
 }
 
-/// Commands of one buyer, used again for each life.
+/// One buyer's commands, reused across cycles to avoid allocation.
 #[derive(Debug)]
 pub(crate) struct Buyer {
     hold: Command,
@@ -29,15 +29,15 @@ pub(crate) struct Buyer {
     pub(crate) shard: ShardId,
     pub(crate) id: Bytes,
     pub(crate) fence: u64,
-    /// When the present command should have begun: latency counts from here.
+    /// Scheduled start of the current command. Latency is measured from here.
     pub(crate) intended: Instant,
-    /// When the present command was put on a pipeline, the last time.
+    /// When the current command was last submitted.
     pub(crate) sent: Instant,
-    /// An attempt at the present command may have been carried out without an answer.
+    /// An earlier attempt of the current command may have been applied.
     pub(crate) maybe_done: bool,
 }
 
-/// Ids in one piece of memory each: an id costs no allocation of its own.
+/// Generates hold ids in shared chunks to avoid an allocation per id.
 #[derive(Debug, Default)]
 pub(crate) struct Ids {
     chunk: BytesMut,
@@ -73,7 +73,7 @@ impl Buyer {
         }
     }
 
-    /// Begins a life: a hold of `place`.
+    /// Starts a cycle with a hold on `place`.
     pub(crate) fn begin(&mut self, place: Place, trip: &Trip, id: Bytes, intended: Instant) {
         let Command::Hold(hold) = &mut self.hold else { unreachable!("set in new") };
         set(&mut hold.trip_id, trip.id.as_str());
@@ -84,7 +84,7 @@ impl Buyer {
         (self.intended, self.maybe_done, self.fence) = (intended, false, 0);
     }
 
-    /// The hold is granted; turns to its confirmation or release.
+    /// Moves from a granted hold to its confirm or release.
     pub(crate) fn turn(&mut self, stage: Stage, trip: &Trip, now: Instant) {
         match (stage, &mut self.confirm, &mut self.release) {
             (Stage::Confirm, Command::Confirm(confirm), _) => {
@@ -96,12 +96,12 @@ impl Buyer {
                 set(&mut release.trip_id, trip.id.as_str());
                 release.hold_id = self.id.clone();
             }
-            _ => unreachable!("a life turns to confirm or release"),
+            _ => unreachable!("only a confirm or release follows a hold"),
         }
         (self.stage, self.intended, self.maybe_done) = (stage, now, false);
     }
 
-    /// The command that is under way.
+    /// The current command.
     pub(crate) fn command(&self) -> Sendable<'_> {
         let command = match self.stage {
             Stage::Hold => &self.hold,

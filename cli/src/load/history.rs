@@ -1,4 +1,4 @@
-//! A history of every call, for `seatgrid-chaos verify`: one JSON object a line, in the format of
+//! Records every call for `seatgrid-chaos verify`, as JSON Lines in the format of
 //! `chaos/HISTORY.md`.
 
 use std::fmt::Write as _;
@@ -9,24 +9,24 @@ use client_sdk::pb::Position;
 use super::buyer::{Buyer, Stage};
 use super::pieces::{Piece, push_name};
 
-/// How a call ended.
+/// The result of a call.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Ended {
     /// `ok`, `refused`, `failed` or `unknown`.
     pub(crate) outcome: &'static str,
     /// The code of a refusal.
     pub(crate) code: &'static str,
-    /// Where it was decided.
+    /// Log position of the decision.
     pub(crate) position: Option<Position>,
-    /// The fencing number.
+    /// Fencing token.
     pub(crate) fence: u64,
-    /// Log time at which the hold ends, in Unix milliseconds.
+    /// Log time at which the hold expires, in Unix milliseconds.
     pub(crate) expires_at_ms: u64,
-    /// A confirm that took the seats back after the hold had expired.
+    /// The confirm reacquired the seats of an expired hold.
     pub(crate) reacquired: bool,
 }
 
-/// One call, between two moments after the beginning of the load.
+/// One call, with times relative to the start of the run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Call<'a> {
     pub(crate) trip: &'a str,
@@ -37,13 +37,13 @@ pub(crate) struct Call<'a> {
     pub(crate) ended: Ended,
 }
 
-/// Writes the first line: others may have bought from these trips, before or at the same time.
+/// Writes the header. The history is marked incomplete because other clients may use the trips.
 pub(crate) fn write_header(to: &mut Piece) {
     to.text().push_str("{\"history\":1,\"complete\":false}\n");
     to.wrote();
 }
 
-/// Writes a line. By hand, because a load writes hundreds of thousands a second.
+/// Writes one call. Formats JSON directly, because this runs for every command.
 pub(crate) fn write(to: &mut Piece, call: Call<'_>) {
     let Call { trip, buyer, ttl_ms, invoked, completed, ended } = call;
     let Ended { outcome, code, position, fence, expires_at_ms, reacquired } = ended;

@@ -1,4 +1,4 @@
-//! A ledger of what the cluster acknowledged: one JSON object a line.
+//! A ledger of acknowledged commands, stored as JSON Lines.
 
 use std::fmt::Write as _;
 use std::fs::File;
@@ -10,18 +10,18 @@ use serde::{Deserialize, Serialize};
 use super::pieces::{Piece, push_name};
 use crate::failure::Failure;
 
-/// What was acknowledged, or may have happened without an answer.
+/// An acknowledged command, or one with an unknown outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Op {
     Held,
     Confirmed,
     Released,
-    /// A hold whose answer was lost.
+    /// A hold whose reply was lost.
     HoldUnknown,
-    /// A confirm whose answer was lost.
+    /// A confirm whose reply was lost.
     ConfirmUnknown,
-    /// A release whose answer was lost.
+    /// A release whose reply was lost.
     ReleaseUnknown,
 }
 
@@ -45,21 +45,21 @@ pub(crate) struct Line {
     pub(crate) trip: String,
     /// The hold's id, 32 hexadecimal digits.
     pub(crate) hold: String,
-    /// Numbers of the seats.
+    /// Seat numbers.
     pub(crate) seats: Vec<u32>,
     /// The whole trip when absent.
     pub(crate) legs: Option<(u16, u16)>,
     pub(crate) fence: u64,
-    /// Where the answer was decided.
+    /// Shard and log position of the decision.
     pub(crate) shard: u32,
     pub(crate) position: u64,
     pub(crate) ttl_ms: u64,
-    /// A confirm that took the seats back after the hold had expired.
+    /// The confirm reacquired the seats of an expired hold.
     #[serde(default)]
     pub(crate) reacquired: bool,
 }
 
-/// What a worker knows of one command, for a line.
+/// Borrowed form of a [`Line`], for writing.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Entry<'a> {
     pub(crate) op: Op,
@@ -74,7 +74,7 @@ pub(crate) struct Entry<'a> {
     pub(crate) reacquired: bool,
 }
 
-/// One worker's pen. Lines of one hold come from one worker, and stay in order.
+/// One worker's writer. Each hold belongs to one worker, so its lines stay in order.
 #[derive(Debug)]
 pub(crate) struct Pen(pub(crate) Piece);
 
@@ -83,7 +83,7 @@ impl Pen {
     pub(crate) fn write(&mut self, entry: Entry<'_>) {
         let Entry { op, trip, hold, seat, legs, fence, shard, position, ttl_ms, reacquired } =
             entry;
-        // Written by hand, because a load writes hundreds of thousands a second.
+        // Format JSON directly, because this runs for every command.
         let text = self.0.text();
         let _ = write!(text, "{{\"op\":\"{}\",\"trip\":\"", op.name());
         push_name(text, trip);
@@ -105,7 +105,7 @@ impl Pen {
     }
 }
 
-/// Reads a ledger line by line. A torn last line, as a killed writer leaves it, is passed over.
+/// Reads a ledger, ignoring a truncated last line left by a killed writer.
 pub(crate) fn read(path: &Path, mut each: impl FnMut(Line)) -> Result<(), Failure> {
     let shown = path.display();
     let file = File::open(path).map_err(|error| Failure::new(format!("{shown}: {error}")))?;

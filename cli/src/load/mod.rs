@@ -1,4 +1,4 @@
-//! `seatgrid load`: many buyers, few tasks, and what they measured.
+//! `seatgrid load`: a load generator that multiplexes many buyers onto a few tasks.
 
 pub(crate) mod args;
 mod buyer;
@@ -36,10 +36,10 @@ use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::output::progress;
 
-/// Trips that are read at a time before the load begins.
+/// Maximum concurrent trip reads during setup.
 const READERS: usize = 64;
 
-/// Pipelines to a node hold so many commands; a worker that finds them full waits.
+/// Pipeline capacity in commands. A full pipeline applies backpressure.
 const WINDOW: usize = 8_192;
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
@@ -59,7 +59,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let mut told = format!("{} trips, {seats} seats", trips.len());
     if args.pick() == Pick::Fresh {
         let free: usize = trips.iter().map(|trip| trip.free.len()).sum();
-        told += &format!(", {free} of them free");
+        told += &format!(", {free} free");
     }
     context.output.say(&told);
     settle(args.settle).await;
@@ -94,14 +94,14 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     }
 }
 
-/// The files that a load writes.
+/// Output files of a run.
 #[derive(Debug)]
 struct Records {
     ledger: Option<Pieces>,
     history: Option<Pieces>,
 }
 
-/// Lets the cluster rest.
+/// Waits for `--settle`, showing progress.
 async fn settle(time: Duration) {
     let bar = progress(time.as_secs(), "{wide_bar} {pos}/{len} s until the load begins");
     let end = Instant::now() + time;
@@ -113,7 +113,7 @@ async fn settle(time: Duration) {
     bar.finish_and_clear();
 }
 
-/// Lays the course out and hires the workers.
+/// Builds the shared run state and the workers.
 fn prepare(
     context: &Context,
     client: &Client,
@@ -164,7 +164,7 @@ fn prepare(
     (course, workers, metronome)
 }
 
-/// Shows progress until every worker is done; the first Ctrl-C brings them to an end.
+/// Shows progress until all workers finish. Ctrl-C stops them gracefully.
 async fn follow(course: &Course, mut tasks: JoinSet<Tally>) -> Result<Tally, Failure> {
     let length = course.end.saturating_duration_since(course.start).as_secs();
     let bar = progress(length, "{wide_bar} {pos}/{len} s  {msg}");
@@ -175,7 +175,7 @@ async fn follow(course: &Course, mut tasks: JoinSet<Tally>) -> Result<Tally, Fai
         tokio::select! {
             worker = tasks.join_next() => match worker {
                 Some(Ok(tally)) => all.add(&tally),
-                Some(Err(error)) => return Err(Failure::new(format!("a worker stopped: {error}"))),
+                Some(Err(error)) => return Err(Failure::new(format!("a worker failed: {error}"))),
                 None => break,
             },
             _ = second.tick() => {
@@ -191,7 +191,7 @@ async fn follow(course: &Course, mut tasks: JoinSet<Tally>) -> Result<Tally, Fai
     Ok(all)
 }
 
-/// The trips that are meant: one, or all whose ids begin so.
+/// Reads the trip named by `--trips`, or all trips with that prefix.
 async fn read_trips(client: &Client, args: &Args) -> Result<Vec<Trip>, Failure> {
     let prefix = args.trips.as_deref().unwrap_or_default();
     if let Ok(id) = TripId::new(prefix) {
@@ -238,7 +238,7 @@ async fn read_trip(client: &Client, id: TripId, pick: Pick) -> Result<Trip, Erro
     Ok(Trip { shard: client.shard_of(&id), id, seats, free, legs })
 }
 
-/// Sells seat 0 of every trip, so that everybody who asks for it is refused.
+/// Books seat 0 of every trip and restricts the load to it, so that every hold is refused.
 async fn sell_first_seats(client: &Client, trips: &mut [Trip]) -> Result<(), Failure> {
     for trip in trips {
         match client.hold(Hold::numbers(&trip.id, [0]).ttl(Duration::from_secs(60))).await {

@@ -17,7 +17,7 @@ pub(super) fn nothing_measured(tally: &Tally, sold_out: bool) -> Failure {
     let mut message = match (sold_out, tally.warmup_answers) {
         (true, 0) => "the trips were sold out before the run began".to_owned(),
         (true, n) => format!("the trips sold out during the warm-up, after {n} commands"),
-        (false, 0) => "nothing was answered".to_owned(),
+        (false, 0) => "no replies were received".to_owned(),
         (false, n) => format!("{n} commands were answered during the warm-up and none after it"),
     };
     if !tally.warmup_refusals.is_empty() {

@@ -1,4 +1,4 @@
-//! A file that many workers write lines to, over a thread of its own: with bounded memory.
+//! A line-oriented file shared by many workers, written by one thread with bounded memory.
 
 use std::fs::File;
 use std::io::Write as _;
@@ -8,13 +8,13 @@ use std::thread::JoinHandle;
 
 use crate::failure::Failure;
 
-/// A piece of this size is handed to the writer, in bytes.
+/// Buffer size at which a chunk is sent to the writer thread.
 const PIECE_BYTES: usize = 256 << 10;
 
-/// Pieces that may wait for the disk, 16 MiB in all: then workers wait, too, and the load with them.
+/// Queue limit, 16 MiB in total. Workers block when it is reached.
 const MAX_WAITING_PIECES: usize = 64;
 
-/// One worker's part of the file. Its lines stay in order.
+/// One worker's buffer. Its lines are written in order.
 #[derive(Debug)]
 pub(crate) struct Piece {
     text: String,
@@ -22,12 +22,12 @@ pub(crate) struct Piece {
 }
 
 impl Piece {
-    /// Where to write whole lines to; then [`Piece::wrote`].
+    /// The buffer to append to. Call [`Piece::wrote`] after each complete line.
     pub(crate) fn text(&mut self) -> &mut String {
         &mut self.text
     }
 
-    /// A line is complete.
+    /// Marks a line boundary and flushes the buffer if it is full.
     pub(crate) fn wrote(&mut self) {
         if self.text.len() >= PIECE_BYTES {
             self.flush();
@@ -36,7 +36,7 @@ impl Piece {
 
     fn flush(&mut self) {
         let text = std::mem::replace(&mut self.text, String::with_capacity(PIECE_BYTES + 1_024));
-        // A writer that is gone has told its error at the end.
+        // If the writer thread failed, `finish` reports its error.
         let _ = self.to.send(text);
     }
 }
@@ -55,7 +55,7 @@ pub(crate) struct Pieces {
 }
 
 impl Pieces {
-    /// Begins a new file.
+    /// Creates or truncates the file.
     pub(crate) fn create(path: &Path) -> Result<Self, Failure> {
         let file = File::create(path)
             .map_err(|error| Failure::new(format!("{}: {error}", path.display())))?;
@@ -64,17 +64,17 @@ impl Pieces {
         Ok(Self { to, writer })
     }
 
-    /// The part of one worker.
+    /// Creates a buffer for one worker.
     pub(crate) fn piece(&self) -> Piece {
         Piece { text: String::new(), to: self.to.clone() }
     }
 
-    /// Waits until all that was written is on disk; the workers' parts must be gone.
+    /// Waits until the file is written and synced. All buffers must be dropped first.
     pub(crate) fn finish(self) -> Result<(), Failure> {
         drop(self.to);
         match self.writer.join() {
             Ok(written) => Ok(written?),
-            Err(_) => Err(Failure::new("the file's writer stopped")),
+            Err(_) => Err(Failure::new("the file writer thread panicked")),
         }
     }
 }
@@ -86,7 +86,7 @@ fn write_all(mut file: File, from: &Receiver<String>) -> std::io::Result<()> {
     file.sync_all()
 }
 
-/// Writes a name into a line. Names need no escapes but for quotes and backslashes.
+/// Appends a JSON-escaped id. Ids have no control characters, so only `"` and `\` need escaping.
 pub(crate) fn push_name(text: &mut String, name: &str) {
     for c in name.chars() {
         if matches!(c, '"' | '\\') {

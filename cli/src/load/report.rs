@@ -1,4 +1,4 @@
-//! What a load came to.
+//! The report printed after a load run.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,14 +9,14 @@ use serde::Serialize;
 use super::tally::{Kind, Tally, code_name};
 use crate::output::{Show, pairs, table, table_text};
 
-/// The figures of a load.
+/// Throughput, latency and error counts.
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
     seconds: f64,
-    /// Commands that were answered, refusals included, each second.
+    /// Replies per second, including refusals.
     throughput: f64,
     commands: Vec<Latencies>,
-    /// Answers `OVERLOADED`, from when the command was sent. They are no part of the throughput.
+    /// Latency of `OVERLOADED` replies, measured from submission. Excluded from throughput.
     overloaded: Option<Latencies>,
     refusals: BTreeMap<&'static str, u64>,
     retries: BTreeMap<&'static str, u64>,
@@ -29,7 +29,7 @@ pub(crate) struct Report {
     per_second: Vec<u64>,
 }
 
-/// One kind of answer.
+/// Rate and latency of one kind of reply.
 #[derive(Debug, Serialize)]
 pub(crate) struct Latencies {
     command: &'static str,
@@ -104,10 +104,10 @@ impl Show for Report {
                 us_text(kind.max_us),
             ]);
         }
-        // The last second is seldom whole.
+        // The last second is usually partial.
         let whole = &self.per_second[..self.per_second.len().saturating_sub(1)];
         let range = match (whole.iter().min(), whole.iter().max()) {
-            (Some(least), Some(most)) => format!(", {least} to {most} in a second"),
+            (Some(least), Some(most)) => format!(" (min {least}, max {most})"),
             _ => String::new(),
         };
         let nonzero = |n: u64| if n > 0 { n.to_string() } else { String::new() };
@@ -115,7 +115,7 @@ impl Show for Report {
             ("measured", format!("{:.1} s", self.seconds)),
             ("throughput", format!("{:.0} commands/s{range}", self.throughput)),
             ("refusals", counts(&self.refusals)),
-            ("sent again", counts(&self.retries)),
+            ("retries", counts(&self.retries)),
             ("unknown", self.unknown.to_string()),
             ("failed", nonzero(self.failed)),
             ("abandoned", nonzero(self.abandoned)),
@@ -131,7 +131,7 @@ fn counts(by_name: &BTreeMap<&'static str, u64>) -> String {
     parts.join(", ")
 }
 
-/// A time in the unit that suits it.
+/// Formats a duration in a suitable unit.
 fn us_text(us: u64) -> String {
     match us {
         0..1_000 => format!("{us} µs"),

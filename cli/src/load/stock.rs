@@ -1,4 +1,4 @@
-//! The trips under load, and which of their seats a worker's buyers ask for.
+//! Chooses the trips and seats that a worker's buyers request.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -20,20 +20,20 @@ pub(crate) struct Trip {
     pub(crate) legs: u16,
 }
 
-/// A seat of a trip, and where its buyer rides.
+/// A seat and leg range on a trip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Place {
-    /// Place of the trip in the list.
+    /// Index into the trip list.
     pub(crate) trip: u32,
     pub(crate) seat: u32,
-    /// All the way when absent.
+    /// `None` means the whole trip.
     pub(crate) legs: Option<(u16, u16)>,
 }
 
-/// Draws ranks: a few of them often, most of them seldom.
+/// A Zipf distribution over ranks.
 #[derive(Clone, Debug)]
 pub(crate) struct Draw {
-    /// Upper ends of the ranks' shares of 1.
+    /// Cumulative probability of each rank.
     upper: Vec<f64>,
 }
 
@@ -52,29 +52,29 @@ impl Draw {
         Self { upper }
     }
 
-    /// A rank, counted from 0.
+    /// Samples a zero-based rank.
     pub(crate) fn rank(&self, rng: &mut impl Rng) -> usize {
         let at: f64 = rng.random();
         self.upper.partition_point(|end| *end <= at).min(self.upper.len() - 1)
     }
 }
 
-/// The seats that one worker's buyers ask for.
+/// The seats available to one worker.
 #[derive(Debug)]
 pub(crate) struct Stock {
     pick: Pick,
     legs: LegChoice,
     draw: Option<Draw>,
-    /// For each trip its seats and legs.
+    /// Seat and leg counts per trip.
     trips: Vec<(u32, u16)>,
-    /// For each trip the seats that should be free, with [`Pick::Fresh`]; the last is asked for next.
+    /// With [`Pick::Fresh`], each trip's seats that should be free, taken from the back.
     free: Vec<VecDeque<u32>>,
-    /// Seats that will be free at a time, soonest first.
+    /// Held seats and when they should be free again, earliest first.
     parked: VecDeque<(Instant, Place)>,
 }
 
 impl Stock {
-    /// The share of worker `worker` of `workers`: with [`Pick::Fresh`] no two workers ask for one seat.
+    /// Builds one worker's pool. With [`Pick::Fresh`], the workers' pools are disjoint.
     pub(crate) fn new(
         trips: &[Trip],
         (pick, legs, skew): (Pick, LegChoice, Skew),
@@ -84,7 +84,7 @@ impl Stock {
         let mut free = Vec::new();
         if pick == Pick::Fresh {
             free.extend(trips.iter().enumerate().map(|(n, trip)| {
-                // Where a trip has fewer seats than there are workers, the trips take turns.
+                // Rotate by trip, so that small trips are spread across all workers.
                 let first = (worker + n) % workers;
                 let mut seats: Vec<u32> =
                     trip.free.iter().copied().skip(first).step_by(workers).collect();
@@ -102,7 +102,7 @@ impl Stock {
         }
     }
 
-    /// A seat to ask for; none when all that should be free are taken.
+    /// Picks a seat. Returns `None` if none is expected to be free.
     pub(crate) fn take(&mut self, now: Instant, rng: &mut SmallRng) -> Option<Place> {
         self.unpark(now);
         let first = match &self.draw {
@@ -118,14 +118,14 @@ impl Stock {
         Some(Place { trip: trip as u32, seat, legs: self.some_legs(self.trips[trip].1, rng) })
     }
 
-    /// A seat is free again, now or at a time.
+    /// Returns a seat to the pool, immediately or at `at`.
     pub(crate) fn put_back(&mut self, place: Place, at: Option<Instant>) {
         if self.pick == Pick::Random {
             return;
         }
         match at {
             Some(at) => self.parked.push_back((at, place)),
-            // To the bottom, so that seats take turns.
+            // Reuse seats in FIFO order.
             None => self.free[place.trip as usize].push_front(place.seat),
         }
     }
@@ -137,7 +137,7 @@ impl Stock {
             && self.free.iter().all(VecDeque::is_empty)
     }
 
-    /// When the next parked seat is free.
+    /// Time until the next parked seat is free.
     pub(crate) fn next_unpark(&self) -> Option<Duration> {
         self.parked.front().map(|(at, _)| at.saturating_duration_since(Instant::now()))
     }

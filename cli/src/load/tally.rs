@@ -1,4 +1,4 @@
-//! What was counted and measured.
+//! Counters and latency histograms.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -9,10 +9,10 @@ use proto::code::meaning;
 
 use super::buyer::Stage;
 
-/// Latencies are told apart up to this; beyond it they count as so long, in microseconds.
+/// Upper bound of the histograms. Longer latencies are clamped.
 const MAX_LATENCY_US: u64 = 60_000_000;
 
-/// What latencies are kept of.
+/// Reply categories, each with its own histogram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
     Held,
@@ -34,29 +34,29 @@ impl Kind {
     }
 }
 
-/// One worker's counts, or all of them together.
+/// Statistics of one worker, or merged across workers.
 #[derive(Clone, Debug)]
 pub(crate) struct Tally {
     latency_us: [Histogram<u64>; 4],
-    /// How long it took, from being sent, to be told `OVERLOADED`.
+    /// Latency of `OVERLOADED` replies, measured from submission.
     overloaded_us: Histogram<u64>,
     /// Refusals by code, of every kind of command.
     pub(crate) refusals: BTreeMap<Code, u64>,
-    /// Answers after which the same command was sent again, by code.
+    /// Retries by cause.
     pub(crate) retries: BTreeMap<&'static str, u64>,
-    /// Commands of which nobody knows whether they were carried out.
+    /// Commands with an unknown outcome.
     pub(crate) unknown: u64,
-    /// Commands that were given up without having been carried out.
+    /// Commands that ran out of retries and were not applied.
     pub(crate) failed: u64,
     /// Holds that were left to expire.
     pub(crate) abandoned: u64,
-    /// Times that no seat was left to ask for.
+    /// Number of times the seat pool was empty.
     pub(crate) starved: u64,
     /// Commands answered during the warm-up.
     pub(crate) warmup_answers: u64,
     /// Refusal codes seen during the warm-up.
     pub(crate) warmup_refusals: BTreeSet<Code>,
-    /// Successes in each second since the beginning.
+    /// Replies in each second of the measurement.
     pub(crate) per_second: Vec<u64>,
 }
 
@@ -81,7 +81,7 @@ impl Default for Tally {
 }
 
 impl Tally {
-    /// A command was carried out, or refused.
+    /// Records a success or refusal.
     pub(crate) fn answered(&mut self, kind: Kind, latency: Duration, since_start: Duration) {
         let us = u64::try_from(latency.as_micros()).unwrap_or(MAX_LATENCY_US);
         self.latency_us[kind as usize].saturating_record(us.max(1));
@@ -92,23 +92,23 @@ impl Tally {
         self.per_second[second] += 1;
     }
 
-    /// A command came back at once: the cluster has too much to do.
+    /// Records an `OVERLOADED` reply.
     pub(crate) fn overloaded(&mut self, latency: Duration) {
         let us = u64::try_from(latency.as_micros()).unwrap_or(MAX_LATENCY_US);
         self.overloaded_us.saturating_record(us.max(1));
     }
 
-    /// How long it took to be told `OVERLOADED`, in microseconds.
+    /// Latency of `OVERLOADED` replies, in microseconds.
     pub(crate) fn overloaded_us(&self) -> &Histogram<u64> {
         &self.overloaded_us
     }
 
-    /// A refusal, whatever its command was.
+    /// Counts a refusal of any command.
     pub(crate) fn refused(&mut self, code: Code) {
         *self.refusals.entry(code).or_default() += 1;
     }
 
-    /// The same command will be sent again, because of this.
+    /// Counts a retry and its cause.
     pub(crate) fn retried(&mut self, why: &'static str) {
         *self.retries.entry(why).or_default() += 1;
     }
@@ -145,7 +145,7 @@ impl Tally {
     }
 }
 
-/// The success of a stage.
+/// The reply category for a successful stage.
 pub(crate) fn success_of(stage: Stage) -> Kind {
     match stage {
         Stage::Hold => Kind::Held,
@@ -173,7 +173,7 @@ mod tests {
         two.overloaded(Duration::from_micros(200));
         one.add(&two);
         assert_eq!(one.latency_us(Kind::Held).len(), 2);
-        assert_eq!(one.per_second, [1, 1], "what is sent again is not answered");
+        assert_eq!(one.per_second, [1, 1], "overloaded replies do not count");
         assert_eq!(one.overloaded_us().len(), 1);
         assert_eq!(one.refusals[&Code::SeatTaken], 1);
     }

@@ -22,22 +22,22 @@ use super::pieces::Piece;
 use super::stock::{Stock, Trip};
 use super::tally::{Kind, Tally, code_name, success_of};
 
-/// An abandoned seat is asked for again only so long after its hold should have expired.
+/// Extra wait after a hold's expected expiry before its seat is requested again.
 const EXPIRY_MARGIN: Duration = Duration::from_secs(1);
 
-/// What all workers share.
+/// State shared by all workers.
 #[derive(Debug)]
 pub(crate) struct Course {
     pub(crate) args: Args,
     pub(crate) trips: Vec<Trip>,
     pub(crate) start: Instant,
-    /// Answers from here on are measured.
+    /// End of the warm-up.
     pub(crate) measured_from: Instant,
-    /// No life begins after this.
+    /// No cycle starts after this time.
     pub(crate) end: Instant,
-    /// A command is given up after this time.
+    /// Timeout per command, including retries.
     pub(crate) patience: Duration,
-    /// Everybody should come to an end.
+    /// Set on Ctrl-C to stop the workers.
     pub(crate) interrupted: AtomicBool,
     /// Commands answered so far, for the progress bar.
     pub(crate) answered: AtomicU64,
@@ -52,41 +52,41 @@ pub(crate) struct Worker {
     pub(crate) buyers: Vec<Buyer>,
     pub(crate) pen: Option<Pen>,
     pub(crate) history: Option<Piece>,
-    /// Present in the open mode.
+    /// Arrival schedule in open-loop mode.
     pub(crate) arrivals: Option<Arrivals>,
-    /// Wakes the worker in the open mode.
+    /// Wakes the worker in open-loop mode.
     pub(crate) tick: Arc<Notify>,
     pub(crate) ids: Ids,
     pub(crate) tally: Tally,
 }
 
-/// Lives begun at most before answers are looked at again.
+/// Maximum cycles started between polls for replies.
 const MAX_BEGUN: usize = 64;
 
-/// How a command fares for which no pipeline has room.
+/// A full pipeline is treated as an `OVERLOADED` reply.
 const FULL: Failed =
     Failed { said: Ok(Code::Overloaded), after: Duration::from_millis(5), maybe_done: false };
 
-/// An answer after which the same command may be sent again.
+/// A failed attempt that may be retried.
 struct Failed {
-    /// What the node said, or why it said nothing.
+    /// The node's error code, or why no reply arrived.
     said: Result<Code, Lost>,
-    /// Not before this time has passed.
+    /// Minimum delay before the retry.
     after: Duration,
-    /// The command may have been carried out.
+    /// The command may have been applied.
     maybe_done: bool,
 }
 
-/// Who is not waiting for an answer.
+/// Buyers with no command in flight.
 #[derive(Default)]
 struct Bench {
     idle: Vec<u32>,
-    /// Buyers whose command is sent again at a time, the earliest on top.
+    /// Scheduled retries, earliest first.
     again: BinaryHeap<Reverse<(Instant, u32)>>,
 }
 
 impl Worker {
-    /// Drives buyers until the end of the course, and until every command is answered or given up.
+    /// Drives buyers until the run ends and every command has completed or timed out.
     pub(crate) async fn run(mut self) -> Tally {
         let mut bench =
             Bench { idle: (0..self.buyers.len() as u32).rev().collect(), ..Bench::default() };
@@ -100,7 +100,7 @@ impl Worker {
             if idle && (over || self.stock.is_sold_out_until(self.course.end)) {
                 return self.tally;
             }
-            // What was refused without being sent has its answer by now.
+            // Collect commands that were rejected locally.
             self.lane.completed_now(&mut done);
             if done.is_empty() && !more {
                 self.wait(&bench, over, &mut done).await;
@@ -110,12 +110,12 @@ impl Worker {
             for completion in done.drain(..) {
                 self.answer(&mut bench, completion, now).await;
             }
-            // Where most are refused at once there is always an answer, and the connections want their turn.
+            // Local rejections can keep this loop busy, so yield to the connection tasks.
             tokio::task::yield_now().await;
         }
     }
 
-    /// Begins lives; returns whether more may be due.
+    /// Starts cycles for idle buyers. Returns whether more may be due.
     async fn begin_lives(&mut self, bench: &mut Bench, now: Instant) -> bool {
         for _ in 0..MAX_BEGUN {
             let Some(&buyer) = bench.idle.last() else { return false };
@@ -139,8 +139,8 @@ impl Worker {
         true
     }
 
-    /// Puts a buyer's command on a pipeline. Where that is full a closed load waits; in an open one nobody
-    /// else waits for it, and the buyer tries again or leaves.
+    /// Submits a buyer's command. If the pipeline is full, a closed loop waits; an open loop fails
+    /// the attempt, so that other arrivals are not delayed.
     async fn submit(&mut self, bench: &mut Bench, number: u32, now: Instant) {
         let buyer = &mut self.buyers[number as usize];
         if self.arrivals.is_none() {
@@ -162,7 +162,7 @@ impl Worker {
         }
     }
 
-    /// Waits for answers, or for something to do.
+    /// Waits for a reply, a due retry, an arrival or a free seat.
     async fn wait(&mut self, bench: &Bench, over: bool, done: &mut Vec<Completion>) {
         let nothing_due = Duration::from_millis(100);
         let mut sleep = nothing_due;
@@ -170,7 +170,7 @@ impl Worker {
             sleep = sleep.min(at.saturating_duration_since(Instant::now()));
         }
         if !over && !bench.idle.is_empty() && self.arrivals.is_none() {
-            // No seat was left: one may come back.
+            // The pool is empty, so wake when the next seat returns.
             sleep = sleep.min(self.stock.next_unpark().unwrap_or(nothing_due));
         }
         let paced = self.arrivals.is_some() && !over;
@@ -186,14 +186,16 @@ impl Worker {
     async fn answer(&mut self, bench: &mut Bench, completion: Completion, now: Instant) {
         let number = completion.token as u32;
         if let Advice::Again { after, maybe_done } = completion.advice() {
-            let said = completion.outcome.map(|answer| answer.refusal().expect("a yes is final"));
+            let said = completion
+                .outcome
+                .map(|answer| answer.refusal().expect("successes are not retried"));
             return self.failed(bench, number, Failed { said, after, maybe_done }, now);
         }
         let buyer = &self.buyers[number as usize];
         let (stage, latency) = (buyer.stage, now.saturating_duration_since(buyer.intended));
-        let answer = completion.outcome.expect("a lost command may be sent again");
+        let answer = completion.outcome.expect("lost commands are retryable");
         if let Some(code) = answer.refusal() {
-            // Only a history has the place, and to know it the whole refusal is decoded.
+            // The position requires decoding the whole refusal, and only the history needs it.
             let position = self.history.as_ref().and_then(|_| decided_at(answer));
             return self.refused(bench, number, (code, position), latency, now);
         }
@@ -207,7 +209,7 @@ impl Worker {
         }
     }
 
-    /// Notes a success; returns what the buyer does next.
+    /// Records a success and returns the buyer's next stage.
     fn succeeded(&mut self, number: u32, reply: Reply, now: Instant) -> Option<Stage> {
         let ttl = self.course.args.ttl;
         match reply {
@@ -283,7 +285,7 @@ impl Worker {
         bench.idle.push(number);
     }
 
-    /// The command was not answered: sends it again later, or gives it up.
+    /// Schedules a retry, or records a failed or unknown outcome if the timeout has passed.
     fn failed(&mut self, bench: &mut Bench, number: u32, failed: Failed, now: Instant) {
         let buyer = &mut self.buyers[number as usize];
         buyer.maybe_done |= failed.maybe_done;
@@ -362,13 +364,13 @@ impl Worker {
     }
 }
 
-/// The place in the log where a command was refused, if it has one.
+/// The log position of a refusal, if it has one.
 fn decided_at(refusal: Answer) -> Option<Position> {
     let Reply::Problem(problem) = refusal.into_reply() else { return None };
     problem.position.filter(|position| position.index > 0)
 }
 
-/// What stands in the report for a command without an answer.
+/// The report label for a command without a reply.
 fn lost_name(lost: Lost) -> &'static str {
     match lost {
         Lost::NotSent => "NOT_SENT",
@@ -377,7 +379,7 @@ fn lost_name(lost: Lost) -> &'static str {
     }
 }
 
-/// A call that was carried out.
+/// Template for a successful call.
 const YES: Ended = Ended {
     outcome: "ok",
     code: "",

@@ -1,5 +1,5 @@
-//! Whatever is typed gets an exit code, a sentence that names the argument and what is allowed, and with
-//! `--output json` one JSON value. The cluster goes on serving.
+//! Invalid input produces an exit code and a message naming the argument and its valid values, as
+//! one JSON value with `--output json`. The cluster keeps serving.
 
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt as _;
@@ -20,7 +20,7 @@ const USAGE: i32 = 2;
 const NOT_FOUND: i32 = 3;
 const REFUSED: i32 = 4;
 
-/// What is wrong, the words, the exit code, and what standard error says.
+/// Case name, arguments, exit code and expected fragments of standard error.
 type Case = (&'static str, Vec<OsString>, i32, Vec<String>);
 
 fn case(what: &'static str, line: &str, exit: i32, says: &[&str]) -> Case {
@@ -39,10 +39,10 @@ async fn seatgrid(cluster: &Cluster, words: &[OsString]) -> Output {
     command.env("SEATGRID_ENDPOINTS", cluster.endpoint(1)).args(words);
     command.kill_on_drop(true);
     let ended = tokio::time::timeout(support::DEADLINE, command.output()).await;
-    ended.unwrap_or_else(|_| panic!("{words:?} does not end")).unwrap()
+    ended.unwrap_or_else(|_| panic!("{words:?} timed out")).unwrap()
 }
 
-/// Runs every case twice, for people and for programs, and tells all that is wrong at once.
+/// Runs every case with text and JSON output, and reports all mismatches together.
 async fn check(cluster: &Cluster, cases: Vec<Case>) {
     let mut wrong = Vec::new();
     for (what, words, exit, says) in cases {
@@ -79,7 +79,7 @@ async fn cluster() -> Cluster {
     cluster
 }
 
-/// A good hold is answered, and the replicas agree.
+/// Checks that a valid hold succeeds and the replicas agree.
 async fn still_serves(cluster: Cluster) {
     let hold = case("", "hold trip 2D --buyer ann -o json", 0, &[]).1;
     let output = seatgrid(&cluster, &hold).await;
@@ -87,7 +87,7 @@ async fn still_serves(cluster: Cluster) {
     let held: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(held["seats"], serde_json::json!(["2D"]));
     let totals = cluster.trip("trip").await.totals.unwrap();
-    assert_eq!((totals.free, totals.held), (6, 2), "nothing of it had an effect");
+    assert_eq!((totals.free, totals.held), (6, 2), "invalid input must have no effect");
     cluster.audit().await;
     cluster.stop().await;
 }
@@ -106,7 +106,7 @@ fn ids_and_names() -> Vec<Case> {
         case("short hold id", &id("abc"), USAGE, &["--id", "32 hexadecimal digits"]),
         case("over-long hold id", &id("<129>"), USAGE, &["--id", "32 hexadecimal digits"]),
         case("zero hold id", &id(&"0".repeat(32)), USAGE, &["--id", "all zeroes"]),
-        case("a used id", &id(HOLD), REFUSED, &["used before", "an id of its own"]),
+        case("a used id", &id(HOLD), REFUSED, &["used before", "use a new id"]),
         case("unknown trip", "hold nowhere 1B", NOT_FOUND, &["not on sale", "trip list"]),
         case("unknown trip shown", "trip show nowhere", NOT_FOUND, &["not on sale", "trip list"]),
         case("unknown seat", "hold trip 99Z", NOT_FOUND, &["no seat 99Z", "--seats"]),
@@ -152,11 +152,11 @@ fn numbers_legs_and_times() -> Vec<Case> {
         case("a leg beyond the end", "seat explain trip 1A --leg 7", USAGE, &["legs", "last stop"]),
         case("no such leg", "seat explain trip 1A --leg 65535", USAGE, &["--leg", "65535"]),
         case("shown beyond the end", "trip show trip --legs 0..9", USAGE, &["legs", "last stop"]),
-        case("a life of nothing", &ttl("0"), USAGE, &["--ttl", "at least 1ms"]),
-        case("a life of 1 ms", &ttl("1ms"), USAGE, &["ttl_ms", "1000 to 3600000"]),
-        case("a life of ten years", &ttl("3650d"), USAGE, &["ttl_ms", "1000 to 3600000"]),
-        case("a life without end", &ttl("99999999999999999d"), USAGE, &["--ttl", "longer"]),
-        case("a life of no unit", &ttl("5parsecs"), USAGE, &["--ttl", "ms, s, m, h and d"]),
+        case("zero TTL", &ttl("0"), USAGE, &["--ttl", "at least 1ms"]),
+        case("TTL too short", &ttl("1ms"), USAGE, &["ttl_ms", "1000 to 3600000"]),
+        case("TTL too long", &ttl("3650d"), USAGE, &["ttl_ms", "1000 to 3600000"]),
+        case("TTL overflow", &ttl("99999999999999999d"), USAGE, &["--ttl", "too long"]),
+        case("unknown TTL unit", &ttl("5parsecs"), USAGE, &["--ttl", "ms, s, m, h and d"]),
         case("ten years more", &format!("extend trip {HOLD} --ttl 3650d"), USAGE, &["ttl_ms"]),
         case("nothing more", &format!("extend trip {HOLD} --ttl 0"), USAGE, &["--ttl"]),
     ]
@@ -166,16 +166,16 @@ fn endpoints() -> Vec<Case> {
     let list = |endpoint: &str| format!("trip list --endpoints {endpoint}");
     vec![
         case("no endpoint", &list("<empty>"), USAGE, &["--endpoints", "try http://"]),
-        case("no port", &list("nonsense"), USAGE, &["--endpoints", "no port"]),
+        case("no port", &list("nonsense"), USAGE, &["--endpoints", "missing port"]),
         case("another scheme", &list("ftp://x:1"), USAGE, &["--endpoints", "only http://"]),
-        case("no host", &list("http://:7001"), USAGE, &["--endpoints", "no host"]),
+        case("no host", &list("http://:7001"), USAGE, &["--endpoints", "invalid host"]),
         case("a port too high", &list("http://x:99999"), USAGE, &["--endpoints", "1 to 65535"]),
-        case("one of two", &list("127.0.0.1:1,x"), USAGE, &["--endpoints", "no port"]),
+        case("one of two", &list("127.0.0.1:1,x"), USAGE, &["--endpoints", "missing port"]),
         case("no time", "trip list --timeout 0", USAGE, &["--timeout", "at least 1ms"]),
     ]
 }
 
-/// A file that is empty, garbage, and the first half of a good one.
+/// Returns paths of a missing, an empty, a garbage and a truncated file.
 fn bad_files(folder: &Path, good: &[u8], name: &str) -> Vec<(&'static str, String)> {
     let noise: Vec<u8> =
         (0..3_000_u32).map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8).collect();
@@ -190,7 +190,7 @@ fn bad_files(folder: &Path, good: &[u8], name: &str) -> Vec<(&'static str, Strin
     files
 }
 
-/// A zip archive of the sample timetable, as one of its files in it would be.
+/// The sample timetable as a zip archive.
 fn feed() -> Vec<u8> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/gtfs");
     let mut archive = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
@@ -229,7 +229,7 @@ fn files(folder: &Path) -> Vec<Case> {
         |trip: &str, stops: &str| format!("trip open {trip} --layout {layout} --stops {stops}");
     cases.push(case("one stop", &open("new", "A"), USAGE, &["--stops", "at least two"]));
     cases.push(case("a stop without a name", &open("new", "A,,B"), USAGE, &["--stops", "stop 2"]));
-    cases.push(case("a trip on sale", &open("trip", "A,B"), REFUSED, &["on sale already"]));
+    cases.push(case("a trip on sale", &open("trip", "A,B"), REFUSED, &["already exists"]));
     let config = folder.join("cluster.toml").display().to_string();
     std::fs::write(&config, "[cluster\n").unwrap();
     let node = format!("node --id 1 --config {config}");

@@ -1,4 +1,4 @@
-//! `bench` and `capacity` as their users run them, on real nodes.
+//! End-to-end tests of `bench` and `capacity` with real nodes.
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
@@ -26,7 +26,7 @@ fn every_way_to_ask_is_measured_and_told() {
     let how = ["--loads", "2x32", "--rounds", "2", "--duration", "1s", "-o", "json"];
     let systems = ["--systems", "seatgrid,seatgrid-batch,seatgrid-unary,null,null-unary"];
     let results = json(&seatgrid(&[&work[..], &how, &systems, &kept].concat()));
-    assert_eq!(results["absent"], serde_json::json!([]), "nobody's turn failed");
+    assert_eq!(results["no trial may fail"], serde_json::json!([]), "nobody's turn failed");
     let rows = results["rows"].as_array().unwrap();
     let callers: Vec<&str> = rows.iter().map(|row| row["caller"].as_str().unwrap()).collect();
     assert_eq!(callers, ["pipeline", "batch", "unary", "pipeline", "unary"]);
@@ -42,7 +42,7 @@ fn every_way_to_ask_is_measured_and_told() {
     assert!(text.contains("## Growth") && text.contains("| batch |"), "{text}");
     assert!(std::fs::read_to_string(&page).unwrap().ends_with("</html>\n"));
 
-    // What was kept is told again without measuring anything.
+    // Saved results produce the same report without measuring again.
     let again = path("again.md");
     let told = seatgrid(&["bench", "--save", &save, "--only-report", "--markdown", &again]);
     assert!(told.status.success());
@@ -91,7 +91,7 @@ fn a_goal_is_answered_with_a_number_of_nodes() {
     assert!(report["plan"]["nodes"].as_u64() >= Some(4), "{report}");
 }
 
-/// A process that this one has started, if there is one.
+/// Finds a child process of `parent`.
 fn child_of(parent: u32) -> Option<String> {
     let is_child = |process: &String| {
         let status = std::fs::read_to_string(format!("/proc/{process}/status"));
@@ -133,7 +133,7 @@ fn more_than_a_client_can_keep_is_refused_before_anything_is_started() {
     let output = seatgrid(&["bench", "--trips", "1,2,3", "--trip-seats", "4,5"]);
     assert_eq!(output.status.code(), Some(2));
     let text = String::from_utf8(output.stderr).unwrap();
-    assert!(text.contains("--trips has 3 numbers and --trip-seats 2"), "{text}");
+    assert!(text.contains("--trips has 3 values but --trip-seats has 2"), "{text}");
     let output = seatgrid(&["bench", "--loads", "0x4"]);
     assert_eq!(output.status.code(), Some(2));
     assert!(String::from_utf8(output.stderr).unwrap().contains("LANESxDEPTH"));

@@ -1,4 +1,4 @@
-//! What scripts rely on: exit codes, what goes to standard output, and what to standard error.
+//! Exit codes and the use of standard output and standard error.
 
 use std::process::{Command, Output};
 
@@ -33,7 +33,7 @@ fn a_cluster_that_is_not_there_is_five_with_a_hint() {
     let lines: Vec<&str> = text.lines().collect();
     assert!(lines[0].starts_with("error: the cluster is unavailable"), "{text}");
     assert!(
-        lines[1].starts_with("hint: asked http://127.0.0.1:9; is a cluster running?"),
+        lines[1].starts_with("hint: tried http://127.0.0.1:9; is a cluster running?"),
         "{text}"
     );
 }

@@ -1,4 +1,4 @@
-//! `load` and `check` against a node that answers everything and knows nothing.
+//! `load` and `check` against a stateless fake node.
 
 use std::collections::BTreeMap;
 use std::process::Output;

@@ -1,4 +1,4 @@
-//! Where a feed may lie, what is refused as a whole, and what leaves an import.
+//! Feed discovery, unreadable feeds and trip keys.
 
 use crate::gtfs;
 use crate::gtfs::error::GtfsError;
@@ -25,7 +25,7 @@ fn the_feed_may_lie_in_a_folder_and_the_archive_may_hold_junk() {
         mac = mac.with(file, b"\x00\x05\x16\x07");
     }
     mac.zip(&path, "");
-    assert_eq!(gtfs::read(&path).expect("shadows are passed over").count(DAY, 1), 1);
+    assert_eq!(gtfs::read(&path).expect("macOS metadata is ignored").count(DAY, 1), 1);
 
     Files::whole().write(&folder.path().join("directory/inner"));
     let nested = gtfs::read(&folder.path().join("directory")).expect("a folder may be nested");
@@ -60,7 +60,7 @@ fn what_cannot_be_read_is_refused_and_the_refusal_names_it() {
     let no_column = no_column.expect_err("a needed column is missing").to_string();
     assert_eq!(
         no_column,
-        "stop_times.txt, line 1: has no column `stop_sequence`; found trip_id, stop_id"
+        "stop_times.txt, line 1: missing column `stop_sequence`; found trip_id, stop_id"
     );
 
     let empty = Files::whole().with("trips.txt", "").read().expect_err("the file is empty");
@@ -69,14 +69,14 @@ fn what_cannot_be_read_is_refused_and_the_refusal_names_it() {
 
 #[test]
 fn an_archive_that_unpacks_to_more_than_the_limit_is_refused() {
-    // The size that an archive states proves nothing, so the bytes are counted as they come out.
+    // The declared size cannot be trusted, so bytes are counted during decompression.
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let path = folder.path().join("bomb.zip");
     Files::whole().with("stops.txt", vec![b'\n'; 1_000_001]).zip(&path, "");
     let packed = std::fs::metadata(&path).expect("the archive is there").len();
     assert!(packed < 10_000, "{packed} bytes unpack to a million");
     let error = gtfs::read_bounded(&path, 1_000_000).expect_err("one byte too many");
-    let expected = "stops.txt: is larger than 1000000 bytes, the most that is unpacked";
+    let expected = "stops.txt: uncompressed size exceeds the limit of 1000000 bytes";
     assert_eq!(error.to_string(), expected);
     assert!(!matches!(gtfs::read_bounded(&path, 1_000_001), Err(GtfsError::FileTooLarge { .. })));
 }

@@ -1,5 +1,4 @@
-//! Timetables that this project did not write, counted against what is known of them, and the
-//! sample that it did write.
+//! Checks third-party feeds and the bundled sample against known counts.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +8,7 @@ use crate::gtfs;
 use crate::gtfs::report::Reason;
 use crate::gtfs::{Feed, Shift, TripInstance};
 
-/// A real feed, or `None` (and the reason in the test's output) where it is not at hand.
+/// Loads a third-party feed, or prints a notice and returns `None` if it is unavailable.
 fn real(name: &str) -> Option<Feed> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data");
     let path = root.join(name).join("gtfs.zip");
@@ -56,8 +55,8 @@ fn two_weeks_of_long_distance_trains() {
     assert_eq!(feed.count(date(2019, 4, 4), 1), 226, "the busiest day");
     check(&trips);
 
-    // ICE 619 leaves Dortmund at 20:56 and is in München at 30:02. In the night to the 31st clocks go
-    // forward: ten hours less 54 minutes pass all the same.
+    // ICE 619 leaves Dortmund at 20:56 and reaches München at 30:02. The journey takes 9:06 even
+    // when clocks go forward on the 31st.
     let of_day = |day: Date| {
         let key = format!("266@{day}");
         let trip = trips.iter().find(|trip| trip.trip_key == key).expect("ICE 619 runs");
@@ -149,8 +148,8 @@ fn the_sample_runs_from_2026_to_2030() {
     let feed = sample();
     nothing_changed(&feed);
     assert_eq!(feed.service_span(), Some((date(2026, 1, 1), date(2030, 12, 31))));
-    // Four daily trips on 1,826 days but five Christmas Eves; 1,304 Mondays to Fridays, one of them
-    // taken out and a Saturday put in; four late ferries.
+    // Four daily trips on 1,826 days except five Christmas Eves; 1,304 weekdays, one replaced by a
+    // Saturday; four late ferries.
     assert_eq!(feed.report().instances, 4 * (1_826 - 5) + 1_304 + 4);
     for year in 2026..=2030 {
         assert_eq!(feed.count(date(year, 5, 1), 31), 4 * 31 + weekdays_of_may(year), "{year}");

@@ -1,4 +1,4 @@
-//! A feed of one trip that works, to be broken in one place at a time.
+//! A valid one-trip feed that tests modify.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -19,7 +19,7 @@ pub(crate) const DAY: Date = date(2026, 6, 1);
 pub(crate) struct Files(BTreeMap<String, Vec<u8>>);
 
 impl Files {
-    /// One trip `t` of the route `7`, every day at 08:00 from A by B to C.
+    /// One trip `t` on route `7`, daily at 08:00 from A via B to C.
     pub(crate) fn whole() -> Self {
         let mut files = Self(BTreeMap::new());
         for (name, text) in [
@@ -45,25 +45,25 @@ impl Files {
         files
     }
 
-    /// With this content in a file, instead of what it has.
+    /// Replaces a file.
     pub(crate) fn with(mut self, name: &str, content: impl AsRef<[u8]>) -> Self {
         self.0.insert(name.to_owned(), content.as_ref().to_owned());
         self
     }
 
-    /// With more rows in a file.
+    /// Appends rows to a file.
     pub(crate) fn plus(mut self, name: &str, rows: &str) -> Self {
         self.0.entry(name.to_owned()).or_default().extend_from_slice(rows.as_bytes());
         self
     }
 
-    /// Without a file.
+    /// Removes a file.
     pub(crate) fn without(mut self, name: &str) -> Self {
         self.0.remove(name);
         self
     }
 
-    /// With every file changed.
+    /// Transforms every file.
     pub(crate) fn map(mut self, change: impl Fn(&[u8]) -> Vec<u8>) -> Self {
         self.0.values_mut().for_each(|content| *content = change(content));
         self
@@ -96,7 +96,7 @@ impl Files {
         gtfs::read(folder.path())
     }
 
-    /// What runs on [`DAY`].
+    /// The trips that run on [`DAY`].
     pub(crate) fn day(&self) -> Vec<TripInstance> {
         let feed = self.read().unwrap_or_else(|error| panic!("{error}"));
         feed.instances(DAY, 1).collect()

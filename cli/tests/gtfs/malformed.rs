@@ -1,4 +1,4 @@
-//! Feeds as they are in the wild: what is mended, and what is left out.
+//! Correcting and skipping malformed rows.
 
 use std::fmt::Write as _;
 
@@ -6,7 +6,7 @@ use crate::gtfs::limits::MAX_STOPS_PER_TRIP;
 use crate::gtfs::report::Reason;
 use crate::gtfs_support::{DAY, Files};
 
-/// One broken feed: how many instances it still has on a day, and what the report must count.
+/// A malformed feed with its expected daily instances and report counts.
 struct Case {
     name: &'static str,
     files: Files,
@@ -111,7 +111,7 @@ fn cases_of_files() -> Vec<Case> {
             &[(Reason::NotUtf8, 1)],
         ),
         case(
-            "Latin-1 in a column that nobody reads",
+            "Latin-1 in an unused column",
             whole().with("stops.txt", b"stop_id,stop_desc\na,K\xf6ln\nb,B\nc,C\n"),
             1,
             &[],

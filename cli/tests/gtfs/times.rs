@@ -1,5 +1,4 @@
-//! When trips run: clock changes, times past midnight, days, and days moved to another year. The
-//! expected times were worked out by hand.
+//! Daylight saving, times past midnight, calendars and date shifts.
 
 use jiff::civil::{Date, date};
 
@@ -30,16 +29,16 @@ fn ends_on(files: &Files, day: Date) -> (i64, i64) {
 
 #[test]
 fn a_day_counts_from_noon_minus_twelve_hours() {
-    // 2026-03-29: at 02:00 clocks in Berlin go to 03:00, so noon is 10:00 UTC and the count begins
-    // at 22:00 UTC of the day before. 08:00 is 06:00 UTC, summer time as the sign at the door says.
+    // On 2026-03-29 Berlin skips from 02:00 to 03:00, so noon is 10:00 UTC and the service day
+    // starts at 22:00 UTC the day before. 08:00 local summer time is 06:00 UTC.
     let day_train = trip_with("8:00:00", "10:00:00");
     assert_eq!(ends_on(&day_train, date(2026, 3, 28)), (1_774_681_200, 1_774_688_400));
     assert_eq!(ends_on(&day_train, date(2026, 3, 29)), (1_774_764_000, 1_774_771_200));
     // 2026-10-25: the hour from 02:00 to 03:00 comes twice; 08:00 is 07:00 UTC again.
     assert_eq!(ends_on(&day_train, date(2026, 10, 24)), (1_792_821_600, 1_792_828_800));
     assert_eq!(ends_on(&day_train, date(2026, 10, 25)), (1_792_911_600, 1_792_918_800));
-    // The night train of the 28th leaves at 21:30 (20:30 UTC). It is ten hours later, not nine, when
-    // it arrives at 31:30, though the clock at the platform says 08:30.
+    // The night train of the 28th leaves at 21:30 (20:30 UTC) and arrives ten hours later at 31:30,
+    // which is 08:30 local time.
     let night_train = trip_with("21:30:00", "31:30:00");
     assert_eq!(ends_on(&night_train, date(2026, 3, 28)), (1_774_729_800, 1_774_765_800));
 }
@@ -51,7 +50,7 @@ fn hours_go_on_past_midnight_and_past_a_hundred() {
     let long = trip_with("23:59:59", "144:00:01");
     assert_eq!(ends_on(&long, DAY), (midnight + 86_399, midnight + 6 * 86_400 + 1));
     assert_eq!(ends_on(&trip_with("0:00:00", "999:59:59"), DAY), (midnight, midnight + 3_599_999));
-    // Without seconds, as some feeds have it.
+    // Some feeds omit the seconds.
     assert_eq!(ends_on(&trip_with("06:00", "07:05"), DAY), (midnight + 21_600, midnight + 25_500));
 }
 

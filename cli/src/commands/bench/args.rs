@@ -1,4 +1,4 @@
-//! What is measured.
+//! Options of `seatgrid bench`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -14,136 +14,133 @@ use benches::work::Workload;
 
 use crate::value::{duration, positive_duration};
 
-/// Holds that can be granted in all, at most: the client keeps four bytes of each.
+/// Maximum number of holds in a workload. The client stores four bytes for each.
 const MAX_HOLDS: u64 = 100_000_000;
 
-/// Measure Seatgrid beside Redis, PostgreSQL and etcd
-///
-/// Starts each of them on ports and in folders of its own, lets them take turns at the same work, and stops
-/// them. What is not installed is told as absent (Debian: apt install redis-server postgresql etcd-server).
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// What buyers want
+    /// Workload to run.
     #[arg(long, value_enum, default_value_t = What::Spread)]
     workload: What,
-    /// Seats of a hold, all or none
+    /// Seats per hold.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=4))]
     seats: u16,
-    /// Systems to measure; all of them unless given
+    /// Systems to measure. Default: all.
     #[arg(long, value_enum, value_delimiter = ',')]
     systems: Vec<Which>,
-    /// Connections and requests in flight on each
+    /// Concurrency levels, as connections × requests in flight per connection.
     #[arg(long, value_name = "LANES×DEPTH", value_delimiter = ',', value_parser = load,
           default_values = ["1x1", "16x1", "64x1", "4x16", "256x1", "4x64", "4x112", "4x128", "4x256", "4x1024", "16x256", "32x256", "4x2500"])]
     pub(super) loads: Vec<Load>,
-    /// Open loop: so many buyers arrive each second, whether or not anybody keeps up
-    #[arg(long, value_name = "PER SECOND", value_delimiter = ',', value_parser = rate)]
+    /// Run open loop at these arrival rates, in buyers per second.
+    #[arg(long, value_name = "RATE", value_delimiter = ',', value_parser = rate)]
     pub(super) rates: Vec<f64>,
-    /// Turns that each system has at each load
+    /// Trials per system and concurrency level.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub(super) rounds: u32,
-    /// How long a turn is measured; it ends earlier when everything is sold
+    /// Duration of a trial. It ends early if all seats are sold.
     #[arg(long, default_value = "3s", value_parser = duration)]
     pub(super) duration: Duration,
-    /// Tell what happens in pieces of so long, with memory, disk and how much each changes
+    /// Also report results, memory and disk usage at this interval.
     #[arg(long, value_name = "DURATION", value_parser = positive_duration)]
     pub(super) slice: Option<Duration>,
-    /// Trips that are on sale; as many as the workload has unless given. Several numbers take turns
+    /// Number of trips; each listed value is measured. Default: set by the workload.
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=2_000_000))]
     trips: Vec<u32>,
-    /// Seats of a trip; as many as the workload has unless given. Several numbers take turns, each with its own of --trips
+    /// Seats per trip; listed values are paired with --trips. Default: set by the workload.
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u32).range(4..=200_000))]
     trip_seats: Vec<u32>,
-    /// Leave what is on sale alone for so long before anybody asks: see --passivate-after-s
+    /// Idle time between opening the trips and starting the load. See --passivate-after-s.
     #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = duration)]
     pub(super) rest: Duration,
-    /// Wait so long after a Seatgrid cluster has ended: a virtual machine that gives its memory back slows whoever comes next
+    /// Pause after stopping a Seatgrid cluster, so that a virtual machine reclaiming its memory
+    /// does not slow the next trial.
     #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = duration)]
     pub(super) cool_down: Duration,
-    /// Holds of a batch, for seatgrid-batch
+    /// Holds per batch for seatgrid-batch.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..=64))]
     batch: u16,
-    /// Shards of Seatgrid. One is fastest where all nodes share a machine: its entries are the largest. With several
-    /// numbers its pipelines are measured with each, and other callers with the first
+    /// Seatgrid shard counts. Pipelines use each value, other clients only the first. On a single
+    /// machine one shard is fastest, because it batches best.
     #[arg(long, value_delimiter = ',', default_values_t = [1])]
     shards: Vec<u32>,
-    /// Memory that each of Seatgrid's nodes takes at its start, in MiB; 0 shows what trips and holds take
+    /// Memory each Seatgrid node reserves at startup, in MiB. Use 0 to measure actual usage.
     #[arg(long, default_value_t = 512)]
     reserve_mib: u32,
-    /// Seconds after which Seatgrid's trips leave its memory when nobody asks for them
+    /// Idle seconds after which Seatgrid evicts a trip from memory.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=86_400))]
     passivate_after_s: u32,
-    /// Keep processors awake meanwhile, for all systems: a request that is alone waits for several to wake up. For root
+    /// Disable CPU idle states for all systems to reduce wake-up latency. Requires root.
     #[arg(long)]
     pub(super) awake: bool,
-    /// Keep the results in this file, together with what it has already
+    /// Merge the results into this file.
     #[arg(long, value_name = "FILE.json")]
     pub(super) save: Option<PathBuf>,
-    /// Measure nothing: only write the reports of what --save has
+    /// Generate reports from the --save file without measuring.
     #[arg(long, requires = "save")]
     pub(super) only_report: bool,
-    /// Write a page with curves to this file
+    /// Write an HTML report with charts.
     #[arg(long, value_name = "FILE.html")]
     pub(super) report: Option<PathBuf>,
-    /// Write all tables to this file
+    /// Write all tables as Markdown.
     #[arg(long, value_name = "FILE.md")]
     pub(super) markdown: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum What {
-    /// Everybody wants one trip of 500 seats
+    /// All buyers compete for one trip of 500 seats.
     Hot,
-    /// Ten thousand trips of 50 seats, for each seat of a hold
+    /// 10,000 trips of 50 seats, scaled by --seats.
     Spread,
-    /// The same, and whoever was granted a hold buys, gives it back or leaves it to expire
+    /// Like spread, but each hold is confirmed, released or left to expire.
     Life,
-    /// Two thousand trips of 50 seats and eight legs for each seat of a hold, of which a hold takes two
+    /// 2,000 trips of 50 seats and eight legs, scaled by --seats; each hold covers two legs.
     Legs,
-    /// Fifty trips of 500 seats, and every hold is given back at once: it has no end
+    /// 50 trips of 500 seats; holds are released immediately, so it never sells out.
     Turnover,
-    /// Ten thousand trips of 50 seats, and every hold expires after five seconds: it has no end
+    /// 10,000 trips of 50 seats; holds expire after five seconds, so it never sells out.
     Lapse,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum Which {
-    /// Three nodes, over the SDK's pipelines
+    /// Three nodes, SDK pipelines.
     Seatgrid,
-    /// Three nodes, over the SDK's pipelines, with holds of a trip in batches
+    /// Three nodes, SDK pipelines, holds batched per trip.
     SeatgridBatch,
-    /// Three nodes, a plain call for each hold
+    /// Three nodes, one unary call per hold.
     SeatgridUnary,
-    /// Redis without persistence, a Lua script
+    /// No persistence, Lua script.
     Redis,
-    /// Redis without persistence, SET NX for every seat
+    /// No persistence, SET NX per seat.
     RedisSetNx,
-    /// Redis whose log is flushed every second
+    /// Append-only file, fsync every second.
     RedisEverysec,
-    /// Redis whose log is flushed before an answer
+    /// Append-only file, fsync before each reply.
     RedisAlways,
-    /// Redis without persistence and a replica that every hold waits for
+    /// No persistence, WAIT for one replica.
     RedisWait,
-    /// Redis whose log is flushed before an answer, and a replica that every hold waits for
+    /// Append-only file, fsync before each reply, WAIT for one replica.
     RedisAlwaysWait,
-    /// PostgreSQL, SELECT … FOR UPDATE in a transaction
+    /// SELECT … FOR UPDATE in a transaction.
     PostgresForUpdate,
-    /// PostgreSQL, one statement
+    /// Single statement.
     Postgres,
-    /// PostgreSQL, one statement, synchronous_commit off: a crash loses what was acknowledged last
+    /// Single statement, synchronous_commit off; a crash can lose acknowledged holds.
     PostgresAsync,
-    /// Three members, one lease for all holds
+    /// Three members, one lease for all holds.
     Etcd,
-    /// Three members, a lease for each hold
+    /// Three members, one lease per hold.
     EtcdLease,
-    /// A server that does nothing but answer: the clients' ceiling
+    /// No-op server; measures the load generator's limit.
     Null,
-    /// The same, a plain gRPC call for each hold
+    /// No-op server, one unary gRPC call per hold.
     NullUnary,
 }
 
 impl Which {
-    /// The system, or all that it stands for.
+    /// Expands this choice into the configurations to measure.
     fn systems(self, args: &Args) -> Vec<System> {
         let (reserve_mib, passivate_after_s) = (args.reserve_mib, args.passivate_after_s);
         let seatgrid = |caller| {
@@ -180,17 +177,17 @@ impl Which {
     }
 }
 
-/// A system with what it has on sale: each of these has a turn in every round.
+/// A system and a workload, measured in every round.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Entrant {
     pub(super) system: System,
     pub(super) workload: Workload,
-    /// How much is on sale, where it is not the workload's own size.
+    /// Inventory size, if it overrides the workload's default.
     pub(super) size: Option<Size>,
 }
 
 impl Args {
-    /// Who takes turns: every system with every size.
+    /// Returns every combination of system and inventory size.
     pub(super) fn entrants(&self) -> Vec<Entrant> {
         use clap::ValueEnum as _;
         let wanted = if self.systems.is_empty() { Which::value_variants() } else { &self.systems };
@@ -204,7 +201,7 @@ impl Args {
         systems.flat_map(|system| sizes.iter().map(move |&size| entrant(system, size))).collect()
     }
 
-    /// What they are asked for, in its own size.
+    /// The selected workload at its default size.
     fn workload(&self) -> Workload {
         match self.workload {
             What::Hot => Workload::hot(self.seats),
@@ -216,7 +213,8 @@ impl Args {
         }
     }
 
-    /// `--trips` and `--trip-seats` in pairs, in which a single number goes with all others; one `None` without either.
+    /// Pairs `--trips` with `--trip-seats`, repeating a single value as needed. Returns `[None]` if
+    /// neither is set.
     fn sizes(&self) -> Vec<Option<Size>> {
         let own = self.workload();
         let nth = |given: &[u32], n: usize| given.get(n).or(given.first()).copied();
@@ -230,7 +228,7 @@ impl Args {
         }
     }
 
-    /// What is wrong with the settings together.
+    /// Returns an error message if the options conflict.
     pub(super) fn complaint(&self) -> Option<String> {
         let slices = self.slice.map(|slice| self.duration.div_duration_f64(slice));
         if slices.is_some_and(|slices| slices > f64::from(MAX_SLICES)) {
@@ -239,7 +237,7 @@ impl Args {
         let (trips, seats) = (self.trips.len(), self.trip_seats.len());
         if trips.min(seats) > 1 && trips != seats {
             return Some(format!(
-                "--trips has {trips} numbers and --trip-seats {seats}: give as many of each, or one for all"
+                "--trips has {trips} values but --trip-seats has {seats}; pass equally many, or a single value for either"
             ));
         }
         let places = self.entrants().iter().map(|entrant| entrant.workload.capacity()).max()?;
@@ -249,7 +247,7 @@ impl Args {
     }
 }
 
-/// Lanes and depth, as `4x16`.
+/// Parses lanes and depth, such as `4x16`.
 fn load(text: &str) -> Result<Load, String> {
     let wrong = || format!("{text:?} is not LANESxDEPTH, each from 1 to 65536, such as 4x16");
     let (lanes, depth) = text.split_once(['x', '×']).ok_or_else(wrong)?;
@@ -257,7 +255,7 @@ fn load(text: &str) -> Result<Load, String> {
     Ok(Load { lanes: number(lanes).ok_or_else(wrong)?, depth: number(depth).ok_or_else(wrong)? })
 }
 
-/// Arrivals each second.
+/// Parses an arrival rate per second.
 fn rate(text: &str) -> Result<f64, String> {
     let rate = text.parse().ok().filter(|rate| (1.0..=10_000_000.0).contains(rate));
     rate.ok_or_else(|| format!("{text:?} is not a number from 1 to 10000000"))

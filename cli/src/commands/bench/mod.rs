@@ -1,4 +1,4 @@
-//! `seatgrid bench`: the same work for Seatgrid and for what people use today, in turns.
+//! `seatgrid bench`: runs one workload against Seatgrid and other systems in interleaved trials.
 
 mod args;
 mod origin;
@@ -46,7 +46,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What a file has; nothing when there is none.
+/// Reads saved results. A missing file counts as empty.
 fn load(path: &Path) -> Result<Results, Failure> {
     match std::fs::read(path) {
         Ok(text) => serde_json::from_slice(&text).map_err(|error| {
@@ -57,7 +57,7 @@ fn load(path: &Path) -> Result<Results, Failure> {
     }
 }
 
-/// Lets all systems take turns.
+/// Runs all rounds for all systems.
 async fn measure(args: &Args) -> Result<Results, Failure> {
     let program = std::env::current_exe()?;
     let _awake = args.awake.then(|| keep_awake("--awake")).transpose()?;
@@ -65,13 +65,13 @@ async fn measure(args: &Args) -> Result<Results, Failure> {
     let mut results = Results { runs: vec![origin::this_run()], ..Results::default() };
     let each = courses(args, None).len() as u64;
     let turns = entrants.len() as u64 * each * u64::from(args.rounds);
-    let bar = progress(turns, "{wide_bar} {pos}/{len} turns, {eta} left");
+    let bar = progress(turns, "{wide_bar} {pos}/{len} trials, {eta} left");
     for round in 0..args.rounds {
-        // Who begins changes from round to round: a machine that becomes faster or slower is not always the same ones'.
+        // Rotate the order so that drift in machine speed does not favour one system.
         let first = round as usize % entrants.len().max(1);
         for entrant in entrants[first..].iter().chain(&entrants[..first]) {
             let system = &entrant.system;
-            // One after the other: what idles costs time, too.
+            // Run one system at a time, because idle servers also use CPU.
             let missing = take_turns(args, &program, (entrant, round), &mut results).await;
             let caller = system.caller(args.loads[0]);
             let told = missing.iter().map(|why| format!("{}, {caller}: {why}", system.name()));
@@ -88,8 +88,8 @@ async fn measure(args: &Args) -> Result<Results, Failure> {
     Ok(results)
 }
 
-/// Starts a system and lets it take its turns of a round. Says what is missing, and why: after a turn that fails it is
-/// started anew for the next.
+/// Starts a system and runs its trials for one round, restarting it after a failed trial. Returns
+/// the reasons for missing results.
 async fn take_turns(
     args: &Args,
     program: &Path,
@@ -102,7 +102,7 @@ async fn take_turns(
     }
     let courses = courses(args, Some(system));
     if courses.is_empty() {
-        return vec!["none of these loads is for it: see the README of the benches".to_owned()];
+        return vec!["supports none of the given --loads".to_owned()];
     }
     let (mut running, mut missing) = (None, Vec::new());
     for (load, arrivals) in courses {
@@ -122,7 +122,7 @@ async fn take_turns(
         let turn = match contestant.turn(load.lanes, course).await {
             Ok(turn) => Turn { round, ..turn },
             Err(error) => {
-                missing.push(format!("a turn of {}×{} failed: {error}", load.lanes, load.depth));
+                missing.push(format!("trial {}×{} failed: {error}", load.lanes, load.depth));
                 continue;
             }
         };
@@ -138,7 +138,8 @@ async fn take_turns(
     missing
 }
 
-/// The loads of a system, or all of them: closed, or each rate over the lanes of the first load that it takes.
+/// Lists the trials for a system (unfiltered if `None`): each supported load in closed loop, or
+/// each rate at the first supported load.
 fn courses(args: &Args, system: Option<&System>) -> Vec<(Load, Arrivals)> {
     let fits = |load: &Load| system.is_none_or(|system| system.takes(*load));
     let loads = args.loads.iter().copied().filter(fits);

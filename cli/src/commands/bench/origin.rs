@@ -1,4 +1,4 @@
-//! Where, when and of what something is measured.
+//! Metadata of a benchmark run: command, commit, date and machine.
 
 use std::fs;
 use std::path::Path;
@@ -7,10 +7,10 @@ use std::process::Command;
 use benches::results::Run;
 use jiff::Timestamp;
 
-/// How the program was built, where that is not as usual: `benches/tools/tuned` says so.
+/// Describes a non-standard build. Set by `benches/tools/tuned`.
 const BUILD: Option<&str> = option_env!("SEATGRID_BUILD");
 
-/// This run.
+/// Describes the current run.
 pub(super) fn this_run() -> Run {
     let mut words = std::env::args();
     let program = words.next().unwrap_or_default();
@@ -23,7 +23,7 @@ pub(super) fn this_run() -> Run {
     }
 }
 
-/// The commit of the folder that the command runs in, where that is known.
+/// The Git commit of the working directory, if any.
 fn commit() -> Option<String> {
     let told = Command::new("git").args(["describe", "--always", "--dirty"]).output().ok()?;
     let told = told.status.success().then_some(told.stdout)?;
@@ -50,8 +50,8 @@ fn machine() -> String {
     )
 }
 
-/// The file system of a folder, of what `/proc/mounts` tells: the longest mount point above it, of equal ones the
-/// last.
+/// Finds a folder's file system type in `/proc/mounts`. The longest matching mount point wins, and
+/// the last entry breaks ties.
 fn file_system<'a>(mounts: &'a str, folder: &Path) -> Option<&'a str> {
     let mounts = mounts.lines().filter_map(|line| {
         let mut fields = line.split(' ').skip(1);

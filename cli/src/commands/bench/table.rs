@@ -1,4 +1,4 @@
-//! Results for people.
+//! Benchmark results as a terminal table.
 
 use benches::contest::Turn;
 use benches::results::{Results, Row};
@@ -6,7 +6,7 @@ use serde::{Serialize, Serializer};
 
 use crate::output::{Show, table, table_text};
 
-/// What one run measured.
+/// The results of one run.
 #[derive(Debug)]
 pub(super) struct Table(pub(super) Results);
 
@@ -20,25 +20,25 @@ impl Show for Table {
     fn text(&self) -> String {
         let mut rows = table([
             "SYSTEM",
-            "CALLER",
+            "CLIENT",
             "LANES",
-            "ASKED/S",
-            "ANSWERS/S",
-            "FROM-TO",
+            "OFFERED/S",
+            "REPLIES/S",
+            "MIN-MAX",
             "P50 MS",
             "P99 MS",
             "P99.9 MS",
             "SERVER µs",
             "CLIENT µs",
             "MiB",
-            "YES",
+            "GRANTED",
         ]);
         for row in &self.0.rows {
             rows.add_row(cells(row));
         }
         let mut text = table_text(&rows);
         for absent in &self.0.absent {
-            text += &format!("\nabsent: {absent}");
+            text += &format!("\nskipped: {absent}");
         }
         text
     }
@@ -66,7 +66,7 @@ fn cells(row: &Row) -> [String; 13] {
     ]
 }
 
-/// Of a hundred answers to a question for seats so many were a yes.
+/// Percentage of answered hold requests that were granted.
 fn yes(turn: &Turn) -> f64 {
     turn.held as f64 * 100.0 / (turn.held + turn.taken).max(1) as f64
 }

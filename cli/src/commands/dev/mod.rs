@@ -18,28 +18,28 @@ use tokio::task::JoinSet;
 
 use crate::failure::{Exit, Failure};
 
-/// How long the nodes may take to elect their leaders at the first start.
+/// Timeout for the initial leader elections.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a node may take to drain before it is killed.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A node that died is started again after so long.
+/// Delay before restarting a node that exited.
 const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
-/// Run three nodes on this machine, with sample trips. Ctrl-C stops them; the data stays.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Where the data and logs of all nodes lie.
+    /// Directory for the data and logs of all nodes.
     #[arg(long, default_value = "seatgrid-data")]
     dir: PathBuf,
-    /// Nodes to run.
+    /// Number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
-    /// Shards of a new cluster. Few suit a small machine: more commands share a flush.
+    /// Shard count of a new cluster. Fewer shards batch better on a small machine.
     #[arg(long, default_value_t = 3)]
     shards: u32,
-    /// The first node's port for clients; others follow. Peers use 100 more, admin 200 more.
+    /// Client port of the first node; other nodes use the next ports. Peer ports are 100 higher and
+    /// admin ports 200 higher.
     #[arg(long, default_value_t = 7001)]
     port: u16,
     /// Port of the shop and the HTTP API. Default: 8080, or a free port if that is taken.
@@ -51,17 +51,16 @@ pub(crate) struct Args {
     /// Do not open sample trips.
     #[arg(long)]
     no_samples: bool,
-    /// Take orders of faults, with a token that is written to `faults.token` there: see `seatgrid fault`.
+    /// Enable `seatgrid fault` and write its token to `faults.token` in --dir.
     #[arg(long)]
     faults: bool,
-    /// Memory that each node takes at its start, in MiB: more is faster in a rush.
+    /// Memory each node reserves at startup, in MiB. More avoids page faults under load.
     #[arg(long, default_value_t = 64)]
     reserve_mib: u32,
-    /// Trips whose state leaves the memory when nobody has asked for them for so many seconds; as many as
-    /// cluster.toml has unless given.
+    /// Idle seconds after which a trip is evicted from memory. Default: 60.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     passivate_after_s: Option<u64>,
-    /// Leave a node that died dead.
+    /// Do not restart nodes that exit.
     #[arg(long)]
     no_restart: bool,
 }
@@ -70,7 +69,7 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
     let listener = (!args.no_edge).then(|| shop::listen(args.http_port)).transpose()?;
     let config = write_config(&args)?;
     let mut nodes = JoinSet::new();
-    // The nodes share the machine: more threads than cores would only take turns.
+    // The nodes share this machine, so divide the cores between them.
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let workers = (cores / usize::from(args.nodes)).max(1);
     let (stop, stopped) = tokio::sync::watch::channel(false);
@@ -84,13 +83,13 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
         () = node::told_to_stop(false) => Ok(()),
     };
     eprintln!("stopping");
-    // The runners cannot have gone: they end when they see this.
+    // Sending fails only if every runner has already finished.
     let _ = stop.send(true);
     while nodes.join_next().await.is_some() {}
     finished
 }
 
-/// Waits for leaders, opens the samples, says where everything is, and then waits for ever.
+/// Waits for leaders, opens the samples, prints the banner and serves until cancelled.
 async fn serve(args: &Args, listener: Option<TcpListener>) -> Result<(), Failure> {
     let endpoints: Vec<String> =
         (0..args.nodes).map(|n| format!("http://127.0.0.1:{}", args.port + n)).collect();
@@ -126,7 +125,7 @@ async fn serve(args: &Args, listener: Option<TcpListener>) -> Result<(), Failure
     std::future::pending().await
 }
 
-/// The configuration of a new cluster; that of an old one stays as it is.
+/// Writes the configuration of a new cluster, or checks that the existing one matches.
 fn write_config(args: &Args) -> Result<PathBuf, Failure> {
     let path = args.dir.join("cluster.toml");
     let failed = |e: std::io::Error| Failure::new(format!("{}: {e}", path.display()));
@@ -152,7 +151,7 @@ fn write_config(args: &Args) -> Result<PathBuf, Failure> {
     match fs::read_to_string(&path) {
         Ok(found) if found == text => Ok(path),
         Ok(_) => {
-            let why = format!("{} is of a cluster with other settings", path.display());
+            let why = format!("{} belongs to a cluster with different settings", path.display());
             let failure = Failure::with_exit(Exit::Usage, why);
             Err(failure.hint("start it with the same settings, or choose another --dir"))
         }
@@ -164,7 +163,7 @@ fn write_config(args: &Args) -> Result<PathBuf, Failure> {
     }
 }
 
-/// A token that nobody guesses; one that is there stays.
+/// Writes a random token unless the file exists.
 fn write_token(path: &Path) -> Result<(), Failure> {
     if path.exists() {
         return Ok(());
@@ -179,12 +178,12 @@ fn log_path(dir: &Path, id: u16) -> PathBuf {
     dir.join(format!("node-{id}.log"))
 }
 
-/// Completes when the nodes are to stop, or when nobody is left who could say so.
+/// Completes when shutdown is requested or the sender is dropped.
 async fn told(stopped: &mut tokio::sync::watch::Receiver<bool>) {
     let _ = stopped.wait_for(|&stopped| stopped).await;
 }
 
-/// Runs one node as a process of its own.
+/// Runs one node as a child process.
 struct Runner {
     id: u16,
     workers: usize,
@@ -198,9 +197,9 @@ impl Runner {
         loop {
             let mut child = match self.spawn() {
                 Ok(child) => child,
-                Err(error) => return eprintln!("node {} cannot be started: {error}", self.id),
+                Err(error) => return eprintln!("cannot start node {}: {error}", self.id),
             };
-            // Waiting for a child closes its standard input: the pipe is kept apart.
+            // `Child::wait` closes stdin, which would stop the node, so take the pipe first.
             let stdin = child.stdin.take();
             let ended = tokio::select! {
                 ended = child.wait() => Some(ended),
@@ -212,12 +211,12 @@ impl Runner {
             };
             let how = ended.map_or_else(|e| e.to_string(), |status| status.to_string());
             let log = log_path(&self.dir, self.id);
-            eprintln!("node {} ended: {how}; its log is {}", self.id, log.display());
+            eprintln!("node {} exited: {how}; see {}", self.id, log.display());
             if !restart {
                 return;
             }
             tokio::select! {
-                () = tokio::time::sleep(RESTART_PAUSE) => eprintln!("node {} starts again", self.id),
+                () = tokio::time::sleep(RESTART_PAUSE) => eprintln!("restarting node {}", self.id),
                 () = told(&mut stopped) => return,
             }
         }
@@ -233,7 +232,7 @@ impl Runner {
             .arg(&self.config)
             .arg("--data-dir")
             .arg(self.dir.join(format!("node-{}", self.id)))
-            // A pipe that ends with this process, however it ends.
+            // The pipe closes however this process exits, which stops the node.
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(log)
@@ -244,11 +243,11 @@ impl Runner {
         Ok(child)
     }
 
-    /// Waits for a node whose standard input has ended: that tells it to drain.
+    /// Waits for a node to drain after its stdin was closed, and kills it on timeout.
     async fn stop(&self, mut child: Child) {
         if tokio::time::timeout(STOP_TIMEOUT, child.wait()).await.is_err() {
-            eprintln!("node {} does not end and is killed", self.id);
-            // A process that has ended by now does not need it.
+            eprintln!("node {} did not stop in time; killing it", self.id);
+            // The process may have exited in the meantime.
             let _ = child.kill().await;
         }
     }
