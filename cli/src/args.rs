@@ -151,12 +151,12 @@ mod tests {
     use clap::CommandFactory as _;
 
     #[test]
-    fn the_tree_is_sound() {
+    fn clap_definitions_are_valid() {
         Cli::command().debug_assert();
     }
 
     #[test]
-    fn lines_that_people_type_are_understood() {
+    fn valid_command_lines_parse() {
         for line in [
             "trip open t1 --layout coach.json --stops A,B,C --max-per-buyer 4 --late reacquire",
             "trip import gtfs feed.zip --layout coach.json --from 2026-01-01 --days 7",
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_make_no_sense_are_refused() {
+    fn invalid_command_lines_are_rejected() {
         for line in [
             "hold t1",
             "hold t1 1A --best 2",

@@ -39,8 +39,8 @@ impl Context {
     pub(crate) async fn client_with(&self, options: Options) -> Result<Client, Failure> {
         let client = Client::connect(&self.endpoints, options.deadline(self.timeout)).await;
         client.map_err(|error| {
-            let asked = format!("tried {}", self.endpoints.join(", "));
-            Failure::from(error).hint(format!("{asked}; is a cluster running? see --endpoints"))
+            let tried = format!("tried {}", self.endpoints.join(", "));
+            Failure::from(error).hint(format!("{tried}; is a cluster running? see --endpoints"))
         })
     }
 

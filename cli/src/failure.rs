@@ -161,7 +161,7 @@ const NOT_FOUND: i32 = 5;
 
 fn refusal_hint(refusal: &Refusal) -> Option<String> {
     let mut parts = Vec::new();
-    parts.extend(where_to_look(refusal.code).map(str::to_owned));
+    parts.extend(code_hint(refusal.code).map(str::to_owned));
     if !refusal.alternatives.is_empty() {
         parts.push(format!("available seats: {}", refusal.alternatives.join(", ")));
     }
@@ -175,7 +175,7 @@ fn refusal_hint(refusal: &Refusal) -> Option<String> {
 }
 
 /// Suggests a next step for an unknown or reused id.
-fn where_to_look(code: Code) -> Option<&'static str> {
+fn code_hint(code: Code) -> Option<&'static str> {
     match code {
         Code::TripNotFound => Some("ids must match exactly; see `seatgrid trip list`"),
         Code::UnknownSeat => Some("`seatgrid trip show TRIP --seats` draws the seats"),

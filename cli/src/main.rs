@@ -1,10 +1,10 @@
 //! The `seatgrid` command.
 
 mod args;
-mod awake;
 mod check;
 mod commands;
 mod context;
+mod cpu_idle;
 mod failure;
 mod gtfs;
 mod load;
@@ -31,7 +31,7 @@ fn main() -> ExitCode {
     let words: Vec<OsString> = std::env::args_os().collect();
     let cli = match Cli::try_parse_from(&words) {
         Ok(cli) => cli,
-        Err(error) => return not_understood(&words, error),
+        Err(error) => return report_parse_error(&words, error),
     };
     let output = cli.global.output;
     match start(cli) {
@@ -44,7 +44,7 @@ fn main() -> ExitCode {
 }
 
 /// Reports a parse error, or prints help or the version.
-fn not_understood(words: &[OsString], error: clap::Error) -> ExitCode {
+fn report_parse_error(words: &[OsString], error: clap::Error) -> ExitCode {
     let output = if asks_for_json(words) { Output::Json } else { Output::Table };
     let failure = match words.iter().skip(1).find(|word| word.to_str().is_none()) {
         // clap does not identify the offending argument.

@@ -44,7 +44,7 @@ const MARGIN_FROM_MIB: u32 = 256;
 /// If the thread cannot be spawned.
 pub(crate) fn reserve(mib: u32) -> io::Result<()> {
     if mib > 0 {
-        take(mib);
+        prefault(mib);
     }
     if mib >= MARGIN_FROM_MIB {
         thread::Builder::new().name("margin".into()).spawn(keep_margin)?;
@@ -52,8 +52,8 @@ pub(crate) fn reserve(mib: u32) -> io::Result<()> {
     Ok(())
 }
 
-fn take(mib: u32) {
-    keep_what_is_freed();
+fn prefault(mib: u32) {
+    disable_purging();
     let blocks = mib as usize * ((1 << 20) / BLOCK_BYTES);
     let taken: Vec<Vec<u8>> =
         (0..blocks).map(|_| touched(Vec::with_capacity(BLOCK_BYTES))).collect();
@@ -101,7 +101,7 @@ fn touched(mut block: Vec<u8>) -> Vec<u8> {
 }
 
 #[expect(unsafe_code, reason = "the allocator's options are set by a C function")]
-fn keep_what_is_freed() {
+fn disable_purging() {
     // SAFETY: this only sets an integer option of the allocator. -1 disables purging.
     unsafe { mi_option_set(PURGE_DELAY, -1) };
 }
@@ -119,7 +119,7 @@ mod tests {
     }
 
     /// Allocates one more step and returns whether that caused page faults.
-    fn waits_for_a_step(taken: &mut Vec<Vec<u8>>) -> bool {
+    fn step_causes_faults(taken: &mut Vec<Vec<u8>>) -> bool {
         let faults = || field("/proc/thread-self/stat", 7);
         let before = faults();
         taken.push(touched(Vec::with_capacity(STEP_BYTES)));
@@ -140,20 +140,20 @@ mod tests {
 
     // A single test, because allocator state is process-wide.
     #[test]
-    fn what_is_reserved_stays_and_who_outgrows_it_finds_a_margin() {
+    fn reserve_stays_resident_and_margin_avoids_page_faults() {
         let resident = || field("/proc/self/statm", 1) * PAGE_BYTES;
         let before = resident();
-        take(64);
+        prefault(64);
         thread::sleep(Duration::from_millis(300));
         // Some of it may have been resident already.
         assert!(resident() >= before + (48 << 20), "{} of {before}", resident());
 
         let (mut taken, mut margin) = (Vec::new(), Margin::default());
-        let waited = (0..8).filter(|_| waits_for_a_step(&mut taken)).count();
+        let waited = (0..8).filter(|_| step_causes_faults(&mut taken)).count();
         assert!(waited >= 4, "without a margin {waited} steps of 8 waited");
         let with_margin = (0..8).filter(|_| {
             margin.renew();
-            waits_for_a_step(&mut taken)
+            step_causes_faults(&mut taken)
         });
         // Other tests allocate concurrently.
         assert!(with_margin.count() <= 1);

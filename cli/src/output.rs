@@ -37,7 +37,7 @@ impl Output {
     }
 
     /// Writes a status message to standard error, except in JSON mode.
-    pub(crate) fn say(self, message: &str) {
+    pub(crate) fn status(self, message: &str) {
         if self == Self::Table {
             eprintln!("{message}");
         }

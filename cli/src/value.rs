@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_read_as_people_write_them() {
+    fn durations_accept_units() {
         let read = |text: &str| duration(text).map(|time| time.as_millis());
         assert_eq!(read("500ms"), Ok(500));
         assert_eq!(read("30"), Ok(30_000));
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn words_of_the_wire_become_words_of_people() {
+    fn enum_names_are_shortened() {
         assert_eq!(word("SEAT_STATE_FREE", "SEAT_STATE_"), "free");
         assert_eq!(word("CHANGE_KIND_PAYMENT_BEGUN", "CHANGE_KIND_"), "payment-begun");
     }

@@ -83,7 +83,7 @@ async fn audit_shard(
             unchecked.push(format!("node {node} has no address"));
             continue;
         };
-        match reached(client, endpoint, number, index, deadline).await {
+        match wait_for_audit(client, endpoint, number, index, deadline).await {
             Ok(answer) => answers.push((node, answer)),
             Err(why) => unchecked.push(format!("node {node}: {why}")),
         }
@@ -92,7 +92,7 @@ async fn audit_shard(
 }
 
 /// Polls a replica until it has applied the audit entry or the deadline passes.
-async fn reached(
+async fn wait_for_audit(
     client: &Client,
     endpoint: &str,
     shard: ShardId,

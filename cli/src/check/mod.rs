@@ -1,7 +1,7 @@
 //! `seatgrid check`: audits a running cluster.
 
 mod audit;
-mod book;
+mod ledger;
 mod verify;
 
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use self::audit::ShardAudit;
-use self::book::Book;
+use self::ledger::Ledger;
 use self::verify::LedgerAudit;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
@@ -41,10 +41,10 @@ struct Verdict {
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let client = context.client().await?;
-    let book = args.ledger.as_deref().map(Book::read).transpose()?;
+    let recorded = args.ledger.as_deref().map(Ledger::read).transpose()?;
     let shards = audit::audit(&client, args.wait).await?;
-    let ledger = match &book {
-        Some(book) => Some(verify::verify(&client, book, args.lookups).await?),
+    let ledger = match &recorded {
+        Some(recorded) => Some(verify::verify(&client, recorded, args.lookups).await?),
         None => None,
     };
     let violated = shards.iter().any(|shard| !shard.violations.is_empty())

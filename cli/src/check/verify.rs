@@ -8,7 +8,7 @@ use client_sdk::{Client, Error, TripView};
 use serde::Serialize;
 use tokio::task::JoinSet;
 
-use super::book::{Book, Entry, Fate, MAX_SHOWN};
+use super::ledger::{Entry, LastState, Ledger, MAX_SHOWN};
 use crate::failure::Failure;
 use crate::output::pairs;
 
@@ -66,32 +66,36 @@ impl LedgerAudit {
 /// Checks the ledger for double sales, then compares it with the cluster's seats and holds.
 pub(crate) async fn verify(
     client: &Client,
-    book: &Book,
+    ledger: &Ledger,
     lookups: usize,
 ) -> Result<LedgerAudit, Failure> {
     let mut audit = LedgerAudit {
-        holds: book.holds.len(),
-        confirmed: book.count(Fate::Confirmed),
-        released: book.count(Fate::Released),
-        unknown: book.count(Fate::Unknown),
+        holds: ledger.holds.len(),
+        confirmed: ledger.count(LastState::Confirmed),
+        released: ledger.count(LastState::Released),
+        unknown: ledger.count(LastState::Unknown),
         ..LedgerAudit::default()
     };
-    for (sold, later) in book.double_sales() {
-        let (sold, later) = (&book.holds[sold], &book.holds[later]);
+    for (sold, later) in ledger.double_sales() {
+        let (sold, later) = (&ledger.holds[sold], &ledger.holds[later]);
         audit.violation(format!(
             "trip {}: hold {} was granted seats already sold to hold {}",
-            book.trips[sold.trip as usize], later.hold, sold.hold
+            ledger.trips[sold.trip as usize], later.hold, sold.hold
         ));
     }
-    check_seats(client, book, &mut audit).await?;
-    check_holds(client, book, lookups, &mut audit).await?;
+    check_seats(client, ledger, &mut audit).await?;
+    check_holds(client, ledger, lookups, &mut audit).await?;
     Ok(audit)
 }
 
 /// Every confirmed seat must be sold on its trip's seat map.
-async fn check_seats(client: &Client, book: &Book, audit: &mut LedgerAudit) -> Result<(), Failure> {
+async fn check_seats(
+    client: &Client,
+    ledger: &Ledger,
+    audit: &mut LedgerAudit,
+) -> Result<(), Failure> {
     let mut sold: HashMap<u32, Vec<&Entry>> = HashMap::new();
-    for hold in book.holds.iter().filter(|hold| hold.fate == Fate::Confirmed) {
+    for hold in ledger.holds.iter().filter(|hold| hold.last_state == LastState::Confirmed) {
         sold.entry(hold.trip).or_default().push(hold);
     }
     let mut trips = sold.keys().copied().collect::<Vec<u32>>().into_iter();
@@ -100,7 +104,7 @@ async fn check_seats(client: &Client, book: &Book, audit: &mut LedgerAudit) -> R
         while readers.len() < READERS
             && let Some(trip) = trips.next()
         {
-            let (client, name) = (client.clone(), book.trips[trip as usize].clone());
+            let (client, name) = (client.clone(), ledger.trips[trip as usize].clone());
             readers.spawn(async move {
                 let id = TripId::new(&name).map_err(Error::from);
                 let read = match id {
@@ -112,7 +116,7 @@ async fn check_seats(client: &Client, book: &Book, audit: &mut LedgerAudit) -> R
         }
         let Some(read) = readers.join_next().await else { return Ok(()) };
         let (trip, read) = read.map_err(|error| Failure::new(error.to_string()))?;
-        let name = &book.trips[trip as usize];
+        let name = &ledger.trips[trip as usize];
         let seats = match read {
             Ok(trip) => trip.seats,
             Err(Error::Refused(refusal)) => {
@@ -149,20 +153,21 @@ async fn check_seats(client: &Client, book: &Book, audit: &mut LedgerAudit) -> R
 /// Every confirmed hold must be a booking of its seats, and no released hold may own any.
 async fn check_holds(
     client: &Client,
-    book: &Book,
+    ledger: &Ledger,
     lookups: usize,
     audit: &mut LedgerAudit,
 ) -> Result<(), Failure> {
-    let ended = |hold: &&Entry| matches!(hold.fate, Fate::Confirmed | Fate::Released);
-    let count = book.holds.iter().filter(ended).count();
+    let ended =
+        |hold: &&Entry| matches!(hold.last_state, LastState::Confirmed | LastState::Released);
+    let count = ledger.holds.iter().filter(ended).count();
     let stride = count.div_ceil(lookups.max(1)).max(1);
-    let mut holds = book.holds.iter().filter(ended).step_by(stride).cloned();
+    let mut holds = ledger.holds.iter().filter(ended).step_by(stride).cloned();
     let mut readers = JoinSet::new();
     loop {
         while readers.len() < READERS
             && let Some(hold) = holds.next()
         {
-            let (client, name) = (client.clone(), book.trips[hold.trip as usize].clone());
+            let (client, name) = (client.clone(), ledger.trips[hold.trip as usize].clone());
             readers.spawn(async move {
                 let found = match TripId::new(&name) {
                     Ok(trip) => client
@@ -177,10 +182,10 @@ async fn check_holds(
         let Some(read) = readers.join_next().await else { return Ok(()) };
         let (hold, found) = read.map_err(|error| Failure::new(error.to_string()))?;
         audit.looked_up += 1;
-        match judge(&hold, found) {
+        match find_mismatch(&hold, found) {
             Ok(None) => {}
             Ok(Some(what)) => {
-                let trip = &book.trips[hold.trip as usize];
+                let trip = &ledger.trips[hold.trip as usize];
                 audit.violation(format!("trip {trip}: hold {}: {what}", hold.hold));
             }
             Err(error) => audit.note_unchecked(format!("hold {}: {error}", hold.hold)),
@@ -189,11 +194,16 @@ async fn check_holds(
 }
 
 /// Describes the mismatch, if any, between a ledger entry and its lookup result.
-fn judge(hold: &Entry, found: Result<(HoldState, usize), Error>) -> Result<Option<String>, Error> {
+fn find_mismatch(
+    hold: &Entry,
+    found: Result<(HoldState, usize), Error>,
+) -> Result<Option<String>, Error> {
     let (state, seats) = match found {
         Ok(found) => found,
         // Released holds are retained for a limited time; bookings are permanent.
-        Err(error) if error.code() == Code::UnknownHold && hold.fate == Fate::Released => {
+        Err(error)
+            if error.code() == Code::UnknownHold && hold.last_state == LastState::Released =>
+        {
             return Ok(None);
         }
         Err(Error::Refused(refusal)) => {
@@ -201,12 +211,14 @@ fn judge(hold: &Entry, found: Result<(HoldState, usize), Error>) -> Result<Optio
         }
         Err(error) => return Err(error),
     };
-    Ok(match (hold.fate, state) {
-        (Fate::Confirmed, HoldState::Confirmed) if seats == hold.seats.len() => None,
-        (Fate::Confirmed, HoldState::Confirmed) => {
+    Ok(match (hold.last_state, state) {
+        (LastState::Confirmed, HoldState::Confirmed) if seats == hold.seats.len() => None,
+        (LastState::Confirmed, HoldState::Confirmed) => {
             Some(format!("was confirmed with {} seats but has {seats}", hold.seats.len()))
         }
-        (Fate::Confirmed, state) => Some(format!("was confirmed but is {}", state.as_str_name())),
+        (LastState::Confirmed, state) => {
+            Some(format!("was confirmed but is {}", state.as_str_name()))
+        }
         (_, HoldState::Held | HoldState::Paying | HoldState::Confirmed) => {
             Some(format!("was released but is {}", state.as_str_name()))
         }
@@ -220,13 +232,13 @@ mod tests {
     use client_sdk::ids::HoldId;
     use client_sdk::pb::Problem;
 
-    fn hold(fate: Fate) -> Entry {
+    fn hold(last_state: LastState) -> Entry {
         Entry {
             trip: 0,
             hold: HoldId::from_u128(1).unwrap(),
             seats: vec![4],
             legs: None,
-            fate,
+            last_state,
             held_at: 1,
             reacquired: false,
         }
@@ -234,22 +246,22 @@ mod tests {
 
     #[test]
     fn a_booking_must_still_be_one_with_all_its_seats() {
-        let confirmed = hold(Fate::Confirmed);
-        assert_eq!(judge(&confirmed, Ok((HoldState::Confirmed, 1))).unwrap(), None);
+        let confirmed = hold(LastState::Confirmed);
+        assert_eq!(find_mismatch(&confirmed, Ok((HoldState::Confirmed, 1))).unwrap(), None);
         for bad in [(HoldState::Confirmed, 0), (HoldState::Expired, 1), (HoldState::Released, 1)] {
-            assert!(judge(&confirmed, Ok(bad)).unwrap().is_some());
+            assert!(find_mismatch(&confirmed, Ok(bad)).unwrap().is_some());
         }
         let gone = || Err(Error::from(Problem::new(Code::UnknownHold, "unknown")));
-        assert!(judge(&confirmed, gone()).unwrap().is_some());
-        assert_eq!(judge(&hold(Fate::Released), gone()).unwrap(), None);
+        assert!(find_mismatch(&confirmed, gone()).unwrap().is_some());
+        assert_eq!(find_mismatch(&hold(LastState::Released), gone()).unwrap(), None);
     }
 
     #[test]
     fn a_released_hold_owns_nothing() {
-        let released = hold(Fate::Released);
-        assert_eq!(judge(&released, Ok((HoldState::Released, 0))).unwrap(), None);
-        assert!(judge(&released, Ok((HoldState::Held, 1))).unwrap().is_some());
+        let released = hold(LastState::Released);
+        assert_eq!(find_mismatch(&released, Ok((HoldState::Released, 0))).unwrap(), None);
+        assert!(find_mismatch(&released, Ok((HoldState::Held, 1))).unwrap().is_some());
         let down = Err(Error::Unavailable { message: String::new() });
-        assert!(judge(&released, down).is_err());
+        assert!(find_mismatch(&released, down).is_err());
     }
 }

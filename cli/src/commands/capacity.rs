@@ -93,10 +93,10 @@ async fn measure(args: &Args) -> Result<Unit, Failure> {
     let [mut spread, mut hot, mut trip, mut shard] = [const { Vec::new() }; 4];
     for round in 0..args.rounds {
         let turns = [(Workload::spread(1), &mut spread), (Workload::hot(1), &mut hot)];
-        take_turns(args, (&program, args.shards), round, turns, &bar).await?;
+        run_trials(args, (&program, args.shards), round, turns, &bar).await?;
         // A trip belongs to one shard, so measure the trip and shard limits with a single shard.
         let turns = [(Workload::one_trip(1), &mut trip), (Workload::turnover(1), &mut shard)];
-        take_turns(args, (&program, 1), round, turns, &bar).await?;
+        run_trials(args, (&program, 1), round, turns, &bar).await?;
     }
     bar.finish_and_clear();
     let median = |turns: &[Turn], of: fn(&Turn) -> f64| Spread::of(turns.iter().map(of)).median;
@@ -111,7 +111,7 @@ async fn measure(args: &Args) -> Result<Unit, Failure> {
 }
 
 /// Starts three nodes and runs one trial of each workload.
-async fn take_turns(
+async fn run_trials(
     args: &Args,
     (program, shards): (&Path, u32),
     round: u32,

@@ -14,7 +14,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::{Show, progress, table, table_text};
 
 /// Polling interval for snapshot progress.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {
@@ -46,12 +46,12 @@ pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<()
         ClusterCommand::Shards => context.print(&Shards::read(&client).await?),
         ClusterCommand::TransferLeader { shard, to } => {
             client.transfer_leader(ShardId::new(shard), to.map(NodeId::new)).await?;
-            context.output.say(&format!("transferred leadership of shard {shard}"));
+            context.output.status(&format!("transferred leadership of shard {shard}"));
             Ok(())
         }
         ClusterCommand::Snapshot => {
             let replicas = snapshot(&client).await?;
-            context.output.say(&format!("snapshots of {replicas} replicas are up to date"));
+            context.output.status(&format!("snapshots of {replicas} replicas are up to date"));
             Ok(())
         }
     }
@@ -76,7 +76,7 @@ async fn snapshot(client: &Client) -> Result<usize, Failure> {
                 Some(Err(error)) => return Err(Failure::new(error.to_string())),
                 None => break,
             },
-            () = tokio::time::sleep(LOOK_EVERY) => {
+            () = tokio::time::sleep(POLL_INTERVAL) => {
                 let now = snapshot_indexes(client, &nodes).await;
                 let newer = now.iter().filter(|(replica, at)| before.get(replica) < Some(at));
                 bar.set_position(newer.count() as u64);

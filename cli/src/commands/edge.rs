@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use client_sdk::Client;
 use edge::{Config, Database, Operator, Server};
 
-use super::node::allow_all_files;
+use super::node::raise_open_file_limit;
 use crate::context::Context;
 use crate::failure::Failure;
 
@@ -72,7 +72,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
 }
 
 pub(super) fn bind(address: SocketAddr) -> Result<tokio::net::TcpListener, Failure> {
-    allow_all_files();
+    raise_open_file_limit();
     Server::bind(address)
         .map_err(|error| Failure::new(format!("cannot listen on {address}: {error}")))
 }

@@ -145,12 +145,12 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
             for node in nodes(&client, node).await? {
                 ended += faults.end(&node, fault).await?;
             }
-            context.output.say(&format!("faults ended: {ended}"));
+            context.output.status(&format!("faults ended: {ended}"));
             Ok(())
         }
         FaultCommand::Expire { trip, hold } => {
             let expired = faults.expire_now(&trip, hold).await?;
-            context.output.say(&format!("holds expired: {expired}"));
+            context.output.status(&format!("holds expired: {expired}"));
             Ok(())
         }
     }

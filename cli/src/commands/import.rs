@@ -29,7 +29,7 @@ const MAX_PLACES_IN_FLIGHT: usize = 16_384;
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Timeout for opening one trip, including retries.
-const PATIENCE: Duration = Duration::from_secs(30);
+const OPEN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Maximum number of failed trips listed.
 const MAX_EXAMPLES: usize = 5;
@@ -62,7 +62,7 @@ pub(crate) struct GtfsArgs {
 
 /// The result of an import.
 #[derive(Debug, Default, Serialize)]
-struct Account {
+struct Summary {
     found: u64,
     opened: u64,
     /// Trips that were not opened, by code.
@@ -73,7 +73,7 @@ struct Account {
     changed_rows: BTreeMap<&'static str, u64>,
 }
 
-impl Show for Account {
+impl Show for Summary {
     fn text(&self) -> String {
         let refused: u64 = self.refused.values().sum();
         let head = pairs(&[
@@ -111,9 +111,9 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     let layout = wire_layout(&Layout::read(&args.layout)?);
     let options = Options { attempt_timeout: ATTEMPT_TIMEOUT, ..Options::default() };
     let client = context.client_with(options).await?;
-    context.output.say("reading the feed");
+    context.output.status("reading the feed");
     let feed = gtfs::read(&args.feed)?;
-    context.output.say(&format!("times are in {}", feed.time_zone()));
+    context.output.status(&format!("times are in {}", feed.time_zone()));
     let found = feed.count(args.from, args.days);
     if found == 0 {
         let span = feed.service_span();
@@ -123,12 +123,12 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
             None => failure,
         });
     }
-    let mut account = Account { found, ..Account::default() };
+    let mut summary = Summary { found, ..Summary::default() };
     let tally = |tally: &gtfs::report::Tally| {
         tally.totals.iter().map(|(reason, &count)| (reason.text(), count)).collect()
     };
-    account.skipped_rows = tally(&feed.report().skipped);
-    account.changed_rows = tally(&feed.report().notes);
+    summary.skipped_rows = tally(&feed.report().skipped);
+    summary.changed_rows = tally(&feed.report().notes);
 
     let rules: pb::SaleRules = args.rules.into();
     let instances: Box<dyn Iterator<Item = TripInstance>> = match args.shift_to {
@@ -143,11 +143,11 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     let started = Instant::now();
     let places: usize = layout.rows.iter().map(|row| row.places.len()).sum();
     let in_flight = (MAX_PLACES_IN_FLIGHT / places.max(1)).clamp(1, MAX_TRIPS_IN_FLIGHT);
-    open_all(&client, requests, in_flight, &mut account, || bar.inc(1)).await?;
-    account.seconds = started.elapsed().as_secs_f64();
+    open_all(&client, requests, in_flight, &mut summary, || bar.inc(1)).await?;
+    summary.seconds = started.elapsed().as_secs_f64();
     bar.finish_and_clear();
-    context.print(&account)?;
-    if account.refused.is_empty() { Ok(()) } else { Err(Failure::silent(Exit::Refused)) }
+    context.print(&summary)?;
+    if summary.refused.is_empty() { Ok(()) } else { Err(Failure::silent(Exit::Refused)) }
 }
 
 fn request(
@@ -174,10 +174,10 @@ fn request(
 }
 
 /// An `OpenTrip` command in flight or awaiting a retry.
-struct Opening {
+struct PendingTrip {
     trip: TripId,
     command: Command,
-    give_up_at: Instant,
+    deadline: Instant,
 }
 
 /// Opens trips with bounded concurrency. Command ids are derived from trip ids, so repeating an
@@ -186,11 +186,11 @@ async fn open_all(
     client: &Client,
     mut requests: impl Iterator<Item = pb::OpenTripRequest>,
     in_flight: usize,
-    account: &mut Account,
+    summary: &mut Summary,
     mut step: impl FnMut(),
 ) -> Result<(), Failure> {
     let mut lane = client.lane();
-    let mut slots: Vec<Option<Opening>> = (0..in_flight).map(|_| None).collect();
+    let mut slots: Vec<Option<PendingTrip>> = (0..in_flight).map(|_| None).collect();
     let mut free: Vec<usize> = (0..in_flight).collect();
     let mut waiting: VecDeque<(Instant, usize)> = VecDeque::new();
     let mut done: Vec<Completion> = Vec::new();
@@ -202,7 +202,7 @@ async fn open_all(
             };
             let trip = TripId::new(&request.trip_id).map_err(client_sdk::Error::from)?;
             let command = Command::OpenTrip(request.into());
-            let opening = Opening { trip, command, give_up_at: Instant::now() + PATIENCE };
+            let opening = PendingTrip { trip, command, deadline: Instant::now() + OPEN_TIMEOUT };
             submit(client, &mut lane, &opening, slot).await;
             slots[slot] = Some(opening);
         }
@@ -227,12 +227,12 @@ async fn open_all(
             let Some(opening) = &slots[slot] else { continue };
             let now = Instant::now();
             if let Advice::Again { after, .. } = completion.advice()
-                && now + after < opening.give_up_at
+                && now + after < opening.deadline
             {
                 waiting.push_back((now + after, slot));
                 continue;
             }
-            account.note(&opening.trip, completion);
+            summary.record(&opening.trip, completion);
             slots[slot] = None;
             free.push(slot);
             step();
@@ -240,7 +240,7 @@ async fn open_all(
     }
 }
 
-async fn submit(client: &Client, lane: &mut Lane, opening: &Opening, slot: usize) {
+async fn submit(client: &Client, lane: &mut Lane, opening: &PendingTrip, slot: usize) {
     lane.submit(client.shard_of(&opening.trip), &opening.command, slot as u64).await;
 }
 
@@ -252,8 +252,8 @@ async fn wait(lane: &mut Lane, done: &mut Vec<Completion>) {
     lane.completed(done).await;
 }
 
-impl Account {
-    fn note(&mut self, trip: &TripId, completion: Completion) {
+impl Summary {
+    fn record(&mut self, trip: &TripId, completion: Completion) {
         let (code, message) = match completion.outcome.map(Answer::into_reply) {
             Ok(Reply::Opened(_)) => {
                 self.opened += 1;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use node::{Config, Node};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use crate::awake::keep_awake;
+use crate::cpu_idle::disable_idle_states;
 use crate::failure::{Exit, Failure};
 use crate::memory;
 
@@ -40,7 +40,7 @@ impl Args {
 
 /// Raises the soft limit on open files (often 1,024) to the hard limit, because each connection
 /// needs a descriptor. Failure is ignored.
-pub(super) fn allow_all_files() {
+pub(super) fn raise_open_file_limit() {
     let files = Resource::Nofile;
     let limit = getrlimit(files);
     let _ = setrlimit(files, Rlimit { current: limit.maximum, ..limit });
@@ -48,7 +48,7 @@ pub(super) fn allow_all_files() {
 
 pub(crate) async fn run(args: Args) -> Result<(), Failure> {
     let config = read_config(&args.config)?;
-    allow_all_files();
+    raise_open_file_limit();
     node::telemetry::start_logging(&config.telemetry);
     memory::reserve(args.reserve_mib.unwrap_or(*config.memory.reserve_mib.get_ref())).map_err(
         |error| {
@@ -60,7 +60,7 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
         },
     )?;
     let awake = *config.processor.awake.get_ref();
-    let _awake = awake.then(|| keep_awake("processor.awake")).transpose()?;
+    let _awake = awake.then(|| disable_idle_states("processor.awake")).transpose()?;
     let started = Node::start(&config, args.id, &args.data_dir).await;
     let mut running = started.map_err(|error| {
         let failure = Failure::with_exit(Exit::Failed, error.to_string());

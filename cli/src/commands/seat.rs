@@ -107,12 +107,12 @@ pub(crate) async fn run(context: &Context, command: SeatCommand) -> Result<(), F
         .map(|leg| Legs::new(leg, leg.saturating_add(1)))
         .transpose()
         .map_err(|error| Failure::usage(error.to_string()))?;
-    let told = context.client().await?.explain_seat(&trip, &seat, legs).await?;
+    let reply = context.client().await?.explain_seat(&trip, &seat, legs).await?;
     context.print(&Explained {
-        seat: told.seat,
-        zone: told.zone,
-        owners: told.owners.into_iter().map(Owner::from).collect(),
-        story: told.story.into_iter().map(ChangeView::from).collect(),
-        story_from_version: told.story_from_version,
+        seat: reply.seat,
+        zone: reply.zone,
+        owners: reply.owners.into_iter().map(Owner::from).collect(),
+        story: reply.story.into_iter().map(ChangeView::from).collect(),
+        story_from_version: reply.story_from_version,
     })
 }

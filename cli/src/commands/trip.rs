@@ -145,13 +145,13 @@ pub(crate) async fn list(context: &Context, args: ListArgs) -> Result<(), Failur
     if cut {
         context
             .output
-            .say(&format!("showing the first {} trips; see --limit and --prefix", args.limit));
+            .status(&format!("showing the first {} trips; see --limit and --prefix", args.limit));
     }
     Ok(())
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct TripText {
+pub(crate) struct TripDetails {
     trip: String,
     title: String,
     version: u64,
@@ -199,7 +199,7 @@ impl From<Option<pb::Totals>> for Counts {
     }
 }
 
-impl From<pb::GetTripResponse> for TripText {
+impl From<pb::GetTripResponse> for TripDetails {
     fn from(trip: pb::GetTripResponse) -> Self {
         let drawing = (!trip.seats.is_empty()).then(|| draw(&trip.seats));
         let zones = trip.zones.into_iter().map(|zone| Zone {
@@ -232,7 +232,7 @@ impl From<pb::GetTripResponse> for TripText {
     }
 }
 
-impl Show for TripText {
+impl Show for TripDetails {
     fn text(&self) -> String {
         let head = pairs(&[
             ("trip", self.trip.clone()),
@@ -257,7 +257,7 @@ impl Show for TripText {
 pub(crate) async fn show(context: &Context, args: ShowArgs) -> Result<(), Failure> {
     let view = TripView { seats: args.seats, legs: args.legs, stale: args.stale };
     let trip = context.client().await?.trip(&args.trip, view).await?;
-    context.print(&TripText::from(trip))
+    context.print(&TripDetails::from(trip))
 }
 
 #[cfg(test)]
@@ -276,7 +276,7 @@ mod tests {
             zones: vec![zone],
             ..Default::default()
         };
-        let text = TripText::from(trip).text();
+        let text = TripDetails::from(trip).text();
         assert!(text.contains("First  50        47    1     0       2     0"), "{text}");
         assert!(text.starts_with("trip        t1\nsale        open\nversion     9"), "{text}");
     }

@@ -4,7 +4,7 @@ use client_sdk::ids::TripId;
 use client_sdk::{Event, SeatMapView, pb};
 use serde::Serialize;
 
-use super::trip::TripText;
+use super::trip::TripDetails;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{Show, unix_ms_text};
@@ -51,13 +51,13 @@ impl From<pb::Change> for ChangeView {
 
 /// A change with the names of its seats.
 #[derive(Debug, Serialize)]
-struct Told {
+struct NamedChange {
     #[serde(flatten)]
     change: ChangeView,
     names: Vec<String>,
 }
 
-impl Show for Told {
+impl Show for NamedChange {
     fn text(&self) -> String {
         let ChangeView { version, at_ms, kind, hold, buyer, legs, zone, quantity, .. } =
             &self.change;
@@ -84,13 +84,13 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         // Without a snapshot the view has no seat names, so seats are printed by number.
         let _ = view.apply(&event);
         match event {
-            Event::Snapshot(trip) => context.print(&TripText::from(*trip))?,
+            Event::Snapshot(trip) => context.print(&TripDetails::from(*trip))?,
             Event::Change(change) => {
                 let name = |&number: &u32| {
                     view.seat(number).map_or_else(|| format!("#{number}"), |seat| seat.name.clone())
                 };
                 let names = change.seats.iter().map(name).collect();
-                context.print(&Told { change: change.into(), names })?;
+                context.print(&NamedChange { change: change.into(), names })?;
             }
         }
     }
@@ -110,7 +110,7 @@ mod tests {
             legs: Some(pb::Legs { from: 0, to: 2 }),
             ..Default::default()
         };
-        let told = Told { change: change.into(), names: vec!["1A".into(), "1B".into()] };
-        assert_eq!(told.text(), "    12  1970-01-01T00:00:01Z  held          1A 1B  0..2    ann");
+        let named = NamedChange { change: change.into(), names: vec!["1A".into(), "1B".into()] };
+        assert_eq!(named.text(), "    12  1970-01-01T00:00:01Z  held          1A 1B  0..2    ann");
     }
 }

@@ -6,24 +6,24 @@ use super::error::GtfsError;
 use super::ids::Ids;
 use super::report::{Reason, Report};
 use super::source::Source;
-use super::table::Column::{Needed, Optional};
+use super::table::Column::{Optional, Required};
 use super::table::{Column, for_each_row};
 use super::time::{add_days, days_between, parse_date};
 
 const CALENDAR: [Column; 10] = [
-    Needed("service_id"),
-    Needed("monday"),
-    Needed("tuesday"),
-    Needed("wednesday"),
-    Needed("thursday"),
-    Needed("friday"),
-    Needed("saturday"),
-    Needed("sunday"),
-    Needed("start_date"),
-    Needed("end_date"),
+    Required("service_id"),
+    Required("monday"),
+    Required("tuesday"),
+    Required("wednesday"),
+    Required("thursday"),
+    Required("friday"),
+    Required("saturday"),
+    Required("sunday"),
+    Required("start_date"),
+    Required("end_date"),
 ];
 const CALENDAR_DATES: [Column; 3] =
-    [Needed("service_id"), Needed("date"), Optional("exception_type")];
+    [Required("service_id"), Required("date"), Optional("exception_type")];
 
 /// The days of one service.
 #[derive(Clone, Debug, Default)]

@@ -5,14 +5,14 @@ use super::ids::Ids;
 use super::limits::MAX_DEPARTURES_PER_DAY;
 use super::report::{Reason, Report};
 use super::source::Source;
-use super::table::Column::Needed;
+use super::table::Column::Required;
 use super::table::{Column, for_each_row};
 use super::time::{format_seconds, parse_seconds};
 use super::trips::TripRow;
 
 const FILE: &str = "frequencies.txt";
 const COLUMNS: [Column; 4] =
-    [Needed("trip_id"), Needed("start_time"), Needed("end_time"), Needed("headway_secs")];
+    [Required("trip_id"), Required("start_time"), Required("end_time"), Required("headway_secs")];
 
 /// Returns each trip's sorted departure times, in seconds into the service day.
 ///
@@ -30,7 +30,7 @@ pub(super) fn read(
         let Some(trip) = trip_ids.get(&id) else {
             return report.skip(FILE, line, &format!("trip {id}"), Reason::UnknownTrip);
         };
-        if trips[trip as usize].left_out {
+        if trips[trip as usize].skipped {
             return report.skip(FILE, line, &format!("trip {id}"), Reason::TripLeftOut);
         }
         let starts = of_trips[trip as usize].get_or_insert_default();

@@ -96,7 +96,7 @@ pub(crate) fn read_bounded(path: &Path, max_file_bytes: u64) -> Result<Feed, Gtf
     let departures = frequencies::read(&mut source, &mut report, &trip_ids, &rows)?;
 
     let of_rows = rows.into_iter().zip(calls.of_trips).zip(departures);
-    let trips = of_rows.filter(|((row, _), _)| !row.left_out).map(|((row, own), departures)| {
+    let trips = of_rows.filter(|((row, _), _)| !row.skipped).map(|((row, own), departures)| {
         let end = &stops.list[calls.list[own.end - 1].stop as usize].name;
         let headsign = if row.headsign.is_empty() { end } else { row.headsign.as_str() };
         Trip {

@@ -27,7 +27,7 @@ pub(super) fn key_base(trip_id: &str) -> String {
         return safe;
     }
     let hash = format!("%~{:032x}", fnv1a(trip_id.as_bytes()));
-    cut(&mut safe, max - hash.len());
+    truncate(&mut safe, max - hash.len());
     safe + &hash
 }
 
@@ -44,7 +44,7 @@ pub(super) fn trip_key(base: &str, day: jiff::civil::Date, start: Option<i32>) -
 /// Replaces control characters and truncates to [`MAX_NAME_BYTES`].
 pub(super) fn display_name(name: &str) -> String {
     let mut name: String = name.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
-    cut(&mut name, MAX_NAME_BYTES);
+    truncate(&mut name, MAX_NAME_BYTES);
     name
 }
 
@@ -65,7 +65,7 @@ pub(super) fn title(route: &str, number: &str, headsign: &str) -> String {
 }
 
 /// Truncates to at most `max` bytes at a character boundary.
-fn cut(text: &mut String, max: usize) {
+fn truncate(text: &mut String, max: usize) {
     text.truncate(text.floor_char_boundary(max));
 }
 

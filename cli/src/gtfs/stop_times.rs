@@ -7,16 +7,16 @@ use super::ids::Ids;
 use super::limits::{MAX_BACKSTEP_S, MAX_STOPS_PER_TRIP};
 use super::report::{Reason, Report};
 use super::source::Source;
-use super::table::Column::{Needed, Optional};
+use super::table::Column::{Optional, Required};
 use super::table::{Column, Fields, for_each_row};
 use super::time::parse_seconds;
 use super::trips::{Stops, TripRow};
 
 const FILE: &str = "stop_times.txt";
 const COLUMNS: [Column; 7] = [
-    Needed("trip_id"),
-    Needed("stop_id"),
-    Needed("stop_sequence"),
+    Required("trip_id"),
+    Required("stop_id"),
+    Required("stop_sequence"),
     Optional("arrival_time"),
     Optional("departure_time"),
     Optional("pickup_type"),
@@ -71,7 +71,7 @@ pub(super) fn read(
         if known.is_none() {
             last = Some((id.clone().into_owned(), trip));
         }
-        if trips[trip as usize].left_out {
+        if trips[trip as usize].skipped {
             return report.skip(FILE, fields.line, &format!("trip {id}"), Reason::TripLeftOut);
         }
         rows.extend(read_row(fields, report, trip, stops));
@@ -85,11 +85,11 @@ pub(super) fn read(
         let (own, behind) = rest.split_at(length);
         rest = behind;
         let start = calls.list.len();
-        if !trip.left_out
+        if !trip.skipped
             && let Err(reason) = push_calls(own, report, &trip.id, &mut calls.list)
         {
             calls.list.truncate(start);
-            trip.left_out = true;
+            trip.skipped = true;
             report.skip("trips.txt", trip.line, &format!("trip {}", trip.id), reason);
         }
         calls.of_trips.push(start..calls.list.len());

@@ -13,7 +13,7 @@ use super::source::Source;
 #[derive(Clone, Copy)]
 pub(super) enum Column {
     /// A missing column is an error.
-    Needed(&'static str),
+    Required(&'static str),
     /// A missing column yields empty fields.
     Optional(&'static str),
 }
@@ -102,10 +102,10 @@ fn find_columns(
     columns
         .iter()
         .map(|column| {
-            let (Column::Needed(name) | Column::Optional(name)) = *column;
+            let (Column::Required(name) | Column::Optional(name)) = *column;
             let at = found.iter().position(|header| header == name);
             match (column, at) {
-                (Column::Needed(column), None) => {
+                (Column::Required(column), None) => {
                     Err(GtfsError::MissingColumn { file, column, found: found.clone() })
                 }
                 _ => Ok(at),

@@ -10,7 +10,7 @@ use super::ids::Ids;
 use super::names::display_name;
 use super::report::{Reason, Report};
 use super::source::Source;
-use super::table::Column::{Needed, Optional};
+use super::table::Column::{Optional, Required};
 use super::table::{Column, for_each_row};
 
 /// A stop and its display name.
@@ -48,7 +48,7 @@ pub(super) struct TripRow {
     pub(super) number: String,
     pub(super) headsign: String,
     /// The trip is skipped; the report has the reason.
-    pub(super) left_out: bool,
+    pub(super) skipped: bool,
 }
 
 /// The time zone of the feed: that of its first agency, or UTC.
@@ -83,7 +83,7 @@ pub(super) fn read_time_zone(
 
 /// Reads `stops.txt`.
 pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Stops, GtfsError> {
-    const COLUMNS: [Column; 2] = [Needed("stop_id"), Optional("stop_name")];
+    const COLUMNS: [Column; 2] = [Required("stop_id"), Optional("stop_name")];
     const FILE: &str = "stops.txt";
     let mut stops = Stops::default();
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
@@ -103,7 +103,7 @@ pub(super) fn read_routes(
     report: &mut Report,
 ) -> Result<(Ids, Vec<Arc<str>>), GtfsError> {
     const COLUMNS: [Column; 3] =
-        [Needed("route_id"), Optional("route_short_name"), Optional("route_long_name")];
+        [Required("route_id"), Optional("route_short_name"), Optional("route_long_name")];
     const FILE: &str = "routes.txt";
     let (mut ids, mut names) = (Ids::default(), Vec::new());
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
@@ -127,8 +127,8 @@ pub(super) fn read_trips(
     routes: &(Ids, Vec<Arc<str>>),
 ) -> Result<(Ids, Vec<TripRow>), GtfsError> {
     const COLUMNS: [Column; 5] = [
-        Needed("trip_id"),
-        Needed("service_id"),
+        Required("trip_id"),
+        Required("service_id"),
         Optional("route_id"),
         Optional("trip_short_name"),
         Optional("trip_headsign"),
@@ -161,7 +161,7 @@ pub(super) fn read_trips(
             route: route.unwrap_or_default(),
             number: fields.get(3).into_owned(),
             headsign: fields.get(4).into_owned(),
-            left_out: runs.is_none(),
+            skipped: runs.is_none(),
         });
     })?;
     Ok((ids, trips))

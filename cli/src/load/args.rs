@@ -166,7 +166,7 @@ impl Args {
     }
 
     /// Returns an error message if the options conflict.
-    pub(crate) fn complaint(&self) -> Option<&'static str> {
+    pub(crate) fn usage_error(&self) -> Option<&'static str> {
         let Mix { confirm, release } = self.mix();
         if confirm + release > 100 {
             return Some("--confirm and --release must add up to at most 100");

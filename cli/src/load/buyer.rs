@@ -8,7 +8,7 @@ use client_sdk::pb::pipeline_command::Command;
 use client_sdk::pb::{ConfirmRequest, HoldRequest, Legs, ReleaseRequest};
 use client_sdk::{Sendable, new_hold_id};
 
-use super::stock::{Place, Trip};
+use super::seat_pool::{Place, Trip};
 
 /// The current command of a cycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,11 +39,11 @@ pub(crate) struct Buyer {
 
 /// Generates hold ids in shared chunks to avoid an allocation per id.
 #[derive(Debug, Default)]
-pub(crate) struct Ids {
+pub(crate) struct IdGenerator {
     chunk: BytesMut,
 }
 
-impl Ids {
+impl IdGenerator {
     /// A new id.
     pub(crate) fn next(&mut self) -> Bytes {
         const CHUNK_BYTES: usize = 16 * 256;
@@ -85,7 +85,7 @@ impl Buyer {
     }
 
     /// Moves from a granted hold to its confirm or release.
-    pub(crate) fn turn(&mut self, stage: Stage, trip: &Trip, now: Instant) {
+    pub(crate) fn advance(&mut self, stage: Stage, trip: &Trip, now: Instant) {
         match (stage, &mut self.confirm, &mut self.release) {
             (Stage::Confirm, Command::Confirm(confirm), _) => {
                 set(&mut confirm.trip_id, trip.id.as_str());
@@ -125,24 +125,24 @@ mod tests {
     use client_sdk::ids::TripId;
 
     #[test]
-    fn a_life_keeps_its_id_from_hold_to_confirm() {
+    fn confirm_uses_the_hold_id() {
         let id = TripId::new("t1").unwrap();
         let trip = Trip { id, shard: ShardId::new(3), seats: 9, free: Vec::new(), legs: 2 };
         let mut buyer = Buyer::new("b1".into(), 5_000);
         let (place, hold_id) =
-            (Place { trip: 0, seat: 4, legs: Some((0, 1)) }, Ids::default().next());
+            (Place { trip: 0, seat: 4, legs: Some((0, 1)) }, IdGenerator::default().next());
         buyer.begin(place, &trip, hold_id.clone(), Instant::now());
         let Command::Hold(hold) = &buyer.hold else { panic!("set in new") };
         assert_eq!((hold.hold_id.clone(), hold.seat_numbers[0]), (hold_id.clone(), 4));
         buyer.fence = 7;
-        buyer.turn(Stage::Confirm, &trip, Instant::now());
+        buyer.advance(Stage::Confirm, &trip, Instant::now());
         let Command::Confirm(confirm) = &buyer.confirm else { panic!("set in new") };
         assert_eq!((confirm.hold_id.clone(), confirm.fence), (hold_id, 7));
     }
 
     #[test]
     fn ids_are_sixteen_bytes_and_differ() {
-        let mut ids = Ids::default();
+        let mut ids = IdGenerator::default();
         let some: std::collections::HashSet<Bytes> = (0..1_000).map(|_| ids.next()).collect();
         assert!(some.len() == 1_000 && some.iter().all(|id| id.len() == 16));
     }

@@ -7,11 +7,11 @@ use std::time::Duration;
 use client_sdk::pb::Position;
 
 use super::buyer::{Buyer, Stage};
-use super::pieces::{Piece, push_name};
+use super::line_file::{LineBuffer, push_name};
 
 /// The result of a call.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Ended {
+pub(crate) struct CallResult {
     /// `ok`, `refused`, `failed` or `unknown`.
     pub(crate) outcome: &'static str,
     /// The code of a refusal.
@@ -34,19 +34,19 @@ pub(crate) struct Call<'a> {
     pub(crate) ttl_ms: u64,
     pub(crate) invoked: Duration,
     pub(crate) completed: Duration,
-    pub(crate) ended: Ended,
+    pub(crate) ended: CallResult,
 }
 
 /// Writes the header. The history is marked incomplete because other clients may use the trips.
-pub(crate) fn write_header(to: &mut Piece) {
+pub(crate) fn write_header(to: &mut LineBuffer) {
     to.text().push_str("{\"history\":1,\"complete\":false}\n");
-    to.wrote();
+    to.end_line();
 }
 
 /// Writes one call. Formats JSON directly, because this runs for every command.
-pub(crate) fn write(to: &mut Piece, call: Call<'_>) {
+pub(crate) fn write(to: &mut LineBuffer, call: Call<'_>) {
     let Call { trip, buyer, ttl_ms, invoked, completed, ended } = call;
-    let Ended { outcome, code, position, fence, expires_at_ms, reacquired } = ended;
+    let CallResult { outcome, code, position, fence, expires_at_ms, reacquired } = ended;
     let kind = match buyer.stage {
         Stage::Hold => "hold",
         Stage::Confirm => "confirm",
@@ -78,5 +78,5 @@ pub(crate) fn write(to: &mut Piece, call: Call<'_>) {
         text.push_str(",\"reacquired\":true");
     }
     text.push_str("}\n");
-    to.wrote();
+    to.end_line();
 }

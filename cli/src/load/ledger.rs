@@ -7,7 +7,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::pieces::{Piece, push_name};
+use super::line_file::{LineBuffer, push_name};
 use crate::failure::Failure;
 
 /// An acknowledged command, or one with an unknown outcome.
@@ -76,9 +76,9 @@ pub(crate) struct Entry<'a> {
 
 /// One worker's writer. Each hold belongs to one worker, so its lines stay in order.
 #[derive(Debug)]
-pub(crate) struct Pen(pub(crate) Piece);
+pub(crate) struct LedgerWriter(pub(crate) LineBuffer);
 
-impl Pen {
+impl LedgerWriter {
     /// Writes a line.
     pub(crate) fn write(&mut self, entry: Entry<'_>) {
         let Entry { op, trip, hold, seat, legs, fence, shard, position, ttl_ms, reacquired } =
@@ -101,7 +101,7 @@ impl Pen {
             ",\"fence\":{fence},\"shard\":{shard},\"position\":{position},\"ttl_ms\":{ttl_ms},\
              \"reacquired\":{reacquired}}}"
         );
-        self.0.wrote();
+        self.0.end_line();
     }
 }
 
@@ -125,16 +125,16 @@ pub(crate) fn read(path: &Path, mut each: impl FnMut(Line)) -> Result<(), Failur
 
 #[cfg(test)]
 mod tests {
-    use super::super::pieces::Pieces;
+    use super::super::line_file::LineFile;
     use super::*;
 
     #[test]
-    fn what_a_pen_writes_is_read_again_and_a_torn_end_is_passed_over() {
+    fn lines_round_trip_and_a_truncated_tail_is_ignored() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("run.jsonl");
-        let ledger = Pieces::create(&path).unwrap();
-        let mut pen = Pen(ledger.piece());
-        pen.write(Entry {
+        let ledger = LineFile::create(&path).unwrap();
+        let mut ledger_writer = LedgerWriter(ledger.buffer());
+        ledger_writer.write(Entry {
             op: Op::Confirmed,
             trip: "a\"b\\c",
             hold: &[0xab; 16],
@@ -146,8 +146,8 @@ mod tests {
             ttl_ms: 60_000,
             reacquired: true,
         });
-        pen.0.text().push_str("{\"op\":\"hel");
-        drop(pen);
+        ledger_writer.0.text().push_str("{\"op\":\"hel");
+        drop(ledger_writer);
         ledger.finish().unwrap();
         let mut lines = Vec::new();
         read(&path, |line| lines.push(line)).unwrap();

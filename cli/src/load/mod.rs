@@ -4,11 +4,11 @@ pub(crate) mod args;
 mod buyer;
 mod history;
 pub(crate) mod ledger;
+mod line_file;
 mod outcome;
-mod pieces;
 mod report;
-mod stock;
-mod tally;
+mod seat_pool;
+mod stats;
 mod worker;
 
 use std::sync::Arc;
@@ -25,13 +25,13 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
 use self::args::{Args, Mode, Pick, Workload};
-use self::buyer::{Buyer, Ids};
-use self::ledger::Pen;
-use self::pieces::Pieces;
+use self::buyer::{Buyer, IdGenerator};
+use self::ledger::LedgerWriter;
+use self::line_file::LineFile;
 use self::report::Report;
-use self::stock::{Stock, Trip};
-use self::tally::Tally;
-use self::worker::{Course, Worker};
+use self::seat_pool::{SeatPool, Trip};
+use self::stats::Stats;
+use self::worker::{RunState, Worker};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::output::progress;
@@ -43,8 +43,8 @@ const READERS: usize = 64;
 const WINDOW: usize = 8_192;
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
-    if let Some(complaint) = args.complaint() {
-        return Err(Failure::usage(complaint));
+    if let Some(message) = args.usage_error() {
+        return Err(Failure::usage(message));
     }
     let options = Options { streams_per_node: args.streams, window: WINDOW, ..Options::default() };
     let client = context.client_with(options).await?;
@@ -56,39 +56,39 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         sell_first_seats(&client, &mut trips).await?;
     }
     let seats: u64 = trips.iter().map(|trip| u64::from(trip.seats)).sum();
-    let mut told = format!("{} trips, {seats} seats", trips.len());
+    let mut summary = format!("{} trips, {seats} seats", trips.len());
     if args.pick() == Pick::Fresh {
         let free: usize = trips.iter().map(|trip| trip.free.len()).sum();
-        told += &format!(", {free} free");
+        summary += &format!(", {free} free");
     }
-    context.output.say(&told);
+    context.output.status(&summary);
     settle(args.settle).await;
 
     let records = Records {
-        ledger: args.ledger.as_deref().map(Pieces::create).transpose()?,
-        history: args.history.as_deref().map(Pieces::create).transpose()?,
+        ledger: args.ledger.as_deref().map(LineFile::create).transpose()?,
+        history: args.history.as_deref().map(LineFile::create).transpose()?,
     };
     if let Some(history) = &records.history {
-        history::write_header(&mut history.piece());
+        history::write_header(&mut history.buffer());
     }
-    let (course, workers, metronome) = prepare(context, &client, args, trips, &records);
-    let mut tasks: JoinSet<Tally> = JoinSet::new();
+    let (state, workers, metronome) = prepare(context, &client, args, trips, &records);
+    let mut tasks: JoinSet<Stats> = JoinSet::new();
     workers.into_iter().for_each(|worker| drop(tasks.spawn(worker.run())));
-    let tally = follow(&course, tasks).await?;
-    let ended = Instant::now().min(course.end);
+    let stats = join_workers(&state, tasks).await?;
+    let ended = Instant::now().min(state.end);
     drop(metronome);
     for file in [records.ledger, records.history].into_iter().flatten() {
         file.finish()?;
     }
-    let interrupted = course.interrupted.load(Ordering::Relaxed);
-    let sold_out = ended < course.end && !interrupted && outcome::all_seats_taken(&tally);
-    let measured = ended.saturating_duration_since(course.measured_from);
-    let report = Report::new(&tally, measured, sold_out);
+    let interrupted = state.interrupted.load(Ordering::Relaxed);
+    let sold_out = ended < state.end && !interrupted && outcome::all_seats_taken(&stats);
+    let measured = ended.saturating_duration_since(state.measured_from);
+    let report = Report::new(&stats, measured, sold_out);
     context.print(&report)?;
     if interrupted {
         Err(Failure::interrupted())
     } else if report.is_empty() {
-        Err(outcome::nothing_measured(&tally, sold_out))
+        Err(outcome::nothing_measured(&stats, sold_out))
     } else {
         Ok(())
     }
@@ -97,8 +97,8 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
 /// Output files of a run.
 #[derive(Debug)]
 struct Records {
-    ledger: Option<Pieces>,
-    history: Option<Pieces>,
+    ledger: Option<LineFile>,
+    history: Option<LineFile>,
 }
 
 /// Waits for `--settle`, showing progress.
@@ -120,22 +120,22 @@ fn prepare(
     args: Args,
     trips: Vec<Trip>,
     records: &Records,
-) -> (Arc<Course>, Vec<Worker>, Option<Metronome>) {
+) -> (Arc<RunState>, Vec<Worker>, Option<Metronome>) {
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     let buyers = args.buyers.min(args.outstanding.unwrap_or(u64::MAX)) as usize;
     let count = args.workers.unwrap_or(processors).clamp(1, buyers);
     let start = Instant::now();
-    let course = Arc::new(Course {
+    let state = Arc::new(RunState {
         measured_from: start + args.warmup,
         end: start + args.warmup + args.duration,
         start,
-        patience: context.timeout,
+        timeout: context.timeout,
         interrupted: AtomicBool::new(false),
         answered: AtomicU64::new(0),
         args,
         trips,
     });
-    let args = &course.args;
+    let args = &state.args;
     let ttl_ms = u64::try_from(args.ttl.as_millis()).unwrap_or(u64::MAX);
     let choice = (args.pick(), args.legs, args.skew);
     let worker = |number: usize| {
@@ -145,15 +145,15 @@ fn prepare(
         let per_worker = |rate: u64| rate as f64 / count as f64;
         Worker {
             lane: client.lane(),
-            stock: Stock::new(&course.trips, choice, (number, count), &mut rng),
+            pool: SeatPool::new(&state.trips, choice, (number, count), &mut rng),
             buyers: own.map(|n| Buyer::new(format!("load-{n}"), ttl_ms)).collect(),
-            pen: records.ledger.as_ref().map(|ledger| Pen(ledger.piece())),
-            history: records.history.as_ref().map(Pieces::piece),
+            ledger_writer: records.ledger.as_ref().map(|ledger| LedgerWriter(ledger.buffer())),
+            history: records.history.as_ref().map(LineFile::buffer),
             arrivals: args.rate.map(|rate| Arrivals::new(start, per_worker(rate), seed)),
             tick: Arc::new(Notify::new()),
-            ids: Ids::default(),
-            tally: Tally::default(),
-            course: course.clone(),
+            ids: IdGenerator::default(),
+            stats: Stats::default(),
+            state: state.clone(),
             rng,
         }
     };
@@ -161,30 +161,30 @@ fn prepare(
     let ticks = workers.iter().map(|worker| worker.tick.clone()).collect();
     let rate = args.rate.filter(|_| args.mode == Mode::Open);
     let metronome = rate.map(|rate| Metronome::start(ticks, rate as f64));
-    (course, workers, metronome)
+    (state, workers, metronome)
 }
 
 /// Shows progress until all workers finish. Ctrl-C stops them gracefully.
-async fn follow(course: &Course, mut tasks: JoinSet<Tally>) -> Result<Tally, Failure> {
-    let length = course.end.saturating_duration_since(course.start).as_secs();
+async fn join_workers(state: &RunState, mut tasks: JoinSet<Stats>) -> Result<Stats, Failure> {
+    let length = state.end.saturating_duration_since(state.start).as_secs();
     let bar = progress(length, "{wide_bar} {pos}/{len} s  {msg}");
-    let mut all = Tally::default();
+    let mut all = Stats::default();
     let mut second = tokio::time::interval(Duration::from_secs(1));
     let mut before = 0;
     loop {
         tokio::select! {
             worker = tasks.join_next() => match worker {
-                Some(Ok(tally)) => all.add(&tally),
+                Some(Ok(stats)) => all.add(&stats),
                 Some(Err(error)) => return Err(Failure::new(format!("a worker failed: {error}"))),
                 None => break,
             },
             _ = second.tick() => {
-                let answered = course.answered.load(Ordering::Relaxed);
-                bar.set_position(course.start.elapsed().as_secs().min(length));
+                let answered = state.answered.load(Ordering::Relaxed);
+                bar.set_position(state.start.elapsed().as_secs().min(length));
                 bar.set_message(format!("{} commands/s", answered - before));
                 before = answered;
             }
-            () = node::told_to_stop(false) => course.interrupted.store(true, Ordering::Relaxed),
+            () = node::told_to_stop(false) => state.interrupted.store(true, Ordering::Relaxed),
         }
     }
     bar.finish_and_clear();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use hdrhistogram::Histogram;
 use serde::Serialize;
 
-use super::tally::{Kind, Tally, code_name};
+use super::stats::{Kind, Stats, code_name};
 use crate::output::{Show, pairs, table, table_text};
 
 /// Throughput, latency and error counts.
@@ -58,27 +58,27 @@ impl Latencies {
 }
 
 impl Report {
-    pub(crate) fn new(tally: &Tally, measured: Duration, sold_out: bool) -> Self {
+    pub(crate) fn new(stats: &Stats, measured: Duration, sold_out: bool) -> Self {
         let seconds = measured.as_secs_f64().max(0.001);
         let commands: Vec<Latencies> = Kind::ALL
             .into_iter()
-            .filter(|&kind| !tally.latency_us(kind).is_empty())
-            .map(|kind| Latencies::of(kind.name(), tally.latency_us(kind), seconds))
+            .filter(|&kind| !stats.latency_us(kind).is_empty())
+            .map(|kind| Latencies::of(kind.name(), stats.latency_us(kind), seconds))
             .collect();
-        let overloaded = Some(tally.overloaded_us()).filter(|us| !us.is_empty());
+        let overloaded = Some(stats.overloaded_us()).filter(|us| !us.is_empty());
         Self {
             seconds,
             throughput: commands.iter().map(|kind| kind.count).sum::<u64>() as f64 / seconds,
             commands,
             overloaded: overloaded.map(|us| Latencies::of("overloaded", us, seconds)),
-            refusals: tally.refusals.iter().map(|(&code, &n)| (code_name(code), n)).collect(),
-            retries: tally.retries.clone(),
-            unknown: tally.unknown,
-            failed: tally.failed,
-            abandoned: tally.abandoned,
-            starved: tally.starved,
+            refusals: stats.refusals.iter().map(|(&code, &n)| (code_name(code), n)).collect(),
+            retries: stats.retries.clone(),
+            unknown: stats.unknown,
+            failed: stats.failed,
+            abandoned: stats.abandoned,
+            starved: stats.starved,
             sold_out,
-            per_second: tally.per_second.clone(),
+            per_second: stats.per_second.clone(),
         }
     }
 
@@ -147,12 +147,12 @@ mod tests {
 
     #[test]
     fn figures_are_shown_with_their_units() {
-        let mut tally = Tally::default();
+        let mut stats = Stats::default();
         for us in [90, 100, 2_000] {
-            tally.answered(Kind::Held, Duration::from_micros(us), Duration::ZERO);
+            stats.answered(Kind::Held, Duration::from_micros(us), Duration::ZERO);
         }
-        tally.refused(Code::SeatTaken);
-        let report = Report::new(&tally, Duration::from_secs(1), false);
+        stats.refused(Code::SeatTaken);
+        let report = Report::new(&stats, Duration::from_secs(1), false);
         let text = report.text();
         assert!(text.contains("100 µs") && text.contains("2.00 ms"), "{text}");
         assert!(text.contains("throughput  3 commands/s"), "{text}");

@@ -238,7 +238,7 @@ fn files(folder: &Path) -> Vec<Case> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whatever_is_typed_is_answered_and_the_cluster_serves_on() {
+async fn invalid_input_is_reported_and_has_no_effect() {
     let cluster = cluster().await;
     let folder = tempfile::tempdir().unwrap();
     let names = ids_and_names().into_iter().chain(numbers_legs_and_times());

@@ -17,7 +17,7 @@ fn json(output: &Output) -> Value {
 }
 
 #[test]
-fn every_way_to_ask_is_measured_and_told() {
+fn every_client_mode_is_measured_and_reported() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
     let (save, markdown, page) = (path("all.json"), path("all.md"), path("all.html"));
@@ -50,7 +50,7 @@ fn every_way_to_ask_is_measured_and_told() {
 }
 
 #[test]
-fn sizes_take_turns() {
+fn sizes_rotate_between_rounds() {
     let work = ["bench", "--systems", "null", "--trips", "3,7", "--trip-seats", "40,8"];
     let how = ["--loads", "1x1", "--rounds", "2", "--duration", "50ms", "-o", "json"];
     let results = json(&seatgrid(&[&work[..], &how].concat()));
@@ -66,7 +66,7 @@ fn sizes_take_turns() {
 }
 
 #[test]
-fn a_long_run_is_told_in_pieces() {
+fn a_long_run_is_reported_in_slices() {
     let work = ["bench", "--workload", "turnover", "--trips", "4", "--systems", "seatgrid"];
     let how = ["--loads", "2x64", "--rates", "200", "--rounds", "1", "--duration", "1200ms"];
     let results = json(&seatgrid(&[&work[..], &how, &["--slice", "300ms", "-o", "json"]].concat()));
@@ -102,7 +102,7 @@ fn child_of(parent: u32) -> Option<String> {
 }
 
 #[test]
-fn whoever_ends_a_run_ends_its_servers() {
+fn terminating_a_run_stops_its_servers() {
     let work = ["bench", "--systems", "null", "--loads", "1x1", "--duration", "60s"];
     let mut bench = Command::new(env!("CARGO_BIN_EXE_seatgrid"));
     let mut bench = bench.args(work).stderr(Stdio::null()).spawn().unwrap();
@@ -121,7 +121,7 @@ fn whoever_ends_a_run_ends_its_servers() {
 }
 
 #[test]
-fn more_than_a_client_can_keep_is_refused_before_anything_is_started() {
+fn invalid_sizes_are_rejected_before_starting() {
     let output = seatgrid(&["bench", "--trips", "1,2000000", "--trip-seats", "200000"]);
     assert_eq!(output.status.code(), Some(2));
     let text = String::from_utf8(output.stderr).unwrap();

@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 use serde_json::Value;
 
 /// Nothing listens on the discard port of this machine.
-const NOBODY: [&str; 4] = ["--endpoints", "http://127.0.0.1:9", "--timeout", "300ms"];
+const UNREACHABLE: [&str; 4] = ["--endpoints", "http://127.0.0.1:9", "--timeout", "300ms"];
 
 fn seatgrid(arguments: &[&str]) -> Output {
     let binary = env!("CARGO_BIN_EXE_seatgrid");
@@ -25,8 +25,8 @@ fn sample(name: &str) -> String {
 }
 
 #[test]
-fn a_cluster_that_is_not_there_is_five_with_a_hint() {
-    let output = seatgrid(&[&NOBODY[..], &["trip", "list"]].concat());
+fn an_unreachable_cluster_exits_5_with_a_hint() {
+    let output = seatgrid(&[&UNREACHABLE[..], &["trip", "list"]].concat());
     assert_eq!(code(&output), 5);
     assert!(output.stdout.is_empty());
     let text = stderr(&output);
@@ -40,7 +40,7 @@ fn a_cluster_that_is_not_there_is_five_with_a_hint() {
 
 #[test]
 fn errors_can_be_read_by_programs() {
-    let output = seatgrid(&[&NOBODY[..], &["trip", "list", "-o", "json"]].concat());
+    let output = seatgrid(&[&UNREACHABLE[..], &["trip", "list", "-o", "json"]].concat());
     let error: Value = serde_json::from_slice(&output.stderr).unwrap();
     assert_eq!(error["error"]["code"], "UNAVAILABLE");
     assert_eq!(error["error"]["retryable"], true);
@@ -48,7 +48,7 @@ fn errors_can_be_read_by_programs() {
 }
 
 #[test]
-fn wrong_usage_is_two() {
+fn invalid_usage_exits_2() {
     for arguments in [&["hold", "t1"][..], &["fly"], &["trip", "show", "t1", "--legs", "3..1"]] {
         assert_eq!(code(&seatgrid(arguments)), 2, "{arguments:?}");
     }
@@ -67,7 +67,7 @@ fn a_layout_is_drawn_on_standard_output() {
 }
 
 #[test]
-fn a_bad_layout_is_one_with_its_line() {
+fn an_invalid_layout_exits_1() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("bad.json");
     std::fs::write(&path, "{\n\"name\": \"x\",\n").unwrap();

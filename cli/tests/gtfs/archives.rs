@@ -33,7 +33,7 @@ fn the_feed_may_lie_in_a_folder_and_the_archive_may_hold_junk() {
 }
 
 #[test]
-fn what_cannot_be_read_is_refused_and_the_refusal_names_it() {
+fn unreadable_feeds_report_the_cause() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let at = |name: &str| folder.path().join(name);
     let refusal = |path: &std::path::Path| match gtfs::read(path) {

@@ -381,7 +381,7 @@ fn cases_of_frequencies() -> Vec<Case> {
 }
 
 #[test]
-fn a_broken_feed_gives_what_it_has_and_counts_the_rest() {
+fn malformed_rows_are_counted_and_valid_rows_imported() {
     let cases = [cases_of_files(), cases_of_rows(), cases_of_times(), cases_of_frequencies()];
     for Case { name, files, instances, skipped, notes } in cases.into_iter().flatten() {
         let feed = files.read().unwrap_or_else(|error| panic!("{name}: {error}"));

@@ -20,14 +20,14 @@ const MAX_HOLDS: u64 = 100_000_000;
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Workload to run.
-    #[arg(long, value_enum, default_value_t = What::Spread)]
-    workload: What,
+    #[arg(long, value_enum, default_value_t = WorkloadChoice::Spread)]
+    workload: WorkloadChoice,
     /// Seats per hold.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=4))]
     seats: u16,
     /// Systems to measure. Default: all.
     #[arg(long, value_enum, value_delimiter = ',')]
-    systems: Vec<Which>,
+    systems: Vec<SystemChoice>,
     /// Concurrency levels, as connections × requests in flight per connection.
     #[arg(long, value_name = "LANES×DEPTH", value_delimiter = ',', value_parser = load,
           default_values = ["1x1", "16x1", "64x1", "4x16", "256x1", "4x64", "4x112", "4x128", "4x256", "4x1024", "16x256", "32x256", "4x2500"])]
@@ -88,14 +88,14 @@ pub(crate) struct Args {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-enum What {
+enum WorkloadChoice {
     /// All buyers compete for one trip of 500 seats.
     Hot,
-    /// 10,000 trips of 50 seats, scaled by --seats.
+    /// 10,000 × --seats trips of 50 seats.
     Spread,
     /// Like spread, but each hold is confirmed, released or left to expire.
     Life,
-    /// 2,000 trips of 50 seats and eight legs, scaled by --seats; each hold covers two legs.
+    /// 2,000 × --seats trips of 50 seats and eight legs; each hold covers two legs.
     Legs,
     /// 50 trips of 500 seats; holds are released immediately, so it never sells out.
     Turnover,
@@ -104,7 +104,7 @@ enum What {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-enum Which {
+enum SystemChoice {
     /// Three nodes, SDK pipelines.
     Seatgrid,
     /// Three nodes, SDK pipelines, holds batched per trip.
@@ -139,7 +139,7 @@ enum Which {
     NullUnary,
 }
 
-impl Which {
+impl SystemChoice {
     /// Expands this choice into the configurations to measure.
     fn systems(self, args: &Args) -> Vec<System> {
         let (reserve_mib, passivate_after_s) = (args.reserve_mib, args.passivate_after_s);
@@ -179,7 +179,7 @@ impl Which {
 
 /// A system and a workload, measured in every round.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Entrant {
+pub(super) struct Case {
     pub(super) system: System,
     pub(super) workload: Workload,
     /// Inventory size, if it overrides the workload's default.
@@ -188,28 +188,29 @@ pub(super) struct Entrant {
 
 impl Args {
     /// Returns every combination of system and inventory size.
-    pub(super) fn entrants(&self) -> Vec<Entrant> {
+    pub(super) fn cases(&self) -> Vec<Case> {
         use clap::ValueEnum as _;
-        let wanted = if self.systems.is_empty() { Which::value_variants() } else { &self.systems };
+        let wanted =
+            if self.systems.is_empty() { SystemChoice::value_variants() } else { &self.systems };
         let (own, sizes) = (self.workload(), self.sizes());
-        let entrant = |system, size: Option<Size>| {
+        let case = |system, size: Option<Size>| {
             let workload =
                 size.map_or(own, |Size { trips, seats }| Workload { trips, seats, ..own });
-            Entrant { system, workload, size }
+            Case { system, workload, size }
         };
         let systems = wanted.iter().flat_map(|which| which.systems(self));
-        systems.flat_map(|system| sizes.iter().map(move |&size| entrant(system, size))).collect()
+        systems.flat_map(|system| sizes.iter().map(move |&size| case(system, size))).collect()
     }
 
     /// The selected workload at its default size.
     fn workload(&self) -> Workload {
         match self.workload {
-            What::Hot => Workload::hot(self.seats),
-            What::Spread => Workload::spread(self.seats),
-            What::Life => Workload::life(self.seats),
-            What::Legs => Workload::legs(self.seats),
-            What::Turnover => Workload::turnover(self.seats),
-            What::Lapse => Workload::lapse(self.seats),
+            WorkloadChoice::Hot => Workload::hot(self.seats),
+            WorkloadChoice::Spread => Workload::spread(self.seats),
+            WorkloadChoice::Life => Workload::life(self.seats),
+            WorkloadChoice::Legs => Workload::legs(self.seats),
+            WorkloadChoice::Turnover => Workload::turnover(self.seats),
+            WorkloadChoice::Lapse => Workload::lapse(self.seats),
         }
     }
 
@@ -229,7 +230,7 @@ impl Args {
     }
 
     /// Returns an error message if the options conflict.
-    pub(super) fn complaint(&self) -> Option<String> {
+    pub(super) fn usage_error(&self) -> Option<String> {
         let slices = self.slice.map(|slice| self.duration.div_duration_f64(slice));
         if slices.is_some_and(|slices| slices > f64::from(MAX_SLICES)) {
             return Some(format!("--duration divided by --slice may be at most {MAX_SLICES}"));
@@ -240,7 +241,7 @@ impl Args {
                 "--trips has {trips} values but --trip-seats has {seats}; pass equally many, or a single value for either"
             ));
         }
-        let places = self.entrants().iter().map(|entrant| entrant.workload.capacity()).max()?;
+        let places = self.cases().iter().map(|case| case.workload.capacity()).max()?;
         (places > MAX_HOLDS).then(|| {
             format!("--trips times --trip-seats may be at most {MAX_HOLDS} holds, not {places}")
         })

@@ -1,7 +1,7 @@
 //! `seatgrid bench`: runs one workload against Seatgrid and other systems in interleaved trials.
 
 mod args;
-mod origin;
+mod metadata;
 mod table;
 
 use std::io;
@@ -13,17 +13,17 @@ use benches::report;
 use benches::results::{Results, Row};
 use benches::system::System;
 
-use crate::awake::keep_awake;
 use crate::context::Context;
+use crate::cpu_idle::disable_idle_states;
 use crate::failure::{Exit, Failure};
 use crate::output::progress;
 pub(crate) use args::Args;
-use args::Entrant;
+use args::Case;
 use table::Table;
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
-    if let Some(complaint) = args.complaint() {
-        return Err(Failure::usage(complaint));
+    if let Some(message) = args.usage_error() {
+        return Err(Failure::usage(message));
     }
     let mut all = match &args.save {
         Some(path) => load(path)?,
@@ -60,22 +60,22 @@ fn load(path: &Path) -> Result<Results, Failure> {
 /// Runs all rounds for all systems.
 async fn measure(args: &Args) -> Result<Results, Failure> {
     let program = std::env::current_exe()?;
-    let _awake = args.awake.then(|| keep_awake("--awake")).transpose()?;
-    let entrants = args.entrants();
-    let mut results = Results { runs: vec![origin::this_run()], ..Results::default() };
-    let each = courses(args, None).len() as u64;
-    let turns = entrants.len() as u64 * each * u64::from(args.rounds);
+    let _awake = args.awake.then(|| disable_idle_states("--awake")).transpose()?;
+    let cases = args.cases();
+    let mut results = Results { runs: vec![metadata::this_run()], ..Results::default() };
+    let each = trial_loads(args, None).len() as u64;
+    let turns = cases.len() as u64 * each * u64::from(args.rounds);
     let bar = progress(turns, "{wide_bar} {pos}/{len} trials, {eta} left");
     for round in 0..args.rounds {
         // Rotate the order so that drift in machine speed does not favour one system.
-        let first = round as usize % entrants.len().max(1);
-        for entrant in entrants[first..].iter().chain(&entrants[..first]) {
-            let system = &entrant.system;
+        let first = round as usize % cases.len().max(1);
+        for case in cases[first..].iter().chain(&cases[..first]) {
+            let system = &case.system;
             // Run one system at a time, because idle servers also use CPU.
-            let missing = take_turns(args, &program, (entrant, round), &mut results).await;
+            let missing = run_trials(args, &program, (case, round), &mut results).await;
             let caller = system.caller(args.loads[0]);
-            let told = missing.iter().map(|why| format!("{}, {caller}: {why}", system.name()));
-            results.absent.extend(told);
+            let reasons = missing.iter().map(|why| format!("{}, {caller}: {why}", system.name()));
+            results.absent.extend(reasons);
             if matches!(system, System::Seatgrid { .. }) {
                 tokio::time::sleep(args.cool_down).await;
             }
@@ -90,22 +90,22 @@ async fn measure(args: &Args) -> Result<Results, Failure> {
 
 /// Starts a system and runs its trials for one round, restarting it after a failed trial. Returns
 /// the reasons for missing results.
-async fn take_turns(
+async fn run_trials(
     args: &Args,
     program: &Path,
-    (entrant, round): (&Entrant, u32),
+    (case, round): (&Case, u32),
     results: &mut Results,
 ) -> Vec<String> {
-    let Entrant { system, workload, .. } = entrant;
-    if let Some(complaint) = system.complaint(workload) {
-        return vec![complaint.to_owned()];
+    let Case { system, workload, .. } = case;
+    if let Some(message) = system.complaint(workload) {
+        return vec![message.to_owned()];
     }
-    let courses = courses(args, Some(system));
-    if courses.is_empty() {
+    let trial_loads = trial_loads(args, Some(system));
+    if trial_loads.is_empty() {
         return vec!["supports none of the given --loads".to_owned()];
     }
     let (mut running, mut missing) = (None, Vec::new());
-    for (load, arrivals) in courses {
+    for (load, arrivals) in trial_loads {
         let mut contestant = match running.take() {
             Some(contestant) => contestant,
             None => match Contestant::start(*system, program).await {
@@ -126,7 +126,7 @@ async fn take_turns(
                 continue;
             }
         };
-        let row = row(args, entrant, (load, arrivals));
+        let row = row(args, case, (load, arrivals));
         let name = format!("{}, {}", row.system, row.caller);
         let mut configuration: Vec<String> =
             contestant.version().map(str::to_owned).into_iter().collect();
@@ -140,7 +140,7 @@ async fn take_turns(
 
 /// Lists the trials for a system (unfiltered if `None`): each supported load in closed loop, or
 /// each rate at the first supported load.
-fn courses(args: &Args, system: Option<&System>) -> Vec<(Load, Arrivals)> {
+fn trial_loads(args: &Args, system: Option<&System>) -> Vec<(Load, Arrivals)> {
     let fits = |load: &Load| system.is_none_or(|system| system.takes(*load));
     let loads = args.loads.iter().copied().filter(fits);
     match &args.rates[..] {
@@ -152,8 +152,8 @@ fn courses(args: &Args, system: Option<&System>) -> Vec<(Load, Arrivals)> {
     }
 }
 
-fn row(args: &Args, entrant: &Entrant, (load, arrivals): (Load, Arrivals)) -> Row {
-    let &Entrant { system, workload, size } = entrant;
+fn row(args: &Args, case: &Case, (load, arrivals): (Load, Arrivals)) -> Row {
+    let &Case { system, workload, size } = case;
     Row {
         run: 0,
         workload: workload.name().to_owned(),

@@ -62,11 +62,11 @@ fn cells(row: &Row) -> [String; 13] {
         us(|turn| turn.server_us),
         us(|turn| turn.client_us),
         format!("{:.0}", row.figure(|turn| turn.server_bytes as f64).median / 1_048_576.0),
-        format!("{:.0} %", row.figure(yes).median),
+        format!("{:.0} %", row.figure(granted_percent).median),
     ]
 }
 
 /// Percentage of answered hold requests that were granted.
-fn yes(turn: &Turn) -> f64 {
+fn granted_percent(turn: &Turn) -> f64 {
     turn.held as f64 * 100.0 / (turn.held + turn.taken).max(1) as f64
 }

@@ -179,7 +179,7 @@ fn log_path(dir: &Path, id: u16) -> PathBuf {
 }
 
 /// Completes when shutdown is requested or the sender is dropped.
-async fn told(stopped: &mut tokio::sync::watch::Receiver<bool>) {
+async fn wait_for_stop(stopped: &mut tokio::sync::watch::Receiver<bool>) {
     let _ = stopped.wait_for(|&stopped| stopped).await;
 }
 
@@ -203,7 +203,7 @@ impl Runner {
             let stdin = child.stdin.take();
             let ended = tokio::select! {
                 ended = child.wait() => Some(ended),
-                () = told(&mut stopped) => None,
+                () = wait_for_stop(&mut stopped) => None,
             };
             let Some(ended) = ended else {
                 drop(stdin);
@@ -217,7 +217,7 @@ impl Runner {
             }
             tokio::select! {
                 () = tokio::time::sleep(RESTART_PAUSE) => eprintln!("restarting node {}", self.id),
-                () = told(&mut stopped) => return,
+                () = wait_for_stop(&mut stopped) => return,
             }
         }
     }

@@ -16,20 +16,20 @@ const DEVICE: &str = "/dev/cpu_dma_latency";
 
 /// Keeps CPU idle states disabled until dropped.
 #[derive(Debug)]
-pub(crate) struct Awake {
+pub(crate) struct LatencyGuard {
     _device: File,
 }
 
 /// Disables idle states on all CPUs. `setting` names the flag or key in error messages.
-pub(crate) fn keep_awake(asked_by: &str) -> Result<Awake, Failure> {
-    let device = ask(Path::new(DEVICE)).map_err(|error| {
-        let failure = Failure::with_exit(Exit::Failed, format!("{asked_by}: {DEVICE}: {error}"));
+pub(crate) fn disable_idle_states(setting: &str) -> Result<LatencyGuard, Failure> {
+    let device = request_zero_latency(Path::new(DEVICE)).map_err(|error| {
+        let failure = Failure::with_exit(Exit::Failed, format!("{setting}: {DEVICE}: {error}"));
         failure.hint("disabling CPU idle states requires root or write access to that file")
     })?;
-    Ok(Awake { _device: device })
+    Ok(LatencyGuard { _device: device })
 }
 
-fn ask(device: &Path) -> io::Result<File> {
+fn request_zero_latency(device: &Path) -> io::Result<File> {
     let mut device = OpenOptions::new().write(true).open(device)?;
     device.write_all(&0_i32.to_ne_bytes())?;
     Ok(device)
@@ -40,11 +40,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wake_up_may_take_no_time() {
+    fn writes_a_zero_latency_request() {
         let file = tempfile::NamedTempFile::new().expect("a file can be made");
-        let asked = ask(file.path()).expect("it can be written");
+        let device = request_zero_latency(file.path()).expect("it can be written");
         assert_eq!(std::fs::read(file.path()).expect("it can be read"), [0; 4]);
-        drop(asked);
-        assert!(ask(&file.path().join("not-there")).is_err());
+        drop(device);
+        assert!(request_zero_latency(&file.path().join("not-there")).is_err());
     }
 }

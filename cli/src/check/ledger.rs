@@ -13,7 +13,7 @@ pub(crate) const MAX_SHOWN: usize = 20;
 
 /// The last acknowledged state of a hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum LastState {
     /// Held; may have expired since.
     Held,
     Confirmed,
@@ -29,7 +29,7 @@ pub(crate) struct Entry {
     pub(crate) hold: HoldId,
     pub(crate) seats: Vec<u32>,
     pub(crate) legs: Option<(u16, u16)>,
-    pub(crate) fate: Fate,
+    pub(crate) last_state: LastState,
     /// Log position at which the hold was granted, or 0 if the reply was lost.
     pub(crate) held_at: u64,
     /// The hold expired and the confirm reacquired its seats.
@@ -38,22 +38,22 @@ pub(crate) struct Entry {
 
 /// All holds in a ledger.
 #[derive(Debug, Default)]
-pub(crate) struct Book {
+pub(crate) struct Ledger {
     pub(crate) trips: Vec<String>,
     pub(crate) holds: Vec<Entry>,
     trip_numbers: HashMap<String, u32>,
     hold_numbers: HashMap<HoldId, usize>,
 }
 
-impl Book {
+impl Ledger {
     pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
-        let (mut book, mut bad) = (Self::default(), 0_u64);
-        ledger::read(path, |line| bad += u64::from(!book.add(line)))?;
+        let (mut ledger, mut bad) = (Self::default(), 0_u64);
+        ledger::read(path, |line| bad += u64::from(!ledger.add(line)))?;
         if bad > 0 {
             let message = format!("{}: {bad} lines have no valid hold id", path.display());
             return Err(Failure::new(message));
         }
-        Ok(book)
+        Ok(ledger)
     }
 
     /// Adds a line. Returns false if its hold id is invalid.
@@ -72,17 +72,17 @@ impl Book {
                 hold,
                 seats: line.seats,
                 legs: line.legs,
-                fate: Fate::Unknown,
+                last_state: LastState::Unknown,
                 held_at: 0,
                 reacquired: false,
             });
         }
         let entry = &mut self.holds[number];
-        entry.fate = match line.op {
-            Op::Held => Fate::Held,
-            Op::Confirmed => Fate::Confirmed,
-            Op::Released => Fate::Released,
-            Op::HoldUnknown | Op::ConfirmUnknown | Op::ReleaseUnknown => Fate::Unknown,
+        entry.last_state = match line.op {
+            Op::Held => LastState::Held,
+            Op::Confirmed => LastState::Confirmed,
+            Op::Released => LastState::Released,
+            Op::HoldUnknown | Op::ConfirmUnknown | Op::ReleaseUnknown => LastState::Unknown,
         };
         if line.op == Op::Held {
             entry.held_at = line.position;
@@ -92,8 +92,8 @@ impl Book {
     }
 
     /// Counts the holds with this last state.
-    pub(crate) fn count(&self, fate: Fate) -> usize {
-        self.holds.iter().filter(|hold| hold.fate == fate).count()
+    pub(crate) fn count(&self, last_state: LastState) -> usize {
+        self.holds.iter().filter(|hold| hold.last_state == last_state).count()
     }
 
     /// Returns pairs of a booking and a later hold that was granted one of its seats.
@@ -106,15 +106,17 @@ impl Book {
         }
         let mut pairs = Vec::new();
         for mut holds in by_seat.into_values() {
-            if !holds.iter().any(|&hold| self.holds[hold].fate == Fate::Confirmed) {
+            if !holds.iter().any(|&hold| self.holds[hold].last_state == LastState::Confirmed) {
                 continue;
             }
             holds.sort_by_key(|&hold| self.holds[hold].held_at);
             for (place, &sold) in holds.iter().enumerate() {
-                if self.holds[sold].fate == Fate::Confirmed {
+                if self.holds[sold].last_state == LastState::Confirmed {
                     let later = holds[place + 1..].iter();
                     pairs.extend(
-                        later.filter(|&&other| self.clash(sold, other)).map(|&other| (sold, other)),
+                        later
+                            .filter(|&&other| self.conflicts(sold, other))
+                            .map(|&other| (sold, other)),
                     );
                 }
             }
@@ -125,13 +127,13 @@ impl Book {
     }
 
     /// Whether `later`, which was granted after `sold`, should have been refused.
-    fn clash(&self, sold: usize, later: usize) -> bool {
+    fn conflicts(&self, sold: usize, later: usize) -> bool {
         let (sold, later) = (&self.holds[sold], &self.holds[later]);
         if !overlap(sold.legs, later.legs) || later.held_at == 0 {
             return false;
         }
         // A reacquired booking's seats were free for a while, so only another booking conflicts.
-        !sold.reacquired || later.fate == Fate::Confirmed
+        !sold.reacquired || later.last_state == LastState::Confirmed
     }
 }
 
@@ -163,41 +165,41 @@ mod tests {
     }
 
     /// Operation, hold, seat, legs and log position.
-    type Short = (Op, u8, u32, Option<(u16, u16)>, u64);
+    type TestLine = (Op, u8, u32, Option<(u16, u16)>, u64);
 
-    fn book(lines: &[Short]) -> Book {
-        let mut book = Book::default();
+    fn ledger(lines: &[TestLine]) -> Ledger {
+        let mut ledger = Ledger::default();
         for &(op, hold, seat, legs, position) in lines {
-            assert!(book.add(line(op, hold, seat, legs, position)));
+            assert!(ledger.add(line(op, hold, seat, legs, position)));
         }
-        book
+        ledger
     }
 
     #[test]
-    fn the_last_acknowledged_line_is_a_holds_fate() {
-        let book = book(&[
+    fn the_last_line_determines_the_state() {
+        let ledger = ledger(&[
             (Op::Held, 1, 4, None, 10),
             (Op::Held, 2, 5, None, 11),
             (Op::Confirmed, 1, 4, None, 12),
             (Op::ReleaseUnknown, 2, 5, None, 0),
         ]);
-        assert_eq!((book.count(Fate::Confirmed), book.count(Fate::Unknown)), (1, 1));
-        assert_eq!(book.double_sales(), []);
+        assert_eq!((ledger.count(LastState::Confirmed), ledger.count(LastState::Unknown)), (1, 1));
+        assert_eq!(ledger.double_sales(), []);
     }
 
     #[test]
     fn a_seat_that_is_granted_again_after_its_sale_is_found() {
-        let book = book(&[
+        let ledger = ledger(&[
             (Op::Held, 1, 4, None, 10),
             (Op::Confirmed, 1, 4, None, 12),
             (Op::Held, 2, 4, None, 15),
         ]);
-        assert_eq!(book.double_sales(), [(0, 1)]);
+        assert_eq!(ledger.double_sales(), [(0, 1)]);
     }
 
     #[test]
     fn a_seat_may_be_sold_after_it_was_given_back_and_on_other_legs() {
-        let book = book(&[
+        let ledger = ledger(&[
             (Op::Held, 1, 4, None, 10),
             (Op::Released, 1, 4, None, 11),
             (Op::Held, 2, 4, Some((0, 2)), 12),
@@ -205,6 +207,6 @@ mod tests {
             (Op::Held, 3, 4, Some((2, 3)), 14),
             (Op::Confirmed, 3, 4, Some((2, 3)), 15),
         ]);
-        assert_eq!(book.double_sales(), []);
+        assert_eq!(ledger.double_sales(), []);
     }
 }

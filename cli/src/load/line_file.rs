@@ -9,39 +9,39 @@ use std::thread::JoinHandle;
 use crate::failure::Failure;
 
 /// Buffer size at which a chunk is sent to the writer thread.
-const PIECE_BYTES: usize = 256 << 10;
+const CHUNK_BYTES: usize = 256 << 10;
 
 /// Queue limit, 16 MiB in total. Workers block when it is reached.
-const MAX_WAITING_PIECES: usize = 64;
+const MAX_QUEUED_CHUNKS: usize = 64;
 
 /// One worker's buffer. Its lines are written in order.
 #[derive(Debug)]
-pub(crate) struct Piece {
+pub(crate) struct LineBuffer {
     text: String,
     to: SyncSender<String>,
 }
 
-impl Piece {
-    /// The buffer to append to. Call [`Piece::wrote`] after each complete line.
+impl LineBuffer {
+    /// The buffer to append to. Call [`LineBuffer::end_line`] after each complete line.
     pub(crate) fn text(&mut self) -> &mut String {
         &mut self.text
     }
 
     /// Marks a line boundary and flushes the buffer if it is full.
-    pub(crate) fn wrote(&mut self) {
-        if self.text.len() >= PIECE_BYTES {
+    pub(crate) fn end_line(&mut self) {
+        if self.text.len() >= CHUNK_BYTES {
             self.flush();
         }
     }
 
     fn flush(&mut self) {
-        let text = std::mem::replace(&mut self.text, String::with_capacity(PIECE_BYTES + 1_024));
+        let text = std::mem::replace(&mut self.text, String::with_capacity(CHUNK_BYTES + 1_024));
         // If the writer thread failed, `finish` reports its error.
         let _ = self.to.send(text);
     }
 }
 
-impl Drop for Piece {
+impl Drop for LineBuffer {
     fn drop(&mut self) {
         self.flush();
     }
@@ -49,24 +49,24 @@ impl Drop for Piece {
 
 /// The file, and the thread that writes it.
 #[derive(Debug)]
-pub(crate) struct Pieces {
+pub(crate) struct LineFile {
     to: SyncSender<String>,
     writer: JoinHandle<std::io::Result<()>>,
 }
 
-impl Pieces {
+impl LineFile {
     /// Creates or truncates the file.
     pub(crate) fn create(path: &Path) -> Result<Self, Failure> {
         let file = File::create(path)
             .map_err(|error| Failure::new(format!("{}: {error}", path.display())))?;
-        let (to, from) = sync_channel(MAX_WAITING_PIECES);
+        let (to, from) = sync_channel(MAX_QUEUED_CHUNKS);
         let writer = std::thread::spawn(move || write_all(file, &from));
         Ok(Self { to, writer })
     }
 
     /// Creates a buffer for one worker.
-    pub(crate) fn piece(&self) -> Piece {
-        Piece { text: String::new(), to: self.to.clone() }
+    pub(crate) fn buffer(&self) -> LineBuffer {
+        LineBuffer { text: String::new(), to: self.to.clone() }
     }
 
     /// Waits until the file is written and synced. All buffers must be dropped first.
@@ -80,8 +80,8 @@ impl Pieces {
 }
 
 fn write_all(mut file: File, from: &Receiver<String>) -> std::io::Result<()> {
-    for piece in from {
-        file.write_all(piece.as_bytes())?;
+    for buffer in from {
+        file.write_all(buffer.as_bytes())?;
     }
     file.sync_all()
 }

@@ -32,12 +32,12 @@ pub(crate) struct Place {
 
 /// A Zipf distribution over ranks.
 #[derive(Clone, Debug)]
-pub(crate) struct Draw {
+pub(crate) struct Zipf {
     /// Cumulative probability of each rank.
     upper: Vec<f64>,
 }
 
-impl Draw {
+impl Zipf {
     /// The rank k, counted from 1, has the weight `1/k^exponent`.
     pub(crate) fn new(ranks: usize, exponent: f64) -> Self {
         let weights = (1..=ranks).map(|rank| (rank as f64).powf(-exponent));
@@ -61,10 +61,10 @@ impl Draw {
 
 /// The seats available to one worker.
 #[derive(Debug)]
-pub(crate) struct Stock {
+pub(crate) struct SeatPool {
     pick: Pick,
     legs: LegChoice,
-    draw: Option<Draw>,
+    zipf: Option<Zipf>,
     /// Seat and leg counts per trip.
     trips: Vec<(u32, u16)>,
     /// With [`Pick::Fresh`], each trip's seats that should be free, taken from the back.
@@ -73,7 +73,7 @@ pub(crate) struct Stock {
     parked: VecDeque<(Instant, Place)>,
 }
 
-impl Stock {
+impl SeatPool {
     /// Builds one worker's pool. With [`Pick::Fresh`], the workers' pools are disjoint.
     pub(crate) fn new(
         trips: &[Trip],
@@ -95,7 +95,7 @@ impl Stock {
         Self {
             pick,
             legs,
-            draw: (skew == Skew::Zipf).then(|| Draw::new(trips.len(), 1.1)),
+            zipf: (skew == Skew::Zipf).then(|| Zipf::new(trips.len(), 1.1)),
             trips: trips.iter().map(|trip| (trip.seats, trip.legs)).collect(),
             free,
             parked: VecDeque::new(),
@@ -105,8 +105,8 @@ impl Stock {
     /// Picks a seat. Returns `None` if none is expected to be free.
     pub(crate) fn take(&mut self, now: Instant, rng: &mut SmallRng) -> Option<Place> {
         self.unpark(now);
-        let first = match &self.draw {
-            Some(draw) => draw.rank(rng),
+        let first = match &self.zipf {
+            Some(zipf) => zipf.rank(rng),
             None => rng.random_range(0..self.trips.len()),
         };
         let (trip, seat) = match self.pick {
@@ -188,8 +188,8 @@ mod tests {
         for worker in 0..2 {
             let mut rng = SmallRng::seed_from_u64(7);
             let choice = (Pick::Fresh, LegChoice::All, Skew::Uniform);
-            let mut stock = Stock::new(&trips, choice, (worker, 2), &mut rng);
-            while let Some(place) = stock.take(Instant::now(), &mut rng) {
+            let mut pool = SeatPool::new(&trips, choice, (worker, 2), &mut rng);
+            while let Some(place) = pool.take(Instant::now(), &mut rng) {
                 all.push((place.trip, place.seat));
             }
         }
@@ -205,11 +205,11 @@ mod tests {
         let (trips, now) = (trips(&[1]), Instant::now());
         let mut rng = SmallRng::seed_from_u64(7);
         let choice = (Pick::Fresh, LegChoice::All, Skew::Uniform);
-        let mut stock = Stock::new(&trips, choice, (0, 1), &mut rng);
-        let place = stock.take(now, &mut rng).unwrap();
-        stock.put_back(place, Some(now + Duration::from_secs(5)));
-        assert_eq!(stock.take(now, &mut rng), None);
-        assert_eq!(stock.take(now + Duration::from_secs(5), &mut rng), Some(place));
+        let mut pool = SeatPool::new(&trips, choice, (0, 1), &mut rng);
+        let place = pool.take(now, &mut rng).unwrap();
+        pool.put_back(place, Some(now + Duration::from_secs(5)));
+        assert_eq!(pool.take(now, &mut rng), None);
+        assert_eq!(pool.take(now + Duration::from_secs(5), &mut rng), Some(place));
     }
 
     #[test]
@@ -217,13 +217,13 @@ mod tests {
         let (trips, now) = (trips(&[1]), Instant::now());
         let mut rng = SmallRng::seed_from_u64(7);
         let choice = (Pick::Fresh, LegChoice::All, Skew::Uniform);
-        let mut stock = Stock::new(&trips, choice, (0, 1), &mut rng);
+        let mut pool = SeatPool::new(&trips, choice, (0, 1), &mut rng);
         let end = now + Duration::from_secs(10);
-        assert!(!stock.is_sold_out_until(end));
-        let place = stock.take(now, &mut rng).unwrap();
-        assert!(stock.is_sold_out_until(end));
-        stock.put_back(place, Some(now + Duration::from_secs(5)));
-        assert!(!stock.is_sold_out_until(end));
+        assert!(!pool.is_sold_out_until(end));
+        let place = pool.take(now, &mut rng).unwrap();
+        assert!(pool.is_sold_out_until(end));
+        pool.put_back(place, Some(now + Duration::from_secs(5)));
+        assert!(!pool.is_sold_out_until(end));
     }
 
     #[test]
@@ -231,17 +231,17 @@ mod tests {
         let trips = trips(&[10]);
         let mut rng = SmallRng::seed_from_u64(7);
         let choice = (Pick::Random, LegChoice::Random, Skew::Uniform);
-        let mut stock = Stock::new(&trips, choice, (0, 1), &mut rng);
+        let mut pool = SeatPool::new(&trips, choice, (0, 1), &mut rng);
         for _ in 0..1_000 {
-            let (from, to) = stock.take(Instant::now(), &mut rng).unwrap().legs.unwrap();
+            let (from, to) = pool.take(Instant::now(), &mut rng).unwrap().legs.unwrap();
             assert!(from < to && to <= 4);
         }
     }
 
     #[test]
     fn a_few_trips_draw_most_buyers() {
-        let (draw, mut rng) = (Draw::new(1_000, 1.1), SmallRng::seed_from_u64(7));
-        let ranks: Vec<usize> = (0..10_000).map(|_| draw.rank(&mut rng)).collect();
+        let (zipf, mut rng) = (Zipf::new(1_000, 1.1), SmallRng::seed_from_u64(7));
+        let ranks: Vec<usize> = (0..10_000).map(|_| zipf.rank(&mut rng)).collect();
         let top = ranks.iter().filter(|&&rank| rank < 10).count();
         assert!((3_500..6_500).contains(&top), "{top}");
         assert!(ranks.iter().all(|&rank| rank < 1_000));

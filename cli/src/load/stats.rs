@@ -36,7 +36,7 @@ impl Kind {
 
 /// Statistics of one worker, or merged across workers.
 #[derive(Clone, Debug)]
-pub(crate) struct Tally {
+pub(crate) struct Stats {
     latency_us: [Histogram<u64>; 4],
     /// Latency of `OVERLOADED` replies, measured from submission.
     overloaded_us: Histogram<u64>,
@@ -60,7 +60,7 @@ pub(crate) struct Tally {
     pub(crate) per_second: Vec<u64>,
 }
 
-impl Default for Tally {
+impl Default for Stats {
     fn default() -> Self {
         let histogram =
             || Histogram::new_with_bounds(1, MAX_LATENCY_US, 3).expect("the bounds are in order");
@@ -80,7 +80,7 @@ impl Default for Tally {
     }
 }
 
-impl Tally {
+impl Stats {
     /// Records a success or refusal.
     pub(crate) fn answered(&mut self, kind: Kind, latency: Duration, since_start: Duration) {
         let us = u64::try_from(latency.as_micros()).unwrap_or(MAX_LATENCY_US);
@@ -166,7 +166,7 @@ mod tests {
     #[test]
     fn workers_add_up() {
         let second = Duration::from_secs(1);
-        let (mut one, mut two) = (Tally::default(), Tally::default());
+        let (mut one, mut two) = (Stats::default(), Stats::default());
         one.answered(Kind::Held, Duration::from_micros(100), Duration::ZERO);
         two.answered(Kind::Held, Duration::from_micros(300), second);
         two.refused(Code::SeatTaken);
@@ -179,9 +179,9 @@ mod tests {
     }
 
     #[test]
-    fn an_endless_wait_is_kept_as_the_longest() {
-        let mut tally = Tally::default();
-        tally.answered(Kind::Held, Duration::from_secs(3_600), Duration::ZERO);
-        assert!(tally.latency_us(Kind::Held).max() >= MAX_LATENCY_US);
+    fn long_latencies_are_clamped() {
+        let mut stats = Stats::default();
+        stats.answered(Kind::Held, Duration::from_secs(3_600), Duration::ZERO);
+        assert!(stats.latency_us(Kind::Held).max() >= MAX_LATENCY_US);
     }
 }

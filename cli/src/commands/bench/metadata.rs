@@ -25,9 +25,9 @@ pub(super) fn this_run() -> Run {
 
 /// The Git commit of the working directory, if any.
 fn commit() -> Option<String> {
-    let told = Command::new("git").args(["describe", "--always", "--dirty"]).output().ok()?;
-    let told = told.status.success().then_some(told.stdout)?;
-    Some(String::from_utf8(told).ok()?.trim().to_owned())
+    let output = Command::new("git").args(["describe", "--always", "--dirty"]).output().ok()?;
+    let output = output.status.success().then_some(output.stdout)?;
+    Some(String::from_utf8(output).ok()?.trim().to_owned())
 }
 
 fn machine() -> String {
@@ -66,7 +66,7 @@ mod tests {
     use std::path::Path;
 
     #[test]
-    fn a_folder_is_on_the_file_system_that_is_mounted_next_above_it() {
+    fn the_longest_mount_point_wins() {
         let mounts = "root / rootfs rw 0 0\n/dev/a / ext4 rw 0 0\ntmpfs /tmp tmpfs rw 0 0\n";
         let of = |folder: &str| super::file_system(mounts, Path::new(folder));
         assert_eq!(
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_says_where_and_when_it_was() {
+    fn metadata_includes_machine_and_date() {
         let run = super::this_run();
         assert!(run.machine.contains("cores") && run.machine.contains("GiB"), "{run:?}");
         assert!(run.date.ends_with("UTC") && !run.command.contains('/'), "{run:?}");
