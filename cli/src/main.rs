@@ -10,6 +10,8 @@ mod gtfs;
 mod load;
 mod memory;
 mod output;
+#[cfg(test)]
+mod reference;
 mod value;
 
 use std::ffi::{OsStr, OsString};
