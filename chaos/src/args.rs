@@ -5,59 +5,59 @@ use raft::mutant::Mutant;
 
 use crate::commands;
 
-/// Seeds are smaller than this: a file of a plan can hold no larger number.
+/// Exclusive upper bound for seeds; plan files cannot store larger numbers.
 pub(crate) const SEEDS_END: u64 = 1 << 53;
 
-/// Doubts Seatgrid: makes things fail, and checks that its promises hold.
+/// Inject faults into a Seatgrid cluster and check its guarantees.
 #[derive(Debug, Parser)]
 #[command(name = "seatgrid-chaos", version, about)]
 pub(crate) struct Args {
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub(crate) command: Command,
 }
 
-/// What can be done.
+/// Subcommands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Simulate a whole cluster in one thread, on virtual time. The seed decides everything.
+    /// Simulate a cluster deterministically from a seed, in one thread and in virtual time.
     #[command(
-        after_help = "Exit codes: 0 no violation, 1 a violation, 2 a wrong argument or plan, 3 invalid: what was to \
-                            fail did not, or under no load."
+        after_help = "Exit codes: 0 passed, 1 violation, 2 bad argument or plan, 3 inconclusive \
+            (faults did not fire under load, or a search hit its limit)."
     )]
     Sim(commands::sim::Args),
-    /// Plant defects, one after the other, and see whether they are found.
-    #[command(after_help = "Exit codes: 0 all found, 1 one was not, 2 a wrong argument.")]
+    /// Enable each planted bug (mutant) and check that the simulation detects it.
+    #[command(after_help = "Exit codes: 0 all detected, 1 at least one missed, 2 bad argument.")]
     Mutants(commands::mutants::Args),
-    /// Run a plan on real processes: nodes that fail, a network that breaks, buyers that go on.
+    /// Run a fault plan against real node processes under load.
     #[command(
-        after_help = "Exit codes: 0 passed, 1 a violation, 2 a wrong argument or plan, 3 invalid: a fault did \
-                            not happen, or under too little load."
+        after_help = "Exit codes: 0 passed, 1 violation, 2 bad argument or plan, 3 inconclusive \
+            (a fault did not fire, or the load was too low)."
     )]
     Run(commands::run::Args),
-    /// Verify recorded histories: of runs, of `seatgrid load`, or of your own system.
+    /// Check histories recorded by `run`, `seatgrid load` or your own system.
     #[command(
-        after_help = "Exit codes: 0 consistent, 1 a contradiction, 2 a wrong argument or line, 3 undecided."
+        after_help = "Exit codes: 0 consistent, 1 contradiction, 2 bad argument or input line, 3 undecided."
     )]
     Verify(commands::verify::Args),
-    /// List the plans that come with the program, and what they prove.
+    /// List the built-in plans and what each one tests.
     Plans(commands::plans::Args),
-    /// Run one node, as `seatgrid node` does. `run` starts its nodes so.
+    /// Run one node, like `seatgrid node`. Used internally by `run`.
     #[command(hide = true)]
     Node(commands::node::Args),
 }
 
-/// The defect of a name.
+/// Parses a mutant name.
 pub(crate) fn mutant(name: &str) -> Result<Mutant, String> {
     let names = || Mutant::ALL.iter().map(|mutant| mutant.name()).collect::<Vec<_>>().join(", ");
-    Mutant::named(name).ok_or_else(|| format!("there are {}", names()))
+    Mutant::named(name).ok_or_else(|| format!("expected one of {}", names()))
 }
 
-/// How a result is printed.
+/// Output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Output {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// For programs: one object.
+    /// Machine-readable JSON.
     Json,
 }

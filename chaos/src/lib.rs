@@ -1,12 +1,12 @@
-//! Doubts Seatgrid: simulates a whole cluster under faults, and checks that its promises hold.
+//! Fault injection and correctness checks for Seatgrid.
 //!
-//! * [`sim`] is the simulation: a seed in, a trace and a verdict out.
-//! * [`workload`] are the buyers.
-//! * [`oracle`] sees everything and replays the log.
-//! * [`real`] are runs on real processes: a plan in, a verdict out.
-//! * [`verify`] judges recorded histories: lines in, a verdict out.
-//! * [`report`] tells a verdict as a page.
-//! * [`invariant`] has a file for each thing that must be true.
+//! * [`sim`]: deterministic simulation of a cluster.
+//! * [`workload`]: simulated clients.
+//! * [`oracle`]: observes a simulation and replays its log.
+//! * [`invariant`]: the properties that the oracle checks.
+//! * [`real`]: fault plans run against real processes.
+//! * [`verify`]: checks of recorded client histories.
+//! * [`report`]: HTML reports.
 
 #![warn(missing_docs)]
 

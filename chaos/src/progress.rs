@@ -1,8 +1,8 @@
-//! How far a long work has come, on a terminal's standard error.
+//! Progress bar on standard error.
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-/// A bar that goes from nothing to so many. Where standard error is no terminal nothing is shown.
+/// A bar with `many` steps, hidden unless standard error is a terminal.
 pub(crate) fn bar(many: u64, of_what: &'static str) -> ProgressBar {
     let template = "{elapsed_precise} {bar:32} {pos}/{len} {prefix} {msg}";
     let style = ProgressStyle::with_template(template).expect("the template is valid");

@@ -1,4 +1,4 @@
-//! What came of all simulations together.
+//! Aggregated results of all simulated seeds.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,13 +9,13 @@ use seatgrid_chaos::sim::Report;
 use seatgrid_chaos::sim::fault::MENU;
 use seatgrid_chaos::sim::nemesis::Fired;
 
-/// Violations that are printed of one seed.
+/// Maximum violations printed per seed.
 const PRINTED_PER_SEED: usize = 5;
 
-/// In so many seeds everything that can fail has to, under load.
+/// With at least this many seeds, every fault kind must fire under load.
 const MANY_SEEDS: usize = 50;
 
-/// Of so many seeds one may say nothing, since what failed met nobody: it does not count, and the others do.
+/// One in this many seeds may be inconclusive without invalidating the others.
 const SEEDS_PER_IDLE: usize = 100;
 
 /// Milliseconds of an hour.
@@ -32,28 +32,27 @@ pub(crate) struct Verdict {
     pub(crate) not_repeated: Vec<u64>,
     /// Simulated hours.
     pub(crate) simulated_hours: f64,
-    /// Seconds that it took on the wall.
+    /// Wall-clock duration in seconds.
     pub(crate) wall_s: f64,
     /// How often each fault fired.
     pub(crate) faults: BTreeMap<&'static str, Fired>,
-    /// What came about that has to.
+    /// Coverage counters.
     pub(crate) coverage: Coverage,
-    /// Why the verdict says nothing, if so.
+    /// Reasons why the verdict is inconclusive.
     pub(crate) invalid: Vec<String>,
-    /// Why some of many seeds say nothing. Their hours do not count.
+    /// Reasons why individual seeds were excluded from the simulated hours.
     pub(crate) idle: Vec<String>,
     /// One hash over the traces of all seeds.
     pub(crate) trace_hash: String,
-    /// How to simulate one of the seeds again.
+    /// Commands that reproduce the first failures.
     pub(crate) reproduce: Vec<String>,
     /// Every simulation.
     pub(crate) reports: Vec<Report>,
 }
 
 impl Verdict {
-    /// Sums up.
-    /// `everything`: everything was to fail, so that all of it has to come about in many seeds. `again`: the
-    /// arguments that simulate a seed again.
+    /// Aggregates reports. `everything` means that all faults were enabled, so a large run must
+    /// have full coverage. `again` returns the arguments that reproduce a seed.
     pub(crate) fn of(
         reports: Vec<Report>,
         not_repeated: Vec<u64>,
@@ -103,7 +102,7 @@ impl Verdict {
         }
     }
 
-    /// Whether nothing was found.
+    /// Whether all seeds were free of violations and nondeterminism.
     pub(crate) fn is_good(&self) -> bool {
         self.failed.is_empty() && self.not_repeated.is_empty()
     }
@@ -115,12 +114,12 @@ pub(crate) fn trace_hash(reports: &[Report]) -> String {
     format!("{:016x}", xxhash_rust::xxh3::xxh3_64(traces.as_bytes()))
 }
 
-/// Whether so few seeds say nothing that the others speak for all.
+/// Whether the share of inconclusive seeds is tolerable.
 fn are_few(idle: usize, seeds: usize) -> bool {
     idle <= seeds.div_ceil(SEEDS_PER_IDLE)
 }
 
-/// What has to come about in many seeds, and has not.
+/// Required faults and situations that no seed covered.
 fn missing(faults: &BTreeMap<&'static str, Fired>, coverage: &Coverage) -> Vec<String> {
     let under_load = |fault: &str| faults.get(fault).is_some_and(|fired| fired.under_load > 0);
     let idle = MENU.iter().map(|fault| fault.name()).filter(|fault| !under_load(fault));
@@ -140,11 +139,11 @@ impl fmt::Display for Verdict {
             }
             let all: u64 = report.violations_by_invariant.values().sum();
             if all > PRINTED_PER_SEED as u64 {
-                writeln!(f, "  {all} in all: {:?}", report.violations_by_invariant)?;
+                writeln!(f, "  {all} in total: {:?}", report.violations_by_invariant)?;
             }
         }
         for seed in &self.not_repeated {
-            writeln!(f, "seed {seed}: simulated twice, it left two different traces")?;
+            writeln!(f, "seed {seed}: nondeterministic; two runs produced different traces")?;
         }
         let sum = |part: fn(&Report) -> u64| self.reports.iter().map(part).sum::<u64>();
         let fired: u64 = self.faults.values().map(|fired| fired.times).sum();
@@ -152,7 +151,7 @@ impl fmt::Display for Verdict {
         for (fault, Fired { times, under_load }) in &self.faults {
             writeln!(f, "  {fault:<22}{times}, {under_load} under load")?;
         }
-        writeln!(f, "came about")?;
+        writeln!(f, "coverage")?;
         for (what, times) in self.coverage.parts() {
             writeln!(f, "  {times:<8}{what}")?;
         }
@@ -160,21 +159,25 @@ impl fmt::Display for Verdict {
         let (repeated, reordered) = (sum(|r| r.repeated), sum(|r| r.reordered));
         writeln!(
             f,
-            "messages          {messages}: {lost} lost, {repeated} repeated, {reordered} overtaken"
+            "messages          {messages}: {lost} lost, {repeated} duplicated, {reordered} \
+             reordered"
         )?;
         let (yes, unknown) = (sum(|r| r.buyers.yes), sum(|r| r.buyers.unknown));
         let refused = sum(|r| r.buyers.refused.values().sum());
         let unavailable = sum(|r| r.buyers.unavailable);
         writeln!(
             f,
-            "calls             {yes} yes, {refused} refused, {unknown} unknown, {unavailable} \
+            "calls             {yes} ok, {refused} refused, {unknown} unknown, {unavailable} \
              unavailable, {} reads",
             sum(|r| r.buyers.reads)
         )?;
         writeln!(f, "entries applied   {}", sum(|r| r.entries_applied))?;
         writeln!(f, "audits            {}", sum(|r| r.audits))?;
         let (explained, given_up) = (sum(|r| r.explained), sum(|r| r.given_up));
-        writeln!(f, "calls explained   {explained}, {given_up} searches given up")?;
+        writeln!(
+            f,
+            "linearizability   {explained} calls checked, {given_up} searches hit a limit"
+        )?;
         let hours = self.simulated_hours;
         let speed = hours * 3_600.0 / self.wall_s.max(f64::EPSILON);
         writeln!(f, "simulated         {hours:.2} hours in {:.1} s: {speed:.0} x", self.wall_s)?;
@@ -182,16 +185,13 @@ impl fmt::Display for Verdict {
         let violations: u64 = sum(|r| r.violations_by_invariant.values().sum());
         let seeds = self.seeds;
         for why in &self.idle {
-            writeln!(f, "does not count:   {why}")?;
+            writeln!(f, "excluded: {why}")?;
         }
         for why in &self.invalid {
             writeln!(f, "invalid:          {why}")?;
         }
         if self.is_good() && !self.invalid.is_empty() {
-            return writeln!(
-                f,
-                "INVALID           {seeds} seeds, no violation, and that says too little"
-            );
+            return writeln!(f, "INVALID           {seeds} seeds, no violation, but inconclusive");
         }
         if self.is_good() {
             return writeln!(f, "PASSED            {seeds} seeds, no violation");

@@ -1,4 +1,4 @@
-//! What changed in a run on real processes, a line each, in the order of time: faults, leaders, holds and bookings.
+//! Output of `run --trace`: faults, leader changes, holds and bookings in time order.
 
 use std::fmt;
 
@@ -16,24 +16,24 @@ impl fmt::Display for Changes<'_> {
         for fired in fired {
             let (fault, nodes) = (fired.step.fault, &fired.nodes);
             if let Some(at_ms) = fired.fired_ms {
-                lines.push((at_ms * 1_000, format!("{fault} of {nodes:?} begins")));
-                lines.push((fired.ended_ms * 1_000, format!("{fault} of {nodes:?} is over")));
+                lines.push((at_ms * 1_000, format!("{fault} on nodes {nodes:?} started")));
+                lines.push((fired.ended_ms * 1_000, format!("{fault} on nodes {nodes:?} ended")));
             }
         }
         for led in leaders {
-            let by = led.node.map_or("nobody".to_owned(), |node| format!("node {node}"));
-            lines.push((led.at_ms * 1_000, format!("shard {} is led by {by}", led.shard)));
+            let by = led.node.map_or("none".to_owned(), |node| format!("node {node}"));
+            lines.push((led.at_ms * 1_000, format!("shard {} leader: {by}", led.shard)));
         }
         let acknowledged = |call: &&Call| call.outcome == Outcome::Ok && !call.again;
         for call in history.calls().iter().filter(acknowledged) {
             let (trip, hold) = (history.trip(call.trip), history.hold(call.hold));
             let what = match call.kind {
-                Kind::Hold => "is held",
-                Kind::Confirm => "is sold",
-                Kind::Release => "is free again: released",
-                Kind::Extend => "is held for longer",
-                Kind::Cancel => "is free again: cancelled",
-                Kind::Other => "has exchanged a seat",
+                Kind::Hold => "held",
+                Kind::Confirm => "sold",
+                Kind::Release => "released",
+                Kind::Extend => "extended",
+                Kind::Cancel => "cancelled",
+                Kind::Other => "swapped",
             };
             let seats: Vec<String> =
                 history.seats(call).iter().map(|&seat| history.seat(seat)).collect();

@@ -1,8 +1,8 @@
-//! Seeds that are known to find planted defects: a gate that simulates only these is soon done.
+//! Seeds known to detect each mutant, which keep `mutants --known` fast.
 
 use raft::mutant::Mutant;
 
-/// The defects that the first seed does not find.
+/// Mutants that seed 1 does not detect.
 const KNOWN: &[(Mutant, u64)] = &[
     (Mutant::LooksAtTheSeatFirst, 3),
     (Mutant::ForgetsTheFingerprint, 3),
@@ -23,7 +23,7 @@ const KNOWN: &[(Mutant, u64)] = &[
     (Mutant::ListensToADeposedLeader, 14),
 ];
 
-/// The seed that is known to find a defect.
+/// The seed known to detect `mutant`.
 pub(super) fn seed_of(mutant: Mutant) -> Option<u64> {
     KNOWN.iter().find(|(known, _)| *known == mutant).map(|(_, seed)| *seed)
 }

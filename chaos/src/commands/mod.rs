@@ -1,4 +1,4 @@
-//! What the program does, a file for each.
+//! One module per subcommand, plus shared output formatting.
 
 mod changes;
 mod known;
@@ -12,12 +12,12 @@ pub(crate) mod run;
 pub(crate) mod sim;
 pub(crate) mod verify;
 
-/// Exit codes beyond success.
+/// Non-zero exit codes.
 pub(crate) mod exit {
-    /// Something was violated.
+    /// A check failed.
     pub(crate) const VIOLATED: u8 = 1;
-    /// A wrong argument or plan, or nothing could be started.
+    /// Bad argument or plan, or the cluster did not start.
     pub(crate) const USAGE: u8 = 2;
-    /// A fault did not happen, or under too little load; or a search was not finished.
+    /// Inconclusive: a fault did not fire, the load was too low, or a search hit its limit.
     pub(crate) const INVALID: u8 = 3;
 }

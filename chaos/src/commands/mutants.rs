@@ -1,4 +1,4 @@
-//! `seatgrid-chaos mutants`: whether planted defects are found, by what, and how soon.
+//! `seatgrid-chaos mutants`: reports which invariants detect each planted bug, and how soon.
 
 use std::fmt;
 use std::process::ExitCode;
@@ -12,34 +12,34 @@ use super::known::seed_of;
 use crate::args::{self, Output, SEEDS_END};
 use crate::progress;
 
-/// Which defects to plant.
+/// Arguments of `mutants`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The defects; all of them unless some are named.
+    /// Mutants to test; all by default.
     #[arg(value_parser = args::mutant)]
     mutants: Vec<Mutant>,
     /// The first seed.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(..SEEDS_END))]
     seed: u64,
-    /// Seeds that a defect may need.
+    /// Maximum number of seeds to try per mutant.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
-    /// Begin with the seed that is known to find the defect.
+    /// Start with the seed known to detect each mutant.
     #[arg(long)]
     known: bool,
-    /// How many defects to look for at the same time.
+    /// Number of mutants to test in parallel.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=64))]
     threads: u64,
-    /// How to print the result.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Output::Text)]
     output: Output,
 }
 
-/// What came of one planted defect.
+/// Result for one mutant.
 #[derive(Debug, serde::Serialize)]
 struct Hunt {
     mutant: &'static str,
-    /// The invariants that were contradicted first; none: the defect was not found.
+    /// The first invariants violated; empty if the mutant was missed.
     found_by: Vec<&'static str>,
     /// The seed that found it.
     seed: Option<u64>,
@@ -49,22 +49,22 @@ struct Hunt {
     simulated_s: f64,
 }
 
-/// All hunts.
+/// Results for all mutants.
 #[derive(Debug, serde::Serialize)]
 struct Bag {
     hunts: Vec<Hunt>,
     not_found: Vec<&'static str>,
 }
 
-/// Plants one defect after the other.
+/// Tests each selected mutant.
 pub(crate) fn run(args: &Args) -> ExitCode {
     if !cfg!(feature = "mutants") {
-        eprintln!("error: this build has no defects to plant");
+        eprintln!("error: this binary was built without mutants");
         eprintln!("hint: cargo run --release -p seatgrid-chaos --features mutants -- mutants");
         return ExitCode::from(exit::USAGE);
     }
     let mutants = if args.mutants.is_empty() { Mutant::ALL } else { &args.mutants };
-    let (next, bar) = (AtomicUsize::new(0), progress::bar(mutants.len() as u64, "defects"));
+    let (next, bar) = (AtomicUsize::new(0), progress::bar(mutants.len() as u64, "mutants"));
     let work = || {
         let mut done = Vec::new();
         while let Some(&mutant) = mutants.get(next.fetch_add(1, Ordering::Relaxed)) {
@@ -77,7 +77,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
     let mut hunts: Vec<Hunt> = std::thread::scope(|scope| {
         let threads: Vec<_> = (0..args.threads).map(|_| scope.spawn(work)).collect();
         let joined = threads.into_iter().map(|thread| thread.join());
-        joined.flat_map(|done| done.expect("a panic of a simulation is its report's")).collect()
+        joined.flat_map(|done| done.expect("simulation panics are caught and reported")).collect()
     });
     bar.finish_and_clear();
     hunts.sort_by_key(|hunt| Mutant::ALL.iter().position(|mutant| mutant.name() == hunt.mutant));
@@ -87,7 +87,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
         Output::Text => print!("{bag}"),
         Output::Json => match serde_json::to_string_pretty(&bag) {
             Ok(json) => println!("{json}"),
-            Err(error) => eprintln!("error: the result cannot be written: {error}"),
+            Err(error) => eprintln!("error: cannot serialise the result: {error}"),
         },
     }
     if bag.not_found.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(exit::VIOLATED) }
@@ -127,7 +127,7 @@ impl fmt::Display for Bag {
         writeln!(f, "{:<30} {:>5} {:>5} {:>10}  FOUND BY", "MUTANT", "SEED", "SEEDS", "SIMULATED")?;
         for Hunt { mutant, found_by, seed, seeds, simulated_s } in &self.hunts {
             let seed = seed.map_or("-".to_owned(), |seed| seed.to_string());
-            let found_by = if found_by.is_empty() { "nobody".into() } else { found_by.join(", ") };
+            let found_by = if found_by.is_empty() { "none".into() } else { found_by.join(", ") };
             writeln!(f, "{mutant:<30} {seed:>5} {seeds:>5} {simulated_s:>8.0} s  {found_by}")?;
         }
         let (found, all) = (self.hunts.len() - self.not_found.len(), self.hunts.len());

@@ -1,4 +1,4 @@
-//! `seatgrid-chaos node`: one node as a process of its own, so that `run` needs no other program.
+//! `seatgrid-chaos node`: runs one node, so that `run` needs no second binary.
 
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -9,19 +9,19 @@ use node::{Config, Node};
 /// One node. The arguments are those of `seatgrid node`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The cluster's configuration.
+    /// Cluster configuration file.
     #[arg(long)]
     config: PathBuf,
-    /// Which of its nodes this is.
+    /// Id of this node in the configuration.
     #[arg(long)]
     id: u64,
-    /// Where the log and the snapshots lie.
+    /// Directory for the log and snapshots.
     #[arg(long)]
     data_dir: PathBuf,
-    /// Threads that run the node's tasks.
+    /// Number of worker threads.
     #[arg(long)]
     workers: Option<NonZeroUsize>,
-    /// Stop, too, when standard input ends.
+    /// Also stop when standard input closes.
     #[arg(long)]
     until_stdin_ends: bool,
 }

@@ -1,4 +1,4 @@
-//! What came of all runs of a plan together.
+//! Aggregated results of all runs of a plan.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,7 +12,7 @@ use super::page;
 use super::rules_table::rules_table;
 use super::run::Args;
 
-/// Violations that are printed of one run; all are counted.
+/// Maximum violations printed per run; all are counted.
 const PRINTED: usize = 8;
 
 /// Runs of one plan.
@@ -41,7 +41,7 @@ struct Run {
     files: Option<PathBuf>,
 }
 
-/// How long buyers of a shard were without an answer, over all runs, in milliseconds.
+/// Distribution of failover times over all runs, in milliseconds.
 #[derive(Debug, Default, Serialize)]
 struct Spread {
     count: usize,
@@ -79,12 +79,12 @@ impl Outcome {
         self.failover_ms = took.into_iter().map(|(fault, all)| (fault, Spread::of(&all))).collect();
     }
 
-    /// The worst of all.
+    /// The worst verdict of any run.
     pub(super) fn verdict(&self) -> Verdict {
         self.runs.iter().map(|run| run.report.verdict).max().unwrap_or(Verdict::Invalid)
     }
 
-    /// Writes the first of the worst runs as a page; nothing where there was none.
+    /// Writes an HTML report of the first run with the worst verdict, if there was a run.
     pub(super) fn write_page(&self, path: &Path, plan: &Plan) -> Result<(), String> {
         let verdict = self.verdict();
         let worst = self.runs.iter().find(|run| run.report.verdict == verdict);
@@ -100,7 +100,7 @@ impl Outcome {
         page::write_run(path, (&self.plan, plan), report, self.reproduce(report.seed), runs)
     }
 
-    /// The command that does a run again.
+    /// The command that repeats a run.
     fn reproduce(&self, seed: u64) -> String {
         let given = |name: &str, program: &Option<PathBuf>| {
             program.as_ref().map_or(String::new(), |path| format!(" --{name} {}", path.display()))
@@ -110,13 +110,13 @@ impl Outcome {
         format!("seatgrid-chaos run --plan {plan} --seed {seed}{programs}{attach}")
     }
 
-    /// One run in a line.
+    /// One-line summary of a run.
     pub(super) fn line(report: &Report) -> String {
         format!("{}, {}", name(report.verdict), happened(report))
     }
 }
 
-/// What happened in a run.
+/// Fault, hold and lost-confirm counts of a run.
 fn happened(report: &Report) -> String {
     let fired = report.fired.iter().filter(|fired| fired.fired_ms.is_some()).count();
     let holds = report.calls.get("hold ok").copied().unwrap_or(0);
@@ -158,8 +158,8 @@ impl fmt::Display for Outcome {
             let (p50, p99, max) = (ms(*p50), ms(*p99), ms(*max));
             writeln!(
                 f,
-                "failover          {fault}: p50 {p50} ms, p99 {p99} ms, max {max} ms over {count} \
-                 shards, {never} never"
+                "failover          {fault}: p50 {p50} ms, p99 {p99} ms, max {max} ms over \
+                 {count} shards, {never} not recovered"
             )?;
         }
         let (acknowledged, lost) = (self.confirms_acknowledged, self.confirms_lost);
@@ -196,7 +196,7 @@ fn write_run(f: &mut fmt::Formatter<'_>, run: &Run) -> fmt::Result {
                 fired.ended_ms % 1_000,
                 fired.holds_before
             )?,
-            None => writeln!(f, "           {:<18}did not happen", step.fault.name())?,
+            None => writeln!(f, "           {:<18}did not fire", step.fault.name())?,
         }
         for note in &fired.notes {
             writeln!(f, "           note: {note}")?;
@@ -209,7 +209,7 @@ fn write_run(f: &mut fmt::Formatter<'_>, run: &Run) -> fmt::Result {
     write!(f, "{}", rules_table(&report.verified.rules))?;
     writeln!(
         f,
-        "  read back       {} holds, {} replicas audited, {} confirms without an answer had happened",
+        "  read back       {} holds, {} replicas audited, {} unanswered confirms took effect",
         found.looked_up, found.replicas, found.unknown_confirmed
     )?;
     writeln!(f, "  watched         {} changes", found.watched)?;
@@ -217,7 +217,7 @@ fn write_run(f: &mut fmt::Formatter<'_>, run: &Run) -> fmt::Result {
         writeln!(f, "  violation:      {violation}")?;
     }
     if report.violations.len() > PRINTED {
-        writeln!(f, "  violations      {} in all", report.violations.len())?;
+        writeln!(f, "  violations      {} in total", report.violations.len())?;
     }
     for why in &report.invalid {
         writeln!(f, "  invalid:        {why}")?;

@@ -1,4 +1,4 @@
-//! `seatgrid-chaos plans`: what can be run, and what it proves.
+//! `seatgrid-chaos plans`: lists or prints the built-in plans.
 
 use std::process::ExitCode;
 
@@ -9,13 +9,13 @@ use seatgrid_chaos::real::shipped;
 use super::exit;
 use crate::args::Output;
 
-/// How to list.
+/// Arguments of `plans`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Print the text of one plan, to begin a plan of your own with.
+    /// Print this plan's TOML, for use as a template.
     #[arg(value_name = "NAME")]
     name: Option<String>,
-    /// How to print the list.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Output::Text)]
     output: Output,
 }
@@ -23,7 +23,7 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args) -> ExitCode {
     if let Some(name) = &args.name {
         let Some(text) = shipped::text(name) else {
-            eprintln!("error: there is no plan {name:?}\nhint: `seatgrid-chaos plans` lists all");
+            eprintln!("error: unknown plan {name:?}\nhint: `seatgrid-chaos plans` lists them");
             return ExitCode::from(exit::USAGE);
         };
         print!("{text}");

@@ -1,4 +1,4 @@
-//! `seatgrid-chaos run`: a plan on real processes, once or several times.
+//! `seatgrid-chaos run`: runs a plan on real processes one or more times.
 
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
@@ -11,26 +11,26 @@ use super::exit;
 use super::outcome::Outcome;
 use crate::args::Output;
 
-/// What to run.
+/// Arguments of `run`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The plan: a file, or the name of a plan that comes with the program.
+    /// Plan file, or the name of a built-in plan.
     #[arg(long, value_name = "FILE|NAME")]
     pub(super) plan: PathBuf,
-    /// The seed of buyers' choices and of faults by chance, or the first of several.
+    /// Seed for the workload and random faults of the first run.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// How often to run it, each time with the next seed.
+    /// Number of runs, with consecutive seeds.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     times: u64,
-    /// The program whose `node` runs a node; this one unless given.
+    /// Binary whose `node` subcommand runs the nodes; this binary by default.
     #[arg(long, value_name = "FILE")]
     pub(super) binary: Option<PathBuf>,
-    /// Another version of that program: as this one nodes come back from the fault `upgrade`, and from the next one
-    /// as they were.
+    /// Second version of the binary. Each `upgrade` fault switches between the two.
     #[arg(long, value_name = "FILE")]
     pub(super) other_binary: Option<PathBuf>,
-    /// Addresses of a staging cluster, instead of nodes that the run starts itself. Its nodes take orders of faults.
+    /// Use a running staging cluster instead of starting nodes. Its fault injection API must be
+    /// enabled.
     #[arg(
         long,
         value_name = "URL,…",
@@ -39,20 +39,20 @@ pub(crate) struct Args {
         requires = "token_file"
     )]
     pub(super) attach: Vec<String>,
-    /// The file of the token of those who may order faults there.
+    /// File containing the staging cluster's fault injection token.
     #[arg(long, value_name = "FILE", requires = "attach")]
     pub(super) token_file: Option<PathBuf>,
-    /// Keep the nodes' files, logs and the history of every run here; of runs that did not pass they are
-    /// kept in any case.
+    /// Keep node data, logs and the history of every run here. Runs that do not pass are always
+    /// kept.
     #[arg(long, value_name = "FOLDER")]
     keep: Option<PathBuf>,
-    /// Print one line for every fault, change of a leader, hold and booking.
+    /// Print every fault, leader change, hold and booking.
     #[arg(long)]
     trace: bool,
-    /// Write the result as a page, too: HTML that needs nothing else.
+    /// Also write a self-contained HTML report.
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
-    /// How to print the result.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Output::Text)]
     output: Output,
 }
@@ -61,7 +61,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
     let plan = match read(&args.plan) {
         Ok(plan) => plan,
         Err(error) => {
-            eprintln!("error: {error}\nhint: `seatgrid-chaos plans NAME` shows a plan that works");
+            eprintln!("error: {error}\nhint: `seatgrid-chaos plans NAME` prints a valid example");
             return ExitCode::from(exit::USAGE);
         }
     };
@@ -75,7 +75,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
         Output::Text => print!("{outcome}"),
         Output::Json => match serde_json::to_string_pretty(&outcome) {
             Ok(json) => println!("{json}"),
-            Err(error) => eprintln!("error: the result cannot be written: {error}"),
+            Err(error) => eprintln!("error: cannot serialise the result: {error}"),
         },
     }
     if let Some(error) = failed {
@@ -89,7 +89,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
     }
 }
 
-/// A file, or else a plan that comes with the program.
+/// Reads a plan file, falling back to a built-in plan of that name.
 fn read(plan: &Path) -> Result<Plan, PlanError> {
     let shipped = plan.to_str().and_then(shipped::text).filter(|_| !plan.exists());
     match shipped {
@@ -98,7 +98,7 @@ fn read(plan: &Path) -> Result<Plan, PlanError> {
     }
 }
 
-/// All runs, up to one that cannot be started.
+/// Performs all runs, stopping at the first that cannot start.
 fn tried(args: &Args, plan: &Plan) -> (Outcome, Option<io::Error>) {
     let mut outcome = Outcome::of(args, plan);
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
@@ -113,15 +113,15 @@ fn tried(args: &Args, plan: &Plan) -> (Outcome, Option<io::Error>) {
     (outcome, None)
 }
 
-/// Where the nodes are.
+/// Chooses between local nodes and a staging cluster.
 fn site(args: &Args) -> io::Result<Site> {
     if let Some(path) = &args.token_file {
         let unread =
-            |e| io::Error::other(format!("the token cannot be read: {}: {e}", path.display()));
+            |e| io::Error::other(format!("cannot read token file {}: {e}", path.display()));
         let token = std::fs::read_to_string(path).map_err(unread)?;
         return Ok(Site::Staging { endpoints: args.attach.clone(), token });
     }
-    // A path and not a name: the nodes are not started where this program was.
+    // Use an absolute path, so that it does not depend on `PATH` or the working directory.
     let program = args.binary.as_ref().map_or_else(std::env::current_exe, std::path::absolute)?;
     let other = args.other_binary.as_ref().map(std::path::absolute).transpose()?;
     Ok(Site::Own { program, other })
@@ -136,7 +136,7 @@ async fn once(args: &Args, plan: &Plan, seed: u64, outcome: &mut Outcome) -> io:
         }
         None => tempfile::Builder::new().prefix("seatgrid-chaos-").tempdir()?,
     };
-    // Progress, where somebody watches.
+    // Show progress only on a terminal.
     let watched = std::io::stderr().is_terminal();
     let say = |what: &str| {
         if watched {

@@ -1,4 +1,4 @@
-//! `seatgrid-chaos sim`: many seeds or one plan, simulated, and what came of them.
+//! `seatgrid-chaos sim`: simulates a range of seeds or one plan file.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -15,65 +15,65 @@ use crate::args::{self, Output, SEEDS_END};
 use crate::progress;
 use crate::verdict::Verdict;
 
-/// Simulations that making a plan smaller may take.
+/// Simulation budget for `--shrink`.
 const SHRINK_SIMULATIONS: u64 = 400;
 
-/// The same, where nobody has asked for it: a minute or two of an optimised build.
+/// Budget for shrinking a failure automatically: a minute or two in an optimised build.
 const SHRINK_UNASKED: u64 = 150;
 
-/// What to simulate.
+/// Arguments of `sim`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The seed, or the first of several.
+    /// The first seed.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(..SEEDS_END))]
     seed: u64,
-    /// How many seeds, counted up from the first.
+    /// Number of consecutive seeds.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
-    /// So many seeds that nobody has seen, counted up from one that the system draws.
+    /// Simulate this many consecutive seeds, starting at a random one.
     #[arg(long, value_name = "SEEDS", conflicts_with_all = ["seed", "seeds"],
           value_parser = clap::value_parser!(u64).range(1..))]
     fresh: Option<u64>,
-    /// Simulate this plan instead of a seed's.
+    /// Simulate this plan file instead of generating a plan from a seed.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "seeds", "fresh", "faults_s", "calm"])]
     plan: Option<PathBuf>,
-    /// Make the plan of a seed that violates something as small as possible, and print it.
+    /// Minimise the plan of a failing seed and print it.
     #[arg(long, conflicts_with_all = ["seeds", "fresh", "trace", "twice"])]
     shrink: bool,
-    /// How long faults go on, in virtual seconds.
+    /// Duration of the fault phase, in virtual seconds.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86_400))]
     faults_s: Option<u64>,
-    /// Let nothing fail.
+    /// Inject no faults.
     #[arg(long)]
     calm: bool,
-    /// Plant this defect in every node. Only in a build that has defects.
+    /// Enable this planted bug on every node. Requires a build with `--features mutants`.
     #[arg(long, value_name = "NAME", value_parser = args::mutant)]
     mutant: Option<Mutant>,
     /// Simulate every seed twice and compare the traces.
     #[arg(long)]
     twice: bool,
-    /// Print one line for every change of state. Only for one seed.
+    /// Print every state change. Requires a single seed.
     #[arg(long, conflicts_with_all = ["seeds", "fresh", "twice"])]
     trace: bool,
-    /// How many seeds to simulate at the same time.
+    /// Number of seeds to simulate in parallel.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=64))]
     threads: u64,
-    /// Write what happened as a page, too: HTML that needs nothing else. Of several seeds that of the first that
-    /// violates something, or else of the first.
+    /// Also write a self-contained HTML report of the first failing seed, or of the first seed if
+    /// all pass.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["shrink", "twice"])]
     report: Option<PathBuf>,
-    /// Write the calls of the same seed, as `verify` reads them.
+    /// Write a history for `verify`, of the same seed that `--report` would show.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["shrink", "twice"])]
     history: Option<PathBuf>,
-    /// How to print the result.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Output::Text)]
     output: Output,
 }
 
-/// A seed that was simulated: its place, what came of it, and whether its second trace was the first.
+/// A finished seed: its index, its report, and whether a second run gave the same trace.
 type Done = (u64, Report, bool);
 
-/// What happened in the seed that is shown: whether it was good, its place, and all of it.
+/// The seed chosen for `--report`: whether it passed, its index and its recording.
 type Shown = (bool, u64, Recording);
 
 impl Args {
@@ -85,7 +85,7 @@ impl Args {
         }
     }
 
-    /// The arguments that simulate one of the seeds again.
+    /// Arguments that reproduce one seed.
     fn again(&self, seed: u64) -> String {
         let mut again = match &self.plan {
             Some(plan) => format!("--plan {}", plan.display()),
@@ -124,7 +124,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
     };
     let planted = args.mutant.or(written.as_ref().and_then(|plan| plan.mutant));
     if let Some(mutant) = planted.filter(|_| !cfg!(feature = "mutants")) {
-        eprintln!("error: this build has no defects, and so not {}", mutant.name());
+        eprintln!("error: cannot enable {}: this binary was built without mutants", mutant.name());
         eprintln!("hint: build it with --features mutants");
         return ExitCode::from(exit::USAGE);
     }
@@ -141,7 +141,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
         Output::Text => print!("{verdict}"),
         Output::Json => match serde_json::to_string_pretty(&verdict) {
             Ok(json) => println!("{json}"),
-            Err(error) => eprintln!("error: the verdict cannot be written: {error}"),
+            Err(error) => eprintln!("error: cannot serialise the verdict: {error}"),
         },
     }
     if let Some((_, nth, recording)) = shown
@@ -160,7 +160,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
     if verdict.invalid.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(exit::INVALID) }
 }
 
-/// Writes what happened in the seed that is shown, to wherever it is asked for.
+/// Writes the `--report` and `--history` files, if requested.
 fn write(
     args: &Args,
     plan: &Plan,
@@ -184,13 +184,13 @@ fn write(
     Ok(())
 }
 
-/// Simulates every plan, some at the same time. Of one of them it keeps what happened, if that is asked for.
+/// Simulates all plans in parallel, and keeps one recording if an output file needs it.
 fn judge(
     args: &Args,
     seeds: u64,
     plan: &(impl Fn(u64) -> Plan + Sync),
 ) -> (Verdict, Option<Shown>) {
-    #[expect(clippy::disallowed_methods, reason = "how long all of it takes is real time")]
+    #[expect(clippy::disallowed_methods, reason = "measures wall-clock time")]
     let began = std::time::Instant::now();
     let (next, bar) = (AtomicU64::new(0), progress::bar(seeds, "seeds"));
     let manner = if args.trace { Manner::Printed } else { Manner::Whole };
@@ -208,7 +208,7 @@ fn judge(
             let again = args.twice.then(|| simulate(&plan, Manner::Whole));
             let repeated = again.is_none_or(|again| again.trace_hash == report.trace_hash);
             if !report.violations.is_empty() {
-                bar.println(format!("seed {} violates something", report.seed));
+                bar.println(format!("seed {} failed", report.seed));
             }
             let mut shown = shown.lock();
             let place = (report.violations.is_empty(), nth);
@@ -223,9 +223,7 @@ fn judge(
     let mut done: Vec<Done> = std::thread::scope(|scope| {
         let threads: Vec<_> = (0..args.threads).map(|_| scope.spawn(work)).collect();
         let joined = threads.into_iter().map(|thread| thread.join());
-        joined
-            .flat_map(|done| done.expect("a panic of a simulation is part of its report"))
-            .collect()
+        joined.flat_map(|done| done.expect("simulation panics are caught and reported")).collect()
     });
     bar.finish_and_clear();
     done.sort_by_key(|(nth, ..)| *nth);
@@ -238,24 +236,24 @@ fn judge(
     (verdict, shown.into_inner())
 }
 
-/// Makes a plan small and prints it, as a file that `--plan` reads.
+/// Shrinks a plan and prints it in the format that `--plan` reads.
 fn make_small(plan: &Plan) -> ExitCode {
     let Some(small) = shrink(plan, SHRINK_SIMULATIONS) else {
-        eprintln!("seed {} violates nothing", plan.seed);
+        eprintln!("seed {} passed; nothing to shrink", plan.seed);
         return ExitCode::SUCCESS;
     };
     print!("{}", text_of(&small));
     ExitCode::from(exit::VIOLATED)
 }
 
-/// Makes the plan of a seed small that has violated something, and says where it lies.
+/// Shrinks a failing plan into a temporary file and prints its path.
 fn leave_small(plan: &Plan) {
-    eprintln!("seed {}: its plan is made small", plan.seed);
+    eprintln!("seed {}: shrinking the plan", plan.seed);
     let Some(small) = shrink(plan, SHRINK_UNASKED) else { return };
     let path = std::env::temp_dir().join(format!("seatgrid-chaos-seed-{}.toml", plan.seed));
     match std::fs::write(&path, text_of(&small)) {
         Ok(()) => eprintln!(
-            "seed {}: {} events and {} buyers are left: seatgrid-chaos sim --plan {}",
+            "seed {}: shrunk to {} events and {} buyers: seatgrid-chaos sim --plan {}",
             plan.seed,
             small.plan.events.len(),
             small.plan.buyers.len(),
@@ -265,7 +263,7 @@ fn leave_small(plan: &Plan) {
     }
 }
 
-/// A small plan as a file, with what it violates.
+/// A shrunk plan as TOML, with its violations as comments.
 fn text_of(small: &Shrunk) -> String {
     let (events, buyers) = (small.plan.events.len(), small.plan.buyers.len());
     let simulations = small.simulations;

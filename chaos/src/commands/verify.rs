@@ -1,4 +1,4 @@
-//! `seatgrid-chaos verify`: recorded histories, from the command line to the verdict.
+//! `seatgrid-chaos verify`: checks recorded histories.
 
 use std::fmt;
 use std::io::IsTerminal as _;
@@ -13,24 +13,23 @@ use super::page;
 use super::rules_table::rules_table;
 use crate::args::Output;
 
-/// Contradictions that are printed of one file; all are counted.
+/// Maximum contradictions printed per file; all are counted.
 const PRINTED: usize = 10;
 
-/// What to verify.
+/// Arguments of `verify`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Histories: JSON Lines as `run` and `seatgrid load --history` write them, or of your own making. Each is
-    /// verified by itself.
+    /// History files in JSON Lines, as written by `run` or `seatgrid load --history`. Each is
+    /// checked separately.
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Nobody else touched the trips of these histories, even if they do not say so: then refusals are
-    /// checked, too.
+    /// Assume that each history has every call on its trips, which enables the checks of refusals.
     #[arg(long)]
     complete: bool,
-    /// Write the verdict as a page, too: HTML that needs nothing else. Of several files that of the worst.
+    /// Also write a self-contained HTML report of the file with the worst verdict.
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
-    /// How to print the verdict.
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Output::Text)]
     output: Output,
 }
@@ -92,7 +91,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
         Output::Text => print!("{outcome}"),
         Output::Json => match serde_json::to_string_pretty(&outcome) {
             Ok(json) => println!("{json}"),
-            Err(error) => eprintln!("error: the verdict cannot be written: {error}"),
+            Err(error) => eprintln!("error: cannot serialise the verdict: {error}"),
         },
     }
     match judgement {
@@ -109,12 +108,12 @@ fn verified(file: PathBuf, history: &History, read_s: f64) -> Verified {
     Verified { file, verdict, read_s, verified_s: began.elapsed().as_secs_f64() }
 }
 
-#[expect(clippy::disallowed_methods, reason = "how long all of it takes is real time")]
+#[expect(clippy::disallowed_methods, reason = "measures wall-clock time")]
 fn now() -> std::time::Instant {
     std::time::Instant::now()
 }
 
-/// Progress, where somebody watches.
+/// Show progress only on a terminal.
 fn say(what: &str) {
     if std::io::stderr().is_terminal() {
         eprintln!("{what}");
@@ -131,31 +130,32 @@ impl fmt::Display for Verified {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let verdict = &self.verdict;
         let Verdict { calls, holds, trips, .. } = verdict;
-        writeln!(f, "{}: {calls} calls about {holds} holds of {trips} trips", self.file.display())?;
+        writeln!(f, "{}: {calls} calls for {holds} holds on {trips} trips", self.file.display())?;
         writeln!(f, "{}", rules_table(&verdict.rules))?;
         for contradiction in verdict.contradictions.iter().take(PRINTED) {
             writeln!(f, "contradiction: {}: {}", contradiction.rule, contradiction.text)?;
         }
         let all: u64 = verdict.rules.iter().map(|rule| rule.contradictions).sum();
         if all > PRINTED as u64 {
-            writeln!(f, "contradictions: {all} in all")?;
+            writeln!(f, "contradictions: {all} in total")?;
         }
         let speed = *calls as f64 / (self.read_s + self.verified_s).max(f64::EPSILON);
         let seconds = self.read_s + self.verified_s;
-        writeln!(f, "took           {seconds:.2} s: {speed:.0} calls a second")?;
+        writeln!(f, "took           {seconds:.2} s: {speed:.0} calls/s")?;
         match verdict.judgement {
             Judgement::Consistent => {
-                writeln!(f, "CONSISTENT     nothing in it contradicts a rule that could be checked")
+                writeln!(f, "CONSISTENT     every rule that could be checked passed")
             }
             Judgement::Undecided if verdict.checked() == 0 => {
-                writeln!(f, "UNDECIDED      it has nothing that a rule could be checked on")
+                writeln!(f, "UNDECIDED      no rule could be checked")
             }
             Judgement::Undecided => writeln!(
                 f,
-                "UNDECIDED      nothing contradicts a rule, but the search for an order was not finished"
+                "UNDECIDED      no contradiction found, but the linearizability search hit its \
+                 limit"
             ),
             Judgement::Contradiction => {
-                writeln!(f, "CONTRADICTION  {all} times; the lines that are named say how")
+                writeln!(f, "CONTRADICTION  {all} found; see the history lines listed above")
             }
         }
     }

@@ -1,5 +1,4 @@
-//! A confirm that a client knows of is in every replica once everything is quiet, unless the booking
-//! was cancelled.
+//! Durability: at the end, every replica has every acknowledged booking that was not cancelled.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +20,7 @@ impl Invariant for AckedConfirms {
     }
 
     fn demands(&self) -> &'static str {
-        "a confirm that a client knows of is in every replica at the end, unless cancelled"
+        "every replica has every acknowledged booking at the end, unless it was cancelled"
     }
 
     fn subject(&self) -> Subject {

@@ -1,11 +1,11 @@
-//! Every place of a trip is on every leg in exactly one state: free, held, sold or out of sale; and
-//! whatever else the seat map says of itself is true, in the replay and in every replica.
+//! On each leg, every place is exactly one of free, held, sold or blocked. Runs the seat map's own
+//! invariant checks on the replay and on every replica.
 
 use actors::seat_map::invariants;
 
 use super::{Event, Invariant, Subject};
 
-/// Of so many decisions one is followed by a check of the whole trip.
+/// Decisions between full checks of a trip.
 const CHECK_EVERY: u64 = 32;
 
 #[derive(Default)]
@@ -19,7 +19,7 @@ impl Invariant for Conservation {
     }
 
     fn demands(&self) -> &'static str {
-        "every place is in one state on every leg"
+        "every place is in exactly one state on each leg"
     }
 
     fn subject(&self) -> Subject {

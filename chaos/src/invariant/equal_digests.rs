@@ -1,5 +1,5 @@
-//! Replicas that have applied the same log have the same state, down to the last byte; and that is the
-//! state of a replay from the beginning without snapshots, restarts or faults.
+//! Replicas that applied the same log have identical state, which also equals that of a replay
+//! without snapshots, restarts or faults.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use actors::ids::ShardId;
 
 use super::{Event, Invariant, Subject};
 
-/// Marks of a shard that are remembered.
+/// Audit results kept per shard.
 const MARKS_KEPT: usize = 64;
 
 #[derive(Default)]
@@ -22,7 +22,7 @@ impl Invariant for EqualDigests {
     }
 
     fn demands(&self) -> &'static str {
-        "replicas have the same state at the same place of the log"
+        "replicas have the same state at the same log index"
     }
 
     fn subject(&self) -> Subject {
@@ -49,7 +49,7 @@ impl Invariant for EqualDigests {
             Event::AtRest { node, trip, map, replayed } if map.digest() != replayed.digest() => {
                 let (here, there) = (map.position(), replayed.position());
                 return Err(format!(
-                    "node {node}, trip {}: at {here} it differs from the replay at {there}",
+                    "node {node}, trip {}: state at {here} differs from the replay at {there}",
                     trip.as_str()
                 ));
             }

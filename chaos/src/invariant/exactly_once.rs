@@ -1,11 +1,11 @@
-//! A command happens once: whatever the log decided first is what every later yes says, wherever the
-//! same id is sent again; and an id that comes back with another body is never told yes.
+//! A command executes once. Every successful retry returns the first logged outcome, and an id
+//! reused with a different body never succeeds.
 //!
-//! Where memory is short a trip forgets what ended more than a minute ago. Answers from before may still be on their
-//! way then: a leader that was deposed and stood still meanwhile gives them once it goes on.
+//! Under memory pressure a trip evicts outcomes older than a minute. Earlier replies may still be
+//! in flight, for example from a deposed leader that was paused.
 //!
-//! A refusal before the log leaves no trace, so a copy that comes later may find another state; it is
-//! then decided as if it were the first, and counts as such.
+//! Precheck refusals are not logged, so a later duplicate may see a different state and counts as
+//! the first attempt.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use super::{Event, Invariant, Subject};
 #[derive(Default)]
 pub(super) struct ExactlyOnce {
     first: BTreeMap<CommandId, (Outcome, TripId, Timestamp)>,
-    /// What was decided first, and where in the log it was forgotten.
+    /// Evicted outcomes, with the log position of the eviction.
     forgotten: BTreeMap<CommandId, Vec<(Outcome, LogPosition)>>,
 }
 
@@ -44,7 +44,7 @@ impl Invariant for ExactlyOnce {
     }
 
     fn demands(&self) -> &'static str {
-        "whatever the log decided first is what every later yes says, however often the request is sent"
+        "every successful retry returns the first outcome in the log"
     }
 
     fn subject(&self) -> Subject {
@@ -57,7 +57,7 @@ impl Invariant for ExactlyOnce {
                 if let CommandBody::Forget { before } = &command.body {
                     self.forget(trip, *before, *position);
                 }
-                // That an id was used before is said of another command.
+                // `IdReused` is the outcome of a different command with the same id.
                 let of_another = matches!(outcome, Err(Refusal::IdReused));
                 if command.body.is_upkeep() || of_another {
                     return Ok(());
@@ -79,7 +79,8 @@ impl Invariant for ExactlyOnce {
                 let (trip, id) = (answered.trip.as_str(), answered.id);
                 if !answered.first {
                     return Err(format!(
-                        "trip {trip}: {id} is answered {outcome:?}, and stands for something else"
+                        "trip {trip}: {id} returned {outcome:?}, but the id belongs to a \
+                         different command"
                     ));
                 }
                 match self.first.get(&id) {
@@ -87,7 +88,7 @@ impl Invariant for ExactlyOnce {
                     _ if self.was_true(id, outcome, *position) => {}
                     first => {
                         return Err(format!(
-                            "trip {trip}: {id} is answered {outcome:?}, the log says {first:?}"
+                            "trip {trip}: {id} returned {outcome:?}, but the log has {first:?}"
                         ));
                     }
                 }
@@ -103,7 +104,7 @@ mod tests {
     use super::super::scene::{Scene, hold};
     use super::*;
 
-    /// A deposed leader stood still while its trip forgot a hold, and then answered the one who had asked.
+    /// A paused, deposed leader replies after the trip has evicted the outcome.
     #[test]
     fn what_was_forgotten_is_still_true_of_the_time_before() {
         let (mut scene, mut once) = (Scene::new(), ExactlyOnce::default());

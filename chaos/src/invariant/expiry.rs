@@ -1,6 +1,5 @@
-//! Time is log time, and on a trip it never runs backwards, even if the stamp of an entry does: a hold
-//! can be confirmed before its deadline and not after, unless its places are taken again and the answer
-//! says so; nothing expires early.
+//! A trip's log time is monotonic even if entry timestamps are not. No hold expires early, and a
+//! confirm after the deadline succeeds only by reacquiring the seats and reporting that.
 
 use std::collections::BTreeMap;
 
@@ -12,9 +11,9 @@ use super::{Event, Invariant, Subject};
 #[derive(Default)]
 pub(super) struct Expiry {
     newest: BTreeMap<TripId, Timestamp>,
-    /// Until when each hold lives, while it is not a booking.
+    /// Deadline of each hold, relevant until it is confirmed.
     deadlines: BTreeMap<HoldId, Timestamp>,
-    /// Holds that have become bookings, or have been given back.
+    /// Confirmed or released holds.
     ended: BTreeMap<HoldId, ()>,
 }
 
@@ -24,7 +23,7 @@ impl Invariant for Expiry {
     }
 
     fn demands(&self) -> &'static str {
-        "a hold is confirmed before its deadline and not after, and none expires early"
+        "holds are confirmed only before their deadline and never expire early"
     }
 
     fn subject(&self) -> Subject {
@@ -54,7 +53,7 @@ impl Invariant for Expiry {
             Ok(Reply::Confirmed { hold, late, .. }) => {
                 let first = self.ended.insert(*hold, ()).is_none();
                 if first && *late == Lateness::InTime && !lives(hold) {
-                    return what(format!("hold {hold} is confirmed after its deadline"));
+                    return what(format!("hold {hold} was confirmed after its deadline"));
                 }
             }
             Ok(Reply::Released { hold }) => {
@@ -70,7 +69,7 @@ impl Invariant for Expiry {
                     _ => return Ok(()),
                 };
                 if lives(&hold) && !self.ended.contains_key(&hold) {
-                    return what(format!("hold {hold} has expired before its deadline"));
+                    return what(format!("hold {hold} expired before its deadline"));
                 }
             }
             _ => {}

@@ -1,4 +1,4 @@
-//! Fencing numbers of a trip only grow: whoever holds seats later has a larger one.
+//! A trip's fencing tokens strictly increase with each grant.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ impl Invariant for Fences {
     }
 
     fn demands(&self) -> &'static str {
-        "fencing numbers only grow"
+        "fencing tokens strictly increase"
     }
 
     fn subject(&self) -> Subject {

@@ -1,5 +1,4 @@
-//! An error other than "unknown" means that it did not happen: what a caller was told so of is nowhere in
-//! the log, and never comes into it.
+//! Any error other than "unknown" means that the command has not executed and never will.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +18,7 @@ impl Invariant for HonestErrors {
     }
 
     fn demands(&self) -> &'static str {
-        "what a caller was told did not happen never comes into the log"
+        "a command reported as not executed never takes effect"
     }
 
     fn subject(&self) -> Subject {
@@ -40,7 +39,7 @@ impl Invariant for HonestErrors {
         };
         if self.denied.contains(&id) && self.done.contains(&id) {
             let trip = trip.as_str();
-            return Err(format!("trip {trip}: of {id} it was said that it did not happen"));
+            return Err(format!("trip {trip}: {id} took effect but was reported as not executed"));
         }
         Ok(())
     }

@@ -1,5 +1,5 @@
-//! No hold has more places than one may have, and no buyer more than one may have: counted anew from the holds and
-//! bookings of the trip, whatever the trip has counted itself.
+//! Per-hold and per-buyer seat limits are respected. Counts are recomputed from the holds and
+//! bookings, independently of the seat map's counters.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ impl Invariant for Limits {
     }
 
     fn demands(&self) -> &'static str {
-        "nobody has more seats than the rules of the trip allow"
+        "no hold or buyer exceeds the trip's seat limits"
     }
 
     fn subject(&self) -> Subject {
@@ -37,15 +37,15 @@ impl Invariant for Limits {
     }
 }
 
-/// Whether what is held and booked keeps to the rules of the trip.
+/// Checks live holds and bookings against the trip's limits.
 fn check(rules: &Rules, live: &[HoldView]) -> Result<(), String> {
     let mut buyers: BTreeMap<&BuyerId, u32> = BTreeMap::new();
-    // What is out of sale belongs to nobody.
+    // Blocked seats have no buyer.
     for hold in live.iter().filter(|hold| hold.state != HoldState::Blocked) {
         let (id, places) = (hold.id, hold.places.count());
         if places > rules.max_seats_per_hold {
             let most = rules.max_seats_per_hold;
-            return Err(format!("hold {id} has {places} places, {most} are allowed"));
+            return Err(format!("hold {id} has {places} places; the limit is {most}"));
         }
         *buyers.entry(&hold.buyer).or_default() += places;
     }
@@ -53,7 +53,7 @@ fn check(rules: &Rules, live: &[HoldView]) -> Result<(), String> {
     let most = rules.max_seats_per_buyer;
     match buyers.into_iter().find(|(_, places)| most > 0 && *places > most) {
         Some((buyer, places)) => {
-            Err(format!("buyer {} has {places} places, {most} are allowed", buyer.as_str()))
+            Err(format!("buyer {} has {places} places; the limit is {most}", buyer.as_str()))
         }
         None => Ok(()),
     }
@@ -69,7 +69,7 @@ mod tests {
     use super::*;
     use crate::workload::{TTL_DEFAULT_MS, coach};
 
-    /// What somebody has on a trip that does not limit buyers: holds of so many places.
+    /// One buyer's holds of the given sizes, on a trip without a per-buyer limit.
     fn buy(quantities: &[u32]) -> Vec<HoldView> {
         let mut map = SeatMap::open(at(0), position(1), id(1), &Arc::new(coach(1))).unwrap();
         for (number, quantity) in (2..).zip(quantities) {

@@ -1,5 +1,4 @@
-//! One order of all calls explains every answer that a caller got, each call between its question and its
-//! answer. It knows neither the log nor its positions: see `crate::verify`.
+//! The client history is linearizable. Uses neither the log nor its positions; see `crate::verify`.
 
 use super::{Event, Invariant, Subject};
 
@@ -11,7 +10,7 @@ impl Invariant for Linearizable {
     }
 
     fn demands(&self) -> &'static str {
-        "one order of all calls explains every answer that callers got, without the log"
+        "one sequential order of all calls explains every reply, without using the log"
     }
 
     fn subject(&self) -> Subject {

@@ -1,5 +1,5 @@
-//! Once the faults have stopped, everything goes on: every shard has a leader, every replica catches
-//! up, every buyer is served, and no hold is stuck.
+//! After the faults stop, every shard elects a leader, replicas catch up, buyers finish and unpaid
+//! holds expire.
 
 use super::{Event, Invariant, Subject};
 
@@ -11,7 +11,8 @@ impl Invariant for Liveness {
     }
 
     fn demands(&self) -> &'static str {
-        "after the faults every node starts, every shard is led and answers, buyers finish, replicas catch up"
+        "after the faults, nodes start, shards serve requests, buyers finish and replicas catch \
+         up"
     }
 
     fn subject(&self) -> Subject {

@@ -1,5 +1,5 @@
-//! Whatever one replica applies at an index, every replica applies there; and no process applies an
-//! entry twice or leaves one out.
+//! State machine safety: all replicas apply the same entry at an index, and each process applies
+//! entries in increasing order.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use super::{Event, Invariant, Subject};
 #[derive(Default)]
 pub(super) struct LogAgreement {
     entries: BTreeMap<(ShardId, u64), (u64, u64)>,
-    /// The newest entry that a process applied of a shard.
+    /// Last applied index by process incarnation and shard.
     newest: BTreeMap<(u64, ShardId), u64>,
 }
 
@@ -39,7 +39,9 @@ impl Invariant for LogAgreement {
         }
         let newest = self.newest.entry((*life, *shard)).or_default();
         if *index <= *newest {
-            return Err(format!("shard {shard}, node {node}: {index} is applied after {newest}"));
+            return Err(format!(
+                "shard {shard}, node {node}: entry {index} was applied after {newest}"
+            ));
         }
         *newest = *index;
         Ok(())

@@ -1,4 +1,4 @@
-//! Log time never runs backwards: no entry has an earlier stamp than one before it.
+//! Entry timestamps never decrease along a log.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ impl Invariant for LogTime {
     }
 
     fn demands(&self) -> &'static str {
-        "the time stamps of a log never go back"
+        "log timestamps never decrease"
     }
 
     fn subject(&self) -> Subject {

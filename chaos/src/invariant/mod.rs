@@ -1,4 +1,4 @@
-//! What must be true whatever fails: one file each.
+//! Invariants checked during simulation, one per file.
 
 mod acked_confirms;
 mod conservation;
@@ -37,17 +37,17 @@ use crate::verify::{RuleReport, Verdict};
 
 pub use subject::Subject;
 
-/// Violations that one run keeps; of more only the number is known.
+/// Maximum violations stored per run; all are counted.
 pub const MAX_VIOLATIONS_KEPT: usize = 50;
 
-/// Something that an invariant wants to know of.
+/// An observation passed to every invariant.
 #[derive(Clone, Copy)]
 pub enum Event<'a> {
     /// A replica applies an entry.
     Applied {
         /// The replica's node.
         node: u64,
-        /// Which life of its process, counted over all nodes.
+        /// Process incarnation, unique across nodes.
         life: u64,
         /// The shard.
         shard: ShardId,
@@ -66,68 +66,68 @@ pub enum Event<'a> {
         position: LogPosition,
         /// The command.
         command: &'a Command,
-        /// What the replay decides.
+        /// The outcome in the replay.
         outcome: &'a Outcome,
-        /// The trip after it.
+        /// The trip's state after the command.
         map: &'a SeatMap,
     },
     /// An answer reaches a client.
     Answered(Answered<'a>),
-    /// The SDK has told a caller that a call did not happen. Nobody sends it again.
+    /// The SDK reported a call as not executed. It will not be retried.
     Denied {
         /// The trip.
         trip: &'a TripId,
         /// The command's id.
         id: CommandId,
     },
-    /// An order of all calls was looked for that explains every answer.
+    /// The linearizability search finished.
     Explained(&'a Verdict),
     /// A read reaches a client.
     Read {
         /// The trip.
         trip: &'a TripId,
-        /// The position that it shows.
+        /// Log position of the state read.
         position: LogPosition,
-        /// The digest of what it shows.
+        /// Digest of the state read.
         digest: u64,
-        /// The newest position that any client had seen of the trip when it was asked for.
+        /// Highest position of the trip that any client had seen when the read started.
         floor: LogPosition,
-        /// The trip as the replay has it at that position, if it is exactly there.
+        /// The replayed trip, if the replay is at exactly that position.
         map: Option<&'a SeatMap>,
     },
-    /// An event of a trip's stream reaches somebody who watches it.
+    /// A watcher received an event.
     Watched(Watched<'a>),
-    /// A replica has checked itself at a mark.
+    /// A replica finished an audit.
     Audited {
         /// The replica's node.
         node: u64,
         /// The shard.
         shard: ShardId,
-        /// What it found.
+        /// The audit result.
         audit: &'a Audit,
     },
-    /// A replica's trip once everything is quiet.
+    /// A replica's final state of a trip.
     AtRest {
         /// The replica's node.
         node: u64,
         /// The trip.
         trip: &'a TripId,
-        /// As the replica has it.
+        /// The replica's state.
         map: &'a SeatMap,
-        /// As the replay has it.
+        /// The replay's state.
         replayed: &'a SeatMap,
     },
-    /// What was to happen within a time has.
+    /// A liveness condition was met in time.
     CameAbout,
-    /// A replica says where it stands: it is looked at whenever one of its shard applies something, when its leader
-    /// changes, and when its process ends.
+    /// A replica's Raft status, sampled when any replica of its shard applies entries, when its
+    /// leader changes and when its process exits.
     Stands(&'a Standing),
-    /// The faults have stopped, and what was to happen within a time has not.
+    /// A liveness condition was not met in time.
     Stuck(&'a str),
 }
 
 impl Event<'_> {
-    /// The command that it is about.
+    /// The related command, if any.
     fn command(&self) -> Option<CommandId> {
         match self {
             Self::Decided { command, .. } => Some(command.id),
@@ -138,34 +138,34 @@ impl Event<'_> {
     }
 }
 
-/// Where a replica says that it stands.
+/// A sample of a replica's Raft state.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Standing {
     /// The replica's node.
     pub node: u64,
-    /// Which life of its process, counted over all nodes.
+    /// Process incarnation, unique across nodes.
     pub life: u64,
     /// The shard.
     pub shard: ShardId,
-    /// The newest term that it knows.
+    /// Current term.
     pub term: u64,
-    /// Whom it takes for the leader.
+    /// The leader known to this replica.
     pub leader: Option<u64>,
-    /// It leads itself, in this term.
+    /// Whether this replica is the leader in this term.
     pub leads: bool,
     /// Index of the last entry in its log.
     pub last: u64,
     /// Index of the last entry that it has applied.
     pub applied: u64,
-    /// Index at which its newest snapshot stands.
+    /// Last index included in its latest snapshot.
     pub snapshot: u64,
     /// Index of the last entry that its log has purged.
     pub purged: u64,
-    /// How many nodes vote, as far as it knows.
+    /// Number of voters in its membership.
     pub voters: usize,
 }
 
-/// An answer as a client gets it.
+/// A reply received by a client.
 #[derive(Clone, Copy)]
 pub struct Answered<'a> {
     /// The trip.
@@ -176,24 +176,24 @@ pub struct Answered<'a> {
     pub command: Option<&'a Command>,
     /// The answer.
     pub answer: &'a Answer,
-    /// The newest position that any client had seen of the trip when the question was first asked.
+    /// Highest position of the trip that any client had seen when the request was first sent.
     pub floor: LogPosition,
-    /// What the replay decided at the answer's position, if that was this command.
+    /// The replayed outcome, if this command is at the reply's position.
     pub decided: Option<&'a Outcome>,
-    /// Whether the log has nothing else under this id before.
+    /// Whether no different command with this id precedes it in the log.
     pub first: bool,
-    /// Whether every copy of the question said that it may have been sent before.
+    /// Whether every copy of the request was marked as a possible retry.
     pub resent: bool,
-    /// The trip as the replay has it at the answer's position, if it is exactly there.
+    /// The replayed trip, if the replay is at exactly the reply's position.
     pub map: Option<&'a SeatMap>,
 }
 
-/// An event of a trip's stream, as it reaches somebody who watches.
+/// An event received by a watcher.
 #[derive(Clone, Copy)]
 pub struct Watched<'a> {
     /// The trip.
     pub trip: &'a TripId,
-    /// The version that the stream had come to before; none: it begins.
+    /// The watcher's previous version; `None` on a new stream.
     pub has: Option<u64>,
     /// The event.
     pub event: &'a WatchEvent,
@@ -203,45 +203,45 @@ pub struct Watched<'a> {
     pub version: Option<u64>,
 }
 
-/// One thing that must be true.
+/// A property that must hold under all faults.
 pub trait Invariant: Send {
-    /// Its name.
+    /// Stable id used in reports.
     fn name(&self) -> &'static str;
 
-    /// What it demands, in a line.
+    /// One-line description.
     fn demands(&self) -> &'static str;
 
-    /// What is counted, to say on how much it was checked.
+    /// The kind of event counted as a check of this invariant.
     fn subject(&self) -> Subject;
 
-    /// Looks at what happens.
+    /// Checks one event.
     ///
     /// # Errors
-    /// What contradicts it.
+    /// A description of the violation.
     fn look(&mut self, event: &Event<'_>) -> Result<(), String>;
 }
 
-/// A contradiction.
+/// An invariant violation.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct Violation {
     /// The invariant.
     pub invariant: &'static str,
-    /// What contradicts it.
+    /// Description of the violation.
     pub what: String,
     /// When it was found, in virtual milliseconds.
     pub at_ms: u64,
-    /// The command that it is about, where it is about one.
+    /// The related command, if any.
     #[serde(skip)]
     pub command: Option<CommandId>,
 }
 
-/// Every invariant, and what was found.
+/// Runs all invariants and collects their violations.
 pub struct Judge {
     invariants: Vec<Box<dyn Invariant>>,
     found: Vec<Violation>,
-    /// Contradictions by invariant.
+    /// Violation counts by invariant.
     counts: BTreeMap<&'static str, u64>,
-    /// What was looked at.
+    /// Event counts by kind.
     seen: BTreeMap<Subject, u64>,
 }
 
@@ -279,7 +279,7 @@ impl Default for Judge {
 }
 
 impl Judge {
-    /// Shows an event to every invariant; gives what contradicts one, for the trace.
+    /// Passes an event to every invariant and returns the new violations.
     pub fn look(&mut self, at_ms: u64, event: &Event<'_>) -> Vec<Violation> {
         let mut new = Vec::new();
         let (subject, times) = Subject::of(event);
@@ -296,19 +296,19 @@ impl Judge {
         new
     }
 
-    /// What was found.
+    /// The stored violations.
     #[must_use]
     pub fn found(&self) -> &[Violation] {
         &self.found
     }
 
-    /// Contradictions by invariant.
+    /// Violation counts by invariant.
     #[must_use]
     pub fn counts(&self) -> &BTreeMap<&'static str, u64> {
         &self.counts
     }
 
-    /// Every invariant, and on how much it was checked.
+    /// Check and violation counts for each invariant.
     #[must_use]
     pub fn rules(&self) -> Vec<RuleReport> {
         let rules = self.invariants.iter().map(|invariant| {

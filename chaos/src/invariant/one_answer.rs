@@ -1,6 +1,5 @@
-//! A request that says that it was sent before is answered the same, to the last field, however often it is
-//! sent, to whichever node, before and after whatever fails. Only where memory is short a trip may forget it after a
-//! minute.
+//! A request marked as a retry always gets an identical reply, from any node and across faults.
+//! Under memory pressure a trip may evict the outcome after a minute.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -11,19 +10,19 @@ use actors::seat_map::{CommandBody, Outcome};
 
 use super::{Event, Invariant, Subject};
 
-/// What a request was, where it was decided and how.
+/// A request's body, log position and outcome.
 type Known = (CommandBody, LogPosition, Outcome);
 
 #[derive(Default)]
 pub(super) struct OneAnswer {
-    /// By id; one that comes with several bodies is several requests.
+    /// Replies by id. Different bodies with one id are separate requests.
     answers: BTreeMap<(TripId, CommandId), Vec<Known>>,
-    /// Where in the log trips have forgotten something.
+    /// Log positions at which each trip evicted outcomes.
     forgot: BTreeMap<TripId, BTreeSet<LogPosition>>,
 }
 
 impl OneAnswer {
-    /// Whether a trip has forgotten something between two positions, in whichever order they are.
+    /// Whether the trip evicted outcomes between two positions, given in either order.
     fn forgot_between(&self, trip: &TripId, one: LogPosition, other: LogPosition) -> bool {
         let between = (Bound::Excluded(one.min(other)), Bound::Included(one.max(other)));
         self.forgot.get(trip).is_some_and(|forgot| forgot.range(between).next().is_some())
@@ -36,7 +35,7 @@ impl Invariant for OneAnswer {
     }
 
     fn demands(&self) -> &'static str {
-        "a request that is sent again gets the same answer, to the last field, from every node"
+        "a retried request gets an identical reply from every node"
     }
 
     fn subject(&self) -> Subject {
@@ -67,7 +66,7 @@ impl Invariant for OneAnswer {
         {
             let trip = trip.as_str();
             return Err(format!(
-                "trip {trip}: {id} was answered {known:?} at {at}, and then {outcome:?} at {position}"
+                "trip {trip}: {id} returned {known:?} at {at}, and then {outcome:?} at {position}"
             ));
         }
         let new = (command.body.clone(), *position, outcome.clone());

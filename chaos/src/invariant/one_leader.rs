@@ -1,8 +1,8 @@
-//! Who leads was elected to it, and has everything: no process leads in a term in which its node has led before it
-//! was started, and the newest leader has every entry that any replica has applied.
+//! Election safety and leader completeness: a restarted node never resumes leadership in the same
+//! term, and the latest leader has every applied entry.
 //!
-//! A term may have several leaders one after the other, each with a majority of its own: a leadership is a term and
-//! a node, and of two in one term that of the larger node is the newer one.
+//! openraft identifies a leadership by (term, node). A term may therefore have successive leaders,
+//! each elected by a majority; the higher node id is the later one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,11 +17,11 @@ pub(super) struct OneLeader {
 
 #[derive(Default)]
 struct Shard {
-    /// Which life of a process has led, by term and node.
+    /// The process incarnation that led, by term and node.
     led: BTreeMap<(u64, u64), u64>,
-    /// The newest term that any replica has told of.
+    /// Highest term reported by any replica.
     term: u64,
-    /// Whoever was said to lead in it.
+    /// Leaders reported for that term.
     leaders: BTreeSet<u64>,
     /// The newest entry that any replica has applied.
     applied: u64,
@@ -33,7 +33,7 @@ impl Invariant for OneLeader {
     }
 
     fn demands(&self) -> &'static str {
-        "who leads was elected, and has everything that was applied"
+        "every leader was elected, and the latest has every applied entry"
     }
 
     fn subject(&self) -> Subject {
@@ -71,14 +71,15 @@ impl Shard {
         }
         let first = *self.led.entry((term, node)).or_insert(life);
         if first != life {
-            return Err(format!("node {node} was started again and leads on in term {term}"));
+            return Err(format!("node {node} resumed leadership in term {term} after a restart"));
         }
-        // Whoever was deposed, and has not heard of it, lacks what has come since.
+        // A leader that does not yet know it was deposed may lack later entries.
         let is_newest = term == self.term && self.leaders.iter().all(|leader| *leader == node);
         if is_newest && last < self.applied {
             let applied = self.applied;
             return Err(format!(
-                "node {node} leads in term {term} with a log up to {last}, and {applied} was applied"
+                "node {node} leads in term {term} with a log up to {last}, but entry {applied} \
+                 was applied"
             ));
         }
         Ok(())
@@ -103,7 +104,7 @@ mod tests {
         let mut one = OneLeader::default();
         one.look(&Event::Stands(&leads(1, 1, 5, 0))).unwrap();
         one.look(&Event::Stands(&leads(1, 1, 5, 0))).unwrap();
-        // Another node, and another term, are other leaderships.
+        // A different node or term is a different leadership.
         one.look(&Event::Stands(&leads(2, 2, 5, 0))).unwrap();
         one.look(&Event::Stands(&leads(1, 3, 6, 0))).unwrap();
         one.look(&Event::Stands(&leads(1, 3, 5, 0))).unwrap_err();

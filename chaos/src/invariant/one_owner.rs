@@ -1,7 +1,7 @@
-//! No place is sold twice: at every position of the log a seat has at most one owner on a leg, and
-//! whoever is granted seats gets all of them, all free.
+//! No double sale: at every log position a seat has at most one owner per leg, and all seats of a
+//! grant were free.
 //!
-//! A ledger that knows nothing of the seat map: it is told what was granted and what was given back.
+//! Ownership is tracked from the replies in a ledger that is independent of the seat map.
 
 use std::collections::BTreeMap;
 
@@ -17,10 +17,10 @@ pub(super) struct OneOwner {
 
 #[derive(Default)]
 struct Ledger {
-    /// Who has a seat on a leg.
+    /// Owner by seat and leg.
     owners: BTreeMap<(u32, u16), HoldId>,
     holds: BTreeMap<HoldId, Held>,
-    /// Commands that had their effect.
+    /// Commands already recorded.
     done: BTreeMap<CommandId, ()>,
 }
 
@@ -30,7 +30,7 @@ struct Held {
     legs: Legs,
     deadline: Timestamp,
     sold: bool,
-    /// It owns its places.
+    /// Whether the hold currently owns its places.
     owns: bool,
 }
 
@@ -99,7 +99,9 @@ impl Ledger {
 
     fn owning(&mut self, hold: HoldId) -> Result<&mut Held, String> {
         let held = self.holds.get_mut(&hold).filter(|held| held.owns);
-        held.ok_or_else(|| format!("hold {hold} owns nothing, and yet the answer is yes"))
+        held.ok_or_else(|| {
+            format!("a command on hold {hold} succeeded, but the hold owns no seats")
+        })
     }
 
     fn grant(&mut self, grant: &Grant, sold: bool) -> Result<(), String> {
@@ -116,7 +118,9 @@ impl Ledger {
         for seat in places.seats() {
             for leg in legs.from()..legs.to() {
                 if let Some(other) = self.owners.insert((seat.get(), leg), hold) {
-                    return Err(format!("seat {seat} on leg {leg} is {other}'s and {hold}'s"));
+                    return Err(format!(
+                        "seat {seat} on leg {leg} is owned by both {other} and {hold}"
+                    ));
                 }
             }
         }
@@ -136,7 +140,7 @@ impl Ledger {
         }
     }
 
-    /// Places of general admission: never more than there are.
+    /// Checks the capacity of general admission zones.
     fn fits(&self, map: &actors::seat_map::SeatMap) -> Result<(), String> {
         let mut taken: BTreeMap<_, u32> = BTreeMap::new();
         for held in self.holds.values().filter(|held| held.owns) {
@@ -148,7 +152,9 @@ impl Ledger {
         }
         let layout = &map.trip().layout;
         match taken.into_iter().find(|((zone, _), count)| *count > layout.capacity(*zone)) {
-            Some(((zone, leg), count)) => Err(format!("{count} in zone {zone} on leg {leg}")),
+            Some(((zone, leg), count)) => {
+                Err(format!("zone {zone} is over capacity on leg {leg}: {count} places taken"))
+            }
             None => Ok(()),
         }
     }

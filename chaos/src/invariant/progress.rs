@@ -1,5 +1,5 @@
-//! What a replica has come to stays while its process lives: neither its term nor what it has applied goes back. Its
-//! log is purged up to a snapshot at most, and a snapshot has only what was applied.
+//! Within one process, a replica's term and applied index never decrease, and `purged <= snapshot
+//! <= applied <= last log index`.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::{Event, Invariant, Standing, Subject};
 
 #[derive(Default)]
 pub(super) struct Progress {
-    /// The newest term and the last applied entry, by the life of the process and the shard.
+    /// Latest term and applied index, by process incarnation and shard.
     reached: BTreeMap<(u64, ShardId), (u64, u64)>,
 }
 
@@ -19,7 +19,7 @@ impl Invariant for Progress {
     }
 
     fn demands(&self) -> &'static str {
-        "terms and logs go forward on every replica"
+        "a replica's term and applied index never decrease"
     }
 
     fn subject(&self) -> Subject {
@@ -39,7 +39,8 @@ impl Invariant for Progress {
         }
         if !(purged <= snapshot && snapshot <= applied && applied <= last) {
             return what(format!(
-                "purged {purged}, snapshot {snapshot}, applied {applied}, log {last}: one is beyond the next"
+                "expected purged {purged} <= snapshot {snapshot} <= applied {applied} <= last \
+                 index {last}"
             ));
         }
         Ok(())

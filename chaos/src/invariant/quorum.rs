@@ -1,4 +1,4 @@
-//! Nothing is applied, on any replica, that a majority has never had in its logs.
+//! An entry is applied only after a majority has appended it.
 
 use std::collections::BTreeMap;
 
@@ -13,9 +13,9 @@ pub(super) struct Quorum {
 
 #[derive(Default)]
 struct Shard {
-    /// How many vote.
+    /// Number of voters.
     voters: usize,
-    /// The newest entry that each node has ever had.
+    /// Highest log index that each node has ever had.
     reached: BTreeMap<u64, u64>,
 }
 
@@ -25,7 +25,7 @@ impl Invariant for Quorum {
     }
 
     fn demands(&self) -> &'static str {
-        "nothing is applied that a majority has never had"
+        "an entry is applied only after a majority has appended it"
     }
 
     fn subject(&self) -> Subject {
@@ -45,7 +45,8 @@ impl Invariant for Quorum {
                 let have = reached.values().filter(|last| *last >= index).count();
                 if have * 2 <= *voters {
                     return Err(format!(
-                        "shard {shard}: node {node} applies {index}, which {have} of {voters} nodes have had"
+                        "shard {shard}: node {node} applied entry {index}, which only {have} of \
+                         {voters} nodes had appended"
                     ));
                 }
             }
@@ -76,7 +77,7 @@ mod tests {
         reaches(&mut quorum, 3, 2);
         apply(&mut quorum, 7).unwrap();
         apply(&mut quorum, 8).unwrap_err();
-        // What a disk has lost since does not count: the node had acknowledged it.
+        // Later data loss does not undo the node's acknowledgement.
         reaches(&mut quorum, 2, 0);
         apply(&mut quorum, 7).unwrap();
     }

@@ -1,5 +1,4 @@
-//! What was asked after an answer came sees what that answer saw: positions of a trip never go back
-//! for those who look one after the other.
+//! No stale replies: a request sent after a reply arrived sees at least that reply's position.
 
 use actors::ask::Answer;
 use actors::seat_map::Refusal;
@@ -14,7 +13,7 @@ impl Invariant for RealTimeOrder {
     }
 
     fn demands(&self) -> &'static str {
-        "what is asked after an answer came sees what that answer saw"
+        "a request sees the effects of every reply received before it was sent"
     }
 
     fn subject(&self) -> Subject {
@@ -24,7 +23,7 @@ impl Invariant for RealTimeOrder {
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
         let (trip, position, floor) = match event {
             Event::Answered(answered) => match answered.answer {
-                // It names the place of the request that had the id before.
+                // This reply carries the position of the id's original request.
                 Answer::Decided { outcome: Err(Refusal::IdReused), .. } => return Ok(()),
                 Answer::Decided { position, .. } => (answered.trip, *position, answered.floor),
                 Answer::Failed(_) => return Ok(()),
@@ -35,7 +34,7 @@ impl Invariant for RealTimeOrder {
         if position < floor {
             let trip = trip.as_str();
             return Err(format!(
-                "trip {trip}: somebody is shown {position}, {floor} was seen before"
+                "trip {trip}: stale reply at {position}; a client had already seen {floor}"
             ));
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! A trip that sells places, forgets and answers, for tests of invariants.
+//! A trip that generates events for unit tests of invariants.
 
 use std::sync::Arc;
 
@@ -33,7 +33,7 @@ impl Scene {
         Self { trip: trip_id(1), map }
     }
 
-    /// Lets the log decide a command; gives the outcome.
+    /// Applies a command and reports the decision to the invariant.
     pub(super) fn decide(
         &mut self,
         invariant: &mut impl Invariant,
@@ -48,7 +48,7 @@ impl Scene {
         outcome
     }
 
-    /// Lets the log forget all that there was.
+    /// Reports the eviction of all earlier outcomes.
     pub(super) fn forget(&self, invariant: &mut impl Invariant, index: u64) {
         let command = Command { id: id(99), body: CommandBody::Forget { before: at(index) } };
         let (trip, at, position) = (&self.trip, at(index), position(index));
@@ -58,7 +58,7 @@ impl Scene {
         invariant.look(&event).unwrap();
     }
 
-    /// Answers a command that was sent before, from the state at a position.
+    /// Reports a reply to a retry at the given log index.
     pub(super) fn answer(
         &self,
         invariant: &mut impl Invariant,
@@ -82,7 +82,7 @@ impl Scene {
     }
 }
 
-/// A hold of a standing place.
+/// A hold of one general admission place.
 pub(super) fn hold(number: u128) -> Command {
     let hold = HoldQuantity {
         buyer: BuyerId::default(),

@@ -1,55 +1,55 @@
-//! What invariants are checked on. It is counted, so that a verdict says on how much it rests.
+//! Event kinds, counted so that reports show how often each invariant was checked.
 
 use super::Event;
 use crate::verify::search::RULE as LINEARIZABLE;
 
-/// A kind of thing that happens and is looked at.
+/// A kind of checked event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subject {
     /// An entry that a replica applies.
     Entry,
     /// A command that the log decides.
     Decision,
-    /// An answer that reaches a client, copies included.
+    /// A reply received by a client, including duplicates.
     Answer,
-    /// A call of which the caller is told that it did not happen.
+    /// A call reported as not executed.
     Denial,
-    /// A call that an order of all has to explain.
+    /// A call included in the linearizability search.
     Call,
     /// A read that reaches a client.
     Read,
     /// An event of a trip's stream.
     Watched,
-    /// A replica that checks itself.
+    /// A replica audit.
     Audit,
-    /// A replica's trip once everything is quiet.
+    /// A replica's final state of a trip.
     Trip,
-    /// Where a replica says that it stands.
+    /// A sample of a replica's Raft state.
     Standing,
-    /// Something that has to come about within a time.
+    /// A liveness condition.
     Goal,
 }
 
 impl Subject {
-    /// What is counted.
+    /// Label for the count in reports.
     #[must_use]
     pub fn unit(self) -> &'static str {
         match self {
-            Self::Entry => "entries that replicas applied",
+            Self::Entry => "applied entries",
             Self::Decision => "commands in the log",
-            Self::Answer => "answers that reached clients",
-            Self::Denial => "calls that were said not to have happened",
-            Self::Call => "calls about numbered seats",
+            Self::Answer => "replies",
+            Self::Denial => "calls reported as not executed",
+            Self::Call => "calls for numbered seats",
             Self::Read => "reads",
-            Self::Watched => "events that watchers got",
-            Self::Audit => "checks that replicas made of themselves",
-            Self::Trip => "trips, on each replica at the end",
-            Self::Standing => "looks at where replicas stood",
-            Self::Goal => "things that had to come about in time",
+            Self::Watched => "watch events",
+            Self::Audit => "replica audits",
+            Self::Trip => "final trip states",
+            Self::Standing => "replica status samples",
+            Self::Goal => "liveness conditions",
         }
     }
 
-    /// What an event is, and how many of it.
+    /// The event's kind and the number of checks it represents.
     pub(super) fn of(event: &Event<'_>) -> (Self, u64) {
         let subject = match event {
             Event::Applied { .. } => Self::Entry,

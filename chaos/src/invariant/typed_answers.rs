@@ -1,5 +1,5 @@
-//! Valid input is never answered with a defect: no trip is fenced, and nothing is too large. That a shard is
-//! overloaded is an answer, not a defect: it says so whenever its log has kept somebody waiting for too long.
+//! Valid requests never fail with `Fenced` or `TooLarge`. `Overloaded` is allowed: it is normal
+//! backpressure when the log is slow.
 
 use actors::ask::{Answer, Failure};
 
@@ -13,7 +13,7 @@ impl Invariant for TypedAnswers {
     }
 
     fn demands(&self) -> &'static str {
-        "valid input is never answered with a defect"
+        "valid requests never cause an internal error"
     }
 
     fn subject(&self) -> Subject {
@@ -25,7 +25,7 @@ impl Invariant for TypedAnswers {
             Event::Answered(answered) => match answered.answer {
                 Answer::Failed(failure @ (Failure::Fenced | Failure::TooLarge)) => {
                     let (trip, id) = (answered.trip.as_str(), answered.id);
-                    Err(format!("trip {trip}: {id} is answered {}", failure.code()))
+                    Err(format!("trip {trip}: {id} returned {}", failure.code()))
                 }
                 _ => Ok(()),
             },

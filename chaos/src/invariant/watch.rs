@@ -1,5 +1,5 @@
-//! Whoever watches a trip is told every change once and in order, and what it is told is what the log
-//! says. A snapshot is the one way to leave changes out: it says so.
+//! Watchers receive every change once, in order and as logged. Only a snapshot event may skip
+//! changes.
 
 use actors::watch::WatchEvent;
 
@@ -13,7 +13,7 @@ impl Invariant for Watch {
     }
 
     fn demands(&self) -> &'static str {
-        "whoever watches is told every change once, in order and without a gap"
+        "watchers receive every change once, in order and without gaps"
     }
 
     fn subject(&self) -> Subject {
@@ -29,13 +29,15 @@ impl Invariant for Watch {
                 what(format!("version {has:?} is followed by change {}", change.version))
             }
             WatchEvent::Change(change, _) if replayed != Some(change) => {
-                what(format!("a stream has {change:?}, the log {replayed:?}"))
+                what(format!("watcher received {change:?}, but the log has {replayed:?}"))
             }
             WatchEvent::Snapshot(map)
                 if version.is_some_and(|version| version != map.version()) =>
             {
                 let (at, shown) = (map.position(), map.version());
-                what(format!("a stream has version {shown} at {at}, the log {version:?}"))
+                what(format!(
+                    "watcher received version {shown} at {at}, but the log has {version:?}"
+                ))
             }
             _ => Ok(()),
         }

@@ -1,16 +1,16 @@
-//! Every answer is what a replay of the log says at the position that the answer names. A refusal
-//! before the log is what the state at that position refuses.
+//! Every reply matches a replay of the log at the reply's position. A precheck refusal must follow
+//! from the state at that position.
 
 use actors::ask::Answer;
 use actors::seat_map::{Check, Refusal};
 
 use super::{Answered, Event, Invariant, Subject};
 
-/// A refusal may rest on the time at which it was made, which the answer does not say: it is looked for
-/// so much later first, in milliseconds.
+/// A refusal may depend on the time of the check, which replies omit. These offsets from the trip's
+/// clock are tried first.
 const FIRST_MS: [u64; 3] = [0, 60_000, 3_600_000];
 
-/// And then at every millisecond before this one: some refusals hold only between two moments.
+/// Then every offset below this is tried, because some refusals apply only in a short interval.
 const LATEST_MS: u64 = 60_000;
 
 pub(super) struct Witness;
@@ -21,7 +21,7 @@ impl Invariant for Witness {
     }
 
     fn demands(&self) -> &'static str {
-        "every answer is what a clean replay of the log says at its position"
+        "every reply matches a fault-free replay of the log at its position"
     }
 
     fn subject(&self) -> Subject {
@@ -36,29 +36,31 @@ impl Invariant for Witness {
                     Ok(())
                 } else {
                     let trip = trip.as_str();
-                    Err(format!("trip {trip}: a read at {position} shows what was never there"))
+                    Err(format!("trip {trip}: a read at {position} differs from the replay"))
                 };
             }
             _ => return Ok(()),
         };
         let Answer::Decided { outcome, position, .. } = answered.answer else { return Ok(()) };
         let (trip, id) = (answered.trip.as_str(), answered.id);
-        // What was decided under an id is not what another command with the same id is told.
+        // A different command that reuses the id does not get the logged outcome.
         let of_another = matches!(outcome, Err(Refusal::IdReused));
         match (answered.decided.filter(|decided| *decided == outcome || !of_another), outcome) {
             (Some(decided), outcome) if decided != outcome => Err(format!(
-                "trip {trip}: {id} is answered {outcome:?} at {position}, the log says {decided:?}"
+                "trip {trip}: {id} returned {outcome:?} at {position}, but the log has \
+                 {decided:?}"
             )),
             (None, Err(refusal)) if !is_explained(answered, refusal) => Err(format!(
-                "trip {trip}: {id} is refused with {refusal:?}, but not by the state at {position}"
+                "trip {trip}: {id} was refused with {refusal:?}, which the state at {position} \
+                 does not justify"
             )),
             _ => Ok(()),
         }
     }
 }
 
-/// Whether the state at the answer's position refuses the command like this at some time. What is not
-/// exactly there cannot be told.
+/// Whether the state at the reply's position produces this refusal at some time. True if that exact
+/// state is unavailable.
 fn is_explained(answered: &Answered<'_>, refusal: &Refusal) -> bool {
     let (Some(map), Some(command)) = (answered.map, answered.command) else { return true };
     let refuses = |ms| match map.check(map.view().clock().plus_ms(ms), command) {
@@ -85,7 +87,7 @@ mod tests {
         outcome.as_ref().expect_err("it is refused")
     }
 
-    /// The cap refuses a prolongation only from when it would go beyond it until the hold has expired.
+    /// `HoldCapReached` applies only from when an extension would exceed the cap until expiry.
     #[test]
     fn a_refusal_between_two_moments_is_explained_and_one_that_never_is_is_not() {
         let at = |ms| Timestamp::from_unix_ms(1_000_000 + ms);

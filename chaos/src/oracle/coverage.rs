@@ -1,4 +1,4 @@
-//! What came about in a simulation that has to, or it says little.
+//! Counts of situations that simulations must reach to be meaningful.
 
 use std::ops::AddAssign;
 
@@ -6,28 +6,28 @@ use actors::ids::Timestamp;
 use actors::seat_map::{Command, CommandBody, HoldState, SeatMap};
 use serde::Serialize;
 
-/// A confirm so near to its hold's deadline races the expiry, in milliseconds.
+/// A confirm within this interval of the deadline counts as racing the expiry.
 const RACE_MS: u64 = 5;
 
-/// How often what has to come about did.
+/// How often each required situation occurred.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Coverage {
     /// Leaders that were elected.
     pub elections: u64,
-    /// Leaders whose links to some nodes were cut, and a majority was left to them.
+    /// Partitioned leaders that could still reach a majority.
     pub leaders_with_majority: u64,
-    /// Leaders whose links to some nodes were cut, and no majority was left to them.
+    /// Partitioned leaders that could not reach a majority.
     pub leaders_with_minority: u64,
-    /// Snapshots that a replica took over from another.
+    /// Snapshots installed from a peer.
     pub snapshots_installed: u64,
-    /// Confirms that came about when their hold expired.
+    /// Confirms that raced their hold's expiry.
     pub expiry_races: u64,
-    /// Changes that came to somebody who watched.
+    /// Events delivered to watchers.
     pub changes_watched: u64,
 }
 
 impl Coverage {
-    /// Everything by its name.
+    /// All counters with their labels.
     #[must_use]
     pub fn parts(&self) -> [(&'static str, u64); 6] {
         [
@@ -41,7 +41,7 @@ impl Coverage {
     }
 }
 
-/// Whether a command is a confirm that comes about when its hold expires.
+/// Whether the command is a confirm that races its hold's expiry.
 pub(super) fn races(at: Timestamp, command: &Command, map: &SeatMap) -> bool {
     let CommandBody::Confirm(confirm) = &command.body else { return false };
     let hold = map.view().hold(confirm.hold).filter(|hold| hold.state != HoldState::Sold);

@@ -1,5 +1,4 @@
-//! What callers asked and were told, for the search for an order that explains it: a check that shares
-//! nothing with the replay of the log.
+//! Records client calls for the linearizability check, which is independent of the log replay.
 
 use std::collections::BTreeSet;
 
@@ -15,24 +14,24 @@ use crate::verify::history::{Line, Seat};
 use crate::verify::{self, Contradiction, History, RuleReport, Verdict};
 use crate::workload::{Called, TTL_DEFAULT_MS};
 
-/// Contradictions that are kept of the calls, and as many violations: more say nothing new.
+/// Maximum history contradictions, and maximum invariant violations, kept for the report.
 const MAX_KEPT: usize = 3;
 
-/// The calls of a simulation that are about numbered seats.
+/// A simulation's calls for numbered seats.
 #[derive(Debug)]
 pub(super) struct Journal {
     history: History,
-    /// Holds of numbered seats that are in it.
+    /// Recorded holds of numbered seats.
     holds: BTreeSet<HoldId>,
     /// The command of each call.
     commands: Vec<CommandId>,
-    /// Calls that contradict each other, some of them.
+    /// The first contradictions found.
     found: Vec<Contradiction>,
-    /// What was checked of the calls.
+    /// Results of the history rules.
     rules: Vec<RuleReport>,
 }
 
-/// What a line says of a call.
+/// The history fields that depend on the kind of command.
 struct Told {
     kind: Kind,
     hold: HoldId,
@@ -45,7 +44,7 @@ struct Told {
 
 impl Default for Journal {
     fn default() -> Self {
-        // Nobody else touches the trips.
+        // The history is complete: there are no other clients.
         Self {
             history: History::new(true),
             holds: BTreeSet::new(),
@@ -57,8 +56,8 @@ impl Default for Journal {
 }
 
 impl Journal {
-    /// Adds a call that was asked and answered at these moments, in microseconds of virtual time; `fresh`: nobody
-    /// uses its id for anything else; and the log time that had been reached by then.
+    /// Records a call with its start and end in virtual time. `fresh` means that no other command
+    /// uses its id; `log_time_ms` is the log time at completion.
     pub(super) fn add(
         &mut self,
         trip: &TripId,
@@ -96,40 +95,40 @@ impl Journal {
             position: 0,
             fence: 0,
             expires_at_ms: told.expires_at_ms,
-            // What had ended long before it may have been forgotten.
+            // Lets the checker tell whether the hold may have been evicted.
             at_ms: if code == Refusal::UnknownHold.code() { log_time_ms } else { 0 },
         };
-        // In a file the first line is about all of them.
+        // Line 1 of a history file is the header.
         self.history.add(1 + self.commands.len() as u32, &line);
     }
 
-    /// Looks for an order that explains every answer.
+    /// Verifies the recorded history.
     pub(super) fn verify(&self) -> Verdict {
         verify::verify(&self.history)
     }
 
-    /// What was checked of the calls alone, besides what has the name of an invariant.
+    /// Results of the history rules whose names are not also invariant names.
     pub(super) fn rules(&self, invariants: &[RuleReport]) -> Vec<RuleReport> {
         let is_new = |rule: &&RuleReport| invariants.iter().all(|known| known.rule != rule.rule);
         self.rules.iter().filter(is_new).cloned().collect()
     }
 
-    /// Remembers what was checked, and some of the calls that contradict each other.
+    /// Stores the rule results and the first contradictions.
     pub(super) fn keep(&mut self, verdict: &Verdict) {
         self.rules = verdict.rules.iter().filter(|rule| rule.checked > 0).cloned().collect();
         self.found = verdict.contradictions.iter().take(MAX_KEPT).cloned().collect();
     }
 
-    /// Calls that contradict each other, and those that the first violations are about.
+    /// History contradictions, followed by the calls related to the first violations.
     pub(super) fn contradictions(&self, violations: &[Violation]) -> Vec<Contradiction> {
         let (mut found, mut commands) = (self.found.clone(), BTreeSet::new());
-        // What is wrong with an answer is often seen by several.
+        // Several invariants often report the same command.
         let first = violations.iter().filter(|violation| commands.insert(violation.command));
         found.extend(first.filter_map(|violation| self.about(violation)).take(MAX_KEPT));
         found
     }
 
-    /// The calls that a violation is about, with a seat that was asked for.
+    /// The calls related to a violation, with one of their seats.
     fn about(&self, violation: &Violation) -> Option<Contradiction> {
         let (history, command) = (&self.history, violation.command?);
         let calls = || history.calls().iter();
@@ -154,7 +153,7 @@ impl Journal {
         self.history
     }
 
-    /// What is said of a call; nothing of one that is about no numbered seat.
+    /// Converts a call to history fields; `None` if it involves no numbered seat.
     fn tell(&mut self, command: &Command, called: &Called, fresh: bool) -> Option<Told> {
         let reply = match called {
             Called::Decided(Ok(reply)) => Some(reply),
@@ -171,7 +170,7 @@ impl Journal {
             reacquired: false,
         };
         let told = match &command.body {
-            // Which of its uses an id stands for is not followed.
+            // The different uses of a reused id are not tracked.
             _ if !fresh => about(Kind::Other, command.id.into()),
             CommandBody::Hold(hold) => {
                 let seats = numbers(&hold.seats)?.to_vec();
@@ -190,7 +189,7 @@ impl Journal {
                     ..about(Kind::Hold, grant.hold)
                 },
                 None if is_no => return None,
-                // Nobody can tell which seats it has.
+                // The seats it may have been granted are unknown.
                 None => about(Kind::Other, command.id.into()),
             },
             CommandBody::Confirm(confirm) => {
@@ -236,7 +235,7 @@ fn granted(reply: Option<&Reply>) -> Option<&Grant> {
     }
 }
 
-/// The end that a hold got, in Unix milliseconds of log time.
+/// The hold's new deadline in log time (Unix ms), or 0.
 fn end(reply: Option<&Reply>) -> u64 {
     match reply {
         Some(Reply::Extended { expires_at, .. } | Reply::Paying { expires_at, .. }) => {
@@ -260,7 +259,7 @@ fn span(legs: Span) -> Option<(u16, u16)> {
     }
 }
 
-/// The life that is meant by what was asked for.
+/// The effective TTL; 0 selects the default.
 fn life(ttl_ms: u64) -> u64 {
     if ttl_ms == 0 { TTL_DEFAULT_MS } else { ttl_ms }
 }

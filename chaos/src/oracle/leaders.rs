@@ -1,10 +1,10 @@
-//! Who led each shard when, as far as the nodes believed it.
+//! Leader history of each shard, as reported by the nodes.
 
 use std::collections::BTreeMap;
 
 use crate::report::Led;
 
-/// Changes that are kept: of a simulation that goes on longer only the beginning is told.
+/// Maximum changes recorded; later ones are dropped.
 const MAX_CHANGES: usize = 20_000;
 
 /// The leaders of all shards.
@@ -15,7 +15,7 @@ pub(super) struct Leaders {
 }
 
 impl Leaders {
-    /// A node believes from now on that it leads a shard, or no longer. Of two the later one is taken for the leader.
+    /// Records that a node gained or lost leadership. If two claim it, the later claim wins.
     pub(super) fn believes(&mut self, at_ms: u64, shard: u32, node: u64, leads: bool) {
         let known = self.now.get(&shard).copied();
         let led = match (leads, known == Some(node)) {
@@ -32,7 +32,7 @@ impl Leaders {
         }
     }
 
-    /// A node's process has ended.
+    /// Records that a node's process exited.
     pub(super) fn gone(&mut self, at_ms: u64, node: u64) {
         let led: Vec<u32> = self
             .now
@@ -43,7 +43,7 @@ impl Leaders {
         led.into_iter().for_each(|shard| self.believes(at_ms, shard, node, false));
     }
 
-    /// Every change, in the order of time.
+    /// All changes in time order.
     pub(super) fn changes(&self) -> &[Led] {
         &self.changes
     }

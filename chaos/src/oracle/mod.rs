@@ -1,5 +1,5 @@
-//! The oracle: it sees every entry that a replica applies and every answer that a client gets, replays
-//! the log on seat maps of its own, and asks the invariants about all of it.
+//! The test oracle. It observes every applied entry and client reply, replays the log on separate
+//! seat maps and passes the resulting events to the invariants.
 
 mod coverage;
 mod journal;
@@ -33,40 +33,40 @@ use xxhash_rust::xxh3::xxh3_64;
 pub use coverage::Coverage;
 pub use witness::Witness;
 
-/// A question of a client, remembered until its last answer.
+/// A client request, kept until its last reply.
 #[derive(Clone, Debug)]
 pub struct Asked {
     /// The trip.
     pub trip: TripId,
     /// The command; none for a read.
     pub command: Option<Command>,
-    /// Every copy of it says that it may have been sent before.
+    /// Whether every copy is marked as a possible retry.
     pub resent: bool,
     /// The newest position that any client had seen of the trip.
     floor: LogPosition,
 }
 
-/// What came of the search for an order of all calls that explains every answer.
+/// Result of the linearizability search.
 #[derive(Clone, Debug, Default)]
 pub struct Explained {
-    /// Calls whose answers some order explains.
+    /// Calls checked.
     pub calls: u64,
-    /// Searches that were given up: nobody knows whether an order explains the answers about their seats.
+    /// Searches that hit a limit, leaving their seats undecided.
     pub given_up: u64,
-    /// Why they were.
+    /// Reasons for the unfinished searches.
     pub unfinished: Vec<String>,
 }
 
-/// The oracle. Clones are handles of one.
+/// The oracle. Clones share state.
 #[derive(Clone)]
 pub struct Oracle {
     trace: Trace,
     shared: Arc<Mutex<Shared>>,
-    /// Signalled when a client is told that something has happened.
+    /// Notified when a client receives a successful reply.
     yes: Arc<Notify>,
-    /// The node that has got a snapshot last.
+    /// The node that most recently received a snapshot.
     snapshots: watch::Sender<u64>,
-    /// Signalled when something is violated.
+    /// Notified on each violation.
     violated: Arc<Notify>,
 }
 
@@ -82,12 +82,12 @@ struct Shared {
     journal: Journal,
     leaders: Leaders,
     coverage: Coverage,
-    /// The last command that a client was told to have succeeded: its shard, and when.
+    /// Shard and time of the last successful reply.
     last_yes: Option<(ShardId, u64)>,
 }
 
 impl Oracle {
-    /// An oracle that has seen nothing.
+    /// Creates an oracle that writes to `trace`.
     #[must_use]
     pub fn new(trace: Trace) -> Self {
         let (shared, yes, violated) = (Arc::default(), Arc::default(), Arc::default());
@@ -110,12 +110,12 @@ impl Oracle {
         shared.log_time_ms = shared.log_time_ms.max(at);
     }
 
-    /// A replica says where it stands.
+    /// Checks a replica's Raft status.
     pub fn stands(&self, standing: &Standing) {
         self.look(&mut self.shared.lock(), &Event::Stands(standing));
     }
 
-    /// A client asks for the first time; `resent`: every copy will say that it may have been sent before.
+    /// Registers a new request. `resent` means that every copy is marked as a possible retry.
     #[must_use]
     pub fn asked(&self, trip: &TripId, command: Option<Command>, resent: bool) -> Asked {
         let floor = self.shared.lock().floors.get(trip).copied().unwrap_or_default();
@@ -153,8 +153,8 @@ impl Oracle {
         *newest = (*newest).max(*position);
     }
 
-    /// A caller has been told what came of a command that it asked for at this moment, in microseconds;
-    /// `fresh`: nobody uses its id for anything else.
+    /// Records a finished call that started at `asked_us`. `fresh` means that no other command uses
+    /// its id.
     pub fn called(
         &self,
         trip: &TripId,
@@ -170,7 +170,7 @@ impl Oracle {
         }
     }
 
-    /// Everybody has been told everything: looks for an order of the calls that explains it.
+    /// Checks linearizability. Call after all clients have finished.
     pub fn explain(&self) -> Explained {
         let shared = &mut *self.shared.lock();
         let verdict = shared.journal.verify();
@@ -196,8 +196,7 @@ impl Oracle {
         *newest = (*newest).max(position);
     }
 
-    /// An event of a trip's stream reaches somebody who has the trip at a version, if at any. Gives the
-    /// version that it is at then.
+    /// Checks an event received by a watcher at version `has`, and returns its new version.
     pub fn watched(
         &self,
         shard: ShardId,
@@ -221,14 +220,14 @@ impl Oracle {
         version
     }
 
-    /// A replica has checked itself.
+    /// Checks a replica's audit result.
     pub fn audited(&self, node: u64, shard: ShardId, audit: &Audit) {
         let shared = &mut *self.shared.lock();
         self.replay(shared, shard, None);
         self.look(shared, &Event::Audited { node, shard, audit });
     }
 
-    /// Where a trip changed last, in what any replica has applied.
+    /// Position of the trip's latest change applied by any replica.
     #[must_use]
     pub fn newest(&self, shard: ShardId, trip: &TripId) -> Option<LogPosition> {
         let shared = &mut *self.shared.lock();
@@ -237,7 +236,7 @@ impl Oracle {
         trip.map.as_ref().map(SeatMap::position)
     }
 
-    /// Everything is quiet, and a replica has this trip like this.
+    /// Checks a replica's final state of a trip.
     pub fn at_rest(&self, node: u64, shard: ShardId, trip: &TripId, map: &SeatMap) {
         let shared = &mut *self.shared.lock();
         self.replay(shared, shard, None);
@@ -249,60 +248,60 @@ impl Oracle {
         shared.replays = replays;
     }
 
-    /// Signalled when a client is told that something has happened.
+    /// Notified when a client receives a successful reply.
     #[must_use]
     pub fn answers_come(&self) -> Arc<Notify> {
         Arc::clone(&self.yes)
     }
 
-    /// Signalled when a node has got the whole of a snapshot that a peer sends; says which.
+    /// Reports each node that receives a complete snapshot from a peer.
     #[must_use]
     pub fn snapshots_come(&self) -> watch::Receiver<u64> {
         self.snapshots.subscribe()
     }
 
-    /// A node has got the whole of a snapshot.
+    /// Records that a node received a complete snapshot.
     pub fn snapshot_comes(&self, node: u64) {
         self.snapshots.send_replace(node);
     }
 
-    /// Signalled when something is violated.
+    /// Notified on each violation.
     #[must_use]
     pub fn violated(&self) -> Arc<Notify> {
         Arc::clone(&self.violated)
     }
 
-    /// The shard of the last command that a client was told to have succeeded.
+    /// Shard of the last successful reply.
     #[must_use]
     pub fn answered_last(&self) -> Option<ShardId> {
         self.shared.lock().last_yes.map(|(shard, _)| shard)
     }
 
-    /// Whether a command succeeded within so many milliseconds before now.
+    /// Whether a command succeeded in the last `ms` milliseconds.
     #[must_use]
     pub fn said_yes_within(&self, ms: u64) -> bool {
         let last = self.shared.lock().last_yes;
         last.is_some_and(|(_, at)| self.trace.now_ms() - at <= ms)
     }
 
-    /// A node believes from now on that it leads a shard, or does not.
+    /// Records that a node gained or lost leadership of a shard.
     pub fn believes(&self, node: u64, shard: u32, leads: bool) {
         let shared = &mut *self.shared.lock();
         shared.coverage.elections += u64::from(leads);
         shared.leaders.believes(self.trace.now_ms(), shard, node, leads);
     }
 
-    /// A node's process has ended.
+    /// Records that a node's process exited.
     pub fn gone(&self, node: u64) {
         self.shared.lock().leaders.gone(self.trace.now_ms(), node);
     }
 
-    /// Notes that something came about that has to.
+    /// Updates the coverage counters.
     pub fn covered(&self, note: impl FnOnce(&mut Coverage)) {
         note(&mut self.shared.lock().coverage);
     }
 
-    /// What came about.
+    /// The coverage counters.
     #[must_use]
     pub fn coverage(&self) -> Coverage {
         let shared = self.shared.lock();
@@ -310,12 +309,12 @@ impl Oracle {
         Coverage { expiry_races, ..shared.coverage }
     }
 
-    /// What was to happen within a time has.
+    /// Records that a liveness condition was met.
     pub fn came_about(&self) {
         self.look(&mut self.shared.lock(), &Event::CameAbout);
     }
 
-    /// What was to happen has not.
+    /// Records a liveness violation.
     pub fn stuck(&self, what: &str) {
         self.look(&mut self.shared.lock(), &Event::Stuck(what));
     }
@@ -326,14 +325,14 @@ impl Oracle {
         self.shared.lock().replays.get(&shard).map(Replay::trips).unwrap_or_default()
     }
 
-    /// What was found, and how often by invariant.
+    /// The stored violations and the counts per invariant.
     #[must_use]
     pub fn verdict(&self) -> (Vec<Violation>, BTreeMap<&'static str, u64>) {
         let shared = self.shared.lock();
         (shared.judge.found().to_vec(), shared.judge.counts().clone())
     }
 
-    /// Everything is over: what happened, with the faults that struck. The calls are given away.
+    /// Builds the final recording, moving the call history out of the oracle.
     #[must_use]
     pub fn recording(&self, faults: Vec<Struck>) -> Recording {
         let shared = &mut *self.shared.lock();
@@ -344,8 +343,8 @@ impl Oracle {
         let course = Course {
             faults,
             counts_when:
-                "A fault shows little when no command had succeeded in the two seconds before. \
-                 Bare numbers are nodes."
+                "A fault counts only if a command succeeded in the preceding two seconds. \
+                 Numbers without a unit are node ids."
                     .to_owned(),
             leaders: shared.leaders.changes().to_vec(),
             found_ms: found.iter().map(|violation| violation.at_ms).collect(),
@@ -388,7 +387,7 @@ impl Oracle {
     }
 }
 
-/// What stands for the id of a read, which has none.
+/// Placeholder id for reads.
 const NO_COMMAND: CommandId = match CommandId::from_u128(u128::MAX) {
     Ok(id) => id,
     Err(_) => panic!("it is not zero"),
@@ -404,7 +403,7 @@ mod tests {
     use crate::verify::search::MAX_OPEN_CALLS;
     use crate::workload::{TTL_DEFAULT_MS, coach, trip_id};
 
-    /// Lets so many people ask for one seat at the same time; gives what the search makes of their answers.
+    /// Checks linearizability of `people` concurrent holds of one seat.
     fn explain_a_crowd_of(people: usize) -> Explained {
         let oracle = Oracle::new(Trace::begin(false));
         let trip = trip_id(1);
@@ -432,6 +431,6 @@ mod tests {
         assert_eq!(few.unfinished, [""; 0]);
         let many = explain_a_crowd_of(MAX_OPEN_CALLS + 1);
         assert_eq!((many.calls, many.given_up), (0, 1));
-        assert!(many.unfinished[0].contains("1 searches were given up"), "{many:?}");
+        assert!(many.unfinished[0].contains("1 searches hit a limit"), "{many:?}");
     }
 }

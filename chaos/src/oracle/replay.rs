@@ -1,5 +1,4 @@
-//! The log of a shard, replayed on seat maps that nothing ever happens to: no snapshot, no restart, no
-//! passivation, no check before the log.
+//! Reference replay of a shard's log, without snapshots, restarts, passivation or prechecks.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -18,11 +17,11 @@ use crate::invariant::Event;
 /// The replay of one shard.
 #[derive(Default)]
 pub(super) struct Replay {
-    /// The newest entry that was taken in.
+    /// Index of the last entry added.
     newest: u64,
     layouts: BTreeMap<LayoutDigest, Arc<Layout>>,
     trips: BTreeMap<TripId, Trip>,
-    /// Confirms that came about when their hold expired.
+    /// Confirms that raced their hold's expiry.
     pub(super) races: u64,
 }
 
@@ -33,29 +32,29 @@ pub(super) struct Trip {
     pub(super) map: Option<SeatMap>,
     waiting: VecDeque<(Timestamp, LogPosition, Command)>,
     decided: BTreeMap<LogPosition, (CommandId, Outcome)>,
-    /// The command that the log has first under an id.
+    /// The first logged command for each id.
     first: BTreeMap<CommandId, Command>,
-    /// Every change: the one with version 1 first.
+    /// All changes, starting at version 1.
     changes: Vec<Change>,
     /// The version after each position.
     versions: BTreeMap<LogPosition, u64>,
 }
 
 impl Trip {
-    /// What was decided at a position, if that was this command.
+    /// The outcome at `position`, if the command there has this id.
     pub(super) fn decided(&self, position: LogPosition, id: CommandId) -> Option<&Outcome> {
         let (decided, outcome) = self.decided.get(&position)?;
         (*decided == id).then_some(outcome)
     }
 
-    /// Whether a command is the one that the log has under its id, as far as it has one.
+    /// Whether the command matches the first one logged under its id, or none is logged.
     pub(super) fn is_first(&self, command: &Command) -> bool {
         let (Some(first), Some(map)) = (self.first.get(&command.id), &self.map) else {
             return true;
         };
         let canonical = |command: &Command| {
             let mut command = command.clone();
-            // What has no canonical form is compared as it is.
+            // A command without a canonical form is compared unchanged.
             let _ = map.canonical(&mut command);
             command
         };
@@ -72,7 +71,7 @@ impl Trip {
         self.versions.get(&position).copied()
     }
 
-    /// Applies what comes next.
+    /// Applies the next command.
     fn step(&mut self, at: Timestamp, position: LogPosition, command: &Command) -> Outcome {
         let outcome = apply(&mut self.map, at, position, command);
         if !command.body.is_upkeep() {
@@ -88,7 +87,7 @@ impl Trip {
 }
 
 impl Replay {
-    /// Takes an entry in, unless it is known.
+    /// Queues an entry unless it was already added.
     pub(super) fn add(&mut self, index: u64, payload: &[u8]) -> Result<(), String> {
         if index <= self.newest {
             return Ok(());

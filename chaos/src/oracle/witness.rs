@@ -1,4 +1,4 @@
-//! Stands between a replica's log and its machine, and tells the oracle what passes.
+//! Wraps a replica's state machine and reports applied entries to the oracle.
 
 use std::sync::Arc;
 
@@ -11,21 +11,21 @@ use crate::sim::disk::Spindle;
 use crate::sim::network::Life;
 use crate::sim::node::World;
 
-/// A shard's machine under observation.
+/// An instrumented shard state machine.
 pub struct Witness {
-    /// The machine.
+    /// The wrapped state machine.
     pub machine: ShardMachine,
-    /// Where it is, and who listens.
+    /// Shared simulation state.
     pub world: World,
-    /// The disk of its snapshots.
+    /// Latency of the snapshot disk.
     pub spindle: Arc<Spindle>,
     /// The node.
     pub node: u64,
     /// The shard.
     pub shard: ShardId,
-    /// The process: what it does after its end counts for nothing.
+    /// The owning process. Entries applied after it exits are not reported.
     pub life: Life,
-    /// Its number.
+    /// The process's incarnation number.
     pub life_number: u64,
 }
 
@@ -48,8 +48,7 @@ impl Machine for Witness {
         &self,
         writer: SnapshotWriter,
     ) -> Result<SnapshotWriter, MachineFailed> {
-        // A snapshot takes its time, and the log goes on: before the records are taken, and before they
-        // count.
+        // Delay before collecting and before committing the records, so the log advances meanwhile.
         self.spindle.take_snapshot_step().await;
         let written = self.machine.write_snapshot(writer).await;
         self.spindle.take_snapshot_step().await;

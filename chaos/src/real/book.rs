@@ -1,4 +1,4 @@
-//! What a history says about each hold, to be compared with what the cluster has at the end.
+//! Expected state of each hold according to the history, for comparison with the final state.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use client_sdk::ids::HoldId;
 use super::history::Record;
 use crate::verify::call::{Kind, Outcome};
 
-/// What buyers know of one hold.
+/// What clients observed about one hold.
 #[derive(Clone, Debug)]
 pub struct Entry {
     /// The trip.
@@ -26,7 +26,7 @@ pub struct Entry {
     pub released: bool,
     /// Its booking was acknowledged as cancelled.
     pub cancelled: bool,
-    /// A seat may have been exchanged: which seats it has, the cluster says.
+    /// Whether a swap may have changed its seats.
     pub exchanged: bool,
     /// A confirm, release or cancellation whose outcome is not known.
     pub open_end: bool,

@@ -1,5 +1,5 @@
-//! Buyers arrive at a rate, whether or not the cluster answers, and ask over the SDK until they have an answer or
-//! give up. What each of them wants is in `visit.rs`.
+//! Open-loop load generator. Buyers arrive at a fixed rate and retry through the SDK until they get
+//! a reply or give up. `purchase.rs` defines what each buyer does.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,25 +20,25 @@ use super::visit::Wish;
 use crate::sim::chance::Chance;
 use crate::verify::call::{Kind, Outcome};
 
-/// Booking services: each has a client of its own.
+/// Number of SDK clients.
 pub(super) const SERVICES: usize = 3;
 
-/// Trips that are opened at a time.
+/// Trips opened concurrently.
 const OPENED_AT_A_TIME: usize = 16;
 
-/// How long a call may take in all. Longer than an election, shorter than buyers' patience.
+/// Deadline of a call: longer than an election, shorter than the buyer's timeout.
 const DEADLINE: Duration = Duration::from_secs(3);
 
-/// Times that a buyer sends the same request again after an unknown outcome.
+/// Maximum attempts per request.
 const TRIES: usize = 3;
 
-/// Of a thousand buyers so many go away while they wait for an answer.
+/// Share of calls abandoned while waiting for the reply.
 const LEAVING_PER_MILLE: u64 = 30;
 
-/// Of a thousand answered requests so many are sent again, to be answered the same.
+/// Share of successful requests that are repeated to test idempotency.
 const REPEATED_PER_MILLE: u64 = 100;
 
-/// Of a thousand unknown outcomes so many are asked again.
+/// Share of unknown outcomes that are retried.
 const ASKED_AGAIN_PER_MILLE: u64 = 700;
 
 /// Buyers of one run.
@@ -54,7 +54,7 @@ impl Buyers {
     /// Connects, and opens the trips of a plan; their names begin with `prefix`.
     ///
     /// # Errors
-    /// When the cluster does not answer.
+    /// If the cluster does not answer.
     pub async fn start(plan: &Plan, endpoints: &[String], prefix: &str) -> Result<Self, Error> {
         let mut services = Vec::new();
         for _ in 0..SERVICES {
@@ -80,7 +80,7 @@ impl Buyers {
         &self.trips
     }
 
-    /// Lets buyers arrive for as long as the plan says, and waits until the last has gone.
+    /// Generates load for the plan's duration, then waits for all buyers to finish.
     pub async fn run(&self, plan: &Plan, seed: u64, history: &Arc<History>) {
         let (mut chance, mut lives) = (Chance::new(seed).fork("buyers"), JoinSet::new());
         let room = Arc::new(Semaphore::new(usize::try_from(plan.buyers).unwrap_or(usize::MAX)));
@@ -94,7 +94,7 @@ impl Buyers {
                 () = tokio::time::sleep_until(end) => break,
             }
             while lives.try_join_next().is_some() {}
-            // A buyer for whom there is no room does not come.
+            // Arrivals beyond the concurrency limit are dropped.
             if let Ok(place) = Arc::clone(&room).try_acquire_owned() {
                 let (buyers, chance) = (self.clone(), chance.fork("life"));
                 let history = Arc::clone(history);
@@ -107,7 +107,7 @@ impl Buyers {
         while lives.join_next().await.is_some() {}
     }
 
-    /// Asks until an answer comes or the buyer gives up.
+    /// Retries a call until it gets a reply or the buyer gives up.
     pub(super) async fn ask<T: Answer, F>(
         &self,
         wish: &Wish<'_>,
@@ -122,20 +122,20 @@ impl Buyers {
             let patience = if chance.per_mille(LEAVING_PER_MILLE) {
                 Duration::from_millis(chance.below(20))
             } else {
-                // The SDK ends in time by itself.
+                // The SDK's own deadline fires first.
                 2 * DEADLINE
             };
             match self.once(wish, kind, turn > 0, patience, call()).await {
                 Some(Ok(answer)) => {
                     if chance.per_mille(REPEATED_PER_MILLE) {
-                        // What it is answered is compared when the history is verified.
+                        // The history checker compares the two replies.
                         let _ = self.once(wish, kind, true, 2 * DEADLINE, call()).await;
                     }
                     return Some(answer);
                 }
                 Some(Err(error)) if error.is_retryable() => {}
                 Some(Err(_)) => return None,
-                // Half of those who went away come back.
+                // An abandoned call may be retried.
                 None => {}
             }
             if !chance.per_mille(ASKED_AGAIN_PER_MILLE) {
@@ -145,7 +145,7 @@ impl Buyers {
         None
     }
 
-    /// One call of the SDK, with its record. `None` when the buyer's patience ended first.
+    /// Makes and records one SDK call. Returns `None` on timeout.
     async fn once<T: Answer>(
         &self,
         wish: &Wish<'_>,
@@ -187,9 +187,9 @@ fn outcome(error: &Error) -> Outcome {
     }
 }
 
-/// An answer that says yes.
+/// A successful reply.
 pub(super) trait Answer {
-    /// Notes what it says.
+    /// Copies the reply's fields into the record.
     fn write(&self, record: &mut Record);
 }
 

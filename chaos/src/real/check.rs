@@ -1,4 +1,4 @@
-//! After the faults: whether the cluster still has what it acknowledged, and its replicas agree.
+//! Final checks of a run: acknowledged commands survived, and replicas agree.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,37 +19,37 @@ use super::plan::Plan;
 use super::trips::seat_number;
 use super::watchers::Watchers;
 
-/// How often a replica is asked whether it has reached a mark.
+/// Polling interval for audit results.
 const POLL: Duration = Duration::from_millis(50);
 
-/// Reads under way at a time.
+/// Maximum concurrent reads.
 const READERS: usize = 64;
 
-/// What the cluster was found to have.
+/// Results of the final checks.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Found {
     /// Replicas whose state was compared.
     pub replicas: u64,
-    /// What must not be, of the replicas: the first of the violations.
+    /// Number of replica violations, which come first in `violations`.
     pub replicas_wrong: u64,
-    /// Holds that were read one by one.
+    /// Holds read back.
     pub looked_up: u64,
-    /// Confirms that were acknowledged and are not there.
+    /// Acknowledged confirms that are missing.
     pub confirms_lost: u64,
-    /// Confirms without an answer that turned out to have happened.
+    /// Unanswered confirms that took effect.
     pub unknown_confirmed: u64,
-    /// Changes that watchers were told.
+    /// Changes received by watchers.
     pub watched: u64,
-    /// What was wrong with them: the last of the violations.
+    /// Number of watch violations, which come last in `violations`.
     pub watched_wrong: u64,
-    /// What must not be.
+    /// All violations found.
     pub violations: Vec<String>,
 }
 
-/// Reads everything back.
+/// Audits the replicas, reads back all holds and checks the watchers.
 ///
 /// # Errors
-/// When the cluster does not serve within its time after the faults.
+/// If the cluster does not recover in time.
 pub async fn check(
     cluster: &Cluster,
     plan: &Plan,
@@ -67,19 +67,19 @@ pub async fn check(
     // A staging cluster may have more.
     let were_blocked = plan.trips * plan.blocked * plan.legs;
     if blocked < were_blocked {
-        let what = format!("{blocked} places are blocked of {were_blocked} that were");
+        let what = format!("expected {were_blocked} blocked places, found {blocked}");
         found.violations.push(what);
     }
     found.replicas_wrong = found.violations.len() as u64;
     read_back(&client, entries(records), &mut found).await?;
     let judged = watchers.judge(&client, records).await;
-    let (watched, wrong) = judged.map_err(|error| format!("a trip cannot be read: {error}"))?;
+    let (watched, wrong) = judged.map_err(|error| format!("cannot read a trip: {error}"))?;
     (found.watched, found.watched_wrong) = (watched, wrong.len() as u64);
     found.violations.extend(wrong);
     Ok(found)
 }
 
-/// All replicas of a shard at one mark. Gives how many places are blocked: seats, once for each leg.
+/// Audits all replicas of a shard at one index. Returns the number of blocked seat-legs.
 async fn audit(
     client: &Client,
     cluster: &Cluster,
@@ -89,7 +89,7 @@ async fn audit(
     let index = client
         .start_audit(shard)
         .await
-        .map_err(|error| format!("shard {shard} does not serve: {error}"))?;
+        .map_err(|error| format!("shard {shard} is unavailable: {error}"))?;
     let deadline = Instant::now() + SERVING_TIMEOUT;
     let (mut digests, mut blocked) = (BTreeMap::new(), 0);
     for id in cluster.ids() {
@@ -100,7 +100,7 @@ async fn audit(
                 Err(error) => error.to_string(),
             };
             if Instant::now() >= deadline {
-                return Err(format!("shard {shard} of node {id} does not come back: {why}"));
+                return Err(format!("shard {shard} on node {id} did not recover: {why}"));
             }
             tokio::time::sleep(POLL).await;
         };
@@ -109,7 +109,7 @@ async fn audit(
         blocked = answer.blocked_seat_legs;
         found.violations.extend(
             wrong(&answer)
-                .map(|what| format!("shard {shard} of node {id} at entry {index}: {what}")),
+                .map(|what| format!("shard {shard} on node {id} at entry {index}: {what}")),
         );
     }
     let first = digests.values().next().copied();
@@ -122,21 +122,21 @@ async fn audit(
     Ok(blocked)
 }
 
-/// What is wrong with one replica by itself.
+/// Violations within a single replica.
 fn wrong(audit: &pb::GetAuditResponse) -> impl Iterator<Item = String> {
     let parts = audit.free_seat_legs
         + audit.held_seat_legs
         + audit.sold_seat_legs
         + audit.blocked_seat_legs;
     let sum = (parts != audit.capacity_seat_legs).then(|| {
-        format!("its places add up to {parts}, not to its capacity of {}", audit.capacity_seat_legs)
+        format!("seat counts add up to {parts}, but the capacity is {}", audit.capacity_seat_legs)
     });
     let fenced =
         (audit.fenced_trips > 0).then(|| format!("{} trips are fenced", audit.fenced_trips));
     audit.violations.iter().cloned().chain(sum).chain(fenced).collect::<Vec<_>>().into_iter()
 }
 
-/// Every hold that was granted or may have been, as its trip's leader knows it now.
+/// Reads every acknowledged hold from the leader and compares it with the history.
 async fn read_back(client: &Client, entries: Vec<Entry>, found: &mut Found) -> Result<(), String> {
     let room = Arc::new(Semaphore::new(READERS));
     let mut reads = JoinSet::new();
@@ -152,7 +152,7 @@ async fn read_back(client: &Client, entries: Vec<Entry>, found: &mut Found) -> R
     while let Some(read) = reads.join_next().await {
         let (entry, read) = read.map_err(|error| error.to_string())?;
         found.looked_up += 1;
-        let now = read.map_err(|error| format!("hold {} cannot be read: {error}", entry.hold))?;
+        let now = read.map_err(|error| format!("cannot read hold {}: {error}", entry.hold))?;
         if let Some(what) = judge(&entry, now.as_ref(), found) {
             let Entry { trip, hold, .. } = &entry;
             found.violations.push(format!("{trip}: hold {hold} {what}"));
@@ -191,7 +191,7 @@ fn seats(now: Option<&pb::GetHoldResponse>) -> Vec<u32> {
     now.into_iter().flat_map(|now| &now.seats).filter_map(|name| seat_number(name)).collect()
 }
 
-/// What is wrong with a hold as it was found.
+/// Describes any mismatch between a hold's expected and actual state.
 fn judge(entry: &Entry, now: Option<&pb::GetHoldResponse>, found: &mut Found) -> Option<String> {
     let state = now.map_or(HoldState::Unspecified, pb::GetHoldResponse::state);
     let has = seats(now);
@@ -200,7 +200,7 @@ fn judge(entry: &Entry, now: Option<&pb::GetHoldResponse>, found: &mut Found) ->
         false => has == entry.seats,
     };
     if entry.cancelled {
-        let what = format!("was acknowledged as cancelled and is {}", state.as_str_name());
+        let what = format!("was acknowledged as cancelled but is {}", state.as_str_name());
         return (state != HoldState::Cancelled).then_some(what);
     }
     if entry.confirmed {
@@ -209,20 +209,20 @@ fn judge(entry: &Entry, now: Option<&pb::GetHoldResponse>, found: &mut Found) ->
             return None;
         }
         found.confirms_lost += 1;
-        return Some(format!("was acknowledged as confirmed and is {}", state.as_str_name()));
+        return Some(format!("was acknowledged as confirmed but is {}", state.as_str_name()));
     }
     if entry.open_end && state == HoldState::Confirmed {
         found.unknown_confirmed += 1;
         return None;
     }
     match state {
-        HoldState::Unspecified => Some("was granted and is not known".to_owned()),
-        HoldState::Confirmed => Some("was never confirmed and is a booking".to_owned()),
+        HoldState::Unspecified => Some("was granted but is unknown".to_owned()),
+        HoldState::Confirmed => Some("was never confirmed but is a booking".to_owned()),
         HoldState::Held | HoldState::Paying if entry.released => {
-            Some(format!("was acknowledged as released and is {}", state.as_str_name()))
+            Some(format!("was acknowledged as released but is {}", state.as_str_name()))
         }
         HoldState::Released if !entry.released && !entry.open_end => {
-            Some("was never released and is".to_owned())
+            Some("is released, but no release was requested".to_owned())
         }
         _ => None,
     }

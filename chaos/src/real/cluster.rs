@@ -21,69 +21,69 @@ use super::plan::Plan;
 use super::process::Process;
 use crate::sim::chance::Chance;
 
-/// How long leaders may take to come about at the first start, and after the faults.
+/// Time allowed for electing leaders, at startup and after the faults.
 pub(super) const SERVING_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How long a node may take to say how it is.
+/// Timeout of a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(400);
 
-/// How long a fault waits for the leaders that it wants to meet.
+/// How long a fault waits for leaders to target.
 const LEADERS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How often something is looked at again that is waited for.
+/// Polling interval.
 pub(super) const POLL: Duration = Duration::from_millis(50);
 
-/// A replica that has applied all entries but so many has caught up.
+/// Maximum lag of a replica that counts as caught up.
 const LAG_ENTRIES: u64 = 32;
 
-/// Size of a segment of the nodes' logs, in MiB: small, so that there are several.
+/// Log segment size; small, so that runs use several segments.
 const SEGMENT_MIB: u64 = 1;
 
 /// The cluster.
 #[derive(Debug)]
 pub struct Cluster {
-    /// The ports of own nodes.
+    /// Port reservation for locally started nodes.
     _ports: Option<Ports>,
     processes: BTreeMap<u64, Mutex<Process>>,
-    /// What lies between its parts.
+    /// The network between nodes and clients.
     pub network: Arc<Network>,
     shards: u64,
     /// Where the harness reaches each node itself, without a proxy.
     direct: BTreeMap<u64, String>,
-    /// Asks nodes how they are.
+    /// Client with a short deadline, for status requests.
     inspector: Client,
-    /// Has nodes do something, and waits for it.
+    /// Client with a long deadline, for admin operations.
     operator: Client,
-    /// Orders what nodes carry out themselves.
+    /// Client of the fault injection API.
     pub(super) faults: Faults,
 }
 
-/// Whose nodes a run is about.
+/// The cluster that a run targets.
 #[derive(Clone, Debug)]
 pub enum Site {
-    /// Nodes that it starts itself.
+    /// Nodes started by the harness.
     Own {
-        /// Knows the subcommand `node` of `seatgrid`.
+        /// A binary that implements `seatgrid node`.
         program: PathBuf,
-        /// So does this, of another version.
+        /// Another version of the binary, for `upgrade`.
         other: Option<PathBuf>,
     },
     /// A staging cluster.
     Staging {
         /// Addresses of some of its nodes.
         endpoints: Vec<String>,
-        /// The token of those who may order faults.
+        /// Token for the fault injection API.
         token: String,
     },
 }
 
 impl Cluster {
-    /// Starts the nodes of a plan, with their files in `dir`, or finds those of a staging cluster, and waits
-    /// until every shard has a leader.
+    /// Starts nodes with their files in `dir`, or attaches to a staging cluster, and waits until
+    /// every shard has a leader.
     ///
     /// # Errors
-    /// When a port, file or process cannot be had, the nodes do not serve in time, or the plan asks for more
-    /// than a staging cluster does.
+    /// If a port, file or process is unavailable, startup times out, or the plan has faults that a
+    /// staging cluster does not support.
     pub async fn start(plan: &Plan, site: &Site, dir: &Path) -> io::Result<Self> {
         let cluster = match site {
             Site::Own { program, other } => {
@@ -108,12 +108,12 @@ impl Cluster {
         dir: &Path,
     ) -> io::Result<Self> {
         if plan.faults().any(|fault| fault == Fault::Upgrade) && other.is_none() {
-            let why = "upgrade needs another version of the program: --other-binary FILE";
+            let why = "upgrade requires a second version: pass --other-binary FILE";
             return Err(io::Error::new(io::ErrorKind::NotFound, why));
         }
         let ports = Ports::claim(3 * plan.nodes as u16)?;
         let mut addresses = ports.all().map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
-        let mut address = || addresses.next().expect("so many were claimed");
+        let mut address = || addresses.next().expect("three ports per node were claimed");
         let members: Vec<Member> = (1..=plan.nodes)
             .map(|id| Member { id, client: address(), peer: address(), admin: address() })
             .collect();
@@ -163,7 +163,7 @@ impl Cluster {
             let allowed = Fault::ALL.iter().filter(|fault| fault.is_asked_for());
             let allowed: Vec<&str> = allowed.map(|fault| fault.name()).collect();
             return Err(io::Error::other(format!(
-                "{fault} is done to nodes that the run starts itself; a staging cluster can be asked for {}",
+                "{fault} cannot be used with --attach; a staging cluster supports {}",
                 allowed.join(", ")
             )));
         }
@@ -173,7 +173,7 @@ impl Cluster {
         let direct: BTreeMap<u64, String> = nodes.collect();
         let inspector = connect(direct.values(), STATUS_TIMEOUT).await?;
         let faults = Faults::new(&inspector, token).map_err(io::Error::other)?;
-        // Whether the token is right is to be known before the first buyer arrives.
+        // Validate the token before starting the load.
         for endpoint in direct.values() {
             faults.list(endpoint).await.map_err(io::Error::other)?;
         }
@@ -182,12 +182,12 @@ impl Cluster {
         Ok(Self { _ports: None, processes, network, shards, direct, inspector, operator, faults })
     }
 
-    /// The nodes' numbers.
+    /// All node ids.
     pub fn ids(&self) -> impl Iterator<Item = u64> + '_ {
         self.direct.keys().copied()
     }
 
-    /// The numbers of those whose processes this run has started.
+    /// Ids of the nodes started by this run.
     pub fn own(&self) -> impl Iterator<Item = u64> + '_ {
         self.processes.keys().copied()
     }
@@ -195,12 +195,12 @@ impl Cluster {
     /// A node's process.
     ///
     /// # Panics
-    /// When there is no such node; plans are checked for that.
+    /// If there is no such node; plans are checked for that.
     pub async fn process(&self, id: u64) -> MutexGuard<'_, Process> {
         self.processes[&id].lock().await
     }
 
-    /// The same, unless somebody else has it.
+    /// A node's process, unless it is locked.
     #[must_use]
     pub fn process_if_free(&self, id: u64) -> Option<MutexGuard<'_, Process>> {
         self.processes.get(&id)?.try_lock().ok()
@@ -213,16 +213,16 @@ impl Cluster {
         self.ids().map(|id| proxied(id).unwrap_or_else(|| self.direct(id).to_owned())).collect()
     }
 
-    /// Where the harness reaches a node, past the network.
+    /// A node's endpoint that bypasses the proxies.
     ///
     /// # Panics
-    /// When there is no such node.
+    /// If there is no such node.
     #[must_use]
     pub fn direct(&self, id: u64) -> &str {
         &self.direct[&id]
     }
 
-    /// What every node says about itself, without those that do not answer.
+    /// Status of each node that responds.
     pub async fn statuses(&self) -> BTreeMap<u64, pb::GetStatusResponse> {
         let ask = |(&id, endpoint): (&u64, &String)| {
             let (inspector, endpoint) = (self.inspector.clone(), endpoint.clone());
@@ -232,7 +232,7 @@ impl Cluster {
         answers.into_iter().filter_map(|(id, status)| Some((id, status.ok()?))).collect()
     }
 
-    /// The leader of every shard that has one: of several who think so the one of the latest term.
+    /// The leader of each shard that has one. If several nodes claim it, the highest term wins.
     pub async fn leaders(&self) -> BTreeMap<u32, u64> {
         let mut leaders: BTreeMap<u32, (u64, u64)> = BTreeMap::new();
         for (id, status) in self.statuses().await {
@@ -244,7 +244,7 @@ impl Cluster {
         leaders.into_iter().map(|(shard, (_, id))| (shard, id)).collect()
     }
 
-    /// The same, asked again for a while as long as a shard has none that is known.
+    /// Like [`Self::leaders`], but retries briefly while any shard has no leader.
     pub async fn leaders_soon(&self) -> BTreeMap<u32, u64> {
         let deadline = Instant::now() + LEADERS_TIMEOUT;
         loop {
@@ -256,11 +256,10 @@ impl Cluster {
         }
     }
 
-    /// Waits until every node answers and every shard has a leader; says what is missing if that takes
-    /// too long.
+    /// Waits until every node responds and every shard has a leader.
     ///
     /// # Errors
-    /// What is still missing.
+    /// On timeout, with the counts reached.
     pub async fn wait_until_led(&self) -> Result<(), String> {
         let deadline = Instant::now() + SERVING_TIMEOUT;
         loop {
@@ -272,31 +271,31 @@ impl Cluster {
                 let (up, led) = (statuses.len(), leaders.len());
                 let (nodes, shards) = (self.direct.len(), self.shards);
                 return Err(format!(
-                    "after {SERVING_TIMEOUT:?} {up} of {nodes} nodes answer and {led} of {shards} \
-                     shards have a leader"
+                    "timed out after {SERVING_TIMEOUT:?}: {up} of {nodes} nodes respond and \
+                     {led} of {shards} shards have a leader"
                 ));
             }
             tokio::time::sleep(POLL).await;
         }
     }
 
-    /// Has one node write its snapshots.
+    /// Triggers snapshots on one node.
     ///
     /// # Errors
-    /// What the node says.
+    /// If the request fails.
     pub async fn snapshot(&self, id: u64) -> Result<(), Error> {
         self.operator.snapshot_now(self.direct(id)).await.map(drop)
     }
 
-    /// Has a shard handed over.
+    /// Transfers a shard's leadership.
     ///
     /// # Errors
-    /// What its leader says.
+    /// If the request fails.
     pub async fn hand_over(&self, shard: u32) -> Result<(), Error> {
         self.operator.transfer_leader(ShardId::new(shard), None).await
     }
 
-    /// Whether every replica of every shard is about as far as its leader.
+    /// Whether all nodes respond and no replica lags significantly.
     pub async fn is_caught_up(&self) -> bool {
         let statuses = self.statuses().await;
         let mut applied: BTreeMap<u32, Vec<u64>> = BTreeMap::new();
@@ -313,7 +312,7 @@ impl Cluster {
     /// Kills every node.
     pub async fn kill(&self) {
         for id in self.own() {
-            // One that does not run need not be killed.
+            // The process may already have exited.
             let _ = self.process(id).await.kill().await;
         }
     }
@@ -335,7 +334,7 @@ async fn connect<A: AsRef<str>>(
     Client::connect(endpoints, options).await.map_err(io::Error::other)
 }
 
-/// Who dials whom: every node its peers, and clients every node.
+/// Routes from every node to its peers, and from clients to every node.
 fn ways(members: &[Member]) -> BTreeMap<Flow, SocketAddr> {
     let mut ways = BTreeMap::new();
     for to in members {
@@ -347,7 +346,7 @@ fn ways(members: &[Member]) -> BTreeMap<Flow, SocketAddr> {
     ways
 }
 
-/// The configuration of one node: every way to another leads through the network.
+/// One node's configuration, with all connections routed through `network`.
 fn config_text(
     plan: &Plan,
     members: &[Member],
@@ -356,7 +355,7 @@ fn config_text(
     token_file: &Path,
 ) -> io::Result<String> {
     let way = |from: Party, to: Party| {
-        network.address(from, to).ok_or_else(|| io::Error::other(format!("no way {from}→{to}")))
+        network.address(from, to).ok_or_else(|| io::Error::other(format!("no route {from}→{to}")))
     };
     let mut text = format!(
         "[storage]\nsegment_mib = {SEGMENT_MIB}\nsnapshot_after_mib = {}\n[trips]\n\

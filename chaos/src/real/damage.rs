@@ -1,28 +1,28 @@
-//! What can be done to the files of a node that does not run.
+//! Corrupts the files of a stopped node.
 
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
-/// How much of the log's end goes missing, in bytes.
+/// Bytes removed from the end of the log.
 const TRUNCATED_BYTES: u64 = 700;
 
-/// Flips a bit in the middle of the newest segment of the log; says where.
+/// Flips a bit in the middle of the newest log segment and returns the location.
 pub(super) fn flip_log_bit(data_dir: &Path) -> io::Result<String> {
     let segment = newest_segment(data_dir)?;
     flip(&segment, used(&segment)? / 2)
 }
 
-/// Cuts the end off the newest segment of the log; says where.
+/// Truncates the newest log segment and returns the location.
 pub(super) fn truncate_log(data_dir: &Path) -> io::Result<String> {
     let segment = newest_segment(data_dir)?;
     let length = used(&segment)?.saturating_sub(TRUNCATED_BYTES);
     File::options().write(true).open(&segment)?.set_len(length)?;
-    Ok(format!("{} ends at byte {length}", name(&segment)))
+    Ok(format!("{} truncated at byte {length}", name(&segment)))
 }
 
-/// Flips a bit in the middle of the largest file of the snapshots; says where.
+/// Flips a bit in the middle of the largest snapshot file and returns the location.
 pub(super) fn flip_snapshot_bit(data_dir: &Path) -> io::Result<String> {
     let log = data_dir.join("wal");
     let files = files_in(data_dir)?;
@@ -34,7 +34,7 @@ pub(super) fn flip_snapshot_bit(data_dir: &Path) -> io::Result<String> {
     flip(&largest, used(&largest)? / 2)
 }
 
-/// Flips a bit of what stands there, or before the zeros there: those may be room that nobody reads.
+/// Flips a bit in the last non-zero byte up to `at`. Zeros may be padding that is never read.
 fn flip(path: &Path, at: u64) -> io::Result<String> {
     let bytes = fs::read(path)?;
     let at = bytes.iter().take(at as usize + 1).rposition(|&byte| byte != 0).unwrap_or(0);
@@ -53,7 +53,7 @@ fn newest_segment(data_dir: &Path) -> io::Result<PathBuf> {
     newest.ok_or_else(|| io::Error::other("the node's log has no segment with records"))
 }
 
-/// Bytes of a file without the zeroes at its end, which are room for what is to come.
+/// File length without preallocated trailing zeros.
 fn used(path: &Path) -> io::Result<u64> {
     let bytes = fs::read(path)?;
     Ok(bytes.iter().rposition(|&byte| byte != 0).map_or(0, |last| last as u64 + 1))

@@ -1,5 +1,5 @@
-//! System calls of one node that fail on order: libfiu, which the node's process loads before everything else, reads
-//! from a pipe which ones.
+//! System call fault injection with libfiu, which is preloaded into a node and controlled through a
+//! named pipe.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -7,61 +7,61 @@ use std::process::{Command, Stdio};
 
 use rustix::process::Pid;
 
-/// Where Debian's package `fiu-utils` has the libraries: one takes orders, the other one calls.
+/// The control and POSIX wrapper libraries of Debian's `fiu-utils`.
 const LIBRARIES: [&str; 2] =
     ["/usr/lib/fiu/fiu_run_preload.so", "/usr/lib/fiu/fiu_posix_preload.so"];
 
-/// Every call that flushes, with what it fails with: EIO.
+/// Fails every sync call with EIO.
 const NO_FLUSH: &str = "enable name=posix/io/sync/*,failinfo=5";
 
-/// Every write takes a random part of what it is given.
+/// Shortens every write by a random amount.
 const SHORT_WRITES: &str = "enable name=posix/io/rw/pwrite/reduce";
 
-/// And all of it again.
+/// Restores full writes.
 const WHOLE_WRITES: &str = "disable name=posix/io/rw/pwrite/reduce";
 
 /// Calls that can be made to fail.
 #[derive(Debug)]
 pub struct FailingCalls {
-    /// How the names of its pipes begin.
+    /// Path prefix of the control pipes.
     pipes: PathBuf,
 }
 
 impl FailingCalls {
-    /// Calls that succeed. `pipes` is how the names of its pipes will begin.
+    /// Creates a controller with no active faults. `pipes` is the path prefix of its pipes.
     ///
     /// # Errors
-    /// Without libfiu.
+    /// If libfiu is missing.
     pub fn create(pipes: PathBuf) -> io::Result<Self> {
         if LIBRARIES.iter().all(|library| Path::new(library).exists()) {
             return Ok(Self { pipes });
         }
-        let why = "system calls that fail need libfiu (Debian: apt install fiu-utils)";
+        let why = "system call faults require libfiu (Debian: apt install fiu-utils)";
         Err(io::Error::new(io::ErrorKind::NotFound, why))
     }
 
-    /// The libraries that a process has to load.
+    /// Libraries to preload.
     pub(super) fn libraries() -> impl Iterator<Item = &'static str> {
         LIBRARIES.into_iter()
     }
 
-    /// What a process needs in its environment beside them.
+    /// Environment variable that configures libfiu.
     pub(super) fn environment(&self) -> (&'static str, PathBuf) {
         ("FIU_CTRL_FIFO", self.pipes.clone())
     }
 
-    /// From now on every flush of the process fails.
+    /// Makes every later fsync of the process fail.
     ///
     /// # Errors
-    /// When the process does not take the order.
+    /// If `fiu-ctrl` fails.
     pub(super) fn fail_flushes(&self, process: Pid) -> io::Result<()> {
         self.order(process, NO_FLUSH)
     }
 
-    /// From now on every write of the process takes a part of its bytes, or again all of them.
+    /// Enables or disables short writes.
     ///
     /// # Errors
-    /// When the process does not take the order.
+    /// If `fiu-ctrl` fails.
     pub(super) fn shorten_writes(&self, process: Pid, short: bool) -> io::Result<()> {
         self.order(process, if short { SHORT_WRITES } else { WHOLE_WRITES })
     }
@@ -73,7 +73,7 @@ impl FailingCalls {
             .args(["-c", order, &process.as_raw_nonzero().to_string()])
             .stdin(Stdio::null())
             .output()?;
-        // It says what went wrong, and ends well.
+        // fiu-ctrl prints errors to stdout and still exits with 0.
         if ordered.status.success() && ordered.stdout.is_empty() {
             return Ok(());
         }

@@ -1,4 +1,4 @@
-//! How long buyers of a shard were without an answer.
+//! Failover time as observed by clients.
 
 use serde::Serialize;
 
@@ -6,7 +6,7 @@ use super::history::Record;
 use super::nemesis::Fired;
 use crate::verify::call::{Kind, Outcome};
 
-/// From a fault that took a leader to the first acknowledged hold of its shard.
+/// Time from a fault on a shard's leader to the shard's next acknowledged hold.
 #[derive(Clone, Debug, Serialize)]
 pub struct Failover {
     /// The fault.
@@ -15,11 +15,11 @@ pub struct Failover {
     pub shard: u32,
     /// When it began, in milliseconds after the run began.
     pub at_ms: u64,
-    /// How long it took, in milliseconds; absent when no hold was acknowledged any more.
+    /// Duration in milliseconds; `None` if the shard never recovered.
     pub took_ms: Option<f64>,
 }
 
-/// All failovers of a run: only holds count that were asked for after the fault.
+/// All failovers of a run. Only holds requested after the fault count.
 #[must_use]
 pub fn failovers(fired: &[Fired], records: &[Record]) -> Vec<Failover> {
     let holds = || {
@@ -41,7 +41,7 @@ pub fn failovers(fired: &[Fired], records: &[Record]) -> Vec<Failover> {
     fired.iter().flat_map(of).collect()
 }
 
-/// The value below which so much of all lies: `share` of 0.5 is the median.
+/// Nearest-rank percentile; a `share` of 0.5 is the median.
 #[must_use]
 pub fn percentile(values: &[f64], share: f64) -> Option<f64> {
     let mut sorted = values.to_vec();

@@ -1,4 +1,4 @@
-//! What can be made to fail on real processes, and to whom.
+//! Fault kinds and targets for real processes.
 
 use std::fmt;
 
@@ -8,97 +8,97 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Fault {
-    /// SIGKILL, and a new start after a while.
+    /// SIGKILL, followed by a restart.
     Kill,
-    /// SIGSTOP, and SIGCONT after a while: the process knows nothing of the time in between.
+    /// SIGSTOP, followed by SIGCONT.
     Pause,
-    /// SIGTERM: the node drains and ends; a new start after a while.
+    /// SIGTERM: the node drains and exits, and is then restarted.
     Stop,
-    /// SIGTERM and a new start, one node after the other.
+    /// SIGTERM and restart, one node at a time.
     RollingRestart,
-    /// The same, and each comes back as the other version of the program. Needs one.
+    /// A rolling restart into the other binary. Requires `--other-binary`.
     Upgrade,
-    /// Every shard that the target leads is handed over.
+    /// Transfers leadership of every shard that the target leads.
     HandOver,
-    /// No byte between the target and the others, clients too.
+    /// Blocks the target's peer and client traffic.
     Isolate,
-    /// No byte between the target and the other nodes; clients still reach it.
+    /// Blocks the target's peer traffic; clients still reach it.
     CutPeers,
-    /// Nothing that the target says reaches the other nodes; it hears them.
+    /// Blocks the target's outgoing peer traffic.
     Mute,
-    /// The target hears nothing of the other nodes; they hear it.
+    /// Blocks the target's incoming peer traffic.
     Deafen,
     /// The other nodes cannot reach each other, and all of them reach the target.
     Bridge,
-    /// The target reaches only the nodes before and after it; where all are met they form a ring.
+    /// The target reaches only its two neighbours. Targeting all nodes forms a ring.
     Ring,
-    /// As `cut-peers`, on and off.
+    /// Toggles `cut-peers` repeatedly.
     Flap,
-    /// Bytes between the target and the other nodes take longer.
+    /// Adds latency to the target's peer traffic.
     Delay,
-    /// Few bytes a second between the target and the other nodes.
+    /// Limits the bandwidth of the target's peer traffic.
     Slow,
-    /// Connections to the target are accepted and never read, those of clients too.
+    /// Peer and client connections to the target are accepted but never read.
     Clog,
-    /// Every connection between the target and the other nodes is broken, again and again.
+    /// Resets the target's peer connections repeatedly.
     Reset,
-    /// Connections between the target and the other nodes fall silent for ever; new ones work.
+    /// The target's existing peer connections stop delivering data; new ones work.
     HalfOpen,
-    /// Connections of clients to the target are broken, again and again.
+    /// Resets the target's client connections repeatedly.
     HangUp,
-    /// SIGKILL; the node comes back without its data.
+    /// SIGKILL and restart without data.
     Wipe,
-    /// SIGKILL; the node is started with another one's data, which it has to refuse, and comes back with its own.
+    /// SIGKILL and restart on another node's data, which must fail, and then on its own.
     ForeignDisk,
-    /// SIGKILL; a bit of the node's log is flipped before it comes back.
+    /// SIGKILL and restart with a flipped bit in the log.
     FlipBit,
-    /// SIGKILL; the end of the node's log is missing when it comes back.
+    /// SIGKILL and restart with a truncated log.
     TruncateLog,
-    /// SIGKILL; a bit of the node's snapshots is flipped before it comes back.
+    /// SIGKILL and restart with a flipped bit in a snapshot.
     FlipSnapshotBit,
-    /// No file of the process may grow beyond what the log has: an imitation of a full disk.
+    /// Limits the process's file size to imitate a full disk.
     FileLimit,
-    /// The process gets no memory beyond what it has, and is killed when it needs more. Needs root.
+    /// The kernel kills the process when it needs more memory. Needs root.
     MemoryLimit,
     /// All nodes write snapshots.
     Snapshot,
-    /// The target carries commands out and does not answer them, on order.
+    /// The target executes commands but drops the replies (fault injection API).
     LoseAnswers,
-    /// The target carries commands out and answers them later, on order.
+    /// The target executes commands but delays the replies (fault injection API).
     DelayAnswers,
-    /// The target refuses commands as overloaded, on order.
+    /// The target rejects commands as overloaded (fault injection API).
     Overloaded,
-    /// The power of the target's machine fails: what was not flushed is gone. Needs root.
+    /// Power cut: unsynced data is lost. Needs root.
     PowerCut,
     /// The target's file system is full. Needs root.
     FullDisk,
-    /// The target's file system does not answer. Needs root.
+    /// Freezes the target's file system. Needs root.
     HungDisk,
-    /// The target's file system answers only now and then. Needs root.
+    /// Freezes and thaws the target's file system repeatedly. Needs root.
     SlowDisk,
-    /// The target's wall clock jumps, and back. Needs libfaketime.
+    /// Offsets the target's wall clock temporarily. Needs libfaketime.
     ClockJump,
-    /// The target's wall clock runs too fast or too slow, and is right again. Needs libfaketime.
+    /// Changes the rate of the target's wall clock temporarily. Needs libfaketime.
     ClockRate,
-    /// The target's process runs only now and then.
+    /// Pauses and resumes the target repeatedly.
     SlowNode,
-    /// Every flush of the target fails: it has to end, and comes back. Needs libfiu.
+    /// Every fsync fails; the target must exit and is restarted. Needs libfiu.
     FailedFlush,
-    /// The target's files take a part of what is written at once, and want the rest again. Needs libfiu.
+    /// Write calls accept only part of their buffer. Needs libfiu.
     ShortWrites,
 }
 
-/// What a fault needs of the machine that not every user has.
+/// A host prerequisite of a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Need {
-    /// A file system of its own for each node: loop mounts, and so root.
+    /// A loop-mounted file system per node; requires root.
     Volumes,
-    /// A clock of its own for each node: libfaketime.
+    /// A wall clock per node; requires libfaketime.
     Clocks,
-    /// System calls that fail: libfiu.
+    /// Failing system calls; requires libfiu.
     Calls,
-    /// A limit of memory for each node: control groups, and so root.
+    /// A memory cgroup per node; requires root.
     Memory,
 }
 
@@ -192,7 +192,7 @@ impl Fault {
         }
     }
 
-    /// Whether it happens to the node's process or files: two of them at once on one node exclude each other.
+    /// Whether the fault needs exclusive access to the node's process or files.
     #[must_use]
     pub fn takes_the_process(self) -> bool {
         matches!(
@@ -221,7 +221,7 @@ impl Fault {
         )
     }
 
-    /// Whether it happens to what parties say to each other: then all of it has to pass through this process.
+    /// Whether this is a network fault, which requires proxying all traffic.
     #[must_use]
     pub fn bends_links(self) -> bool {
         matches!(
@@ -242,7 +242,7 @@ impl Fault {
         )
     }
 
-    /// Whether a node that meets it may end by itself, rather than acknowledge what it cannot keep.
+    /// Whether the node may exit instead of acknowledging writes that it cannot persist.
     #[must_use]
     pub fn may_end_the_node(self) -> bool {
         matches!(
@@ -256,17 +256,17 @@ impl Fault {
         )
     }
 
-    /// Why a node that meets it has to end, if it has to.
+    /// The reason why the node must exit under this fault, if it must.
     #[must_use]
     pub fn ends_the_node(self) -> Option<&'static str> {
         match self {
-            Self::FailedFlush => Some("cannot flush"),
-            Self::MemoryLimit => Some("gets no memory"),
+            Self::FailedFlush => Some("cannot fsync"),
+            Self::MemoryLimit => Some("is out of memory"),
             _ => None,
         }
     }
 
-    /// Whether a cluster that somebody else started can be asked for it.
+    /// Whether the fault uses only the API and therefore works on a staging cluster.
     #[must_use]
     pub fn is_asked_for(self) -> bool {
         matches!(
@@ -279,7 +279,7 @@ impl Fault {
         )
     }
 
-    /// What it needs of the machine.
+    /// The fault's host prerequisite.
     #[must_use]
     pub fn needs(self) -> Option<Need> {
         match self {
@@ -293,7 +293,7 @@ impl Fault {
         }
     }
 
-    /// Whether the node may lose what it acknowledged: then never to more than a minority.
+    /// Whether the node may lose acknowledged data. Such faults may target only a minority.
     #[must_use]
     pub fn takes_data(self) -> bool {
         matches!(self, Self::Wipe | Self::FlipBit | Self::TruncateLog | Self::FlipSnapshotBit)
@@ -316,7 +316,7 @@ impl fmt::Display for Need {
     }
 }
 
-/// Whom a fault meets. Which node that is, is looked up when it fires.
+/// The target of a fault, resolved to node ids when it fires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(into = "String")]
 pub enum Target {

@@ -1,10 +1,10 @@
-//! What faults of links do to the flows between nodes and clients.
+//! Translates network faults into per-flow proxy rules.
 
 use super::fault::Fault;
 use super::network::{CLIENTS, Flow, Rule};
 use super::plan::Step;
 
-/// The rules of a fault that meets `nodes`; `all` are the nodes of the cluster.
+/// Rules for a fault that targets `nodes` in a cluster of `all`.
 pub(super) fn rules(step: &Step, nodes: &[u64], all: &[u64]) -> Vec<(Flow, Rule)> {
     let bent = Rule { held: false, delay_ms: step.delay_ms, bytes_per_s: step.bytes_per_s };
     let mut rules = Vec::new();
@@ -36,7 +36,7 @@ fn held(flow: Flow) -> (Flow, Rule) {
     (flow, Rule::HELD)
 }
 
-/// Whether two nodes are neighbours where all stand in a ring.
+/// Whether two nodes are neighbours in the ring.
 fn is_beside(ring: &[u64], a: u64, b: u64) -> bool {
     let place = |node| ring.iter().position(|&id| id == node).unwrap_or_default();
     let apart = place(a).abs_diff(place(b));
@@ -50,7 +50,7 @@ mod tests {
     use super::super::fault::Target;
     use super::*;
 
-    /// Who does not hear whom.
+    /// The flows that a fault blocks.
     fn cut(fault: Fault, nodes: &[u64], count: u64) -> BTreeSet<Flow> {
         let step = Step {
             at_ms: 0,

@@ -1,4 +1,4 @@
-//! What buyers asked and were answered: one record for each call, a JSON object a line.
+//! Records client calls and writes them as JSON Lines.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write as _};
@@ -16,9 +16,9 @@ use crate::verify::history::{FORMAT, Header, Line, Seat};
 /// One call.
 #[derive(Clone, Debug, Serialize)]
 pub struct Record {
-    /// Its number, in the order of answers.
+    /// Sequence number in completion order.
     pub number: u64,
-    /// What was asked.
+    /// The operation.
     pub kind: Kind,
     /// The trip.
     pub trip: String,
@@ -29,27 +29,27 @@ pub struct Record {
     pub seats: Vec<u32>,
     /// The legs, from and to.
     pub legs: (u16, u16),
-    /// The life that was asked for, in milliseconds.
+    /// Requested TTL in milliseconds.
     pub ttl_ms: u64,
-    /// The same request had been sent before.
+    /// Whether this is a retry.
     pub again: bool,
-    /// When it was asked, in microseconds after the run began.
+    /// Send time, in microseconds since the run started.
     pub invoked_us: u64,
-    /// When the answer came.
+    /// Completion time, on the same clock.
     pub completed_us: u64,
-    /// How it ended.
+    /// The outcome.
     pub outcome: Outcome,
-    /// The code of an answer that is not OK.
+    /// Error code of an unsuccessful call.
     pub code: String,
     /// The shard that decided.
     pub shard: u32,
-    /// Where in its log.
+    /// Log position.
     pub position: u64,
-    /// The fencing number.
+    /// The fencing token.
     pub fence: u64,
-    /// Log time at which a hold ends, in Unix milliseconds.
+    /// The hold's deadline in log time (Unix ms).
     pub expires_at_ms: u64,
-    /// A confirm took the seats back after the hold had expired.
+    /// Whether a late confirm reacquired the seats.
     pub reacquired: bool,
 }
 
@@ -77,13 +77,13 @@ impl History {
         u64::try_from(self.began.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
 
-    /// The moment of a time after the beginning, in milliseconds.
+    /// The instant `ms` milliseconds after the start.
     #[must_use]
     pub fn at_ms(&self, ms: u64) -> Instant {
         self.began + std::time::Duration::from_millis(ms)
     }
 
-    /// Adds a record, whose answer has just come.
+    /// Adds a call that has just completed.
     pub fn add(&self, mut record: Record) {
         let mut records = self.records.lock();
         record.number = records.len() as u64;
@@ -105,20 +105,20 @@ impl History {
         counts
     }
 
-    /// All records, in the order of answers.
+    /// All records in completion order.
     #[must_use]
     pub fn records(&self) -> Vec<Record> {
         self.records.lock().clone()
     }
 }
 
-/// What the first line of a file says: nobody but the buyers touched the trips.
+/// The history is complete, because only this run's buyers use its trips.
 const HEADER: Header = Header { history: FORMAT, complete: true };
 
-/// Writes records to a file, a line each, behind a line about all of them.
+/// Writes a header and one line per record.
 ///
 /// # Errors
-/// When the file cannot be written.
+/// If the file cannot be written.
 pub fn write(records: &[Record], path: &Path) -> io::Result<()> {
     let mut file = io::BufWriter::new(std::fs::File::create(path)?);
     serde_json::to_writer(&mut file, &HEADER)?;
@@ -130,7 +130,7 @@ pub fn write(records: &[Record], path: &Path) -> io::Result<()> {
     file.flush()
 }
 
-/// The records as they are verified. The lines are those of the file.
+/// Converts records for the checker, with line numbers that match the file.
 #[must_use]
 pub fn recorded(records: &[Record]) -> verify::History {
     let mut history = verify::History::new(HEADER.complete);

@@ -1,4 +1,4 @@
-//! Who led each shard when: the nodes are asked again and again while buyers buy.
+//! Polls the nodes during a run to record leader changes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,13 +7,13 @@ use super::cluster::Cluster;
 use super::history::History;
 use crate::report::Led;
 
-/// How often nodes are asked.
+/// Polling interval.
 const POLL: Duration = Duration::from_millis(200);
 
-/// Changes that are kept: a leader that changes at every poll of an hour.
+/// Maximum changes recorded: enough for one per poll for an hour.
 const MAX_CHANGES: usize = 20_000;
 
-/// Asks until it is dropped; adds every change to `changes`.
+/// Polls until dropped, appending every change to `changes`.
 pub(super) async fn watch(
     cluster: &Cluster,
     history: &History,

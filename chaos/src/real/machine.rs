@@ -1,4 +1,4 @@
-//! What a node's process runs on, where it has something of its own.
+//! Per-node host resources that faults can manipulate.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -11,7 +11,7 @@ use super::memory_group::MemoryGroup;
 use super::volume::Volume;
 use super::wall_clock::WallClock;
 
-/// The machine of one node, as far as it is not everybody's.
+/// A node's data directory and optional volume, clock, libfiu controller and cgroup.
 #[derive(Debug)]
 pub struct Machine {
     data_dir: PathBuf,
@@ -22,11 +22,10 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// A machine with what a plan needs; its files lie in `dir` under the node's `name`. A file system of its
-    /// own has `disk_mib` MiB.
+    /// Creates the resources in `needs`, under `name` in `dir`. A volume has `disk_mib` MiB.
     ///
     /// # Errors
-    /// Without the privileges or programs for it.
+    /// If privileges or tools are missing.
     pub fn create(
         needs: &BTreeSet<Need>,
         disk_mib: u64,
@@ -53,7 +52,7 @@ impl Machine {
         Ok(Self { data_dir, volume, clock, calls, memory })
     }
 
-    /// Where the node's data lies.
+    /// The node's data directory.
     #[must_use]
     pub fn data_dir(&self) -> &Path {
         &self.data_dir
@@ -62,7 +61,7 @@ impl Machine {
     /// Its file system.
     ///
     /// # Errors
-    /// When it has none of its own.
+    /// If it has none of its own.
     pub fn volume(&self) -> io::Result<&Volume> {
         self.volume.as_ref().ok_or_else(|| missing("file system"))
     }
@@ -70,28 +69,28 @@ impl Machine {
     /// Its clock.
     ///
     /// # Errors
-    /// When it has none of its own.
+    /// If it has none of its own.
     pub fn clock(&self) -> io::Result<&WallClock> {
         self.clock.as_ref().ok_or_else(|| missing("clock"))
     }
 
-    /// The calls of its processes.
+    /// The system call fault controller.
     ///
     /// # Errors
-    /// When they cannot be made to fail.
+    /// If the node has none.
     pub fn calls(&self) -> io::Result<&FailingCalls> {
-        self.calls.as_ref().ok_or_else(|| missing("set of system calls"))
+        self.calls.as_ref().ok_or_else(|| missing("libfiu controller"))
     }
 
-    /// The limit of what its processes get.
+    /// The memory cgroup.
     ///
     /// # Errors
-    /// When there can be none.
+    /// If the node has none.
     pub fn memory(&self) -> io::Result<&MemoryGroup> {
-        self.memory.as_ref().ok_or_else(|| missing("limit of memory"))
+        self.memory.as_ref().ok_or_else(|| missing("memory cgroup"))
     }
 
-    /// What its processes need in their environment.
+    /// Environment variables for the node's process.
     pub(super) fn environment(&self) -> Vec<(&'static str, OsString)> {
         let (clock, calls) = (self.clock.as_ref(), self.calls.as_ref());
         let libraries = clock.map(WallClock::library).into_iter();
@@ -108,5 +107,5 @@ impl Machine {
 }
 
 fn missing(what: &str) -> io::Error {
-    io::Error::other(format!("the node has no {what} of its own"))
+    io::Error::other(format!("the node has no dedicated {what}"))
 }

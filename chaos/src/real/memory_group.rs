@@ -1,7 +1,7 @@
-//! A limit of memory for one node: a control group that its process is moved to. Needs root.
+//! Limits a node's memory by moving its process into a cgroup. Needs root.
 //!
-//! What the process has already stays with the group that it comes from. So a limit here is one of what it gets from then
-//! on, and the kernel kills it when it needs more.
+//! Existing memory stays charged to the previous cgroup, so the limit applies to new allocations.
+//! The kernel kills the process when it exceeds the limit.
 
 use std::fs;
 use std::io;
@@ -9,29 +9,29 @@ use std::path::{Path, PathBuf};
 
 use rustix::process::Pid;
 
-/// Where the groups of memory are, with the file of their limit: of the first and of the second version.
+/// Mount point and limit file for cgroup v1 and v2.
 const ROOTS: [(&str, &str); 2] =
     [("/sys/fs/cgroup/memory", "memory.limit_in_bytes"), ("/sys/fs/cgroup", "memory.max")];
 
-/// What a process gets beyond what it has, in bytes.
+/// Additional bytes that the process may allocate.
 const LIMIT: &str = "0";
 
-/// Moves a process to the group whose folder it is in.
+/// Writing a pid to this file moves the process into the cgroup.
 const PROCESSES: &str = "cgroup.procs";
 
-/// A group without a process, unless its node is out of memory. It is removed when this is dropped.
+/// A cgroup that is empty except during a fault. Removed on drop.
 #[derive(Debug)]
 pub struct MemoryGroup {
     folder: PathBuf,
-    /// Where processes come from and go back to.
+    /// The cgroup that the process returns to.
     root: &'static str,
 }
 
 impl MemoryGroup {
-    /// Makes the group of this name.
+    /// Creates the cgroup.
     ///
     /// # Errors
-    /// Without root, or where the system has no groups of memory.
+    /// Without root or memory cgroups.
     pub fn create(name: &str) -> io::Result<Self> {
         let (mut why, id) = (String::new(), std::process::id());
         for (root, limit) in ROOTS {
@@ -46,22 +46,22 @@ impl MemoryGroup {
                 Err(error) => why = error.to_string(),
             }
         }
-        let why = format!("a limit of memory needs root and control groups of memory: {why}");
+        let why = format!("memory-limit requires root and memory cgroups: {why}");
         Err(io::Error::new(io::ErrorKind::PermissionDenied, why))
     }
 
-    /// From now on the process gets no memory beyond what it has.
+    /// Applies the limit to a process.
     ///
     /// # Errors
-    /// When it does not run.
+    /// If the process is not running.
     pub fn take(&self, process: Pid) -> io::Result<()> {
         fs::write(self.folder.join(PROCESSES), process.as_raw_nonzero().to_string())
     }
 
-    /// It gets memory again.
+    /// Lifts the limit.
     ///
     /// # Errors
-    /// When it does not run.
+    /// If the process is not running.
     pub fn let_go(&self, process: Pid) -> io::Result<()> {
         fs::write(Path::new(self.root).join(PROCESSES), process.as_raw_nonzero().to_string())
     }
@@ -69,7 +69,7 @@ impl MemoryGroup {
 
 impl Drop for MemoryGroup {
     fn drop(&mut self) {
-        // One that still has a process stays, empty soon, and is gone with the next start of the machine.
+        // Removal fails while a process is still exiting; the cgroup then remains until reboot.
         let _ = fs::remove_dir(&self.folder);
     }
 }

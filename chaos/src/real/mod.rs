@@ -1,14 +1,13 @@
-//! Real processes: a plan in, a verdict out. Nodes are processes of their own, and where a plan has faults of
-//! connections each goes through a proxy in this one. Only the faults of file systems need a privilege.
+//! Runs fault plans against real node processes. Network faults use in-process TCP proxies; only
+//! file system and memory faults need root.
 //!
-//! * [`plan`] is what is tried, [`shipped`] the plans that come with the program.
-//! * [`cluster`] are the nodes: a [`process`] each, with the [`network`] between them; a [`machine`] is what a
-//!   node has for itself: a [`volume`], a [`wall_clock`], [`failing_calls`]. `ports` keeps other runs off a node's that is down.
-//! * [`buyers`] are the load, and [`history`] what they asked and were answered.
-//! * [`nemesis`] makes each [`fault`] happen, `process_fault` those of processes and what they run on,
-//!   `flows` those of links.
-//! * [`crate::verify`] judges the answers, [`book`] and [`check`] what the cluster has at the end;
-//!   [`failover`] and [`leaders`] measure, [`mod@run`] puts it together.
+//! * [`plan`] parses plans, and [`shipped`] has the built-in ones.
+//! * [`cluster`] starts one [`process`] per node, connected by the [`network`]. Its [`machine`]
+//!   provides an optional [`volume`], [`wall_clock`] and [`failing_calls`].
+//! * [`buyers`] generates the load, which [`history`] records.
+//! * [`nemesis`] injects each [`fault`].
+//! * [`crate::verify`] checks the history; [`book`] and [`check`] check the final state.
+//! * [`failover`] and [`leaders`] take measurements, and [`mod@run`] drives a run.
 
 pub mod book;
 pub mod buyers;

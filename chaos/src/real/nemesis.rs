@@ -1,4 +1,4 @@
-//! What makes the steps of a plan happen, and ends them.
+//! Injects and heals the faults of a plan ("nemesis" is Jepsen's term).
 
 mod foreign_disk;
 
@@ -23,57 +23,57 @@ use super::plan::{CALM_MS, Plan, Step};
 use super::process::Process;
 use super::process_fault::{hit, relieve, stutter};
 
-/// How long a fault waits for a node that another one has.
+/// How long a fault waits for a node that another fault has locked.
 const FREE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How often something is looked at again that is waited for.
+/// Polling interval.
 const POLL: Duration = Duration::from_millis(20);
 
-/// How long a node may take to notice that it cannot flush, under load.
+/// Time allowed for a node to exit after a fatal fault, under load.
 const END_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A node that has had an order to write snapshots for so long is writing them. One that does not run says so at once.
+/// A snapshot request pending for this long has started; a stopped node fails immediately.
 const WRITING: Duration = Duration::from_millis(50);
 
-/// How long a node that comes back may take to answer.
+/// Time allowed for a restarted node to respond.
 const UP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A leadership that was taken away.
+/// The moment when a fault hit a shard's leader.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Moment {
     /// When, in microseconds after the run began.
     pub at_us: u64,
-    /// Of which shard.
+    /// The shard.
     pub shard: u32,
 }
 
-/// A step that happened, or did not.
+/// Result of one step.
 #[derive(Clone, Debug, Serialize)]
 pub struct Fired {
     /// The step.
     #[serde(flatten)]
     pub step: Step,
-    /// When it happened, in milliseconds after the run began; absent when it did not.
+    /// Start, in milliseconds since the run started; `None` if the fault did not fire.
     pub fired_ms: Option<u64>,
-    /// When it was over.
+    /// End, on the same clock.
     pub ended_ms: u64,
-    /// Whom it met.
+    /// The affected nodes.
     pub nodes: Vec<u64>,
     /// Acknowledged holds in the second before.
     pub holds_before: u64,
-    /// Leaderships that it took away.
+    /// The affected leaderships.
     pub moments: Vec<Moment>,
-    /// What else there is to say.
+    /// Details for the report.
     pub notes: Vec<String>,
-    /// Something that it waited for did not come about in time.
+    /// Whether the step timed out waiting for the cluster.
     pub timed_out: bool,
-    /// It began, and could not be carried out to its end.
+    /// Whether the step started but was aborted.
     pub broken_off: bool,
-    /// Nodes that had ended by themselves when it came.
+    /// Nodes found to have exited unexpectedly.
     pub found_dead: Vec<String>,
 }
 
-/// Carries out the steps of a run.
+/// Executes the steps of a run.
 #[derive(Clone)]
 pub struct Nemesis {
     cluster: Arc<Cluster>,
@@ -81,13 +81,13 @@ pub struct Nemesis {
 }
 
 impl Nemesis {
-    /// For this cluster and the history of its buyers.
+    /// Creates a nemesis for a cluster and its client history.
     #[must_use]
     pub fn new(cluster: Arc<Cluster>, history: Arc<History>) -> Self {
         Self { cluster, history }
     }
 
-    /// Carries out all steps, each at its time, and waits until the last is over.
+    /// Executes all steps on schedule and waits for them to finish.
     pub async fn run(&self, plan: &Plan, seed: u64) -> Vec<Fired> {
         let mut running = JoinSet::new();
         for step in plan.schedule(seed) {
@@ -145,7 +145,7 @@ impl Nemesis {
         }
     }
 
-    /// Whom a target means now.
+    /// Resolves a target to node ids.
     async fn nodes(&self, target: Target) -> io::Result<Vec<u64>> {
         let lately = self.history.holds_lately(CALM_MS);
         let busiest = lately.iter().max_by_key(|(_, holds)| **holds).map(|(&shard, _)| shard);
@@ -166,7 +166,7 @@ impl Nemesis {
         follower.map(|id| vec![id]).ok_or_else(|| io::Error::other("there is no follower"))
     }
 
-    /// It happens now: notes when, and what the nodes that it meets lead.
+    /// Records the fault's start time and the shards that `nodes` lead.
     async fn note_moment(&self, fired: &mut Fired, nodes: &[u64]) {
         let led = self.led_by(nodes).await;
         self.note_moments(fired, led);
@@ -185,7 +185,7 @@ impl Nemesis {
         fired.fired_ms.get_or_insert(at_us / 1_000);
     }
 
-    /// Faults of processes and their files. Nobody else has the processes in the meantime.
+    /// Injects a process or file fault, locking the processes for its duration.
     async fn take_processes(&self, fired: &mut Fired) -> io::Result<()> {
         let Step { fault, for_ms, .. } = fired.step;
         let mut processes = self.free_processes(fired).await?;
@@ -195,7 +195,7 @@ impl Nemesis {
         let nodes = fired.nodes.clone();
         self.note_moment(fired, &nodes).await;
         if fault == Fault::PowerCut {
-            // All machines stop at one moment, however long it takes to cut the power of each.
+            // Pause all nodes first, so that the sequential power cuts appear simultaneous.
             processes.iter().try_for_each(|process| process.pause())?;
         }
         let step = &fired.step;
@@ -212,7 +212,7 @@ impl Nemesis {
             self.wait_for_the_end(&mut processes, fired, why).await?;
         }
         for process in &mut processes {
-            // Some end where they cannot write, as they should; with nothing to write they go on.
+            // A node may exit when a write fails, or keep running if it had nothing to write.
             if fault.may_end_the_node() {
                 fired.notes.extend(process.ended());
             }
@@ -227,19 +227,19 @@ impl Nemesis {
                 self.wait_until_up(*id, process, fired).await?;
                 let damages_the_log = matches!(fault, Fault::FlipBit | Fault::TruncateLog);
                 if damages_the_log && process.said(&[PUT_ASIDE])?.is_none() {
-                    return Err(io::Error::other("the node did not notice the damage"));
+                    return Err(io::Error::other("the node did not detect the corruption"));
                 }
             }
             drop(processes);
             self.wait_until_caught_up().await?;
             let took = began.elapsed().as_millis();
-            fired.notes.push(format!("{nodes:?} had everything again after {took} ms"));
+            fired.notes.push(format!("nodes {nodes:?} caught up after {took} ms"));
         }
         Ok(())
     }
 
-    /// Whoever cannot flush has to end: what it does not know to be on the disk it cannot acknowledge. So has whoever
-    /// has another one's disk. `why` says it. Returns what the nodes said last.
+    /// Waits for nodes to exit after a fatal fault, such as a failed fsync or a foreign disk. `why`
+    /// names the fault in the timeout error. Returns their exit messages.
     async fn wait_for_the_end(
         &self,
         processes: &mut [MutexGuard<'_, Process>],
@@ -251,7 +251,9 @@ impl Nemesis {
             ends.extend(processes.iter_mut().filter_map(|process| process.ended()));
             if Instant::now() >= deadline {
                 let nodes = &fired.nodes;
-                return Err(too_late(format!("one of {nodes:?} goes on, and {why}")));
+                return Err(too_late(format!(
+                    "one of nodes {nodes:?} is still running although it {why}"
+                )));
             }
             tokio::time::sleep(POLL).await;
         }
@@ -259,8 +261,8 @@ impl Nemesis {
         Ok(ends)
     }
 
-    /// The processes of those whom a fault meets. Whoever is in the hands of another fault is waited for, and
-    /// perhaps it is somebody else then whom the target means.
+    /// Locks the target processes. While another fault has one locked, waits and resolves the
+    /// target again, because leadership may move.
     async fn free_processes(&self, fired: &mut Fired) -> io::Result<Vec<MutexGuard<'_, Process>>> {
         let deadline = Instant::now() + FREE_TIMEOUT;
         loop {
@@ -270,8 +272,7 @@ impl Nemesis {
             }
             if Instant::now() >= deadline {
                 let nodes = &fired.nodes;
-                let busy =
-                    format!("one of the nodes {nodes:?} stays in the hands of another fault");
+                let busy = format!("one of nodes {nodes:?} is still locked by another fault");
                 return Err(io::Error::other(busy));
             }
             tokio::time::sleep(POLL).await;
@@ -279,7 +280,7 @@ impl Nemesis {
         }
     }
 
-    /// Whatever has become of its files, a node starts and answers: nobody has to help it.
+    /// Waits for a node to respond. It must recover from any file damage without an operator.
     async fn wait_until_up(
         &self,
         id: u64,
@@ -294,7 +295,7 @@ impl Nemesis {
             }
             tokio::time::sleep(POLL).await;
         }
-        Err(too_late(format!("node {id} does not answer within {UP_TIMEOUT:?}")))
+        Err(too_late(format!("node {id} did not respond within {UP_TIMEOUT:?}")))
     }
 
     async fn restart_in_turn(&self, fired: &mut Fired) -> io::Result<()> {
@@ -321,10 +322,12 @@ impl Nemesis {
             if let Ok(nodes) = self.nodes(target).await {
                 for shard in self.led_by(&nodes).await {
                     match self.cluster.hand_over(shard).await {
-                        // The leader has begun to hand over: until then it served.
+                        // The leader served requests until the transfer started.
                         Ok(()) => self.note_moments(fired, [shard]),
                         Err(error) => {
-                            fired.notes.push(format!("shard {shard} was not handed over: {error}"));
+                            fired.notes.push(format!(
+                                "leadership transfer of shard {shard} failed: {error}"
+                            ));
                         }
                     }
                 }
@@ -351,8 +354,8 @@ impl Nemesis {
                 Err(error) => fired.notes.push(format!("node {id}: {error}")),
             }
         }
-        fired.notes.push(format!("{met} commands were met"));
-        // One that met nobody has not happened.
+        fired.notes.push(format!("{met} commands affected"));
+        // A fault that affected no command does not count as fired.
         fired.fired_ms = (met > 0).then_some(at_ms);
         Ok(())
     }
@@ -364,12 +367,12 @@ impl Nemesis {
             (id, written, began.elapsed())
         };
         for (id, written, took) in futures::future::join_all(fired.nodes.iter().map(write)).await {
-            // Another fault may come in the midst of it: then it has happened, too.
+            // A snapshot interrupted by another fault still counts as fired.
             if written.is_ok() || took >= WRITING {
                 fired.fired_ms = Some(at_ms);
             }
             if let Err(error) = written {
-                fired.notes.push(format!("node {id} wrote no snapshot: {error}"));
+                fired.notes.push(format!("snapshot failed on node {id}: {error}"));
             }
         }
         Ok(())
@@ -427,13 +430,13 @@ impl Nemesis {
         self.cluster.ids().filter(move |&id| id != node)
     }
 
-    /// A fault that takes data may only come when no other node still lacks some.
+    /// Waits for all replicas to catch up, which must precede any fault that destroys data.
     async fn wait_until_caught_up(&self) -> io::Result<()> {
         let deadline = Instant::now() + SERVING_TIMEOUT;
         while !self.cluster.is_caught_up().await {
             if Instant::now() >= deadline {
                 return Err(too_late(format!(
-                    "not all replicas catch up within {SERVING_TIMEOUT:?}"
+                    "replicas did not catch up within {SERVING_TIMEOUT:?}"
                 )));
             }
             tokio::time::sleep(POLL).await;
@@ -442,7 +445,7 @@ impl Nemesis {
     }
 }
 
-/// Nobody had done anything to this process. Whoever is dead is started again, so that the fault meets him alive.
+/// Records an unexpected exit and restarts the node, so that the fault hits a running process.
 fn find_dead(process: &mut Process, fired: &mut Fired) -> io::Result<()> {
     if let Some(end) = process.ended() {
         fired.found_dead.push(end);

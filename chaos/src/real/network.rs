@@ -1,10 +1,9 @@
-//! The network between processes: every connection goes through a proxy in this process, so that each
-//! direction of each pair can be held up, slowed down or broken without any privilege. Where nothing of that
-//! is to happen parties dial each other straight: a detour takes time that no cluster has to take.
+//! In-process TCP proxies that block, delay or reset traffic without privileges. Plans without
+//! network faults connect directly, to avoid the added latency.
 //!
-//! A flow is what one party says to another, on whichever connection: a connection that node 1 opened to
-//! node 2 carries the flow 1→2 and, with its answers, the flow 2→1. While a flow is held its bytes wait
-//! where they are, as bytes do that TCP sends again and again into a cut cable.
+//! A flow is all traffic from one party to another: a connection from node 1 to node 2 carries flow
+//! 1→2 and, with its replies, flow 2→1. A blocked flow delivers its bytes once unblocked, as TCP
+//! retransmission would after a partition.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -26,20 +25,20 @@ pub type Party = u64;
 /// All clients together.
 pub const CLIENTS: Party = 0;
 
-/// What is read at once, in bytes.
+/// Read buffer size.
 const CHUNK_BYTES: usize = 16 << 10;
 
-/// Chunks under way on a delayed flow of one connection.
+/// Maximum chunks in flight per direction of a connection.
 const CHUNKS_QUEUED: usize = 256;
 
-/// How one party's bytes reach another.
+/// Impairment of a flow.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Rule {
-    /// They do not.
+    /// Whether the flow is blocked.
     pub held: bool,
-    /// They take so much longer, in milliseconds.
+    /// Added latency in milliseconds.
     pub delay_ms: u64,
-    /// At most so many a second on each connection; any number when 0.
+    /// Bandwidth per connection; 0 is unlimited.
     pub bytes_per_s: u64,
 }
 
@@ -60,26 +59,26 @@ impl Rule {
 /// A flow: from, to.
 pub type Flow = (Party, Party);
 
-/// Faults of flows that are under way, by a number of each.
+/// Active faults by id.
 #[derive(Debug, Default)]
 struct Active {
     next: u64,
     rules: BTreeMap<u64, Vec<(Flow, Rule)>>,
 }
 
-/// The way from one party to another's listener, through a proxy.
+/// A proxied route from one party to another's listener.
 #[derive(Debug)]
 struct Link {
-    /// Counts up to break every connection.
+    /// Incremented to reset every connection.
     reset: watch::Sender<u64>,
-    /// Counts up to silence every connection that is open, for ever.
+    /// Incremented to make every open connection half-open.
     silence: watch::Sender<u64>,
 }
 
 /// All links, and what happens to their flows.
 #[derive(Debug)]
 pub struct Network {
-    /// Where who dials whom.
+    /// The address to dial for each route.
     addresses: BTreeMap<Flow, SocketAddr>,
     flows: BTreeMap<Flow, watch::Sender<Rule>>,
     links: BTreeMap<Flow, Link>,
@@ -88,17 +87,17 @@ pub struct Network {
 }
 
 impl Network {
-    /// A network on which no fault will happen: who dials whom, and where that one is.
+    /// A network of direct connections, which supports no faults.
     #[must_use]
     pub fn straight(ways: BTreeMap<Flow, SocketAddr>) -> Arc<Self> {
         let (flows, links, active) = (BTreeMap::new(), BTreeMap::new(), Mutex::default());
         Arc::new(Self { addresses: ways, flows, links, active, _proxies: JoinSet::new() })
     }
 
-    /// Listens for every party that dials another: who dials whom, and where that one really is.
+    /// Starts a proxy for each route, forwarding to the given address.
     ///
     /// # Errors
-    /// When no port can be listened on.
+    /// If a port cannot be bound.
     pub async fn start(ways: &BTreeMap<Flow, SocketAddr>) -> std::io::Result<Arc<Self>> {
         let mut flows = BTreeMap::new();
         for &(from, to) in ways.keys() {
@@ -132,13 +131,13 @@ impl Network {
         self.addresses.get(&(from, to)).copied()
     }
 
-    /// Puts rules on flows until [`Network::end`] with the number that is returned.
+    /// Applies rules until [`Network::end`] is called with the returned id.
     ///
     /// # Panics
-    /// When a flow does not pass here: a fault would be told of that has not happened.
+    /// If a flow is not proxied, because the fault would be reported without having any effect.
     pub fn begin(&self, rules: Vec<(Flow, Rule)>) -> u64 {
         for (flow, _) in &rules {
-            assert!(self.flows.contains_key(flow), "{flow:?} does not pass here");
+            assert!(self.flows.contains_key(flow), "{flow:?} is not proxied");
         }
         let mut active = self.active.lock();
         active.next += 1;
@@ -148,7 +147,7 @@ impl Network {
         number
     }
 
-    /// Takes rules away.
+    /// Removes the rules with this id.
     pub fn end(&self, number: u64) {
         let mut active = self.active.lock();
         active.rules.remove(&number);
@@ -163,9 +162,9 @@ impl Network {
         }
     }
 
-    /// The ways between two parties, in which either dials.
+    /// The links between two parties, in both directions.
     fn between(&self, a: Party, b: Party) -> impl Iterator<Item = &Link> {
-        assert!(self.flows.contains_key(&(a, b)), "{a} and {b} do not meet here");
+        assert!(self.flows.contains_key(&(a, b)), "traffic between {a} and {b} is not proxied");
         [self.links.get(&(a, b)), self.links.get(&(b, a))].into_iter().flatten()
     }
 
@@ -190,7 +189,7 @@ impl Network {
     }
 }
 
-/// What a connection of a link needs to know.
+/// Target address and control channels of a proxied connection.
 #[derive(Clone)]
 struct Ends {
     target: SocketAddr,
@@ -206,7 +205,7 @@ async fn accept(listener: TcpListener, ends: Ends) {
         tokio::select! {
             accepted = listener.accept() => match accepted {
                 Ok((dialer, _)) => drop(connections.spawn(carry(dialer, ends.clone()))),
-                // Too many open files: those that end make room.
+                // Out of file descriptors: wait for connections to close.
                 Err(_) => tokio::time::sleep(Duration::from_millis(20)).await,
             },
             Some(_) = connections.join_next() => {}
@@ -214,17 +213,17 @@ async fn accept(listener: TcpListener, ends: Ends) {
     }
 }
 
-/// Carries one connection until it ends or is broken.
+/// Proxies one connection until it closes or is reset.
 async fn carry(mut dialer: TcpStream, mut ends: Ends) {
     ends.reset.mark_unchanged();
     ends.silence.mark_unchanged();
     let (mut target, mut reset) = (None, ends.reset.clone());
     tokio::select! {
-        // Whoever fails takes the connection along; the system tells both ends.
+        // An error on either side closes both sockets.
         _ = connect(&mut dialer, &mut target, ends) => {}
         Ok(()) = reset.changed() => {
             for stream in [Some(dialer), target].into_iter().flatten() {
-                // A connection that has gone already cannot be broken.
+                // The connection may already be closed.
                 let _ = stream.set_zero_linger();
             }
         }
@@ -251,12 +250,12 @@ async fn passes(flow: &mut watch::Receiver<Rule>) -> Rule {
     let passing = flow.wait_for(|rule| !rule.held).await.map(|rule| *rule);
     match passing {
         Ok(rule) => rule,
-        // The network has gone, and this connection goes with it.
+        // The network was dropped, which also aborts this task.
         Err(_) => std::future::pending().await,
     }
 }
 
-/// Moves one direction of a connection, until its end.
+/// Forwards one direction of a connection until EOF.
 async fn pump(
     from: ReadHalf<'_>,
     to: WriteHalf<'_>,
@@ -269,7 +268,7 @@ async fn pump(
     };
     tokio::select! {
         moved = moved => moved,
-        // The sockets stay open: nobody is told.
+        // Keep the sockets open, so that neither side notices.
         Ok(()) = silence.changed() => std::future::pending().await,
     }
 }
@@ -285,7 +284,7 @@ async fn read(
         let length = from.read(&mut buffer).await?;
         let delay = Duration::from_millis(flow.borrow().delay_ms);
         let chunk = Bytes::copy_from_slice(&buffer[..length]);
-        // The writer has failed and says so itself; an empty chunk is the end.
+        // A failed writer reports its own error. An empty chunk marks EOF.
         if queue.send((Instant::now() + delay, chunk)).await.is_err() || length == 0 {
             return Ok(());
         }
@@ -298,7 +297,7 @@ async fn write(
     mut flow: watch::Receiver<Rule>,
 ) -> std::io::Result<()> {
     while let Some((due, chunk)) = queued.recv().await {
-        // Even a moment that has come makes a timer wait for its next tick, a millisecond or two.
+        // Even an elapsed deadline would wait for the next timer tick, 1 to 2 ms.
         if due > Instant::now() {
             tokio::time::sleep_until(due).await;
         }
@@ -318,7 +317,7 @@ async fn write(
 mod tests {
     use super::*;
 
-    /// A party that sends back whatever it gets, and the network from 1 to it, who is 2.
+    /// An echo server as party 2, and a proxied connection to it from party 1.
     async fn echo() -> (Arc<Network>, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let target = listener.local_addr().unwrap();
@@ -343,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "does not pass here")]
+    #[should_panic(expected = "is not proxied")]
     fn a_fault_of_a_flow_that_passes_elsewhere_is_none() {
         let there = SocketAddr::from(([127, 0, 0, 1], 7));
         let network = Network::straight(BTreeMap::from([((1, 2), there)]));

@@ -1,4 +1,4 @@
-//! Faults that nodes carry out themselves, on order.
+//! Faults injected through the nodes' fault injection API.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use client_sdk::{Error, Faults, pb};
 use super::fault::Fault;
 use super::plan::Step;
 
-/// An order outlasts its step by so much, in milliseconds: it is looked at before it ends.
+/// A fault outlasts its step by this margin, so that its counter can still be read.
 const MARGIN_MS: u64 = 2_000;
 
-/// What a step orders, if it is a fault to order.
+/// The API request for a step, if it is an API fault.
 pub(super) fn order(step: &Step) -> Option<pb::OrderFaultRequest> {
     let effect = match step.fault {
         Fault::LoseAnswers => Effect::LoseAnswers(pb::LoseAnswers {}),
@@ -24,10 +24,10 @@ pub(super) fn order(step: &Step) -> Option<pb::OrderFaultRequest> {
     Some(pb::OrderFaultRequest { scope, effect: Some(effect), for_ms: step.for_ms + MARGIN_MS })
 }
 
-/// Orders it of a node for a while; says how many commands it met.
+/// Injects a fault for `lasts` and returns the number of affected commands.
 ///
 /// # Errors
-/// What the node says, also when it ended in the meantime.
+/// If a request fails, for example because the node exited.
 pub(super) async fn carry_out(
     faults: &Faults,
     endpoint: &str,

@@ -1,4 +1,4 @@
-//! A node as a process of its own, and what the system can do to it.
+//! Starts, signals and limits a node's process.
 
 use std::fs::File;
 use std::io;
@@ -15,7 +15,7 @@ use super::machine::Machine;
 /// How long a node may take to drain before it is killed.
 const STOP_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Lines of a node's log that are shown when it ends by itself.
+/// Log lines shown when a node exits unexpectedly.
 const SHOWN_LINES: usize = 3;
 
 /// One node's process. It is killed when this is dropped.
@@ -23,20 +23,19 @@ const SHOWN_LINES: usize = 3;
 pub struct Process {
     id: u64,
     program: PathBuf,
-    /// Another version of it.
+    /// The alternative binary for `upgrade`.
     other: Option<PathBuf>,
     config: PathBuf,
     machine: Machine,
     log: PathBuf,
     workers: usize,
     running: Option<(Child, ChildStdin)>,
-    /// Writes down what it says.
+    /// Copies standard error to the log file.
     listener: Option<JoinHandle<io::Result<u64>>>,
 }
 
 impl Process {
-    /// A node that does not run yet. The program knows the subcommand `node` of `seatgrid`, and so does the other
-    /// version of it, if there is one.
+    /// Creates a stopped node. Both binaries must implement `seatgrid node`.
     #[must_use]
     pub fn new(
         id: u64,
@@ -49,13 +48,13 @@ impl Process {
         Self { id, program, other, config, machine, log, workers, running: None, listener: None }
     }
 
-    /// What it runs on.
+    /// The node's host resources.
     #[must_use]
     pub fn machine(&self) -> &Machine {
         &self.machine
     }
 
-    /// Where its data lies.
+    /// The node's data directory.
     #[must_use]
     pub fn data_dir(&self) -> &Path {
         self.machine.data_dir()
@@ -64,12 +63,12 @@ impl Process {
     /// Starts the process.
     ///
     /// # Errors
-    /// When the system cannot.
+    /// If it cannot be spawned.
     pub fn start(&mut self) -> io::Result<()> {
         let mut log = File::options().create(true).append(true).open(&self.log)?;
-        // A pipe, and not the file: a limit on the process's files is not to meet what it says.
+        // Log through a pipe, so that the file size limit does not affect logging.
         let (mut said, stderr) = io::pipe()?;
-        // A file that may not grow is to be an error of a write, as on a full disk, and not a signal.
+        // Ignore SIGXFSZ, so that the limit causes write errors, as a full disk would.
         let mut child = Command::new("sh")
             .args(["-c", "trap '' XFSZ; exec \"$0\" \"$@\""])
             .arg(&self.program)
@@ -79,7 +78,7 @@ impl Process {
             .arg("--data-dir")
             .arg(self.data_dir())
             .envs(self.machine.environment())
-            // A pipe that ends with this process, however it ends: no node outlives it.
+            // The pipe closes however the harness exits, so no node outlives it.
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(stderr)
@@ -87,15 +86,15 @@ impl Process {
             .spawn()?;
         let stdin = child.stdin.take().ok_or_else(|| io::Error::other("no pipe to the node"))?;
         self.running = Some((child, stdin));
-        // What cannot be written is missing from a log that nobody but people reads.
+        // A write error only truncates the diagnostic log.
         self.listener = Some(std::thread::spawn(move || io::copy(&mut said, &mut log)));
         Ok(())
     }
 
-    /// From its next start on it is the other version of the program.
+    /// Switches to the other binary for the next start.
     ///
     /// # Errors
-    /// When there is none.
+    /// If there is none.
     pub fn change_version(&mut self) -> io::Result<()> {
         let other = self.other.as_mut();
         let other = other.ok_or_else(|| io::Error::other("there is no other version"))?;
@@ -109,20 +108,20 @@ impl Process {
         self.running.is_some()
     }
 
-    /// How it ended, if it ended by itself since it was started.
+    /// The exit status and last log lines, if the process exited without being stopped.
     pub fn ended(&mut self) -> Option<String> {
         let (child, _) = self.running.as_mut()?;
         let status = child.try_wait().ok().flatten()?;
         self.running = None;
-        // Its last words are in the log once nobody listens to it any more.
+        // Wait until all its output is in the log.
         self.listener.take().map(JoinHandle::join);
-        Some(format!("node {} ended by itself: {status}: {}", self.id, self.last_words()))
+        Some(format!("node {} exited: {status}: {}", self.id, self.last_words()))
     }
 
     /// The first line of its log that has one of these phrases, if there is any.
     ///
     /// # Errors
-    /// When the log cannot be read.
+    /// If the log cannot be read.
     pub fn said(&self, phrases: &[&str]) -> io::Result<Option<String>> {
         let log = std::fs::read_to_string(&self.log)?;
         let has_one = |line: &&str| phrases.iter().any(|phrase| line.contains(phrase));
@@ -138,7 +137,7 @@ impl Process {
     /// SIGKILL, and waits until it is gone.
     ///
     /// # Errors
-    /// When it does not run.
+    /// If the process is not running.
     pub async fn kill(&mut self) -> io::Result<()> {
         let (mut child, _stdin) = self.running.take().ok_or_else(|| self.not_running())?;
         child.kill().await
@@ -147,13 +146,13 @@ impl Process {
     /// SIGTERM, and waits until it has drained and ended.
     ///
     /// # Errors
-    /// When it does not run, or has to be killed because it does not end.
+    /// If the process is not running, or has to be killed because it does not end.
     pub async fn stop(&mut self) -> io::Result<()> {
         self.signal(Signal::TERM)?;
         let (mut child, _stdin) = self.running.take().ok_or_else(|| self.not_running())?;
         if tokio::time::timeout(STOP_TIMEOUT, child.wait()).await.is_err() {
             child.kill().await?;
-            let why = format!("node {} did not end within {STOP_TIMEOUT:?}", self.id);
+            let why = format!("node {} did not exit within {STOP_TIMEOUT:?}", self.id);
             return Err(io::Error::new(io::ErrorKind::TimedOut, why));
         }
         Ok(())
@@ -162,7 +161,7 @@ impl Process {
     /// SIGSTOP.
     ///
     /// # Errors
-    /// When it does not run.
+    /// If the process is not running.
     pub fn pause(&self) -> io::Result<()> {
         self.signal(Signal::STOP)
     }
@@ -170,39 +169,39 @@ impl Process {
     /// SIGCONT.
     ///
     /// # Errors
-    /// When it does not run.
+    /// If the process is not running.
     pub fn resume(&self) -> io::Result<()> {
         self.signal(Signal::CONT)
     }
 
-    /// From now on no file of the process may grow beyond `bytes`; without a number as far as it likes.
+    /// Sets the process's file size limit; `None` removes it.
     ///
     /// # Errors
-    /// When it does not run.
+    /// If the process is not running.
     pub fn limit_files(&self, bytes: Option<u64>) -> io::Result<()> {
         let limit = Rlimit { current: bytes, maximum: None };
         rustix::process::prlimit(Some(self.pid()?), Resource::Fsize, limit)?;
         Ok(())
     }
 
-    /// From now on the process gets no memory beyond what it has, or again as much as it wants.
+    /// Blocks or allows further memory allocation.
     ///
     /// # Errors
-    /// When it does not run.
+    /// If the process is not running.
     pub fn limit_memory(&self, limited: bool) -> io::Result<()> {
         let (memory, process) = (self.machine.memory()?, self.pid()?);
         if limited { memory.take(process) } else { memory.let_go(process) }
     }
 
-    /// From now on every flush of the process fails.
+    /// Makes every later fsync fail.
     ///
     /// # Errors
-    /// When it does not run, or its calls cannot be made to fail.
+    /// If the process is not running under libfiu.
     pub fn fail_flushes(&self) -> io::Result<()> {
         self.machine.calls()?.fail_flushes(self.pid()?)
     }
 
-    /// From now on every write of the process takes a part of its bytes, or again all of them.
+    /// Enables or disables short writes.
     ///
     /// # Errors
     /// As [`Process::fail_flushes`].
@@ -221,6 +220,6 @@ impl Process {
     }
 
     fn not_running(&self) -> io::Error {
-        io::Error::other(format!("node {} does not run", self.id))
+        io::Error::other(format!("node {} is not running", self.id))
     }
 }

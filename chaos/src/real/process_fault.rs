@@ -1,4 +1,4 @@
-//! What faults do to the process of a node, and to what it runs on.
+//! Injects and heals process, disk and clock faults.
 
 use std::io;
 use std::time::Duration;
@@ -11,13 +11,13 @@ use super::fault::Fault;
 use super::plan::Step;
 use super::process::Process;
 
-/// How long a slow disk answers, and a slow process runs, between two stops.
+/// How long a slow disk or process runs between pauses.
 const BREATH: Duration = Duration::from_millis(5);
 
-/// The largest file of a node whose files are limited, in bytes.
+/// File size limit of the `file-limit` fault.
 const FILE_LIMIT_BYTES: u64 = 4_096;
 
-/// What a fault does to one process at once.
+/// Starts a fault on one process.
 pub(super) async fn hit(step: &Step, process: &mut Process) -> io::Result<Option<String>> {
     match step.fault {
         Fault::Pause => process.pause().map(|()| None),
@@ -49,7 +49,7 @@ pub(super) async fn hit(step: &Step, process: &mut Process) -> io::Result<Option
         Fault::HungDisk => process.machine().volume()?.freeze().map(|()| None),
         Fault::FailedFlush => process.fail_flushes().map(|()| None),
         Fault::ShortWrites => process.shorten_writes(true).map(|()| None),
-        // They stutter from now on.
+        // Handled by `stutter`.
         Fault::SlowDisk | Fault::SlowNode => Ok(None),
         Fault::ClockJump => process.machine().clock()?.jump(step.jump_ms).map(|()| None),
         Fault::ClockRate => process.machine().clock()?.run(step.rate_percent).map(|()| None),
@@ -57,7 +57,7 @@ pub(super) async fn hit(step: &Step, process: &mut Process) -> io::Result<Option
     }
 }
 
-/// Ends what a fault does to one process, but for its new start.
+/// Ends a fault on one process, without restarting it.
 pub(super) fn relieve(fault: Fault, process: &Process) -> io::Result<()> {
     match fault {
         Fault::Pause => process.resume(),
@@ -71,7 +71,7 @@ pub(super) fn relieve(fault: Fault, process: &Process) -> io::Result<()> {
     }
 }
 
-/// Disks or processes that stop for so long, go on for a moment, and stop again.
+/// Repeatedly pauses disks or processes for `stop`, resuming briefly in between.
 pub(super) async fn stutter(
     fault: Fault,
     processes: &[MutexGuard<'_, Process>],

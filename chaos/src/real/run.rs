@@ -1,4 +1,4 @@
-//! One run of a plan: a cluster, buyers, faults, and what came of it.
+//! Runs a plan once: starts the cluster, applies load and faults, and checks the result.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -23,51 +23,51 @@ use super::watchers::Watchers;
 use crate::report::Led;
 use crate::verify::{self, verify};
 
-/// What a run says about the plan's promise.
+/// The verdict of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// Everything fired under load, and nothing was violated.
+    /// All faults fired under load, and all checks passed.
     Passed,
-    /// A fault did not happen, or under too little load: the run says nothing.
+    /// Inconclusive: a fault did not fire, or the load was too low.
     Invalid,
-    /// Something was violated.
+    /// A check failed.
     Violated,
 }
 
-/// What came of a run.
+/// Results of a run.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
     /// The seed.
     pub seed: u64,
     /// The verdict.
     pub verdict: Verdict,
-    /// What was violated.
+    /// Violations found.
     pub violations: Vec<String>,
-    /// Why the run says nothing.
+    /// Reasons why the run is inconclusive.
     pub invalid: Vec<String>,
-    /// What happened.
+    /// Result of each step.
     pub fired: Vec<Fired>,
-    /// How long buyers were without an answer.
+    /// Failover times.
     pub failovers: Vec<Failover>,
     /// Calls by kind and outcome.
     pub calls: BTreeMap<String, u64>,
-    /// What the cluster had at the end.
+    /// Results of the final cluster checks.
     pub found: Found,
-    /// What the answers say about each other.
+    /// Results of the history checks.
     pub verified: verify::Verdict,
-    /// Who led each shard when.
+    /// Leader changes.
     pub leaders: Vec<Led>,
     /// The calls.
     #[serde(skip)]
     pub history: Arc<verify::History>,
 }
 
-/// Runs a plan once, on nodes of its own or on a staging cluster. Files of the nodes and the history lie in
-/// `dir`. What is done now is told to `say`.
+/// Runs a plan once on local nodes or a staging cluster. Node files and the history go in `dir`;
+/// progress messages go to `say`.
 ///
 /// # Errors
-/// When the cluster cannot be started: then nothing was tried.
+/// If the cluster cannot be started.
 pub async fn run(
     plan: &Plan,
     seed: u64,
@@ -75,9 +75,9 @@ pub async fn run(
     dir: &Path,
     say: impl Fn(&str),
 ) -> io::Result<Report> {
-    say("the nodes start");
+    say("starting nodes");
     let cluster = Arc::new(Cluster::start(plan, site, dir).await?);
-    // Trips of their own, also where other runs have left theirs.
+    // Use unique trip ids, because a staging cluster keeps the trips of earlier runs.
     let prefix = match site {
         Site::Own { .. } => String::new(),
         Site::Staging { .. } => format!("chaos-{}-", new_hold_id()),
@@ -87,7 +87,7 @@ pub async fn run(
     let watchers = Watchers::start(&cluster.endpoints(), buyers.trips()).await;
     let watchers = watchers.map_err(io::Error::other)?;
     let history = Arc::new(History::begin());
-    say(&format!("buyers arrive for {} s, {} a second", plan.duration_s, plan.arrivals_per_s));
+    say(&format!("running load for {} s at {} buyers/s", plan.duration_s, plan.arrivals_per_s));
     let nemesis = Nemesis::new(Arc::clone(&cluster), Arc::clone(&history));
     let buying = buyers.run(plan, seed, &history);
     let changes = parking_lot::Mutex::default();
@@ -96,7 +96,7 @@ pub async fn run(
         () = leaders::watch(&cluster, &history, &changes) => unreachable!("it watches until it is dropped"),
     };
 
-    say("the answers are verified");
+    say("verifying the history");
     let mut violations = revive(&cluster).await;
     let records = history.records();
     history::write(&records, &dir.join("history.jsonl"))?;
@@ -110,7 +110,7 @@ pub async fn run(
         format!("{} at {} ms: {}", fired.step.fault, fired.step.at_ms, fired.notes.join("; "))
     }));
     violations.extend(fired.iter().flat_map(|fired| fired.found_dead.iter().cloned()));
-    say("everything is read back");
+    say("checking the final state");
     let found = match check(&cluster, plan, &records, &watchers).await {
         Ok(found) => found,
         Err(why) => {
@@ -129,7 +129,7 @@ pub async fn run(
     let mut invalid = uncovered(plan, &fired, calls.get("hold ok").copied().unwrap_or(0));
     invalid.extend(verified.unfinished());
     if found.watched == 0 {
-        invalid.push("nobody who watched was told of a change".to_owned());
+        invalid.push("watchers received no changes".to_owned());
     }
     let verdict = match (violations.is_empty(), invalid.is_empty()) {
         (false, _) => Verdict::Violated,
@@ -151,7 +151,7 @@ pub async fn run(
     })
 }
 
-/// Starts nodes that do not run; says which ended by themselves.
+/// Restarts stopped nodes and returns their unexpected exits.
 async fn revive(cluster: &Cluster) -> Vec<String> {
     let mut ended = Vec::new();
     for id in cluster.own() {
@@ -160,72 +160,73 @@ async fn revive(cluster: &Cluster) -> Vec<String> {
         if !process.is_started()
             && let Err(error) = process.start()
         {
-            ended.push(format!("node {id} cannot be started: {error}"));
+            ended.push(format!("cannot start node {id}: {error}"));
         }
     }
     ended
 }
 
-/// Logs and snapshots that a node could not use any more, or no longer had, although no fault had changed a file. The cluster
-/// may have got over it; with a little less luck it would not have.
+/// Finds nodes that logged corrupt or missing data although no fault modified their files. This is
+/// a violation even if the cluster recovered.
 async fn damaged_by_itself(plan: &Plan, cluster: &Cluster) -> io::Result<Vec<String>> {
     let mut damaged = Vec::new();
     if !plan.faults().any(Fault::takes_data) {
         for id in cluster.own() {
             let phrases = [DAMAGED, MOVED_ASIDE, REBUILDING, PUT_ASIDE];
             let said = cluster.process(id).await.said(&phrases)?;
-            damaged
-                .extend(said.map(|line| format!("node {id}, whose files nobody changed: {line}")));
+            damaged.extend(said.map(|line| {
+                format!("node {id} reported corruption that was not injected: {line}")
+            }));
         }
     }
     Ok(damaged)
 }
 
-/// A shard that was longer without a leader than the plan allows.
+/// Reports a failover that exceeded the plan's limit.
 fn too_long(plan: &Plan, failover: &Failover) -> Option<String> {
     let allowed = plan.failover_within_ms;
     let in_time = failover.took_ms.is_some_and(|took| took <= allowed as f64);
     (allowed > 0 && !in_time).then(|| {
-        let next = failover.took_ms.map_or("no hold any more".to_owned(), |ms| {
-            format!("the next hold after {ms:.0} ms")
-        });
+        let next = failover
+            .took_ms
+            .map_or("no further hold".to_owned(), |ms| format!("the next hold after {ms:.0} ms"));
         let Failover { fault, shard, at_ms, .. } = failover;
         format!(
-            "shard {shard} acknowledged {next} when {fault} met its leader at {at_ms} ms; {allowed} ms are \
-             allowed"
+            "shard {shard} acknowledged {next} when {fault} hit its leader at {at_ms} ms; the \
+             limit is {allowed} ms"
         )
     })
 }
 
-/// What did not happen that should have, and what happened while too few were there to notice.
+/// Lists faults that did not fire, were aborted or fired under too little load.
 fn uncovered(plan: &Plan, fired: &[Fired], holds: u64) -> Vec<String> {
     let mut invalid = Vec::new();
     for missed in fired.iter().filter(|fired| plan.steps.contains(&fired.step)) {
         let (step, why) = (&missed.step, missed.notes.join("; "));
         if missed.fired_ms.is_none() {
-            invalid.push(format!("{} at {} ms did not happen: {why}", step.fault, step.at_ms));
+            invalid.push(format!("{} at {} ms did not fire: {why}", step.fault, step.at_ms));
         } else if missed.holds_before < plan.min_holds_per_s {
             invalid.push(format!(
-                "{} at {} ms: {} holds were acknowledged in the second before, {} are needed",
+                "{} at {} ms: {} holds acknowledged in the preceding second; {} required",
                 step.fault, step.at_ms, missed.holds_before, plan.min_holds_per_s
             ));
         }
     }
     for broken in fired.iter().filter(|fired| fired.broken_off) {
         let (step, why) = (&broken.step, broken.notes.join("; "));
-        invalid.push(format!("{} at {} ms was broken off: {why}", step.fault, step.at_ms));
+        invalid.push(format!("{} at {} ms was aborted: {why}", step.fault, step.at_ms));
     }
-    // One fault may come while another still keeps buyers waiting: here the load of the whole run counts.
+    // Random faults may overlap, so use the average load of the whole run.
     let (seconds, floor) = (plan.duration_s, plan.min_holds_per_s);
     if plan.random.is_some() && holds < floor * seconds {
         invalid.push(format!(
-            "{holds} holds were acknowledged in {seconds} s, {floor} a second are needed"
+            "{holds} holds acknowledged in {seconds} s; {floor} per second required"
         ));
     }
     for fault in plan.random.iter().flat_map(|random| &random.faults) {
         let mut of_kind = fired.iter().filter(|fired| fired.step.fault == *fault);
         if !of_kind.any(|fired| fired.fired_ms.is_some()) {
-            invalid.push(format!("{fault} never happened"));
+            invalid.push(format!("{fault} never fired"));
         }
     }
     invalid

@@ -1,4 +1,4 @@
-//! The plans that come with the program.
+//! Built-in plans.
 
 use std::path::Path;
 
@@ -60,10 +60,10 @@ const PLANS: &[(&str, &str)] = plans![
     "writes-that-take-a-part",
 ];
 
-/// Every plan by its name.
+/// All plans with their names.
 ///
 /// # Errors
-/// When one cannot be used: a test sees to it that all can.
+/// If a plan is invalid, which a unit test rules out.
 pub fn all() -> Result<Vec<(&'static str, Plan)>, PlanError> {
     let parse = |&(name, text): &(&'static str, &str)| {
         Ok((name, Plan::parse(Path::new(&format!("{name}.toml")), text)?))

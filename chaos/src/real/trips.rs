@@ -6,10 +6,10 @@ use client_sdk::{Batch, Block, Client, Error, OpenTrip};
 
 use super::plan::Plan;
 
-/// Seats that are blocked at a time.
+/// Seats blocked per batch.
 const BLOCKED_AT_A_TIME: u64 = 50;
 
-/// Length of the reason for which a seat is blocked: as long as it may be.
+/// Length of a block's reason: the maximum allowed.
 const REASON_BYTES: usize = 256;
 
 /// The name of a seat in the layout of [`open`].
@@ -22,10 +22,10 @@ pub(super) fn seat_number(name: &str) -> Option<u32> {
     name.parse::<u32>().ok()?.checked_sub(1)
 }
 
-/// Seats beside each other.
+/// Seats per row.
 const ABREAST: u64 = 4;
 
-/// Opens a trip, and blocks what the plan wants blocked: the seats after those that buyers choose from.
+/// Opens a trip and blocks the plan's extra seats, which follow those on sale.
 pub(super) async fn open(client: &Client, trip: &TripId, plan: &Plan) -> Result<(), Error> {
     let seats = plan.seats + plan.blocked;
     let stops = (0..=plan.legs).map(|n| format!("stop {n}"));

@@ -1,4 +1,4 @@
-//! What one buyer does, from the hold to the end.
+//! One buyer's calls, from the hold to its confirmation, release or expiry.
 
 use std::time::Duration;
 
@@ -13,35 +13,34 @@ use super::trips::seat_name;
 use crate::sim::chance::Chance;
 use crate::verify::call::{Kind, Outcome};
 
-/// Life of a hold, from and to, in milliseconds.
+/// Range of hold TTLs.
 const TTL_MS: (u64, u64) = (2_000, 6_000);
 
-/// Longest time between an answer and what follows, in milliseconds.
+/// Maximum think time between calls.
 const THINK_MS: u64 = 250;
 
-/// Of a thousand holds so many are extended first.
+/// Share of holds that are extended.
 const EXTENDED_PER_MILLE: u64 = 150;
 
-/// Of a thousand holds so many are confirmed; as many again, less a quarter, are released, the others
-/// are left to expire.
+/// Share of holds that are confirmed.
 const CONFIRMED_PER_MILLE: u64 = 400;
 
-/// See above.
+/// Share of holds that are released. The rest expire.
 const RELEASED_PER_MILLE: u64 = 300;
 
-/// Of a thousand confirms so many come after a payment has begun.
+/// Share of confirms preceded by `BeginPayment`.
 const PAID_PER_MILLE: u64 = 300;
 
-/// Of a thousand bookings so many are cancelled soon.
+/// Share of bookings that are cancelled.
 const CANCELLED_PER_MILLE: u64 = 200;
 
-/// Of a thousand bookings so many exchange a seat, where that is done.
+/// Share of bookings that swap a seat, on trips with swaps.
 const EXCHANGED_PER_MILLE: u64 = 300;
 
-/// On one trip of so many seats are exchanged: of a trip with exchanges the history says less about refusals.
+/// Only one in this many trips has swaps, because they weaken the checks of refusals.
 const EXCHANGES_ON_ONE_OF: usize = 4;
 
-/// What one buyer wants.
+/// Parameters of one buyer's hold.
 pub(super) struct Wish<'a> {
     pub(super) history: &'a History,
     client: &'a Client,
@@ -55,7 +54,7 @@ pub(super) struct Wish<'a> {
 impl Wish<'_> {
     /// The record of a call that has no answer yet.
     pub(super) fn record(&self, kind: Kind, again: bool) -> Record {
-        // What others say of seats is about those that the hold has then.
+        // A swap changes the hold's seats, so record none.
         let seats = if kind == Kind::Other { Vec::new() } else { self.seats.clone() };
         Record {
             number: 0,
@@ -84,7 +83,7 @@ impl Wish<'_> {
 }
 
 impl Buyers {
-    /// One buyer, from hold to end.
+    /// Runs one buyer.
     pub(super) async fn visit(&self, history: &History, mut chance: Chance) {
         let client = &self.services[chance.below(SERVICES as u64) as usize];
         let number = chance.below(self.trips.len() as u64) as usize;
@@ -122,7 +121,7 @@ impl Buyers {
         }
     }
 
-    /// Pays, and perhaps wants something else after.
+    /// Confirms the hold, then sometimes swaps a seat or cancels.
     async fn buy(&self, wish: &Wish<'_>, held: &Held, exchanges: bool, chance: &mut Chance) {
         let Wish { client, trip, hold, .. } = *wish;
         if chance.per_mille(PAID_PER_MILLE) {

@@ -1,7 +1,7 @@
-//! A file system of its own for one node: ext4 in a file, mounted over a loop device. Needs root.
+//! A loop-mounted ext4 file system for one node. Needs root.
 //!
-//! Its power can be cut. The kernel's shutdown call stops the file system as it is: nothing more is written,
-//! and what was not flushed is gone when it is mounted again.
+//! Power cuts use the kernel's shutdown ioctl, which stops all writes. Unsynced data is missing
+//! after the next mount.
 
 use std::ffi::OsStr;
 use std::fs::File;
@@ -10,13 +10,13 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-/// The file that fills a file system up.
+/// The file that consumes all free space.
 const FILLER: &str = "filler";
 
-/// Bytes that are written at a time to fill a file system up.
+/// Write size when filling the volume.
 const FILLER_CHUNK: usize = 64 * 1024;
 
-/// Where the programs are from that are called here.
+/// Installation hint for the required tools.
 const PROGRAMS: &str = "Debian: apt install e2fsprogs mount util-linux xfsprogs";
 
 /// A mounted file system. It is unmounted when this is dropped.
@@ -30,14 +30,14 @@ impl Volume {
     /// Makes a file system of `mib` MiB in the file `image` and mounts it at the folder `mount`.
     ///
     /// # Errors
-    /// Without root, or where one of the programs `mkfs.ext4`, `mount`, `umount`, `fsfreeze` and `xfs_io` is
-    /// missing.
+    /// Without root, or where one of the programs `mkfs.ext4`, `mount`, `umount`, `fsfreeze` and
+    /// `xfs_io` is missing.
     pub fn create(image: PathBuf, mount: PathBuf, mib: u64) -> io::Result<Self> {
         if !rustix::process::geteuid().is_root() {
-            let why = "a file system for each node needs root: this plan mounts them";
+            let why = "this plan mounts a file system per node and requires root";
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
         }
-        // It is needed only later; whether it is there is to be known before the first buyer arrives.
+        // Check for xfs_io now, before the load starts.
         call("xfs_io", ["-V"])?;
         File::create_new(&image)?.set_len(mib * 1024 * 1024)?;
         std::fs::create_dir_all(&mount)?;
@@ -56,46 +56,46 @@ impl Volume {
     /// Cuts the power: from now on every write fails, and what was not flushed is lost.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// If the operation fails.
     pub fn cut_power(&self) -> io::Result<()> {
-        // Without a flag of its own it does not write the file system's journal first.
+        // Without `-f`, shutdown does not flush the journal.
         let command = [OsStr::new("-x"), OsStr::new("-c"), OsStr::new("shutdown")];
         call("xfs_io", command.into_iter().chain([self.mount.as_os_str()]))
     }
 
-    /// Gives it its power back, as after a start of the machine. Nobody may use it at this moment.
+    /// Remounts the volume, as after a reboot.
     ///
     /// # Errors
-    /// When somebody does, or the file system cannot be read any more.
+    /// If it is in use or cannot be mounted.
     pub fn restore_power(&self) -> io::Result<()> {
         call("umount", [&self.mount])?;
         self.mount()
     }
 
-    /// From now on nothing that writes comes back.
+    /// Blocks all writes.
     ///
     /// # Errors
-    /// When it is frozen already.
+    /// If the volume is already frozen.
     pub fn freeze(&self) -> io::Result<()> {
         call("fsfreeze", [OsStr::new("-f"), self.mount.as_os_str()])
     }
 
-    /// Everything goes on.
+    /// Unblocks writes.
     ///
     /// # Errors
-    /// When it is not frozen.
+    /// If the volume is not frozen.
     pub fn thaw(&self) -> io::Result<()> {
         call("fsfreeze", [OsStr::new("-u"), self.mount.as_os_str()])
     }
 
-    /// Takes all the room that is left.
+    /// Consumes all free space.
     ///
     /// # Errors
-    /// When something else goes wrong before it is full.
+    /// On any I/O error other than a full disk.
     pub fn fill(&self) -> io::Result<()> {
         let filler = self.mount.join(FILLER);
         let direct = i32::try_from(rustix::fs::OFlags::DSYNC.bits()).unwrap_or(0);
-        // Small pieces at last: a large one may not fit where a small one does.
+        // Finish with small writes, which may fit where a large one does not.
         for size in [FILLER_CHUNK, 4_096, 512] {
             let mut options = File::options();
             let mut file = options.create(true).append(true).custom_flags(direct).open(&filler)?;
@@ -114,7 +114,7 @@ impl Volume {
     /// Gives back what [`Volume::fill`] took.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// If the operation fails.
     pub fn free(&self) -> io::Result<()> {
         std::fs::remove_file(self.mount.join(FILLER))
     }
@@ -127,16 +127,16 @@ impl Volume {
 
 impl Drop for Volume {
     fn drop(&mut self) {
-        // It may be frozen or not; whoever still writes is about to end.
+        // The volume may be frozen. Unmount lazily, because the node may still be exiting.
         let _ = self.thaw();
         let _ = call("umount", [OsStr::new("-l"), self.mount.as_os_str()]);
     }
 }
 
-/// Has a program of the system do something.
+/// Runs a system tool.
 fn call<A: AsRef<OsStr>>(program: &str, arguments: impl IntoIterator<Item = A>) -> io::Result<()> {
     let missing = |error: io::Error| {
-        let why = format!("{program} cannot be started: {error} ({PROGRAMS})");
+        let why = format!("cannot run {program}: {error} ({PROGRAMS})");
         io::Error::new(error.kind(), why)
     };
     let Output { status, stderr, .. } =

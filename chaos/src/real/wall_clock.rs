@@ -1,17 +1,16 @@
-//! A wall clock of its own for one node: libfaketime, which the node's process loads before everything else,
-//! reads from a file how far the clock is off.
+//! A per-node wall clock. libfaketime is preloaded into the node and reads its offset from a file.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Where Debian's package `libfaketime` has the library, for the machines that it is built for.
+/// Library paths of Debian's `libfaketime`, by architecture.
 const LIBRARIES: [&str; 3] = [
     "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1",
     "/usr/lib/aarch64-linux-gnu/faketime/libfaketimeMT.so.1",
     "/usr/lib/faketime/libfaketimeMT.so.1",
 ];
 
-/// A clock that can be wrong. A node notices within a second.
+/// An adjustable clock. Changes take effect within a second.
 #[derive(Debug)]
 pub struct WallClock {
     library: &'static str,
@@ -19,14 +18,14 @@ pub struct WallClock {
 }
 
 impl WallClock {
-    /// A clock that is right; `file` says so.
+    /// Creates an accurate clock controlled by `file`.
     ///
     /// # Errors
-    /// Without libfaketime, or when the file cannot be written.
+    /// If libfaketime is missing or the file cannot be written.
     pub fn create(file: PathBuf) -> io::Result<Self> {
         let library = LIBRARIES.into_iter().find(|library| Path::new(library).exists());
         let library = library.ok_or_else(|| {
-            let why = "a clock for each node needs libfaketime (Debian: apt install libfaketime)";
+            let why = "clock faults require libfaketime (Debian: apt install libfaketime)";
             io::Error::new(io::ErrorKind::NotFound, why)
         })?;
         let clock = Self { library, file };
@@ -34,18 +33,18 @@ impl WallClock {
         Ok(clock)
     }
 
-    /// The library that a process has to load to go by this clock.
+    /// The library to preload.
     pub(super) fn library(&self) -> &'static str {
         self.library
     }
 
-    /// What it needs in its environment beside it.
+    /// Environment variables that configure libfaketime.
     pub(super) fn environment(&self) -> [(&'static str, PathBuf); 3] {
         [
             ("FAKETIME_TIMESTAMP_FILE", self.file.clone()),
-            // It looks into the file again after so many seconds.
+            // Reread the file every second.
             ("FAKETIME_CACHE_DURATION", "1".into()),
-            // A jump is a matter of the wall clock.
+            // Only the wall clock is affected.
             ("FAKETIME_DONT_FAKE_MONOTONIC", "1".into()),
         ]
     }
@@ -53,30 +52,30 @@ impl WallClock {
     /// Sets it ahead, or back.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    /// If the file cannot be written.
     pub fn jump(&self, ms: i64) -> io::Result<()> {
         let (sign, ms) = (if ms < 0 { '-' } else { '+' }, ms.unsigned_abs());
         self.tell(&format!("{sign}{}.{:03}", ms / 1_000, ms % 1_000))
     }
 
-    /// Lets it run so fast, in percent of the true speed. It is off by what it would have gained or lost since the
-    /// process started, too.
+    /// Sets the rate in percent of real time. The clock also jumps by the drift it would have
+    /// accumulated since the process started.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    /// If the file cannot be written.
     pub fn run(&self, percent: u64) -> io::Result<()> {
         self.tell(&format!("+0 x{}.{:02}", percent / 100, percent % 100))
     }
 
-    /// Sets it right.
+    /// Restores the real time and rate.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    /// If the file cannot be written.
     pub fn set_right(&self) -> io::Result<()> {
         self.tell("+0 x1")
     }
 
-    /// In one step: a process reads all of it or nothing.
+    /// Replaces the control file atomically.
     fn tell(&self, what: &str) -> io::Result<()> {
         let new = self.file.with_extension("new");
         std::fs::write(&new, what)?;

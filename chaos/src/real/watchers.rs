@@ -1,5 +1,5 @@
-//! Watchers follow some trips while everything fails: each change is told once and in order, to everybody the same, and
-//! nothing that a buyer was told is missing.
+//! Checks watch streams under faults: all watchers receive the same changes, once and in order,
+//! including every acknowledged one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,39 +16,39 @@ use super::cluster::{POLL, SERVING_TIMEOUT};
 use super::history::Record;
 use crate::verify::call::{Kind, Outcome};
 
-/// Trips that are followed.
+/// Number of watched trips.
 const TRIPS: usize = 3;
 
-/// Who follows each of them, each with a client of its own.
+/// Watchers per trip, each with its own client.
 const WATCHERS: usize = 2;
 
-/// Everybody who watches.
+/// All watchers of a run.
 #[derive(Debug)]
 pub struct Watchers {
     watched: Vec<Watched>,
-    /// They follow for as long as it lives.
+    /// The watch tasks, aborted on drop.
     _following: JoinSet<()>,
 }
 
-/// One trip that one of them follows.
+/// One watcher of one trip.
 #[derive(Debug)]
 struct Watched {
     trip: TripId,
     told: Arc<Mutex<Told>>,
 }
 
-/// What a watcher was told.
+/// Events received by a watcher.
 #[derive(Clone, Debug, Default)]
 struct Told {
     /// The version of the last change.
     version: u64,
-    /// The place in the log of the last change.
+    /// Log position of the last change.
     position: u64,
-    /// By their versions.
+    /// Changes by version.
     changes: BTreeMap<u64, pb::Change>,
-    /// What happened to which hold.
+    /// Hold id and kind of each change.
     heard: BTreeSet<(Bytes, ChangeKind)>,
-    /// What snapshots have told in one: changes after the first place in the log, up to the second.
+    /// Log ranges `(after, up_to]` covered by snapshot events.
     skipped: Vec<(u64, u64)>,
     wrong: Vec<String>,
 }
@@ -72,7 +72,7 @@ impl Told {
         (self.version, self.position) = (version, position);
     }
 
-    /// Whether it was told of a change, or has passed over it.
+    /// Whether the change was received or covered by a snapshot.
     fn knows(&self, kinds: &[ChangeKind], hold: HoldId, position: u64) -> bool {
         let hold = Bytes::copy_from_slice(hold.as_bytes());
         self.skipped.iter().any(|&(after, upto)| (after + 1..=upto).contains(&position))
@@ -88,7 +88,7 @@ impl Watchers {
     /// Begins to follow the first of these trips.
     ///
     /// # Errors
-    /// When the cluster does not answer.
+    /// If the cluster does not answer.
     pub async fn start(endpoints: &[String], trips: &[TripId]) -> Result<Self, Error> {
         let (mut watched, mut following) = (Vec::new(), JoinSet::new());
         for _ in 0..WATCHERS {
@@ -110,11 +110,11 @@ impl Watchers {
         Ok(Self { watched, _following: following })
     }
 
-    /// Waits until everybody was told of everything that there is now; says how many changes that were, and what is
-    /// wrong with them.
+    /// Waits for the watchers to catch up. Returns the number of changes received and any
+    /// violations.
     ///
     /// # Errors
-    /// When a trip cannot be read.
+    /// If a trip cannot be read.
     pub async fn judge(
         &self,
         client: &Client,
@@ -132,20 +132,20 @@ impl Watchers {
             count += told.changes.len() as u64;
             let mut found = told.wrong.clone();
             if told.version < newest {
-                found.push(format!("version {} is the last of {newest}", told.version));
+                found.push(format!("stopped at version {} of {newest}", told.version));
             }
             found.extend(missing(&told, trip, records));
             if let Some(other) = first.get(trip) {
                 found.extend(difference(&told, other));
             }
-            wrong.extend(found.iter().map(|what| format!("{trip}, as it is watched: {what}")));
+            wrong.extend(found.iter().map(|what| format!("watcher of {trip}: {what}")));
             first.entry(trip).or_insert(told);
         }
         Ok((count, wrong))
     }
 }
 
-/// An acknowledgement of which a watcher was not told.
+/// Finds an acknowledged change that the watcher missed.
 fn missing(told: &Told, trip: &TripId, records: &[Record]) -> Option<String> {
     let yes = |record: &&Record| record.outcome == Outcome::Ok && record.trip == trip.as_str();
     let mut acknowledged = records.iter().filter(yes).filter_map(|record| {
@@ -160,16 +160,18 @@ fn missing(told: &Told, trip: &TripId, records: &[Record]) -> Option<String> {
     });
     let unheard = acknowledged.find(|(r, kinds)| !told.knows(kinds, r.hold, r.position));
     unheard.map(|(record, _)| {
-        format!("nobody told that the {} of {} was acknowledged", record.kind.name(), record.hold)
+        format!("missed the acknowledged {} of {}", record.kind.name(), record.hold)
     })
 }
 
-/// The first version of which two were told different things.
+/// Finds the first version on which two watchers disagree.
 fn difference(one: &Told, other: &Told) -> Option<String> {
     let both =
         one.changes.iter().filter_map(|(v, change)| Some((v, change, other.changes.get(v)?)));
     let differs = both.into_iter().find(|(_, change, its)| change != its);
-    differs.map(|(version, change, its)| format!("version {version} is {change:?} and {its:?}"))
+    differs.map(|(version, change, its)| {
+        format!("version {version} differs between watchers: {change:?} and {its:?}")
+    })
 }
 
 #[cfg(test)]

@@ -1,18 +1,18 @@
-//! The time axis that all parts of a picture share.
+//! The time axis of a chart.
 
-/// Width of a picture, in its own units.
+/// Chart width in SVG units.
 pub(super) const WIDTH: f64 = 1000.0;
 
-/// Where the axis begins: names stand to the left.
+/// Start of the axis; labels go to its left.
 pub(super) const LEFT: f64 = 150.0;
 
-/// Where it ends.
+/// End of the axis.
 const RIGHT: f64 = 985.0;
 
-/// Marks on an axis, about.
+/// Approximate number of ticks.
 const MARKS: f64 = 8.0;
 
-/// From a moment to a moment, in microseconds.
+/// A time range in microseconds.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Axis {
     pub(super) from_us: u64,
@@ -20,7 +20,7 @@ pub(super) struct Axis {
 }
 
 impl Axis {
-    /// Where a moment is.
+    /// The x coordinate of a time.
     pub(super) fn x(&self, us: u64) -> f64 {
         let share = us.saturating_sub(self.from_us) as f64 / self.length_us();
         LEFT + share.min(1.0) * (RIGHT - LEFT)
@@ -30,7 +30,7 @@ impl Axis {
         (self.to_us.saturating_sub(self.from_us)).max(1) as f64
     }
 
-    /// Draws marks with their times from `top` to `bottom`, and the times below.
+    /// Draws grid lines from `top` to `bottom`, with labels below.
     pub(super) fn draw(&self, svg: &mut String, top: f64, bottom: f64) {
         let step_us = step(self.length_us() / MARKS);
         let mut at_us = (self.from_us as f64 / step_us).ceil() * step_us;
@@ -48,7 +48,7 @@ impl Axis {
     }
 }
 
-/// The next larger of 1, 2 and 5 with its zeros.
+/// Rounds up to 1, 2 or 5 times a power of ten.
 fn step(least: f64) -> f64 {
     let unit = 10_f64.powf(least.max(1.0).log10().floor());
     [1.0, 2.0, 5.0, 10.0]
@@ -58,7 +58,7 @@ fn step(least: f64) -> f64 {
         .unwrap_or(unit)
 }
 
-/// A moment in seconds, as exact as the marks are apart.
+/// Formats a time in seconds, with the precision of the tick interval.
 fn moment(us: f64, step_us: f64) -> String {
     let digits = (6.0 - step_us.log10()).ceil().clamp(0.0, 6.0) as usize;
     format!("{:.digits$} s", us / 1e6)

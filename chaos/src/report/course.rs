@@ -1,24 +1,24 @@
-//! What happened to a cluster while it was asked, of real processes or simulated.
+//! Faults and leader changes of a real or simulated run.
 
 use serde::Serialize;
 
 use super::Tone;
 
-/// So many faults are shown one by one; of more their kinds.
+/// Above this count, faults are grouped by kind.
 const FEW_FAULTS: usize = 12;
 
-/// What happened to a cluster. Times are in milliseconds of the clock that the calls have, too.
+/// Events of a run. Times are in milliseconds on the history's clock.
 #[derive(Clone, Debug, Default)]
 pub struct Course {
-    /// What was made to fail, in the order of time.
+    /// Faults in time order.
     pub faults: Vec<Struck>,
-    /// What a fault has to meet to count, in a sentence.
+    /// A sentence that states when a fault counts.
     pub counts_when: String,
-    /// Who led each shard when, in the order of time.
+    /// Leader changes in time order.
     pub leaders: Vec<Led>,
-    /// When the first things were found that are wrong, in the order of time.
+    /// Times of the first violations, ascending.
     pub found_ms: Vec<u64>,
-    /// How long buyers waited for new leaders, where that was measured.
+    /// Failover times, if measured.
     pub waits: Option<Waits>,
 }
 
@@ -29,45 +29,45 @@ impl Course {
     }
 }
 
-/// A fault that struck, or did not.
+/// An attempted fault.
 #[derive(Clone, Debug)]
 pub struct Struck {
     /// Its kind.
     pub fault: &'static str,
-    /// What its kind is, in a sentence; empty where the name says it.
+    /// Description of the kind; may be empty.
     pub means: &'static str,
-    /// Whom or what it was to meet, and whom it met.
+    /// The planned and the resolved target.
     pub target: String,
-    /// Whom it met, in few words.
+    /// Short label of the affected nodes.
     pub met: String,
-    /// When it struck; absent when it did not.
+    /// Start time; `None` if the fault did not fire.
     pub from_ms: Option<u64>,
-    /// When it was over.
+    /// End time.
     pub until_ms: u64,
     /// Acknowledged holds in the second before, where they were counted.
     pub holds_before: Option<u64>,
     /// Whether it counts.
     pub verdict: (Tone, &'static str),
-    /// What else there is to say.
+    /// Details for the report.
     pub notes: Vec<String>,
 }
 
-/// From a moment on a shard was led by a node, as far as the nodes said.
+/// An observed change of a shard's leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Led {
     /// When that was first seen, in milliseconds after the run began.
     pub at_ms: u64,
     /// The shard.
     pub shard: u32,
-    /// The node; absent when no node said that it led.
+    /// The new leader, if any.
     pub node: Option<u64>,
 }
 
-/// From faults that met a shard's leader to the next acknowledged hold of that shard.
+/// Times from a fault on a shard's leader to the shard's next acknowledged hold.
 #[derive(Clone, Debug)]
 pub struct Waits {
-    /// How long that may take, in milliseconds; 0 when it is not judged.
+    /// The limit in milliseconds; 0 if there is none.
     pub allowed_ms: u64,
-    /// The fault, and how long it took in milliseconds; absent when no hold was acknowledged any more.
+    /// Fault name and failover time in milliseconds; `None` if the shard never recovered.
     pub took_ms: Vec<(&'static str, Option<f64>)>,
 }

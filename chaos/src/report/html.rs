@@ -1,4 +1,4 @@
-//! Text inside of HTML.
+//! HTML escaping and number formatting.
 
 use std::fmt;
 
@@ -10,7 +10,7 @@ macro_rules! put {
     }};
 }
 
-/// A text whose characters mean nothing to HTML, also inside of an attribute.
+/// Escapes a value for HTML text or attributes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Esc<T>(pub(super) T);
 
@@ -33,7 +33,7 @@ impl fmt::Write for Escaping<'_, '_> {
                 '>' => self.0.write_str("&gt;")?,
                 '"' => self.0.write_str("&quot;")?,
                 '\'' => self.0.write_str("&#39;")?,
-                // Characters that could turn the direction of what follows, or hide it.
+                // Bidirectional control characters could reorder or hide text.
                 '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => {
                     self.0.write_str("\u{fffd}")?
                 }

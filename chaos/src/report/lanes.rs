@@ -1,4 +1,4 @@
-//! A contradiction as a picture: the calls about its seat, a lane for each hold.
+//! Draws a contradiction: the calls on its seat, with one lane per hold.
 
 use crate::verify::call::{Call, Kind, Outcome};
 use crate::verify::{Contradiction, History};
@@ -6,10 +6,10 @@ use crate::verify::{Contradiction, History};
 use super::axis::{Axis, LEFT, WIDTH};
 use super::html::Esc;
 
-/// Most holds of a picture.
+/// Maximum holds per chart.
 const MAX_LANES: usize = 10;
 
-/// Most calls of a lane.
+/// Maximum calls per lane.
 const MAX_CALLS: usize = 12;
 
 /// Height of a bar.
@@ -18,18 +18,18 @@ const BAR: f64 = 12.0;
 /// Height of a line of text.
 const TEXT: f64 = 15.0;
 
-/// Width of a text's letter, about.
+/// Approximate character width.
 const LETTER: f64 = 6.2;
 
 /// The calls about one hold.
 struct Lane<'a> {
     hold: u32,
-    /// The contradiction is about it.
+    /// Whether the hold is part of the contradiction.
     hit: bool,
     calls: Vec<&'a Call>,
 }
 
-/// Draws a contradiction, with a table of the same.
+/// Draws a contradiction and an equivalent table.
 pub(super) fn draw(html: &mut String, history: &History, contradiction: &Contradiction) {
     let mut lanes = lanes(history, contradiction);
     let Some(axis) = axis(&lanes) else { return };
@@ -45,21 +45,20 @@ pub(super) fn draw(html: &mut String, history: &History, contradiction: &Contrad
     let height = top + 22.0;
     put!(
         html,
-        "<p class=note>A lane for each hold of {}. A bar is a call, from its question to \
-         its answer; one \
-         without an answer has no end. A thin line says that the hold has the seat as far as its \
-         callers know. \
-         Thick borders mark the calls that contradict each other.</p>\n\
-         <div class=scroll tabindex=0 role=region aria-label=\"Calls about the seat\">\n\
-         <svg viewBox=\"0 0 {WIDTH:.0} {height:.0}\" role=img aria-label=\"Calls about the seat, \
-         a lane for each \
-         hold; the same is in the table that follows\">\n{marks}{svg}</svg>\n</div>\n",
+        "<p class=note>One lane per hold of {}. A bar is a call, from request to reply; \
+         unanswered calls have no end. A thin line shows when the client believed it owned \
+         the seat. Thick borders mark the conflicting calls.</p>\n\
+         <div class=scroll tabindex=0 role=region aria-label=\"Calls on the seat\">\n\
+         <svg viewBox=\"0 0 {WIDTH:.0} {height:.0}\" role=img aria-label=\"Calls on the seat, \
+         one lane per hold; the next table has the same data\">\n\
+         {marks}{svg}</svg>\n\
+         </div>\n",
         Esc(seat)
     );
     table(html, history, contradiction, &lanes);
 }
 
-/// The holds of the seat: those that contradict each other, and others that are close to them in time.
+/// The conflicting holds, plus the seat's holds closest to them in time.
 fn lanes<'a>(history: &'a History, contradiction: &Contradiction) -> Vec<Lane<'a>> {
     let about = |call: &&Call| {
         contradiction.holds.iter().any(|id| id == history.hold(call.hold))
@@ -85,7 +84,7 @@ fn lanes<'a>(history: &'a History, contradiction: &Contradiction) -> Vec<Lane<'a
     lanes.sort_by_key(|lane| (!lane.hit, distance(lane)));
     lanes.truncate(MAX_LANES);
     for lane in &mut lanes {
-        // The calls that are named stay.
+        // Always keep the calls that the contradiction cites.
         let named = |call: &Call| contradiction.lines.contains(&call.line);
         let mut room = MAX_CALLS;
         lane.calls.retain(|call| {
@@ -97,7 +96,7 @@ fn lanes<'a>(history: &'a History, contradiction: &Contradiction) -> Vec<Lane<'a
     lanes
 }
 
-/// From before the first call of the holds that contradict each other until after the last.
+/// An axis that spans all calls of the conflicting holds, plus a margin.
 fn axis(lanes: &[Lane<'_>]) -> Option<Axis> {
     let hit = || lanes.iter().filter(|lane| lane.hit).flat_map(|lane| &lane.calls);
     let from_us = hit().map(|call| call.invoked_us).min()?;
@@ -106,7 +105,7 @@ fn axis(lanes: &[Lane<'_>]) -> Option<Axis> {
     Some(Axis { from_us: from_us.saturating_sub(margin_us), to_us: to_us + margin_us })
 }
 
-/// Whether anything of a lane is between the ends of the axis.
+/// Whether any part of the lane is visible.
 fn is_seen(lane: &Lane<'_>, axis: &Axis) -> bool {
     let meets = |from_us, to_us| from_us <= axis.to_us && to_us >= axis.from_us;
     lane.calls.iter().any(|call| meets(call.invoked_us, call.completed_us))
@@ -126,7 +125,7 @@ fn draw_lane(
         .iter()
         .filter(|call| call.invoked_us <= axis.to_us && call.completed_us >= axis.from_us)
         .collect();
-    // Texts take turns on lines of their own, so that none covers another.
+    // Stagger labels over rows to avoid overlaps.
     let (mut ends, mut texts) = (Vec::<f64>::new(), String::new());
     for call in &seen {
         let sign = if contradiction.lines.contains(&call.line) { "⚠ " } else { "" };
@@ -184,7 +183,7 @@ fn draw_lane(
     y + BAR + 12.0
 }
 
-/// When the callers know that the hold has its seats: from its answer until the end is asked for.
+/// The interval from the grant's reply to the first request that may have ended the hold.
 fn owned(lane: &Lane<'_>) -> Option<(u64, Option<u64>)> {
     let acknowledged = |call: &&&Call| call.outcome == Outcome::Ok && call.kind == Kind::Hold;
     let from_us = lane.calls.iter().find(acknowledged)?.completed_us;
@@ -198,7 +197,7 @@ fn table(html: &mut String, history: &History, contradiction: &Contradiction, la
     html.push_str(
         "<details>\n<summary>These calls as a table</summary>\n<div class=scroll>\n<table>\n<tr>",
     );
-    for name in ["line", "hold", "asked", "answered"] {
+    for name in ["line", "hold", "operation", "outcome"] {
         put!(html, "<th scope=col>{name}");
     }
     for name in ["from", "until", "position", "fence"] {

@@ -1,8 +1,7 @@
-//! A verdict as a page for people: HTML that needs nothing from elsewhere, and no script.
+//! Self-contained HTML reports without scripts.
 //!
-//! * [`Page`] is what is told; [`render`] tells it.
-//! * [`Course`] is what happened to the cluster meanwhile, whichever world it was in.
-//! * `axis`, `seconds`, `timeline` and `lanes` are its pictures, `tables` the rest.
+//! [`render`] formats a [`Page`], which may include the [`Course`] of a real or simulated run.
+//! `timeline` and `lanes` draw the charts, and `tables` writes the rest.
 
 #[macro_use]
 mod html;
@@ -19,57 +18,57 @@ use html::Esc;
 pub use course::{Course, Led, Struck, Waits};
 pub use tables::{Check, checks_of};
 
-/// Contradictions that are drawn; all are counted, and those that a verdict keeps are told.
+/// Maximum contradictions drawn as charts.
 const DRAWN: usize = 6;
 
-/// Other things that are wrong and stand in the open; the rest has to be opened.
+/// Other violations shown before the list is collapsed.
 const FEW: usize = 8;
 
-/// Letters of a text that is set in small type, since it is for those who look for the defect.
+/// Messages longer than this are debugging detail and use small type.
 const LONG: usize = 300;
 
-/// Contradictions that are told.
+/// Maximum contradictions listed.
 const TOLD: usize = 50;
 
-/// How it ended, for a colour, a sign and a word.
+/// Severity of a result, which selects its colour and symbol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tone {
-    /// Everything holds.
+    /// Passed.
     Good,
-    /// It says nothing.
+    /// Inconclusive.
     Open,
-    /// Something is wrong.
+    /// Failed.
     Bad,
 }
 
-/// What a page tells.
+/// Contents of a report.
 #[derive(Debug)]
 pub struct Page<'a> {
-    /// How it ended.
+    /// Severity of the verdict.
     pub tone: Tone,
     /// The verdict in a word.
     pub word: &'a str,
-    /// The verdict in a sentence that a stranger understands.
+    /// A short summary of the verdict.
     pub sentence: String,
     /// What a plan shows when it passes.
     pub proves: Option<&'a str>,
-    /// The command that does it again.
+    /// The reproduction command.
     pub reproduce: String,
-    /// What else there is to know: names and values.
+    /// Run details as names and values.
     pub facts: Vec<(&'a str, String)>,
     /// Everything that was checked.
     pub checks: Vec<Check>,
     /// The calls.
     pub history: &'a History,
-    /// Which calls these are, in a sentence; empty when they are all.
+    /// A note on which calls are included; empty if all are.
     pub calls_are: &'a str,
     /// Calls that contradict each other.
     pub contradictions: &'a [Contradiction],
-    /// What else is wrong.
+    /// Other violations.
     pub violations: Vec<&'a str>,
-    /// Why it says nothing, or less than it should.
+    /// Reasons why the run is inconclusive.
     pub invalid: &'a [String],
-    /// What happened to the cluster, where that is known.
+    /// Faults and leader changes, if known.
     pub course: Option<&'a Course>,
     /// All runs of the plan: seed, verdict, and what happened.
     pub runs: Vec<[String; 3]>,
@@ -115,7 +114,7 @@ fn head(html: &mut String, page: &Page<'_>) {
         Esc(&page.sentence)
     );
     if let Some(proves) = page.proves {
-        put!(html, "<p><strong>What this plan is to show:</strong> {}</p>", Esc(proves));
+        put!(html, "<p><strong>Expected behaviour:</strong> {}</p>", Esc(proves));
     }
     put!(
         html,
@@ -128,13 +127,13 @@ fn head(html: &mut String, page: &Page<'_>) {
     html.push_str("</dl>\n");
 }
 
-/// What is wrong, told and drawn.
+/// Writes the violations and their charts.
 fn contradictions(html: &mut String, page: &Page<'_>) {
     let Page { contradictions: found, violations: others, invalid, .. } = page;
     if !invalid.is_empty() {
         let heading = match page.tone {
-            Tone::Bad => "What did not go as planned, besides",
-            _ => "Why this run says nothing",
+            Tone::Bad => "Other problems with this run",
+            _ => "Why this run is inconclusive",
         };
         put!(html, "<section>\n<h2>{heading}</h2>\n<ul>\n");
         for why in invalid.iter() {
@@ -145,24 +144,24 @@ fn contradictions(html: &mut String, page: &Page<'_>) {
     if others.is_empty() && found.is_empty() {
         return;
     }
-    html.push_str("<section>\n<h2>What is wrong</h2>\n");
+    html.push_str("<section>\n<h2>Violations</h2>\n");
     for (number, contradiction) in (1_usize..).zip(found.iter().take(TOLD)) {
         put!(html, "<article>\n<h3>{number}. <code>{}</code></h3>\n", Esc(contradiction.rule));
         if let Some(rule) = page.checks.iter().find(|check| check.name == contradiction.rule) {
-            put!(html, "<p>It has to be so that {}.</p>\n", Esc(rule.demands));
+            put!(html, "<p>Requirement: {}.</p>\n", Esc(rule.demands));
         }
         let class = if contradiction.text.len() > LONG { " class=note" } else { "" };
         put!(html, "<p{class}>{}</p>\n", Esc(&contradiction.text));
         let same = |other: &Contradiction| other.lines == contradiction.lines;
         if found[..number - 1].iter().any(same) {
-            html.push_str("<p class=note>The calls are those of a picture above.</p>\n");
+            html.push_str("<p class=note>These calls are shown in an earlier chart.</p>\n");
         } else if number <= DRAWN {
             lanes::draw(html, page.history, contradiction);
         }
         html.push_str("</article>\n");
     }
     if !others.is_empty() {
-        html.push_str("<h3>Found during the run, or when the cluster was read back</h3>\n<ul>\n");
+        html.push_str("<h3>Found during the run or in the final checks</h3>\n<ul>\n");
         let tell = |html: &mut String, some: &[&str]| {
             some.iter().for_each(|what| put!(html, "<li>{}</li>\n", Esc(what)));
         };

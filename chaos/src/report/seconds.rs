@@ -1,12 +1,12 @@
-//! Calls and their latencies, second by second.
+//! Call counts and latencies in time buckets.
 
 use crate::verify::History;
 use crate::verify::call::Outcome;
 
-/// Spans of a history at most: longer histories have longer spans.
+/// Maximum number of buckets; longer histories get wider ones.
 const MAX_SPANS: u64 = 240;
 
-/// Calls that ended within one span.
+/// Calls that completed within one bucket.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Span {
     /// Acknowledged, refused, without an answer, and failed.
@@ -15,15 +15,15 @@ pub(super) struct Span {
     latencies_us: Vec<u64>,
 }
 
-/// What the counts of a span are, in their order.
+/// Labels of a bucket's counts.
 pub(super) const OUTCOMES: [&str; 4] = ["acknowledged", "refused", "no answer", "failed"];
 
-/// A history in spans of the same length.
+/// A history divided into equal buckets.
 #[derive(Clone, Debug)]
 pub(super) struct Seconds {
-    /// Length of a span, in microseconds: whole seconds.
+    /// Bucket width in microseconds; a whole number of seconds.
     pub(super) span_us: u64,
-    /// When the first begins.
+    /// Start of the first bucket.
     pub(super) from_us: u64,
     pub(super) spans: Vec<Span>,
 }
@@ -55,25 +55,25 @@ impl Seconds {
         Self { span_us, from_us, spans }
     }
 
-    /// The end of the last span, in microseconds.
+    /// End of the last bucket, in microseconds.
     pub(super) fn to_us(&self) -> u64 {
         self.from_us + self.span_us * self.spans.len() as u64
     }
 
-    /// Calls a second, at most.
+    /// Peak calls per second.
     pub(super) fn peak(&self) -> f64 {
         let most = self.spans.iter().map(|span| span.counts.iter().sum::<u64>()).max();
         self.per_second(most.unwrap_or(0)).max(1.0)
     }
 
-    /// A span's count as calls a second.
+    /// Converts a bucket's count to a rate.
     pub(super) fn per_second(&self, count: u64) -> f64 {
         count as f64 * 1e6 / self.span_us as f64
     }
 }
 
 impl Span {
-    /// The latency below which so many of a hundred lie, in milliseconds.
+    /// A latency percentile in milliseconds.
     pub(super) fn latency_ms(&self, percent: usize) -> Option<f64> {
         let place = (self.latencies_us.len() * percent).div_ceil(100);
         self.latencies_us.get(place.checked_sub(1)?).map(|us| *us as f64 / 1_000.0)

@@ -1,4 +1,4 @@
-//! What a page tells in tables.
+//! The report's tables.
 
 use std::collections::BTreeMap;
 
@@ -9,26 +9,26 @@ use crate::verify::call::{Kind, Outcome};
 use super::html::{Count, Esc};
 use super::{Course, Page, Tone};
 
-/// Something that must be true, and what came of it.
+/// Result of one rule or invariant.
 #[derive(Clone, Debug)]
 pub struct Check {
     /// Its name.
     pub name: &'static str,
-    /// What it demands.
+    /// Description of the requirement.
     pub demands: &'static str,
-    /// How many things were checked.
+    /// Number of items checked.
     pub checked: u64,
-    /// What they are.
+    /// The unit of `checked`.
     pub unit: &'static str,
-    /// What contradicts it.
+    /// Number of violations.
     pub contradictions: u64,
-    /// What was begun and not finished.
+    /// Number of searches that hit a limit.
     pub undecided: u64,
-    /// What could not be checked, and why.
+    /// Number of items skipped, and the reason.
     pub not_checked: (u64, &'static str),
 }
 
-/// What was checked of a history.
+/// Converts rule results to table rows.
 #[must_use]
 pub fn checks_of(rules: &[RuleReport]) -> Vec<Check> {
     let check = |rule: &RuleReport| Check {
@@ -44,14 +44,14 @@ pub fn checks_of(rules: &[RuleReport]) -> Vec<Check> {
 }
 
 impl Check {
-    /// Its verdict: one of which nothing was checked did not pass.
+    /// The status. A rule with nothing checked has not passed.
     #[must_use]
     pub fn verdict(&self) -> (Tone, &'static str) {
         match self {
             Self { contradictions: 1.., .. } => (Tone::Bad, "✗ violated"),
             Self { undecided: 1.., .. } => (Tone::Open, "? undecided"),
             Self { checked: 0, .. } => (Tone::Open, "– not checked"),
-            _ => (Tone::Good, "✓ holds"),
+            _ => (Tone::Good, "✓ passed"),
         }
     }
 }
@@ -66,12 +66,11 @@ fn class(tone: Tone) -> &'static str {
 
 pub(super) fn checks(html: &mut String, checks: &[Check]) {
     html.push_str(
-        "<section>\n<h2>What was checked</h2>\n<div class=scroll>\n<table>\n<tr><th \
-         scope=col>rule",
+        "<section>\n<h2>Checks</h2>\n<div class=scroll>\n<table>\n<tr><th scope=col>rule",
     );
     html.push_str(
-        "<th scope=col>verdict<th scope=col class=r>checked<th scope=col>of<th \
-                   scope=col>it demands</tr>\n",
+        "<th scope=col>verdict<th scope=col class=r>checked<th scope=col>unit<th \
+         scope=col>requirement</tr>\n",
     );
     for check in checks {
         let (tone, word) = check.verdict();
@@ -105,19 +104,19 @@ pub(super) fn checks(html: &mut String, checks: &[Check]) {
     html.push_str("</table>\n</div>\n</section>\n");
 }
 
-/// How long buyers were without an answer.
+/// Failover times.
 pub(super) fn waits(html: &mut String, course: &Course) {
     let Some(waits) = &course.waits else { return };
-    html.push_str("<section>\n<h2>How long buyers waited for a new leader</h2>\n");
+    html.push_str("<section>\n<h2>Failover time</h2>\n");
     if waits.took_ms.is_empty() {
-        html.push_str("<p>No fault met a leader.</p>\n</section>\n");
+        html.push_str("<p>No fault hit a leader.</p>\n</section>\n");
         return;
     }
     html.push_str(
-        "<p class=note>From a fault that met a shard's leader to the first \
-                   acknowledged hold of that shard ",
+        "<p class=note>Time from a fault on a shard's leader to the first acknowledged hold of \
+         that shard ",
     );
-    html.push_str("that was asked for after the fault.");
+    html.push_str("that was requested after the fault.");
     if waits.allowed_ms > 0 {
         put!(html, " This plan allows {} ms.", waits.allowed_ms);
     }
@@ -125,8 +124,8 @@ pub(super) fn waits(html: &mut String, course: &Course) {
         "</p>\n<div class=scroll>\n<table>\n<tr><th scope=col>fault<th scope=col class=r>shards",
     );
     html.push_str(
-        "<th scope=col class=r>p50<th scope=col class=r>p99<th scope=col \
-                   class=r>longest<th scope=col class=r>never</tr>\n",
+        "<th scope=col class=r>p50<th scope=col class=r>p99<th scope=col class=r>max<th \
+         scope=col class=r>not recovered</tr>\n",
     );
     let mut took: BTreeMap<&str, Vec<Option<f64>>> = BTreeMap::new();
     for (fault, took_ms) in &waits.took_ms {
@@ -144,23 +143,23 @@ pub(super) fn waits(html: &mut String, course: &Course) {
     html.push_str("</table>\n</div>\n</section>\n");
 }
 
-/// What was made to fail: of many faults the kinds, and each in a table that can be opened.
+/// Writes the faults. A long list is summarised by kind and collapsed.
 pub(super) fn faults(html: &mut String, course: &Course) {
     put!(
         html,
-        "<section>\n<h2>What was made to fail</h2>\n<p class=note>{}</p>\n",
+        "<section>\n<h2>Injected faults</h2>\n<p class=note>{}</p>\n",
         Esc(&course.counts_when)
     );
     let many = !course.has_few_faults();
     if many {
         kinds(html, course);
-        html.push_str("<details>\n<summary>Each by itself</summary>\n");
+        html.push_str("<details>\n<summary>All faults</summary>\n");
     }
     each(html, course);
     html.push_str(if many { "</details>\n</section>\n" } else { "</section>\n" });
 }
 
-/// Kinds of faults, and how often each struck.
+/// Fault counts by kind.
 fn kinds(html: &mut String, course: &Course) {
     let mut kinds: BTreeMap<&str, (&str, u64, u64)> = BTreeMap::new();
     for fault in &course.faults {
@@ -169,8 +168,10 @@ fn kinds(html: &mut String, course: &Course) {
         *good += u64::from(fault.verdict.0 == Tone::Good);
     }
     html.push_str(
-        "<div class=scroll>\n<table>\n<tr><th scope=col>fault<th scope=col class=r>times<th \
-         scope=col class=r>that count<th scope=col>what it is</tr>\n",
+        "<div class=scroll>\n\
+         <table>\n\
+         <tr><th scope=col>fault<th scope=col class=r>times<th scope=col class=r>under \
+         load<th scope=col>description</tr>\n",
     );
     for (kind, (means, times, good)) in kinds {
         put!(
@@ -183,12 +184,14 @@ fn kinds(html: &mut String, course: &Course) {
     html.push_str("</table>\n</div>\n");
 }
 
-/// Whether each fault happened, and whether anybody was there to notice.
+/// One row per fault, showing whether it fired under load.
 fn each(html: &mut String, course: &Course) {
     let counted = course.faults.iter().any(|fault| fault.holds_before.is_some());
     html.push_str(
-        "<div class=scroll>\n<table>\n<tr><th scope=col>fault<th scope=col>of<th scope=col \
-         class=r>from<th scope=col class=r>until",
+        "<div class=scroll>\n\
+         <table>\n\
+         <tr><th scope=col>fault<th scope=col>target<th scope=col class=r>from<th scope=col \
+         class=r>until",
     );
     if counted {
         html.push_str("<th scope=col class=r>holds/s before");
@@ -220,11 +223,11 @@ pub(super) fn calls(html: &mut String, page: &Page<'_>) {
     for call in page.history.calls() {
         *counts.entry((call.kind, call.outcome)).or_default() += 1;
     }
-    html.push_str("<section>\n<h2>What was asked and answered</h2>\n");
+    html.push_str("<section>\n<h2>Calls by outcome</h2>\n");
     if !page.calls_are.is_empty() {
         put!(html, "<p class=note>{}</p>\n", Esc(page.calls_are));
     }
-    html.push_str("<div class=scroll>\n<table>\n<tr><th scope=col>asked");
+    html.push_str("<div class=scroll>\n<table>\n<tr><th scope=col>operation");
     for outcome in Outcome::ALL {
         put!(html, "<th scope=col class=r>{}", outcome.name());
     }
@@ -249,11 +252,14 @@ pub(super) fn runs(html: &mut String, runs: &[[String; 3]]) {
         return;
     }
     html.push_str(
-        "<section>\n<h2>All runs of this plan</h2>\n<p class=note>The page shows the worst.</p>\n",
+        "<section>\n\
+         <h2>All runs of this plan</h2>\n\
+         <p class=note>This report shows the worst run.</p>\n",
     );
     html.push_str(
-        "<div class=scroll>\n<table>\n<tr><th scope=col>seed<th scope=col>verdict<th \
-                   scope=col>what happened</tr>\n",
+        "<div class=scroll>\n\
+         <table>\n\
+         <tr><th scope=col>seed<th scope=col>verdict<th scope=col>summary</tr>\n",
     );
     for [seed, verdict, what] in runs {
         put!(html, "<tr><th scope=row>{}<td>{}<td>{}</tr>", Esc(seed), Esc(verdict), Esc(what));

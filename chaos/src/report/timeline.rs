@@ -1,4 +1,4 @@
-//! What happened when: faults, leaders, calls and their latency, below each other on one axis.
+//! Draws faults, leaders, throughput and latency on a shared time axis.
 
 use std::collections::BTreeMap;
 
@@ -7,22 +7,22 @@ use super::html::{Count, Esc};
 use super::seconds::{OUTCOMES, Seconds, Span};
 use super::{Course, Led, Page, Struck};
 
-/// Height of a row of names.
+/// Height of a labelled row.
 const ROW: f64 = 20.0;
 
-/// Width of a letter, about.
+/// Approximate character width.
 const LETTER: f64 = 6.5;
 
 /// Height of a diagram.
 const DIAGRAM: f64 = 120.0;
 
-/// Height of what is written between two diagrams.
+/// Vertical gap between charts.
 const GAP: f64 = 34.0;
 
 /// Shards that are drawn; all are in the table.
 const MAX_SHARDS: u32 = 16;
 
-/// Draws the timeline, with a table of the same.
+/// Draws the timeline and equivalent tables.
 pub(super) fn draw(html: &mut String, page: &Page<'_>) {
     if page.history.calls().is_empty() {
         return;
@@ -50,22 +50,23 @@ pub(super) fn draw(html: &mut String, page: &Page<'_>) {
             (end - x).max(1.0)
         );
     }
-    html.push_str("<section>\n<h2>What happened when</h2>\n");
+    html.push_str("<section>\n<h2>Timeline</h2>\n");
     let subject = if course.is_some() { "Faults, leaders, calls" } else { "Calls" };
     put!(
         html,
-        "<p class=note>{subject} and latency on one time axis. Every number of it is in the \
-         table below.</p>\n\
+        "<p class=note>{subject} and latency on one time axis. The tables below have the \
+         values.</p>\n\
          {LEGEND}<div class=scroll tabindex=0 role=region aria-label=Timeline>\n\
-         <svg viewBox=\"0 0 {WIDTH:.0} {height:.0}\" role=img aria-label=\"{subject} and latency \
-         over time; \
-         the same is in the table that follows\">\n{PATTERNS}{shades}{svg}</svg>\n</div>\n"
+         <svg viewBox=\"0 0 {WIDTH:.0} {height:.0}\" role=img aria-label=\"{subject} and \
+         latency over time; the next table has the same data\">\n\
+         {PATTERNS}{shades}{svg}</svg>\n\
+         </div>\n"
     );
     table(html, &seconds, course);
     html.push_str("</section>\n");
 }
 
-/// Fills that differ without their colours.
+/// Fill patterns that are distinguishable without colour.
 const PATTERNS: &str = "<defs><pattern id=hatch width=6 height=6 patternUnits=userSpaceOnUse \
     patternTransform=rotate(45)><rect width=6 height=6 class=s2 /><line x1=0 x2=0 y1=0 y2=6 \
     stroke=var(--ink) stroke-width=2 /></pattern><pattern id=dots width=5 height=5 \
@@ -82,12 +83,12 @@ const LEGEND: &str = "<ul class=legend>\n\
     /></svg>no answer</li>\n\
     <li><svg viewBox=\"0 0 20 10\" aria-hidden=true><rect width=20 height=10 fill=url(#dots) \
     /></svg>failed</li>\n\
-    <li><svg viewBox=\"0 0 20 10\" aria-hidden=true><path d=\"M0 5H20\" class=p50 /></svg>half \
-    of the answers came within this</li>\n\
-    <li><svg viewBox=\"0 0 20 10\" aria-hidden=true><path d=\"M0 5H20\" class=p99 /></svg>99 of \
-    100</li>\n\
-    <li><svg viewBox=\"0 0 20 10\" aria-hidden=true><path d=\"M0 5H20\" class=max /></svg>the \
-    slowest</li>\n\
+    <li><svg viewBox=\"0 0 20 10\" aria-hidden=true><path d=\"M0 5H20\" class=p50 /></svg>p50 \
+    latency</li>\n\
+    <li><svg viewBox=\"0 0 20 10\" aria-hidden=true><path d=\"M0 5H20\" class=p99 /></svg>p99 \
+    latency</li>\n\
+    <li><svg viewBox=\"0 0 20 10\" aria-hidden=true><path d=\"M0 5H20\" class=max /></svg>max \
+    latency</li>\n\
     </ul>\n";
 
 /// When faults began and ended, in microseconds.
@@ -162,7 +163,7 @@ fn kinds<'a>(
     *top += 6.0;
 }
 
-/// When the first things were found that are wrong.
+/// Marks the first violations.
 fn found(svg: &mut String, axis: &Axis, course: &Course, top: &mut f64) {
     if course.found_ms.is_empty() {
         return;
@@ -184,14 +185,14 @@ fn found(svg: &mut String, axis: &Axis, course: &Course, top: &mut f64) {
 fn leaders(svg: &mut String, axis: &Axis, course: &Course, top: &mut f64) {
     let shards = course.leaders.iter().map(|led| led.shard + 1).max().unwrap_or(0);
     for shard in 0..shards.min(MAX_SHARDS) {
-        name(svg, *top + 14.0, &format!("shard {shard} led by"));
+        name(svg, *top + 14.0, &format!("shard {shard} leader"));
         let own: Vec<&Led> = course.leaders.iter().filter(|led| led.shard == shard).collect();
         for (place, led) in own.iter().enumerate() {
             let until_us = own.get(place + 1).map_or(axis.to_us, |next| next.at_ms * 1_000);
             let (x, end) = (axis.x(led.at_ms * 1_000), axis.x(until_us));
             let (class, label) = match led.node {
                 Some(node) => (format!("n{}", node % 7), format!("node {node}")),
-                None => ("none".to_owned(), "nobody".to_owned()),
+                None => ("none".to_owned(), "none".to_owned()),
             };
             let (y, width) = (*top + 2.0, (end - x).max(1.0));
             put!(
@@ -210,7 +211,7 @@ fn leaders(svg: &mut String, axis: &Axis, course: &Course, top: &mut f64) {
     }
 }
 
-/// Calls a second, one kind upon the other.
+/// Calls per second, stacked by outcome.
 fn throughput(svg: &mut String, axis: &Axis, seconds: &Seconds, top: &mut f64) {
     *top += GAP / 2.0;
     let (peak, bottom) = (seconds.peak(), *top + DIAGRAM);
@@ -234,7 +235,7 @@ fn throughput(svg: &mut String, axis: &Axis, seconds: &Seconds, top: &mut f64) {
     *top = bottom + GAP;
 }
 
-/// Latencies on a scale where ten times as long is one step up.
+/// Latency on a logarithmic scale.
 fn latency(svg: &mut String, axis: &Axis, seconds: &Seconds, top: &mut f64) {
     let all = || seconds.spans.iter();
     let longest = all().filter_map(|span| span.latency_ms(100)).fold(1.0, f64::max);
@@ -261,7 +262,7 @@ fn latency(svg: &mut String, axis: &Axis, seconds: &Seconds, top: &mut f64) {
             };
             let verb = if draws { 'L' } else { 'M' };
             put!(path, "{verb}{:.1} {:.1}", axis.x(middle_us), y(ms));
-            // A second by itself has a line, too.
+            // Keep an isolated point visible.
             if !draws {
                 path.push_str("h1");
             }
@@ -282,7 +283,7 @@ fn duration(ms: f64) -> String {
     }
 }
 
-/// The picture in numbers.
+/// The timeline's data as tables.
 fn table(html: &mut String, seconds: &Seconds, course: Option<&Course>) {
     html.push_str(
         "<details>\n<summary>The timeline as tables</summary>\n<div class=scroll>\n<table>\n",
@@ -311,9 +312,9 @@ fn table(html: &mut String, seconds: &Seconds, course: Option<&Course>) {
             "<div class=scroll>\n<table>\n<caption>Leaders</caption>\n<tr><th \
                        scope=col class=r>from",
         );
-        html.push_str("<th scope=col>shard<th scope=col>led by</tr>\n");
+        html.push_str("<th scope=col>shard<th scope=col>leader</tr>\n");
         for led in &course.leaders {
-            let node = led.node.map_or("nobody".to_owned(), |node| format!("node {node}"));
+            let node = led.node.map_or("none".to_owned(), |node| format!("node {node}"));
             let at_s = led.at_ms as f64 / 1_000.0;
             let shard = led.shard;
             put!(html, "<tr><td class=r>{at_s:.1} s<td>shard {shard}<td>{node}</tr>");

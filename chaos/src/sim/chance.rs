@@ -1,8 +1,8 @@
-//! Chance that follows from a seed: every part of a simulation draws from a stream of its own.
+//! Seeded random numbers. Each simulation component has its own stream.
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// A stream of random numbers (splitmix64): the same seed makes the same choices for ever.
+/// A SplitMix64 generator, whose output for a seed is stable across releases.
 #[derive(Clone, Debug)]
 pub struct Chance(u64);
 
@@ -13,12 +13,13 @@ impl Chance {
         Self(seed)
     }
 
-    /// A stream of its own for one part of the simulation.
+    /// Derives an independent stream. `part` is hashed into its seed, so renaming it changes every
+    /// simulation.
     pub fn fork(&mut self, part: &str) -> Self {
         Self(xxh3_64_with_seed(part.as_bytes(), self.draw()))
     }
 
-    /// Any number.
+    /// The next random number.
     pub fn draw(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let mut z = self.0;
@@ -27,7 +28,7 @@ impl Chance {
         z ^ (z >> 31)
     }
 
-    /// A number below `end`; 0 when there is none.
+    /// A number in `0..end`, or 0 if the range is empty.
     pub fn below(&mut self, end: u64) -> u64 {
         self.draw().checked_rem(end).unwrap_or(0)
     }
@@ -37,18 +38,17 @@ impl Chance {
         first + self.below(last.saturating_sub(first) + 1)
     }
 
-    /// True in so many of a thousand cases.
+    /// True with probability `cases / 1000`.
     pub fn per_mille(&mut self, cases: u64) -> bool {
         self.below(1_000) < cases
     }
 
-    /// One of some things, if there are any.
+    /// A random element, or `None` if the slice is empty.
     pub fn pick<'a, T>(&mut self, things: &'a [T]) -> Option<&'a T> {
         things.get(self.below(things.len() as u64) as usize)
     }
 
-    /// A number below `end` that is small more often than large: half of all draws fall below the
-    /// square root of `end`.
+    /// A roughly log-uniform number in `0..end`: about half of all draws are below its square root.
     pub fn skewed(&mut self, end: u64) -> u64 {
         let exponent = self.below(u64::from(end.max(1).ilog2()) + 1);
         self.below((2 << exponent).min(end))

@@ -1,14 +1,14 @@
-//! The clocks of one node: they can be wrong, jump, and run too fast or too slow.
+//! Simulated node clocks with offsets, jumps and drift.
 
 use actors::clock::Clock;
 use parking_lot::Mutex;
 
 use super::trace::Trace;
 
-/// Where all wall clocks would stand at the beginning, if they were right: Unix milliseconds.
+/// True time at the start of a simulation, in Unix milliseconds.
 const EPOCH_MS: u64 = 1_790_000_000_000;
 
-/// The rate of a clock that is right, in per mille.
+/// The rate of an accurate clock, in per mille.
 pub const RIGHT_RATE: u64 = 1_000;
 
 /// The clocks of one node. They survive a restart of its process.
@@ -18,17 +18,17 @@ pub struct NodeClock {
 }
 
 struct Hands {
-    /// Where the monotonic clock stood at the last change of its rate, in microseconds.
+    /// Monotonic reading at the last rate change.
     monotonic_us: u64,
-    /// When that was, in virtual microseconds.
+    /// Virtual time of that change.
     at_us: u64,
     rate: u64,
-    /// How far the wall clock is off.
+    /// Wall clock offset.
     wrong_ms: i64,
 }
 
 impl NodeClock {
-    /// A clock that is right.
+    /// Creates an accurate clock.
     #[must_use]
     pub fn new(timeline: Trace) -> Self {
         let at_us = timeline.now_us();
@@ -41,14 +41,14 @@ impl NodeClock {
         self.hands.lock().wrong_ms += ms;
     }
 
-    /// Makes both clocks run so fast from now on, in per mille.
+    /// Sets the rate of both clocks, in per mille.
     pub fn run_at(&self, rate: u64) {
         let now = self.monotonic_micros();
         let mut hands = self.hands.lock();
         (hands.monotonic_us, hands.at_us, hands.rate) = (now, self.timeline.now_us(), rate);
     }
 
-    /// Makes both clocks run right again. What the wall clock is off by stays.
+    /// Restores the normal rate and keeps the accumulated offset.
     pub fn run_right(&self) {
         self.run_at(RIGHT_RATE);
     }

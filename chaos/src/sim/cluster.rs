@@ -1,4 +1,4 @@
-//! The nodes of one simulation, and what an operator would do with them.
+//! Starts, stops and inspects simulated nodes.
 
 use std::collections::BTreeMap;
 
@@ -19,16 +19,16 @@ pub struct Cluster {
     lives: u64,
 }
 
-/// The node whose disks have lost or damaged something that it has not got back yet. One at a time: what
-/// no quorum remembers nobody can bring back.
+/// The node that has lost data and not yet recovered it. There is at most one, because data lost by
+/// a quorum is unrecoverable.
 #[derive(Clone, Copy, Debug)]
 struct Damaged {
     node: u64,
-    /// Processes that had been started when it happened: only a later one can notice.
+    /// Latest incarnation at the time of the damage; only a later one can detect it.
     lives: u64,
 }
 
-/// A disk refused; it may work later.
+/// Startup failed on a disk error; a retry may succeed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotStarted;
 
@@ -44,7 +44,7 @@ impl Cluster {
     /// Starts a node's process.
     ///
     /// # Errors
-    /// When it did not start.
+    /// If it did not start.
     pub async fn start(&mut self, node: u64) -> Result<(), NotStarted> {
         let Some(hardware) = self.machines.get_mut(&node) else { return Ok(()) };
         if self.running.contains_key(&node) {
@@ -54,7 +54,7 @@ impl Cluster {
         match Process::start(&self.world, hardware, self.lives).await {
             Ok(process) => {
                 if process.damage.is_some() && !self.is_damaged(node) {
-                    let what = format!("node {node}: its log is damaged, and nobody damaged it");
+                    let what = format!("node {node} found log corruption that was not injected");
                     self.world.oracle.stuck(&what);
                 }
                 self.running.insert(node, process);
@@ -62,7 +62,7 @@ impl Cluster {
             }
             Err(error) => {
                 self.world.trace.line(format_args!("node {node} does not start: {error}"));
-                // The half-started process let go of nothing: the next one finds what a kill leaves.
+                // Treat the failed start as a kill, which releases its disk handles.
                 hardware.disk = hardware.disk.kill();
                 hardware.trees = hardware.trees.kill();
                 Err(NotStarted)
@@ -99,18 +99,18 @@ impl Cluster {
         })
     }
 
-    /// Notes that a node's disks have lost or damaged something.
+    /// Marks a node as having lost or corrupt data.
     pub fn damaged(&mut self, node: u64) {
         self.damaged = Some(Damaged { node, lives: self.lives });
     }
 
-    /// Whether a node's disks have lost or damaged something that it has not got back yet.
+    /// Whether a node has yet to recover from lost or corrupt data.
     #[must_use]
     pub fn is_damaged(&self, node: u64) -> bool {
         self.damaged.is_some_and(|damaged| damaged.node == node)
     }
 
-    /// Notices when a damaged node has everything again.
+    /// Clears the mark once the damaged node has recovered.
     pub fn notice_repairs(&mut self) {
         let Some(damaged) = self.damaged else { return };
         let Some(process) = self.running.get(&damaged.node) else { return };
@@ -120,7 +120,7 @@ impl Cluster {
         }
     }
 
-    /// Notes of every leader whose links to some nodes are cut whether a majority is left to it.
+    /// Counts partitioned leaders for coverage, by whether they still reach a majority.
     pub fn notice_cut_leaders(&self) {
         let (world, network) = (&self.world, &self.world.network);
         for leader in (0..world.shards as usize).filter_map(|shard| self.leader(shard)) {
@@ -141,7 +141,7 @@ impl Cluster {
         self.running.values().for_each(Process::write_snapshots);
     }
 
-    /// Whether one more node may lose something: all run, all may vote.
+    /// Whether a node may safely lose data: all nodes are running and allowed to vote.
     #[must_use]
     pub fn can_bear_damage(&self) -> bool {
         self.damaged.is_none()

@@ -1,5 +1,4 @@
-//! How long a node's disk takes, and whether it answers at all. What it keeps and loses is
-//! [`raft::disk::MemDisk`]'s.
+//! Simulated disk latency and hangs. [`raft::disk::MemDisk`] models contents and data loss.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,28 +24,28 @@ struct Mood {
     snapshot_step_ms: u64,
 }
 
-/// A flush of a disk that is well, in milliseconds.
+/// Flush latency range of a healthy disk.
 const WELL_MS: (u64, u64) = (0, 2);
 
 impl Spindle {
-    /// A disk that is well. A step of a snapshot takes up to so many milliseconds.
+    /// Creates a healthy disk on which a snapshot step takes up to `snapshot_step_ms`.
     #[must_use]
     pub fn new(chance: Chance, snapshot_step_ms: u64) -> Arc<Self> {
         let mood = Mood { chance, flush_ms: WELL_MS, hangs: false, snapshot_step_ms };
         Arc::new(Self { mood: Mutex::new(mood), changed: Notify::new() })
     }
 
-    /// Makes every flush take so long.
+    /// Sets the flush latency range.
     pub fn slow(&self, flush_ms: (u64, u64)) {
         self.mood.lock().flush_ms = flush_ms;
     }
 
-    /// Makes every flush wait until the disk is well again.
+    /// Blocks every flush until [`Self::recover`].
     pub fn hang(&self) {
         self.mood.lock().hangs = true;
     }
 
-    /// The disk is well again.
+    /// Restores normal latency.
     pub fn recover(&self) {
         {
             let mut mood = self.mood.lock();
@@ -55,12 +54,12 @@ impl Spindle {
         self.changed.notify_waiters();
     }
 
-    /// Drives a log: what is queued is written once the disk has had its time, again and again.
+    /// Drives a WAL forever, writing queued records after the simulated latency.
     pub async fn drive(&self, wal: Wal) {
         loop {
             wal.queued().await;
             self.take_time().await;
-            // The second turn finds nothing, and marks the end of the log.
+            // The second step finds an empty queue and writes the end marker.
             while wal.step() {}
         }
     }
@@ -84,7 +83,7 @@ impl Spindle {
         self.wait(ms).await;
     }
 
-    /// Waits so long, and until the disk does not hang.
+    /// Sleeps for `ms`, then waits while the disk is hung.
     async fn wait(&self, ms: u64) {
         if ms > 0 {
             tokio::time::sleep(Duration::from_millis(ms)).await;

@@ -1,4 +1,4 @@
-//! What can go wrong.
+//! Simulated faults. Their doc comments are also the descriptions in HTML reports.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +10,7 @@ macro_rules! faults {
             $($(#[doc = $doc])+ #[serde(rename = $text)] $name,)+
         }
 
-        /// All of them.
+        /// All fault kinds. Reordering them changes the plan of every seed.
         pub const MENU: &[Fault] = &[$(Fault::$name,)+];
 
         impl Fault {
@@ -22,7 +22,7 @@ macro_rules! faults {
                 }
             }
 
-            /// What it is, in a sentence.
+            /// One-sentence description.
             #[must_use]
             pub fn means(self) -> &'static str {
                 match self {
@@ -34,67 +34,64 @@ macro_rules! faults {
 }
 
 faults! {
-    /// Messages take longer, are lost, arrive twice and out of order, everywhere.
+    /// All links delay, drop, duplicate and reorder messages.
     BadWeather = "bad_weather",
-    /// One link loses everything in one direction.
+    /// One link drops all messages in one direction.
     OneWayCut = "one_way_cut",
-    /// One link loses much in one direction.
+    /// One link drops many messages in one direction.
     OneWayLoss = "one_way_loss",
-    /// The nodes are split in two, clients see both sides.
+    /// The nodes are partitioned into two groups; clients reach both.
     Partition = "partition",
-    /// A leader is cut off from the others, clients still reach it.
+    /// A leader is partitioned from its peers; clients still reach it.
     IsolatedLeader = "isolated_leader",
-    /// Two nodes do not see each other, a third sees both.
+    /// Two nodes are partitioned from each other; a third reaches both.
     Bridge = "bridge",
-    /// Links become slow.
+    /// One link has high latency.
     Clog = "clog",
-    /// A link carries one message after the other, each of which takes its time: more wait than arrive.
+    /// One link has low bandwidth, so messages queue up.
     Trickle = "trickle",
     /// Connections are reset.
     Reset = "reset",
     /// A process is killed.
     Kill = "kill",
-    /// A process stands still while time goes on, and then continues as if nothing had been.
+    /// A process is paused and later resumed.
     Pause = "pause",
-    /// A machine loses its power.
+    /// A machine loses power.
     PowerCut = "power_cut",
-    /// All machines lose their power at once.
+    /// All machines lose power at once.
     PowerCutOfAll = "power_cut_of_all",
     /// A disk is full for a while.
     FullDisk = "full_disk",
     /// A disk is slow for a while.
     SlowDisk = "slow_disk",
-    /// A disk does not answer for a while.
+    /// A disk hangs for a while.
     HungDisk = "hung_disk",
-    /// A flush of the log fails.
+    /// An fsync of the log fails.
     FailedFlush = "failed_flush",
-    /// A flush of the snapshots fails.
+    /// An fsync of the snapshot store fails.
     FailedSnapshotSync = "failed_snapshot_sync",
     /// A bit of the log flips.
     FlippedLogBit = "flipped_log_bit",
-    /// A write of the log turns out to have landed in another place.
+    /// A log write lands at the wrong offset.
     MisdirectedWrite = "misdirected_write",
     /// A bit of a snapshot flips.
     FlippedSnapshotBit = "flipped_snapshot_bit",
-    /// A node comes back with empty disks.
+    /// A node restarts with empty disks.
     EmptyDisks = "empty_disks",
     /// A wall clock jumps by up to an hour.
     ClockJump = "clock_jump",
     /// A clock runs too fast or too slow.
     ClockRate = "clock_rate",
-    /// A leader is told to hand over.
+    /// Leadership is transferred.
     HandOver = "hand_over",
-    /// All nodes write snapshots, and drop the log before them.
+    /// All nodes write snapshots and compact their logs.
     Snapshots = "snapshots",
-    /// All machines, or the one that leads, lose their power when an answer has just come, perhaps with
-    /// slow disks.
+    /// The leader or all machines lose power just after a reply, sometimes with slow disks.
     DarkAfterAnswer = "dark_after_answer",
-    /// A node that was away comes back when the log has been dropped that it lacks, and what it is sent is
-    /// perhaps cut off.
+    /// A node rejoins after log compaction, and its snapshot transfer may be interrupted.
     Laggard = "laggard",
-    /// Of the two that have what was committed, one forgets it and the other is away when the third,
-    /// which was cut off, comes back.
+    /// As a lagging node rejoins, the leader crashes and a follower loses committed entries.
     ForgetfulMajority = "forgetful_majority",
-    /// A deposed leader that knows nothing of it meets a node that has forgotten it.
+    /// A deposed leader reconnects to a node that has lost its vote for the new leader.
     DeposedLeader = "deposed_leader",
 }

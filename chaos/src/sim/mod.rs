@@ -1,9 +1,8 @@
-//! A whole cluster in one thread, on virtual time that jumps from event to event.
+//! Deterministic simulation of a cluster in one thread, in virtual time.
 //!
-//! Everything that decides is the product's: seat maps, shard actors on ractor, openraft, the
-//! write-ahead log and its recovery, snapshots. What surrounds it is simulated: time (tokio's, paused),
-//! chance ([`chance`]), the network ([`network`], [`transport`]), disks ([`disk`]) and clocks
-//! ([`clock`]). A seed decides everything.
+//! Seat maps, shard actors, openraft, the WAL, recovery and snapshots are the production code. Time
+//! (a paused tokio clock), randomness ([`chance`]), the [`network`] and [`transport`], each
+//! [`disk`] and each [`clock`] are simulated. A seed determines the whole run.
 
 pub mod chance;
 pub mod clock;

@@ -1,8 +1,8 @@
-//! The network between nodes and clients: it delays, loses, repeats and reorders, and its links can be
-//! cut in one direction.
+//! A simulated network that delays, drops, duplicates and reorders messages and cuts links in
+//! either direction.
 //!
-//! A call between nodes is a message there and a message back. A stream is what TCP makes of a link:
-//! its frames keep their order, a lost one comes late, and a link that stays cut breaks it.
+//! A unary call is one message each way. Streams behave like TCP: frames stay in order, loss causes
+//! retransmission delay, and a long partition breaks the stream.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,24 +15,24 @@ use tokio::time::Instant;
 
 use super::chance::Chance;
 
-/// The number of the clients' side, where nodes have theirs.
+/// The node id that represents all clients.
 pub const CLIENTS: u64 = 0;
 
-/// How long TCP waits before it sends a lost segment again.
+/// TCP retransmission timeout.
 const RETRANSMIT: Duration = Duration::from_millis(200);
 
-/// Of a thousand segments so many are lost at most, else a stream would never go on.
+/// Maximum segment loss in per mille, so that streams always make progress.
 const MOST_RESENT: u64 = 500;
 
-/// A link that is cut for so long breaks its streams: what keep-alives notice.
+/// Keep-alive timeout: a link cut for this long breaks its streams.
 pub(crate) const KEEP_ALIVE: Duration = Duration::from_secs(4);
 
-/// How a network behaves while nothing particular is done to it.
+/// Latency, loss and duplication that apply to all links.
 #[derive(Clone, Copy, Debug)]
 pub struct Weather {
-    /// The shortest way of a message, in milliseconds.
+    /// Minimum one-way latency in milliseconds.
     pub delay_min_ms: u64,
-    /// The longest, in milliseconds.
+    /// Maximum one-way latency in milliseconds.
     pub delay_max_ms: u64,
     /// Messages that are lost, per mille.
     pub lost: u64,
@@ -45,48 +45,48 @@ impl Weather {
     pub const FAIR: Self = Self { delay_min_ms: 1, delay_max_ms: 1, lost: 0, repeated: 0 };
 }
 
-/// What happened to messages.
+/// Message counters.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Census {
-    /// Messages and frames that set out.
+    /// Messages and frames sent.
     pub sent: u64,
-    /// Lost, or sent again by a stream.
+    /// Dropped or retransmitted.
     pub lost: u64,
     /// Arrived twice.
     pub repeated: u64,
     /// Stopped by a cut link.
     pub cut: u64,
-    /// Arrived before one that set out earlier.
+    /// Delivered out of order.
     pub reordered: u64,
 }
 
-/// One life of a node's process: false once it has ended.
+/// One run of a node's process, from start to exit. Clones share state.
 #[derive(Clone, Debug)]
 pub struct Life(Arc<AtomicBool>);
 
 impl Life {
-    /// A life that has begun.
+    /// Creates a running incarnation.
     #[must_use]
     pub fn begin() -> Self {
         Self(Arc::new(AtomicBool::new(true)))
     }
 
-    /// Whether it goes on.
+    /// Whether the process is still running.
     #[must_use]
     pub fn goes_on(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 
-    /// Ends it.
+    /// Marks the process as exited.
     pub fn end(&self) {
         self.0.store(false, Ordering::Relaxed);
     }
 }
 
-/// The network. `E` is what a node shows to it.
+/// The network. `E` is the endpoint that each node exposes.
 pub struct Network<E> {
     state: Mutex<State<E>>,
-    /// Signalled when a link, a process or a stream's fate changes.
+    /// Notified when a link, process or stream changes state.
     changed: Notify,
 }
 
@@ -95,7 +95,7 @@ struct State<E> {
     weather: Weather,
     links: BTreeMap<(u64, u64), Link>,
     up: BTreeMap<u64, (Life, E)>,
-    /// Nodes whose processes stand still: they neither send nor take anything.
+    /// Paused nodes, which neither send nor receive.
     paused: BTreeSet<u64>,
     census: Census,
 }
@@ -103,24 +103,24 @@ struct State<E> {
 #[derive(Clone, Copy, Debug, Default)]
 struct Link {
     cut: bool,
-    /// What every message takes longer, in milliseconds.
+    /// Added latency per message.
     clogged_ms: u64,
-    /// Messages that are lost beside those of bad weather, per mille.
+    /// Loss in per mille, on top of the network-wide rate.
     lost: u64,
     /// How long every message occupies the link, in milliseconds.
     each_ms: u64,
     /// When the last message has passed the link.
     free_at: Option<Instant>,
-    /// Streams that began before this many resets are broken.
+    /// Reset count; streams opened at a lower count are broken.
     resets: u64,
-    /// How often it was mended: what a slow link held back before arrives then.
+    /// Heal count; healing delivers delayed frames immediately.
     mends: u64,
-    /// When the last message arrives that has set out.
+    /// Latest arrival time of any message sent.
     last_arrival: Option<Instant>,
 }
 
 impl<E: Clone> Network<E> {
-    /// A network in fair weather.
+    /// Creates a healthy network.
     #[must_use]
     pub fn new(chance: Chance) -> Arc<Self> {
         let state = State {
@@ -134,13 +134,13 @@ impl<E: Clone> Network<E> {
         Arc::new(Self { state: Mutex::new(state), changed: Notify::new() })
     }
 
-    /// A node's process listens.
+    /// Registers a node's endpoint.
     pub fn listen(&self, node: u64, life: Life, shown: E) {
         self.state.lock().up.insert(node, (life, shown));
         self.changed.notify_waiters();
     }
 
-    /// A node's process is gone: its machine refuses at once what comes.
+    /// Removes a node's endpoint, so that connections are refused immediately.
     pub fn gone(&self, node: u64) {
         let mut state = self.state.lock();
         state.up.remove(&node);
@@ -149,7 +149,7 @@ impl<E: Clone> Network<E> {
         self.changed.notify_waiters();
     }
 
-    /// A node's process stands still, or goes on: what comes to it and what it says waits so long.
+    /// Pauses or resumes a node. Its traffic waits while it is paused.
     pub fn pause(&self, node: u64, paused: bool) {
         let mut state = self.state.lock();
         if paused {
@@ -161,7 +161,7 @@ impl<E: Clone> Network<E> {
         self.changed.notify_waiters();
     }
 
-    /// Completes when a node's process does not stand still.
+    /// Waits until the node is not paused.
     pub async fn awake(&self, node: u64) {
         loop {
             let changed = self.changed.notified();
@@ -172,37 +172,37 @@ impl<E: Clone> Network<E> {
         }
     }
 
-    /// Who listens at a node.
+    /// The node's endpoint, if it is running.
     pub fn at(&self, node: u64) -> Option<(Life, E)> {
         self.state.lock().up.get(&node).cloned()
     }
 
-    /// Changes how the network behaves in general.
+    /// Sets the network-wide conditions.
     pub fn set_weather(&self, weather: Weather) {
         self.state.lock().weather = weather;
     }
 
-    /// Cuts the way from one to another.
+    /// Cuts a link in one direction.
     pub fn cut(&self, from: u64, to: u64) {
         self.change(from, to, |link| link.cut = true);
     }
 
-    /// Makes every message on a way take longer.
+    /// Adds latency to a link.
     pub fn clog(&self, from: u64, to: u64, ms: u64) {
         self.change(from, to, |link| link.clogged_ms = ms);
     }
 
-    /// Loses so many of a thousand messages on a way.
+    /// Sets a link's loss rate.
     pub fn lose(&self, from: u64, to: u64, per_mille: u64) {
         self.change(from, to, |link| link.lost = per_mille);
     }
 
-    /// Lets one message after the other pass a way, each for so long.
+    /// Limits a link to one message per `each_ms`.
     pub fn trickle(&self, from: u64, to: u64, each_ms: u64) {
         self.change(from, to, |link| link.each_ms = each_ms);
     }
 
-    /// Makes some ways as they should be.
+    /// Heals the given links.
     pub fn mend_ways(&self, ways: &[(u64, u64)]) {
         ways.iter().for_each(|&(from, to)| self.change(from, to, Link::mend));
     }
@@ -212,7 +212,7 @@ impl<E: Clone> Network<E> {
         self.changed.notify_waiters();
     }
 
-    /// Whether the way from one to another is cut.
+    /// Whether a link is cut.
     pub fn is_cut(&self, from: u64, to: u64) -> bool {
         self.link(from, to).cut
     }
@@ -227,7 +227,7 @@ impl<E: Clone> Network<E> {
         self.changed.notify_waiters();
     }
 
-    /// Mends everything.
+    /// Heals all links and resumes all nodes.
     pub fn mend(&self) {
         let mut state = self.state.lock();
         state.weather = Weather::FAIR;
@@ -237,12 +237,12 @@ impl<E: Clone> Network<E> {
         self.changed.notify_waiters();
     }
 
-    /// What happened to messages so far.
+    /// The message counters.
     pub fn census(&self) -> Census {
         self.state.lock().census
     }
 
-    /// When each copy of a message arrives: never, once, or twice.
+    /// Arrival times of a message: none if it is lost, two if it is duplicated.
     pub fn send(&self, from: u64, to: u64) -> Vec<Instant> {
         let state = &mut *self.state.lock();
         state.census.sent += 1;
@@ -295,7 +295,7 @@ impl<E: Clone> Network<E> {
                 changed.await;
             }
         };
-        // The only other end is the time.
+        // A timeout is the normal arrival.
         let _ = tokio::time::timeout_at(arrival.at, mends).await;
     }
 
@@ -303,7 +303,7 @@ impl<E: Clone> Network<E> {
         self.state.lock().links.get(&(from, to)).copied().unwrap_or_default()
     }
 
-    /// Completes when the way is open; `false` when it was cut for so long that a stream over it breaks.
+    /// Waits until the link is up. Returns `false` if the keep-alive timeout expires first.
     pub(super) async fn passable(&self, from: u64, to: u64) -> bool {
         let opens = async {
             let mut counted = false;
@@ -327,8 +327,8 @@ impl<E: Clone> Network<E> {
         self.link(from, to).resets
     }
 
-    /// Completes when the streams from one to another are broken: by a reset after `resets`, or because
-    /// one of the two processes has ended.
+    /// Completes when the streams from one to another are broken: by a reset after `resets`, or
+    /// because one of the two processes has ended.
     pub(super) async fn broken(&self, from: u64, to: u64, resets: u64, lives: &[Life; 2]) {
         loop {
             let changed = self.changed.notified();
@@ -341,30 +341,30 @@ impl<E: Clone> Network<E> {
 }
 
 impl Link {
-    /// Everything as it should be; what has broken stays broken.
+    /// Clears all faults. Streams that were reset stay broken.
     fn mend(&mut self) {
         let Self { resets, last_arrival, .. } = *self;
         *self = Self { resets, mends: self.mends + 1, last_arrival, ..Self::default() };
     }
 }
 
-/// When a frame of a stream arrives, unless its link is mended before.
+/// Arrival time of a stream frame, unless its link is healed earlier.
 #[derive(Clone, Copy)]
 pub struct Arrival {
     at: Instant,
-    /// How often the link had been mended when it set out.
+    /// The link's heal count when the frame was sent.
     mends: u64,
 }
 
 impl Arrival {
-    /// Of what was never sent: a stream's first frame comes after it.
+    /// The initial value for a stream that has sent no frame.
     #[must_use]
     pub fn first() -> Self {
         Self { at: Instant::now(), mends: 0 }
     }
 }
 
-/// How long a message is on its way that sets out now.
+/// Transit time of a message sent now.
 fn way(chance: &mut Chance, weather: Weather, link: &mut Link) -> Duration {
     let ms = chance.between(weather.delay_min_ms, weather.delay_max_ms);
     let passes = if link.each_ms == 0 {

@@ -1,4 +1,4 @@
-//! One node: a machine that lasts, and a process on it that comes and goes.
+//! A simulated node: persistent hardware and a restartable process.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -26,28 +26,28 @@ use super::trace::Trace;
 use super::transport::{Network, SimTransport, address};
 use crate::oracle::{Oracle, Witness};
 
-/// How often a node looks whether it is time for a snapshot.
+/// Interval between checks for a due snapshot.
 const SNAPSHOT_LOOK: Duration = Duration::from_millis(500);
 
 /// How long a snapshot may take.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// How often the founder of a shard looks whether it may found it.
+/// Polling interval while waiting to bootstrap a shard.
 const FOUND_AFTER: Duration = Duration::from_millis(20);
 
-/// Reasons to stop that wait to be told.
+/// Capacity of the queue of fatal errors.
 const EXITS_QUEUED: usize = 64;
 
-/// What a process shows to the network.
+/// The services that a process exposes to the network.
 #[derive(Clone)]
 pub struct Shown {
-    /// Which life of a process it is, counted over all nodes.
+    /// Process incarnation, unique across nodes.
     pub number: u64,
     /// Answers peers.
     pub peers: Arc<PeerHandler<Witness>>,
     /// Answers clients.
     pub shards: Arc<[ShardHandle]>,
-    /// Their replicas, which know who leads.
+    /// The shards' replicas, for topology and status queries.
     pub replicas: Arc<[Replica<Witness>]>,
     /// The clock by which it measures deadlines.
     pub clock: Arc<NodeClock>,
@@ -58,23 +58,23 @@ pub struct Shown {
 pub struct World {
     /// The network.
     pub network: Arc<Network>,
-    /// What happened.
+    /// The event trace.
     pub trace: Trace,
-    /// Who watches.
+    /// The test oracle.
     pub oracle: Oracle,
     /// How many nodes there are; they count from 1.
     pub nodes: u64,
     /// How many shards there are.
     pub shards: u32,
-    /// What nodes keep.
+    /// Storage settings.
     pub storage: Storage,
     timing: Timing,
-    /// Where processes say that they must stop: node, life and why.
+    /// Fatal errors of processes: node, incarnation and reason.
     pub exits: mpsc::Sender<(u64, u64, String)>,
 }
 
 impl World {
-    /// A world, and where its processes say that they must stop.
+    /// Creates the shared state and the receiver of fatal errors.
     #[must_use]
     pub fn new(
         (network, trace, oracle): (Arc<Network>, Trace, Oracle),
@@ -86,7 +86,7 @@ impl World {
         (Self { network, trace, oracle, nodes, shards, storage, timing, exits }, told)
     }
 
-    /// A client's stream to a node: who answers there; `None` when nobody does in time.
+    /// Opens a client stream to a node; `None` if it is down or times out.
     pub async fn connect(&self, node: u64) -> Option<(Life, Shown)> {
         let at = self.network.send_in_order(CLIENTS, node, Arrival::first());
         self.network.arrived(CLIENTS, node, at).await;
@@ -97,7 +97,7 @@ impl World {
         self.network.at(node)
     }
 
-    /// Brings a client the next frame of a stream; gives its arrival, `None` when the stream has broken.
+    /// Delivers a frame to a client and returns its arrival; `None` if the stream broke.
     pub async fn deliver(&self, node: u64, life: &Life, before: Arrival) -> Option<Arrival> {
         tokio::time::timeout(KEEP_ALIVE, self.network.awake(node)).await.ok()?;
         let at = self.network.send_in_order(node, CLIENTS, before);
@@ -111,7 +111,7 @@ impl World {
     }
 }
 
-/// How fast a leader is missed.
+/// Heartbeat interval and election timeout range.
 #[derive(Clone, Copy)]
 struct Timing {
     heartbeat: Duration,
@@ -129,13 +129,13 @@ impl Timing {
 /// How a process ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
-    /// It is killed; the machine goes on.
+    /// The process is killed; the page cache survives.
     Kill,
     /// The machine loses its power.
     PowerCut,
 }
 
-/// A machine: what is there whether a process runs or not.
+/// Disks and clocks, which survive process restarts.
 pub struct Hardware {
     /// The node.
     pub node: u64,
@@ -143,7 +143,7 @@ pub struct Hardware {
     pub disk: MemDisk,
     /// The disk of the snapshots.
     pub trees: MemSnapshots,
-    /// How fast they are.
+    /// Latency of both disks.
     pub spindle: Arc<Spindle>,
     /// Its clocks.
     pub clock: Arc<NodeClock>,
@@ -199,15 +199,15 @@ fn data_dir() -> PathBuf {
 
 /// A process.
 pub struct Process {
-    /// Its life.
+    /// Whether the process is still running.
     pub life: Life,
-    /// The number of its life.
+    /// Its incarnation number.
     pub number: u64,
     /// Its shards.
     pub shards: Vec<(ShardHandle, Replica<Witness>)>,
-    /// Whether its tasks run or stand still.
+    /// Pauses and resumes its tasks.
     pub gate: Gate,
-    /// Why it put the log aside that it found.
+    /// Why the log was quarantined at startup, if it was.
     pub damage: Option<String>,
     raft: RaftNode<Witness>,
     supervisor: ActorCell,
@@ -218,7 +218,7 @@ impl Process {
     /// Starts a process as `node::Node` does.
     ///
     /// # Errors
-    /// When the log or the snapshots cannot be opened.
+    /// If the log or the snapshots cannot be opened.
     pub async fn start(
         world: &World,
         hardware: &mut Hardware,
@@ -244,7 +244,7 @@ impl Process {
         let (spun, oracle) = (gate.clone(), world.oracle.clone());
         tasks.spawn(async move {
             spun.spun().await;
-            oracle.stuck(&format!("node {node}: its tasks wake each other without end"));
+            oracle.stuck(&format!("node {node}: livelock, tasks keep waking each other"));
         });
         let exits = Exits { world: world.clone(), node, life: life.clone(), number };
         let failed = exits.clone();
@@ -274,7 +274,7 @@ impl Process {
                 life: life.clone(),
                 life_number: number,
             });
-            // What openraft spawns while it starts is behind the gate, and whatever that spawns.
+            // Tasks that openraft spawns during startup inherit the gate, as do their children.
             let replica = gate.guard(raft.start(shard, machine, snapshots)).await?;
             handle.attach(Arc::new(replica.clone()));
             let (watched, exits) = (replica.clone(), exits.clone());
@@ -300,15 +300,15 @@ impl Process {
         Ok(Self { life, number, shards, gate, damage, raft, supervisor, tasks })
     }
 
-    /// Ends the process. What it does from now on reaches neither disk nor network; its tasks are
-    /// stopped in the background.
+    /// Ends the process. It loses disk and network access immediately, and its tasks stop in the
+    /// background.
     pub fn end(mut self, world: &World, hardware: &mut Hardware, how: End) {
         let stood = (hardware.node, self.number);
         self.shards.iter().for_each(|(_, replica)| world.look_at(stood, replica));
         self.life.end();
         world.network.gone(hardware.node);
         world.oracle.gone(hardware.node);
-        // Even a process that stands still can be ended.
+        // A paused process must run to shut down.
         self.gate.open();
         self.tasks.abort_all();
         match how {
@@ -317,7 +317,7 @@ impl Process {
                 hardware.trees = hardware.trees.kill();
             }
             End::PowerCut => {
-                // In half of all cuts a batch is on its way to the disk: written, and not flushed.
+                // In half of all power cuts, a batch has been written but not synced.
                 if hardware.chance.per_mille(500) {
                     hardware.disk.inject(Fault::PowerOff { after: 1 });
                     self.raft.wal().step();
@@ -331,7 +331,7 @@ impl Process {
             for (_, replica) in &self.shards {
                 replica.stop().await;
             }
-            // One after the other: whom they had not answered learns it in the same order every time.
+            // Stop actors in id order, so that pending requests fail deterministically.
             let mut actors = self.supervisor.get_children();
             actors.sort_by_key(ActorCell::get_id);
             actors.iter().for_each(|actor| actor.stop(None));
@@ -344,7 +344,7 @@ impl Process {
         for (_, replica) in &self.shards {
             let replica = replica.clone();
             tokio::spawn(self.gate.guard(async move {
-                // What is not written in time is written later.
+                // A snapshot that times out is written later.
                 let _ = replica.write_snapshot(SNAPSHOT_TIMEOUT).await;
             }));
         }
@@ -367,7 +367,7 @@ fn config(world: &World, node: u64) -> RaftConfig {
     }
 }
 
-/// Writes down what a replica believes about who leads.
+/// Traces a replica's view of leadership.
 async fn trace_leadership(world: World, (node, life): (u64, u64), replica: Replica<Witness>) {
     let shard = replica.group();
     let mut before = Leadership::default();
@@ -388,7 +388,7 @@ async fn trace_leadership(world: World, (node, life): (u64, u64), replica: Repli
     }
 }
 
-/// The node that a shard prefers founds it, once it is sure that the shard has no past.
+/// Bootstraps the shards that prefer this node, once it is known that they have no earlier state.
 fn found_preferred(
     world: &World,
     node: u64,
@@ -404,13 +404,13 @@ fn found_preferred(
             while !replica.may_vote() {
                 tokio::time::sleep(FOUND_AFTER).await;
             }
-            // A replica that has stopped ends its process by other ways.
+            // A stopped replica is reported by its own monitor task.
             let _ = replica.found(peers).await;
         });
     }
 }
 
-/// Writes snapshots after so much new log, for ever.
+/// Writes snapshots after every `after_bytes` of new log.
 async fn keep_writing(replicas: Vec<Replica<Witness>>, wal: Wal, after_bytes: u64) {
     let mut written_at = 0;
     loop {
@@ -421,13 +421,13 @@ async fn keep_writing(replicas: Vec<Replica<Witness>>, wal: Wal, after_bytes: u6
         }
         written_at = appended;
         for replica in &replicas {
-            // What is not written in time is written later.
+            // A snapshot that times out is written later.
             let _ = replica.write_snapshot(SNAPSHOT_TIMEOUT).await;
         }
     }
 }
 
-/// How a process says that it must stop.
+/// Reports a process's fatal errors.
 #[derive(Clone)]
 struct Exits {
     world: World,
@@ -439,7 +439,7 @@ struct Exits {
 impl Exits {
     fn tell(&self, why: &str) {
         if self.life.goes_on() {
-            // When the queue is full, many reasons are there already.
+            // If the queue is full, other errors are already pending.
             let _ = self.world.exits.try_send((self.node, self.number, why.to_owned()));
         }
     }

@@ -1,7 +1,6 @@
-//! What a simulation begins with: how large the cluster is, who buys, and what fails when.
+//! Simulation input: cluster size, workload and fault schedule.
 //!
-//! A plan is data. A seed decides a whole one, and a part of one can be left out, written down and
-//! simulated again.
+//! A plan is generated from a seed, and can be shrunk, saved and replayed.
 
 use std::io;
 use std::ops::RangeInclusive;
@@ -20,9 +19,9 @@ use crate::workload::{PERSONAS, Persona};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Plan {
-    /// Decides whatever the plan leaves open.
+    /// Seeds all remaining random choices.
     pub seed: u64,
-    /// How long faults go on, in virtual milliseconds.
+    /// Duration of the fault phase, in virtual milliseconds.
     pub faults_ms: u64,
     /// Nodes of the cluster.
     pub nodes: u64,
@@ -30,106 +29,106 @@ pub struct Plan {
     pub shards: u32,
     /// Trips on sale.
     pub trips: u64,
-    /// Who buys.
+    /// The behaviour of each buyer.
     pub buyers: Vec<Persona>,
     /// The longest pause of a buyer between two visits, in milliseconds.
     pub pause_ms: u64,
-    /// Of a thousand requests so many are sent more than once.
+    /// Share of requests sent as several copies, in per mille.
     pub copied: u64,
-    /// A leader speaks so often, in milliseconds. Elections follow: see [`Plan::election_ms`].
+    /// Heartbeat interval in milliseconds. Also determines [`Plan::election_ms`].
     #[serde(default = "usual_heartbeat")]
     pub heartbeat_ms: u64,
-    /// A defect that is planted in every node.
+    /// A planted bug to enable on every node.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "mutant_name")]
     pub mutant: Option<Mutant>,
-    /// What nodes keep, and where.
+    /// Storage settings.
     pub storage: Storage,
-    /// What fails.
+    /// The fault schedule.
     #[serde(default, rename = "event")]
     pub events: Vec<Event>,
 }
 
-/// What nodes keep, and where: small numbers, so that much happens in a short time.
+/// Storage settings, kept small so that short runs rotate segments and write snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Storage {
-    /// Bytes of a segment of the log.
+    /// Log segment size.
     pub segment_bytes: u32,
-    /// Bytes of the log that are kept in memory. What is not is read back from the disk.
+    /// Log cache size; other entries are read from disk.
     pub cache_bytes: usize,
-    /// A node writes snapshots after so much new log.
+    /// Log growth between snapshots.
     pub snapshot_after_bytes: u64,
-    /// The longest that a step of a snapshot takes, in milliseconds.
+    /// Maximum duration of a snapshot step, in milliseconds.
     pub snapshot_step_ms: u64,
-    /// A trip that has no turn for so long leaves the memory, in milliseconds.
+    /// Idle time before a trip is passivated, in milliseconds.
     pub passivate_after_ms: u64,
-    /// What has ended may take so many bytes of memory in a shard: beyond that it is forgotten earlier.
+    /// Memory budget per shard for finished holds and outcomes; above it they are evicted early.
     pub remember_bytes: usize,
 }
 
-/// One thing that fails.
+/// A scheduled fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Event {
     /// When, in virtual milliseconds after the first buyer came.
     pub at_ms: u64,
-    /// What.
+    /// The fault kind.
     pub fault: Fault,
-    /// Decides where it strikes, and for how long.
+    /// Seeds the choice of target and duration.
     pub draw: u64,
 }
 
-/// How long faults go on unless asked otherwise, in virtual milliseconds.
+/// Default duration of the fault phase, in virtual milliseconds.
 pub const FAULTS_MS: u64 = 120_000;
 
-/// Of a thousand faults so many follow the one before at once.
+/// Share of faults that immediately follow the previous one, in per mille.
 const AT_ONCE: u64 = 250;
 
-/// Faults that follow at once do so within so many milliseconds.
+/// Maximum gap between such faults.
 const AT_ONCE_MS: u64 = 30;
 
-/// Longest file of a plan, in bytes: a day of faults has up to about 25 MB.
+/// Maximum plan file size; a day of faults takes up to about 25 MB.
 const MAX_FILE_BYTES: u64 = 32 << 20;
 
-/// Seeds that a plan may have: every format can hold them, and those that are tried after them.
+/// Allowed seeds. TOML and JSON can represent these and the following ones that shrinking tries.
 const SEEDS: RangeInclusive<u64> = 0..=(1 << DRAW_BITS) - 1;
 
-/// How long faults may go on, in milliseconds: a day.
+/// Allowed duration of the fault phase: up to a day.
 const LONGEST_MS: RangeInclusive<u64> = 0..=86_400_000;
 
-/// Buyers that a plan may have.
+/// Allowed number of buyers.
 const BUYERS: RangeInclusive<u64> = 0..=1_000;
 
-/// The longest pauses that buyers may make, in milliseconds: all have to go home when the faults are over.
+/// Allowed buyer pauses, bounded so that buyers finish in time after the faults.
 const PAUSE_MS: RangeInclusive<u64> = 1..=60_000;
 
-/// Steps of a snapshot may take so long, in milliseconds: it has to be written in the end.
+/// Allowed snapshot step durations, bounded so that snapshots complete.
 const SNAPSHOT_STEP_MS: RangeInclusive<u64> = 0..=1_000;
 
-/// Nodes that a plan may have: fewer are no cluster that can lose one.
+/// Allowed number of nodes; fewer than three tolerate no failure.
 const NODES: RangeInclusive<u64> = 3..=9;
 
-/// Shards that a plan may have.
+/// Allowed number of shards.
 const SHARDS: RangeInclusive<u64> = 1..=64;
 
-/// Trips that a plan may have.
+/// Allowed number of trips.
 const TRIPS: RangeInclusive<u64> = 1..=1_000;
 
-/// Heartbeats that a plan may have, in milliseconds.
+/// Allowed heartbeat intervals.
 const HEARTBEAT_MS: RangeInclusive<u64> = 5..=1_000;
 
-/// Heartbeats that seeds choose from, in milliseconds. The first is what a node has unless told otherwise. The
-/// shorter they are, the longer a simulation takes.
+/// Heartbeat intervals of generated plans. The first is the production default; shorter intervals
+/// take longer to simulate.
 const HEARTBEATS_MS: [u64; 4] = [25, 50, 100, 100];
 
 fn usual_heartbeat() -> u64 {
     50
 }
 
-/// Sizes of a segment that a plan may have, in bytes: a trip's opening has to fit.
+/// Allowed segment sizes; an `Open` command must fit in one segment.
 const SEGMENT_BYTES: RangeInclusive<u64> = 16 << 10..=64 << 20;
 
-/// Bits of a number that every format can hold.
+/// Integer width that both TOML and JSON represent exactly.
 const DRAW_BITS: u32 = 53;
 
 impl Plan {
@@ -139,8 +138,8 @@ impl Plan {
         Self::lasting(seed, FAULTS_MS)
     }
 
-    /// The plan of a seed whose faults go on for so many milliseconds. A shorter one is the beginning of
-    /// a longer one.
+    /// The plan of a seed with a fault phase of `faults_ms`. A shorter plan is a prefix of a longer
+    /// one.
     #[must_use]
     pub fn lasting(seed: u64, faults_ms: u64) -> Self {
         Self::chosen(seed, faults_ms, None)
@@ -162,7 +161,7 @@ impl Plan {
         });
         let buyers = buyers.collect();
         let gap = chance.between(300, 6_000);
-        // What never fails may hide what does: each seed leaves some faults out.
+        // Swarm testing: each seed omits some faults, because one fault can mask another.
         let liked = MENU.iter().copied().filter(|_| chance.per_mille(600)).collect::<Vec<_>>();
         let faults = faults.unwrap_or(&liked);
         let timing = Chance::new(seed).fork("timing").pick(&HEARTBEATS_MS).copied();
@@ -182,8 +181,7 @@ impl Plan {
         }
     }
 
-    /// Between these two, in milliseconds, is how long a follower that hears nothing waits before it stands for
-    /// election. They are to the heartbeat as a node's defaults are.
+    /// Election timeout range in milliseconds, at the production ratio to the heartbeat interval.
     #[must_use]
     pub fn election_ms(&self) -> (u64, u64) {
         (3 * self.heartbeat_ms, 5 * self.heartbeat_ms)
@@ -198,7 +196,7 @@ impl Plan {
     /// Reads a plan.
     ///
     /// # Errors
-    /// When the file cannot be read, or as [`Plan::parse`].
+    /// If the file cannot be read, or as [`Plan::parse`].
     pub fn read(path: &Path) -> io::Result<Self> {
         let text = text_file::read(path, MAX_FILE_BYTES)?;
         Self::parse(&text).map_err(io::Error::other)
@@ -207,14 +205,14 @@ impl Plan {
     /// Reads a plan from the text of a file.
     ///
     /// # Errors
-    /// When it is not a plan, or one that cannot be simulated.
+    /// If it is not a plan, or one that cannot be simulated.
     pub fn parse(text: &str) -> Result<Self, toml::de::Error> {
         let plan: Self = toml::from_str(text)?;
         plan.check().map_err(de::Error::custom)?;
         Ok(plan)
     }
 
-    /// Whether it can be simulated.
+    /// Validates the plan.
     fn check(&self) -> Result<(), String> {
         let storage = &self.storage;
         let segment = u64::from(storage.segment_bytes);
@@ -234,24 +232,24 @@ impl Plan {
         let beyond = bounds.into_iter().find(|(_, value, allowed)| !allowed.contains(value));
         if let Some((name, value, allowed)) = beyond {
             let (least, most) = (allowed.start(), allowed.end());
-            return Err(format!("{name} is {value}, and can be from {least} to {most}"));
+            return Err(format!("{name} is {value}; expected {least} to {most}"));
         }
         if !segment.is_multiple_of(SECTOR_BYTES as u64) {
-            return Err(format!("storage.segment_bytes is no multiple of {SECTOR_BYTES}"));
+            return Err(format!("storage.segment_bytes must be a multiple of {SECTOR_BYTES}"));
         }
         if self.events.iter().any(|event| event.at_ms > self.faults_ms) {
-            return Err(format!("an event comes after faults_ms, {}", self.faults_ms));
+            return Err(format!("an event is scheduled after faults_ms ({})", self.faults_ms));
         }
         Ok(())
     }
 
-    /// The plan as a file has it.
+    /// Serialises the plan as TOML.
     ///
     /// # Panics
-    /// Never: every part of a plan can be written.
+    /// Never for a valid plan.
     #[must_use]
     pub fn to_toml(&self) -> String {
-        toml::to_string(self).expect("numbers are small, and tables stand last")
+        toml::to_string(self).expect("a valid plan serialises to TOML")
     }
 }
 
@@ -270,7 +268,7 @@ impl Storage {
     }
 }
 
-/// Events of these faults, in the order of time. Some follow each other within milliseconds.
+/// Generates a schedule from `faults`, including bursts within a few milliseconds.
 fn events(chance: &mut Chance, faults: &[Fault], gap: u64, faults_ms: u64) -> Vec<Event> {
     let (mut at_ms, mut events) = (0, Vec::new());
     while at_ms < faults_ms {
@@ -282,7 +280,7 @@ fn events(chance: &mut Chance, faults: &[Fault], gap: u64, faults_ms: u64) -> Ve
     events
 }
 
-/// A defect is written as its name.
+/// Serialises a mutant by name.
 mod mutant_name {
     use raft::mutant::Mutant;
     use serde::{Deserialize as _, Deserializer, Serializer, de};
@@ -301,7 +299,7 @@ mod mutant_name {
         from: D,
     ) -> Result<Option<Mutant>, D::Error> {
         let name = String::deserialize(from)?;
-        let known = Mutant::named(&name).ok_or_else(|| de::Error::custom("no such defect"));
+        let known = Mutant::named(&name).ok_or_else(|| de::Error::custom("unknown mutant"));
         known.map(Some)
     }
 }
@@ -331,7 +329,7 @@ mod tests {
         assert!(said(Plan { buyers: crowd, ..Plan::of(1) }).contains("buyers is 1001"));
         let mut plan = Plan::of(1);
         plan.storage.segment_bytes += 1;
-        assert!(said(plan).contains("no multiple of 512"));
+        assert!(said(plan).contains("a multiple of 512"));
     }
 
     #[test]

@@ -1,18 +1,18 @@
-//! What a simulation leaves besides its report: enough to tell it as a page, and to judge its calls again.
+//! Simulation output for HTML reports and history files.
 
 use crate::report::Course;
 use crate::verify::{Contradiction, History, RuleReport};
 
-/// What happened in one simulation. It is written down anyhow: nothing waits for it and nothing is drawn for it, so that
-/// a seed leaves the same trace whether or not somebody looks at it.
+/// Detailed record of one simulation. It is always collected and neither awaits nor draws random
+/// numbers, so requesting it does not change the trace.
 #[derive(Debug, Default)]
 pub struct Recording {
     /// Faults and leaders, in virtual time.
     pub course: Course,
-    /// What buyers asked about numbered seats, and were answered.
+    /// Client calls for numbered seats.
     pub history: History,
-    /// Every invariant, and on how much it was checked.
+    /// Check and violation counts for each invariant.
     pub rules: Vec<RuleReport>,
-    /// Some violations with the calls that they are about: a few are enough to understand it.
+    /// The first few violations, with their related calls.
     pub contradictions: Vec<Contradiction>,
 }

@@ -1,4 +1,4 @@
-//! What came of one simulation, and whether it says anything.
+//! Results of one simulation, and whether they are conclusive.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use crate::invariant::Violation;
 use crate::oracle::{Coverage, Explained};
 use crate::workload::Tally;
 
-/// What came of one simulation.
+/// Results of one simulation.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct Report {
     /// The seed.
@@ -21,19 +21,19 @@ pub struct Report {
     pub trace_lines: u64,
     /// How often each fault fired.
     pub faults: BTreeMap<&'static str, Fired>,
-    /// What came about that has to.
+    /// Coverage counters.
     pub coverage: Coverage,
-    /// Why the simulation says nothing, if so.
+    /// Reasons why the simulation is inconclusive.
     pub invalid: Vec<String>,
     /// Messages and frames on the network.
     pub messages: u64,
-    /// Of them lost, or sent again by a stream.
+    /// Messages dropped or retransmitted.
     pub lost: u64,
-    /// Of them arrived twice.
+    /// Messages duplicated.
     pub repeated: u64,
-    /// Of them overtaken.
+    /// Messages delivered out of order.
     pub reordered: u64,
-    /// What buyers got.
+    /// Call counts by outcome.
     pub buyers: Tally,
     /// Answers that reached clients, copies included, by code.
     pub answers: BTreeMap<&'static str, u64>,
@@ -41,18 +41,18 @@ pub struct Report {
     pub entries_applied: u64,
     /// Audits that replicas made.
     pub audits: u64,
-    /// Calls that an order of all of them explains, found without the log.
+    /// Calls checked for linearizability.
     pub explained: u64,
-    /// Searches for such an order that were given up.
+    /// Linearizability searches that hit a limit.
     pub given_up: u64,
     /// Violations by invariant.
     pub violations_by_invariant: BTreeMap<&'static str, u64>,
-    /// Violations, the first of them.
+    /// The first violations.
     pub violations: Vec<Violation>,
 }
 
 impl Report {
-    /// The report of a seed of which nothing is known yet.
+    /// An empty report.
     pub(super) fn of(seed: u64) -> Self {
         Self {
             seed,
@@ -88,8 +88,8 @@ impl Report {
     }
 }
 
-/// Why a simulation says nothing: what was to fail did not, nobody was there to suffer it, or nobody knows whether
-/// the answers explain each other.
+/// Reasons why a simulation is inconclusive: no fault fired under load, or a linearizability search
+/// hit a limit.
 pub(super) fn invalid(
     plan: &Plan,
     fired: &BTreeMap<&'static str, Fired>,
@@ -117,7 +117,7 @@ mod tests {
             invalid(&Plan::of(1).without_faults(), &BTreeMap::new(), explained)
         };
         assert_eq!(invalid(&Explained::default()), [""; 0]);
-        let unfinished = vec!["linearizable: 1 searches were given up".to_owned()];
+        let unfinished = vec!["linearizable: 1 searches hit a limit".to_owned()];
         let explained = Explained { given_up: 1, unfinished, ..Explained::default() };
         assert_eq!(invalid(&explained), explained.unfinished);
     }

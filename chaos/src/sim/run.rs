@@ -1,4 +1,4 @@
-//! One simulation from its seed to its verdict.
+//! Runs one simulation: startup, faults, recovery and final checks.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
@@ -28,52 +28,52 @@ use crate::workload::{Buyer, Called, Client, HOLD_CAP_MS, Tally, coach, start_se
 /// How long a healed cluster may take until every shard has a leader that answers.
 const LEADERS_WITHIN: Duration = Duration::from_secs(30);
 
-/// How long buyers may take to end the visit that they are at.
+/// Time allowed for buyers to finish.
 const BUYERS_WITHIN: Duration = Duration::from_secs(120);
 
-/// How long replicas may take to have everything.
+/// Time allowed for replicas to catch up.
 const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(60);
 
-/// How long a replica may take to have what others have applied, when everything is quiet.
+/// Time allowed for a replica to reach the latest position during the final checks.
 const EVEN_WITHIN: Duration = Duration::from_secs(2);
 
-/// Booking services that buyers use.
+/// Number of SDK clients shared by the buyers.
 const SERVICES: usize = 2;
 
-/// How often the cluster is looked at while it heals.
+/// Polling interval during recovery.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// How often every shard is told to check itself.
+/// Interval between audits.
 const AUDIT_EVERY: Duration = Duration::from_secs(3);
 
-/// How long a replica may take to get to an audit's mark before it is not waited for.
+/// Timeout for starting an audit.
 const AUDIT_WITHIN: Duration = Duration::from_secs(2);
 
 /// How to simulate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Manner {
-    /// To the end.
+    /// Run to completion.
     #[default]
     Whole,
-    /// To the end, and every line of the trace goes to standard output.
+    /// Run to completion and print the trace.
     Printed,
-    /// Until something is violated.
+    /// Stop at the first violation.
     UntilViolated,
 }
 
-/// Simulates a plan in a thread of its own, since chance and time belong to a thread.
+/// Simulates a plan on a new thread, because randomness and time are thread-local.
 ///
 /// # Panics
-/// When the system gives no thread.
+/// If the thread cannot be spawned.
 #[must_use]
 pub fn simulate(plan: &Plan, manner: Manner) -> Report {
     simulate_recorded(plan, manner).0
 }
 
-/// The same, with what happened. The trace is the same, too.
+/// Like [`simulate`], and also returns the recording. The trace is identical.
 ///
 /// # Panics
-/// When the system gives no thread.
+/// If the thread cannot be spawned.
 #[must_use]
 pub fn simulate_recorded(plan: &Plan, manner: Manner) -> (Report, Recording) {
     let (seed, plan) = (plan.seed, plan.clone());
@@ -84,18 +84,18 @@ pub fn simulate_recorded(plan: &Plan, manner: Manner) -> (Report, Recording) {
             .enable_time()
             .start_paused(true)
             .build()
-            .expect("a runtime without input and output needs nothing of the system");
+            .expect("a runtime without I/O needs no OS resources");
         let (report, recording, network) = runtime.block_on(run(plan, manner));
         drop(runtime);
-        debug_assert_eq!(network.strong_count(), 0, "seed {seed} has left its nodes in memory");
+        debug_assert_eq!(network.strong_count(), 0, "seed {seed} leaked its nodes");
         (report, recording)
     };
     let thread = std::thread::Builder::new().name(format!("seed-{seed}")).spawn(work);
-    let thread = thread.expect("the system has a thread for every simulation");
+    let thread = thread.expect("the OS can spawn a thread");
     thread.join().unwrap_or_else(|_| (Report::panicked(seed), Recording::default()))
 }
 
-/// The report, what happened, and the network, which nobody has any more once the runtime is gone.
+/// Runs the simulation. The weak network reference lets the caller detect leaks.
 async fn run(plan: Plan, manner: Manner) -> (Report, Recording, Weak<Network>) {
     let seed = plan.seed;
     let mut chance = Chance::new(seed);
@@ -127,7 +127,7 @@ async fn run(plan: Plan, manner: Manner) -> (Report, Recording, Weak<Network>) {
     let census = network.census();
     let (violations, violations_by_invariant) = oracle.verdict();
     let (buyers, audits) = (story.tally.lock().clone(), *story.audits.lock());
-    // The network has its nodes, and they have it.
+    // Break the reference cycle between the network and its nodes.
     (1..=story.plan.nodes).for_each(|node| network.gone(node));
     let report = Report {
         seed,
@@ -154,18 +154,18 @@ async fn run(plan: Plan, manner: Manner) -> (Report, Recording, Weak<Network>) {
     (report, recording, Arc::downgrade(&network))
 }
 
-/// A simulation that goes on.
+/// A running simulation.
 struct Story {
     plan: Plan,
     world: World,
     nemesis: Nemesis,
     chance: Chance,
     tally: Arc<Mutex<Tally>>,
-    /// Buyers begin another visit.
+    /// Cleared to stop the buyers.
     open: Arc<AtomicBool>,
     buyers: JoinSet<()>,
     audits: Arc<Mutex<u64>>,
-    /// What an order of all calls explains.
+    /// Result of the linearizability search.
     explained: Explained,
 }
 
@@ -173,7 +173,7 @@ impl Story {
     async fn tell(&mut self) {
         for node in 1..=self.plan.nodes {
             if self.nemesis.cluster.start(node).await.is_err() {
-                return self.world.oracle.stuck(&format!("node {node} does not start"));
+                return self.world.oracle.stuck(&format!("node {node} failed to start"));
             }
         }
         if !self.comes_about("every shard has a leader", LEADERS_WITHIN, Self::leads).await {
@@ -191,7 +191,8 @@ impl Story {
         self.heal().await;
     }
 
-    /// Works on the agenda until something holds; false, and a violation, when it takes too long.
+    /// Runs scheduled tasks until a condition holds. On timeout, records a violation and returns
+    /// false.
     async fn comes_about(
         &mut self,
         what: &str,
@@ -201,7 +202,9 @@ impl Story {
         let deadline = Instant::now() + within;
         while !holds(self) {
             if Instant::now() >= deadline {
-                self.world.oracle.stuck(&format!("after {within:?} it is not so that {what}"));
+                self.world
+                    .oracle
+                    .stuck(&format!("timed out after {within:?} waiting until {what}"));
                 return false;
             }
             self.nemesis.work_until(Instant::now() + LOOK_EVERY).await;
@@ -221,14 +224,14 @@ impl Story {
             let body = CommandBody::Open(Arc::new(coach(number)));
             let opened = client.call(&trip_id(number), body).await;
             if !matches!(opened, Called::Decided(Ok(_))) {
-                self.world.oracle.stuck(&format!("trip {number} is not opened: {opened:?}"));
+                self.world.oracle.stuck(&format!("cannot open trip {number}: {opened:?}"));
                 return false;
             }
         }
         true
     }
 
-    /// A caller of a service of its own.
+    /// A caller with its own SDK client.
     fn client(&mut self, name: &str, copied: u64) -> Client {
         let service = start_service(&self.world, self.chance.fork(name));
         Client::new(service, self.world.clone(), self.chance.fork(name), copied)
@@ -248,7 +251,7 @@ impl Story {
         }
     }
 
-    /// The faults stop; from here on everything has to go on. In some simulations a minority stays dead.
+    /// Stops the faults and checks liveness. In some simulations a minority of nodes stays down.
     async fn heal(&mut self) {
         let spared = self.spare();
         self.nemesis.rest(spared);
@@ -270,7 +273,7 @@ impl Story {
         if !self.comes_about("every buyer has gone home", BUYERS_WITHIN, done).await {
             return;
         }
-        // Everything that was held and not paid has expired by then.
+        // Wait until all unconfirmed holds have expired.
         let quiet = Instant::now() + Duration::from_millis(HOLD_CAP_MS + 5_000);
         self.nemesis.work_until(quiet).await;
         let even = |story: &mut Self| story.nemesis.is_whole();
@@ -279,8 +282,7 @@ impl Story {
         }
     }
 
-    /// Perhaps some nodes that stay dead, of three one and of five perhaps two: never any without which no quorum
-    /// remembers.
+    /// Sometimes kills a minority of nodes permanently, if the rest form an intact quorum.
     fn spare(&mut self) -> Vec<u64> {
         let (nodes, first) = (self.plan.nodes, self.chance.between(1, self.plan.nodes));
         if self.plan.events.is_empty() || !self.chance.per_mille(300) {
@@ -290,7 +292,7 @@ impl Story {
         if !self.nemesis.cluster.can_bear_damage() {
             return Vec::new();
         }
-        // All run and remember everything, so that any majority does.
+        // All nodes are running with intact data, so any majority suffices.
         let minority = (nodes - 1) / 2;
         let count = Chance::new(self.plan.seed).fork("spared").between(1, minority);
         let spared: Vec<u64> =
@@ -301,8 +303,8 @@ impl Story {
         spared
     }
 
-    /// A replica's trip, once it has everything that any replica has: a leader goes on with its upkeep. Whoever
-    /// does not get there in time is shown as it is.
+    /// Reads a replica's trip once it reaches the latest position, which maintenance commands keep
+    /// advancing. On timeout, returns its current state.
     async fn read_when_even(
         &self,
         handle: &ShardHandle,
@@ -327,7 +329,7 @@ impl Story {
                 let shard = handle.shard();
                 let live = handle.count().await.live_holds;
                 if live > 0 {
-                    let what = format!("node {node}, shard {shard}: {live} holds are stuck");
+                    let what = format!("node {node}, shard {shard}: {live} holds never expired");
                     self.world.oracle.stuck(&what);
                 }
                 for trip in self.world.oracle.trips(shard) {
@@ -344,7 +346,7 @@ impl Story {
                         }
                         Err(why) => {
                             let trip = trip.as_str();
-                            let what = format!("node {node} cannot show trip {trip}: {why:?}");
+                            let what = format!("node {node} cannot read trip {trip}: {why:?}");
                             self.world.oracle.stuck(&what);
                         }
                     }
@@ -354,7 +356,7 @@ impl Story {
     }
 }
 
-/// A healed cluster answers whoever asks.
+/// Checks that the recovered cluster serves a request on every trip.
 async fn serve_everybody(mut client: Client, world: World, trips: u64) {
     for number in 0..trips {
         let body = CommandBody::HoldQuantity(HoldQuantity {
@@ -366,12 +368,12 @@ async fn serve_everybody(mut client: Client, world: World, trips: u64) {
         });
         let called = client.call(&trip_id(number), body).await;
         if !matches!(called, Called::Decided(_)) {
-            world.oracle.stuck(&format!("a healed cluster does not answer: {called:?}"));
+            world.oracle.stuck(&format!("request failed after recovery: {called:?}"));
         }
     }
 }
 
-/// Tells every shard to check itself, again and again.
+/// Audits all shards periodically.
 async fn keep_auditing(world: World, audits: Arc<Mutex<u64>>) {
     loop {
         tokio::time::sleep(AUDIT_EVERY).await;
@@ -379,7 +381,7 @@ async fn keep_auditing(world: World, audits: Arc<Mutex<u64>>) {
     }
 }
 
-/// Puts a mark into the log of every shard that has a leader, and collects what replicas find there.
+/// Appends an audit entry to every shard with a leader and collects the replicas' results.
 async fn audit(world: &World, audits: &Mutex<u64>) {
     for shard in 0..world.shards {
         let at =

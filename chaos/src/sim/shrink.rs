@@ -1,31 +1,30 @@
-//! Makes a plan that violates an invariant smaller, as long as it still violates the same one.
+//! Minimises a failing plan while it still violates the same invariant.
 //!
-//! Delta debugging: parts are left out, first large ones and then small ones. A plan with fewer parts
-//! comes to other choices, so each is simulated with a few seeds.
+//! Uses delta debugging: removes large chunks first, then smaller ones. Removing parts changes
+//! later random choices, so each candidate is tried with several seeds.
 
 use super::plan::{Event, Plan};
 use super::report::Report;
 use super::run::{Manner, simulate};
 
-/// Seeds with which a smaller plan is simulated before it counts as one that violates nothing.
+/// Seeds tried before a candidate counts as passing.
 const SEEDS_TRIED: u64 = 3;
 
-/// Buyers come so long before the first event, in virtual milliseconds.
+/// Warm-up kept before the first fault.
 const CALM_MS: u64 = 2_000;
 
-/// What came of making a plan smaller.
+/// Result of shrinking.
 #[derive(Clone, Debug)]
 pub struct Shrunk {
     /// The smallest plan that was found.
     pub plan: Plan,
-    /// What it comes to.
+    /// That plan's report.
     pub report: Report,
-    /// Simulations that it took.
+    /// Number of simulations used.
     pub simulations: u64,
 }
 
-/// Makes a plan smaller that violates something; `None` when it violates nothing. Ends after so many
-/// simulations, whatever it has then.
+/// Shrinks a failing plan within a budget of simulations. Returns `None` if the plan passes.
 #[must_use]
 pub fn shrink(plan: &Plan, most_simulations: u64) -> Option<Shrunk> {
     shrink_by(plan, most_simulations, |plan| simulate(plan, Manner::UntilViolated))
@@ -66,7 +65,7 @@ impl<S: Fn(&Plan) -> Report> Search<S> {
         self.best.simulations >= self.most_simulations
     }
 
-    /// Takes a plan if it violates the same invariant, with its seed or another.
+    /// Accepts a candidate if it violates the same invariant with one of the seeds tried.
     fn take(&mut self, plan: &Plan) -> bool {
         for nth in 0..SEEDS_TRIED {
             if self.is_over() {
@@ -83,7 +82,7 @@ impl<S: Fn(&Plan) -> Report> Search<S> {
         false
     }
 
-    /// Leaves out what begins after the violation.
+    /// Removes events after the violation.
     fn end_with_the_violation(&mut self) {
         let first = self.best.report.violations.first().map_or(0, |violation| violation.at_ms);
         let plan = &self.best.plan;
@@ -95,7 +94,7 @@ impl<S: Fn(&Plan) -> Report> Search<S> {
         }
     }
 
-    /// Leaves out the time in which nothing fails yet, but for a little.
+    /// Shortens the time before the first fault.
     fn begin_with_the_first_event(&mut self) {
         let mut plan = self.best.plan.clone();
         let first = plan.events.first().map_or(plan.faults_ms, |event| event.at_ms);
@@ -107,7 +106,7 @@ impl<S: Fn(&Plan) -> Report> Search<S> {
         }
     }
 
-    /// Leaves out as many as possible of something that a plan has many of.
+    /// Removes as many elements as possible from one of the plan's lists.
     fn leave_out<T: Clone>(
         &mut self,
         all: impl Fn(&Plan) -> &Vec<T>,
@@ -155,7 +154,7 @@ mod tests {
     use crate::invariant::Violation;
     use crate::workload::Persona;
 
-    /// Violates something at the second kill, if a group buys.
+    /// A fake simulation that fails at the second kill if there is a group buyer.
     fn fragile(plan: &Plan) -> Report {
         let kills = plan.events.iter().filter(|event| event.fault == Fault::Kill);
         let at_ms = kills.map(|event| event.at_ms).nth(1);

@@ -1,5 +1,5 @@
-//! Where replicas say that they stand, shown to the oracle. It only looks: nothing waits and no chance is drawn, so
-//! that a seed goes the same way whoever looks.
+//! Samples Raft status for the oracle. Sampling neither awaits nor draws random numbers, so it does
+//! not affect the simulation.
 
 use actors::ids::ShardId;
 use raft::{Leadership, Replica};
@@ -9,7 +9,7 @@ use crate::invariant::Standing;
 use crate::oracle::Witness;
 
 impl World {
-    /// Shows where a replica stands: its node, and which life of the node's process it is, counted over all nodes.
+    /// Reports one replica's status, given its node and process incarnation.
     pub fn look_at(&self, (node, life): (u64, u64), replica: &Replica<Witness>) {
         let status = replica.status();
         let Leadership { leader, term, leads, .. } = status.leadership;
@@ -28,7 +28,7 @@ impl World {
         });
     }
 
-    /// Shows where all replicas of a shard stand whose processes run.
+    /// Reports the status of all running replicas of a shard.
     pub fn look_at_all(&self, shard: ShardId) {
         for node in 1..=self.nodes {
             if let Some((_, shown)) = self.network.at(node) {

@@ -1,4 +1,4 @@
-//! What happened, one line per change of state, and one hash over all of it.
+//! The event trace: one line per state change, hashed to check determinism.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What raft calls to reach a peer, over the simulated network.
+//! Raft transport over the simulated network.
 
 use std::fmt;
 use std::future::Future;
@@ -54,7 +54,7 @@ fn error(why: &str) -> LinkError {
     LinkError(why.to_owned())
 }
 
-/// One way between two processes.
+/// One direction of a connection.
 #[derive(Clone)]
 struct Way {
     network: Arc<Network>,
@@ -74,7 +74,7 @@ impl Way {
         self.network.broken(self.from, self.to, self.resets, &self.lives).await;
     }
 
-    /// A frame's way; false when the stream is broken.
+    /// Waits for a frame to arrive; false if the stream breaks.
     async fn arrive(&self, at: Arrival) -> bool {
         let Self { network, from, to, .. } = self;
         let arrives = async {
@@ -89,7 +89,7 @@ impl Way {
         }
     }
 
-    /// Carries a stream: frames set out as they come, and arrive in order.
+    /// Forwards a stream's frames in order, with simulated latency.
     fn carry<T: Send + 'static>(
         self,
         mut frames: impl futures::Stream<Item = T> + Send + Unpin + 'static,
@@ -144,7 +144,7 @@ impl SimTransport {
         Self { network, oracle, node, life }
     }
 
-    /// A connection to whoever listens at an address.
+    /// Connects to the node at `addr`.
     fn connect(
         &self,
         addr: &str,
@@ -154,7 +154,7 @@ impl SimTransport {
         async move {
             let to = to?;
             let connected = async {
-                // The way there, and back: a handshake is resent until it is through.
+                // One round trip for the handshake, with retransmission.
                 for (a, b) in [(from, to), (to, from)] {
                     let at = network.send_in_order(a, b, Arrival::first());
                     network.arrived(a, b, at).await;
@@ -177,7 +177,7 @@ impl SimTransport {
         }
     }
 
-    /// A call: a message there, the work, a message back. Either may get lost; then nobody answers.
+    /// A unary call. It times out if the request or the response is lost.
     fn call<T, F>(
         &self,
         addr: &str,
@@ -205,7 +205,7 @@ impl SimTransport {
                     tokio::spawn(async move {
                         tokio::time::sleep_until(later).await;
                         if theirs.goes_on() {
-                            // Whoever called has its answer, or will have, from the first copy.
+                            // The caller uses the response to the first copy.
                             let _ = again.await;
                         }
                     });
@@ -228,7 +228,7 @@ impl SimTransport {
     }
 }
 
-/// Whether nothing of a snapshot follows.
+/// Whether this is a snapshot's last part.
 fn is_last(part: &pb::InstallSnapshotRequest) -> bool {
     use pb::install_snapshot_request::Part;
     matches!(&part.part, Some(Part::Records(records)) if records.complete)
@@ -299,7 +299,7 @@ impl Transport for SimTransport {
                 }
             });
             let parts = parts.boxed();
-            // A server ends the work for a connection that has gone.
+            // A server cancels the request when its connection closes.
             let answer = tokio::select! {
                 biased;
                 () = broken.is_broken() => return Err(error("the connection was reset")),

@@ -1,24 +1,24 @@
-//! One call of a history, as small as it can be kept.
+//! Compact representation of a recorded call.
 
 use std::num::NonZeroU64;
 
 use serde::{Deserialize, Serialize};
 
-/// What was asked.
+/// The operation of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
-    /// To hold seats.
+    /// Hold seats.
     Hold,
-    /// To confirm a hold: it becomes a booking.
+    /// Confirm a hold, making it a booking.
     Confirm,
-    /// To give a hold back.
+    /// Release a hold.
     Release,
-    /// To let a hold live longer.
+    /// Extend a hold.
     Extend,
-    /// To give a whole booking back.
+    /// Cancel a whole booking.
     Cancel,
-    /// Anything else about the hold: from its question on nothing is concluded from the hold.
+    /// Any other operation. The hold is not checked from its invocation onwards.
     Other,
 }
 
@@ -49,11 +49,11 @@ pub enum Outcome {
     Ok,
     /// Refused by the seat map: it had no effect.
     Refused,
-    /// It did not happen: nobody could carry it out.
+    /// Certainly not executed.
     Failed,
-    /// The answer was lost, or the caller went away: it may or may not have happened, or happen later.
+    /// No reply was received. The call may have taken effect, or may do so later.
     Unknown,
-    /// A defect: valid input that was answered as if it were not.
+    /// A valid request was rejected as invalid.
     Defect,
 }
 
@@ -74,10 +74,10 @@ impl Outcome {
     }
 }
 
-/// Why a call was refused, as far as a rule asks for it.
+/// The refusal codes that the rules distinguish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
-    /// Another one that no rule asks for, or none that is known.
+    /// Any other code, or none.
     Other,
     /// `SEAT_TAKEN`
     SeatTaken,
@@ -151,39 +151,39 @@ impl Legs {
 /// One call.
 #[derive(Clone, Copy, Debug)]
 pub struct Call {
-    /// The line that tells of it, counted from 1.
+    /// Line number in the history, from 1.
     pub line: u32,
-    /// What was asked.
+    /// The operation.
     pub kind: Kind,
-    /// How it ended.
+    /// The outcome.
     pub outcome: Outcome,
     /// Why it was refused.
     pub reason: Reason,
-    /// The same request had been sent before.
+    /// Whether this is a retry.
     pub again: bool,
-    /// A confirm took the seats back after the hold had expired.
+    /// Whether a late confirm reacquired the seats.
     pub reacquired: bool,
-    /// The trip, by its place in the history.
+    /// Index of the trip in the history.
     pub trip: u32,
-    /// The hold, by its place in the history.
+    /// Index of the hold in the history.
     pub hold: u32,
     /// Where its seats begin in the history's list.
     pub(super) seats_from: u32,
-    /// How many seats it names; none where the hold's are meant.
+    /// Number of seats listed; 0 means the hold's seats.
     pub(super) seat_count: u16,
     /// The legs.
     pub legs: Legs,
     /// The shard that decided.
     pub shard: u32,
-    /// When it was asked, in microseconds of the history's clock.
+    /// Send time, in microseconds on the history's clock.
     pub invoked_us: u64,
-    /// When the answer came, in microseconds of the history's clock.
+    /// Reply time, in microseconds on the history's clock.
     pub completed_us: u64,
-    /// The life that was asked for, in milliseconds.
+    /// Requested TTL in milliseconds.
     pub ttl_ms: Option<NonZeroU64>,
-    /// Where in the shard's log it was decided, or which state decided it.
+    /// Log position of the decision or of the state read.
     pub position: Option<NonZeroU64>,
-    /// The fencing number.
+    /// The fencing token.
     pub fence: Option<NonZeroU64>,
     /// Log time at which the hold ends, in Unix milliseconds.
     pub expires_at_ms: Option<NonZeroU64>,
@@ -198,7 +198,7 @@ impl Call {
         matches!(self.outcome, Outcome::Ok | Outcome::Unknown)
     }
 
-    /// The log time at which a hold was granted, in Unix milliseconds: told, or its end less its life.
+    /// Log time of the grant (Unix ms): as recorded, or else the deadline minus the TTL.
     #[must_use]
     pub fn granted_at_ms(&self) -> Option<u64> {
         let told = self.at_ms.map(NonZeroU64::get).filter(|_| !self.again);

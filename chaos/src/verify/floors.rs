@@ -1,26 +1,25 @@
-//! How far a log had come, as far as its callers knew: the newest position that an answer had named
-//! before a moment.
+//! High-water marks: the highest log position that clients had seen by a given time.
 
 use std::collections::BTreeMap;
 
 use super::call::{Call, Kind, Outcome};
 use super::history::History;
 
-/// The newest position of every moment, for each shard and each trip.
+/// High-water marks over time, per shard and per trip.
 #[derive(Debug, Default)]
 pub struct Floors {
     shards: BTreeMap<u32, Floor>,
     trips: BTreeMap<u32, Floor>,
 }
 
-/// The newest positions of one log or trip, in the order of answers.
+/// The marks of one shard or trip, in reply order.
 #[derive(Debug, Default)]
 struct Floor(Vec<Known>);
 
-/// From a moment on a position is known to have been reached.
+/// A position known to have been reached by a given time.
 #[derive(Clone, Copy, Debug)]
 pub struct Known {
-    /// When an answer named it, in microseconds.
+    /// Reply time in microseconds.
     pub completed_us: u64,
     /// The position.
     pub position: u64,
@@ -29,7 +28,7 @@ pub struct Known {
 }
 
 impl Floors {
-    /// Of all answers with a position.
+    /// Builds the marks from all replies that have a position.
     #[must_use]
     pub fn of(history: &History) -> Self {
         let mut floors = Self::default();
@@ -43,13 +42,13 @@ impl Floors {
         floors
     }
 
-    /// The newest position of a shard that had been named before a moment.
+    /// The shard's highest position seen before `before_us`.
     #[must_use]
     pub fn of_shard(&self, shard: u32, before_us: u64) -> Option<Known> {
         self.shards.get(&shard)?.before(before_us)
     }
 
-    /// The newest position of a trip that had been named before a moment.
+    /// The trip's highest position seen before `before_us`.
     #[must_use]
     pub fn of_trip(&self, trip: u32, before_us: u64) -> Option<Known> {
         self.trips.get(&trip)?.before(before_us)
@@ -57,7 +56,7 @@ impl Floors {
 }
 
 impl Floor {
-    /// Sorts by the moment; each position becomes the newest so far.
+    /// Sorts by time and takes the running maximum.
     fn settle(&mut self) {
         self.0.sort_unstable_by_key(|known| (known.completed_us, known.line));
         for place in 1..self.0.len() {
@@ -75,7 +74,7 @@ impl Floor {
     }
 }
 
-/// The newest position that an answer names.
+/// The highest position in a reply.
 fn reached(call: &Call) -> Option<u64> {
     if !matches!(call.outcome, Outcome::Ok | Outcome::Refused) {
         return None;

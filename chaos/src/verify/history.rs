@@ -1,4 +1,4 @@
-//! All calls of a history, with names told once.
+//! An in-memory history with interned names.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -10,15 +10,15 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::call::{Call, Kind, Legs, Outcome, Reason};
 
-/// Marks the number of a seat that has a name: the number is then the name's place.
+/// Flag bit for named seats; the other bits index the name table.
 const IS_NAMED: u32 = 1 << 31;
 
-/// What the first line may say of all that follow.
+/// The optional first line of a history file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Header {
     /// The version of the format.
     pub history: u32,
-    /// Nobody else touched the trips: every refusal of a taken seat has its reason in the history.
+    /// Whether the history has every call on its trips, and so must explain every `SEAT_TAKEN`.
     pub complete: bool,
 }
 
@@ -35,40 +35,40 @@ pub enum Seat<'a> {
     Name(Cow<'a, str>),
 }
 
-/// A line of a history: what is asked and answered by one call.
+/// One call in the file format.
 #[derive(Clone, Debug, Serialize)]
 pub struct Line<'a> {
-    /// What was asked.
+    /// The operation.
     pub kind: Kind,
-    /// How it ended.
+    /// The outcome.
     pub outcome: Outcome,
     /// The trip.
     pub trip: &'a str,
     /// The hold.
     pub hold: &'a str,
-    /// The seats; none where the hold's are meant.
+    /// The seats; empty means the hold's seats.
     pub seats: Vec<Seat<'a>>,
     /// The legs, from and to; the whole trip when absent.
     pub legs: Option<(u16, u16)>,
-    /// When it was asked, in microseconds.
+    /// Send time in microseconds.
     pub invoked_us: u64,
-    /// When the answer came, in microseconds.
+    /// Reply time in microseconds.
     pub completed_us: u64,
-    /// The same request had been sent before.
+    /// Whether this is a retry.
     pub again: bool,
-    /// A confirm took the seats back after the hold had expired.
+    /// Whether a late confirm reacquired the seats.
     pub reacquired: bool,
-    /// The code of an answer that is not OK.
+    /// Error code of an unsuccessful call.
     pub code: &'a str,
     /// The shard that decided.
     pub shard: u32,
-    /// The life that was asked for, in milliseconds; 0 when it is not known, as below.
+    /// Requested TTL in milliseconds. Here and in the following fields, 0 means unknown.
     pub ttl_ms: u64,
-    /// Where in the log it was decided.
+    /// Log position of the decision.
     pub position: u64,
-    /// The fencing number.
+    /// The fencing token.
     pub fence: u64,
-    /// Log time at which a hold ends, in Unix milliseconds.
+    /// The hold's deadline in log time (Unix ms).
     pub expires_at_ms: u64,
     /// Log time at which it was decided, in Unix milliseconds.
     pub at_ms: u64,
@@ -77,7 +77,7 @@ pub struct Line<'a> {
 /// A history.
 #[derive(Debug, Default)]
 pub struct History {
-    /// Nobody else touched its trips.
+    /// Whether the history has every call on its trips.
     pub complete: bool,
     calls: Vec<Call>,
     seats: Vec<u32>,
@@ -87,13 +87,13 @@ pub struct History {
 }
 
 impl History {
-    /// A history without a call.
+    /// Creates an empty history.
     #[must_use]
     pub fn new(complete: bool) -> Self {
         Self { complete, ..Self::default() }
     }
 
-    /// Adds a call, which stands on line `number` of its file.
+    /// Adds the call from line `number`.
     pub fn add(&mut self, number: u32, line: &Line<'_>) {
         let seats_from = self.seats.len() as u32;
         for seat in &line.seats {
@@ -126,10 +126,10 @@ impl History {
         });
     }
 
-    /// Writes it as JSON Lines: a line about all of it, and one for each call.
+    /// Writes a header and one JSON line per call.
     ///
     /// # Errors
-    /// When `to` does not take it.
+    /// If writing fails.
     pub fn write(&self, to: &mut impl Write) -> io::Result<()> {
         serde_json::to_writer(&mut *to, &Header { history: FORMAT, complete: self.complete })?;
         for call in &self.calls {
@@ -139,7 +139,7 @@ impl History {
         to.write_all(b"\n")
     }
 
-    /// What a line says of a call.
+    /// Converts a call to the file format.
     fn line(&self, call: &Call) -> Line<'_> {
         let number = |value: Option<NonZeroU64>| value.map_or(0, NonZeroU64::get);
         let seat = |&seat: &u32| match seat & IS_NAMED {
@@ -214,7 +214,7 @@ impl History {
     }
 }
 
-/// Names, each kept once. The number of a name is its place.
+/// A string interner.
 #[derive(Debug, Default)]
 struct Names {
     text: String,

@@ -1,9 +1,9 @@
-//! What a history knows of one hold, over all calls about it.
+//! Summarises all calls on each hold.
 
 use super::call::{Call, Kind, Legs, Outcome};
 use super::history::History;
 
-/// One hold.
+/// Summary of the calls on one hold.
 #[derive(Clone, Debug, Default)]
 pub struct Life {
     /// Its calls to hold.
@@ -14,24 +14,24 @@ pub struct Life {
     pub release: Request,
     /// Its calls to cancel.
     pub cancel: Request,
-    /// The first call that names its seats: its place in the history.
+    /// Index of the first call that lists its seats.
     pub named: Option<u32>,
-    /// When anything was first asked about it whose effect is not known here, in microseconds.
+    /// Send time of the first `other` call that may have taken effect.
     pub other_us: Option<u64>,
-    /// When it was first asked to live longer without an answer, in microseconds.
+    /// Send time of the first extension whose resulting deadline is unknown.
     pub maybe_extended_us: Option<u64>,
-    /// Acknowledged extensions: their places in the history.
+    /// Indexes of acknowledged extensions.
     pub extensions: Vec<u32>,
 }
 
-/// All calls with one request.
+/// All attempts of one request.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Request {
-    /// When it was first asked, however that ended, in microseconds.
+    /// Send time of the first attempt, in microseconds.
     pub asked_us: Option<u64>,
-    /// When it was first asked by a call that may have happened, in microseconds.
+    /// Send time of the first attempt that may have taken effect, in microseconds.
     pub maybe_us: Option<u64>,
-    /// The first acknowledgement: its place in the history.
+    /// Index of the first acknowledged attempt.
     pub ok: Option<u32>,
     /// Whether an answer was lost.
     pub unknown: bool,
@@ -65,7 +65,7 @@ impl Request {
     }
 }
 
-/// Every hold of a history, by its number.
+/// Summaries of all holds, by hold index.
 #[must_use]
 pub fn lives(history: &History) -> Vec<Life> {
     let mut lives = vec![Life::default(); history.hold_count()];
@@ -98,40 +98,40 @@ pub fn lives(history: &History) -> Vec<Life> {
 }
 
 impl Life {
-    /// The call that tells of its seats: the one that was granted, or else any that names them.
+    /// The call that defines its seats: the grant, or else the first that lists them.
     #[must_use]
     pub fn described_by<'a>(&self, history: &'a History) -> Option<&'a Call> {
         let named = || self.named.map(|place| &history.calls()[place as usize]);
         self.hold.acknowledged(history).or_else(named)
     }
 
-    /// Whether it certainly existed: it was acknowledged, or what follows from it was.
+    /// Whether the hold certainly existed, because some operation on it was acknowledged.
     #[must_use]
     pub fn existed(&self) -> bool {
         [self.hold, self.confirm, self.release, self.cancel].iter().any(|r| r.ok.is_some())
             || !self.extensions.is_empty()
     }
 
-    /// It was confirmed before it expired: a booking from then on.
+    /// The confirm, if it succeeded before expiry.
     #[must_use]
     pub fn booked<'a>(&self, history: &'a History) -> Option<&'a Call> {
         self.confirm.acknowledged(history).filter(|call| !call.reacquired)
     }
 
-    /// It was confirmed after it had expired: its seats were taken again.
+    /// The confirm, if it reacquired the seats after expiry.
     #[must_use]
     pub fn reacquired<'a>(&self, history: &'a History) -> Option<&'a Call> {
         self.confirm.acknowledged(history).filter(|call| call.reacquired)
     }
 
-    /// The position of its grant: what its answer says, or that of its booking.
+    /// Position of the grant, from the fence of the hold or its confirm.
     #[must_use]
     pub fn granted_at(&self, history: &History) -> Option<u64> {
         let held = self.hold.acknowledged(history).and_then(|call| call.fence);
         held.or_else(|| self.booked(history)?.fence).map(std::num::NonZeroU64::get)
     }
 
-    /// When its seats were certainly its own at the latest, in microseconds.
+    /// Upper bound on the time of the grant, in microseconds.
     #[must_use]
     pub fn granted_by_us(&self, history: &History) -> Option<u64> {
         let requests = [self.hold, self.confirm, self.release, self.cancel];
@@ -140,8 +140,7 @@ impl Life {
         answers.chain(extended).map(|call| call.completed_us).min()
     }
 
-    /// The latest end that was acknowledged, in Unix milliseconds of log time: nothing if it may have
-    /// been given a later one, or none is known.
+    /// Upper bound on the deadline in log time (Unix ms); `None` if unknown or possibly extended.
     #[must_use]
     pub fn ends_at_most_ms(&self, history: &History) -> Option<u64> {
         if self.other_us.is_some() || self.maybe_extended_us.is_some() {
@@ -154,7 +153,7 @@ impl Life {
         Some(extended.fold(held, u64::max))
     }
 
-    /// The end that it certainly had at a position, in Unix milliseconds of log time: never a later one.
+    /// Lower bound on the deadline at `position`, in log time (Unix ms).
     #[must_use]
     pub fn ends_at_least_ms(&self, history: &History, position: u64) -> Option<u64> {
         let held = self.hold.acknowledged(history)?.expires_at_ms?.get();

@@ -1,4 +1,4 @@
-//! What is known of the log time at a log position: grants tell both.
+//! Bounds on log time, derived from grants, which have both a position and a time.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,7 @@ use super::history::History;
 pub struct LogClock {
     /// In log order.
     ticks: BTreeMap<u32, Vec<Tick>>,
-    /// When a grant was asked for, in microseconds, and the earliest log time of all that were asked for then or
-    /// later.
+    /// Send time of each grant, with the earliest log time of all grants sent then or later.
     asked: BTreeMap<u32, Vec<(u64, u64)>>,
 }
 
@@ -22,12 +21,12 @@ pub struct Tick {
     pub position: u64,
     /// The log time, in Unix milliseconds.
     pub at_ms: u64,
-    /// The line that tells both.
+    /// The grant's line number.
     pub line: u32,
 }
 
 impl LogClock {
-    /// Of all grants.
+    /// Builds the bounds from all grants.
     #[must_use]
     pub fn of(history: &History) -> Self {
         let mut clock = Self::default();
@@ -54,7 +53,7 @@ impl LogClock {
         clock
     }
 
-    /// The log time was at least this at a position, in Unix milliseconds.
+    /// Lower bound on log time at a position (Unix ms).
     #[must_use]
     pub fn at_least_ms(&self, shard: u32, position: u64) -> Option<u64> {
         let ticks = self.ticks.get(&shard)?;
@@ -62,7 +61,7 @@ impl LogClock {
         Some(ticks.get(end.checked_sub(1)?)?.at_ms)
     }
 
-    /// The log time was at most this at a position, in Unix milliseconds.
+    /// Upper bound on log time at a position (Unix ms).
     #[must_use]
     pub fn at_most_ms(&self, shard: u32, position: u64) -> Option<u64> {
         let ticks = self.ticks.get(&shard)?;
@@ -70,8 +69,7 @@ impl LogClock {
         Some(ticks.get(first)?.at_ms)
     }
 
-    /// The log time was at most this at a moment of the callers, in Unix milliseconds: a grant that was asked for
-    /// later has it.
+    /// Upper bound on log time (Unix ms) at client time `us`, from grants requested later.
     #[must_use]
     pub fn at_most_ms_by(&self, shard: u32, us: u64) -> Option<u64> {
         let asked = self.asked.get(&shard)?;

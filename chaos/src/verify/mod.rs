@@ -1,13 +1,12 @@
-//! Verifies a recorded history: calls about holds, with their answers. Knows nothing of a cluster, and
-//! reads no clock: a history in, a verdict out.
+//! Checks a recorded history of calls, without access to a cluster or a clock.
 //!
-//! * [`mod@read`] reads JSON Lines into a [`History`] of [`call`]s; `chaos/HISTORY.md` is the format.
-//! * [`life`], [`floors`] and [`log_clock`] are what the calls say about a hold, a log, and log time.
-//! * [`rules`] has a file for each rule that log positions and answers must keep to.
-//! * [`search`] looks for an order of the calls that explains every answer, and trusts no position.
+//! * [`mod@read`] parses the format in `chaos/HISTORY.md` into a [`History`] of [`call`]s.
+//! * [`life`], [`floors`] and [`log_clock`] index it by hold, log position and log time.
+//! * [`rules`] checks replies and log positions, one rule per file.
+//! * [`search`] checks linearizability without trusting positions.
 //!
-//! A call whose answer was lost may have happened, at any time after it was asked, or not at all: no
-//! rule reports what it could explain, and none takes it for absent.
+//! An unanswered call may take effect at any time after it was sent, or never. No rule reports an
+//! outcome that such a call could explain.
 
 pub mod call;
 pub mod floors;
@@ -32,22 +31,22 @@ use floors::Floors;
 use life::Life;
 use log_clock::LogClock;
 
-/// What the rules look at.
+/// A history and the indexes that the rules share.
 pub(crate) struct Facts<'a> {
     /// The calls.
     pub(crate) history: &'a History,
     /// Every hold by its number.
     pub(crate) lives: Vec<Life>,
-    /// How far each log had come.
+    /// Highest log positions seen over time.
     pub(crate) floors: Floors,
     /// The log time along each log.
     pub(crate) clock: LogClock,
-    /// When something was first asked about a hold of a trip that is not followed, in microseconds.
+    /// Send time of each trip's first `other` call that may have taken effect.
     others_us: BTreeMap<u32, u64>,
 }
 
 impl<'a> Facts<'a> {
-    /// Of a history.
+    /// Indexes a history.
     pub(crate) fn of(history: &'a History) -> Self {
         Self {
             history,
@@ -58,13 +57,13 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Whether nobody but the holds that name them can have had the seats of a refused call: an exchange
-    /// that is not followed may have given others to a hold of the trip.
+    /// Whether all possible owners of a refused call's seats are known. An untracked swap may have
+    /// moved any hold of the trip onto them.
     pub(crate) fn is_followed(&self, refused: &Call) -> bool {
         self.others_us.get(&refused.trip).is_none_or(|us| *us > refused.completed_us)
     }
 
-    /// Whether so much log time may lie between two calls that what ended after the first is forgotten at the second.
+    /// Whether the idempotency window may have elapsed between two calls.
     pub(crate) fn may_have_forgotten(&self, first: &Call, second: &Call) -> bool {
         let at_least = || self.clock.at_least_ms(first.shard, first.position?.get());
         let at_most = || self.clock.at_most_ms(second.shard, second.position?.get());
@@ -73,12 +72,12 @@ impl<'a> Facts<'a> {
         let until_ms = second.at_ms.map(NonZeroU64::get).or_else(at_most).or_else(by_then);
         match (from_ms, until_ms) {
             (Some(from_ms), Some(until_ms)) => until_ms.saturating_sub(from_ms) >= MIN_REMEMBER_MS,
-            // The callers' time: that of the log may have gone faster for a while.
+            // Fall back to client time, doubled because log time may have run faster.
             _ => second.completed_us.saturating_sub(first.invoked_us) / 500 >= MIN_REMEMBER_MS,
         }
     }
 
-    /// A hold with the line that tells of it, for people.
+    /// Formats a hold and its line number for messages.
     pub(crate) fn name(&self, hold: u32) -> String {
         let id = self.history.hold(hold);
         let life = &self.lives[hold as usize];
@@ -88,7 +87,7 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// A contradiction about some calls, of which the first tells the trip.
+    /// Builds a contradiction from calls; the first determines the trip.
     pub(crate) fn contradiction(
         &self,
         rule: &'static str,
@@ -111,7 +110,7 @@ impl<'a> Facts<'a> {
     }
 }
 
-/// When something that is not followed was first asked about a hold of each trip, in microseconds.
+/// Send time of each trip's first `other` call that may have taken effect.
 fn others_us(history: &History) -> BTreeMap<u32, u64> {
     let mut others_us = BTreeMap::new();
     let others = history.calls().iter().filter(|call| call.kind == Kind::Other);
@@ -122,11 +121,11 @@ fn others_us(history: &History) -> BTreeMap<u32, u64> {
     others_us
 }
 
-/// An acknowledged call with its line and what its answer says of the log.
+/// Formats an acknowledged call's line, position and fence.
 pub(crate) fn told(call: &Call) -> String {
     let done = match call.kind {
         Kind::Hold => "granted",
-        Kind::Confirm if call.reacquired => "taken again",
+        Kind::Confirm if call.reacquired => "reacquired",
         Kind::Confirm => "confirmed",
         Kind::Release => "released",
         Kind::Extend => "extended",
@@ -143,7 +142,7 @@ pub(crate) fn told(call: &Call) -> String {
     text
 }
 
-/// How a seat on a leg is named in a contradiction.
+/// Formats a trip, seat and leg for messages.
 pub(crate) fn place(trip: &str, seat: &str, leg: Option<u16>) -> String {
     match leg {
         Some(leg) => format!("trip {trip}, seat {seat}, leg {leg}"),

@@ -1,4 +1,4 @@
-//! Reads a history from a file, a line at a time. What is wrong is told with its line and field.
+//! Streaming parser for history files. Errors name the line and field.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -13,34 +13,33 @@ use serde_json::{Map, Value};
 use super::call::{Kind, Outcome};
 use super::history::{FORMAT, History, Line, Seat};
 
-/// Longest line, in bytes: a hold of a thousand named seats has less.
+/// Maximum line length; enough for a hold of a thousand named seats.
 pub const MAX_LINE_BYTES: usize = 64 << 10;
 
-/// Most calls of one history: they take about 500 bytes each with all that is made of them, so that this is
-/// about two and a half gigabytes.
+/// Maximum calls per history. At about 500 bytes each including indexes, they need 2.5 GB.
 pub const MAX_CALLS: usize = 5_000_000;
 
-/// Longest history, in bytes: five million calls have about half of it. It bounds what lines and seats are
-/// counted with, and what names take.
+/// Maximum file size, about twice that of five million calls. It also bounds the line and seat
+/// counters and the memory for names.
 pub const MAX_BYTES: u64 = 4 << 30;
 
-/// Most seats of a call.
+/// Maximum seats per call.
 pub const MAX_SEATS: usize = 1_000;
 
 /// Longest name of a trip, hold or seat, in bytes.
 pub const MAX_NAME_BYTES: usize = 256;
 
-/// Lines that cannot be used which are told; reading ends at the last of them.
+/// Parsing stops after this many invalid lines.
 pub const MAX_BAD_LINES: usize = 20;
 
-/// A line that cannot be used.
+/// An invalid line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadLine {
     /// The file.
     pub file: PathBuf,
-    /// The line, counted from 1; 0 where the file as a whole is meant.
+    /// Line number from 1, or 0 for the whole file.
     pub line: usize,
-    /// The field at fault; empty where the line as a whole is meant.
+    /// The invalid field, or empty for the whole line.
     pub field: &'static str,
     /// What is wrong with it, and what is allowed.
     pub reason: String,
@@ -62,7 +61,7 @@ impl fmt::Display for BadLine {
 
 impl std::error::Error for BadLine {}
 
-/// What is wrong with one line.
+/// Field name and error message.
 type Wrong = (&'static str, String);
 
 /// Reads a file.
@@ -75,7 +74,7 @@ pub fn read_file(path: &Path) -> Result<History, Vec<BadLine>> {
     read(path, BufReader::with_capacity(1 << 20, file))
 }
 
-/// Reads what a file called `path` has.
+/// Reads a history from `from`, using `path` in errors.
 ///
 /// # Errors
 /// As [`read_file`].
@@ -111,7 +110,7 @@ fn read_up_to(most_bytes: u64, path: &Path, from: impl BufRead) -> Result<Histor
     if bad.is_empty() { Ok(history) } else { Err(bad) }
 }
 
-/// The next line without its end; false when there is none. One that is too long is cut.
+/// Reads a line without its newline, truncating an overlong one. Returns false at EOF.
 fn next_line(from: &mut impl BufRead, bytes: &mut Vec<u8>) -> io::Result<bool> {
     bytes.clear();
     from.take(MAX_LINE_BYTES as u64 + 1).read_until(b'\n', bytes)?;
@@ -149,21 +148,21 @@ fn take(history: &mut History, number: usize, bytes: &[u8]) -> Result<(), Wrong>
     Ok(())
 }
 
-/// Whether the history is complete, where the line is about all others; `None` where it is a call.
+/// Parses a header's `complete` flag; `None` if the line is not a header.
 fn header(bytes: &[u8]) -> Result<Option<bool>, Wrong> {
     let Ok(line) = serde_json::from_slice::<Map<String, Value>>(bytes) else { return Ok(None) };
     let Some(format) = line.get("history").filter(|_| !line.contains_key("kind")) else {
         return Ok(None);
     };
     if format.as_u64() != Some(FORMAT.into()) {
-        return Err(("history", format!("is {}, {FORMAT} is allowed", shown(format))));
+        return Err(("history", format!("is {}; expected {FORMAT}", shown(format))));
     }
     let complete = line.get("complete").unwrap_or(&Value::Bool(false));
-    let wrong = || ("complete", format!("is {}; true or false is allowed", shown(complete)));
+    let wrong = || ("complete", format!("is {}; expected true or false", shown(complete)));
     complete.as_bool().map(Some).ok_or_else(wrong)
 }
 
-/// A line as it is written. Fields that are not known are passed over.
+/// An unvalidated line. Unknown fields are ignored.
 #[derive(Deserialize)]
 struct RawLine<'a> {
     kind: Kind,
@@ -204,18 +203,15 @@ impl RawLine<'_> {
         for (field, name) in [("trip", &self.trip), ("hold", &self.hold)] {
             if name.is_empty() || name.len() > MAX_NAME_BYTES {
                 let bytes = name.len();
-                return Err((
-                    field,
-                    format!("has {bytes} bytes, 1 to {MAX_NAME_BYTES} are allowed"),
-                ));
+                return Err((field, format!("has {bytes} bytes; expected 1 to {MAX_NAME_BYTES}")));
             }
         }
         if self.kind == Kind::Hold && self.seats.is_empty() {
-            return Err(("seats", "is empty; a hold names at least one seat".to_owned()));
+            return Err(("seats", "is empty; a hold needs at least one seat".to_owned()));
         }
         if self.seats.len() > MAX_SEATS {
             let seats = self.seats.len();
-            return Err(("seats", format!("names {seats}, at most {MAX_SEATS} are allowed")));
+            return Err(("seats", format!("has {seats} seats; the limit is {MAX_SEATS}")));
         }
         if let Some((from, to)) = self.legs
             && from >= to
@@ -228,7 +224,7 @@ impl RawLine<'_> {
             (None, _) => {
                 return Err((
                     "completed_us",
-                    "is missing; only unknown calls have none".to_owned(),
+                    "is missing; required unless the outcome is unknown".to_owned(),
                 ));
             }
         };
@@ -294,54 +290,54 @@ impl<'de> Visitor<'de> for SeatVisitor {
     }
 }
 
-/// What each field may be, in the order in which they are documented.
+/// Each field's name, expected values and whether it is required.
 const FIELDS: [(&str, &str, bool); 17] = [
     ("kind", "one of hold, confirm, release, extend, cancel, other", true),
     ("outcome", "one of ok, refused, failed, unknown, defect", true),
-    ("trip", "a text", true),
-    ("hold", "a text", true),
-    ("seats", "a list of numbers or names of seats", false),
+    ("trip", "a string", true),
+    ("hold", "a string", true),
+    ("seats", "a list of seat numbers or names", false),
     ("legs", "[from, to], each 0 to 65535, or null for the whole trip", false),
-    ("invoked_us", "a number, 0 or more", true),
-    ("completed_us", "a number, 0 or more", false),
+    ("invoked_us", "a non-negative integer", true),
+    ("completed_us", "a non-negative integer", false),
     ("again", "true or false", false),
     ("reacquired", "true or false", false),
-    ("code", "a text", false),
-    ("shard", "a number, 0 to 4294967295", false),
-    ("ttl_ms", "a number, 0 or more", false),
-    ("position", "a number, 0 or more", false),
-    ("fence", "a number, 0 or more", false),
-    ("expires_at_ms", "a number, 0 or more", false),
-    ("at_ms", "a number, 0 or more", false),
+    ("code", "a string", false),
+    ("shard", "an integer from 0 to 4294967295", false),
+    ("ttl_ms", "a non-negative integer", false),
+    ("position", "a non-negative integer", false),
+    ("fence", "a non-negative integer", false),
+    ("expires_at_ms", "a non-negative integer", false),
+    ("at_ms", "a non-negative integer", false),
 ];
 
-/// Looks a line over that does not parse, field by field, for the one at fault.
+/// Finds the field that made a line fail to parse.
 fn why(bytes: &[u8], error: &serde_json::Error) -> Wrong {
     let Ok(object) = serde_json::from_slice::<Map<String, Value>>(bytes) else {
-        return ("", format!("is not an object of JSON: {error}"));
+        return ("", format!("is not a JSON object: {error}"));
     };
     for (field, allowed, required) in FIELDS {
         let Some(value) = object.get(field) else {
             if required {
-                return (field, format!("is missing; {allowed} is allowed"));
+                return (field, format!("is missing; expected {allowed}"));
             }
             continue;
         };
         if !fits(field, value) {
-            return (field, format!("is {}; {allowed} is allowed", shown(value)));
+            return (field, format!("is {}; expected {allowed}", shown(value)));
         }
     }
     ("", error.to_string())
 }
 
-/// The beginning of a value.
+/// Truncates a value for an error message.
 fn shown(value: &Value) -> String {
     let mut shown = value.to_string();
     shown.truncate(shown.floor_char_boundary(60));
     shown
 }
 
-/// Whether a value by itself is one that a field may have.
+/// Whether a value has the right type for a field.
 fn fits(field: &str, value: &Value) -> bool {
     fn is<T: de::DeserializeOwned>(value: &Value) -> bool {
         serde_json::from_value::<T>(value.clone()).is_ok()
@@ -392,22 +388,22 @@ mod tests {
     #[test]
     fn what_is_wrong_is_told_with_its_line_and_field() {
         let cases = [
-            ("nonsense", "h.jsonl:1: is not an object of JSON"),
+            ("nonsense", "h.jsonl:1: is not a JSON object"),
             (
                 &HOLD.replace("\"hold\",\"outcome\"", "\"buy\",\"outcome\""),
-                "kind: is \"buy\"; one of",
+                "kind: is \"buy\"; expected one of",
             ),
-            (&HOLD.replace("\"trip\":\"t\",", ""), "trip: is missing; a text is allowed"),
-            (&HOLD.replace("[4]", "[-4]"), "seats: is [-4]; a list of numbers"),
+            (&HOLD.replace("\"trip\":\"t\",", ""), "trip: is missing; expected a string"),
+            (&HOLD.replace("[4]", "[-4]"), "seats: is [-4]; expected a list"),
             (&HOLD.replace("[4]", "[]"), "seats: is empty"),
             (&HOLD.replace("[4]", "[4],\"legs\":[3,3]"), "legs: is [3, 3], the first"),
             (&HOLD.replace(":9", ":3"), "completed_us: is 3, before invoked_us 5"),
             (&HOLD.replace(",\"completed_us\":9", ""), "completed_us: is missing"),
-            (&HOLD.replace(":5", ":\"5\""), "invoked_us: is \"5\"; a number"),
-            (&HOLD.replace("\"t\"", "\"\""), "trip: has 0 bytes, 1 to 256"),
-            ("{\"history\":7}", "history: is 7, 1 is allowed"),
-            ("{\"history\":\"1\"}", "history: is \"1\", 1 is allowed"),
-            ("{\"history\":1,\"complete\":1}", "complete: is 1; true or false"),
+            (&HOLD.replace(":5", ":\"5\""), "invoked_us: is \"5\"; expected a non-negative"),
+            (&HOLD.replace("\"t\"", "\"\""), "trip: has 0 bytes; expected 1 to 256"),
+            ("{\"history\":7}", "history: is 7; expected 1"),
+            ("{\"history\":\"1\"}", "history: is \"1\"; expected 1"),
+            ("{\"history\":1,\"complete\":1}", "complete: is 1; expected true or false"),
         ];
         for (text, expected) in cases {
             let bad = read_text(text).unwrap_err();

@@ -1,47 +1,47 @@
-//! What a verification found: which rules were checked, on how much, and what contradicts them.
+//! Results of verifying a history.
 
 use serde::Serialize;
 
-/// Contradictions of one rule that are kept; all are counted.
+/// Maximum contradictions stored per rule; all are counted.
 pub const MAX_KEPT: usize = 100;
 
-/// What a history is, all rules considered.
+/// The overall result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Judgement {
     /// Every rule that could be checked holds.
     Consistent,
-    /// Nothing contradicts a rule, and some of the search was not finished, or there was nothing to check.
+    /// No contradiction was found, but a search hit its limit or nothing could be checked.
     Undecided,
     /// Something contradicts a rule.
     Contradiction,
 }
 
-/// Calls that cannot all be as they were answered.
+/// Calls whose replies cannot all be correct.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Contradiction {
     /// The rule.
     pub rule: &'static str,
     /// The trip.
     pub trip: String,
-    /// The seat, where one seat is meant.
+    /// The affected seat, if any.
     pub seat: Option<String>,
-    /// The first leg, where one is meant and the history has legs.
+    /// The first affected leg, if known.
     pub leg: Option<u16>,
     /// The holds.
     pub holds: Vec<String>,
     /// The lines of the calls.
     pub lines: Vec<u32>,
-    /// All of it in a sentence.
+    /// Human-readable description.
     pub text: String,
 }
 
-/// What came of one rule.
+/// Result of one rule.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct RuleReport {
     /// The rule.
     pub rule: &'static str,
-    /// What it demands.
+    /// Description of the requirement.
     pub demands: &'static str,
     /// What `checked` counts.
     pub unit: &'static str,
@@ -49,18 +49,18 @@ pub struct RuleReport {
     pub checked: u64,
     /// How many could not be checked.
     pub not_checked: u64,
-    /// Why they could not.
+    /// The reason for skipping them.
     pub why_not: &'static str,
-    /// How many were begun and given up.
+    /// Number of searches that hit a limit.
     pub undecided: u64,
     /// How many contradictions there are.
     pub contradictions: u64,
 }
 
-/// What came of a history.
+/// Results for one history.
 #[derive(Clone, Debug, Serialize)]
 pub struct Verdict {
-    /// All rules considered.
+    /// The overall result.
     pub judgement: Judgement,
     /// Calls of the history.
     pub calls: u64,
@@ -68,22 +68,22 @@ pub struct Verdict {
     pub holds: u64,
     /// Trips of the history.
     pub trips: u64,
-    /// The history says that nobody else touched its trips.
+    /// Whether the history is marked complete.
     pub complete: bool,
     /// Every rule.
     pub rules: Vec<RuleReport>,
-    /// What contradicts them, at most [`MAX_KEPT`] of each rule.
+    /// Contradictions, at most [`MAX_KEPT`] per rule.
     pub contradictions: Vec<Contradiction>,
 }
 
 impl RuleReport {
-    /// A rule of which nothing was checked yet.
+    /// Creates a report with zero counts.
     #[must_use]
     pub fn new(rule: &'static str, demands: &'static str, unit: &'static str) -> Self {
         Self { rule, demands, unit, ..Self::default() }
     }
 
-    /// Something could not be checked.
+    /// Counts a skipped item.
     pub fn pass_over(&mut self, why: &'static str) {
         self.not_checked += 1;
         self.why_not = why;
@@ -93,14 +93,14 @@ impl RuleReport {
 /// Collects what one rule finds.
 #[derive(Debug)]
 pub(super) struct Findings {
-    /// What came of the rule so far.
+    /// The rule's counts so far.
     pub(super) report: RuleReport,
-    /// What was found.
+    /// The stored contradictions.
     pub(super) found: Vec<Contradiction>,
 }
 
 impl Findings {
-    /// Of a rule of which nothing was checked yet.
+    /// Creates empty findings for a rule.
     pub(super) fn new(rule: &'static str, demands: &'static str, unit: &'static str) -> Self {
         Self { report: RuleReport::new(rule, demands, unit), found: Vec::new() }
     }
@@ -126,7 +126,7 @@ impl Verdict {
         let judgement = match (sum(|r| r.contradictions), sum(|r| r.undecided), sum(|r| r.checked))
         {
             (1.., ..) => Judgement::Contradiction,
-            // Where nothing was checked nothing has passed.
+            // Passing requires at least one check.
             (0, 0, 1..) => Judgement::Consistent,
             _ => Judgement::Undecided,
         };
@@ -141,12 +141,12 @@ impl Verdict {
         }
     }
 
-    /// Why some of it has not passed: the rules whose searches were given up.
+    /// Describes each rule whose searches hit a limit.
     pub fn unfinished(&self) -> impl Iterator<Item = String> + '_ {
         let undecided = self.rules.iter().filter(|rule| rule.undecided > 0);
         undecided.map(|rule| {
             let RuleReport { rule, undecided, why_not, .. } = rule;
-            format!("{rule}: {undecided} searches were given up: {why_not}")
+            format!("{rule}: {undecided} searches hit a limit: {why_not}")
         })
     }
 

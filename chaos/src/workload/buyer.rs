@@ -1,4 +1,4 @@
-//! One buyer, one visit after the other.
+//! Simulated buyers and their behaviours.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,31 +20,31 @@ use super::trips::{LEGS, SEATS, STANDING, TTL_MIN_MS, trip_id};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Persona {
-    /// Wants the trip that everybody wants.
+    /// Always books the same contended trip.
     Herd,
-    /// Takes any trip.
+    /// Chooses trips uniformly.
     Uniform,
-    /// Takes what is popular more often.
+    /// Prefers popular trips.
     Zipf,
-    /// Holds and goes away.
+    /// Lets its holds expire.
     Abandoner,
-    /// Pays about when the hold expires, or after.
+    /// Confirms around or after the deadline.
     LatePayer,
-    /// Prolongs as long as it can, then gives back.
+    /// Extends repeatedly, then releases.
     Hoarder,
-    /// Wants many seats side by side.
+    /// Books several adjacent seats.
     Group,
     /// Changes seats and cancels.
     Churner,
-    /// Looks, and never buys.
+    /// Only reads.
     Watcher,
     /// Follows the changes of a trip.
     Subscriber,
-    /// Does what nobody should.
+    /// Misuses the API.
     Clumsy,
 }
 
-/// All of them.
+/// All personas. Reordering them changes the plan of every seed.
 pub const PERSONAS: [Persona; 11] = [
     Persona::Herd,
     Persona::Uniform,
@@ -59,16 +59,16 @@ pub const PERSONAS: [Persona; 11] = [
     Persona::Clumsy,
 ];
 
-/// What buyers got.
+/// Call counts by outcome.
 #[derive(Clone, Debug, Default, serde::Serialize)]
 pub struct Tally {
-    /// Calls that were answered yes.
+    /// Successful calls.
     pub yes: u64,
     /// Calls that were refused, by code.
     pub refused: BTreeMap<&'static str, u64>,
-    /// Calls whose outcome nobody knows.
+    /// Calls with unknown outcome.
     pub unknown: u64,
-    /// Calls that did not happen.
+    /// Calls that were not executed.
     pub unavailable: u64,
     /// Reads that were answered.
     pub reads: u64,
@@ -102,7 +102,7 @@ impl Buyer {
         Self { name, persona, client, trips, pause_ms, tally }
     }
 
-    /// Visits until `open` says no.
+    /// Repeats visits while `open` returns true.
     pub async fn visit_while(mut self, open: impl Fn() -> bool) {
         while open() {
             self.visit().await;
@@ -147,7 +147,7 @@ impl Buyer {
         }
         if self.client.chance().per_mille(850) {
             self.confirm(trip, &grant).await;
-            // Else the coach is full for ever after a few hundred visits.
+            // Cancel most bookings, or the trip would sell out after a few hundred visits.
             if self.client.chance().per_mille(800) {
                 self.pause(4_000).await;
                 self.cancel(trip, grant.hold).await;
@@ -225,7 +225,7 @@ impl Buyer {
         }
     }
 
-    /// Holds something of at most so many places.
+    /// Holds up to `most` places with a random TTL.
     pub(super) async fn hold(&mut self, trip: &TripId, most: u64) -> Option<Grant> {
         let ttl_ms = match self.client.chance().below(3) {
             0 => 0,
@@ -308,7 +308,7 @@ impl Buyer {
         self.count(called)
     }
 
-    /// Counts what a call came to; gives the answer if it was yes.
+    /// Counts a call's outcome and returns the reply if it succeeded.
     pub(super) fn count(&self, called: Called) -> Option<Reply> {
         let mut tally = self.tally.lock();
         match called {

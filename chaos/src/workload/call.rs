@@ -1,5 +1,4 @@
-//! One call of a booking service: attempts with the same id until one is answered, as the SDK makes
-//! them, over the simulated network. What an attempt is belongs to the simulation, the rest to the SDK.
+//! Client calls over the simulated network. The SDK's real retry loop drives simulated attempts.
 
 use std::sync::Arc;
 
@@ -21,17 +20,17 @@ use crate::sim::chance::Chance;
 use crate::sim::network::{CLIENTS, Life};
 use crate::sim::node::World;
 
-/// Copies of a request that are sent at once, at most.
+/// Maximum concurrent copies of a request.
 pub const MAX_COPIES: u64 = 5;
 
-/// What a call came to.
+/// The outcome of a call.
 #[derive(Clone, Debug)]
 pub enum Called {
     /// The seat map decided.
     Decided(Outcome),
-    /// Nobody can tell whether it happened.
+    /// The call may or may not have executed.
     Unknown,
-    /// It did not happen.
+    /// The call was not executed.
     Unavailable,
 }
 
@@ -40,7 +39,7 @@ pub struct Client {
     service: Service,
     world: World,
     chance: Chance,
-    /// Of a thousand requests so many are sent more than once.
+    /// Share of requests sent as several copies, in per mille.
     copied: u64,
 }
 
@@ -51,17 +50,17 @@ impl Client {
         Self { service, world, chance, copied }
     }
 
-    /// The client's chance.
+    /// The client's random stream.
     pub fn chance(&mut self) -> &mut Chance {
         &mut self.chance
     }
 
-    /// The world that it is in.
+    /// Shared simulation state.
     pub(super) fn world(&self) -> &World {
         &self.world
     }
 
-    /// Whom the service takes for the leader of a shard, as often as any node.
+    /// The shard's presumed leader or a random node, with equal probability.
     pub(super) fn leader_or_any(&mut self, shard: ShardId) -> u64 {
         let any = self.chance.between(1, self.world.nodes);
         if self.chance.per_mille(500) { any } else { self.service.node_for(shard, 0).number }
@@ -79,7 +78,7 @@ impl Client {
         CommandId::from_u128(number).expect("the number is odd")
     }
 
-    /// Makes a call with an id that nobody uses again.
+    /// Makes a call with a unique id.
     pub async fn call(&mut self, trip: &TripId, body: CommandBody) -> Called {
         let id = self.new_id();
         self.make(trip, Command { id, body }, true).await
@@ -90,12 +89,12 @@ impl Client {
         self.make(trip, command, false).await
     }
 
-    /// Makes a call; `fresh`: with an id that nobody uses for anything else.
+    /// Makes a call. `fresh` means that no other command uses its id.
     async fn make(&mut self, trip: &TripId, command: Command, fresh: bool) -> Called {
         let shard = self.shard(trip);
         let Self { service, world, chance, copied } = self;
         let asked_us = world.trace.now_us();
-        // Whoever sends copies at once says so; whoever sends again, when an answer was lost.
+        // Concurrent copies are always marked as retries; other attempts only after a lost reply.
         let asked = Arc::new(world.oracle.asked(trip, Some(command), chance.per_mille(*copied)));
         let deadline = Instant::now() + service.options().deadline;
         let (mut once, mut repeated) = (!asked.resent, false);
@@ -122,13 +121,13 @@ impl Client {
         let called = match service.attempts(shard, deadline, attempt).await {
             Ok(outcome) => Called::Decided(outcome),
             Err(Error::Unknown { .. }) => Called::Unknown,
-            // Of a copy the SDK knows nothing: it may come later than the answer.
+            // The SDK does not know about duplicates, which may still execute after its error.
             Err(_) if !once => Called::Unknown,
             Err(_) => Called::Unavailable,
         };
         if let Some(command) = &asked.command {
-            // A refusal before the log is not remembered, unless the request says that it comes again: where
-            // the network makes a second of one that does not, that may be carried out later.
+            // Precheck refusals are stored only for requests marked as retries, so a network
+            // duplicate of an unmarked request may still execute later.
             let late = repeated && !asked.resent && matches!(called, Called::Decided(Err(_)));
             let told = if late { &Called::Unknown } else { &called };
             world.oracle.called(trip, command, told, (asked_us, fresh));
@@ -136,7 +135,7 @@ impl Client {
         called
     }
 
-    /// Reads a trip at its leader, as it stands; gives its version, `None` when nobody can tell.
+    /// Reads a trip from its leader and returns its version; `None` on failure.
     pub async fn read(&mut self, trip: &TripId) -> Option<u64> {
         let shard = self.shard(trip);
         let asked = Arc::new(self.world.oracle.asked(trip, None, false));
@@ -200,7 +199,7 @@ async fn look(world: &World, node: u64, shard: ShardId, asked: &Asked) -> Result
     Ok(version)
 }
 
-/// A copy of a request on its way.
+/// One in-flight copy of a request.
 #[derive(Clone)]
 struct Request {
     world: World,
@@ -212,7 +211,7 @@ struct Request {
 }
 
 impl Request {
-    /// Sends it; says how often it arrives.
+    /// Sends the request and returns the number of deliveries.
     fn send(self, until: Instant) -> usize {
         let arrivals = self.world.network.send(CLIENTS, self.node);
         let often = arrivals.len();
@@ -227,7 +226,7 @@ impl Request {
         self.world.network.awake(self.node).await;
         let Some(command) = self.asked.command.clone() else { return };
         let Some((life, shown)) = self.world.network.at(self.node) else {
-            // The machine says that nobody listens. When the queue is full, there are other answers.
+            // Connection refused. If the queue is full, the client has other replies.
             let _ = self.answers.try_send(Err(Failure::Lost(Lost::NotSent)));
             return;
         };
@@ -274,7 +273,7 @@ impl AnswerSink for Reply {
                             Err(Failure::from(failure_problem(failure, hint)))
                         }
                     };
-                    // Whoever has another answer does not wait for this one.
+                    // The client may already have another reply.
                     let _ = answers.try_send(came);
                 });
             }

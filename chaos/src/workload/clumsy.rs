@@ -1,4 +1,4 @@
-//! A buyer whose service has defects of its own: every one of them has to be refused.
+//! A buyer that misuses the API in ways that the cluster must refuse.
 
 use actors::ids::TripId;
 use actors::seat_map::{Command, CommandBody, Confirm, Extend, Hold, Reply, SeatList, Seats, Span};
@@ -7,11 +7,11 @@ use proto::ids::{Fence, SeatNo};
 use super::buyer::Buyer;
 use super::trips::{HOLD_CAP_MS, SEATS};
 
-/// How often a hold is prolonged, in milliseconds.
+/// Maximum interval between extensions.
 const EXTEND_EVERY_MS: u64 = 4_000;
 
 impl Buyer {
-    /// One visit of a clumsy buyer.
+    /// Performs one random misuse.
     pub(super) async fn blunder(&mut self, trip: &TripId) {
         match self.client.chance().below(4) {
             0 => self.confirm_for_another(trip).await,
@@ -21,7 +21,7 @@ impl Buyer {
         }
     }
 
-    /// A confirm with the fence of somebody else.
+    /// Confirms with the wrong fencing token.
     async fn confirm_for_another(&mut self, trip: &TripId) {
         let Some(grant) = self.hold(trip, 2).await else { return };
         let fence = Some(Fence::new(grant.fence.get() + 1));
@@ -30,7 +30,7 @@ impl Buyer {
         self.release(trip, grant.hold).await;
     }
 
-    /// The id of a hold for another hold.
+    /// Reuses a hold's id for a different seat.
     async fn use_an_id_twice(&mut self, trip: &TripId) {
         let (id, body) = (self.client.new_id(), self.seat(0));
         let called = self.client.call_with(trip, Command { id, body }).await;
@@ -41,7 +41,7 @@ impl Buyer {
         self.release(trip, id.into()).await;
     }
 
-    /// Two holds at once, the second of a seat that the first takes.
+    /// Sends a batch with two holds of the same seat.
     async fn batch_with_a_taken_seat(&mut self, trip: &TripId) {
         let body = self.seat(2);
         let commands = [self.client.new_id(), self.client.new_id()];
@@ -49,7 +49,7 @@ impl Buyer {
         self.call(trip, CommandBody::Batch(commands.into())).await;
     }
 
-    /// A hold that is prolonged for longer than any may live.
+    /// Extends a hold beyond its maximum lifetime.
     async fn never_let_go(&mut self, trip: &TripId) {
         let Some(Reply::Held(grant)) = self.call(trip, self.seat(3)).await else { return };
         for _ in 0..HOLD_CAP_MS / EXTEND_EVERY_MS + 2 {

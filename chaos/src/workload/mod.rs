@@ -1,4 +1,4 @@
-//! Who buys: state machines that hold, pay, give back, prolong and change seats.
+//! The simulated workload: buyers that hold, confirm, release, extend and swap seats.
 
 mod buyer;
 mod call;

@@ -1,5 +1,4 @@
-//! A booking service: the loop of attempts of the SDK, and its knowledge of the cluster, over simulated
-//! nodes.
+//! Connects the SDK's retry loop and topology cache to simulated nodes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,16 +13,16 @@ use crate::sim::chance::Chance;
 use crate::sim::network::{CLIENTS, KEEP_ALIVE};
 use crate::sim::node::World;
 
-/// What the name of a node's address begins with.
+/// Prefix of simulated node addresses.
 const ADDRESS: &str = "http://node-";
 
-/// What all buyers of a booking service share.
+/// An SDK client shared by several buyers.
 pub type Service = Arc<Shared<SimNode>>;
 
-/// A booking service that has just been started.
+/// Starts an SDK client and its topology refresh task.
 ///
 /// # Panics
-/// When a node's address is none.
+/// If a node address is invalid.
 #[must_use]
 pub fn start_service(world: &World, chance: Chance) -> Service {
     let endpoints: Vec<String> = (1..=world.nodes).map(endpoint).collect();
@@ -61,7 +60,8 @@ impl Member for SimNode {
     }
 
     async fn view(&self) -> Result<GetTopologyResponse, Error> {
-        let silent = || Error::Unavailable { message: format!("node {} is silent", self.number) };
+        let silent =
+            || Error::Unavailable { message: format!("node {} did not respond", self.number) };
         self.look().await.ok_or_else(silent)
     }
 }
@@ -96,7 +96,7 @@ impl SimNode {
         life.goes_on().then_some(view)
     }
 
-    /// Learns from an attempt whether the node answers.
+    /// Updates the node's health from an attempt's result.
     pub(super) fn note<T>(&self, came: &Result<T, Failure>) {
         match came {
             Err(Failure::Lost(_)) => self.health.failure(Instant::now().into_std()),
@@ -106,12 +106,12 @@ impl SimNode {
     }
 }
 
-/// Who leads a shard, as an answer says it.
+/// The leader hint for a reply.
 pub(super) fn hint(shard: u32, leader: Option<u64>) -> Option<LeaderHint> {
     leader.map(|node_id| LeaderHint { shard, node_id, endpoint: endpoint(node_id) })
 }
 
-/// How long an attempt may take, within a call's deadline.
+/// The deadline of one attempt, capped by the call's deadline.
 pub(super) fn patience(service: &Service, deadline: Instant) -> Instant {
     let patience: Duration = service.options().attempt_timeout;
     deadline.min(Instant::now() + patience)

@@ -1,4 +1,4 @@
-//! Somebody who follows the changes of a trip, now at one replica, now at another.
+//! A buyer that watches a trip and reconnects to different replicas.
 
 use std::time::Duration;
 
@@ -9,14 +9,14 @@ use super::buyer::Buyer;
 use super::call::Client;
 use crate::sim::network::Arrival;
 
-/// Streams that are opened one after the other, at most.
+/// Maximum consecutive streams per visit.
 const STREAMS: u64 = 4;
 
-/// How long one is followed, at most, in milliseconds.
+/// Maximum duration of a stream.
 const STREAM_MS: u64 = 8_000;
 
 impl Buyer {
-    /// One visit of a subscriber: it comes back where it was, at whichever replica.
+    /// Watches a trip over several streams, each resuming at the last version received.
     pub(super) async fn subscribe(&mut self, trip: &TripId) {
         let mut has = None;
         for _ in 0..self.client.chance().between(1, STREAMS) {
@@ -27,8 +27,7 @@ impl Buyer {
 }
 
 impl Client {
-    /// Follows a trip from a version on, until the stream breaks or it has been long enough; gives the
-    /// version that it came to.
+    /// Watches from version `has` until the stream breaks or times out. Returns the last version.
     async fn follow(&mut self, trip: &TripId, mut has: Option<u64>) -> Option<u64> {
         let shard = self.shard(trip);
         let node = self.leader_or_any(shard);

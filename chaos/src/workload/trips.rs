@@ -1,4 +1,4 @@
-//! What is on sale.
+//! Trips of the simulated workload.
 
 use std::sync::Arc;
 
@@ -26,8 +26,7 @@ pub(super) const TTL_MIN_MS: u64 = 1_000;
 /// Time to live of a hold that asks for none.
 pub const TTL_DEFAULT_MS: u64 = 5_000;
 
-/// The longest life of a hold, whatever is done to prolong it: then everything that was not paid is
-/// free again.
+/// Maximum lifetime of a hold, including extensions.
 pub const HOLD_CAP_MS: u64 = 30_000;
 
 /// The id of a trip by its number.
@@ -39,8 +38,8 @@ pub fn trip_id(number: u64) -> TripId {
     TripId::new(&format!("trip-{number}")).expect("a short word is a trip id")
 }
 
-/// A coach of rows of two and two, with standing room, on a line of five stops. Every other trip takes
-/// late confirms back where it can.
+/// A coach with 2+2 seating, standing room and five stops. Even-numbered trips let late confirms
+/// reacquire their seats.
 ///
 /// # Panics
 /// Never: the layout is valid.

@@ -1,5 +1,5 @@
-//! Histories of an imagined cluster that keeps every promise: clients with overlapping calls, answers
-//! that are lost, requests that are sent again and that take effect late.
+//! Generates valid histories from a model cluster, with concurrent calls, lost replies, retries and
+//! delayed effects.
 
 use seatgrid_chaos::sim::chance::Chance;
 use seatgrid_chaos::verify::History;
@@ -9,7 +9,7 @@ use seatgrid_chaos::verify::history::{Line, Seat};
 /// When log time began, in Unix milliseconds.
 const EPOCH_MS: u64 = 1_800_000_000_000;
 
-/// A call, as it will be a line.
+/// A generated call.
 #[derive(Clone, Debug)]
 pub(crate) struct Told {
     pub(crate) kind: Kind,
@@ -30,7 +30,7 @@ pub(crate) struct Told {
     pub(crate) expires_at_ms: u64,
 }
 
-/// What histories are like.
+/// Generator parameters.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Shape {
     pub(crate) clients: usize,
@@ -38,20 +38,20 @@ pub(crate) struct Shape {
     pub(crate) seats: u64,
     pub(crate) legs: u64,
     pub(crate) calls: usize,
-    /// Of a thousand answers so many are lost.
+    /// Share of replies that are lost.
     pub(crate) lost_per_mille: u64,
 }
 
-/// A hold as the imagined cluster knows it.
+/// A hold in the model cluster.
 #[derive(Clone, Debug)]
 struct Hold {
     request: Told,
     fence: u64,
-    /// Answered first.
+    /// The deadline in the original reply.
     first_ends_ms: u64,
     ends_ms: u64,
     state: State,
-    /// What a confirm was answered.
+    /// The confirm's fence and `reacquired` flag.
     confirmed: Option<(u64, bool)>,
 }
 
@@ -72,11 +72,11 @@ struct Cluster {
     clock_ms: u64,
 }
 
-/// A call under way.
+/// A call in flight.
 struct Flight {
     effect_us: u64,
     told: Told,
-    /// Its answer does not come.
+    /// Whether its reply is lost.
     lost: bool,
 }
 
@@ -104,7 +104,7 @@ pub(crate) fn valid(seed: u64, shape: Shape) -> Vec<Told> {
     history
 }
 
-/// A client asks next, until it waits for an answer: one that is lost it does not wait for.
+/// Issues a client's next calls, up to the first whose reply is not lost.
 fn begin(
     chance: &mut Chance,
     shape: Shape,
@@ -207,7 +207,7 @@ impl Cluster {
                 false
             }
         };
-        // What changes nothing may be answered from the state alone, or have an entry of its own.
+        // A call that changes nothing may or may not get a log entry.
         if wrote || chance.per_mille(300) {
             self.log[shard] = position;
             self.trips[trip] = position;
@@ -298,10 +298,10 @@ impl Hold {
     }
 }
 
-/// What is left of a history.
+/// The optional fields to include in a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum With {
-    /// Everything that the cluster says.
+    /// Positions, fences and log times.
     Positions,
     /// Log times, and no position or fence.
     Times,

@@ -1,4 +1,4 @@
-//! A plan on real processes, from the command line to the verdict.
+//! End-to-end tests of `run` and `plans`.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
@@ -19,7 +19,7 @@ fn said(output: &Output) -> String {
 
 #[test]
 fn a_killed_leader_takes_nothing_along_and_a_drained_one_ends() {
-    // One shard and a low floor of load: this is a build without optimisation, perhaps on a busy machine.
+    // One shard and a low minimum load, because this is a debug build on a possibly busy machine.
     let folder = tempfile::tempdir().unwrap();
     let plan = folder.path().join("plan.toml");
     let text = "proves = \"it holds\"\nduration_s = 8\n[cluster]\nshards = 1\n[load]\narrivals_per_s = 60\n\
@@ -45,10 +45,10 @@ fn a_killed_leader_takes_nothing_along_and_a_drained_one_ends() {
     for expected in [
         "PASSED",
         "REPRODUCE WITH:",
-        "What this plan is to show:</strong> it holds",
-        "shard 0 led by",
-        "✓ happened",
-        "How long buyers waited for a new leader",
+        "Expected behaviour:</strong> it holds",
+        "shard 0 leader",
+        "✓ fired",
+        "<h2>Failover time</h2>",
         "<code>read_back</code>",
         "<code>equal_replicas</code>",
         "<code>serves_again</code>",
@@ -61,10 +61,21 @@ fn a_killed_leader_takes_nothing_along_and_a_drained_one_ends() {
 fn a_node_that_had_died_by_itself_is_told_though_a_fault_kills_it() {
     let folder = tempfile::tempdir().unwrap();
     let [plan, program, died] = ["plan.toml", "node", "died"].map(|name| folder.path().join(name));
-    let text = "proves = \"nobody dies\"\nduration_s = 7\n[cluster]\nshards = 1\n[load]\ntrips = 1\n\
-                arrivals_per_s = 60\nmin_holds_per_s = 0\n[[step]]\nat_ms = 6000\nfault = \"kill\"\ntarget = \"node 2\"\nfor_ms = 500\n";
+    let text = "proves = \"no node crashes\"\n\
+        duration_s = 7\n\
+        [cluster]\n\
+        shards = 1\n\
+        [load]\n\
+        trips = 1\n\
+        arrivals_per_s = 60\n\
+        min_holds_per_s = 0\n\
+        [[step]]\n\
+        at_ms = 6000\n\
+        fault = \"kill\"\n\
+        target = \"node 2\"\n\
+        for_ms = 500\n";
     std::fs::write(&plan, text).unwrap();
-    // The second node dies once, a second after it has the trip in its log: buyers come by then.
+    // Kill node 2 once, a second after the trip reaches its log, when the load has started.
     let text = format!(
         "#!/bin/sh\ncase \"$*\" in *'--id 2 '*) [ -e {died:?} ] || {{ touch {died:?}\n\
          data=$(echo \"$*\" | sed 's/.*--data-dir \\([^ ]*\\).*/\\1/')\n\
@@ -77,10 +88,10 @@ fn a_node_that_had_died_by_itself_is_told_though_a_fault_kills_it() {
     let output =
         chaos(&["run", "--plan", plan.to_str().unwrap(), "--binary", program.to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(1), "{}", said(&output));
-    assert!(said(&output).contains("node 2 ended by itself"), "{}", said(&output));
+    assert!(said(&output).contains("node 2 exited"), "{}", said(&output));
 }
 
-/// A node that somebody else has started, until this is dropped.
+/// A node started outside the harness and killed on drop.
 struct Staging {
     node: std::process::Child,
     _ports: Ports,
@@ -141,16 +152,16 @@ fn a_staging_cluster_is_asked_for_faults() {
         chaos(&["run", "--plan", plan, "--attach", &endpoint, "--token-file", token])
     };
     let lost = write("lost.toml", "lose-answers");
-    // Twice: a run does not mind what another has left behind.
+    // Run twice to check that trips left by an earlier run do not interfere.
     for _ in 0..2 {
         let output = run(&lost, &token);
         assert_eq!(output.status.code(), Some(0), "{}", said(&output));
-        assert!(said(&output).contains("commands were met"), "{}", said(&output));
+        assert!(said(&output).contains("commands affected"), "{}", said(&output));
         assert!(said(&output).contains("--attach http://"), "{}", said(&output));
     }
     let output = run(&write("kill.toml", "kill"), &token);
     assert_eq!(output.status.code(), Some(2), "{}", said(&output));
-    assert!(said(&output).contains("can be asked for hand-over, snapshot"), "{}", said(&output));
+    assert!(said(&output).contains("supports hand-over, snapshot"), "{}", said(&output));
     let wrong = folder.path().join("wrong");
     std::fs::write(&wrong, "a token that somebody guessed").unwrap();
     let output = run(&lost, wrong.to_str().unwrap());
@@ -167,7 +178,7 @@ fn a_run_without_enough_load_says_nothing() {
     std::fs::write(&plan, text).unwrap();
     let output = chaos(&["run", "--plan", plan.to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(3), "{}", said(&output));
-    assert!(said(&output).contains("1000 are needed"), "{}", said(&output));
+    assert!(said(&output).contains("1000 required"), "{}", said(&output));
     assert!(said(&output).contains("REPRODUCE WITH:"), "{}", said(&output));
 }
 

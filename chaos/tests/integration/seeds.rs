@@ -1,5 +1,5 @@
-//! Seeds that are simulated in every build; `.ci/run` simulates two hundred of them at full length. Those
-//! with a name make happen what once showed a defect.
+//! Seeds that are simulated in every build; `.ci/run` simulates two hundred of them at full length.
+//! Those with a name make happen what once showed a defect.
 
 use seatgrid_chaos::sim::fault::Fault;
 use seatgrid_chaos::sim::{Manner, Plan, Report, simulate};
@@ -58,39 +58,40 @@ fn no_fault_breaks_a_promise() {
     }
 }
 
-/// A leader tried a peer that was away again without a pause, for ever.
+/// Regression: a leader retried an unreachable peer in a busy loop.
 #[test]
 fn a_dead_follower_does_not_keep_its_leader_busy() {
     assert_good_under(&[Fault::Kill, Fault::OneWayCut]);
 }
 
-/// A leader that was killed came back in the same term without an entry that its followers had
-/// committed, and put another in its place, or answered from a state that lacked its newest entries.
+/// Regression: a restarted leader resumed its term without an entry that its followers had
+/// committed, and overwrote it or served stale state.
 #[test]
 fn a_leader_that_comes_back_neither_leads_on_nor_answers_anything_old() {
     assert_good_under(&[Fault::Kill, Fault::PowerCut, Fault::DarkAfterAnswer]);
 }
 
-/// Log time stood still, and with it every expiry, when the leader's wall clock was behind the log.
+/// Regression: log time, and therefore expiry, stalled while the leader's clock was behind the log.
 #[test]
 fn holds_expire_under_a_leader_whose_clock_is_slow() {
     assert_good_under(&[Fault::ClockJump, Fault::ClockRate, Fault::HandOver]);
 }
 
-/// A node that came back with empty disks acknowledged entries of a leader that had been deposed, and so
-/// two majorities committed different entries.
+/// Regression: a wiped node acknowledged a deposed leader's entries, so two majorities committed
+/// different entries.
 #[test]
 fn a_node_that_forgot_everything_does_not_help_a_deposed_leader() {
     assert_good_under(&[Fault::DeposedLeader, Fault::ForgetfulMajority]);
 }
 
-/// A process that stood still went on in the belief that nothing had been.
+/// Regression: a paused leader resumed without noticing that time had passed.
 #[test]
 fn a_leader_that_stood_still_answers_nothing_old() {
     assert_good_under(&[Fault::Pause]);
 }
 
-/// A follower that stopped between storing a snapshot and installing it was refused the same one for ever.
+/// Regression: a follower that stopped between storing and installing a snapshot could never
+/// install that snapshot.
 #[test]
 fn a_follower_that_stopped_in_the_midst_of_an_install_catches_up() {
     assert_good_under(&[Fault::Laggard]);
@@ -99,7 +100,7 @@ fn a_follower_that_stopped_in_the_midst_of_an_install_catches_up() {
     assert_good(&simulate(&plan, Manner::Whole));
 }
 
-/// A node that was woken wrote a snapshot of its old state over the one that it had just been sent.
+/// Regression: a resumed node overwrote a received snapshot with one of its older state.
 #[test]
 fn a_snapshot_of_the_own_state_is_not_written_over_a_newer_one() {
     let plan = include_str!("../fixtures/written-over-an-install.toml");

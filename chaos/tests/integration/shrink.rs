@@ -1,10 +1,10 @@
-//! A planted defect's seed is made small enough to be read.
+//! Failures caused by planted bugs shrink to short plans.
 #![cfg(feature = "mutants")]
 
 use raft::mutant::Mutant;
 use seatgrid_chaos::sim::{Manner, Plan, shrink, simulate};
 
-/// Events of a plan that somebody can take in.
+/// Maximum events in a shrunk plan.
 const FEW: usize = 20;
 
 fn assert_small(mutant: Mutant, plan: Plan) {

@@ -1,4 +1,4 @@
-//! `sim` on the command line: the page of a seed, and its calls.
+//! Tests of `sim --report` and `sim --history`.
 
 use std::path::PathBuf;
 use std::process::{Command, Output};
@@ -9,7 +9,7 @@ fn chaos(arguments: &[&str]) -> (i32, String) {
     (status.code().unwrap(), String::from_utf8(stdout).unwrap())
 }
 
-/// Simulates with some arguments; gives the exit code, the trace's hash, the page, and where the calls are.
+/// Runs `sim` and returns the exit code, trace hash, HTML report and history path.
 fn shown(folder: &tempfile::TempDir, arguments: &[&str]) -> (i32, String, String, PathBuf) {
     let (page, calls) = (folder.path().join("page.html"), folder.path().join("calls.jsonl"));
     let files = ["--report", page.to_str().unwrap(), "--history", calls.to_str().unwrap()];
@@ -32,10 +32,10 @@ fn a_seed_leaves_the_same_trace_whether_or_not_it_is_shown() {
     for expected in [
         "PASSED",
         "seatgrid-chaos sim --seed 7 --faults-s 8",
-        "<th scope=row><code>one_owner</code><td class=good>✓ holds",
-        "<th scope=row><code>linearizable</code><td class=good>✓ holds",
-        "shard 0 led by",
-        "What was made to fail",
+        "<th scope=row><code>one_owner</code><td class=good>✓ passed",
+        "<th scope=row><code>linearizable</code><td class=good>✓ passed",
+        "shard 0 leader",
+        "Injected faults",
     ] {
         assert!(html.contains(expected), "{expected}");
     }
@@ -55,7 +55,7 @@ fn the_page_of_a_violation_names_it_and_draws_its_calls() {
         "seatgrid-chaos sim --seed 1 --faults-s 8 --mutant forgets-a-leg",
         "<dd>seed 1</dd>",
         "<code>exactly_once</code></h3>",
-        "aria-label=\"Calls about the seat\"",
+        "aria-label=\"Calls on the seat\"",
         "class=\"call s0 hit\"",
     ] {
         assert!(html.contains(expected), "{expected}");

@@ -1,4 +1,4 @@
-//! Histories that keep every promise are consistent, and one false answer is found.
+//! The checker accepts valid histories and detects a single corrupted reply.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +31,7 @@ fn valid_histories_are_consistent_however_little_they_tell() {
     }
 }
 
-/// One answer that the cluster cannot have given.
+/// Corrupts one reply. Returns false if no call is suitable.
 fn falsify(calls: &mut [Told], what: &str, chance: &mut Chance) -> bool {
     let count = calls.len() as u64;
     let from = chance.below(count) as usize;
@@ -128,7 +128,7 @@ impl Told {
     }
 }
 
-/// About the log time of a call.
+/// Approximate log time of a call.
 fn clock_at(granted: &[Told], told: &Told) -> u64 {
     let earlier = granted.iter().filter(|other| other.completed_us < told.completed_us);
     earlier.map(|other| other.expires_at_ms - other.ttl_ms).max().unwrap_or(1_800_000_000_000)
@@ -139,9 +139,8 @@ fn ended(calls: &[Told], hold: &str) -> bool {
     calls.iter().any(|told| about(&told) && told.kind != Kind::Confirm)
 }
 
-/// How many of a hundred false answers are found, at least: with positions, with times, with neither. Not
-/// every one contradicts what else a history says: an answer that nobody can compare with another is
-/// believed.
+/// Minimum detection rates in percent: with positions, with log times, and with neither. A
+/// corrupted reply is undetectable if no other call contradicts it.
 const FOUND: [(&str, [u64; 3]); 8] = [
     ("a taken seat is granted", [100, 100, 75]),
     ("a granted seat is another", [100, 100, 70]),

@@ -1,4 +1,4 @@
-//! `verify` on the command line: exit codes, what is said, and the page.
+//! Tests of the `verify` command: exit codes, output and HTML report.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -40,7 +40,7 @@ fn answers_that_can_all_be_true_are_consistent() {
     let line = said.lines().find(|line| line.contains("one_owner")).unwrap();
     assert!(line.contains("not checked") && line.contains("no position or fence"), "{line}");
     let line = said.lines().find(|line| line.contains("linearizable")).unwrap();
-    assert!(line.contains("holds"), "{line}");
+    assert!(line.contains("passed"), "{line}");
 }
 
 #[test]
@@ -74,7 +74,10 @@ fn a_line_that_cannot_be_used_is_told_with_its_field() {
     let bad = written(&folder, "bad.jsonl", &FINE.replace("\"confirm\"", "\"buy\""));
     let (code, said, error) = verify(&[&bad]);
     assert_eq!((code, said.as_str()), (2, ""));
-    assert!(error.contains("bad.jsonl:5: kind: is \"buy\"; one of hold, confirm"), "{error}");
+    assert!(
+        error.contains("bad.jsonl:5: kind: is \"buy\"; expected one of hold, confirm"),
+        "{error}"
+    );
     assert_eq!(verify(&[]).0, 2);
     assert_eq!(verify(&["missing.jsonl"]).0, 2);
 }
@@ -89,7 +92,7 @@ fn nothing_to_check_is_not_consistent() {
 
 #[test]
 fn a_search_that_is_given_up_is_undecided() {
-    // More holds at once than the search follows: all overlap, and all are said to have the seat in turn.
+    // More concurrent successful holds of one seat than the search supports.
     let mut text = String::new();
     for n in 0..70 {
         text += &format!(
@@ -127,10 +130,10 @@ fn a_page_has_every_rule_and_needs_nothing_from_elsewhere() {
     for expected in [
         "CONTRADICTION",
         "REPRODUCE WITH:",
-        "What is wrong",
-        "What was checked",
-        "What happened when",
-        "What was asked and answered",
+        "<h2>Violations</h2>",
+        "<h2>Checks</h2>",
+        "<h2>Timeline</h2>",
+        "<h2>Calls by outcome</h2>",
         "– not checked",
         "⚠ hold: ok (line 6)",
         "hold eli-&lt;b&gt;1&lt;/b&gt;",

@@ -1,11 +1,11 @@
-//! What each rule says, in small stories: a line for each call, and the contradictions that are found.
+//! Tests of each rule on short histories.
 
 use std::path::Path;
 
 use seatgrid_chaos::verify::{read, verify};
 
-/// A story: `WHAT HOLD FROM-UNTIL` and more fields, a line each; seat 4 of legs 0 to 2, unless told otherwise.
-/// Holds live for a second, and log time is the time of the story.
+/// Verifies a script with one `KIND HOLD FROM-UNTIL [FIELDS]` call per line, and returns the
+/// contradictions. The default is seat 4 on legs 0 to 2.
 fn story(text: &str) -> Vec<String> {
     let mut lines = String::from("{\"history\":1,\"complete\":true}\n");
     for call in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
@@ -63,7 +63,7 @@ fn a_seat_that_comes_back_may_be_sold_again() {
         &(granted("a", "10-20", 10, 5_000)
             + "release a 30-40 \"position\":11\n"
             + &granted("b", "50-60", 12, 5_100)
-            // Over by log time.
+            // Hold b has expired in log time.
             + &granted("c", "70-80", 13, 6_100)
             + "confirm c 90-95 \"position\":14 \"fence\":13\n"),
     );
@@ -85,7 +85,7 @@ fn a_seat_has_one_owner_at_a_time() {
     let confirmed = a + "confirm a 30-40 \"position\":11 \"fence\":10\n" + &late;
     wrong(
         &confirmed,
-        &["confirmed before it expired", "hold a (line 2, granted at position 10, fence 10) has"],
+        &["confirmed before it expired", "hold a (line 2, granted at position 10, fence 10) owns"],
     );
     let elsewhere = late.replace("\"position\":12", "\"legs\":[2,3] \"position\":12");
     fine(&confirmed.replace(&late, &elsewhere));
@@ -96,10 +96,10 @@ fn an_end_whose_answer_was_lost_may_have_come() {
     let a = granted("a", "10-20", 10, 5_000);
     let b = granted("b", "50-60", 12, 5_500);
     fine(&(a.clone() + "release? a 30-40\n" + &b));
-    // Also long after it was asked, but not before.
+    // An unanswered call cannot take effect before it was sent.
     let asked_later = a.clone() + &b + "release? a 70-80\n";
     wrong(&asked_later, &["one_owner", "linearizable"]);
-    // Extensions of unknown length and what is not followed explain as much.
+    // An untracked operation also explains the second grant.
     fine(&(a.clone() + "other? a 30-40\n" + &b));
     // An unknown release does not end a booking.
     wrong(
@@ -114,12 +114,12 @@ fn a_late_confirm_takes_the_seats_again_or_loses_them() {
     let b = granted("b", "50-60", 12, 6_500);
     let again = "confirm a 70-80 \"position\":14 \"fence\":14 \"reacquired\":true\n";
     fine(&(a.clone() + &b + "release b 62-65 \"position\":13\n" + again));
-    // Hold b may be over as well, unless what stands later in the log is granted before its end.
+    // Hold b may also have expired, unless a later grant precedes its deadline.
     fine(&(a.clone() + &b + again));
     let soon =
         granted("z", "85-90", 15, 7_000).replace("\"position\"", "\"seats\":[5] \"position\"");
     wrong(&(a.clone() + &b + again + &soon), &["one_owner"]);
-    // In time cannot be true: somebody else had been granted the seat later than its end.
+    // The confirm cannot be in time: an earlier grant has a log time after the deadline.
     let in_time = "confirm a 70-80 \"position\":14 \"fence\":10\n";
     wrong(&(a + &b + in_time), &["lifecycle", "500 ms of log time", "linearizable"]);
 }
@@ -147,10 +147,7 @@ fn a_cancelled_booking_is_free() {
 fn later_calls_stand_behind_earlier_answers() {
     let (a, b) = (granted("a", "10-20", 10, 5_000), granted("b", "30-40", 9, 5_000));
     let elsewhere = b.replace("\"position\"", "\"seats\":[5] \"position\"");
-    wrong(
-        &(a.clone() + &elsewhere),
-        &["real_time: trip t, shard 0: line 3 was asked after line 2"],
-    );
+    wrong(&(a.clone() + &elsewhere), &["real_time: trip t, shard 0: line 3 was sent after line 2"]);
     // At the same time either may come first.
     fine(&(a + &elsewhere.replace("30-40", "15-40")));
 }
@@ -168,7 +165,7 @@ fn fences_differ_and_log_time_does_not_run_back() {
         granted("b", "30-40", 11, 4_000).replace("\"position\"", "\"seats\":[5] \"position\"");
     wrong(
         &(a.clone() + &back),
-        &["log_time: shard 0: the grant at position 10 (line 2)", "1000 ms less"],
+        &["log_time: shard 0: the grant at position 10 (line 2)", "1000 ms earlier"],
     );
     wrong(
         &(a + "confirm a 30-40 \"position\":11 \"fence\":9\n"),
@@ -189,7 +186,7 @@ fn the_same_request_has_the_same_answer() {
         &(a.clone() + "hold!SEAT_TAKEN a 30-40 \"position\":10\n"),
         &["same_answer", "refused with SEAT_TAKEN"],
     );
-    // Another grant tells the log time: what ended a minute ago may be forgotten.
+    // Another grant fixes the log time. Outcomes may be evicted after a minute.
     let told = |at_ms: u64| {
         let later = granted("b", "90-95", 12, at_ms);
         let released = "release a 50-60 \"position\":11\n";
@@ -204,7 +201,7 @@ fn the_same_request_has_the_same_answer() {
             "lifecycle: trip t: the release of hold a (line 5) was refused, with UNKNOWN_HOLD",
         ],
     );
-    // Another request about the same hold may be told so.
+    // A separate request on the same hold may be refused.
     let released = a + "release a 50-60 \"position\":11\n";
     fine(&(released + "release!HOLD_RELEASED a 70-80 \"position\":11\n"));
 }
@@ -219,15 +216,15 @@ fn the_states_of_a_hold_follow_each_other() {
             "lifecycle: trip t: the confirm of hold a (line 3) was acknowledged, and so was its release (line 4)",
         ],
     );
-    wrong("confirm x 30-40\n", &["but nobody had asked to hold it"]);
+    wrong("confirm x 30-40\n", &["but the hold was never requested"]);
     wrong(
         &(a.clone() + "confirm!HOLD_RELEASED a 30-40 \"position\":10\n"),
-        &["with HOLD_RELEASED, but nobody had asked to release it"],
+        &["with HOLD_RELEASED, but no release was requested"],
     );
     fine(&(a.clone() + "release? a 22-25\nconfirm!HOLD_RELEASED a 30-40 \"position\":11\n"));
     wrong(
         &(a + "confirm!HOLD_EXPIRED a 30-40 \"position\":10 \"at_ms\":5900\n"),
-        &["with HOLD_EXPIRED, 100 ms before its end"],
+        &["with HOLD_EXPIRED, 100 ms before its deadline"],
     );
 }
 
@@ -239,12 +236,12 @@ fn whoever_is_refused_is_refused_by_somebody() {
     fine(&(a.clone() + refused));
     let released = a.clone() + "release a 30-40 \"position\":11\n" + refused;
     wrong(&released, &["refusals", "linearizable"]);
-    // Somebody whose answer was lost may have it.
+    // An unanswered hold may own the seat.
     fine(&(released + "hold? c 42-45\n"));
-    // So may a hold that got other seats in a way that is not followed.
+    // So may a hold whose seats an untracked operation changed.
     let x = granted("x", "1-5", 9, 4_900).replace("\"position\"", "\"seats\":[5] \"position\"");
     fine(&(x + "other x 6-9 \"seats\":[5]\n" + refused));
-    // Log time has passed its end, as somebody else's grant shows.
+    // Another grant shows that the hold has expired.
     let later =
         granted("z", "30-40", 11, 6_000).replace("\"position\"", "\"seats\":[5] \"position\"");
     wrong(&(a.clone() + &later + refused), &["refusals"]);
@@ -261,7 +258,7 @@ fn seats_are_granted_together_or_not_at_all() {
     wrong(text, &["sold_once", "linearizable"]);
 }
 
-/// An exchanged hold has other seats than it asked for; whoever has the old ones does not end it.
+/// After a swap, granting a hold's original seats to another buyer does not end it.
 #[test]
 fn of_a_hold_that_was_exchanged_nothing_is_concluded() {
     let exchanged = granted("x", "1-5", 10, 100) + "other x 6-9 \"seats\":[5]\n";

@@ -1,7 +1,6 @@
 //! `cluster.toml`.
 //!
-//! A file that is refused is refused with a line that it has and with a reason. One that is accepted can
-//! be asked for each of its nodes.
+//! Errors have a reason and a valid line number. In an accepted file, every node can be looked up.
 
 use std::path::Path;
 
@@ -26,7 +25,7 @@ pub fn run(bytes: &[u8]) {
     }
 }
 
-/// The settings of the repository's file, without its lines of comment: those change by themselves. And a small file.
+/// A small file, and the repository's file without comments, so that editing them keeps the seed.
 pub fn seeds() -> Vec<Seed> {
     let lines = include_str!("../../../cluster.toml").lines().filter(|line| !line.starts_with('#'));
     let whole = lines.flat_map(|line| [line, "\n"]).collect::<String>().into_bytes();

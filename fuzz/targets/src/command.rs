@@ -1,7 +1,7 @@
-//! Commands of the log.
+//! Log commands.
 //!
-//! A command that is read has one encoding, and reading that gives the same command. Applied to a trip it
-//! leaves the trip sound, and the trip as it is restored from its snapshot comes to the same answer.
+//! A decoded command round-trips. Applying it preserves the trip's invariants and has the same
+//! outcome on a trip restored from a snapshot.
 
 use actors::seat_map::codec::{
     Layouts, decode_command, decode_state, encode_command, encode_state,
@@ -17,21 +17,25 @@ pub fn run(bytes: &[u8]) {
     apply(&command);
 }
 
-/// What replicas read is what the leader had.
+/// Asserts that a command round-trips.
 pub(crate) fn comes_back(command: &Command) {
     let encoded = encode_command(command, Layouts::Inline);
     let again = decode_command(&encoded, &world::find);
-    assert_eq!(again.as_ref(), Ok(command), "a command does not come back");
+    assert_eq!(again.as_ref(), Ok(command), "the command must round-trip");
 }
 
 fn apply(command: &Command) {
     let mut map = world::busy();
     let (at, position) = (map.next_deadline().unwrap_or_default(), world::position(1_000));
     let restored = decode_state(&encode_state(&map), &world::find);
-    let mut restored = restored.expect("what was encoded decodes");
+    let mut restored = restored.expect("encoded state decodes");
     let outcome = map.apply(at, position, command);
-    invariants::check(&map).expect("the trip is sound after any command");
-    assert_eq!(restored.apply(at, position, command), outcome, "a restored trip decides alike");
+    invariants::check(&map).expect("invariants hold after any command");
+    assert_eq!(
+        restored.apply(at, position, command),
+        outcome,
+        "a restored trip has the same outcome"
+    );
     assert_eq!(restored.digest(), map.digest());
 }
 

@@ -1,6 +1,6 @@
-//! Entries of a shard's log.
+//! Shard log entries.
 //!
-//! An entry that reads to its end and whose commands all read is written again as it was read.
+//! An entry whose commands all decode must round-trip.
 
 use actors::entry::Kind;
 use actors::fuzzing;
@@ -25,7 +25,7 @@ pub fn run(bytes: &[u8]) {
         Kind::Audit => return,
         Kind::Commands => fuzzing::entry(at, proposal, &commands),
     };
-    let (again, _, _, found) = fuzzing::read_entry(&encoded).expect("what was written reads");
+    let (again, _, _, found) = fuzzing::read_entry(&encoded).expect("encoded data decodes");
     assert_eq!((again, found.len()), (kind, commands.len()));
     for ((trip, bytes), (expected, command)) in found.into_iter().zip(&commands) {
         assert_eq!(trip, expected.as_str());

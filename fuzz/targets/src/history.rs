@@ -1,7 +1,7 @@
-//! Recorded histories: what `seatgrid-chaos verify` judges, whoever wrote it.
+//! History files for `seatgrid-chaos verify`.
 //!
-//! A history that is refused is refused with lines that it has. One that is accepted has a call for each line
-//! with a kind, is read back as it is written, and can be judged.
+//! Errors have valid line numbers. An accepted history has one call per line with a `kind`,
+//! round-trips and can be verified.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,10 +14,10 @@ use serde::de::IgnoredAny;
 
 use crate::Seed;
 
-/// Numbers of seats are below this; what is not below stands for a name.
+/// Seat values at or above this refer to names.
 const NUMBERS_END: u32 = 1 << 31;
 
-/// Reads a history and judges it.
+/// Parses and verifies a history.
 pub fn run(bytes: &[u8]) {
     let lines = || bytes.split(|byte| *byte == b'\n');
     match read::read(Path::new("history.jsonl"), bytes) {
@@ -42,7 +42,7 @@ fn has_kind(line: &[u8]) -> bool {
     fields.is_ok_and(|fields| fields.contains_key("kind"))
 }
 
-/// The history as a file has it.
+/// Serialises a history.
 fn written(history: &History) -> String {
     let header = Header { history: FORMAT, complete: history.complete };
     let mut text = serde_json::to_string(&header).expect("a header can be written");

@@ -1,6 +1,6 @@
-//! `IDENTITY.toml`: whose data directory it is.
+//! `IDENTITY.toml`, which names the owner of a data directory.
 //!
-//! A file that is read is written as one text.
+//! An accepted file has a canonical serialisation.
 
 use node::fuzzing::identity;
 

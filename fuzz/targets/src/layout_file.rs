@@ -1,7 +1,6 @@
-//! Layout files: our JSON, drawings, and seating plans of pretix.
+//! Layout files: Seatgrid JSON, text drawings and pretix seating plans.
 //!
-//! A file that is refused names what is wrong and where. A layout that is accepted can be drawn, and the
-//! node accepts it, too: what an importer has checked is not refused later.
+//! Errors have a message. An accepted layout can be rendered and also passes the node's validation.
 
 use client_sdk::layout::Layout;
 use client_sdk::pb::{OpenTripRequest, pipeline_command::Command};
@@ -21,14 +20,14 @@ pub fn run(bytes: &[u8]) {
                 ..OpenTripRequest::default()
             };
             let routed = node::fuzzing::route(Command::OpenTrip(request.into()));
-            let (_, command) = routed.expect("a node takes what a layout file gives");
-            command.check_readable().expect("and so does a trip");
+            let (_, command) = routed.expect("the node accepts a parsed layout");
+            command.check_readable().expect("replicas can decode the command");
         }
         Err(error) => assert!(!error.to_string().is_empty()),
     }
 }
 
-/// The samples of the repository as far as they are short, and a short one of each form.
+/// The repository's short samples, plus one small file per format.
 pub fn seeds() -> Vec<Seed> {
     let standing = "name: Club\nstanding: Floor 400\nzone: Seats\n1A 1B _ 1C\nwindow: 1A\n";
     let decks = r#"{"name":"T","zones":[{"name":"A"},{"name":"F","capacity":9,"comment":"x"}],

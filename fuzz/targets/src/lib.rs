@@ -1,8 +1,7 @@
-//! What the fuzz targets do with their bytes, in a library: libFuzzer calls it with bytes that it makes
-//! up, and a plain test calls it with every file of the corpus.
+//! Fuzz targets as a library, shared by libFuzzer and the test that replays the corpus.
 //!
-//! A target reads its bytes as one decoder of ours does. It panics when the decoder panics, and when what
-//! was read has not the property that its documentation names. `fuzz/README.md` says how to run them.
+//! Each target feeds bytes to one decoder and asserts the properties in its module documentation.
+//! See `fuzz/README.md` for usage.
 
 #![warn(missing_docs)]
 
@@ -31,7 +30,7 @@ mod world;
 
 use prost::Message;
 
-/// Reads a message that is to have one encoding.
+/// Decodes a message and asserts that it round-trips.
 fn once<M: Message + Default + PartialEq>(bytes: &[u8]) -> Option<M> {
     let message = M::decode(bytes).ok()?;
     let encoded = message.encode_to_vec();
@@ -39,21 +38,21 @@ fn once<M: Message + Default + PartialEq>(bytes: &[u8]) -> Option<M> {
     Some(message)
 }
 
-/// A message behind the number of its kind.
+/// Encodes a message after a byte that selects its kind.
 fn named(kind: u8, message: &impl Message) -> Vec<u8> {
     [vec![kind], message.encode_to_vec()].concat()
 }
 
-/// Bytes to begin with, and their name.
+/// A named seed input.
 pub type Seed = (&'static str, Vec<u8>);
 
-/// A decoder that is fed with any bytes.
+/// A fuzz target.
 pub struct Target {
-    /// Its name: of its module, its binary and its folder in the corpus.
+    /// Name of its module, binary and corpus directory.
     pub name: &'static str,
-    /// Reads bytes, and panics if that shows a defect.
+    /// Runs one input and panics on a bug.
     pub run: fn(&[u8]),
-    /// Bytes that we write ourselves.
+    /// Generates the seed inputs.
     pub seeds: fn() -> Vec<Seed>,
 }
 
@@ -63,7 +62,7 @@ macro_rules! targets {
     };
 }
 
-/// All of them.
+/// All targets.
 pub const TARGETS: &[Target] = targets![
     cluster_toml,
     command,

@@ -1,8 +1,7 @@
-//! What lies in sled: manifests and record values. The first byte says which: 0 a manifest, else the
-//! length of the key of a record.
+//! Snapshot manifests and record values in sled. The first byte is 0 for a manifest, or else the
+//! length of a record's key.
 //!
-//! A manifest that is read is written as one encoding, and so is the list of a record's parts; a value that is read is
-//! written as the same bytes.
+//! Manifests and part lists have a canonical encoding; other values re-encode to the same bytes.
 
 use bytes::Bytes;
 use proto::pb::LogId;
@@ -26,7 +25,7 @@ pub fn run(bytes: &[u8]) {
     }
 }
 
-/// A manifest, a record, one that has parts, the head of a long one, and the mark of a removed one.
+/// A manifest, a plain record, a multi-part record, the head of a long record and a tombstone.
 pub fn seeds() -> Vec<Seed> {
     let at = |index| Some(LogId { term: 3, node_id: 2, index });
     let membership = Bytes::from_static(br#"{"configs":[[1,2,3]],"nodes":{"1":{"addr":""}}}"#);

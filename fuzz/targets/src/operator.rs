@@ -1,13 +1,13 @@
-//! What operators and testers order. The first byte says which message.
+//! Admin and fault injection requests. The first byte selects the message.
 //!
-//! An order of a fault is refused with a field and a reason, or shown as it was given; commands can meet it. All of them
-//! are written as one encoding.
+//! Every message round-trips. A fault request is either rejected with a reason, or listed unchanged
+//! and matched against commands.
 
 use proto::pb::{self, order_fault_request::Effect};
 
 use crate::{Seed, named, once, world};
 
-/// Reads an order, and has commands meet it.
+/// Decodes a request and applies any fault to sample commands.
 pub fn run(bytes: &[u8]) {
     let Some((kind, bytes)) = bytes.split_first() else { return };
     match kind % 6 {
@@ -28,7 +28,7 @@ pub fn run(bytes: &[u8]) {
     }
 }
 
-/// An order of most kinds.
+/// Requests of most kinds.
 pub fn seeds() -> Vec<Seed> {
     let trip_id = || world::trip_id().as_str().to_owned();
     let scope = pb::FaultScope { trip_id: trip_id(), buyer_id: "ann".into(), ..Default::default() };

@@ -1,6 +1,6 @@
-//! What nodes say to each other. The first byte says which message.
+//! Peer protocol messages. The first byte selects the message.
 //!
-//! A message that is read is written as one encoding; so are the entries and the membership inside.
+//! Decoded messages round-trip, as do the entries and memberships in them.
 
 use bytes::Bytes;
 use proto::pb::{self, install_snapshot_request::Part};

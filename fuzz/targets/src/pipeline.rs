@@ -1,7 +1,7 @@
-//! Messages of a pipeline: many commands in one.
+//! Pipeline messages, which batch commands.
 //!
-//! As for [`crate::request`]. What the lists of a message are counted as before it is decoded does not depend
-//! on how it is written, and taken one by one its commands are those of the whole.
+//! The properties of [`crate::request`] apply. In addition, list lengths counted before decoding
+//! are independent of the encoding, and incremental decoding matches decoding the whole message.
 
 use prost::Message;
 use proto::codec::{Readable as _, read};
@@ -27,7 +27,7 @@ pub fn run(mut bytes: &[u8]) {
     request.commands.into_iter().filter_map(|command| command.command).for_each(route);
 }
 
-/// A node reads the commonest commands in a way of its own: it comes to the same.
+/// Asserts that the node's fast path for common commands matches the general decoder.
 fn the_short_way_is_the_long_one(piece: &[u8]) {
     let short = node::fuzzing::incoming(piece).expect("it was read above");
     let command = pb::PipelineCommand::decode(piece).expect("it was read above").command;

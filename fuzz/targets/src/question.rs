@@ -1,14 +1,14 @@
-//! Questions: what is read and watched. The first byte says which message.
+//! Read and watch requests. The first byte selects the message.
 //!
-//! A question about the trip that all targets know is answered by what can be sent, or refused with a reason. All of
-//! them are written as one encoding.
+//! Every request round-trips. A query on the shared fixture returns an encodable response or an
+//! error with a reason.
 
 use prost::Message;
 use proto::pb::{self, Problem};
 
 use crate::{Seed, named, once, world};
 
-/// Reads a question, and answers it.
+/// Decodes and executes a query.
 pub fn run(bytes: &[u8]) {
     let Some((kind, bytes)) = bytes.split_first() else { return };
     let map = world::busy();
@@ -19,7 +19,7 @@ pub fn run(bytes: &[u8]) {
         3 => drop(once::<pb::ListTripsRequest>(bytes)),
         _ => {
             let Some(watch) = once::<pb::WatchRequest>(bytes) else { return };
-            // What a watcher begins with is the trip as somebody reads it.
+            // A watch starts with a snapshot equivalent to this read.
             let trip_id = watch.trip_id;
             let request = pb::GetTripRequest { trip_id, seats: true, ..Default::default() };
             answered(Some(node::fuzzing::get_trip(request, &map)));
@@ -37,7 +37,7 @@ fn answered<A: Message + Default + PartialEq>(answer: Option<Result<A, Problem>>
     }
 }
 
-/// A question of every kind.
+/// A query of every kind.
 pub fn seeds() -> Vec<Seed> {
     let trip_id = || world::trip_id().as_str().to_owned();
     let legs = Some(pb::Legs { from: 1, to: 2 });

@@ -1,6 +1,6 @@
-//! Records of Raft: log entries, votes, log ids, memberships. The first byte says which.
+//! Raft records: entries, votes, log ids and memberships. The first byte selects the kind.
 //!
-//! What is read is written again as the same bytes; of a membership, which is JSON, as one encoding.
+//! Records re-encode to the same bytes, except memberships, which are JSON and are canonicalised.
 
 use bytes::Bytes;
 use raft::fuzzing;

@@ -1,8 +1,7 @@
-//! Plans of real runs: what `seatgrid-chaos run` is told to make fail.
+//! Plan files for `seatgrid-chaos run`.
 //!
-//! A plan that is refused is refused with a line that it has, or with the name of what is missing. One that
-//! is accepted comes back as it was when it is written with nothing left to defaults, and every seed has a
-//! schedule within its time.
+//! Errors have a valid line number or name the missing key. An accepted plan round-trips with all
+//! defaults written out, and its schedule fits its duration.
 
 use std::path::Path;
 
@@ -11,13 +10,13 @@ use toml::{Table, Value};
 
 use crate::Seed;
 
-/// What a plan's file has in tables of its own.
+/// Keys that the file nests in tables.
 const TABLES: [(&str, &[&str]); 2] = [
     ("cluster", &["nodes", "shards", "snapshot_after_mib", "disk_mib"]),
     ("load", &["trips", "seats", "legs", "blocked", "buyers", "arrivals_per_s", "min_holds_per_s"]),
 ];
 
-/// What is 0 where a file does not say it.
+/// Keys for which 0 means omitted.
 const ZERO_IS_ABSENT: [&str; 6] =
     ["failover_within_ms", "every_ms", "delay_ms", "bytes_per_s", "jump_ms", "rate_percent"];
 
@@ -43,7 +42,7 @@ pub fn run(bytes: &[u8]) {
     }
 }
 
-/// The plan's file with everything in it.
+/// Serialises a plan with explicit defaults.
 fn written(plan: &Plan) -> String {
     let mut file = Table::try_from(plan).expect("a plan is a table");
     for (name, keys) in TABLES {
@@ -51,7 +50,7 @@ fn written(plan: &Plan) -> String {
         let table = Value::Table(moved.collect());
         file.insert(name.to_owned(), table);
     }
-    let mut steps = file.remove("steps").expect("a plan has steps, if none");
+    let mut steps = file.remove("steps").expect("`steps` is always serialised");
     let told = |table: &mut Table| {
         table.retain(|key, value| *value != Value::Integer(0) || !ZERO_IS_ABSENT.contains(&key));
     };
@@ -61,7 +60,7 @@ fn written(plan: &Plan) -> String {
     file.to_string()
 }
 
-/// Plans that come with the program, and one with every key.
+/// Two built-in plans, and one with every key.
 pub fn seeds() -> Vec<Seed> {
     let every_key = "proves = \"it holds\"\nduration_s = 10\nfailover_within_ms = 4000\n\
         [cluster]\nnodes = 5\nshards = 2\nsnapshot_after_mib = 1\ndisk_mib = 64\n\

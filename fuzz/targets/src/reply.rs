@@ -1,7 +1,6 @@
-//! A reply of a pipeline, as the SDK reads it.
+//! Pipeline replies as decoded by the SDK.
 //!
-//! It reads the commonest ones in a way of its own, and some of those only when somebody asks: it comes to what prost
-//! reads, errors included.
+//! Its fast and lazy paths must match prost, including errors.
 
 use prost::Message;
 use proto::pb::pipeline_reply::Reply;
@@ -25,7 +24,7 @@ pub fn run(bytes: &[u8]) {
     assert_eq!(read, pb::PipelineReply::decode(bytes));
 }
 
-/// One of each way: a refusal that is kept as its bytes, one that is too long for it, a hold, and another answer.
+/// One reply per path: a lazily decoded refusal, one too long for that, a hold and another reply.
 pub fn seeds() -> Vec<Seed> {
     let position = Some(pb::Position { shard: 2, index: 300 });
     let blocking = |seat: u32| pb::BlockingSeat {

@@ -1,7 +1,7 @@
-//! Requests: the server's codec, and the checks of every field. The first byte says which message.
+//! The server's request codec and field validation. The first byte selects the message.
 //!
-//! A message that is read is written as one encoding. A command that comes out can be read back from the
-//! log by every replica, or the shard refuses it before it enters the log.
+//! Decoded messages round-trip. A resulting command is either decodable by every replica or
+//! rejected before it enters the log.
 
 use prost::Message;
 use proto::codec::read;

@@ -1,8 +1,7 @@
-//! Snapshot records of a shard: trips, layouts, and the shard itself. The bytes are the length of the
-//! key, the key, and the value.
+//! Snapshot records of trips, layouts and shards. The input is key length, key and value.
 //!
-//! What is read is written as one encoding, and a seat map in a record is sound. The pages that a trip's record
-//! refers to are those of the trip that all targets know.
+//! Decoded records have a canonical encoding, and their seat maps satisfy the invariants. Page
+//! references resolve against the shared fixture.
 
 use actors::fuzzing::{self, Read, Record};
 use actors::seat_map::codec::encode_page;
@@ -23,7 +22,7 @@ pub fn run(bytes: &[u8]) {
         _ => None,
     };
     let again = fuzzing::read_record(key, &encoded, &world::find, &mut page);
-    let again = again.expect("what was written reads");
+    let again = again.expect("encoded data decodes");
     assert!(!matches!(again, Read::Trip { agrees: false, .. }), "a record agrees with its map");
     assert_eq!(fuzzing::write_record(&again), encoded, "a record has one encoding");
 }

@@ -1,13 +1,12 @@
-//! Plans of simulations: what `seatgrid-chaos sim --shrink` prints, perhaps changed by hand.
+//! Simulation plans, as printed by `seatgrid-chaos sim --shrink`.
 //!
-//! A plan that is refused is refused with its line or the name of a field. One that is accepted is read
-//! back as it is written.
+//! Errors have a location or name a field. Accepted plans round-trip.
 
 use chaos::sim::Plan;
 
 use crate::Seed;
 
-/// A small plan, as somebody would write it, with every field.
+/// A small plan with every field.
 const SMALL: &str = "\
 seed = 1
 faults_ms = 9000

@@ -1,6 +1,6 @@
-//! A trip that comes in parts: messages with their lengths before them.
+//! A streamed `OpenTrip` request, as length-delimited messages.
 //!
-//! What they make together is opened or refused as a trip that came as a whole.
+//! The assembled trip is validated like one sent in a single message.
 
 use bytes::Buf as _;
 use prost::Message;

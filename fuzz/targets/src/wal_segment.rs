@@ -1,8 +1,8 @@
-//! Files of the write-ahead log. The first byte says which file of a log the bytes stand for; 3 makes a
-//! segment of records whose checksums are right, whatever they say.
+//! WAL files. The first byte selects the file to replace; 3 builds a segment of arbitrary records
+//! with valid checksums.
 //!
-//! A log that opens has what was written, up to some flush: never another record. It can be continued, and
-//! what was found and what was added is there after the next start.
+//! A log that opens contains exactly the records written up to some flush. It can be appended to,
+//! and old and new records survive reopening.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -17,19 +17,19 @@ use crate::Seed;
 
 const DIR: &str = "/log";
 
-/// Whose log it is.
+/// Owner id of the log.
 const OWNER: u64 = 7;
 
-/// Values have the slots below this one.
+/// Number of metadata slots.
 const SLOTS: u8 = 8;
 
-/// A batch of the log that is made of bytes has at most so many records.
+/// Maximum records per generated batch.
 const RECORDS_PER_BATCH: usize = 3;
 
-/// What a group has: its next index, its entries, its values.
+/// A group's next index, entries and metadata.
 type Group = (Option<u64>, Vec<(u64, Bytes)>, Vec<Option<Bytes>>);
 
-/// What a log has.
+/// Contents of a log.
 type Content = BTreeMap<GroupId, Group>;
 
 /// The log whose files are replaced, and what it had after each flush.
@@ -51,15 +51,16 @@ pub fn run(bytes: &[u8]) {
     let size = MIN_SEGMENT_BYTES as usize;
     match kind % 4 {
         0 => put(&disk, &path("FORMAT"), rest),
-        // A file that is too short is refused for its length, which is no news.
+        // Pad the file, so that inputs get past the length check.
         which => put(&disk, &segment_path(u64::from(which)), &resized(rest, size)),
     }
     if let Some(found) = goes_on(&disk) {
-        assert!(contents.contains(&found), "what was not written was read: {found:?}");
+        assert!(contents.contains(&found), "recovered data that was never written: {found:?}");
     }
 }
 
-/// Opens the log, adds to it and opens it again; gives what it had at first, unless it is refused.
+/// Opens the log, appends and reopens it. Returns the initial contents, or `None` if it is
+/// rejected.
 fn goes_on(disk: &MemDisk) -> Option<Content> {
     let wal = match open(disk) {
         Ok(wal) => wal,
@@ -75,7 +76,7 @@ fn goes_on(disk: &MemDisk) -> Option<Content> {
     let before = content(&wal);
     assert!(added || before.as_ref() == Some(&found), "a refused op changes nothing");
     wal.close();
-    let again = open(disk).expect("what was opened opens again");
+    let again = open(disk).expect("the log reopens");
     assert_eq!(content(&again), before);
     Some(found)
 }
@@ -93,7 +94,7 @@ fn open(disk: &MemDisk) -> Result<Wal, WalError> {
     Wal::open(disk, Path::new(DIR), options).map(|(wal, _)| wal)
 }
 
-/// All that a log has; nothing if it cannot be read.
+/// The log's contents; `None` on a read error.
 fn content(wal: &Wal) -> Option<Content> {
     let group = |id| {
         let entries = wal.entries(id, 0..u64::MAX, usize::MAX).ok()?;
@@ -103,7 +104,7 @@ fn content(wal: &Wal) -> Option<Content> {
     wal.groups().into_iter().map(group).collect()
 }
 
-/// Two segments with a few dozen records, and no mark behind the last batch: the power went.
+/// Two segments with a few dozen records and no end marker, as after a power cut.
 fn written() -> (MemDisk, Vec<Content>) {
     let disk = MemDisk::new();
     let wal = open(&disk).expect("a new log opens");
@@ -127,7 +128,7 @@ fn history() -> Vec<Vec<Op>> {
     history
 }
 
-/// A segment of records as the bytes say.
+/// Builds a segment from the records that the input describes.
 fn framed(mut bytes: &[u8]) -> Vec<u8> {
     let mut batches: Vec<Vec<RawRecord<'_>>> = vec![Vec::new()];
     while bytes.len() >= 12 {
@@ -170,7 +171,7 @@ pub fn seeds() -> Vec<Seed> {
     let (disk, _) = &*WRITTEN;
     let file = |kind: u8, path: &Path| {
         let mut bytes = disk.contents(path).expect("the log has the file");
-        // Zeros at the end are there anyway.
+        // `run` restores trailing zeros.
         let end = bytes.iter().rposition(|&byte| byte != 0).map_or(0, |last| last + 1);
         bytes.truncate(end);
         [vec![kind], bytes].concat()

@@ -1,4 +1,4 @@
-//! The trip that all targets know: small, with something of everything.
+//! A small trip fixture, shared by all targets, that uses every feature.
 
 use std::sync::{Arc, LazyLock};
 
@@ -15,10 +15,10 @@ use actors::seat_map::{
     ZoneKind, ZoneRef, ZoneSpec,
 };
 
-/// Milliseconds between two commands of the trip's past.
+/// Interval between the fixture's commands.
 const STEP_MS: u64 = 250;
 
-/// The trip, made once: a target runs many thousand times a second.
+/// Built once, because targets run thousands of times per second.
 static BUSY: LazyLock<SeatMap> = LazyLock::new(make_busy);
 
 static OPEN: LazyLock<Arc<Open>> = LazyLock::new(make_open);
@@ -40,7 +40,7 @@ pub(crate) fn busy() -> SeatMap {
     BUSY.clone()
 }
 
-/// A page of what it remembers.
+/// An encoded page of the trip's idempotency records.
 pub(crate) fn page(number: u64) -> Option<Vec<u8>> {
     BUSY.sealed_pages().contains(&number).then(|| encode_page(&BUSY, number))
 }
@@ -122,14 +122,14 @@ fn make_busy() -> SeatMap {
     let opened = SeatMap::open(at(0), position(1), id, &open());
     let mut map = opened.expect("the trip is valid");
     for (number, command) in (1..).zip(past()) {
-        // Some are refused, on purpose: refusals are remembered.
+        // Some commands are refused on purpose, to store refusals.
         let _ = map.apply(at(number * STEP_MS), position(number + 1), &command);
     }
     map
 }
 
-/// What has happened to the trip: live and finished holds, a booking that was swapped and partly
-/// cancelled, a block, remembered answers and refusals, more than a page has.
+/// Commands that create live and finished holds, a swapped and partly cancelled booking, a block
+/// and more than one page of stored outcomes.
 fn past() -> Vec<Command> {
     let confirm = |hold| Confirm { hold: hold_id(hold), fence: None, late: None };
     let zone = ZoneRef::Number(ZoneNo::new(1));

@@ -1,4 +1,4 @@
-//! Every file of the corpus through its target: a crash that was found stays found.
+//! Replays the corpus, including every input that once caused a crash.
 
 #![allow(clippy::unwrap_used)]
 
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use seatgrid_fuzz_targets::TARGETS;
 
-/// What the whole corpus may take, in bytes: a checkout has to stay small.
+/// Size limit of the corpus, to keep checkouts small.
 const MAX_CORPUS_BYTES: usize = 300 << 10;
 
 fn corpus() -> PathBuf {
@@ -38,7 +38,7 @@ fn every_file_of_the_corpus_passes() {
     assert!(bytes <= MAX_CORPUS_BYTES, "{bytes} bytes");
 }
 
-/// The corpus begins with what this version of the program writes. `UPDATE_SEEDS=1` writes it anew.
+/// Committed seeds match the current encoders. `UPDATE_SEEDS=1` regenerates them.
 #[test]
 fn the_seeds_are_what_is_written_today() {
     let update = std::env::var_os("UPDATE_SEEDS").is_some();
@@ -51,7 +51,7 @@ fn the_seeds_are_what_is_written_today() {
                 fs::write(&path, &bytes).unwrap();
             }
             let found = fs::read(&path).unwrap();
-            assert!(found == bytes, "{} is not what is written today", path.display());
+            assert!(found == bytes, "{} is stale; rerun with UPDATE_SEEDS=1", path.display());
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The page of a recorded history.
+//! HTML report for a recorded history.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use seatgrid_chaos::verify::{History, Judgement, Verdict};
 
 use super::{counted, here, write};
 
-/// Writes the page of a history.
+/// Writes the report for a history.
 pub(in crate::commands) fn write_history(
     path: &Path,
     file: &Path,
@@ -21,21 +21,20 @@ pub(in crate::commands) fn write_history(
     };
     let Verdict { calls, holds, trips, .. } = verdict;
     let (holds, trips) = (counted(*holds, "hold"), counted(*trips, "trip"));
-    let about = format!("{} about {holds} on {trips}", counted(*calls, "recorded call"));
+    let about = format!("{} for {holds} on {trips}", counted(*calls, "recorded call"));
     let sentence = match verdict.judgement {
         Judgement::Consistent => {
-            format!(
-                "The answers to {about} can all be true together: no rule that could be checked is broken."
-            )
+            format!("{about}: every rule that could be checked passed.")
         }
         Judgement::Undecided if verdict.checked() == 0 => {
-            format!("{about} have nothing that a rule could be checked on: this says nothing.")
+            format!("{about}: no rule could be checked, so the result is inconclusive.")
         }
         Judgement::Undecided => format!(
-            "Nothing found in {about} contradicts a rule, but part of the search was given up: this is no proof."
+            "{about}: no contradiction was found, but a search hit its limit, so the result is \
+             inconclusive."
         ),
         Judgement::Contradiction => format!(
-            "The answers to {about} cannot all be true together. {} found; what is wrong is listed first.",
+            "{about}: the replies are inconsistent. {} found; see below.",
             match verdict.rules.iter().map(|rule| rule.contradictions).sum() {
                 1 => "One contradiction was".to_owned(),
                 many => format!("{} were", counted(many, "contradiction")),

@@ -1,4 +1,4 @@
-//! `--report`: a verdict as a page, with what this program knows of where it ran.
+//! `--report`: builds HTML reports from verdicts and host details.
 
 mod history;
 mod run;
@@ -12,12 +12,12 @@ pub(super) use history::write_history;
 pub(super) use run::write_run;
 pub(super) use sim::write_simulation;
 
-/// So many of something.
+/// Formats a count with a singular or plural noun.
 fn counted(count: u64, thing: &str) -> String {
     if count == 1 { format!("1 {thing}") } else { format!("{count} {thing}s") }
 }
 
-/// The program and the machine.
+/// Version and host details.
 fn here() -> Vec<(&'static str, String)> {
     let read = |path: &str| std::fs::read_to_string(PathBuf::from(path)).unwrap_or_default();
     let cpus = read("/proc/cpuinfo");

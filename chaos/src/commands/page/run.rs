@@ -1,4 +1,4 @@
-//! The page of a run on real processes.
+//! HTML report for a run on real processes.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use seatgrid_chaos::report::{Check, Course, Page, Struck, Tone, Waits, checks_of
 
 use super::{counted, here, write};
 
-/// Writes the page of a run, with all runs of its plan.
+/// Writes the report for one run, with a summary of all runs of its plan.
 pub(in crate::commands) fn write_run(
     path: &Path,
     (name, plan): (&Path, &Plan),
@@ -25,7 +25,7 @@ pub(in crate::commands) fn write_run(
         ("plan", name.display().to_string()),
         ("seed", report.seed.to_string()),
         ("cluster", format!("{} nodes, {} shards", plan.nodes, plan.shards)),
-        ("load", format!("{} buyers a second for {} s", plan.arrivals_per_s, plan.duration_s)),
+        ("load", format!("{} buyers per second for {} s", plan.arrivals_per_s, plan.duration_s)),
         ("trips", format!("{} of {} seats on {} legs", plan.trips, plan.seats, plan.legs)),
     ];
     facts.extend(here());
@@ -52,27 +52,27 @@ pub(in crate::commands) fn write_run(
     write(path, &page)
 }
 
-/// What a run came to, for somebody who has never heard of it.
+/// Summary of the verdict for the top of the report.
 fn sentence(report: &Report) -> String {
     let confirms = report.calls.get("confirm ok").copied().unwrap_or(0);
     let faults = report.fired.iter().filter(|fired| fired.fired_ms.is_some()).count();
     let faults = counted(faults as u64, "fault");
     match report.verdict {
         real::Verdict::Passed => format!(
-            "{faults} hit the cluster while it sold seats. It lost none of the {confirms} bookings that it had \
-             acknowledged, sold no seat twice, and served on afterwards."
+            "The cluster sold seats under {faults}. It lost none of {confirms} acknowledged \
+             bookings, sold no seat twice and recovered."
         ),
         real::Verdict::Invalid => {
-            "The run says nothing about the cluster: not everything happened to it that should have.".to_owned()
+            "The run is inconclusive; the reasons are listed below.".to_owned()
         }
         real::Verdict::Violated => format!(
-            "Under {faults} the cluster did not keep its promises: {} found, and listed first.",
+            "The cluster violated its guarantees under {faults}: {} found; see below.",
             counted(report.violations.len() as u64, "violation")
         ),
     }
 }
 
-/// What was checked of the history, and of the cluster.
+/// Results of the history checks and the final cluster checks.
 fn checks(report: &Report) -> Vec<Check> {
     let found = &report.found;
     let read_back = found.violations.len() as u64 - found.replicas_wrong - found.watched_wrong;
@@ -89,30 +89,30 @@ fn checks(report: &Report) -> Vec<Check> {
     let mut checks = checks_of(&report.verified.rules);
     checks.push(check(
         "read_back",
-        "every acknowledged confirm is a booking at the end, no released hold has seats, no hold \
-         is forgotten",
+        "every acknowledged confirm is a booking at the end, no released hold owns seats, and no \
+         hold is lost",
         found.looked_up,
-        "holds read one by one",
+        "holds read back",
         read_back,
     ));
     checks.push(check(
         "equal_replicas",
-        "all replicas have the same state at one log position, and their seats add up",
+        "all replicas have the same state at the same log position, and seat counts add up",
         found.replicas,
         "replicas",
         found.replicas_wrong,
     ));
     checks.push(check(
         "watch",
-        "whoever watches a trip is told every change once, in order, and the same as others",
+        "all watchers of a trip receive the same changes, once and in order",
         found.watched,
-        "changes told",
+        "changes received",
         found.watched_wrong,
     ));
     checks.push(check(
         "serves_again",
-        "after the faults every node answers and every shard is led in time, and no node ends by \
-         itself",
+        "all nodes respond and all shards have a leader in time after the faults, and no node \
+         exits unexpectedly",
         report.fired.iter().filter(|fired| fired.fired_ms.is_some()).count() as u64,
         "faults",
         report.violations.len().saturating_sub(told) as u64,
@@ -120,14 +120,14 @@ fn checks(report: &Report) -> Vec<Check> {
     checks
 }
 
-/// What happened to the cluster.
+/// Faults, leader changes and failover times of a run.
 fn course(plan: &Plan, report: &Report) -> Course {
     let waits = report.failovers.iter().map(|failover| (failover.fault, failover.took_ms));
     Course {
         faults: report.fired.iter().map(|fired| struck(plan, fired)).collect(),
         counts_when: format!(
-            "A fault that did not happen, or happened while fewer than {} holds a second were acknowledged, shows \
-             nothing: the run would be invalid.",
+            "The run is invalid if a scheduled fault does not fire, or fires at fewer than {} \
+             acknowledged holds per second.",
             plan.min_holds_per_s
         ),
         leaders: report.leaders.clone(),
@@ -141,12 +141,12 @@ fn struck(plan: &Plan, fired: &Fired) -> Struck {
     let nodes: Vec<String> = fired.nodes.iter().map(|id| format!("node {id}")).collect();
     let met = nodes.join(", ");
     let verdict = match fired.fired_ms {
-        None => (Tone::Open, "– did not happen"),
-        Some(_) if fired.timed_out => (Tone::Bad, "✗ was not over in time"),
+        None => (Tone::Open, "– did not fire"),
+        Some(_) if fired.timed_out => (Tone::Bad, "✗ timed out"),
         Some(_) if plan.steps.contains(step) && fired.holds_before < plan.min_holds_per_s => {
-            (Tone::Open, "– too little load")
+            (Tone::Open, "– load too low")
         }
-        Some(_) => (Tone::Good, "✓ happened"),
+        Some(_) => (Tone::Good, "✓ fired"),
     };
     Struck {
         fault: step.fault.name(),

@@ -1,4 +1,4 @@
-//! The page of a simulated seed.
+//! HTML report for a simulated seed.
 
 use std::path::Path;
 
@@ -8,11 +8,11 @@ use seatgrid_chaos::sim::{Plan, Recording, Report};
 use super::{counted, here, write};
 use crate::verdict::{Verdict, trace_hash};
 
-/// Which calls are told one by one.
-const CALLS_ARE: &str = "These are the calls about numbered seats. Standing places and reads are checked, too, and not \
-    written down one by one.";
+/// Explains which calls the report includes.
+const CALLS_ARE: &str = "Only calls for numbered seats are shown. General admission and reads \
+    are checked but not recorded.";
 
-/// Writes the page of one simulation, with the command that does it again and the verdict over all seeds.
+/// Writes the report for one simulation, with its reproduction command and the overall verdict.
 pub(in crate::commands) fn write_simulation(
     path: &Path,
     plan: &Plan,
@@ -53,20 +53,19 @@ pub(in crate::commands) fn write_simulation(
     write(path, &page)
 }
 
-/// What a simulation came to, for somebody who has never heard of it.
+/// Summary of the verdict for the top of the report.
 fn sentence(plan: &Plan, report: &Report) -> String {
     let faults = counted(report.faults.values().map(|fired| fired.times).sum(), "fault");
     let seconds = report.simulated_ms / 1_000;
     let about = format!(
-        "A cluster of {} nodes was simulated for {seconds} s of its own time, while {faults} struck it and buyers \
-         bought.",
+        "A cluster of {} nodes ran under load for {seconds} s of virtual time with {faults}.",
         plan.nodes
     );
     if report.violations.is_empty() && report.invalid.is_empty() {
-        return format!("{about} It kept every promise that was checked.");
+        return format!("{about} All checks passed.");
     }
     if report.violations.is_empty() {
-        return format!("{about} That says nothing: too little happened to it.");
+        return format!("{about} The result is inconclusive.");
     }
     let broken: Vec<&str> = report.violations_by_invariant.keys().copied().collect();
     let first = report.violations.first().map_or(0.0, |first| first.at_ms as f64 / 1e3);
@@ -74,16 +73,13 @@ fn sentence(plan: &Plan, report: &Report) -> String {
     let planted = match plan.mutant {
         Some(mutant) => {
             format!(
-                " The defect {} had been planted in every node, to see whether it is found.",
+                " The planted bug {} was enabled on every node to test the checker.",
                 mutant.name()
             )
         }
         None => String::new(),
     };
-    format!(
-        "{about} It broke its promises from {first:.3} s on: {all} of {}.{planted}",
-        broken.join(", ")
-    )
+    format!("{about} Checks first failed at {first:.3} s: {all} of {}.{planted}", broken.join(", "))
 }
 
 fn facts(plan: &Plan, report: &Report, all: &Verdict) -> Vec<(&'static str, String)> {
@@ -103,19 +99,19 @@ fn facts(plan: &Plan, report: &Report, all: &Verdict) -> Vec<(&'static str, Stri
         (
             "all calls",
             format!(
-                "{} acknowledged, {refused} refused, {} without an answer, {} failed, {} reads",
+                "{} acknowledged, {refused} refused, {} unanswered, {} failed, {} reads",
                 buyers.yes, buyers.unknown, buyers.unavailable, buyers.reads
             ),
         ),
         ("trace", trace_hash(std::slice::from_ref(report))),
     ];
     if let Some(mutant) = plan.mutant {
-        facts.push(("planted defect", mutant.name().to_owned()));
+        facts.push(("planted bug", mutant.name().to_owned()));
     }
     if all.seeds > 1 {
         let (seeds, bad) = (all.seeds, all.failed.len());
-        let shown = if bad == 0 { "this is the first" } else { "this is the first of those" };
-        facts.push(("seeds", format!("{seeds} simulated, {bad} violated something; {shown}")));
+        let shown = if bad == 0 { "showing the first seed" } else { "showing the first failure" };
+        facts.push(("seeds", format!("{seeds} simulated, {bad} failed; {shown}")));
     }
     facts.extend(here());
     facts

@@ -1,4 +1,4 @@
-//! A disk in the wrong machine: a node must not serve from what another one has stored.
+//! The `foreign-disk` fault: a node must refuse to start on another node's data.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -7,15 +7,16 @@ use std::time::Duration;
 
 use super::{Fired, Nemesis, find_dead};
 
-/// Where a node's own data waits meanwhile, within its directory: that may be a file system of its own.
+/// Subdirectory for the node's own data during the fault. It is inside the data directory, which
+/// may be a separate file system.
 const OWN: &str = "own-data";
 
-/// What a node says that finds the data of another one.
+/// Part of the error that a node prints when it finds another node's data.
 const REFUSAL: &str = "IDENTITY.toml says node";
 
 impl Nemesis {
-    /// Kills nodes and starts them from a copy of another one's data, which they have to refuse. Then they have their
-    /// own again.
+    /// Restarts nodes on a copy of another node's data, expects them to exit, then restores their
+    /// data.
     pub(super) async fn exchange_disks(&self, fired: &mut Fired) -> io::Result<()> {
         let mut processes = self.free_processes(fired).await?;
         for process in &mut processes {
@@ -25,9 +26,9 @@ impl Nemesis {
         self.note_moment(fired, &nodes).await;
         for (&id, process) in nodes.iter().zip(&mut processes) {
             let mut others = self.others(id).filter_map(|id| self.cluster.process_if_free(id));
-            let other = others.next().ok_or_else(|| {
-                io::Error::other("every other node is in the hands of another fault")
-            })?;
+            let other = others
+                .next()
+                .ok_or_else(|| io::Error::other("all other nodes are locked by other faults"))?;
             process.kill().await?;
             set_aside(process.data_dir())?;
             if let Err(error) = copy(other.data_dir(), process.data_dir()) {
@@ -36,8 +37,8 @@ impl Nemesis {
             }
             process.start()?;
         }
-        let refused = self.wait_for_the_end(&mut processes, fired, "has another one's disk").await;
-        // Whoever ended for another reason has not noticed.
+        let refused = self.wait_for_the_end(&mut processes, fired, "has another node's data").await;
+        // An exit for any other reason does not count as detection.
         let others = refused.iter().flatten().filter(|end| !end.contains(REFUSAL)).cloned();
         fired.found_dead.extend(others);
         for process in &mut processes {
@@ -81,7 +82,7 @@ fn take_back(dir: &Path) -> io::Result<()> {
     fs::remove_dir(own)
 }
 
-/// Copies a directory of a node that runs: what goes meanwhile is left out.
+/// Copies a running node's directory, skipping files that are deleted meanwhile.
 fn copy(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {

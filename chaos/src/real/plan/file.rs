@@ -1,4 +1,4 @@
-//! A plan's file as it is written, and what is wrong with it.
+//! Plan file schema and validation.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -9,25 +9,25 @@ use toml::Spanned;
 use super::{CALM_MS, Plan, Random, Step};
 use crate::real::fault::{Fault, Target};
 
-/// Longest plan, in seconds: longer runs are made of `--times`.
+/// Maximum plan duration; use `--times` for longer tests.
 const MAX_DURATION_S: u64 = 3_600;
 
-/// Longest time of a fault, in milliseconds.
+/// Maximum fault duration.
 const MAX_FAULT_MS: u64 = 120_000;
 
-/// The farthest jump of a clock, in milliseconds: a day.
+/// Maximum clock jump: one day.
 const MAX_JUMP_MS: i64 = 86_400_000;
 
-/// How fast clocks run that run too fast or too slow, in percent of the true speed.
+/// Allowed clock rates, relative to real time.
 const RATES_PERCENT: RangeInclusive<u64> = 50..=300;
 
-/// In a smaller ring everybody stands beside everybody.
+/// A smaller ring is fully connected.
 const RING_NODES: u64 = 4;
 
-/// How long a fault lasts that does not say, in milliseconds.
+/// Default fault duration.
 const DEFAULT_FOR_MS: u64 = 2_000;
 
-/// The file as it is written.
+/// An unvalidated plan file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct File {
@@ -88,7 +88,7 @@ struct RandomFile {
     for_ms: Spanned<(u64, u64)>,
 }
 
-/// What is wrong, and at which byte.
+/// A validation error and its byte offset.
 pub(super) struct Wrong {
     pub(super) at: Option<usize>,
     pub(super) reason: String,
@@ -111,15 +111,15 @@ fn within<T: Copy + PartialOrd + fmt::Display>(
         return Ok(found);
     }
     let (min, max) = range.into_inner();
-    Err(wrong(value, format!("{name} is {found}, {min} to {max} are allowed")))
+    Err(wrong(value, format!("{name} is {found}; expected {min} to {max}")))
 }
 
 impl File {
-    /// The plan, if everything is within its range.
+    /// Validates the file and applies defaults.
     pub(super) fn check(self) -> Result<Plan, Wrong> {
         let Self { proves, duration_s, failover_within_ms, cluster, load, step, random } = self;
         if proves.get_ref().trim().is_empty() {
-            return Err(wrong(&proves, "proves is empty, a sentence is needed"));
+            return Err(wrong(&proves, "proves is empty; describe what the plan tests"));
         }
         let duration_s = within(Some(&duration_s), "duration_s", 0, 2..=MAX_DURATION_S)?;
         let nodes = within(cluster.nodes.as_ref(), "cluster.nodes", 3, 1..=7)?;
@@ -163,14 +163,14 @@ impl File {
                 .transpose()?,
         };
         if plan.steps.is_empty() && plan.random.is_none() {
-            let reason = "nothing fails: a [[step]] or [random] is needed".to_owned();
+            let reason = "the plan has no faults: add [[step]] or [random]".to_owned();
             return Err(Wrong { at: None, reason });
         }
         Ok(plan)
     }
 }
 
-/// Whom a step meets, by its text.
+/// Parses and validates a target.
 fn target(text: &Spanned<String>, nodes: u64) -> Result<Target, Wrong> {
     let known = Target::parse(text.get_ref()).filter(|target| match target {
         Target::Node(id) => (1..=nodes).contains(id),
@@ -178,23 +178,23 @@ fn target(text: &Spanned<String>, nodes: u64) -> Result<Target, Wrong> {
     });
     known.ok_or_else(|| {
         let found = text.get_ref();
-        let allowed = format!("leader, follower, all and node 1 to {nodes} are allowed");
+        let allowed = format!("expected leader, follower, all or node 1 to {nodes}");
         wrong(text, format!("target is {found:?}; {allowed}"))
     })
 }
 
-/// Why a fault cannot meet a target in a cluster of so many nodes.
+/// Explains why a fault is invalid for this target and cluster size, if it is.
 fn impossible(fault: Fault, target: Option<Target>, nodes: u64) -> Option<String> {
     let all = target == Some(Target::All);
     match fault {
         _ if all && fault.takes_data() => {
-            Some(format!("{fault} of all nodes loses data: a minority is allowed"))
+            Some(format!("{fault} on all nodes would lose data; target a minority"))
         }
         Fault::Ring if nodes < RING_NODES => {
-            Some("ring needs four nodes: of fewer each reaches all others in it".to_owned())
+            Some("ring needs at least four nodes; a smaller ring is fully connected".to_owned())
         }
         Fault::ForeignDisk if all || nodes == 1 => {
-            Some("foreign-disk needs a node that keeps its disk".to_owned())
+            Some("foreign-disk needs an unaffected node to copy data from".to_owned())
         }
         _ => None,
     }
@@ -251,15 +251,16 @@ impl StepFile {
 impl RandomFile {
     fn check(self, nodes: u64, duration_s: u64) -> Result<Random, Wrong> {
         if self.faults.get_ref().is_empty() {
-            return Err(wrong(&self.faults, "random.faults is empty, at least one is needed"));
+            return Err(wrong(&self.faults, "random.faults is empty; list at least one fault"));
         }
         let range = |value: &Spanned<(u64, u64)>, name: &str, min: u64, max: u64| {
             let (from, to) = *value.get_ref();
             if min <= from && from <= to && to <= max {
                 return Ok((from, to));
             }
-            let reason =
-                format!("random.{name} is [{from}, {to}]; [from, to] within {min} to {max}");
+            let reason = format!(
+                "random.{name} is [{from}, {to}]; expected [from, to] within {min} to {max}"
+            );
             Err(wrong(value, reason))
         };
         let every_ms = range(&self.every_ms, "every_ms", 50, duration_s * 1_000)?;

@@ -1,5 +1,5 @@
-//! A plan: a cluster, a load, and what fails when. Unknown keys and values out of range are refused with
-//! their line.
+//! A plan defines a cluster, a load and a fault schedule. Unknown keys and out-of-range values are
+//! reported with their line number.
 
 mod file;
 
@@ -14,13 +14,13 @@ use super::fault::{Fault, Need, Target};
 use crate::sim::chance::Chance;
 use file::File;
 
-/// Load before the first fault, in milliseconds: what a fault's load is measured over.
+/// Minimum warm-up before the first fault, and the window for measuring load before each fault.
 pub(in crate::real) const CALM_MS: u64 = 1_000;
 
-/// Longest file of a plan, in bytes: some ten thousand steps.
+/// Maximum plan file size: roughly ten thousand steps.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// The farthest that a clock jumps by chance, in milliseconds.
+/// Maximum random clock jump.
 const HOUR_MS: u64 = 3_600_000;
 
 /// Why a plan cannot be used.
@@ -28,7 +28,7 @@ const HOUR_MS: u64 = 3_600_000;
 pub struct PlanError {
     /// The file.
     pub path: PathBuf,
-    /// Its line, counted from 1; 0 where the file as a whole is meant.
+    /// Line number from 1, or 0 for the whole file.
     pub line: usize,
     /// What is wrong, and what is allowed.
     pub reason: String,
@@ -45,7 +45,7 @@ impl fmt::Display for PlanError {
 
 impl std::error::Error for PlanError {}
 
-/// A plan that has been checked.
+/// A validated plan.
 #[derive(Clone, Debug, Serialize)]
 pub struct Plan {
     /// What a run that passes shows, in a sentence.
@@ -54,9 +54,9 @@ pub struct Plan {
     pub nodes: u64,
     /// Shards.
     pub shards: u64,
-    /// A node writes snapshots after so much new log, in MiB.
+    /// Log growth between snapshots, in MiB.
     pub snapshot_after_mib: u64,
-    /// Size of a node's file system, in MiB, where each has one of its own.
+    /// Size of each node's volume in MiB, if the plan needs volumes.
     pub disk_mib: u64,
     /// Trips.
     pub trips: u64,
@@ -64,23 +64,21 @@ pub struct Plan {
     pub seats: u64,
     /// Legs of a trip.
     pub legs: u64,
-    /// Further seats of a trip that nobody can buy, each blocked for a reason of some length: they make
-    /// snapshots large.
+    /// Extra seats per trip, blocked with a long reason to enlarge snapshots.
     pub blocked: u64,
-    /// Buyers at a time, at most.
+    /// Maximum concurrent buyers.
     pub buyers: u64,
     /// Buyers that arrive each second, whether or not the cluster answers.
     pub arrivals_per_s: u64,
-    /// Acknowledged holds in the second before a fault, at least: with fewer the run is invalid.
+    /// Minimum acknowledged holds in the second before a fault for the run to be valid.
     pub min_holds_per_s: u64,
-    /// How long buyers arrive, in seconds.
+    /// Duration of the load in seconds.
     pub duration_s: u64,
-    /// A shard whose leader a fault meets acknowledges holds again within so long, in milliseconds; not
-    /// judged when 0.
+    /// Maximum failover time in milliseconds; 0 disables the check.
     pub failover_within_ms: u64,
-    /// What fails when.
+    /// Scheduled faults.
     pub steps: Vec<Step>,
-    /// What fails by chance.
+    /// Random faults.
     pub random: Option<Random>,
 }
 
@@ -89,19 +87,19 @@ pub struct Plan {
 pub struct Step {
     /// When, in milliseconds after the first buyer arrived.
     pub at_ms: u64,
-    /// What.
+    /// The fault kind.
     pub fault: Fault,
-    /// To whom.
+    /// The target.
     pub target: Target,
-    /// For how long, in milliseconds.
+    /// Duration in milliseconds.
     pub for_ms: u64,
-    /// How often, for faults that repeat, in milliseconds; once when 0.
+    /// Repeat interval in milliseconds; 0 means once.
     pub every_ms: u64,
-    /// How much later bytes come, in milliseconds.
+    /// Added delay in milliseconds.
     pub delay_ms: u64,
-    /// How many bytes pass each second.
+    /// Bandwidth limit.
     pub bytes_per_s: u64,
-    /// Of a thousand commands so many are met by a fault that is ordered.
+    /// Share of commands affected by an API fault.
     pub per_mille: u64,
     /// How far a clock jumps, in milliseconds; back when negative.
     pub jump_ms: i64,
@@ -109,16 +107,16 @@ pub struct Step {
     pub rate_percent: u64,
 }
 
-/// Faults by chance.
+/// Settings for random faults.
 #[derive(Clone, Debug, Serialize)]
 pub struct Random {
-    /// Of these.
+    /// Kinds to choose from.
     pub faults: Vec<Fault>,
-    /// Whom they meet; by chance unless given.
+    /// The target; random if `None`.
     pub target: Option<Target>,
-    /// The time from one to the next, in milliseconds, from and to.
+    /// Minimum and maximum interval in milliseconds.
     pub every_ms: (u64, u64),
-    /// How long each lasts, in milliseconds, from and to.
+    /// Minimum and maximum duration in milliseconds.
     pub for_ms: (u64, u64),
 }
 
@@ -126,7 +124,8 @@ impl Plan {
     /// Reads and checks a file.
     ///
     /// # Errors
-    /// When it cannot be read, is longer than a megabyte, does not parse, has unknown keys, or values out of range.
+    /// If it cannot be read, is longer than a megabyte, does not parse, has unknown keys, or values
+    /// out of range.
     pub fn read(path: &Path) -> Result<Self, PlanError> {
         let text = text_file::read(path, MAX_FILE_BYTES).map_err(|e| PlanError {
             path: path.to_owned(),
@@ -155,13 +154,13 @@ impl Plan {
         self.steps.iter().map(|step| step.fault).chain(by_chance)
     }
 
-    /// What its faults need of the machine.
+    /// Host prerequisites of the plan's faults.
     #[must_use]
     pub fn needs(&self) -> BTreeSet<Need> {
         self.faults().filter_map(Fault::needs).collect()
     }
 
-    /// The faults of a run: those with a time, and those that the seed chooses.
+    /// The scheduled steps plus the random steps for `seed`, in time order.
     #[must_use]
     pub fn schedule(&self, seed: u64) -> Vec<Step> {
         let mut steps = self.steps.clone();
@@ -170,7 +169,7 @@ impl Plan {
             let mut at_ms = CALM_MS + chance.between(random.every_ms.0, random.every_ms.1);
             let mut unused = random.faults.clone();
             while at_ms < self.duration_s * 1_000 {
-                // Each kind has its turn before any comes again: then a run has all of them.
+                // Draw without replacement, so that every run includes every kind.
                 if unused.is_empty() {
                     unused.clone_from(&random.faults);
                 }
@@ -220,10 +219,10 @@ mod tests {
         let step = "[[step]]\nat_ms = 2000\n";
         let cases = [
             ("nodes = 3\n".to_owned(), 3, "unknown field `nodes`"),
-            (format!("[cluster]\nnodes = 9\n{step}fault = \"kill\"\n"), 4, "1 to 7 are allowed"),
+            (format!("[cluster]\nnodes = 9\n{step}fault = \"kill\"\n"), 4, "expected 1 to 7"),
             (format!("{step}fault = \"explode\"\n"), 5, "unknown variant `explode`"),
             (format!("{step}fault = \"kill\"\ntarget = \"node 4\"\n"), 6, "node 1 to 3"),
-            (format!("{step}fault = \"kill\"\nfor_ms = 999999\n"), 6, "0 to 120000 are allowed"),
+            (format!("{step}fault = \"kill\"\nfor_ms = 999999\n"), 6, "expected 0 to 120000"),
             (format!("{step}fault = \"delay\"\n"), 4, "delay needs delay_ms"),
             (format!("{step}fault = \"clock-jump\"\n"), 4, "clock-jump needs jump_ms"),
             (format!("{step}fault = \"clock-rate\"\nrate_percent = 9\n"), 6, "50 to 300"),
@@ -231,7 +230,7 @@ mod tests {
             (
                 format!("{step}fault = \"clock-jump\"\njump_ms = -90000000\n"),
                 6,
-                "-86400000 to 86400000 are allowed",
+                "expected -86400000 to 86400000",
             ),
             (format!("{step}fault = \"wipe\"\ntarget = \"all\"\n"), 4, "a minority"),
             ("[[step]]\nat_ms = 0\nfault = \"kill\"\n".to_owned(), 4, "1000 to 10000"),
@@ -247,7 +246,7 @@ mod tests {
             assert!(error.starts_with(&format!("p.toml:{line}: ")), "{text}{error}");
             assert!(error.contains(reason), "{error}");
         }
-        assert!(parse("").unwrap_err().contains("nothing fails"));
+        assert!(parse("").unwrap_err().contains("has no faults"));
     }
 
     #[test]

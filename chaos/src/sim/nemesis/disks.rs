@@ -1,4 +1,4 @@
-//! What goes wrong with disks.
+//! Disk faults.
 
 use std::path::PathBuf;
 
@@ -26,7 +26,7 @@ impl Nemesis {
         self.forget(node, forgets, outage)
     }
 
-    /// What loses nothing.
+    /// Injects a disk fault that loses no data.
     fn disturb_disk(&mut self, fault: Fault, ms: u64) -> Option<String> {
         let node = self.victim()?;
         let machine = self.cluster.machines.get(&node)?;
@@ -59,8 +59,7 @@ impl Nemesis {
         }
     }
 
-    /// A process is killed, and its disks lose or change something before it comes back; unless another
-    /// node's disks have done so and it has not got everything back.
+    /// Kills a node and corrupts or erases its data. Skipped while any node is down or recovering.
     pub(super) fn forget(&mut self, node: u64, how: Forgets, outage: (u64, u64)) -> Option<String> {
         if !self.cluster.can_bear_damage() {
             return None;
@@ -110,13 +109,13 @@ impl Nemesis {
     }
 }
 
-/// Where the part of a file ends that is written.
+/// File length without trailing zeros.
 fn written(bytes: &[u8]) -> usize {
     bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)
 }
 
-/// Flips a bit in the part of a file that is written, among its last so many bytes. Not in the zeros that fill a
-/// sector, which say nothing: in what stands before them.
+/// Flips a bit within the last `newest` written bytes. If the choice falls on zero padding, uses
+/// the preceding non-zero byte.
 fn flip(bytes: &mut [u8], choice: u64, newest: usize) {
     let end = written(bytes);
     let first = end.saturating_sub(newest);
@@ -127,9 +126,9 @@ fn flip(bytes: &mut [u8], choice: u64, newest: usize) {
     }
 }
 
-/// Some sectors stand in another place than they were written to, and what was to be there is not. The
-/// last sector stays: it says where the log ends. The first of them begins a batch, as every write does;
-/// nobody could tell the middle of an old one from what else is left in a file that is used again.
+/// Moves a few sectors to a random offset and zeroes their original location. The last sector,
+/// which marks the end of the log, is not moved. The range starts at a batch, as real writes do; a
+/// fragment would be indistinguishable from stale data in a recycled segment.
 fn misdirect(bytes: &mut [u8], chance: &mut super::Chance) {
     let sectors = (written(bytes) / SECTOR_BYTES) as u64;
     let (count, room) = (chance.between(1, 4), bytes.len() as u64 / SECTOR_BYTES as u64);

@@ -1,4 +1,4 @@
-//! What goes wrong between nodes.
+//! Network faults.
 
 use super::super::fault::Fault;
 use super::super::network::Weather;
@@ -79,14 +79,14 @@ impl Nemesis {
         }
     }
 
-    /// Every way between some nodes and the others, in both directions.
+    /// All links between `apart` and the other nodes, in both directions.
     pub(super) fn ways_between(&self, apart: &[u64]) -> Vec<(u64, u64)> {
         let nodes = self.cluster.world.nodes;
         let all = (1..=nodes).flat_map(|a| (1..=nodes).map(move |b| (a, b)));
         all.filter(|(a, b)| apart.contains(a) != apart.contains(b)).collect()
     }
 
-    /// Cuts ways for a while.
+    /// Cuts links for `ms` milliseconds.
     pub(super) fn cut(&mut self, ways: Vec<(u64, u64)>, ms: u64) {
         for &(from, to) in &ways {
             self.cluster.world.network.cut(from, to);

@@ -1,4 +1,4 @@
-//! What goes wrong with processes, clocks and the power.
+//! Process, clock and power faults.
 
 use super::super::fault::Fault;
 use super::super::node::End;
@@ -51,12 +51,12 @@ impl Nemesis {
         }
     }
 
-    /// All machines lose their power.
+    /// Cuts the power of all machines.
     pub(super) fn darken(&mut self) {
         (1..=self.cluster.world.nodes).for_each(|node| self.crash(node, End::PowerCut, OUTAGE_MS));
     }
 
-    /// A process that stood still goes on.
+    /// Resumes a paused process.
     pub(super) fn resume(&mut self, node: u64) {
         self.cluster.world.trace.line(format_args!("node {node} goes on"));
         if let Some(process) = self.cluster.running.get(&node) {
@@ -70,7 +70,7 @@ impl Nemesis {
         let leader = self.cluster.leader(shard)?;
         let to = self.chance.between(1, self.cluster.world.nodes);
         let replica = self.cluster.running.get(&leader)?.shards[shard].1.clone();
-        // A replica that has stopped has nothing to hand over, and one that stands still does not hear.
+        // Do not wait for the result: the replica may be stopped or paused.
         tokio::spawn(async move { replica.hand_over(to).await });
         Some(format!("shard {shard}: {leader} to {to}"))
     }

@@ -1,4 +1,4 @@
-//! Who makes things fail, mends them, and restarts what has stopped: one agenda, worked off in order.
+//! Injects and heals faults and restarts stopped nodes, from one time-ordered task queue.
 
 mod disks;
 mod links;
@@ -20,28 +20,28 @@ use super::plan::Event;
 use crate::report::{Struck, Tone};
 use story::Forgets;
 
-/// How long a process that stopped by itself stays down, in milliseconds.
+/// Downtime range after a process exits on an error.
 const RESTART_MS: (u64, u64) = (100, 1_500);
 
-/// How long a process stays down whose story goes on with it, in milliseconds.
+/// Downtime range of a process that a scenario needs back quickly.
 const SOON_MS: (u64, u64) = (50, 300);
 
-/// How long a machine without power stays down, in milliseconds.
+/// Downtime range after a kill or power cut.
 const OUTAGE_MS: (u64, u64) = (100, 8_000);
 
-/// How long what is not a crash goes on, in milliseconds.
+/// Duration range of other faults.
 const FAULT_MS: (u64, u64) = (50, 10_000);
 
-/// How long to wait before a start that failed is tried again, in milliseconds.
+/// Delay before retrying a failed start.
 const RETRY_MS: u64 = 500;
 
-/// A fault without a command that succeeded so shortly before was not under load, in milliseconds.
+/// A fault is under load if a command succeeded within this interval before it.
 const LOAD_MS: u64 = 2_000;
 
-/// Faults that are told one by one; all are counted.
+/// Maximum faults recorded individually; all are counted.
 const MAX_TOLD: usize = 1_000;
 
-/// What is to be done at some time.
+/// A scheduled action.
 #[derive(Clone, Debug)]
 enum Task {
     Fault(Event),
@@ -63,25 +63,26 @@ enum Task {
 /// How often a kind of fault fired.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Fired {
-    /// In all.
+    /// Total count.
     pub times: u64,
-    /// Of them shortly after a command had succeeded.
+    /// Count of those that fired shortly after a successful command.
     pub under_load: u64,
 }
 
-/// The one who does it.
+/// The fault injector.
 pub struct Nemesis {
     /// The cluster.
     pub cluster: Cluster,
     exits: mpsc::Receiver<(u64, u64, String)>,
-    /// While an event strikes, its own; else that of everything that follows by itself.
+    /// The event's own stream while a fault is being injected; otherwise the stream for follow-up
+    /// tasks.
     chance: Chance,
     agenda: BTreeMap<(Instant, u64), Task>,
     tasks: u64,
     events: Vec<Event>,
-    /// Strikes at the next answer: at all nodes, or at the one that leads.
+    /// A power cut armed for the next successful reply: of all nodes if true, else of the leader.
     lurking: Option<bool>,
-    /// The node whose log fails once it has got a snapshot.
+    /// The node whose next log fsync fails after it receives a snapshot.
     lurking_install: Option<u64>,
     /// The nodes that stay down at the end.
     spared: Vec<u64>,
@@ -90,7 +91,7 @@ pub struct Nemesis {
 }
 
 impl Nemesis {
-    /// A nemesis that leaves everything alone until it is told to begin.
+    /// Creates a nemesis that is idle until [`Self::begin`].
     #[must_use]
     pub fn new(
         cluster: Cluster,
@@ -126,14 +127,14 @@ impl Nemesis {
         &self.struck
     }
 
-    /// Begins to make things fail.
+    /// Schedules the plan's faults.
     pub fn begin(&mut self) {
         for event in std::mem::take(&mut self.events) {
             self.plan(event.at_ms, Task::Fault(event));
         }
     }
 
-    /// Works the agenda off until a time.
+    /// Runs scheduled tasks until `end`.
     pub async fn work_until(&mut self, end: Instant) {
         let answers = self.cluster.world.oracle.answers_come();
         let mut snapshots = self.cluster.world.oracle.snapshots_come();
@@ -163,7 +164,7 @@ impl Nemesis {
         }
     }
 
-    /// Mends everything and makes nothing fail any more. Of the nodes those in `spared` stay down, if they are.
+    /// Heals all faults and cancels pending ones. Nodes in `spared` are not restarted.
     pub fn rest(&mut self, spared: Vec<u64>) {
         self.agenda.clear();
         (self.lurking, self.lurking_install) = (None, None);
@@ -188,7 +189,7 @@ impl Nemesis {
         self.spared = spared;
     }
 
-    /// Whether every node runs that was not spared, and every replica has what its leader has.
+    /// Whether all nodes meant to be up are running and caught up.
     #[must_use]
     pub fn is_whole(&self) -> bool {
         let running = self.cluster.running.len() + self.spared.len();
@@ -252,24 +253,24 @@ impl Nemesis {
         }
     }
 
-    /// A node that runs, any.
+    /// A random running node.
     fn victim(&mut self) -> Option<u64> {
         let running: Vec<u64> = self.cluster.running.keys().copied().collect();
         self.chance.pick(&running).copied()
     }
 
-    /// The leader of some shard.
+    /// The leader of a random shard.
     fn leader(&mut self) -> Option<u64> {
         let shard = self.chance.below(u64::from(self.cluster.world.shards));
         self.cluster.leader(shard as usize)
     }
 
-    /// A leader as often as any node.
+    /// A leader or a random node, with equal probability.
     fn leader_or_any(&mut self) -> Option<u64> {
         if self.chance.per_mille(500) { self.leader() } else { self.victim() }
     }
 
-    /// Makes something fail, if it can now.
+    /// Injects a fault if the cluster's state allows it.
     async fn fire(&mut self, event: Event) {
         let everything_else = std::mem::replace(&mut self.chance, Chance::new(event.draw));
         self.cluster.notice_repairs();
@@ -288,14 +289,14 @@ impl Nemesis {
         self.chance = everything_else;
     }
 
-    /// How long it takes until everything is done that was put on the agenda from the `first` task on.
+    /// Time until the last of the tasks numbered `first` or higher is due.
     fn goes_on_ms(&self, first: u64) -> u64 {
         let own = self.agenda.keys().filter(|(_, task)| *task >= first);
         let last = own.map(|(at, _)| at.saturating_duration_since(Instant::now())).max();
         last.map_or(0, |last| last.as_millis() as u64)
     }
 
-    /// Writes down a fault that struck.
+    /// Records a fault for the report.
     fn tell(
         &mut self,
         fault: Fault,
@@ -316,13 +317,13 @@ impl Nemesis {
             holds_before: None,
             verdict: match loaded {
                 true => (Tone::Good, "✓ under load"),
-                false => (Tone::Open, "– nobody was served then"),
+                false => (Tone::Open, "– not under load"),
             },
             notes: Vec::new(),
         });
     }
 
-    /// What a fault did, unless it cannot happen now.
+    /// Injects a fault and describes it; `None` if it is not possible now.
     async fn strike(&mut self, fault: Fault, ms: u64) -> Option<String> {
         if let Some(details) = self.harm_links(fault, ms) {
             return Some(details);

@@ -1,4 +1,4 @@
-//! Faults that come in chains: what none of them does alone.
+//! Multi-step fault scenarios, which reach states that single faults do not.
 
 use raft::disk::Fault as DiskFault;
 
@@ -7,11 +7,11 @@ use super::super::node::End;
 use super::links::both;
 use super::{Nemesis, OUTAGE_MS, SOON_MS, Task};
 
-/// How a disk loses or changes what was on it.
+/// Kinds of data loss and corruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Forgets {
     FlippedLogBit,
-    /// A bit of what was written last flips.
+    /// Flips a bit near the end of the log.
     NewestLogBit,
     MisdirectedWrite,
     FlippedSnapshotBit,
@@ -45,7 +45,7 @@ impl Nemesis {
         Some(format!("all: {all}, slow disks: {slow}"))
     }
 
-    /// An answer has come to a client just now.
+    /// Fires the armed power cut just after a client received a reply.
     pub(super) fn strike_at_answer(&mut self) {
         let Some(all) = self.lurking.take() else { return };
         self.cluster.world.trace.line(format_args!("an answer came, and it gets dark"));
@@ -58,7 +58,8 @@ impl Nemesis {
         }
     }
 
-    /// A node has got a snapshot just now, and has written none of it to its log.
+    /// Fires the armed fsync failure after a node received a snapshot but before it updates its
+    /// log.
     pub(super) fn strike_at_install(&mut self, node: u64) {
         if self.lurking_install != Some(node) {
             return;
@@ -75,11 +76,11 @@ impl Nemesis {
         let away = self.chance.between(2_000, 8_000);
         let ways = self.ways_between(&[node]);
         self.cut(ways, away);
-        // The log is dropped up to the snapshot before the newest.
+        // Several snapshots are needed, because the log is purged only up to the previous one.
         for part in 1..=3 {
             self.plan(away * part / 3, Task::Snapshots);
         }
-        // What it is sent then may be cut off at any point, on the way or on its disk.
+        // Interrupt the snapshot transfer at a random point, on the network or on disk.
         let resets = self.chance.below(4);
         for _ in 0..resets {
             let after = self.chance.below(400);
@@ -128,12 +129,12 @@ impl Nemesis {
         Some(format!("shard {shard}: {deposed}"))
     }
 
-    /// Its successor is cut off in its turn, and who elected that forgets it.
+    /// Isolates the new leader and wipes the node that voted for it.
     pub(super) fn meet_deposed(&mut self, shard: usize, deposed: u64) {
         let Some(successor) = self.cluster.leader(shard).filter(|node| *node != deposed) else {
             return;
         };
-        // The third of three.
+        // The remaining node of the three.
         let elector = 1 + 2 + 3 - deposed - successor;
         if self.forget(elector, Forgets::EmptyDisks, SOON_MS).is_none() {
             return;

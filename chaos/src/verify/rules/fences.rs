@@ -1,4 +1,4 @@
-//! No two grants of a shard have one fencing number, and a booking keeps that of its hold.
+//! Fencing tokens are unique within a shard, and a booking keeps its hold's token.
 
 use crate::verify::Facts;
 use crate::verify::call::Call;
@@ -6,10 +6,10 @@ use crate::verify::verdict::Findings;
 
 const RULE: &str = "fences";
 const DEMANDS: &str =
-    "grants of a shard have different fencing numbers, and a booking that of its hold";
+    "fencing tokens are unique within a shard, and a booking keeps its hold's token";
 
 pub(super) fn check(facts: &Facts<'_>) -> Findings {
-    let mut findings = Findings::new(RULE, DEMANDS, "fencing numbers");
+    let mut findings = Findings::new(RULE, DEMANDS, "fencing tokens");
     let history = facts.history;
     let mut grants: Vec<(u32, u64, &Call)> = Vec::new();
     for life in &facts.lives {

@@ -1,5 +1,5 @@
-//! The states of a hold follow each other: confirmed or released only after it was held, before its end,
-//! and only one of both; and no refusal speaks of what nobody asked for.
+//! Hold state transitions are valid: a hold is confirmed or released, not both, between its grant
+//! and expiry. No refusal reports a transition that was never requested.
 
 use std::num::NonZeroU64;
 
@@ -9,11 +9,10 @@ use crate::verify::life::Life;
 use crate::verify::verdict::Findings;
 
 const RULE: &str = "lifecycle";
-const DEMANDS: &str =
-    "a hold is confirmed or released after it was granted and before its end, and not both";
+const DEMANDS: &str = "a hold is confirmed or released, not both, between its grant and expiry";
 
 pub(super) fn check(facts: &Facts<'_>) -> Findings {
-    let mut findings = Findings::new(RULE, DEMANDS, "confirms, releases and refusals of both");
+    let mut findings = Findings::new(RULE, DEMANDS, "operations on existing holds");
     for call in facts.history.calls() {
         if call.kind == Kind::Hold || call.kind == Kind::Other {
             continue;
@@ -41,21 +40,21 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
     findings
 }
 
-/// Why something is wrong, and the call that contradicts it.
+/// The reason for a contradiction, and the conflicting call.
 type Wrong<'a> = Option<(String, Option<&'a Call>)>;
 
-/// What contradicts a confirm, release, extension or cancellation that was acknowledged.
+/// Checks an acknowledged confirm, release, extension or cancellation.
 fn wrong_yes<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
     let history = facts.history;
     match life.hold.maybe_us {
         None if life.hold.asked_us.is_some() => {
-            return Some(("but no call to hold it may have happened".to_owned(), None));
+            return Some(("but every request for the hold failed".to_owned(), None));
         }
         None if facts.history.complete => {
-            return Some(("but nobody had asked to hold it".to_owned(), None));
+            return Some(("but the hold was never requested".to_owned(), None));
         }
         Some(asked_us) if asked_us > call.completed_us => {
-            return Some(("before anybody asked to hold it".to_owned(), None));
+            return Some(("before the hold was requested".to_owned(), None));
         }
         _ => {}
     }
@@ -69,7 +68,7 @@ fn wrong_yes<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
     }
     if call.kind == Kind::Cancel && confirmed.is_none() && life.confirm.maybe_us.is_none() {
         let complete = history.complete;
-        return complete.then(|| ("but nobody had asked to confirm it".to_owned(), None));
+        return complete.then(|| ("but no confirm was requested".to_owned(), None));
     }
     if call.kind == Kind::Cancel || call.reacquired {
         return None;
@@ -77,7 +76,7 @@ fn wrong_yes<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
     late(facts, life, call)
 }
 
-/// A hold that was over when it was confirmed, released or extended.
+/// Checks whether the hold had expired before it was confirmed or released.
 fn late<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
     let held = life.hold.acknowledged(facts.history)?;
     let ends_ms = life.ends_at_most_ms(facts.history)?;
@@ -85,7 +84,7 @@ fn late<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
     let request = match call.kind {
         Kind::Confirm => life.confirm,
         Kind::Release => life.release,
-        // Which extension came when is not told where there are several.
+        // The history does not identify the order of several extensions.
         _ => return None,
     };
     let since = || {
@@ -96,17 +95,20 @@ fn late<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
     (at_ms >= ends_ms).then(|| {
         let late_ms = at_ms - ends_ms;
         let line = held.line;
-        (format!("and the hold (line {line}) was over for {late_ms} ms of log time"), Some(held))
+        (
+            format!("but the hold (line {line}) had been expired for {late_ms} ms of log time"),
+            Some(held),
+        )
     })
 }
 
-/// What contradicts a refusal.
+/// Checks a refusal.
 fn wrong_no<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
     let history = facts.history;
     let code = call.reason.code();
     let asked = |asked_us: Option<u64>| asked_us.is_some_and(|us| us <= call.completed_us);
     let nobody = |what: &str| {
-        let why = format!("with {code}, but nobody had asked to {what} it");
+        let why = format!("with {code}, but no {what} was requested");
         history.complete.then_some((why, None))
     };
     match call.reason {
@@ -126,7 +128,7 @@ fn wrong_no<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
             let (at_ms, ends_ms) =
                 (call.at_ms?.get(), life.ends_at_least_ms(history, call.position?.get())?);
             let why = format!(
-                "with {code}, {} ms before its end (line {})",
+                "with {code}, {} ms before its deadline (line {})",
                 ends_ms.saturating_sub(at_ms),
                 held.line
             );

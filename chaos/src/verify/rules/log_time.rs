@@ -1,4 +1,4 @@
-//! Log time never runs backwards: what stands later in a log is not granted at an earlier log time.
+//! Log time never decreases from one grant to the next.
 
 use crate::verify::Facts;
 use crate::verify::verdict::Findings;
@@ -21,8 +21,8 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
                 continue;
             }
             let text = format!(
-                "shard {shard}: the grant at position {} (line {}) has log time {}, and that at \
-                 position {} (line {}) {} ms less",
+                "shard {shard}: the grant at position {} (line {}) has log time {}, but the one \
+                 at position {} (line {}) is {} ms earlier",
                 before.position,
                 before.line,
                 before.at_ms,

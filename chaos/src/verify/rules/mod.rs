@@ -1,4 +1,4 @@
-//! Rules that answers must keep to, a file each. They are linear: every call is looked at a few times.
+//! History rules, one per file. Each visits a call only a few times.
 
 mod fences;
 mod lifecycle;

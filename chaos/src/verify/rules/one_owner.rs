@@ -1,27 +1,26 @@
-//! A seat is granted on a leg only when nobody owns it there. Grants are looked at in the order of the
-//! log; log time says what had expired.
+//! A seat is granted on a leg only while it is free. Grants are checked in log order, and log time
+//! determines expiry.
 
 use crate::verify::call::Legs;
 use crate::verify::verdict::{Contradiction, Findings};
 use crate::verify::{Facts, place};
 
 const RULE: &str = "one_owner";
-const DEMANDS: &str =
-    "a seat is granted on a leg only after its owner before gave it back or expired";
+const DEMANDS: &str = "a seat is granted on a leg only after the previous hold ended or expired";
 
 /// A seat that a hold took at a position.
 #[derive(Clone, Copy, Debug)]
 struct Claim {
     trip: u32,
     seat: u32,
-    /// Where in the log.
+    /// Log position.
     position: u64,
     /// The log time, in Unix milliseconds.
     at_ms: Option<u64>,
     hold: u32,
     shard: u32,
     legs: Legs,
-    /// It expired before, and was taken again as a booking.
+    /// Whether a late confirm reacquired the seat.
     again: bool,
 }
 
@@ -37,7 +36,7 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
             owners.clear();
         }
         findings.report.checked += 1;
-        // Who does not certainly own it now will not later, unless it takes it again.
+        // Once ownership is uncertain it stays so, unless the hold reacquires the seat.
         owners
             .retain(|owner| owner.hold != claim.hold && why_owned(facts, owner, &claim).is_some());
         for owner in &owners {
@@ -87,7 +86,7 @@ fn claims(facts: &Facts<'_>, findings: &mut Findings) -> Vec<Claim> {
 /// Why a hold certainly still owned its seats when another was granted.
 fn why_owned(facts: &Facts<'_>, owner: &Claim, next: &Claim) -> Option<&'static str> {
     let (history, life) = (facts.history, &facts.lives[owner.hold as usize]);
-    // What is asked after an answer came takes effect behind what that answer saw.
+    // A request takes effect after every position seen before it was sent.
     let before = |asked: Option<u64>| {
         asked.is_some_and(|us| {
             let floor = facts.floors.of_shard(owner.shard, us);
@@ -124,8 +123,8 @@ fn contradiction(
     let next_id = history.hold(next.hold);
     let place = place(trip, &seat, leg);
     let text = format!(
-        "{place}: {first} and {second} both own it: when {next_id} was granted {id} was not over, \
-         because {why}"
+        "{place}: {first} and {second} both own it: when {next_id} was granted, {id} was still \
+         active, because {why}"
     );
     let lines = [owner.hold, next.hold]
         .into_iter()

@@ -1,4 +1,4 @@
-//! What is asked after an answer came does not stand before it in the log.
+//! Log order respects real time: a request is never ordered before a reply that preceded it.
 
 use std::num::NonZeroU64;
 
@@ -8,7 +8,7 @@ use crate::verify::life::Request;
 use crate::verify::verdict::Findings;
 
 const RULE: &str = "real_time";
-const DEMANDS: &str = "what is asked after an answer came does not stand before it in the log";
+const DEMANDS: &str = "a request is never ordered in the log before a reply that preceded it";
 
 pub(super) fn check(facts: &Facts<'_>) -> Findings {
     let mut findings = Findings::new(RULE, DEMANDS, "answers");
@@ -17,7 +17,7 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
             continue;
         }
         if call.reason == Reason::IdReused {
-            findings.report.pass_over("it names the place of the request that had the id before");
+            findings.report.pass_over("ID_REUSED carries the original request's position");
             continue;
         }
         let Some(position) = latest(facts, call) else {
@@ -25,15 +25,16 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
             continue;
         };
         findings.report.checked += 1;
-        // A first yes went through the log; another answer may rest on the state of its trip alone.
+        // A first success goes through the shard's log; other replies may reflect only the trip's
+        // state.
         let floor = match goes_through_the_log(facts, call) {
             true => facts.floors.of_shard(call.shard, call.invoked_us),
             false => facts.floors.of_trip(call.trip, first_asked_us(facts, call)),
         };
         let Some(floor) = floor.filter(|floor| floor.position > position) else { continue };
         let text = format!(
-            "trip {}, shard {}: line {} was asked after line {} was answered, and stands at \
-             position {position}, before {}",
+            "trip {}, shard {}: line {} was sent after line {} completed, but has position \
+             {position}, before {}",
             facts.history.trip(call.trip),
             call.shard,
             call.line,
@@ -54,23 +55,23 @@ fn latest(facts: &Facts<'_>, call: &Call) -> Option<u64> {
     call.fence.filter(|_| exact).or(call.position).map(NonZeroU64::get)
 }
 
-/// Whether a call is a yes to a request that nobody had sent before it.
+/// Whether the call is a successful first attempt.
 fn goes_through_the_log(facts: &Facts<'_>, call: &Call) -> bool {
     let first = call.outcome == Outcome::Ok && !call.again;
     first && request(facts, call).is_none_or(|request| request.asked_us == Some(call.invoked_us))
 }
 
-/// When the request was first sent: its answer may have been decided from then on.
+/// Send time of the first attempt, the earliest time of the decision.
 fn first_asked_us(facts: &Facts<'_>, call: &Call) -> u64 {
     match request(facts, call) {
         Some(request) => request.asked_us.unwrap_or(call.invoked_us),
-        // Calls of these kinds do not say which of them are one request.
+        // For these kinds, a retry cannot be matched to its first attempt.
         None if call.again => 0,
         None => call.invoked_us,
     }
 }
 
-/// All calls with the same request, where that can be told.
+/// All attempts of the same request, if they can be identified.
 fn request<'a>(facts: &'a Facts<'_>, call: &Call) -> Option<&'a Request> {
     let life = &facts.lives[call.hold as usize];
     match call.kind {

@@ -1,5 +1,4 @@
-//! Who is refused because a seat is taken, is refused by somebody who may have had it. Needs a history
-//! in which everybody is who touched its trips.
+//! Every `SEAT_TAKEN` refusal has a possible owner. Requires a complete history.
 
 use crate::verify::Facts;
 use crate::verify::call::{Call, Kind, Legs, Outcome, Reason};
@@ -7,8 +6,7 @@ use crate::verify::life::Life;
 use crate::verify::verdict::Findings;
 
 const RULE: &str = "refusals";
-const DEMANDS: &str =
-    "a seat that is refused as taken may have an owner where the refusal was decided";
+const DEMANDS: &str = "a seat refused as taken had a possible owner at that log position";
 
 /// A hold that may have had a seat.
 #[derive(Clone, Copy, Debug)]
@@ -28,7 +26,7 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
         (call.kind, call.outcome, call.reason) == (Kind::Hold, Outcome::Refused, Reason::SeatTaken)
     });
     if !history.complete {
-        refused.for_each(|_| findings.report.pass_over("the history is not said to be complete"));
+        refused.for_each(|_| findings.report.pass_over("the history is not marked complete"));
         return findings;
     }
     let claims = claims(facts);
@@ -38,16 +36,16 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
             continue;
         };
         if !facts.is_followed(call) {
-            findings.report.pass_over("a hold of the trip may have got other seats");
+            findings.report.pass_over("an untracked operation may have changed seats on this trip");
             continue;
         }
         if call.again {
-            findings.report.pass_over("the request had been sent before: its answer may be older");
+            findings.report.pass_over("a retry may return an earlier refusal");
             continue;
         }
         findings.report.checked += 1;
-        // It was decided somewhere from here to its position: a caller may have sent the request twice, and
-        // have got the answer of the first with the position of the second.
+        // The decision lies between this position and the reply's: a duplicated request may return
+        // the first outcome with the second position.
         let floor = facts.floors.of_trip(call.trip, call.invoked_us).map_or(0, |at| at.position);
         let explained = history.seats(call).iter().any(|&seat| {
             let end = claims.partition_point(|claim| {
@@ -64,7 +62,7 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
                 history.seats(call).iter().map(|&seat| history.seat(seat)).collect();
             let text = format!(
                 "trip {}: hold {} (line {}) was refused at position {position} because seats {} \
-                 were taken, but nobody can have had any of them",
+                 were taken, but no hold could have owned them",
                 history.trip(call.trip),
                 history.hold(call.hold),
                 call.line,
@@ -96,7 +94,7 @@ fn claims(facts: &Facts<'_>) -> Vec<Claim> {
     claims
 }
 
-/// Whether a hold may have had its seats in a state, not before a position, that refused somebody else.
+/// Whether the hold may have owned its seats at or after `position` and so caused the refusal.
 fn may_own(facts: &Facts<'_>, claim: &Claim, refused: &Call, position: u64) -> bool {
     let (history, life) = (facts.history, &facts.lives[claim.hold as usize]);
     if life.hold.asked_us.is_some_and(|us| us > refused.completed_us) {
@@ -113,8 +111,7 @@ fn may_own(facts: &Facts<'_>, claim: &Claim, refused: &Call, position: u64) -> b
     paid || expired() != Some(true)
 }
 
-/// Whether a release or cancellation was decided before: at a position, or because it was answered before
-/// the refusal was asked for.
+/// Whether the hold was released or cancelled by `position`, or before the refused call was sent.
 fn gone_by(facts: &Facts<'_>, life: &Life, refused: &Call, position: u64) -> bool {
     let ends = [life.release, life.cancel];
     let mut answers = ends.iter().filter_map(|request| request.acknowledged(facts.history));

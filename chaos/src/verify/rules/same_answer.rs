@@ -1,12 +1,12 @@
-//! The same request has the same answer: what was granted once is what every later yes says, and no
-//! later no. Requests that come again after more than a minute may have been forgotten.
+//! Idempotency: retries of a successful request return the same result. The outcome may be evicted
+//! after a minute.
 
 use crate::verify::Facts;
 use crate::verify::call::{Call, Kind, Outcome, Reason};
 use crate::verify::verdict::Findings;
 
 const RULE: &str = "same_answer";
-const DEMANDS: &str = "the same request has the same answer, and happens once";
+const DEMANDS: &str = "a retried request executes once and returns the same result";
 
 pub(super) fn check(facts: &Facts<'_>) -> Findings {
     let mut findings = Findings::new(RULE, DEMANDS, "repeated requests");
@@ -46,15 +46,17 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
     findings
 }
 
-/// The id of a hold is that of its request; other requests say that they are sent again.
+/// A hold's id identifies its request; other operations mark retries with `again`.
 fn is_repeat(call: &Call) -> bool {
     call.kind == Kind::Hold || call.again
 }
 
-/// What two acknowledgements of one request say differently.
+/// Describes any difference between two acknowledgements of one request.
 fn different(facts: &Facts<'_>, first: &Call, second: &Call) -> Option<String> {
-    let pairs =
-        [("fence", first.fence, second.fence), ("end", first.expires_at_ms, second.expires_at_ms)];
+    let pairs = [
+        ("fence", first.fence, second.fence),
+        ("deadline", first.expires_at_ms, second.expires_at_ms),
+    ];
     for (what, one, other) in pairs {
         if let (Some(one), Some(other)) = (one, other)
             && one != other
@@ -63,13 +65,13 @@ fn different(facts: &Facts<'_>, first: &Call, second: &Call) -> Option<String> {
         }
     }
     if first.reacquired != second.reacquired {
-        return Some("it is told otherwise whether its seats were taken again".to_owned());
+        return Some("with a different `reacquired` flag".to_owned());
     }
     (first.kind == Kind::Hold && !same_body(facts, first, second))
-        .then(|| "with other seats or legs".to_owned())
+        .then(|| "with different seats or legs".to_owned())
 }
 
-/// What a refusal contradicts of an acknowledgement before.
+/// Describes how a refusal contradicts an earlier acknowledgement.
 fn different_no(facts: &Facts<'_>, first: &Call, second: &Call) -> Option<String> {
     let other_body = first.kind == Kind::Hold && !same_body(facts, first, second);
     (!other_body || second.reason != Reason::IdReused)

@@ -5,20 +5,20 @@ use crate::verify::verdict::{Contradiction, Findings};
 use crate::verify::{Facts, place, told};
 
 const RULE: &str = "sold_once";
-const DEMANDS: &str = "a seat has one booking on a leg, unless it was cancelled";
+const DEMANDS: &str = "a seat has at most one uncancelled booking per leg";
 
 pub(super) fn check(facts: &Facts<'_>) -> Findings {
-    let mut findings = Findings::new(RULE, DEMANDS, "seats of bookings");
+    let mut findings = Findings::new(RULE, DEMANDS, "booked seats");
     let history = facts.history;
     let mut sold: Vec<(u32, u32, &Call, Legs)> = Vec::new();
     for life in &facts.lives {
         let Some(confirm) = life.confirm.acknowledged(history) else { continue };
         if life.cancel.may_have_happened() || life.other_us.is_some() {
-            findings.report.pass_over("cancelled, or changed in a way that is not followed");
+            findings.report.pass_over("cancelled, or changed by an untracked operation");
             continue;
         }
         let Some(described) = life.described_by(history) else {
-            findings.report.pass_over("no line names the seats");
+            findings.report.pass_over("no call lists the seats");
             continue;
         };
         let seats = history.seats(described).iter();
@@ -29,7 +29,8 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
         (*trip, *seat, legs.from, confirm.line)
     });
     for seat in sold.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {
-        // Sorted by where they begin: whoever reaches furthest is in the way of the next, if anybody is.
+        // Bookings are sorted by first leg, so comparing with the furthest-reaching one finds any
+        // overlap.
         let mut furthest = seat[0];
         for &next in &seat[1..] {
             if let Some(leg) = furthest.3.shared(next.3) {

@@ -1,11 +1,11 @@
-//! Valid input is never answered as if it were not.
+//! Valid requests are never rejected as invalid.
 
 use crate::verify::Facts;
 use crate::verify::call::Outcome;
 use crate::verify::verdict::Findings;
 
 const RULE: &str = "typed_answers";
-const DEMANDS: &str = "valid requests are answered yes or no, never as if they were not valid";
+const DEMANDS: &str = "valid requests are never rejected as invalid";
 
 pub(super) fn check(facts: &Facts<'_>) -> Findings {
     let mut findings = Findings::new(RULE, DEMANDS, "answers");
@@ -15,8 +15,8 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
             let (trip, id) = (facts.history.trip(call.trip), facts.history.hold(call.hold));
             let (kind, line) = (call.kind.name(), call.line);
             let text = format!(
-                "trip {trip}: the {kind} of hold {id} (line {line}) is valid, and was answered as if \
-                 it were not"
+                "trip {trip}: the {kind} of hold {id} (line {line}) is valid but was rejected as \
+                 invalid"
             );
             findings.add(facts.contradiction(RULE, &[call], text));
         }

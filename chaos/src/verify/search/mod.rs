@@ -1,9 +1,9 @@
-//! Linearizability: one order of all calls about a seat explains every answer, and keeps to real time.
-//! Trusts no log position; log times are trusted not to run backwards, where a history has them.
+//! Linearizability: some sequential order of the calls on a seat explains every reply and respects
+//! real time. Log positions are ignored; log times, if present, are assumed monotonic.
 //!
-//! Seats that are held together are searched together, up to [`MAX_SEATS_TOGETHER`]; beyond, each seat
-//! for itself, where a hold of several seats is one of each. What nobody acknowledged is not searched
-//! for: it makes doubtful what it may have changed, from the moment when it was asked.
+//! Seats linked by multi-seat holds are searched together, up to [`MAX_SEATS_TOGETHER`]; larger
+//! groups are searched per seat. Unanswered calls are not ordered. Instead, the state they may have
+//! changed is uncertain from their send time onwards.
 
 mod model;
 mod objects;
@@ -21,7 +21,7 @@ pub use order::{MAX_CONFIGURATIONS, MAX_OPEN_CALLS, MAX_STEPS, MAX_STEPS_IN_ALL}
 /// The name of the rule.
 pub const RULE: &str = "linearizable";
 const DEMANDS: &str =
-    "one order of the calls about a seat explains every answer and keeps to real time";
+    "one sequential order of the calls on a seat explains every reply and respects real time";
 
 /// Searches for an order of the calls about each seat.
 pub(super) fn check(facts: &Facts<'_>) -> Findings {
@@ -30,8 +30,10 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
     if objects.passed_over > 0 {
         findings.report.not_checked += objects.passed_over;
         findings.report.why_not = match facts.history.complete {
-            true => "refusals that a lost answer may explain, or of seats that are searched apart",
-            false => "refusals, where the history is not said to be complete",
+            true => {
+                "refusals that an unanswered call may explain, or that span separately searched seats"
+            }
+            false => "refusals, because the history is not marked complete",
         };
     }
     let mut steps = 0;
@@ -41,7 +43,7 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
             Found::Undecided => {
                 findings.report.undecided += 1;
                 findings.report.not_checked += object.object.ops.len() as u64;
-                findings.report.why_not = "too many calls about the same seats at a time";
+                findings.report.why_not = "too many concurrent calls on the same seats";
             }
             Found::None { op, blocked_by } => {
                 findings.report.checked += object.object.ops.len() as u64;
@@ -53,7 +55,7 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
     findings
 }
 
-/// The first answer that no order explains, and who is in its way.
+/// Describes the first reply that cannot be linearized, and the conflicting hold.
 fn contradiction(
     facts: &Facts<'_>,
     seats: &[u32],
@@ -76,15 +78,15 @@ fn contradiction(
     let leg = leg.map(|(_, leg)| leg);
     let place = super::place(history.trip(call.trip), &seat, leg);
     let why = match (other, call.kind) {
-        (Some(_), _) => format!("{} has the seat whatever came first", facts.name(blocked_by)),
-        (None, Kind::Hold) => "nothing that can have come before explains it".to_owned(),
-        (None, _) => "the hold has no seats any more, whatever came first".to_owned(),
+        (Some(_), _) => format!("{} owns the seat in every order", facts.name(blocked_by)),
+        (None, Kind::Hold) => "no earlier call can explain it".to_owned(),
+        (None, _) => "the hold has lost its seats in every order".to_owned(),
     };
     let (id, line) = (history.hold(call.hold), call.line);
     let (kind, outcome) = (call.kind.name(), call.outcome.name());
     let text = format!(
-        "{place}: no order of the calls explains line {line} ({kind} of {id}, answered {outcome}): \
-         {why}"
+        "{place}: no order of the calls explains line {line} ({kind} of {id}, outcome \
+         {outcome}): {why}"
     );
     let pair: Vec<&Call> = other.into_iter().chain([call]).collect();
     Contradiction { seat: Some(seat), leg, ..facts.contradiction(RULE, &pair, text) }

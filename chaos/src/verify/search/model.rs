@@ -1,9 +1,8 @@
-//! What a few seats are while their calls take effect one after the other: who has them, and until when.
-//! It is the whole specification that the search knows.
+//! The sequential specification for the search: the owners of a few seats and their deadlines.
 
 use crate::verify::call::Legs;
 
-/// Something that took effect.
+/// An operation of the model.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     /// A hold was granted.
@@ -17,15 +16,15 @@ pub(super) enum Action {
     },
     /// A hold became a booking.
     Confirm(u32),
-    /// A hold that had expired was taken again as a booking.
+    /// A late confirm reacquired an expired hold.
     Reacquire(Wanted),
-    /// A hold was given back.
+    /// A hold was released.
     Release(u32),
-    /// A booking was given back.
+    /// A booking was cancelled.
     Cancel(u32),
-    /// A hold got a later end, in Unix milliseconds of log time.
+    /// A hold was extended to this log time (Unix ms).
     Extend(u32, u64),
-    /// Somebody was refused because one of some seats was taken.
+    /// A hold was refused with `SEAT_TAKEN`.
     Taken(Wanted),
 }
 
@@ -52,7 +51,7 @@ impl Wanted {
 /// Until when a hold has its seats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Until {
-    /// It may be over already, or have no end: nothing is concluded from it.
+    /// Unknown: the hold may or may not still own its seats.
     Uncertain,
     /// This log time, in Unix milliseconds.
     At(u64),
@@ -60,20 +59,20 @@ pub(super) enum Until {
     Booked,
 }
 
-/// What is known by now of the effects that nobody acknowledged.
+/// Possible effects of unanswered calls so far.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Doubt {
-    /// It may have been released, or its end moved.
+    /// It may have been released or extended.
     pub(super) may_be_over: bool,
     /// It may be a booking.
     pub(super) may_be_booked: bool,
     /// Its booking may have been cancelled.
     pub(super) may_be_cancelled: bool,
-    /// It may have become anything, and have other seats.
+    /// An untracked operation may have changed its state or seats.
     pub(super) may_be_another: bool,
 }
 
-/// Who has the seats. The seats and legs of each hold are the same for ever, and kept elsewhere.
+/// Current owners. Each hold's seats and legs are constant and come from [`Holds`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct State {
     /// The log time, as far as it is known, in Unix milliseconds.
@@ -82,22 +81,21 @@ pub(super) struct State {
     owners: Vec<(u32, Until)>,
 }
 
-/// What the model looks up of a hold.
+/// Hold lookups that the model needs.
 pub(super) trait Holds {
-    /// What it asks for.
+    /// The hold's seats and legs.
     fn wanted(&self, hold: u32) -> &Wanted;
-    /// What is known by now of effects that nobody acknowledged.
+    /// Possible effects of unanswered calls on the hold.
     fn doubt(&self, hold: u32) -> Doubt;
-    /// Whether another hold may be a booking of the same seats, whatever else became of it.
+    /// Whether an unanswered confirm of another hold may have booked any of these seats.
     fn may_be_booked(&self, wanted: &Wanted) -> bool;
 }
 
 impl State {
-    /// The state after an action; the hold that stands in the way, or the one that lacks, if the action
-    /// is not possible here.
+    /// The state after an action.
     ///
     /// # Errors
-    /// The hold that makes it impossible.
+    /// The conflicting or missing hold, if the action is impossible.
     pub(super) fn after(&self, action: &Action, holds: &impl Holds) -> Result<Self, u32> {
         let mut next = self.clone();
         match action {
@@ -149,13 +147,13 @@ impl State {
         Ok(next)
     }
 
-    /// Whether somebody may be refused here because some of the seats are taken.
+    /// Whether this state can justify a `SEAT_TAKEN` refusal.
     pub(super) fn is_taken(&self, wanted: &Wanted, holds: &impl Holds) -> bool {
         let mut others = self.overlapping(wanted, holds);
         others.any(|(_, until)| self.may_have(until)) || holds.may_be_booked(wanted)
     }
 
-    /// From now on nothing is concluded from a hold, or from its booking.
+    /// Marks a hold's or booking's ownership as uncertain.
     pub(super) fn doubt(&mut self, hold: u32, doubt: Doubt) {
         for (owner, until) in &mut self.owners {
             let doubted = match until {
@@ -168,7 +166,7 @@ impl State {
         }
     }
 
-    /// Ends whoever is in the way and may be over; the one who is not.
+    /// Removes conflicting holds that may have ended, or fails with one that is certainly active.
     fn make_room(
         &mut self,
         wanted: &Wanted,
@@ -177,7 +175,7 @@ impl State {
     ) -> Result<(), u32> {
         let over = |until| match until {
             Until::Uncertain => true,
-            // Where the time of the grant is not known, it may be late enough.
+            // A grant with unknown time may have followed the expiry.
             Until::At(until_ms) => at_ms.is_none_or(|at_ms| until_ms <= at_ms),
             Until::Booked => false,
         };
@@ -202,7 +200,7 @@ impl State {
         })
     }
 
-    /// Whether somebody could still be refused because of a hold.
+    /// Whether a hold could still cause a refusal.
     fn may_have(&self, until: Until) -> bool {
         match until {
             Until::At(until_ms) => until_ms > self.clock_ms,

@@ -1,5 +1,4 @@
-//! Splits a history into seats that have nothing to do with each other, so that each is searched by
-//! itself.
+//! Partitions a history into independent groups of seats (objects), which are searched separately.
 
 use crate::verify::Facts;
 use crate::verify::call::{Call, Kind, Outcome, Reason};
@@ -8,21 +7,20 @@ use crate::verify::life::{Life, Request};
 use super::model::{Action, Doubt, Wanted};
 use super::order::{Loosened, Object, Op};
 
-/// Most seats that are searched together: seats that one hold has are linked, and with them all that are
-/// linked to these.
+/// Maximum size of a group of seats transitively linked by multi-seat holds.
 pub const MAX_SEATS_TOGETHER: usize = 8;
 
 /// All seats of a history, and which of them are searched together.
 pub(super) struct Objects {
     /// Trips and seats, ascending.
     seats: Vec<(u32, u32)>,
-    /// The object of each seat: the place of one of its seats.
+    /// Each seat's object, identified by the index of a representative seat.
     object_of: Vec<u32>,
     /// Objects with their holds, ascending.
     holds: Vec<(u32, u32)>,
-    /// Objects with refusals that nothing in doubt explains, as places in the history, ascending.
+    /// Sorted (object, call index) pairs of refusals that no unanswered call explains.
     refusals: Vec<(u32, u32)>,
-    /// Refusals of taken seats that are not looked at.
+    /// Number of `SEAT_TAKEN` refusals skipped.
     pub(super) passed_over: u64,
 }
 
@@ -42,7 +40,7 @@ impl Objects {
                 seats.extend(facts.history.seats(call).iter().map(|&seat| (call.trip, seat)));
             }
         }
-        // Of a seat that nobody ever had a refusal is told by itself.
+        // Include seats that were never granted, so that their refusals are checked.
         for call in facts.history.calls().iter().filter(|call| is_refusal(call)) {
             if facts.history.complete {
                 seats.extend(facts.history.seats(call).iter().map(|&seat| (call.trip, seat)));
@@ -66,7 +64,7 @@ impl Objects {
         objects
     }
 
-    /// Each with its calls.
+    /// Iterates over the objects and their calls.
     pub(super) fn iter<'a>(&'a self, facts: &'a Facts<'_>) -> impl Iterator<Item = Seats> + 'a {
         let mut members: Vec<(u32, u32)> =
             (0..).zip(&self.object_of).map(|(seat, &object)| (object, seat)).collect();
@@ -101,7 +99,8 @@ impl Objects {
         objects
     }
 
-    /// Refusals of taken seats of one object, where only a hold of this history can have been the reason.
+    /// Refusals of taken seats of one object, where only a hold of this history can have been the
+    /// reason.
     fn refusals(&self, facts: &Facts<'_>) -> Vec<(u32, u32)> {
         if !facts.history.complete {
             return Vec::new();
@@ -149,17 +148,17 @@ fn of_object(entries: &[(u32, u32)], object: u32) -> &[(u32, u32)] {
     &entries[from..until]
 }
 
-/// Whether somebody was refused because a seat was taken.
+/// Whether the call is a hold refused with `SEAT_TAKEN`.
 fn is_refusal(call: &Call) -> bool {
     (call.kind, call.outcome, call.reason) == (Kind::Hold, Outcome::Refused, Reason::SeatTaken)
 }
 
-/// The call that tells of a hold which certainly existed and was asked for here.
+/// The defining call of a hold that certainly existed and was requested in this history.
 fn granted<'a>(facts: &Facts<'a>, life: &Life) -> Option<&'a Call> {
     life.described_by(facts.history).filter(|_| life.existed() && life.hold.maybe_us.is_some())
 }
 
-/// The object of each seat: that of all seats it is linked to, or of its own where these are too many.
+/// Groups linked seats by union-find. Oversized groups are split into single seats.
 fn link(facts: &Facts<'_>, seats: &[(u32, u32)]) -> Vec<u32> {
     let mut parents: Vec<u32> = (0..seats.len() as u32).collect();
     for life in &facts.lives {
@@ -190,7 +189,7 @@ fn root(parents: &mut [u32], mut seat: u32) -> u32 {
     seat
 }
 
-/// The part of a call that is about some seats.
+/// Restricts a call to the given seats.
 fn wanted(facts: &Facts<'_>, call: &Call, seats: &[u32]) -> Wanted {
     let mut own: Vec<u32> = facts.history.seats(call).to_vec();
     own.retain(|seat| seats.contains(seat));
@@ -203,7 +202,7 @@ fn op(action: Action, invoked_us: u64, call: &Call) -> Op {
     Op { action, invoked_us, completed_us, line: call.line }
 }
 
-/// Adds all that is known of a hold.
+/// Adds a hold's operations to an object.
 fn add(facts: &Facts<'_>, object: &mut Object, hold: u32, seats: &[u32]) {
     let (history, life) = (facts.history, &facts.lives[hold as usize]);
     let Some((call, asked_us)) = granted(facts, life).zip(life.hold.maybe_us) else { return };
@@ -247,7 +246,7 @@ fn add(facts: &Facts<'_>, object: &mut Object, hold: u32, seats: &[u32]) {
     object.holds.push((hold, own));
 }
 
-/// What may have happened to a hold without an answer, each from the moment when it was asked.
+/// Possible effects of a hold's unanswered calls, each with its send time.
 fn doubts(life: &Life) -> Vec<(u64, Doubt)> {
     let none = Doubt::default();
     let all = Doubt {

@@ -1,30 +1,29 @@
-//! Looks for an order of calls that explains every answer (Wing and Gong; Lowe's just-in-time form): each
-//! call takes effect at one moment between its question and its answer.
+//! Linearizability search (Wing and Gong, in Lowe's just-in-time form): each call takes effect at
+//! one instant between its request and its reply.
 //!
-//! Events are followed in real time. A configuration is what may be true at a moment: which of the open
-//! calls have taken effect, and the state that this left. When an answer comes, its call must have taken
-//! effect: configurations are led on through open calls until it has, each only once, and those that
-//! cannot be are dropped. When none is left, no order explains the answer. Where no call is open, a
-//! configuration is only a state, so that the search costs as much as calls overlap, however long a
-//! history is.
+//! Events are processed in time order. A configuration is a set of linearized open calls and the
+//! resulting state. At each reply, configurations are extended with open calls until they include
+//! the completed one; duplicates and dead ends are dropped. If none remains, the history is not
+//! linearizable. Without open calls a configuration is just a state, so branching depends on
+//! concurrency and not on the history's length.
 //!
-//! A refusal changes nothing. So it takes effect as soon as the state explains it, which rules no other order
-//! out, and a crowd that is refused does not make the search branch.
+//! Refusals change no state and are linearized as soon as the state justifies them. This excludes
+//! no other order and keeps concurrent refusals from branching the search.
 
 use std::collections::BTreeSet;
 
 use super::model::{Action, Doubt, Holds, State, Wanted};
 
-/// Most calls about the same seats that may be open at a time: a bit each.
+/// Maximum concurrent calls on one object; each takes one bit of a mask.
 pub const MAX_OPEN_CALLS: usize = 64;
 
-/// Most configurations that are followed at a time.
+/// Maximum configurations tracked at once.
 pub const MAX_CONFIGURATIONS: usize = 10_000;
 
-/// Most actions that are tried for one answer.
+/// Maximum steps per reply.
 pub const MAX_STEPS: u64 = 200_000;
 
-/// Most actions that are tried for a whole history: some minutes.
+/// Maximum steps per history, which take a few minutes.
 pub const MAX_STEPS_IN_ALL: u64 = 2_000_000_000;
 
 /// A call about the seats.
@@ -32,22 +31,22 @@ pub const MAX_STEPS_IN_ALL: u64 = 2_000_000_000;
 pub(super) struct Op {
     /// What took effect.
     pub(super) action: Action,
-    /// When it was asked, in microseconds.
+    /// Send time in microseconds.
     pub(super) invoked_us: u64,
     /// When its answer came, in microseconds.
     pub(super) completed_us: u64,
-    /// The line that tells of it.
+    /// Line number in the history.
     pub(super) line: u32,
 }
 
-/// An effect that nobody acknowledged becomes possible.
+/// The point from which an unanswered call may have taken effect.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Loosened {
     /// When, in microseconds.
     pub(super) at_us: u64,
     /// The hold.
     pub(super) hold: u32,
-    /// What may be from then on.
+    /// The possible effects.
     pub(super) doubt: Doubt,
 }
 
@@ -56,25 +55,25 @@ pub(super) struct Loosened {
 pub(super) struct Object {
     /// Calls that took effect.
     pub(super) ops: Vec<Op>,
-    /// Effects that nobody acknowledged.
+    /// Possible effects of unanswered calls.
     pub(super) loosened: Vec<Loosened>,
-    /// The holds, each with what it asks for and what is known of it, by their numbers.
+    /// Seats and legs of each hold, sorted by hold index.
     pub(super) holds: Vec<(u32, Wanted)>,
 }
 
-/// What the search came to.
+/// Result of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Found {
     /// An order explains every answer.
     Order,
     /// No order does.
     None {
-        /// The first answer that no order explains: its place among the calls.
+        /// Index of the first call that cannot be linearized.
         op: usize,
-        /// The hold that stands in the way, or lacks.
+        /// The conflicting or missing hold.
         blocked_by: Option<u32>,
     },
-    /// It would take more than the limits allow.
+    /// The search hit a limit.
     Undecided,
 }
 
@@ -108,12 +107,12 @@ pub(super) fn search(object: &Object, steps: &mut u64) -> Found {
     Found::Order
 }
 
-/// What happens, in real time.
+/// An event in client time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Event {
-    /// A call is asked. What happens at one moment overlaps: questions come before answers.
+    /// A call starts. Starts sort before replies, so calls with equal timestamps overlap.
     Asked(usize),
-    /// An effect that nobody acknowledged becomes possible.
+    /// The point from which an unanswered call may have taken effect.
     Loosened(usize),
     /// A call is answered.
     Answered(usize),
@@ -132,12 +131,12 @@ fn events(object: &Object) -> impl Iterator<Item = Event> {
     events.into_iter().map(|(_, event)| event)
 }
 
-/// Which open calls have taken effect, a bit each, and what that left.
+/// A bit mask of linearized open calls, and the resulting state.
 type Configuration = (u64, State);
 
 struct Search<'a> {
     object: &'a Object,
-    /// What is doubted of each hold by now.
+    /// Current uncertainty about each hold.
     doubts: Vec<Doubt>,
     /// The calls that are open, by their bits.
     open: [Option<usize>; MAX_OPEN_CALLS],
@@ -172,7 +171,7 @@ impl Search<'_> {
         self.configurations = all.into_iter().map(refused).collect();
     }
 
-    /// Which calls have taken effect, with the open refusals that a state explains.
+    /// Adds the open refusals that `state` justifies to the mask `done`.
     fn with_refusals(&self, mut done: u64, state: &State, steps: &mut u64) -> u64 {
         for (bit, open) in self.open.iter().enumerate() {
             let Some(open) = *open else { continue };
@@ -186,7 +185,7 @@ impl Search<'_> {
         done
     }
 
-    /// An answer comes: its call has taken effect by now.
+    /// Handles a reply: its call must be linearized by now.
     fn answer(&mut self, op: usize, steps: &mut u64) -> Result<(), Found> {
         let Some(bit) = self.open.iter().position(|open| *open == Some(op)) else { return Ok(()) };
         let limit = MAX_STEPS_IN_ALL.min(*steps + MAX_STEPS);
