@@ -10,6 +10,7 @@
 
 #![warn(missing_docs)]
 
+mod deprecated;
 pub mod invariant;
 pub mod oracle;
 pub mod real;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use seatgrid_chaos::oracle::Coverage;
 use seatgrid_chaos::sim::Report;
-use seatgrid_chaos::sim::fault::MENU;
+use seatgrid_chaos::sim::fault::ALL_FAULTS;
 use seatgrid_chaos::sim::nemesis::Fired;
 
 /// Maximum violations printed per seed.
@@ -122,7 +122,7 @@ fn are_few(idle: usize, seeds: usize) -> bool {
 /// Required faults and situations that no seed covered.
 fn missing(faults: &BTreeMap<&'static str, Fired>, coverage: &Coverage) -> Vec<String> {
     let under_load = |fault: &str| faults.get(fault).is_some_and(|fired| fired.under_load > 0);
-    let idle = MENU.iter().map(|fault| fault.name()).filter(|fault| !under_load(fault));
+    let idle = ALL_FAULTS.iter().map(|fault| fault.name()).filter(|fault| !under_load(fault));
     let idle = idle.map(|fault| format!("{fault} never fired under load"));
     let parts = coverage.parts().into_iter().filter(|(_, times)| *times == 0);
     idle.chain(parts.map(|(part, _)| format!("no {part}"))).collect()
@@ -210,7 +210,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_seed_in_a_hundred_may_say_nothing() {
+    fn one_seed_in_a_hundred_may_be_inconclusive() {
         assert!(are_few(0, 50) && are_few(1, 50) && are_few(1, 100) && are_few(3, 300));
         assert!(!are_few(2, 100) && !are_few(4, 300));
     }

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use raft::mutant::Mutant;
-use seatgrid_chaos::sim::{Manner, Plan, simulate};
+use seatgrid_chaos::sim::{Plan, RunMode, simulate};
 
 use super::exit;
 use super::known::seed_of;
@@ -37,7 +37,7 @@ pub(crate) struct Args {
 
 /// Result for one mutant.
 #[derive(Debug, serde::Serialize)]
-struct Hunt {
+struct MutantResult {
     mutant: &'static str,
     /// The first invariants violated; empty if the mutant was missed.
     found_by: Vec<&'static str>,
@@ -51,8 +51,8 @@ struct Hunt {
 
 /// Results for all mutants.
 #[derive(Debug, serde::Serialize)]
-struct Bag {
-    hunts: Vec<Hunt>,
+struct Summary {
+    hunts: Vec<MutantResult>,
     not_found: Vec<&'static str>,
 }
 
@@ -69,47 +69,48 @@ pub(crate) fn run(args: &Args) -> ExitCode {
         let mut done = Vec::new();
         while let Some(&mutant) = mutants.get(next.fetch_add(1, Ordering::Relaxed)) {
             bar.set_message(mutant.name());
-            done.push(hunt(mutant, args));
+            done.push(test_mutant(mutant, args));
             bar.inc(1);
         }
         done
     };
-    let mut hunts: Vec<Hunt> = std::thread::scope(|scope| {
+    let mut hunts: Vec<MutantResult> = std::thread::scope(|scope| {
         let threads: Vec<_> = (0..args.threads).map(|_| scope.spawn(work)).collect();
         let joined = threads.into_iter().map(|thread| thread.join());
         joined.flat_map(|done| done.expect("simulation panics are caught and reported")).collect()
     });
     bar.finish_and_clear();
-    hunts.sort_by_key(|hunt| Mutant::ALL.iter().position(|mutant| mutant.name() == hunt.mutant));
-    let lost = hunts.iter().filter(|hunt| hunt.seed.is_none()).map(|hunt| hunt.mutant);
-    let bag = Bag { not_found: lost.collect(), hunts };
+    hunts
+        .sort_by_key(|result| Mutant::ALL.iter().position(|mutant| mutant.name() == result.mutant));
+    let lost = hunts.iter().filter(|result| result.seed.is_none()).map(|result| result.mutant);
+    let summary = Summary { not_found: lost.collect(), hunts };
     match args.output {
-        Output::Text => print!("{bag}"),
-        Output::Json => match serde_json::to_string_pretty(&bag) {
+        Output::Text => print!("{summary}"),
+        Output::Json => match serde_json::to_string_pretty(&summary) {
             Ok(json) => println!("{json}"),
             Err(error) => eprintln!("error: cannot serialise the result: {error}"),
         },
     }
-    if bag.not_found.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(exit::VIOLATED) }
+    if summary.not_found.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(exit::VIOLATED) }
 }
 
-fn hunt(mutant: Mutant, args: &Args) -> Hunt {
+fn test_mutant(mutant: Mutant, args: &Args) -> MutantResult {
     let known = seed_of(mutant).filter(|_| args.known);
     let mut simulated_ms = 0;
     for (seeds, seed) in (1..).zip(known.into_iter().chain((args.seed..).take(args.seeds as usize)))
     {
         let plan = Plan { mutant: Some(mutant), ..Plan::of(seed) };
-        let report = simulate(&plan, Manner::UntilViolated);
+        let report = simulate(&plan, RunMode::UntilViolated);
         simulated_ms += report.simulated_ms;
         let found_by: Vec<_> = report.violations_by_invariant.into_keys().collect();
         if !found_by.is_empty() {
-            return Hunt::of(mutant, found_by, Some(seed), seeds, simulated_ms);
+            return MutantResult::of(mutant, found_by, Some(seed), seeds, simulated_ms);
         }
     }
-    Hunt::of(mutant, Vec::new(), None, args.seeds, simulated_ms)
+    MutantResult::of(mutant, Vec::new(), None, args.seeds, simulated_ms)
 }
 
-impl Hunt {
+impl MutantResult {
     fn of(
         mutant: Mutant,
         found_by: Vec<&'static str>,
@@ -122,10 +123,10 @@ impl Hunt {
     }
 }
 
-impl fmt::Display for Bag {
+impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{:<30} {:>5} {:>5} {:>10}  FOUND BY", "MUTANT", "SEED", "SEEDS", "SIMULATED")?;
-        for Hunt { mutant, found_by, seed, seeds, simulated_s } in &self.hunts {
+        for MutantResult { mutant, found_by, seed, seeds, simulated_s } in &self.hunts {
             let seed = seed.map_or("-".to_owned(), |seed| seed.to_string());
             let found_by = if found_by.is_empty() { "none".into() } else { found_by.join(", ") };
             writeln!(f, "{mutant:<30} {seed:>5} {seeds:>5} {simulated_s:>8.0} s  {found_by}")?;

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use raft::mutant::Mutant;
 use seatgrid_chaos::sim::{
-    Manner, Plan, Recording, Report, Shrunk, shrink, simulate, simulate_recorded,
+    Plan, Recording, Report, RunMode, Shrunk, shrink, simulate, simulate_recorded,
 };
 
 use super::{exit, page};
@@ -19,7 +19,7 @@ use crate::verdict::Verdict;
 const SHRINK_SIMULATIONS: u64 = 400;
 
 /// Budget for shrinking a failure automatically: a minute or two in an optimised build.
-const SHRINK_UNASKED: u64 = 150;
+const AUTO_SHRINK_SIMULATIONS: u64 = 150;
 
 /// Arguments of `sim`.
 #[derive(Debug, clap::Args)]
@@ -130,13 +130,13 @@ pub(crate) fn run(args: &Args) -> ExitCode {
     }
     let (first, seeds) = args.seeds();
     if args.shrink {
-        return make_small(&written.unwrap_or_else(|| args.plan_of(first)));
+        return print_shrunk(&written.unwrap_or_else(|| args.plan_of(first)));
     }
     if args.fresh.is_some() {
         eprintln!("fresh seeds: --seed {first} --seeds {seeds}");
     }
     let plan = |nth| written.clone().unwrap_or_else(|| args.plan_of(first.wrapping_add(nth)));
-    let (verdict, shown) = judge(args, seeds, &plan);
+    let (verdict, shown) = simulate_all(args, seeds, &plan);
     match args.output {
         Output::Text => print!("{verdict}"),
         Output::Json => match serde_json::to_string_pretty(&verdict) {
@@ -153,7 +153,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
     if !verdict.is_good() {
         let violated = verdict.reports.iter().position(|report| !report.violations.is_empty());
         if let Some(nth) = violated.filter(|_| args.plan.is_none() && !args.trace) {
-            leave_small(&plan(nth as u64));
+            save_shrunk(&plan(nth as u64));
         }
         return ExitCode::from(exit::VIOLATED);
     }
@@ -185,7 +185,7 @@ fn write(
 }
 
 /// Simulates all plans in parallel, and keeps one recording if an output file needs it.
-fn judge(
+fn simulate_all(
     args: &Args,
     seeds: u64,
     plan: &(impl Fn(u64) -> Plan + Sync),
@@ -193,7 +193,7 @@ fn judge(
     #[expect(clippy::disallowed_methods, reason = "measures wall-clock time")]
     let began = std::time::Instant::now();
     let (next, bar) = (AtomicU64::new(0), progress::bar(seeds, "seeds"));
-    let manner = if args.trace { Manner::Printed } else { Manner::Whole };
+    let mode = if args.trace { RunMode::Printed } else { RunMode::Whole };
     let shown: Mutex<Option<Shown>> = Mutex::new(None);
     let is_shown = args.report.is_some() || args.history.is_some();
     let work = || {
@@ -204,8 +204,8 @@ fn judge(
                 return done;
             }
             let plan = plan(nth);
-            let (report, recording) = simulate_recorded(&plan, manner);
-            let again = args.twice.then(|| simulate(&plan, Manner::Whole));
+            let (report, recording) = simulate_recorded(&plan, mode);
+            let again = args.twice.then(|| simulate(&plan, RunMode::Whole));
             let repeated = again.is_none_or(|again| again.trace_hash == report.trace_hash);
             if !report.violations.is_empty() {
                 bar.println(format!("seed {} failed", report.seed));
@@ -237,7 +237,7 @@ fn judge(
 }
 
 /// Shrinks a plan and prints it in the format that `--plan` reads.
-fn make_small(plan: &Plan) -> ExitCode {
+fn print_shrunk(plan: &Plan) -> ExitCode {
     let Some(small) = shrink(plan, SHRINK_SIMULATIONS) else {
         eprintln!("seed {} passed; nothing to shrink", plan.seed);
         return ExitCode::SUCCESS;
@@ -247,9 +247,9 @@ fn make_small(plan: &Plan) -> ExitCode {
 }
 
 /// Shrinks a failing plan into a temporary file and prints its path.
-fn leave_small(plan: &Plan) {
+fn save_shrunk(plan: &Plan) {
     eprintln!("seed {}: shrinking the plan", plan.seed);
-    let Some(small) = shrink(plan, SHRINK_UNASKED) else { return };
+    let Some(small) = shrink(plan, AUTO_SHRINK_SIMULATIONS) else { return };
     let path = std::env::temp_dir().join(format!("seatgrid-chaos-seed-{}.toml", plan.seed));
     match std::fs::write(&path, text_of(&small)) {
         Ok(()) => eprintln!(

@@ -101,19 +101,19 @@ impl Invariant for ExactlyOnce {
 
 #[cfg(test)]
 mod tests {
-    use super::super::scene::{Scene, hold};
+    use super::super::fixture::{Fixture, hold};
     use super::*;
 
     /// A paused, deposed leader replies after the trip has evicted the outcome.
     #[test]
-    fn what_was_forgotten_is_still_true_of_the_time_before() {
-        let (mut scene, mut once) = (Scene::new(), ExactlyOnce::default());
+    fn evicted_outcomes_are_valid_at_earlier_positions() {
+        let (mut fixture, mut once) = (Fixture::new(), ExactlyOnce::default());
         let (asked, another) = (hold(2), hold(3));
-        let held = scene.decide(&mut once, 2, &asked);
-        let other = scene.decide(&mut once, 3, &another);
-        scene.forget(&mut once, 5);
-        scene.answer(&mut once, 2, &asked, &held).unwrap();
-        scene.answer(&mut once, 2, &asked, &other).unwrap_err();
-        scene.answer(&mut once, 6, &asked, &held).unwrap_err();
+        let held = fixture.decide(&mut once, 2, &asked);
+        let other = fixture.decide(&mut once, 3, &another);
+        fixture.forget(&mut once, 5);
+        fixture.answer(&mut once, 2, &asked, &held).unwrap();
+        fixture.answer(&mut once, 2, &asked, &other).unwrap_err();
+        fixture.answer(&mut once, 6, &asked, &held).unwrap_err();
     }
 }

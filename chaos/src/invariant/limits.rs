@@ -65,7 +65,7 @@ mod tests {
 
     use actors::seat_map::{Command, CommandBody, HoldQuantity, Span, ZoneRef};
 
-    use super::super::scene::{at, id, position};
+    use super::super::fixture::{at, id, position};
     use super::*;
     use crate::workload::{TTL_DEFAULT_MS, coach};
 

@@ -6,6 +6,8 @@ mod equal_digests;
 mod exactly_once;
 mod expiry;
 mod fences;
+#[cfg(test)]
+pub(crate) mod fixture;
 mod honest_errors;
 mod limits;
 mod linearizable;
@@ -18,8 +20,6 @@ mod one_owner;
 mod progress;
 mod quorum;
 mod real_time_order;
-#[cfg(test)]
-pub(crate) mod scene;
 mod subject;
 mod typed_answers;
 mod watch;
@@ -36,6 +36,9 @@ use actors::watch::WatchEvent;
 use crate::verify::{RuleReport, Verdict};
 
 pub use subject::Subject;
+
+#[allow(deprecated)]
+pub use crate::deprecated::{Judge, Standing};
 
 /// Maximum violations stored per run; all are counted.
 pub const MAX_VIOLATIONS_KEPT: usize = 50;
@@ -121,7 +124,7 @@ pub enum Event<'a> {
     CameAbout,
     /// A replica's Raft status, sampled when any replica of its shard applies entries, when its
     /// leader changes and when its process exits.
-    Stands(&'a Standing),
+    Stands(&'a ReplicaStatus),
     /// A liveness condition was not met in time.
     Stuck(&'a str),
 }
@@ -140,7 +143,7 @@ impl Event<'_> {
 
 /// A sample of a replica's Raft state.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Standing {
+pub struct ReplicaStatus {
     /// The replica's node.
     pub node: u64,
     /// Process incarnation, unique across nodes.
@@ -236,7 +239,7 @@ pub struct Violation {
 }
 
 /// Runs all invariants and collects their violations.
-pub struct Judge {
+pub struct InvariantChecker {
     invariants: Vec<Box<dyn Invariant>>,
     found: Vec<Violation>,
     /// Violation counts by invariant.
@@ -245,7 +248,7 @@ pub struct Judge {
     seen: BTreeMap<Subject, u64>,
 }
 
-impl Default for Judge {
+impl Default for InvariantChecker {
     fn default() -> Self {
         Self {
             invariants: vec![
@@ -278,7 +281,7 @@ impl Default for Judge {
     }
 }
 
-impl Judge {
+impl InvariantChecker {
     /// Passes an event to every invariant and returns the new violations.
     pub fn look(&mut self, at_ms: u64, event: &Event<'_>) -> Vec<Violation> {
         let mut new = Vec::new();

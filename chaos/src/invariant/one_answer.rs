@@ -77,20 +77,20 @@ impl Invariant for OneAnswer {
 
 #[cfg(test)]
 mod tests {
-    use super::super::scene::{Scene, hold};
+    use super::super::fixture::{Fixture, hold};
     use super::*;
 
     #[test]
-    fn only_what_was_forgotten_is_answered_anew() {
-        let (mut scene, mut one) = (Scene::new(), OneAnswer::default());
+    fn replies_may_differ_only_after_eviction() {
+        let (mut fixture, mut one) = (Fixture::new(), OneAnswer::default());
         let asked = hold(2);
-        let held = scene.decide(&mut one, 2, &asked);
-        let anew = scene.decide(&mut one, 3, &hold(3));
-        scene.forget(&mut one, 5);
-        scene.answer(&mut one, 7, &asked, &anew).unwrap();
-        scene.answer(&mut one, 2, &asked, &held).unwrap();
-        scene.answer(&mut one, 7, &asked, &anew).unwrap();
-        scene.answer(&mut one, 8, &asked, &held).unwrap_err();
-        scene.answer(&mut one, 3, &asked, &anew).unwrap_err();
+        let held = fixture.decide(&mut one, 2, &asked);
+        let anew = fixture.decide(&mut one, 3, &hold(3));
+        fixture.forget(&mut one, 5);
+        fixture.answer(&mut one, 7, &asked, &anew).unwrap();
+        fixture.answer(&mut one, 2, &asked, &held).unwrap();
+        fixture.answer(&mut one, 7, &asked, &anew).unwrap();
+        fixture.answer(&mut one, 8, &asked, &held).unwrap_err();
+        fixture.answer(&mut one, 3, &asked, &anew).unwrap_err();
     }
 }

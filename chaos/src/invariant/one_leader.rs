@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use actors::ids::ShardId;
 
-use super::{Event, Invariant, Standing, Subject};
+use super::{Event, Invariant, ReplicaStatus, Subject};
 
 #[derive(Default)]
 pub(super) struct OneLeader {
@@ -47,9 +47,9 @@ impl Invariant for OneLeader {
                 *applied = (*applied).max(*index);
                 Ok(())
             }
-            Event::Stands(standing) => {
-                let shard = self.shards.entry(standing.shard).or_default();
-                shard.look(standing).map_err(|what| format!("shard {}: {what}", standing.shard))
+            Event::Stands(status) => {
+                let shard = self.shards.entry(status.shard).or_default();
+                shard.look(status).map_err(|what| format!("shard {}: {what}", status.shard))
             }
             _ => Ok(()),
         }
@@ -57,8 +57,8 @@ impl Invariant for OneLeader {
 }
 
 impl Shard {
-    fn look(&mut self, standing: &Standing) -> Result<(), String> {
-        let Standing { node, life, term, leader, leads, last, .. } = *standing;
+    fn look(&mut self, status: &ReplicaStatus) -> Result<(), String> {
+        let ReplicaStatus { node, life, term, leader, leads, last, .. } = *status;
         if term > self.term {
             self.term = term;
             self.leaders.clear();
@@ -90,8 +90,16 @@ impl Shard {
 mod tests {
     use super::*;
 
-    fn leads(node: u64, life: u64, term: u64, last: u64) -> Standing {
-        Standing { node, life, term, leader: Some(node), leads: true, last, ..Standing::default() }
+    fn leads(node: u64, life: u64, term: u64, last: u64) -> ReplicaStatus {
+        ReplicaStatus {
+            node,
+            life,
+            term,
+            leader: Some(node),
+            leads: true,
+            last,
+            ..ReplicaStatus::default()
+        }
     }
 
     fn apply(one: &mut OneLeader, index: u64) {
@@ -100,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_leads_on_after_a_restart() {
+    fn leadership_does_not_survive_a_restart() {
         let mut one = OneLeader::default();
         one.look(&Event::Stands(&leads(1, 1, 5, 0))).unwrap();
         one.look(&Event::Stands(&leads(1, 1, 5, 0))).unwrap();
@@ -111,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn only_who_was_deposed_may_lack_what_was_applied() {
+    fn only_deposed_leaders_may_lack_applied_entries() {
         let mut one = OneLeader::default();
         one.look(&Event::Stands(&leads(1, 1, 5, 7))).unwrap();
         apply(&mut one, 7);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use actors::ids::ShardId;
 
-use super::{Event, Invariant, Standing, Subject};
+use super::{Event, Invariant, ReplicaStatus, Subject};
 
 #[derive(Default)]
 pub(super) struct Progress {
@@ -27,8 +27,9 @@ impl Invariant for Progress {
     }
 
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
-        let Event::Stands(standing) = event else { return Ok(()) };
-        let Standing { node, life, shard, term, last, applied, snapshot, purged, .. } = **standing;
+        let Event::Stands(status) = event else { return Ok(()) };
+        let ReplicaStatus { node, life, shard, term, last, applied, snapshot, purged, .. } =
+            **status;
         let what = |what: String| Err(format!("shard {shard}, node {node}: {what}"));
         let before = self.reached.insert((life, shard), (term, applied)).unwrap_or_default();
         if term < before.0 || applied < before.1 {
@@ -51,7 +52,7 @@ impl Invariant for Progress {
 mod tests {
     use super::*;
 
-    const SOUND: Standing = Standing {
+    const SOUND: ReplicaStatus = ReplicaStatus {
         node: 1,
         life: 1,
         shard: ShardId::new(0),
@@ -66,22 +67,22 @@ mod tests {
     };
 
     #[test]
-    fn only_another_life_begins_anew() {
+    fn progress_resets_only_on_restart() {
         let mut progress = Progress::default();
-        let mut look = |standing| progress.look(&Event::Stands(&standing));
+        let mut look = |status| progress.look(&Event::Stands(&status));
         look(SOUND).unwrap();
-        look(Standing { term: 3, ..SOUND }).unwrap_err();
+        look(ReplicaStatus { term: 3, ..SOUND }).unwrap_err();
         look(SOUND).unwrap();
-        look(Standing { applied: 7, ..SOUND }).unwrap_err();
-        look(Standing { life: 2, term: 0, applied: 6, ..SOUND }).unwrap();
+        look(ReplicaStatus { applied: 7, ..SOUND }).unwrap_err();
+        look(ReplicaStatus { life: 2, term: 0, applied: 6, ..SOUND }).unwrap();
     }
 
     #[test]
-    fn nothing_is_beyond_what_it_rests_on() {
+    fn log_indexes_are_ordered() {
         let mut progress = Progress::default();
-        let mut look = |standing| progress.look(&Event::Stands(&standing));
-        look(Standing { purged: 7, ..SOUND }).unwrap_err();
-        look(Standing { snapshot: 9, ..SOUND }).unwrap_err();
-        look(Standing { applied: 10, ..SOUND }).unwrap_err();
+        let mut look = |status| progress.look(&Event::Stands(&status));
+        look(ReplicaStatus { purged: 7, ..SOUND }).unwrap_err();
+        look(ReplicaStatus { snapshot: 9, ..SOUND }).unwrap_err();
+        look(ReplicaStatus { applied: 10, ..SOUND }).unwrap_err();
     }
 }

@@ -34,11 +34,11 @@ impl Invariant for Quorum {
 
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
         match event {
-            Event::Stands(standing) => {
-                let shard = self.shards.entry(standing.shard).or_default();
-                shard.voters = shard.voters.max(standing.voters);
-                let reached = shard.reached.entry(standing.node).or_default();
-                *reached = (*reached).max(standing.last);
+            Event::Stands(status) => {
+                let shard = self.shards.entry(status.shard).or_default();
+                shard.voters = shard.voters.max(status.voters);
+                let reached = shard.reached.entry(status.node).or_default();
+                *reached = (*reached).max(status.last);
             }
             Event::Applied { node, shard, index, .. } => {
                 let Shard { voters, reached } = self.shards.entry(*shard).or_default();
@@ -58,15 +58,15 @@ impl Invariant for Quorum {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Standing;
+    use super::super::ReplicaStatus;
     use super::*;
 
     #[test]
     fn two_of_three_are_enough_and_one_is_not() {
         let mut quorum = Quorum::default();
         let reaches = |quorum: &mut Quorum, node, last| {
-            let standing = Standing { node, last, voters: 3, ..Standing::default() };
-            quorum.look(&Event::Stands(&standing)).unwrap();
+            let status = ReplicaStatus { node, last, voters: 3, ..ReplicaStatus::default() };
+            quorum.look(&Event::Stands(&status)).unwrap();
         };
         let apply = |quorum: &mut Quorum, index| {
             let (shard, payload) = (ShardId::default(), &[][..]);

@@ -79,7 +79,7 @@ mod tests {
     use actors::seat_map::{Command, CommandBody, Extend, Outcome, SeatMap};
     use proto::ids::HoldId;
 
-    use super::super::scene::{hold, id, position};
+    use super::super::fixture::{hold, id, position};
     use super::*;
     use crate::workload::{HOLD_CAP_MS, TTL_DEFAULT_MS, coach, trip_id};
 
@@ -89,7 +89,7 @@ mod tests {
 
     /// `HoldCapReached` applies only from when an extension would exceed the cap until expiry.
     #[test]
-    fn a_refusal_between_two_moments_is_explained_and_one_that_never_is_is_not() {
+    fn time_dependent_refusals_are_explained() {
         let at = |ms| Timestamp::from_unix_ms(1_000_000 + ms);
         let mut map = SeatMap::open(at(0), position(1), id(1), &Arc::new(coach(1))).unwrap();
         map.apply(at(0), position(2), &hold(2)).unwrap();

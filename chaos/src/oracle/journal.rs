@@ -32,7 +32,7 @@ pub(super) struct Journal {
 }
 
 /// The history fields that depend on the kind of command.
-struct Told {
+struct CallFields {
     kind: Kind,
     hold: HoldId,
     seats: Vec<SeatNo>,
@@ -72,29 +72,29 @@ impl Journal {
             Called::Unavailable => Outcome::Failed,
             Called::Unknown => Outcome::Unknown,
         };
-        let Some(told) = self.tell(command, called, fresh) else { return };
+        let Some(fields) = self.fields_of(command, called, fresh) else { return };
         self.commands.push(command.id);
         let code = match called {
             Called::Decided(outcome) => outcome.as_ref().err().map_or("", Refusal::code),
             _ => "",
         };
         let line = Line {
-            kind: told.kind,
+            kind: fields.kind,
             outcome,
             trip: trip.as_str(),
-            hold: &told.hold.to_string(),
-            seats: told.seats.iter().map(|seat| Seat::Number(seat.get())).collect(),
-            legs: told.legs,
+            hold: &fields.hold.to_string(),
+            seats: fields.seats.iter().map(|seat| Seat::Number(seat.get())).collect(),
+            legs: fields.legs,
             invoked_us,
             completed_us,
             again: false,
-            reacquired: told.reacquired,
+            reacquired: fields.reacquired,
             code,
             shard: 0,
-            ttl_ms: told.ttl_ms,
+            ttl_ms: fields.ttl_ms,
             position: 0,
             fence: 0,
-            expires_at_ms: told.expires_at_ms,
+            expires_at_ms: fields.expires_at_ms,
             // Lets the checker tell whether the hold may have been evicted.
             at_ms: if code == Refusal::UnknownHold.code() { log_time_ms } else { 0 },
         };
@@ -154,13 +154,13 @@ impl Journal {
     }
 
     /// Converts a call to history fields; `None` if it involves no numbered seat.
-    fn tell(&mut self, command: &Command, called: &Called, fresh: bool) -> Option<Told> {
+    fn fields_of(&mut self, command: &Command, called: &Called, fresh: bool) -> Option<CallFields> {
         let reply = match called {
             Called::Decided(Ok(reply)) => Some(reply),
             _ => None,
         };
         let is_no = matches!(called, Called::Decided(Err(_)) | Called::Unavailable);
-        let about = |kind, hold| Told {
+        let about = |kind, hold| CallFields {
             kind,
             hold,
             seats: Vec::new(),
@@ -169,22 +169,22 @@ impl Journal {
             expires_at_ms: 0,
             reacquired: false,
         };
-        let told = match &command.body {
+        let fields = match &command.body {
             // The different uses of a reused id are not tracked.
             _ if !fresh => about(Kind::Other, command.id.into()),
             CommandBody::Hold(hold) => {
                 let seats = numbers(&hold.seats)?.to_vec();
                 let legs = span(hold.legs);
-                let ttl_ms = life(hold.ttl_ms);
-                let told = about(Kind::Hold, command.id.into());
+                let ttl_ms = effective_ttl(hold.ttl_ms);
+                let fields = about(Kind::Hold, command.id.into());
                 let expires_at_ms = granted(reply).map_or(0, |grant| grant.expires_at.as_unix_ms());
-                Told { seats, legs, ttl_ms, expires_at_ms, ..told }
+                CallFields { seats, legs, ttl_ms, expires_at_ms, ..fields }
             }
             CommandBody::HoldBest(best) => match granted(reply) {
-                Some(grant) => Told {
+                Some(grant) => CallFields {
                     seats: grant.places.seats().to_vec(),
                     legs: Some((grant.legs.from(), grant.legs.to())),
-                    ttl_ms: life(best.ttl_ms),
+                    ttl_ms: effective_ttl(best.ttl_ms),
                     expires_at_ms: grant.expires_at.as_unix_ms(),
                     ..about(Kind::Hold, grant.hold)
                 },
@@ -195,7 +195,7 @@ impl Journal {
             CommandBody::Confirm(confirm) => {
                 let reacquired =
                     matches!(reply, Some(Reply::Confirmed { late: Lateness::Reacquired, .. }));
-                Told { reacquired, ..about(Kind::Confirm, confirm.hold) }
+                CallFields { reacquired, ..about(Kind::Confirm, confirm.hold) }
             }
             CommandBody::Release(release) => about(Kind::Release, release.hold),
             CommandBody::Extend(extend) => {
@@ -203,8 +203,8 @@ impl Journal {
                     Some(Reply::Extended { expires_at, .. }) => expires_at.as_unix_ms(),
                     _ => 0,
                 };
-                Told {
-                    ttl_ms: life(extend.ttl_ms),
+                CallFields {
+                    ttl_ms: effective_ttl(extend.ttl_ms),
                     expires_at_ms,
                     ..about(Kind::Extend, extend.hold)
                 }
@@ -213,18 +213,18 @@ impl Journal {
                 about(Kind::Cancel, cancel.hold)
             }
             CommandBody::BeginPayment(begin) => {
-                Told { expires_at_ms: end(reply), ..about(Kind::Extend, begin.hold) }
+                CallFields { expires_at_ms: end(reply), ..about(Kind::Extend, begin.hold) }
             }
             CommandBody::Swap(swap) => about(Kind::Other, swap.hold),
             CommandBody::Open(_) | CommandBody::HoldQuantity(_) => return None,
             _ => about(Kind::Other, command.id.into()),
         };
-        let first = match told.kind {
-            Kind::Hold => self.holds.insert(told.hold),
+        let first = match fields.kind {
+            Kind::Hold => self.holds.insert(fields.hold),
             Kind::Other => true,
-            _ => self.holds.contains(&told.hold),
+            _ => self.holds.contains(&fields.hold),
         };
-        first.then_some(told)
+        first.then_some(fields)
     }
 }
 
@@ -260,6 +260,6 @@ fn span(legs: Span) -> Option<(u16, u16)> {
 }
 
 /// The effective TTL; 0 selects the default.
-fn life(ttl_ms: u64) -> u64 {
+fn effective_ttl(ttl_ms: u64) -> u64 {
     if ttl_ms == 0 { TTL_DEFAULT_MS } else { ttl_ms }
 }

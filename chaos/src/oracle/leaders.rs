@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::report::Led;
+use crate::report::LeaderChange;
 
 /// Maximum changes recorded; later ones are dropped.
 const MAX_CHANGES: usize = 20_000;
@@ -11,7 +11,7 @@ const MAX_CHANGES: usize = 20_000;
 #[derive(Debug, Default)]
 pub(super) struct Leaders {
     now: BTreeMap<u32, u64>,
-    changes: Vec<Led>,
+    changes: Vec<LeaderChange>,
 }
 
 impl Leaders {
@@ -28,7 +28,7 @@ impl Leaders {
             None => self.now.remove(&shard),
         };
         if self.changes.len() < MAX_CHANGES {
-            self.changes.push(Led { at_ms, shard, node: led });
+            self.changes.push(LeaderChange { at_ms, shard, node: led });
         }
     }
 
@@ -44,7 +44,7 @@ impl Leaders {
     }
 
     /// All changes in time order.
-    pub(super) fn changes(&self) -> &[Led] {
+    pub(super) fn changes(&self) -> &[LeaderChange] {
         &self.changes
     }
 }
@@ -61,7 +61,7 @@ mod tests {
         leaders.believes(3, 0, 1, false);
         leaders.gone(4, 1);
         leaders.gone(5, 2);
-        let led = |at_ms, node| Led { at_ms, shard: 0, node };
+        let led = |at_ms, node| LeaderChange { at_ms, shard: 0, node };
         assert_eq!(leaders.changes(), [led(1, Some(1)), led(2, Some(2)), led(5, None)]);
     }
 }

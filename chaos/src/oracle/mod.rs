@@ -19,8 +19,8 @@ use actors::watch::WatchEvent;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
-use crate::invariant::{Answered, Event, Judge, Standing, Violation, Watched};
-use crate::report::{Course, Struck};
+use crate::invariant::{Answered, Event, InvariantChecker, ReplicaStatus, Violation, Watched};
+use crate::report::{ClusterEvents, FaultRecord};
 use crate::sim::Recording;
 use crate::sim::trace::Trace;
 use crate::verify::search::RULE as LINEARIZABLE;
@@ -72,9 +72,9 @@ pub struct Oracle {
 
 #[derive(Default)]
 struct Shared {
-    judge: Judge,
+    checker: InvariantChecker,
     replays: BTreeMap<ShardId, Replay>,
-    floors: BTreeMap<TripId, LogPosition>,
+    watermarks: BTreeMap<TripId, LogPosition>,
     answers: BTreeMap<&'static str, u64>,
     entries: u64,
     /// The latest log time of all shards, in milliseconds.
@@ -111,14 +111,14 @@ impl Oracle {
     }
 
     /// Checks a replica's Raft status.
-    pub fn stands(&self, standing: &Standing) {
-        self.look(&mut self.shared.lock(), &Event::Stands(standing));
+    pub fn stands(&self, status: &ReplicaStatus) {
+        self.look(&mut self.shared.lock(), &Event::Stands(status));
     }
 
     /// Registers a new request. `resent` means that every copy is marked as a possible retry.
     #[must_use]
     pub fn asked(&self, trip: &TripId, command: Option<Command>, resent: bool) -> Asked {
-        let floor = self.shared.lock().floors.get(trip).copied().unwrap_or_default();
+        let floor = self.shared.lock().watermarks.get(trip).copied().unwrap_or_default();
         Asked { trip: trip.clone(), command, resent, floor }
     }
 
@@ -149,7 +149,7 @@ impl Oracle {
         }
         self.look(shared, &Event::Answered(answered));
         shared.replays = replays;
-        let newest = shared.floors.entry(trip.clone()).or_default();
+        let newest = shared.watermarks.entry(trip.clone()).or_default();
         *newest = (*newest).max(*position);
     }
 
@@ -192,7 +192,7 @@ impl Oracle {
         let map = map.filter(|map| map.position() == position);
         self.look(shared, &Event::Read { trip, position, digest, floor: *floor, map });
         shared.replays = replays;
-        let newest = shared.floors.entry(trip.clone()).or_default();
+        let newest = shared.watermarks.entry(trip.clone()).or_default();
         *newest = (*newest).max(position);
     }
 
@@ -329,18 +329,18 @@ impl Oracle {
     #[must_use]
     pub fn verdict(&self) -> (Vec<Violation>, BTreeMap<&'static str, u64>) {
         let shared = self.shared.lock();
-        (shared.judge.found().to_vec(), shared.judge.counts().clone())
+        (shared.checker.found().to_vec(), shared.checker.counts().clone())
     }
 
     /// Builds the final recording, moving the call history out of the oracle.
     #[must_use]
-    pub fn recording(&self, faults: Vec<Struck>) -> Recording {
+    pub fn recording(&self, faults: Vec<FaultRecord>) -> Recording {
         let shared = &mut *self.shared.lock();
-        let found = shared.judge.found();
+        let found = shared.checker.found();
         let contradictions = shared.journal.contradictions(found);
-        let mut rules = shared.judge.rules();
+        let mut rules = shared.checker.rules();
         rules.extend(shared.journal.rules(&rules));
-        let course = Course {
+        let course = ClusterEvents {
             faults,
             counts_when:
                 "A fault counts only if a command succeeded in the preceding two seconds. \
@@ -379,7 +379,7 @@ impl Oracle {
     }
 
     fn look(&self, shared: &mut Shared, event: &Event<'_>) {
-        for violation in shared.judge.look(self.trace.now_ms(), event) {
+        for violation in shared.checker.look(self.trace.now_ms(), event) {
             let Violation { invariant, what, .. } = violation;
             self.trace.line(format_args!("VIOLATION {invariant}: {what}"));
             self.violated.notify_one();
@@ -399,7 +399,7 @@ mod tests {
     use proto::ids::{BuyerId, SeatNo};
 
     use super::*;
-    use crate::invariant::scene::{at, id, position};
+    use crate::invariant::fixture::{at, id, position};
     use crate::verify::search::MAX_OPEN_CALLS;
     use crate::workload::{TTL_DEFAULT_MS, coach, trip_id};
 
@@ -425,7 +425,7 @@ mod tests {
     }
 
     #[test]
-    fn a_search_that_is_given_up_is_told() {
+    fn unfinished_searches_are_reported() {
         let few = explain_a_crowd_of(MAX_OPEN_CALLS);
         assert_eq!((few.calls, few.given_up), (MAX_OPEN_CALLS as u64, 0));
         assert_eq!(few.unfinished, [""; 0]);

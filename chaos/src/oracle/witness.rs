@@ -7,8 +7,8 @@ use actors::machine::ShardMachine;
 use raft::snapshot::{SnapshotView, SnapshotWriter};
 use raft::{Committed, Machine, MachineFailed};
 
-use crate::sim::disk::Spindle;
-use crate::sim::network::Life;
+use crate::sim::disk::DiskLatency;
+use crate::sim::network::Incarnation;
 use crate::sim::node::World;
 
 /// An instrumented shard state machine.
@@ -18,13 +18,13 @@ pub struct Witness {
     /// Shared simulation state.
     pub world: World,
     /// Latency of the snapshot disk.
-    pub spindle: Arc<Spindle>,
+    pub spindle: Arc<DiskLatency>,
     /// The node.
     pub node: u64,
     /// The shard.
     pub shard: ShardId,
     /// The owning process. Entries applied after it exits are not reported.
-    pub life: Life,
+    pub life: Incarnation,
     /// The process's incarnation number.
     pub life_number: u64,
 }

@@ -15,9 +15,9 @@ use tokio::time::MissedTickBehavior;
 
 use super::history::{History, Record};
 use super::plan::Plan;
+use super::purchase::Purchase;
 use super::trips::open;
-use super::visit::Wish;
-use crate::sim::chance::Chance;
+use crate::sim::rng::SeededRng;
 use crate::verify::call::{Kind, Outcome};
 
 /// Number of SDK clients.
@@ -82,7 +82,7 @@ impl Buyers {
 
     /// Generates load for the plan's duration, then waits for all buyers to finish.
     pub async fn run(&self, plan: &Plan, seed: u64, history: &Arc<History>) {
-        let (mut chance, mut lives) = (Chance::new(seed).fork("buyers"), JoinSet::new());
+        let (mut rng, mut tasks) = (SeededRng::new(seed).fork("buyers"), JoinSet::new());
         let room = Arc::new(Semaphore::new(usize::try_from(plan.buyers).unwrap_or(usize::MAX)));
         let mut arrivals =
             tokio::time::interval(Duration::from_micros(1_000_000 / plan.arrivals_per_s));
@@ -93,43 +93,43 @@ impl Buyers {
                 _ = arrivals.tick() => {}
                 () = tokio::time::sleep_until(end) => break,
             }
-            while lives.try_join_next().is_some() {}
+            while tasks.try_join_next().is_some() {}
             // Arrivals beyond the concurrency limit are dropped.
             if let Ok(place) = Arc::clone(&room).try_acquire_owned() {
-                let (buyers, chance) = (self.clone(), chance.fork("life"));
+                let (buyers, rng) = (self.clone(), rng.fork("life"));
                 let history = Arc::clone(history);
-                lives.spawn(async move {
-                    buyers.visit(&history, chance).await;
+                tasks.spawn(async move {
+                    buyers.purchase(&history, rng).await;
                     drop(place);
                 });
             }
         }
-        while lives.join_next().await.is_some() {}
+        while tasks.join_next().await.is_some() {}
     }
 
     /// Retries a call until it gets a reply or the buyer gives up.
     pub(super) async fn ask<T: Answer, F>(
         &self,
-        wish: &Wish<'_>,
+        purchase: &Purchase<'_>,
         kind: Kind,
-        chance: &mut Chance,
+        rng: &mut SeededRng,
         call: impl Fn() -> F,
     ) -> Option<T>
     where
         F: Future<Output = Result<T, Error>>,
     {
         for turn in 0..TRIES {
-            let patience = if chance.per_mille(LEAVING_PER_MILLE) {
-                Duration::from_millis(chance.below(20))
+            let timeout = if rng.per_mille(LEAVING_PER_MILLE) {
+                Duration::from_millis(rng.below(20))
             } else {
                 // The SDK's own deadline fires first.
                 2 * DEADLINE
             };
-            match self.once(wish, kind, turn > 0, patience, call()).await {
+            match self.once(purchase, kind, turn > 0, timeout, call()).await {
                 Some(Ok(answer)) => {
-                    if chance.per_mille(REPEATED_PER_MILLE) {
+                    if rng.per_mille(REPEATED_PER_MILLE) {
                         // The history checker compares the two replies.
-                        let _ = self.once(wish, kind, true, 2 * DEADLINE, call()).await;
+                        let _ = self.once(purchase, kind, true, 2 * DEADLINE, call()).await;
                     }
                     return Some(answer);
                 }
@@ -138,7 +138,7 @@ impl Buyers {
                 // An abandoned call may be retried.
                 None => {}
             }
-            if !chance.per_mille(ASKED_AGAIN_PER_MILLE) {
+            if !rng.per_mille(ASKED_AGAIN_PER_MILLE) {
                 return None;
             }
         }
@@ -148,15 +148,15 @@ impl Buyers {
     /// Makes and records one SDK call. Returns `None` on timeout.
     async fn once<T: Answer>(
         &self,
-        wish: &Wish<'_>,
+        purchase: &Purchase<'_>,
         kind: Kind,
         again: bool,
-        patience: Duration,
+        timeout: Duration,
         call: impl Future<Output = Result<T, Error>>,
     ) -> Option<Result<T, Error>> {
-        let mut record = wish.record(kind, again);
-        record.invoked_us = wish.history.now_us();
-        let answer = tokio::time::timeout(patience, call).await.ok();
+        let mut record = purchase.record(kind, again);
+        record.invoked_us = purchase.history.now_us();
+        let answer = tokio::time::timeout(timeout, call).await.ok();
         match &answer {
             Some(Ok(answer)) => {
                 record.outcome = Outcome::Ok;
@@ -171,7 +171,7 @@ impl Buyers {
             }
             None => "LEFT".clone_into(&mut record.code),
         }
-        wish.history.add(record);
+        purchase.history.add(record);
         answer
     }
 }

@@ -12,8 +12,8 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::book::{Entry, entries};
 use super::cluster::{Cluster, SERVING_TIMEOUT};
+use super::expected::{Entry, entries};
 use super::history::Record;
 use super::plan::Plan;
 use super::trips::seat_number;

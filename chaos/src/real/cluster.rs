@@ -19,7 +19,7 @@ use super::machine::Machine;
 use super::network::{CLIENTS, Flow, Network, Party};
 use super::plan::Plan;
 use super::process::Process;
-use crate::sim::chance::Chance;
+use crate::sim::rng::SeededRng;
 
 /// Time allowed for electing leaders, at startup and after the faults.
 pub(super) const SERVING_TIMEOUT: Duration = Duration::from_secs(30);
@@ -118,10 +118,11 @@ impl Cluster {
             .map(|id| Member { id, client: address(), peer: address(), admin: address() })
             .collect();
         let network = match plan.faults().any(Fault::bends_links) {
-            true => Network::start(&ways(&members)).await?,
-            false => Network::straight(ways(&members)),
+            true => Network::start(&routes(&members)).await?,
+            false => Network::straight(routes(&members)),
         };
-        let token = format!("{:032x}", Chance::new(std::process::id().into()).fork("token").draw());
+        let token =
+            format!("{:032x}", SeededRng::new(std::process::id().into()).fork("token").draw());
         let token_file = dir.join("faults.token");
         std::fs::write(&token_file, &token)?;
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
@@ -335,15 +336,15 @@ async fn connect<A: AsRef<str>>(
 }
 
 /// Routes from every node to its peers, and from clients to every node.
-fn ways(members: &[Member]) -> BTreeMap<Flow, SocketAddr> {
-    let mut ways = BTreeMap::new();
+fn routes(members: &[Member]) -> BTreeMap<Flow, SocketAddr> {
+    let mut routes = BTreeMap::new();
     for to in members {
-        ways.insert((CLIENTS, to.id), to.client);
+        routes.insert((CLIENTS, to.id), to.client);
         for from in members.iter().filter(|from| from.id != to.id) {
-            ways.insert((from.id, to.id), to.peer);
+            routes.insert((from.id, to.id), to.peer);
         }
     }
-    ways
+    routes
 }
 
 /// One node's configuration, with all connections routed through `network`.

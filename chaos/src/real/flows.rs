@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn who_hears_whom() {
+    fn faults_block_the_expected_flows() {
         assert_eq!(cut(Fault::Mute, &[1], 3), [(1, 2), (1, 3)].into());
         assert_eq!(cut(Fault::Deafen, &[1], 3), [(2, 1), (3, 1)].into());
         assert_eq!(cut(Fault::CutPeers, &[1], 3), both(&[(1, 2), (1, 3)]));
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_ring_everybody_reaches_his_two_neighbours() {
+    fn ring_connects_only_neighbours() {
         let ring = cut(Fault::Ring, &[1, 2, 3, 4, 5], 5);
         assert_eq!(ring, both(&[(1, 3), (1, 4), (2, 4), (2, 5), (3, 5)]));
         assert_eq!(cut(Fault::Ring, &[1], 5), both(&[(1, 3), (1, 4)]));

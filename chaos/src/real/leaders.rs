@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::cluster::Cluster;
 use super::history::History;
-use crate::report::Led;
+use crate::report::LeaderChange;
 
 /// Polling interval.
 const POLL: Duration = Duration::from_millis(200);
@@ -17,7 +17,7 @@ const MAX_CHANGES: usize = 20_000;
 pub(super) async fn watch(
     cluster: &Cluster,
     history: &History,
-    changes: &parking_lot::Mutex<Vec<Led>>,
+    changes: &parking_lot::Mutex<Vec<LeaderChange>>,
 ) {
     let mut known: BTreeMap<u32, Option<u64>> = BTreeMap::new();
     loop {
@@ -28,7 +28,7 @@ pub(super) async fn watch(
             let node = leaders.get(&shard).copied();
             let mut changes = changes.lock();
             if known.insert(shard, node) != Some(node) && changes.len() < MAX_CHANGES {
-                changes.push(Led { at_ms, shard, node });
+                changes.push(LeaderChange { at_ms, shard, node });
             }
         }
         tokio::time::sleep(POLL).await;

@@ -6,14 +6,15 @@
 //!   provides an optional [`volume`], [`wall_clock`] and [`failing_calls`].
 //! * [`buyers`] generates the load, which [`history`] records.
 //! * [`nemesis`] injects each [`fault`].
-//! * [`crate::verify`] checks the history; [`book`] and [`check`] check the final state.
+//! * [`crate::verify`] checks the history; [`expected`] and [`check`] check the final state.
 //! * [`failover`] and [`leaders`] take measurements, and [`mod@run`] drives a run.
 
-pub mod book;
+mod api_fault;
 pub mod buyers;
 pub mod check;
 pub mod cluster;
 mod damage;
+pub mod expected;
 pub mod failing_calls;
 pub mod failover;
 pub mod fault;
@@ -24,14 +25,13 @@ pub mod machine;
 pub mod memory_group;
 pub mod nemesis;
 pub mod network;
-mod ordered;
 pub mod plan;
 pub mod process;
 mod process_fault;
+mod purchase;
 pub mod run;
 pub mod shipped;
 mod trips;
-mod visit;
 pub mod volume;
 pub mod wall_clock;
 pub mod watchers;
@@ -39,3 +39,6 @@ pub mod watchers;
 pub use cluster::Site;
 pub use plan::{Plan, PlanError};
 pub use run::{Report, Verdict, run};
+
+#[allow(deprecated)]
+pub use crate::deprecated::book;

@@ -13,15 +13,15 @@ use tokio::sync::MutexGuard;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
+use super::api_fault;
 use super::cluster::{Cluster, SERVING_TIMEOUT};
 use super::fault::{Fault, Target};
 use super::flows::rules;
 use super::history::History;
 use super::network::{CLIENTS, Flow, Rule};
-use super::ordered;
 use super::plan::{CALM_MS, Plan, Step};
 use super::process::Process;
-use super::process_fault::{hit, relieve, stutter};
+use super::process_fault::{heal, hit, stutter};
 
 /// How long a fault waits for a node that another fault has locked.
 const FREE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -134,14 +134,14 @@ impl Nemesis {
             Fault::RollingRestart | Fault::Upgrade => self.restart_in_turn(fired).await,
             Fault::HandOver => self.hand_over(fired).await,
             Fault::LoseAnswers | Fault::DelayAnswers | Fault::Overloaded => {
-                self.have_ordered(fired).await
+                self.inject_api_fault(fired).await
             }
             Fault::Snapshot => self.snapshot(fired).await,
             Fault::ForeignDisk => self.exchange_disks(fired).await,
             Fault::Reset | Fault::HalfOpen | Fault::HangUp => self.break_connections(fired).await,
             Fault::Flap => self.flap(fired).await,
             _ if fault.takes_the_process() => self.take_processes(fired).await,
-            _ => self.bend_flows(fired).await,
+            _ => self.impair_flows(fired).await,
         }
     }
 
@@ -216,7 +216,7 @@ impl Nemesis {
             if fault.may_end_the_node() {
                 fired.notes.extend(process.ended());
             }
-            relieve(fault, process)?;
+            heal(fault, process)?;
             if !process.is_started() {
                 process.start()?;
             }
@@ -339,13 +339,13 @@ impl Nemesis {
         }
     }
 
-    async fn have_ordered(&self, fired: &mut Fired) -> io::Result<()> {
-        let Some(order) = ordered::order(&fired.step) else { return Ok(()) };
+    async fn inject_api_fault(&self, fired: &mut Fired) -> io::Result<()> {
+        let Some(order) = api_fault::order(&fired.step) else { return Ok(()) };
         let (nodes, at_ms) = (fired.nodes.clone(), self.history.now_us() / 1_000);
         let lasts = Duration::from_millis(fired.step.for_ms);
         let cluster = &self.cluster;
         let carried_out = nodes.iter().map(|&id| {
-            ordered::carry_out(&cluster.faults, cluster.direct(id), order.clone(), lasts)
+            api_fault::carry_out(&cluster.faults, cluster.direct(id), order.clone(), lasts)
         });
         let mut met = 0;
         for (id, done) in nodes.iter().zip(futures::future::join_all(carried_out).await) {
@@ -413,7 +413,7 @@ impl Nemesis {
         Ok(())
     }
 
-    async fn bend_flows(&self, fired: &mut Fired) -> io::Result<()> {
+    async fn impair_flows(&self, fired: &mut Fired) -> io::Result<()> {
         let nodes = fired.nodes.clone();
         self.note_moment(fired, &nodes).await;
         let bent = self.cluster.network.begin(self.rules(&fired.step, &nodes));

@@ -89,25 +89,25 @@ pub struct Network {
 impl Network {
     /// A network of direct connections, which supports no faults.
     #[must_use]
-    pub fn straight(ways: BTreeMap<Flow, SocketAddr>) -> Arc<Self> {
+    pub fn straight(routes: BTreeMap<Flow, SocketAddr>) -> Arc<Self> {
         let (flows, links, active) = (BTreeMap::new(), BTreeMap::new(), Mutex::default());
-        Arc::new(Self { addresses: ways, flows, links, active, _proxies: JoinSet::new() })
+        Arc::new(Self { addresses: routes, flows, links, active, _proxies: JoinSet::new() })
     }
 
     /// Starts a proxy for each route, forwarding to the given address.
     ///
     /// # Errors
     /// If a port cannot be bound.
-    pub async fn start(ways: &BTreeMap<Flow, SocketAddr>) -> std::io::Result<Arc<Self>> {
+    pub async fn start(routes: &BTreeMap<Flow, SocketAddr>) -> std::io::Result<Arc<Self>> {
         let mut flows = BTreeMap::new();
-        for &(from, to) in ways.keys() {
+        for &(from, to) in routes.keys() {
             for flow in [(from, to), (to, from)] {
                 flows.entry(flow).or_insert_with(|| watch::channel(Rule::default()).0);
             }
         }
         let (mut addresses, mut links) = (BTreeMap::new(), BTreeMap::new());
         let mut proxies = JoinSet::new();
-        for (&(from, to), &target) in ways {
+        for (&(from, to), &target) in routes {
             let listener = TcpListener::bind("127.0.0.1:0").await?;
             addresses.insert((from, to), listener.local_addr()?);
             let link = Link { reset: watch::channel(0).0, silence: watch::channel(0).0 };
@@ -343,7 +343,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "is not proxied")]
-    fn a_fault_of_a_flow_that_passes_elsewhere_is_none() {
+    fn faults_require_a_proxied_flow() {
         let there = SocketAddr::from(([127, 0, 0, 1], 7));
         let network = Network::straight(BTreeMap::from([((1, 2), there)]));
         assert_eq!(network.address(1, 2), Some(there));

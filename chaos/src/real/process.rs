@@ -115,7 +115,7 @@ impl Process {
         self.running = None;
         // Wait until all its output is in the log.
         self.listener.take().map(JoinHandle::join);
-        Some(format!("node {} exited: {status}: {}", self.id, self.last_words()))
+        Some(format!("node {} exited: {status}: {}", self.id, self.log_tail()))
     }
 
     /// The first line of its log that has one of these phrases, if there is any.
@@ -128,7 +128,7 @@ impl Process {
         Ok(log.lines().find(has_one).map(str::to_owned))
     }
 
-    fn last_words(&self) -> String {
+    fn log_tail(&self) -> String {
         let log = std::fs::read_to_string(&self.log).unwrap_or_default();
         let lines: Vec<&str> = log.lines().rev().take(SHOWN_LINES).collect();
         lines.into_iter().rev().collect::<Vec<_>>().join(" | ")

@@ -12,7 +12,7 @@ use super::plan::Step;
 use super::process::Process;
 
 /// How long a slow disk or process runs between pauses.
-const BREATH: Duration = Duration::from_millis(5);
+const RESUME_INTERVAL: Duration = Duration::from_millis(5);
 
 /// File size limit of the `file-limit` fault.
 const FILE_LIMIT_BYTES: u64 = 4_096;
@@ -58,7 +58,7 @@ pub(super) async fn hit(step: &Step, process: &mut Process) -> io::Result<Option
 }
 
 /// Ends a fault on one process, without restarting it.
-pub(super) fn relieve(fault: Fault, process: &Process) -> io::Result<()> {
+pub(super) fn heal(fault: Fault, process: &Process) -> io::Result<()> {
     match fault {
         Fault::Pause => process.resume(),
         Fault::FileLimit if process.is_started() => process.limit_files(None),
@@ -92,7 +92,7 @@ pub(super) async fn stutter(
                 _ => process.resume()?,
             }
         }
-        tokio::time::sleep(BREATH).await;
+        tokio::time::sleep(RESUME_INTERVAL).await;
     }
     Ok(())
 }

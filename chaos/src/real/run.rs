@@ -20,7 +20,7 @@ use super::leaders;
 use super::nemesis::{Fired, Nemesis};
 use super::plan::Plan;
 use super::watchers::Watchers;
-use crate::report::Led;
+use crate::report::LeaderChange;
 use crate::verify::{self, verify};
 
 /// The verdict of a run.
@@ -57,7 +57,7 @@ pub struct Report {
     /// Results of the history checks.
     pub verified: verify::Verdict,
     /// Leader changes.
-    pub leaders: Vec<Led>,
+    pub leaders: Vec<LeaderChange>,
     /// The calls.
     #[serde(skip)]
     pub history: Arc<verify::History>,
@@ -120,7 +120,7 @@ pub async fn run(
     };
     violations.extend(found.violations.iter().cloned());
     violations.extend(revive(&cluster).await);
-    violations.extend(damaged_by_itself(plan, &cluster).await?);
+    violations.extend(unexpected_corruption(plan, &cluster).await?);
     cluster.kill().await;
     let failovers = failovers(&fired, &records);
     violations.extend(failovers.iter().filter_map(|failover| too_long(plan, failover)));
@@ -168,7 +168,7 @@ async fn revive(cluster: &Cluster) -> Vec<String> {
 
 /// Finds nodes that logged corrupt or missing data although no fault modified their files. This is
 /// a violation even if the cluster recovered.
-async fn damaged_by_itself(plan: &Plan, cluster: &Cluster) -> io::Result<Vec<String>> {
+async fn unexpected_corruption(plan: &Plan, cluster: &Cluster) -> io::Result<Vec<String>> {
     let mut damaged = Vec::new();
     if !plan.faults().any(Fault::takes_data) {
         for id in cluster.own() {

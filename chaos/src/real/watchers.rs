@@ -34,12 +34,12 @@ pub struct Watchers {
 #[derive(Debug)]
 struct Watched {
     trip: TripId,
-    told: Arc<Mutex<Told>>,
+    received: Arc<Mutex<Received>>,
 }
 
 /// Events received by a watcher.
 #[derive(Clone, Debug, Default)]
-struct Told {
+struct Received {
     /// The version of the last change.
     version: u64,
     /// Log position of the last change.
@@ -53,7 +53,7 @@ struct Told {
     wrong: Vec<String>,
 }
 
-impl Told {
+impl Received {
     fn take(&mut self, event: Event) {
         let (version, position) = match &event {
             Event::Snapshot(trip) => (trip.version, place(trip.position)),
@@ -94,8 +94,8 @@ impl Watchers {
         for _ in 0..WATCHERS {
             let client = Client::connect(endpoints, Options::default()).await?;
             for trip in trips.iter().take(TRIPS) {
-                let told = Arc::new(Mutex::new(Told::default()));
-                let (mut watch, heard) = (client.watch(trip, 0), Arc::clone(&told));
+                let received = Arc::new(Mutex::new(Received::default()));
+                let (mut watch, heard) = (client.watch(trip, 0), Arc::clone(&received));
                 following.spawn(async move {
                     loop {
                         match watch.next().await {
@@ -104,7 +104,7 @@ impl Watchers {
                         }
                     }
                 });
-                watched.push(Watched { trip: trip.clone(), told });
+                watched.push(Watched { trip: trip.clone(), received });
             }
         }
         Ok(Self { watched, _following: following })
@@ -121,32 +121,32 @@ impl Watchers {
         records: &[Record],
     ) -> Result<(u64, Vec<String>), Error> {
         let (mut count, mut wrong) = (0, Vec::new());
-        let mut first: BTreeMap<&TripId, Told> = BTreeMap::new();
-        for Watched { trip, told } in &self.watched {
+        let mut first: BTreeMap<&TripId, Received> = BTreeMap::new();
+        for Watched { trip, received } in &self.watched {
             let newest = client.trip(trip, TripView::default()).await?.version;
             let deadline = Instant::now() + SERVING_TIMEOUT;
-            while told.lock().version < newest && Instant::now() < deadline {
+            while received.lock().version < newest && Instant::now() < deadline {
                 tokio::time::sleep(POLL).await;
             }
-            let told = told.lock().clone();
-            count += told.changes.len() as u64;
-            let mut found = told.wrong.clone();
-            if told.version < newest {
-                found.push(format!("stopped at version {} of {newest}", told.version));
+            let received = received.lock().clone();
+            count += received.changes.len() as u64;
+            let mut found = received.wrong.clone();
+            if received.version < newest {
+                found.push(format!("stopped at version {} of {newest}", received.version));
             }
-            found.extend(missing(&told, trip, records));
+            found.extend(missing(&received, trip, records));
             if let Some(other) = first.get(trip) {
-                found.extend(difference(&told, other));
+                found.extend(difference(&received, other));
             }
             wrong.extend(found.iter().map(|what| format!("watcher of {trip}: {what}")));
-            first.entry(trip).or_insert(told);
+            first.entry(trip).or_insert(received);
         }
         Ok((count, wrong))
     }
 }
 
 /// Finds an acknowledged change that the watcher missed.
-fn missing(told: &Told, trip: &TripId, records: &[Record]) -> Option<String> {
+fn missing(received: &Received, trip: &TripId, records: &[Record]) -> Option<String> {
     let yes = |record: &&Record| record.outcome == Outcome::Ok && record.trip == trip.as_str();
     let mut acknowledged = records.iter().filter(yes).filter_map(|record| {
         let kinds: &[ChangeKind] = match record.kind {
@@ -158,14 +158,14 @@ fn missing(told: &Told, trip: &TripId, records: &[Record]) -> Option<String> {
         };
         Some((record, kinds))
     });
-    let unheard = acknowledged.find(|(r, kinds)| !told.knows(kinds, r.hold, r.position));
+    let unheard = acknowledged.find(|(r, kinds)| !received.knows(kinds, r.hold, r.position));
     unheard.map(|(record, _)| {
         format!("missed the acknowledged {} of {}", record.kind.name(), record.hold)
     })
 }
 
 /// Finds the first version on which two watchers disagree.
-fn difference(one: &Told, other: &Told) -> Option<String> {
+fn difference(one: &Received, other: &Received) -> Option<String> {
     let both =
         one.changes.iter().filter_map(|(v, change)| Some((v, change, other.changes.get(v)?)));
     let differs = both.into_iter().find(|(_, change, its)| change != its);
@@ -195,34 +195,34 @@ mod tests {
         Event::Snapshot(Box::new(pb::GetTripResponse { version, position, ..Default::default() }))
     }
 
-    fn told(events: impl IntoIterator<Item = Event>) -> Told {
-        let mut told = Told::default();
-        events.into_iter().for_each(|event| told.take(event));
-        told
+    fn received(events: impl IntoIterator<Item = Event>) -> Received {
+        let mut received = Received::default();
+        events.into_iter().for_each(|event| received.take(event));
+        received
     }
 
     #[test]
     fn a_gap_is_wrong_unless_a_snapshot_fills_it() {
         let held = |version| change(version, ChangeKind::Held, version.into());
-        assert!(told([snapshot(1), held(2), snapshot(5), held(6)]).wrong.is_empty());
-        assert_eq!(told([snapshot(1), held(2), held(4)]).wrong.len(), 1);
-        assert_eq!(told([snapshot(3), held(4), held(4)]).wrong.len(), 1);
-        assert_eq!(told([snapshot(3), snapshot(2)]).wrong.len(), 1);
+        assert!(received([snapshot(1), held(2), snapshot(5), held(6)]).wrong.is_empty());
+        assert_eq!(received([snapshot(1), held(2), held(4)]).wrong.len(), 1);
+        assert_eq!(received([snapshot(3), held(4), held(4)]).wrong.len(), 1);
+        assert_eq!(received([snapshot(3), snapshot(2)]).wrong.len(), 1);
     }
 
     #[test]
-    fn what_was_acknowledged_is_told_or_passed_over() {
+    fn changes_are_received_or_covered_by_a_snapshot() {
         let hold = |n: u128| HoldId::from_u128(n).unwrap();
-        let told = told([snapshot(1), change(2, ChangeKind::Held, 7), snapshot(5)]);
-        assert!(told.knows(&[ChangeKind::Held], hold(7), 20));
-        assert!(told.knows(&[ChangeKind::Released], hold(7), 40), "within the snapshot");
-        assert!(!told.knows(&[ChangeKind::Released], hold(7), 20));
-        assert!(!told.knows(&[ChangeKind::Held], hold(8), 60));
+        let received = received([snapshot(1), change(2, ChangeKind::Held, 7), snapshot(5)]);
+        assert!(received.knows(&[ChangeKind::Held], hold(7), 20));
+        assert!(received.knows(&[ChangeKind::Released], hold(7), 40), "within the snapshot");
+        assert!(!received.knows(&[ChangeKind::Released], hold(7), 20));
+        assert!(!received.knows(&[ChangeKind::Held], hold(8), 60));
     }
 
     #[test]
-    fn two_who_watch_are_told_the_same() {
-        let held = |hold| told([snapshot(1), change(2, ChangeKind::Held, hold)]);
+    fn watchers_must_agree() {
+        let held = |hold| received([snapshot(1), change(2, ChangeKind::Held, hold)]);
         assert!(difference(&held(7), &held(7)).is_none());
         assert!(difference(&held(7), &held(8)).unwrap().starts_with("version 2"));
     }

@@ -1,22 +1,25 @@
 //! Self-contained HTML reports without scripts.
 //!
-//! [`render`] formats a [`Page`], which may include the [`Course`] of a real or simulated run.
+//! [`render`] formats a [`Page`], which may include the [`ClusterEvents`] of a real or simulated run.
 //! `timeline` and `lanes` draw the charts, and `tables` writes the rest.
 
 #[macro_use]
 mod html;
 mod axis;
-mod course;
+mod buckets;
+mod cluster_events;
 mod lanes;
-mod seconds;
 mod tables;
 mod timeline;
 
 use crate::verify::{Contradiction, History};
 use html::Esc;
 
-pub use course::{Course, Led, Struck, Waits};
+pub use cluster_events::{ClusterEvents, FailoverTimes, FaultRecord, LeaderChange};
 pub use tables::{Check, checks_of};
+
+#[allow(deprecated)]
+pub use crate::deprecated::{Course, Led, Struck, Waits};
 
 /// Maximum contradictions drawn as charts.
 const DRAWN: usize = 6;
@@ -28,7 +31,7 @@ const FEW: usize = 8;
 const LONG: usize = 300;
 
 /// Maximum contradictions listed.
-const TOLD: usize = 50;
+const LISTED: usize = 50;
 
 /// Severity of a result, which selects its colour and symbol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +72,7 @@ pub struct Page<'a> {
     /// Reasons why the run is inconclusive.
     pub invalid: &'a [String],
     /// Faults and leader changes, if known.
-    pub course: Option<&'a Course>,
+    pub course: Option<&'a ClusterEvents>,
     /// All runs of the plan: seed, verdict, and what happened.
     pub runs: Vec<[String; 3]>,
 }
@@ -145,7 +148,7 @@ fn contradictions(html: &mut String, page: &Page<'_>) {
         return;
     }
     html.push_str("<section>\n<h2>Violations</h2>\n");
-    for (number, contradiction) in (1_usize..).zip(found.iter().take(TOLD)) {
+    for (number, contradiction) in (1_usize..).zip(found.iter().take(LISTED)) {
         put!(html, "<article>\n<h3>{number}. <code>{}</code></h3>\n", Esc(contradiction.rule));
         if let Some(rule) = page.checks.iter().find(|check| check.name == contradiction.rule) {
             put!(html, "<p>Requirement: {}.</p>\n", Esc(rule.demands));
@@ -168,7 +171,7 @@ fn contradictions(html: &mut String, page: &Page<'_>) {
         let (first, more) = others.split_at(others.len().min(FEW));
         tell(html, first);
         html.push_str("</ul>\n");
-        let more = &more[..more.len().min(TOLD)];
+        let more = &more[..more.len().min(LISTED)];
         if !more.is_empty() {
             put!(html, "<details>\n<summary>{} more</summary>\n<ul class=note>\n", more.len());
             tell(html, more);

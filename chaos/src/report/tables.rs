@@ -7,7 +7,7 @@ use crate::verify::RuleReport;
 use crate::verify::call::{Kind, Outcome};
 
 use super::html::{Count, Esc};
-use super::{Course, Page, Tone};
+use super::{ClusterEvents, Page, Tone};
 
 /// Result of one rule or invariant.
 #[derive(Clone, Debug)]
@@ -105,7 +105,7 @@ pub(super) fn checks(html: &mut String, checks: &[Check]) {
 }
 
 /// Failover times.
-pub(super) fn waits(html: &mut String, course: &Course) {
+pub(super) fn waits(html: &mut String, course: &ClusterEvents) {
     let Some(waits) = &course.waits else { return };
     html.push_str("<section>\n<h2>Failover time</h2>\n");
     if waits.took_ms.is_empty() {
@@ -144,7 +144,7 @@ pub(super) fn waits(html: &mut String, course: &Course) {
 }
 
 /// Writes the faults. A long list is summarised by kind and collapsed.
-pub(super) fn faults(html: &mut String, course: &Course) {
+pub(super) fn faults(html: &mut String, course: &ClusterEvents) {
     put!(
         html,
         "<section>\n<h2>Injected faults</h2>\n<p class=note>{}</p>\n",
@@ -160,7 +160,7 @@ pub(super) fn faults(html: &mut String, course: &Course) {
 }
 
 /// Fault counts by kind.
-fn kinds(html: &mut String, course: &Course) {
+fn kinds(html: &mut String, course: &ClusterEvents) {
     let mut kinds: BTreeMap<&str, (&str, u64, u64)> = BTreeMap::new();
     for fault in &course.faults {
         let (_, times, good) = kinds.entry(fault.fault).or_insert((fault.means, 0, 0));
@@ -185,7 +185,7 @@ fn kinds(html: &mut String, course: &Course) {
 }
 
 /// One row per fault, showing whether it fired under load.
-fn each(html: &mut String, course: &Course) {
+fn each(html: &mut String, course: &ClusterEvents) {
     let counted = course.faults.iter().any(|fault| fault.holds_before.is_some());
     html.push_str(
         "<div class=scroll>\n\

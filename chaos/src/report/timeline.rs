@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::axis::{Axis, LEFT, WIDTH};
+use super::buckets::{Bucket, Buckets, OUTCOMES};
 use super::html::{Count, Esc};
-use super::seconds::{OUTCOMES, Seconds, Span};
-use super::{Course, Led, Page, Struck};
+use super::{ClusterEvents, FaultRecord, LeaderChange, Page};
 
 /// Height of a labelled row.
 const ROW: f64 = 20.0;
@@ -27,8 +27,8 @@ pub(super) fn draw(html: &mut String, page: &Page<'_>) {
     if page.history.calls().is_empty() {
         return;
     }
-    let seconds = Seconds::of(page.history);
-    let axis = Axis { from_us: seconds.from_us, to_us: seconds.to_us() };
+    let buckets = Buckets::of(page.history);
+    let axis = Axis { from_us: buckets.from_us, to_us: buckets.to_us() };
     let (mut svg, mut top) = (String::new(), 4.0);
     let course = page.course;
     if let Some(course) = course {
@@ -36,8 +36,8 @@ pub(super) fn draw(html: &mut String, page: &Page<'_>) {
         leaders(&mut svg, &axis, course, &mut top);
         found(&mut svg, &axis, course, &mut top);
     }
-    throughput(&mut svg, &axis, &seconds, &mut top);
-    latency(&mut svg, &axis, &seconds, &mut top);
+    throughput(&mut svg, &axis, &buckets, &mut top);
+    latency(&mut svg, &axis, &buckets, &mut top);
     let height = top + 6.0;
     let mut shades = String::new();
     for (from_us, to_us) in
@@ -62,7 +62,7 @@ pub(super) fn draw(html: &mut String, page: &Page<'_>) {
          {PATTERNS}{shades}{svg}</svg>\n\
          </div>\n"
     );
-    table(html, &seconds, course);
+    table(html, &buckets, course);
     html.push_str("</section>\n");
 }
 
@@ -92,7 +92,7 @@ const LEGEND: &str = "<ul class=legend>\n\
     </ul>\n";
 
 /// When faults began and ended, in microseconds.
-fn times(course: &Course) -> impl Iterator<Item = (u64, u64)> + '_ {
+fn times(course: &ClusterEvents) -> impl Iterator<Item = (u64, u64)> + '_ {
     course.faults.iter().filter_map(|fault| {
         let from_ms = fault.from_ms?;
         Some((from_ms * 1_000, fault.until_ms.max(from_ms) * 1_000))
@@ -105,7 +105,7 @@ fn name(svg: &mut String, y: f64, text: &str) {
     put!(svg, "<text x={x:.0} y={y:.0} text-anchor=end>{}</text>", Esc(text));
 }
 
-fn faults(svg: &mut String, axis: &Axis, course: &Course, top: &mut f64) {
+fn faults(svg: &mut String, axis: &Axis, course: &ClusterEvents, top: &mut f64) {
     let struck = course.faults.iter().filter_map(|fault| Some((fault, fault.from_ms?)));
     if !course.has_few_faults() {
         return kinds(svg, axis, struck, top);
@@ -138,10 +138,10 @@ fn faults(svg: &mut String, axis: &Axis, course: &Course, top: &mut f64) {
 fn kinds<'a>(
     svg: &mut String,
     axis: &Axis,
-    struck: impl Iterator<Item = (&'a Struck, u64)>,
+    struck: impl Iterator<Item = (&'a FaultRecord, u64)>,
     top: &mut f64,
 ) {
-    let mut rows: BTreeMap<&str, Vec<(&Struck, u64)>> = BTreeMap::new();
+    let mut rows: BTreeMap<&str, Vec<(&FaultRecord, u64)>> = BTreeMap::new();
     for (fault, at_ms) in struck {
         rows.entry(fault.fault).or_default().push((fault, at_ms));
     }
@@ -164,7 +164,7 @@ fn kinds<'a>(
 }
 
 /// Marks the first violations.
-fn found(svg: &mut String, axis: &Axis, course: &Course, top: &mut f64) {
+fn found(svg: &mut String, axis: &Axis, course: &ClusterEvents, top: &mut f64) {
     if course.found_ms.is_empty() {
         return;
     }
@@ -182,11 +182,12 @@ fn found(svg: &mut String, axis: &Axis, course: &Course, top: &mut f64) {
     *top += ROW;
 }
 
-fn leaders(svg: &mut String, axis: &Axis, course: &Course, top: &mut f64) {
+fn leaders(svg: &mut String, axis: &Axis, course: &ClusterEvents, top: &mut f64) {
     let shards = course.leaders.iter().map(|led| led.shard + 1).max().unwrap_or(0);
     for shard in 0..shards.min(MAX_SHARDS) {
         name(svg, *top + 14.0, &format!("shard {shard} leader"));
-        let own: Vec<&Led> = course.leaders.iter().filter(|led| led.shard == shard).collect();
+        let own: Vec<&LeaderChange> =
+            course.leaders.iter().filter(|led| led.shard == shard).collect();
         for (place, led) in own.iter().enumerate() {
             let until_us = own.get(place + 1).map_or(axis.to_us, |next| next.at_ms * 1_000);
             let (x, end) = (axis.x(led.at_ms * 1_000), axis.x(until_us));
@@ -212,17 +213,17 @@ fn leaders(svg: &mut String, axis: &Axis, course: &Course, top: &mut f64) {
 }
 
 /// Calls per second, stacked by outcome.
-fn throughput(svg: &mut String, axis: &Axis, seconds: &Seconds, top: &mut f64) {
+fn throughput(svg: &mut String, axis: &Axis, buckets: &Buckets, top: &mut f64) {
     *top += GAP / 2.0;
-    let (peak, bottom) = (seconds.peak(), *top + DIAGRAM);
+    let (peak, bottom) = (buckets.peak(), *top + DIAGRAM);
     name(svg, *top + 10.0, &format!("{peak:.0} calls/s"));
     name(svg, bottom, "0");
-    for (place, span) in (0..).zip(&seconds.spans) {
-        let from_us = seconds.from_us + place * seconds.span_us;
-        let (x, end) = (axis.x(from_us), axis.x(from_us + seconds.span_us));
+    for (place, bucket) in (0..).zip(&buckets.buckets) {
+        let from_us = buckets.from_us + place * buckets.bucket_us;
+        let (x, end) = (axis.x(from_us), axis.x(from_us + buckets.bucket_us));
         let mut y = bottom;
-        for (outcome, &count) in span.counts.iter().enumerate() {
-            let height = seconds.per_second(count) / peak * DIAGRAM;
+        for (outcome, &count) in bucket.counts.iter().enumerate() {
+            let height = buckets.per_second(count) / peak * DIAGRAM;
             y -= height;
             if count > 0 {
                 let fill = ["class=s0", "class=s1", "fill=url(#hatch)", "fill=url(#dots)"][outcome];
@@ -236,10 +237,11 @@ fn throughput(svg: &mut String, axis: &Axis, seconds: &Seconds, top: &mut f64) {
 }
 
 /// Latency on a logarithmic scale.
-fn latency(svg: &mut String, axis: &Axis, seconds: &Seconds, top: &mut f64) {
-    let all = || seconds.spans.iter();
-    let longest = all().filter_map(|span| span.latency_ms(100)).fold(1.0, f64::max);
-    let shortest = all().filter_map(|span| span.latency_ms(50)).fold(longest, f64::min).max(0.001);
+fn latency(svg: &mut String, axis: &Axis, buckets: &Buckets, top: &mut f64) {
+    let all = || buckets.buckets.iter();
+    let longest = all().filter_map(|bucket| bucket.latency_ms(100)).fold(1.0, f64::max);
+    let shortest =
+        all().filter_map(|bucket| bucket.latency_ms(50)).fold(longest, f64::min).max(0.001);
     let (low, high) = (shortest.log10().floor(), longest.log10().ceil());
     let high = if high > low { high } else { low + 1.0 };
     let bottom = *top + DIAGRAM;
@@ -254,9 +256,9 @@ fn latency(svg: &mut String, axis: &Axis, seconds: &Seconds, top: &mut f64) {
     for (class, percent) in [("max", 100), ("p99", 99), ("p50", 50)] {
         let mut path = String::new();
         let mut draws = false;
-        for (place, span) in (0..).zip(&seconds.spans) {
-            let middle_us = seconds.from_us + place * seconds.span_us + seconds.span_us / 2;
-            let Some(ms) = span.latency_ms(percent) else {
+        for (place, bucket) in (0..).zip(&buckets.buckets) {
+            let middle_us = buckets.from_us + place * buckets.bucket_us + buckets.bucket_us / 2;
+            let Some(ms) = bucket.latency_ms(percent) else {
                 draws = false;
                 continue;
             };
@@ -284,7 +286,7 @@ fn duration(ms: f64) -> String {
 }
 
 /// The timeline's data as tables.
-fn table(html: &mut String, seconds: &Seconds, course: Option<&Course>) {
+fn table(html: &mut String, buckets: &Buckets, course: Option<&ClusterEvents>) {
     html.push_str(
         "<details>\n<summary>The timeline as tables</summary>\n<div class=scroll>\n<table>\n",
     );
@@ -295,14 +297,14 @@ fn table(html: &mut String, seconds: &Seconds, course: Option<&Course>) {
     html.push_str(
         "<th scope=col class=r>p50<th scope=col class=r>p99<th scope=col class=r>max</tr>\n",
     );
-    for (place, span) in (0..).zip(&seconds.spans) {
-        let from_s = (seconds.from_us + place * seconds.span_us) / 1_000_000;
+    for (place, bucket) in (0..).zip(&buckets.buckets) {
+        let from_s = (buckets.from_us + place * buckets.bucket_us) / 1_000_000;
         put!(html, "<tr><td class=r>{from_s} s");
-        for n in span.counts.iter() {
+        for n in bucket.counts.iter() {
             put!(html, "<td class=r>{}", Count(*n));
         }
         for percent in [50, 99, 100] {
-            put!(html, "<td class=r>{}", shown_ms(span, percent));
+            put!(html, "<td class=r>{}", shown_ms(bucket, percent));
         }
         html.push_str("</tr>\n");
     }
@@ -324,6 +326,6 @@ fn table(html: &mut String, seconds: &Seconds, course: Option<&Course>) {
     html.push_str("</details>\n");
 }
 
-fn shown_ms(span: &Span, percent: usize) -> String {
-    span.latency_ms(percent).map_or("–".to_owned(), |ms| format!("{ms:.1} ms"))
+fn shown_ms(bucket: &Bucket, percent: usize) -> String {
+    bucket.latency_ms(percent).map_or("–".to_owned(), |ms| format!("{ms:.1} ms"))
 }

@@ -14,17 +14,17 @@ pub const RIGHT_RATE: u64 = 1_000;
 /// The clocks of one node. They survive a restart of its process.
 pub struct NodeClock {
     timeline: Trace,
-    hands: Mutex<Hands>,
+    state: Mutex<State>,
 }
 
-struct Hands {
+struct State {
     /// Monotonic reading at the last rate change.
     monotonic_us: u64,
     /// Virtual time of that change.
     at_us: u64,
     rate: u64,
     /// Wall clock offset.
-    wrong_ms: i64,
+    offset_ms: i64,
 }
 
 impl NodeClock {
@@ -32,20 +32,20 @@ impl NodeClock {
     #[must_use]
     pub fn new(timeline: Trace) -> Self {
         let at_us = timeline.now_us();
-        let hands = Hands { monotonic_us: at_us, at_us, rate: RIGHT_RATE, wrong_ms: 0 };
-        Self { timeline, hands: Mutex::new(hands) }
+        let state = State { monotonic_us: at_us, at_us, rate: RIGHT_RATE, offset_ms: 0 };
+        Self { timeline, state: Mutex::new(state) }
     }
 
     /// Moves the wall clock.
     pub fn jump(&self, ms: i64) {
-        self.hands.lock().wrong_ms += ms;
+        self.state.lock().offset_ms += ms;
     }
 
     /// Sets the rate of both clocks, in per mille.
     pub fn run_at(&self, rate: u64) {
         let now = self.monotonic_micros();
-        let mut hands = self.hands.lock();
-        (hands.monotonic_us, hands.at_us, hands.rate) = (now, self.timeline.now_us(), rate);
+        let mut state = self.state.lock();
+        (state.monotonic_us, state.at_us, state.rate) = (now, self.timeline.now_us(), rate);
     }
 
     /// Restores the normal rate and keeps the accumulated offset.
@@ -57,7 +57,7 @@ impl NodeClock {
 impl Clock for NodeClock {
     fn wall_ms(&self) -> u64 {
         let right = EPOCH_MS + self.monotonic_ms();
-        right.saturating_add_signed(self.hands.lock().wrong_ms)
+        right.saturating_add_signed(self.state.lock().offset_ms)
     }
 
     fn monotonic_ms(&self) -> u64 {
@@ -65,8 +65,8 @@ impl Clock for NodeClock {
     }
 
     fn monotonic_micros(&self) -> u64 {
-        let hands = self.hands.lock();
-        let passed = self.timeline.now_us() - hands.at_us;
-        hands.monotonic_us + passed * hands.rate / RIGHT_RATE
+        let state = self.state.lock();
+        let passed = self.timeline.now_us() - state.at_us;
+        state.monotonic_us + passed * state.rate / RIGHT_RATE
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use raft::ShardLog as _;
 
-use super::chance::Chance;
 use super::node::{End, Hardware, Process, World};
+use super::rng::SeededRng;
 
 /// The cluster.
 pub struct Cluster {
@@ -35,8 +35,8 @@ pub struct NotStarted;
 impl Cluster {
     /// Machines without processes.
     #[must_use]
-    pub fn new(world: World, chance: &mut Chance) -> Self {
-        let machine = |node| (node, Hardware::new(node, &world, chance.fork("machine")));
+    pub fn new(world: World, rng: &mut SeededRng) -> Self {
+        let machine = |node| (node, Hardware::new(node, &world, rng.fork("machine")));
         let machines = (1..=world.nodes).map(machine).collect();
         Self { world, machines, running: BTreeMap::new(), damaged: None, lives: 0 }
     }

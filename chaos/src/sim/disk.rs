@@ -7,16 +7,19 @@ use parking_lot::Mutex;
 use raft::wal::Wal;
 use tokio::sync::Notify;
 
-use super::chance::Chance;
+use super::rng::SeededRng;
+
+#[allow(deprecated)]
+pub use crate::deprecated::Spindle;
 
 /// The speed of one node's disk. It survives a restart of the process.
-pub struct Spindle {
-    mood: Mutex<Mood>,
+pub struct DiskLatency {
+    state: Mutex<State>,
     changed: Notify,
 }
 
-struct Mood {
-    chance: Chance,
+struct State {
+    rng: SeededRng,
     /// The shortest and the longest flush, in milliseconds.
     flush_ms: (u64, u64),
     hangs: bool,
@@ -25,31 +28,31 @@ struct Mood {
 }
 
 /// Flush latency range of a healthy disk.
-const WELL_MS: (u64, u64) = (0, 2);
+const HEALTHY_FLUSH_MS: (u64, u64) = (0, 2);
 
-impl Spindle {
+impl DiskLatency {
     /// Creates a healthy disk on which a snapshot step takes up to `snapshot_step_ms`.
     #[must_use]
-    pub fn new(chance: Chance, snapshot_step_ms: u64) -> Arc<Self> {
-        let mood = Mood { chance, flush_ms: WELL_MS, hangs: false, snapshot_step_ms };
-        Arc::new(Self { mood: Mutex::new(mood), changed: Notify::new() })
+    pub fn new(rng: SeededRng, snapshot_step_ms: u64) -> Arc<Self> {
+        let state = State { rng, flush_ms: HEALTHY_FLUSH_MS, hangs: false, snapshot_step_ms };
+        Arc::new(Self { state: Mutex::new(state), changed: Notify::new() })
     }
 
     /// Sets the flush latency range.
     pub fn slow(&self, flush_ms: (u64, u64)) {
-        self.mood.lock().flush_ms = flush_ms;
+        self.state.lock().flush_ms = flush_ms;
     }
 
     /// Blocks every flush until [`Self::recover`].
     pub fn hang(&self) {
-        self.mood.lock().hangs = true;
+        self.state.lock().hangs = true;
     }
 
     /// Restores normal latency.
     pub fn recover(&self) {
         {
-            let mut mood = self.mood.lock();
-            (mood.flush_ms, mood.hangs) = (WELL_MS, false);
+            let mut state = self.state.lock();
+            (state.flush_ms, state.hangs) = (HEALTHY_FLUSH_MS, false);
         }
         self.changed.notify_waiters();
     }
@@ -66,9 +69,9 @@ impl Spindle {
 
     async fn take_time(&self) {
         let ms = {
-            let mut mood = self.mood.lock();
-            let (least, most) = mood.flush_ms;
-            mood.chance.between(least, most)
+            let mut state = self.state.lock();
+            let (least, most) = state.flush_ms;
+            state.rng.between(least, most)
         };
         self.wait(ms).await;
     }
@@ -76,9 +79,9 @@ impl Spindle {
     /// Takes as long as a step of a snapshot.
     pub async fn take_snapshot_step(&self) {
         let ms = {
-            let mut mood = self.mood.lock();
-            let longest = mood.snapshot_step_ms.max(mood.flush_ms.1);
-            mood.chance.between(0, longest)
+            let mut state = self.state.lock();
+            let longest = state.snapshot_step_ms.max(state.flush_ms.1);
+            state.rng.between(0, longest)
         };
         self.wait(ms).await;
     }
@@ -90,7 +93,7 @@ impl Spindle {
         }
         loop {
             let changed = self.changed.notified();
-            if !self.mood.lock().hangs {
+            if !self.state.lock().hangs {
                 return;
             }
             changed.await;

@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+#[allow(deprecated)]
+pub use crate::deprecated::MENU;
+
 macro_rules! faults {
     ($($(#[doc = $doc:literal])+ $name:ident = $text:literal,)+) => {
         /// A kind of fault.
@@ -11,7 +14,7 @@ macro_rules! faults {
         }
 
         /// All fault kinds. Reordering them changes the plan of every seed.
-        pub const MENU: &[Fault] = &[$(Fault::$name,)+];
+        pub const ALL_FAULTS: &[Fault] = &[$(Fault::$name,)+];
 
         impl Fault {
             /// Its name.

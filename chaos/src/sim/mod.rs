@@ -1,10 +1,9 @@
 //! Deterministic simulation of a cluster in one thread, in virtual time.
 //!
 //! Seat maps, shard actors, openraft, the WAL, recovery and snapshots are the production code. Time
-//! (a paused tokio clock), randomness ([`chance`]), the [`network`] and [`transport`], each
+//! (a paused tokio clock), randomness ([`rng`]), the [`network`] and [`transport`], each
 //! [`disk`] and each [`clock`] are simulated. A seed determines the whole run.
 
-pub mod chance;
 pub mod clock;
 pub mod cluster;
 pub mod disk;
@@ -14,15 +13,19 @@ pub mod network;
 pub mod node;
 pub mod plan;
 pub mod recording;
+mod replica_status;
 pub mod report;
+pub mod rng;
 pub mod run;
 pub mod shrink;
-mod standing;
 pub mod trace;
 pub mod transport;
 
 pub use plan::Plan;
 pub use recording::Recording;
 pub use report::Report;
-pub use run::{Manner, simulate, simulate_recorded};
+pub use run::{RunMode, simulate, simulate_recorded};
 pub use shrink::{Shrunk, shrink};
+
+#[allow(deprecated)]
+pub use crate::deprecated::{Manner, chance};

@@ -13,7 +13,10 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::chance::Chance;
+use super::rng::SeededRng;
+
+#[allow(deprecated)]
+pub use crate::deprecated::{Census, Life};
 
 /// The node id that represents all clients.
 pub const CLIENTS: u64 = 0;
@@ -47,7 +50,7 @@ impl Weather {
 
 /// Message counters.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Census {
+pub struct NetworkStats {
     /// Messages and frames sent.
     pub sent: u64,
     /// Dropped or retransmitted.
@@ -62,9 +65,9 @@ pub struct Census {
 
 /// One run of a node's process, from start to exit. Clones share state.
 #[derive(Clone, Debug)]
-pub struct Life(Arc<AtomicBool>);
+pub struct Incarnation(Arc<AtomicBool>);
 
-impl Life {
+impl Incarnation {
     /// Creates a running incarnation.
     #[must_use]
     pub fn begin() -> Self {
@@ -91,13 +94,13 @@ pub struct Network<E> {
 }
 
 struct State<E> {
-    chance: Chance,
+    rng: SeededRng,
     weather: Weather,
     links: BTreeMap<(u64, u64), Link>,
-    up: BTreeMap<u64, (Life, E)>,
+    up: BTreeMap<u64, (Incarnation, E)>,
     /// Paused nodes, which neither send nor receive.
     paused: BTreeSet<u64>,
-    census: Census,
+    census: NetworkStats,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -122,21 +125,21 @@ struct Link {
 impl<E: Clone> Network<E> {
     /// Creates a healthy network.
     #[must_use]
-    pub fn new(chance: Chance) -> Arc<Self> {
+    pub fn new(rng: SeededRng) -> Arc<Self> {
         let state = State {
-            chance,
+            rng,
             weather: Weather::FAIR,
             links: BTreeMap::new(),
             up: BTreeMap::new(),
             paused: BTreeSet::new(),
-            census: Census::default(),
+            census: NetworkStats::default(),
         };
         Arc::new(Self { state: Mutex::new(state), changed: Notify::new() })
     }
 
     /// Registers a node's endpoint.
-    pub fn listen(&self, node: u64, life: Life, shown: E) {
-        self.state.lock().up.insert(node, (life, shown));
+    pub fn listen(&self, node: u64, life: Incarnation, endpoint: E) {
+        self.state.lock().up.insert(node, (life, endpoint));
         self.changed.notify_waiters();
     }
 
@@ -173,7 +176,7 @@ impl<E: Clone> Network<E> {
     }
 
     /// The node's endpoint, if it is running.
-    pub fn at(&self, node: u64) -> Option<(Life, E)> {
+    pub fn at(&self, node: u64) -> Option<(Incarnation, E)> {
         self.state.lock().up.get(&node).cloned()
     }
 
@@ -238,7 +241,7 @@ impl<E: Clone> Network<E> {
     }
 
     /// The message counters.
-    pub fn census(&self) -> Census {
+    pub fn census(&self) -> NetworkStats {
         self.state.lock().census
     }
 
@@ -251,15 +254,15 @@ impl<E: Clone> Network<E> {
             state.census.cut += 1;
             return Vec::new();
         }
-        if state.chance.per_mille(state.weather.lost + link.lost) {
+        if state.rng.per_mille(state.weather.lost + link.lost) {
             state.census.lost += 1;
             return Vec::new();
         }
-        let copies = 1 + u64::from(state.chance.per_mille(state.weather.repeated));
+        let copies = 1 + u64::from(state.rng.per_mille(state.weather.repeated));
         state.census.repeated += copies - 1;
         (0..copies)
             .map(|_| {
-                let arrival = Instant::now() + way(&mut state.chance, state.weather, link);
+                let arrival = Instant::now() + way(&mut state.rng, state.weather, link);
                 state.census.reordered +=
                     u64::from(link.last_arrival.is_some_and(|last| arrival < last));
                 link.last_arrival = link.last_arrival.max(Some(arrival));
@@ -276,8 +279,8 @@ impl<E: Clone> Network<E> {
         let now = Instant::now();
         let mends = link.mends;
         let after = if before.mends == mends { before.at } else { now };
-        let mut takes = way(&mut state.chance, state.weather, link);
-        while state.chance.per_mille((state.weather.lost + link.lost).min(MOST_RESENT)) {
+        let mut takes = way(&mut state.rng, state.weather, link);
+        while state.rng.per_mille((state.weather.lost + link.lost).min(MOST_RESENT)) {
             state.census.lost += 1;
             takes += RETRANSMIT;
         }
@@ -329,7 +332,7 @@ impl<E: Clone> Network<E> {
 
     /// Completes when the streams from one to another are broken: by a reset after `resets`, or
     /// because one of the two processes has ended.
-    pub(super) async fn broken(&self, from: u64, to: u64, resets: u64, lives: &[Life; 2]) {
+    pub(super) async fn broken(&self, from: u64, to: u64, resets: u64, lives: &[Incarnation; 2]) {
         loop {
             let changed = self.changed.notified();
             if self.resets(from, to) != resets || lives.iter().any(|life| !life.goes_on()) {
@@ -365,8 +368,8 @@ impl Arrival {
 }
 
 /// Transit time of a message sent now.
-fn way(chance: &mut Chance, weather: Weather, link: &mut Link) -> Duration {
-    let ms = chance.between(weather.delay_min_ms, weather.delay_max_ms);
+fn way(rng: &mut SeededRng, weather: Weather, link: &mut Link) -> Duration {
+    let ms = rng.between(weather.delay_min_ms, weather.delay_max_ms);
     let passes = if link.each_ms == 0 {
         Duration::ZERO
     } else {

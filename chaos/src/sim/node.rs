@@ -17,14 +17,17 @@ use raft::{Leadership, OpenError, RaftConfig, RaftNode, Replica, ShardLog as _};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use super::chance::Chance;
 use super::clock::NodeClock;
-use super::disk::Spindle;
-use super::network::{Arrival, CLIENTS, KEEP_ALIVE, Life};
+use super::disk::DiskLatency;
+use super::network::{Arrival, CLIENTS, Incarnation, KEEP_ALIVE};
 use super::plan::{Plan, Storage};
+use super::rng::SeededRng;
 use super::trace::Trace;
 use super::transport::{Network, SimTransport, address};
 use crate::oracle::{Oracle, Witness};
+
+#[allow(deprecated)]
+pub use crate::deprecated::Shown;
 
 /// Interval between checks for a due snapshot.
 const SNAPSHOT_LOOK: Duration = Duration::from_millis(500);
@@ -40,7 +43,7 @@ const EXITS_QUEUED: usize = 64;
 
 /// The services that a process exposes to the network.
 #[derive(Clone)]
-pub struct Shown {
+pub struct Endpoint {
     /// Process incarnation, unique across nodes.
     pub number: u64,
     /// Answers peers.
@@ -87,7 +90,7 @@ impl World {
     }
 
     /// Opens a client stream to a node; `None` if it is down or times out.
-    pub async fn connect(&self, node: u64) -> Option<(Life, Shown)> {
+    pub async fn connect(&self, node: u64) -> Option<(Incarnation, Endpoint)> {
         let at = self.network.send_in_order(CLIENTS, node, Arrival::first());
         self.network.arrived(CLIENTS, node, at).await;
         if !self.network.passable(CLIENTS, node).await {
@@ -98,7 +101,7 @@ impl World {
     }
 
     /// Delivers a frame to a client and returns its arrival; `None` if the stream broke.
-    pub async fn deliver(&self, node: u64, life: &Life, before: Arrival) -> Option<Arrival> {
+    pub async fn deliver(&self, node: u64, life: &Incarnation, before: Arrival) -> Option<Arrival> {
         tokio::time::timeout(KEEP_ALIVE, self.network.awake(node)).await.ok()?;
         let at = self.network.send_in_order(node, CLIENTS, before);
         self.network.arrived(node, CLIENTS, at).await;
@@ -144,23 +147,23 @@ pub struct Hardware {
     /// The disk of the snapshots.
     pub trees: MemSnapshots,
     /// Latency of both disks.
-    pub spindle: Arc<Spindle>,
+    pub spindle: Arc<DiskLatency>,
     /// Its clocks.
     pub clock: Arc<NodeClock>,
-    chance: Chance,
+    rng: SeededRng,
 }
 
 impl Hardware {
     /// A new machine.
     #[must_use]
-    pub fn new(node: u64, world: &World, mut chance: Chance) -> Self {
+    pub fn new(node: u64, world: &World, mut rng: SeededRng) -> Self {
         Self {
             node,
             disk: MemDisk::new(),
             trees: MemSnapshots::new(),
-            spindle: Spindle::new(chance.fork("spindle"), world.storage.snapshot_step_ms),
+            spindle: DiskLatency::new(rng.fork("spindle"), world.storage.snapshot_step_ms),
             clock: Arc::new(NodeClock::new(world.trace.clone())),
-            chance,
+            rng,
         }
     }
 
@@ -200,7 +203,7 @@ fn data_dir() -> PathBuf {
 /// A process.
 pub struct Process {
     /// Whether the process is still running.
-    pub life: Life,
+    pub life: Incarnation,
     /// Its incarnation number.
     pub number: u64,
     /// Its shards.
@@ -225,7 +228,7 @@ impl Process {
         number: u64,
     ) -> Result<Self, OpenError> {
         let node = hardware.node;
-        let (life, gate) = (Life::begin(), Gate::new());
+        let (life, gate) = (Incarnation::begin(), Gate::new());
         let transport = SimTransport::new(world, node, life.clone());
         let (raft, recovery) = RaftNode::open_simulated(
             config(world, node),
@@ -259,7 +262,7 @@ impl Process {
                 shard: ShardId::new(shard),
                 clock: hardware.clock.clone(),
                 snapshots: snapshots.clone(),
-                first_proposal: hardware.chance.draw(),
+                first_proposal: hardware.rng.draw(),
                 passivate_after: Duration::from_millis(world.storage.passivate_after_ms),
                 remember_bytes: world.storage.remember_bytes,
             };
@@ -288,14 +291,14 @@ impl Process {
         let replicas = shards.iter().map(|(_, replica)| replica.clone()).collect();
         let after_bytes = world.storage.snapshot_after_bytes;
         tasks.spawn(gate.guard(keep_writing(replicas, raft.wal().clone(), after_bytes)));
-        let shown = Shown {
+        let endpoint = Endpoint {
             number,
             peers: raft.peers(),
             shards: shards.iter().map(|(handle, _)| handle.clone()).collect(),
             replicas: shards.iter().map(|(_, replica)| replica.clone()).collect(),
             clock: Arc::clone(&hardware.clock),
         };
-        world.network.listen(node, life.clone(), shown);
+        world.network.listen(node, life.clone(), endpoint);
         let damage = recovery.damage;
         Ok(Self { life, number, shards, gate, damage, raft, supervisor, tasks })
     }
@@ -318,11 +321,11 @@ impl Process {
             }
             End::PowerCut => {
                 // In half of all power cuts, a batch has been written but not synced.
-                if hardware.chance.per_mille(500) {
+                if hardware.rng.per_mille(500) {
                     hardware.disk.inject(Fault::PowerOff { after: 1 });
                     self.raft.wal().step();
                 }
-                let seed = hardware.chance.draw();
+                let seed = hardware.rng.draw();
                 hardware.disk = hardware.disk.power_cut(PowerCut::Seeded(seed));
                 hardware.trees = hardware.trees.power_cut(seed);
             }
@@ -432,7 +435,7 @@ async fn keep_writing(replicas: Vec<Replica<Witness>>, wal: Wal, after_bytes: u6
 struct Exits {
     world: World,
     node: u64,
-    life: Life,
+    life: Incarnation,
     number: u64,
 }
 

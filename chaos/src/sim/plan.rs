@@ -11,8 +11,8 @@ use raft::disk::SECTOR_BYTES;
 use raft::mutant::Mutant;
 use serde::{Deserialize, Serialize, de};
 
-use super::chance::Chance;
-use super::fault::{Fault, MENU};
+use super::fault::{ALL_FAULTS, Fault};
+use super::rng::SeededRng;
 use crate::workload::{PERSONAS, Persona};
 
 /// The plan of one simulation.
@@ -152,32 +152,32 @@ impl Plan {
     }
 
     fn chosen(seed: u64, faults_ms: u64, faults: Option<&[Fault]>) -> Self {
-        let mut chance = Chance::new(seed).fork("plan");
-        let buyers = chance.between(4, 14);
-        let liked: Vec<Persona> = PERSONAS.into_iter().filter(|_| chance.per_mille(600)).collect();
+        let mut rng = SeededRng::new(seed).fork("plan");
+        let buyers = rng.between(4, 14);
+        let liked: Vec<Persona> = PERSONAS.into_iter().filter(|_| rng.per_mille(600)).collect();
         let buyers = (0..buyers).map(|_| {
             let from = if liked.is_empty() { &PERSONAS[..] } else { &liked };
-            chance.pick(from).copied().unwrap_or(Persona::Uniform)
+            rng.pick(from).copied().unwrap_or(Persona::Uniform)
         });
         let buyers = buyers.collect();
-        let gap = chance.between(300, 6_000);
+        let gap = rng.between(300, 6_000);
         // Swarm testing: each seed omits some faults, because one fault can mask another.
-        let liked = MENU.iter().copied().filter(|_| chance.per_mille(600)).collect::<Vec<_>>();
+        let liked = ALL_FAULTS.iter().copied().filter(|_| rng.per_mille(600)).collect::<Vec<_>>();
         let faults = faults.unwrap_or(&liked);
-        let timing = Chance::new(seed).fork("timing").pick(&HEARTBEATS_MS).copied();
+        let timing = SeededRng::new(seed).fork("timing").pick(&HEARTBEATS_MS).copied();
         Self {
             seed,
             faults_ms,
-            nodes: if chance.per_mille(150) { 5 } else { 3 },
-            shards: chance.between(1, 3) as u32,
-            trips: chance.between(1, 6),
+            nodes: if rng.per_mille(150) { 5 } else { 3 },
+            shards: rng.between(1, 3) as u32,
+            trips: rng.between(1, 6),
             buyers,
-            pause_ms: chance.between(100, 2_000),
-            copied: chance.below(600),
+            pause_ms: rng.between(100, 2_000),
+            copied: rng.below(600),
             heartbeat_ms: timing.unwrap_or_else(usual_heartbeat),
             mutant: None,
-            storage: Storage::chosen(&mut chance.fork("storage")),
-            events: events(&mut chance.fork("events"), faults, gap, faults_ms),
+            storage: Storage::chosen(&mut rng.fork("storage")),
+            events: events(&mut rng.fork("events"), faults, gap, faults_ms),
         }
     }
 
@@ -254,28 +254,28 @@ impl Plan {
 }
 
 impl Storage {
-    fn chosen(chance: &mut Chance) -> Self {
+    fn chosen(rng: &mut SeededRng) -> Self {
         let segment_kib = [16, 32, 128];
         let snapshot_kib = [6, 16, 48];
         Self {
-            segment_bytes: chance.pick(&segment_kib).copied().unwrap_or(128) << 10,
-            cache_bytes: chance.between(4, 64) as usize * 1_024,
-            snapshot_after_bytes: chance.pick(&snapshot_kib).copied().unwrap_or(48) << 10,
-            snapshot_step_ms: chance.skewed(200),
-            passivate_after_ms: chance.between(1_000, 6_000),
-            remember_bytes: if chance.per_mille(300) { 16 << 10 } else { 1 << 30 },
+            segment_bytes: rng.pick(&segment_kib).copied().unwrap_or(128) << 10,
+            cache_bytes: rng.between(4, 64) as usize * 1_024,
+            snapshot_after_bytes: rng.pick(&snapshot_kib).copied().unwrap_or(48) << 10,
+            snapshot_step_ms: rng.skewed(200),
+            passivate_after_ms: rng.between(1_000, 6_000),
+            remember_bytes: if rng.per_mille(300) { 16 << 10 } else { 1 << 30 },
         }
     }
 }
 
 /// Generates a schedule from `faults`, including bursts within a few milliseconds.
-fn events(chance: &mut Chance, faults: &[Fault], gap: u64, faults_ms: u64) -> Vec<Event> {
+fn events(rng: &mut SeededRng, faults: &[Fault], gap: u64, faults_ms: u64) -> Vec<Event> {
     let (mut at_ms, mut events) = (0, Vec::new());
     while at_ms < faults_ms {
-        let Some(&fault) = chance.pick(faults) else { break };
-        events.push(Event { at_ms, fault, draw: chance.draw() >> (u64::BITS - DRAW_BITS) });
-        let at_once = chance.per_mille(AT_ONCE);
-        at_ms += if at_once { chance.below(AT_ONCE_MS) } else { chance.between(gap / 4, gap * 2) };
+        let Some(&fault) = rng.pick(faults) else { break };
+        events.push(Event { at_ms, fault, draw: rng.draw() >> (u64::BITS - DRAW_BITS) });
+        let at_once = rng.per_mille(AT_ONCE);
+        at_ms += if at_once { rng.below(AT_ONCE_MS) } else { rng.between(gap / 4, gap * 2) };
     }
     events
 }

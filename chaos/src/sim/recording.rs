@@ -1,6 +1,6 @@
 //! Simulation output for HTML reports and history files.
 
-use crate::report::Course;
+use crate::report::ClusterEvents;
 use crate::verify::{Contradiction, History, RuleReport};
 
 /// Detailed record of one simulation. It is always collected and neither awaits nor draws random
@@ -8,7 +8,7 @@ use crate::verify::{Contradiction, History, RuleReport};
 #[derive(Debug, Default)]
 pub struct Recording {
     /// Faults and leaders, in virtual time.
-    pub course: Course,
+    pub course: ClusterEvents,
     /// Client calls for numbered seats.
     pub history: History,
     /// Check and violation counts for each invariant.

@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_search_that_was_given_up_says_nothing_of_its_seed() {
+    fn an_unfinished_search_is_inconclusive() {
         let invalid = |explained: &Explained| {
             invalid(&Plan::of(1).without_faults(), &BTreeMap::new(), explained)
         };

@@ -12,7 +12,6 @@ use proto::ids::{BuyerId, TripId, ZoneNo};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::chance::Chance;
 use super::cluster::Cluster;
 use super::nemesis::Nemesis;
 use super::network;
@@ -20,10 +19,14 @@ use super::node::{End, World};
 use super::plan::Plan;
 use super::recording::Recording;
 use super::report::{Report, invalid};
+use super::rng::SeededRng;
 use super::trace::Trace;
 use super::transport::Network;
 use crate::oracle::{Explained, Oracle};
 use crate::workload::{Buyer, Called, Client, HOLD_CAP_MS, Tally, coach, start_service, trip_id};
+
+#[allow(deprecated)]
+pub use crate::deprecated::Manner;
 
 /// How long a healed cluster may take until every shard has a leader that answers.
 const LEADERS_WITHIN: Duration = Duration::from_secs(30);
@@ -41,7 +44,7 @@ const EVEN_WITHIN: Duration = Duration::from_secs(2);
 const SERVICES: usize = 2;
 
 /// Polling interval during recovery.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Interval between audits.
 const AUDIT_EVERY: Duration = Duration::from_secs(3);
@@ -51,7 +54,7 @@ const AUDIT_WITHIN: Duration = Duration::from_secs(2);
 
 /// How to simulate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Manner {
+pub enum RunMode {
     /// Run to completion.
     #[default]
     Whole,
@@ -66,8 +69,8 @@ pub enum Manner {
 /// # Panics
 /// If the thread cannot be spawned.
 #[must_use]
-pub fn simulate(plan: &Plan, manner: Manner) -> Report {
-    simulate_recorded(plan, manner).0
+pub fn simulate(plan: &Plan, mode: RunMode) -> Report {
+    simulate_recorded(plan, mode).0
 }
 
 /// Like [`simulate`], and also returns the recording. The trace is identical.
@@ -75,7 +78,7 @@ pub fn simulate(plan: &Plan, manner: Manner) -> Report {
 /// # Panics
 /// If the thread cannot be spawned.
 #[must_use]
-pub fn simulate_recorded(plan: &Plan, manner: Manner) -> (Report, Recording) {
+pub fn simulate_recorded(plan: &Plan, mode: RunMode) -> (Report, Recording) {
     let (seed, plan) = (plan.seed, plan.clone());
     let work = move || {
         raft::runtime::simulate(seed);
@@ -85,7 +88,7 @@ pub fn simulate_recorded(plan: &Plan, manner: Manner) -> (Report, Recording) {
             .start_paused(true)
             .build()
             .expect("a runtime without I/O needs no OS resources");
-        let (report, recording, network) = runtime.block_on(run(plan, manner));
+        let (report, recording, network) = runtime.block_on(run(plan, mode));
         drop(runtime);
         debug_assert_eq!(network.strong_count(), 0, "seed {seed} leaked its nodes");
         (report, recording)
@@ -96,21 +99,21 @@ pub fn simulate_recorded(plan: &Plan, manner: Manner) -> (Report, Recording) {
 }
 
 /// Runs the simulation. The weak network reference lets the caller detect leaks.
-async fn run(plan: Plan, manner: Manner) -> (Report, Recording, Weak<Network>) {
+async fn run(plan: Plan, mode: RunMode) -> (Report, Recording, Weak<Network>) {
     let seed = plan.seed;
-    let mut chance = Chance::new(seed);
-    let trace = Trace::begin(manner == Manner::Printed);
+    let mut rng = SeededRng::new(seed);
+    let trace = Trace::begin(mode == RunMode::Printed);
     let oracle = Oracle::new(trace.clone());
-    let network: Arc<Network> = network::Network::new(chance.fork("network"));
+    let network: Arc<Network> = network::Network::new(rng.fork("network"));
     let parts = (Arc::clone(&network), trace.clone(), oracle.clone());
     let (world, exits) = World::new(parts, &plan);
-    let cluster = Cluster::new(world.clone(), &mut chance);
-    let nemesis = Nemesis::new(cluster, exits, chance.fork("nemesis"), plan.events.clone());
-    let mut story = Story {
+    let cluster = Cluster::new(world.clone(), &mut rng);
+    let nemesis = Nemesis::new(cluster, exits, rng.fork("nemesis"), plan.events.clone());
+    let mut simulation = Simulation {
         plan,
         world,
         nemesis,
-        chance,
+        rng,
         tally: Arc::default(),
         open: Arc::new(AtomicBool::new(true)),
         buyers: JoinSet::new(),
@@ -120,23 +123,23 @@ async fn run(plan: Plan, manner: Manner) -> (Report, Recording, Weak<Network>) {
     let violated = oracle.violated();
     tokio::select! {
         biased;
-        () = violated.notified(), if manner == Manner::UntilViolated => {}
-        () = story.tell() => {}
+        () = violated.notified(), if mode == RunMode::UntilViolated => {}
+        () = simulation.run() => {}
     }
     let (trace_hash, trace_lines) = trace.digest();
     let census = network.census();
     let (violations, violations_by_invariant) = oracle.verdict();
-    let (buyers, audits) = (story.tally.lock().clone(), *story.audits.lock());
+    let (buyers, audits) = (simulation.tally.lock().clone(), *simulation.audits.lock());
     // Break the reference cycle between the network and its nodes.
-    (1..=story.plan.nodes).for_each(|node| network.gone(node));
+    (1..=simulation.plan.nodes).for_each(|node| network.gone(node));
     let report = Report {
         seed,
         simulated_ms: trace.now_ms(),
         trace_hash: format!("{trace_hash:016x}"),
         trace_lines,
-        faults: story.nemesis.fired().clone(),
+        faults: simulation.nemesis.fired().clone(),
         coverage: oracle.coverage(),
-        invalid: invalid(&story.plan, story.nemesis.fired(), &story.explained),
+        invalid: invalid(&simulation.plan, simulation.nemesis.fired(), &simulation.explained),
         messages: census.sent,
         lost: census.lost,
         repeated: census.repeated,
@@ -145,21 +148,21 @@ async fn run(plan: Plan, manner: Manner) -> (Report, Recording, Weak<Network>) {
         answers: oracle.answers(),
         entries_applied: oracle.entries(),
         audits,
-        explained: story.explained.calls,
-        given_up: story.explained.given_up,
+        explained: simulation.explained.calls,
+        given_up: simulation.explained.given_up,
         violations_by_invariant,
         violations,
     };
-    let recording = oracle.recording(story.nemesis.struck().to_vec());
+    let recording = oracle.recording(simulation.nemesis.struck().to_vec());
     (report, recording, Arc::downgrade(&network))
 }
 
 /// A running simulation.
-struct Story {
+struct Simulation {
     plan: Plan,
     world: World,
     nemesis: Nemesis,
-    chance: Chance,
+    rng: SeededRng,
     tally: Arc<Mutex<Tally>>,
     /// Cleared to stop the buyers.
     open: Arc<AtomicBool>,
@@ -169,20 +172,20 @@ struct Story {
     explained: Explained,
 }
 
-impl Story {
-    async fn tell(&mut self) {
+impl Simulation {
+    async fn run(&mut self) {
         for node in 1..=self.plan.nodes {
             if self.nemesis.cluster.start(node).await.is_err() {
                 return self.world.oracle.stuck(&format!("node {node} failed to start"));
             }
         }
-        if !self.comes_about("every shard has a leader", LEADERS_WITHIN, Self::leads).await {
+        if !self.wait_until("every shard has a leader", LEADERS_WITHIN, Self::leads).await {
             return;
         }
         if !self.open_trips().await {
             return;
         }
-        self.let_buyers_in();
+        self.start_buyers();
         let auditing = tokio::spawn(keep_auditing(self.world.clone(), Arc::clone(&self.audits)));
         self.nemesis.begin();
         let end = Instant::now() + Duration::from_millis(self.plan.faults_ms);
@@ -193,7 +196,7 @@ impl Story {
 
     /// Runs scheduled tasks until a condition holds. On timeout, records a violation and returns
     /// false.
-    async fn comes_about(
+    async fn wait_until(
         &mut self,
         what: &str,
         within: Duration,
@@ -207,7 +210,7 @@ impl Story {
                     .stuck(&format!("timed out after {within:?} waiting until {what}"));
                 return false;
             }
-            self.nemesis.work_until(Instant::now() + LOOK_EVERY).await;
+            self.nemesis.work_until(Instant::now() + POLL_INTERVAL).await;
         }
         self.world.trace.line(format_args!("{what}"));
         self.world.oracle.came_about();
@@ -233,17 +236,17 @@ impl Story {
 
     /// A caller with its own SDK client.
     fn client(&mut self, name: &str, copied: u64) -> Client {
-        let service = start_service(&self.world, self.chance.fork(name));
-        Client::new(service, self.world.clone(), self.chance.fork(name), copied)
+        let service = start_service(&self.world, self.rng.fork(name));
+        Client::new(service, self.world.clone(), self.rng.fork(name), copied)
     }
 
-    fn let_buyers_in(&mut self) {
-        let mut service = || start_service(&self.world, self.chance.fork("service"));
+    fn start_buyers(&mut self) {
+        let mut service = || start_service(&self.world, self.rng.fork("service"));
         let services: [_; SERVICES] = std::array::from_fn(|_| service());
         for (number, persona) in (0..).zip(self.plan.buyers.clone()) {
-            let (chance, copied) = (self.chance.fork("buyer"), self.plan.copied);
+            let (rng, copied) = (self.rng.fork("buyer"), self.plan.copied);
             let service = Arc::clone(&services[number as usize % SERVICES]);
-            let client = Client::new(service, self.world.clone(), chance, copied);
+            let client = Client::new(service, self.world.clone(), rng, copied);
             let habits = (self.plan.trips, self.plan.pause_ms);
             let buyer = Buyer::new(number, persona, client, habits, Arc::clone(&self.tally));
             let open = Arc::clone(&self.open);
@@ -253,39 +256,39 @@ impl Story {
 
     /// Stops the faults and checks liveness. In some simulations a minority of nodes stays down.
     async fn heal(&mut self) {
-        let spared = self.spare();
+        let spared = self.kill_minority();
         self.nemesis.rest(spared);
-        if !self.comes_about("every shard has a leader again", LEADERS_WITHIN, Self::leads).await {
+        if !self.wait_until("every shard has a leader again", LEADERS_WITHIN, Self::leads).await {
             return;
         }
         let canary = self.client("canary", 0);
-        let served = serve_everybody(canary, self.world.clone(), self.plan.trips);
+        let served = check_availability(canary, self.world.clone(), self.plan.trips);
         tokio::select! {
             biased;
             () = served => {}
             () = self.nemesis.work_until(Instant::now() + BUYERS_WITHIN) => {}
         }
         self.open.store(false, Ordering::Relaxed);
-        let done = |story: &mut Self| {
-            while story.buyers.try_join_next().is_some() {}
-            story.buyers.is_empty()
+        let done = |simulation: &mut Self| {
+            while simulation.buyers.try_join_next().is_some() {}
+            simulation.buyers.is_empty()
         };
-        if !self.comes_about("every buyer has gone home", BUYERS_WITHIN, done).await {
+        if !self.wait_until("every buyer has gone home", BUYERS_WITHIN, done).await {
             return;
         }
         // Wait until all unconfirmed holds have expired.
         let quiet = Instant::now() + Duration::from_millis(HOLD_CAP_MS + 5_000);
         self.nemesis.work_until(quiet).await;
-        let even = |story: &mut Self| story.nemesis.is_whole();
-        if self.comes_about("every replica has everything", CAUGHT_UP_WITHIN, even).await {
-            self.look_at_everything().await;
+        let even = |simulation: &mut Self| simulation.nemesis.is_whole();
+        if self.wait_until("every replica has everything", CAUGHT_UP_WITHIN, even).await {
+            self.check_final_state().await;
         }
     }
 
     /// Sometimes kills a minority of nodes permanently, if the rest form an intact quorum.
-    fn spare(&mut self) -> Vec<u64> {
-        let (nodes, first) = (self.plan.nodes, self.chance.between(1, self.plan.nodes));
-        if self.plan.events.is_empty() || !self.chance.per_mille(300) {
+    fn kill_minority(&mut self) -> Vec<u64> {
+        let (nodes, first) = (self.plan.nodes, self.rng.between(1, self.plan.nodes));
+        if self.plan.events.is_empty() || !self.rng.per_mille(300) {
             return Vec::new();
         }
         self.nemesis.cluster.notice_repairs();
@@ -294,7 +297,7 @@ impl Story {
         }
         // All nodes are running with intact data, so any majority suffices.
         let minority = (nodes - 1) / 2;
-        let count = Chance::new(self.plan.seed).fork("spared").between(1, minority);
+        let count = SeededRng::new(self.plan.seed).fork("spared").between(1, minority);
         let spared: Vec<u64> =
             (first..).take(count as usize).map(|n| (n - 1) % nodes + 1).collect();
         for node in &spared {
@@ -305,7 +308,7 @@ impl Story {
 
     /// Reads a replica's trip once it reaches the latest position, which maintenance commands keep
     /// advancing. On timeout, returns its current state.
-    async fn read_when_even(
+    async fn read_when_caught_up(
         &self,
         handle: &ShardHandle,
         trip: &TripId,
@@ -321,7 +324,7 @@ impl Story {
         }
     }
 
-    async fn look_at_everything(&mut self) {
+    async fn check_final_state(&mut self) {
         self.explained = self.world.oracle.explain();
         audit(&self.world, &self.audits).await;
         for (node, process) in &self.nemesis.cluster.running {
@@ -333,7 +336,7 @@ impl Story {
                     self.world.oracle.stuck(&what);
                 }
                 for trip in self.world.oracle.trips(shard) {
-                    match self.read_when_even(handle, &trip).await {
+                    match self.read_when_caught_up(handle, &trip).await {
                         Ok(map) => {
                             let (at, digest) = (map.position(), map.digest());
                             let name = trip.as_str();
@@ -357,7 +360,7 @@ impl Story {
 }
 
 /// Checks that the recovered cluster serves a request on every trip.
-async fn serve_everybody(mut client: Client, world: World, trips: u64) {
+async fn check_availability(mut client: Client, world: World, trips: u64) {
     for number in 0..trips {
         let body = CommandBody::HoldQuantity(HoldQuantity {
             buyer: BuyerId::new("canary").expect("a short word is a buyer id"),
@@ -384,8 +387,9 @@ async fn keep_auditing(world: World, audits: Arc<Mutex<u64>>) {
 /// Appends an audit entry to every shard with a leader and collects the replicas' results.
 async fn audit(world: &World, audits: &Mutex<u64>) {
     for shard in 0..world.shards {
-        let at =
-            |node| world.network.at(node).map(|(_, shown)| shown.shards[shard as usize].clone());
+        let at = |node| {
+            world.network.at(node).map(|(_, endpoint)| endpoint.shards[shard as usize].clone())
+        };
         let mut mark = None;
         for handle in (1..=world.nodes).filter_map(at) {
             let marked = tokio::time::timeout(AUDIT_WITHIN, handle.start_audit()).await;
@@ -395,7 +399,7 @@ async fn audit(world: &World, audits: &Mutex<u64>) {
             }
         }
         let Some(mark) = mark else { continue };
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         for node in 1..=world.nodes {
             let Some(handle) = at(node) else { continue };
             if let Some(audit) = handle.audit(mark).await {

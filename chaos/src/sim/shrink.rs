@@ -5,7 +5,7 @@
 
 use super::plan::{Event, Plan};
 use super::report::Report;
-use super::run::{Manner, simulate};
+use super::run::{RunMode, simulate};
 
 /// Seeds tried before a candidate counts as passing.
 const SEEDS_TRIED: u64 = 3;
@@ -27,7 +27,7 @@ pub struct Shrunk {
 /// Shrinks a failing plan within a budget of simulations. Returns `None` if the plan passes.
 #[must_use]
 pub fn shrink(plan: &Plan, most_simulations: u64) -> Option<Shrunk> {
-    shrink_by(plan, most_simulations, |plan| simulate(plan, Manner::UntilViolated))
+    shrink_by(plan, most_simulations, |plan| simulate(plan, RunMode::UntilViolated))
 }
 
 fn shrink_by(

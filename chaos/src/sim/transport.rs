@@ -13,8 +13,8 @@ use raft::network::{Inbound, LINK_QUEUE_FRAMES, LinkError, Transport};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::network::{Arrival, KEEP_ALIVE, Life};
-use super::node::{Shown, World};
+use super::network::{Arrival, Incarnation, KEEP_ALIVE};
+use super::node::{Endpoint, World};
 use crate::oracle::{Oracle, Witness};
 
 /// How long connecting to a peer may take, as in production.
@@ -23,14 +23,14 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 type Handler = Arc<PeerHandler<Witness>>;
 
 /// The network of the cluster.
-pub type Network = super::network::Network<Shown>;
+pub type Network = super::network::Network<Endpoint>;
 
 /// The transport of one node's process.
 pub struct SimTransport {
     network: Arc<Network>,
     oracle: Oracle,
     node: u64,
-    life: Life,
+    life: Incarnation,
 }
 
 impl fmt::Debug for SimTransport {
@@ -56,15 +56,15 @@ fn error(why: &str) -> LinkError {
 
 /// One direction of a connection.
 #[derive(Clone)]
-struct Way {
+struct Route {
     network: Arc<Network>,
     from: u64,
     to: u64,
-    lives: [Life; 2],
+    lives: [Incarnation; 2],
     resets: u64,
 }
 
-impl Way {
+impl Route {
     fn back(&self) -> Self {
         Self { from: self.to, to: self.from, ..self.clone() }
     }
@@ -139,7 +139,7 @@ impl Way {
 impl SimTransport {
     /// The transport of a process.
     #[must_use]
-    pub fn new(world: &World, node: u64, life: Life) -> Self {
+    pub fn new(world: &World, node: u64, life: Incarnation) -> Self {
         let (network, oracle) = (Arc::clone(&world.network), world.oracle.clone());
         Self { network, oracle, node, life }
     }
@@ -148,7 +148,7 @@ impl SimTransport {
     fn connect(
         &self,
         addr: &str,
-    ) -> impl Future<Output = Result<(Way, Handler), LinkError>> + use<> {
+    ) -> impl Future<Output = Result<(Route, Handler), LinkError>> + use<> {
         let (network, from, life) = (Arc::clone(&self.network), self.node, self.life.clone());
         let to = node_at(addr);
         async move {
@@ -163,14 +163,19 @@ impl SimTransport {
                     }
                     network.awake(b).await;
                 }
-                let (theirs, shown) = network.at(to).ok_or_else(|| error("refused"))?;
+                let (theirs, endpoint) = network.at(to).ok_or_else(|| error("refused"))?;
                 if !life.goes_on() {
                     return Err(error("this process has ended"));
                 }
                 let resets = network.resets(from, to);
-                let way =
-                    Way { network: Arc::clone(&network), from, to, lives: [life, theirs], resets };
-                Ok((way, shown.peers))
+                let way = Route {
+                    network: Arc::clone(&network),
+                    from,
+                    to,
+                    lives: [life, theirs],
+                    resets,
+                };
+                Ok((way, endpoint.peers))
             };
             let connected = tokio::time::timeout(CONNECT_TIMEOUT, connected).await;
             connected.unwrap_or_else(|_| Err(error("connecting took too long")))
@@ -199,9 +204,9 @@ impl SimTransport {
                 let Some(first) = copies.next() else { return std::future::pending().await };
                 tokio::time::sleep_until(first).await;
                 network.awake(to).await;
-                let (theirs, shown) = network.at(to).ok_or_else(|| error("refused"))?;
+                let (theirs, endpoint) = network.at(to).ok_or_else(|| error("refused"))?;
                 for later in copies {
-                    let (again, theirs) = (work(Arc::clone(&shown.peers)), theirs.clone());
+                    let (again, theirs) = (work(Arc::clone(&endpoint.peers)), theirs.clone());
                     tokio::spawn(async move {
                         tokio::time::sleep_until(later).await;
                         if theirs.goes_on() {
@@ -210,7 +215,7 @@ impl SimTransport {
                         }
                     });
                 }
-                let answer = work(shown.peers).await;
+                let answer = work(endpoint.peers).await;
                 network.awake(to).await;
                 if !theirs.goes_on() {
                     return Err(error("the connection was reset"));

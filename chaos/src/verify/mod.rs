@@ -1,7 +1,7 @@
 //! Checks a recorded history of calls, without access to a cluster or a clock.
 //!
 //! * [`mod@read`] parses the format in `chaos/HISTORY.md` into a [`History`] of [`call`]s.
-//! * [`life`], [`floors`] and [`log_clock`] index it by hold, log position and log time.
+//! * [`hold_summary`], [`watermarks`] and [`log_clock`] index it by hold, log position and log time.
 //! * [`rules`] checks replies and log positions, one rule per file.
 //! * [`search`] checks linearizability without trusting positions.
 //!
@@ -9,14 +9,14 @@
 //! outcome that such a call could explain.
 
 pub mod call;
-pub mod floors;
 pub mod history;
-pub mod life;
+pub mod hold_summary;
 pub mod log_clock;
 pub mod read;
 pub mod rules;
 pub mod search;
 pub mod verdict;
+pub mod watermarks;
 
 pub use history::History;
 pub use read::{BadLine, read_file};
@@ -27,18 +27,21 @@ use std::num::NonZeroU64;
 
 use actors::seat_map::limits::MIN_REMEMBER_MS;
 use call::{Call, Kind};
-use floors::Floors;
-use life::Life;
+use hold_summary::HoldSummary;
 use log_clock::LogClock;
+use watermarks::Watermarks;
+
+#[allow(deprecated)]
+pub use crate::deprecated::{floors, life};
 
 /// A history and the indexes that the rules share.
 pub(crate) struct Facts<'a> {
     /// The calls.
     pub(crate) history: &'a History,
     /// Every hold by its number.
-    pub(crate) lives: Vec<Life>,
+    pub(crate) summaries: Vec<HoldSummary>,
     /// Highest log positions seen over time.
-    pub(crate) floors: Floors,
+    pub(crate) watermarks: Watermarks,
     /// The log time along each log.
     pub(crate) clock: LogClock,
     /// Send time of each trip's first `other` call that may have taken effect.
@@ -50,8 +53,8 @@ impl<'a> Facts<'a> {
     pub(crate) fn of(history: &'a History) -> Self {
         Self {
             history,
-            lives: life::lives(history),
-            floors: Floors::of(history),
+            summaries: hold_summary::summaries(history),
+            watermarks: Watermarks::of(history),
             clock: LogClock::of(history),
             others_us: others_us(history),
         }
@@ -80,9 +83,10 @@ impl<'a> Facts<'a> {
     /// Formats a hold and its line number for messages.
     pub(crate) fn name(&self, hold: u32) -> String {
         let id = self.history.hold(hold);
-        let life = &self.lives[hold as usize];
-        match life.hold.acknowledged(self.history).or_else(|| life.described_by(self.history)) {
-            Some(call) => format!("hold {id} ({})", told(call)),
+        let summary = &self.summaries[hold as usize];
+        match summary.hold.acknowledged(self.history).or_else(|| summary.described_by(self.history))
+        {
+            Some(call) => format!("hold {id} ({})", describe(call)),
             None => format!("hold {id}"),
         }
     }
@@ -122,7 +126,7 @@ fn others_us(history: &History) -> BTreeMap<u32, u64> {
 }
 
 /// Formats an acknowledged call's line, position and fence.
-pub(crate) fn told(call: &Call) -> String {
+pub(crate) fn describe(call: &Call) -> String {
     let done = match call.kind {
         Kind::Hold => "granted",
         Kind::Confirm if call.reacquired => "reacquired",

@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trace_needs_no_more_than_who_what_and_when() {
+    fn optional_fields_may_be_omitted() {
         let text = format!(
             "{{\"history\":1,\"complete\":true}}\n\n{HOLD}\n{}\n",
             HOLD.replace("[4]", r#"["12\"A",7]"#).replace("\"seats\"", "\"more\":[{}],\"seats\"")
@@ -386,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told_with_its_line_and_field() {
+    fn errors_name_the_line_and_field() {
         let cases = [
             ("nonsense", "h.jsonl:1: is not a JSON object"),
             (

@@ -122,33 +122,33 @@ impl Buyer {
             Persona::Churner => self.churn(&trip).await,
             Persona::Watcher => self.look(&trip).await,
             Persona::Subscriber => self.subscribe(&trip).await,
-            Persona::Clumsy => self.blunder(&trip).await,
+            Persona::Clumsy => self.misuse(&trip).await,
         }
     }
 
     fn choose_trip(&mut self) -> TripId {
         let trips = self.trips;
-        let chance = self.client.chance();
+        let rng = self.client.rng();
         trip_id(match self.persona {
             Persona::Herd => 0,
-            Persona::Zipf => chance.skewed(trips),
-            _ => chance.below(trips),
+            Persona::Zipf => rng.skewed(trips),
+            _ => rng.below(trips),
         })
     }
 
     async fn buy(&mut self, trip: &TripId) {
         let Some(grant) = self.hold(trip, 2).await else { return };
         self.pause(600).await;
-        if self.client.chance().per_mille(400) {
+        if self.client.rng().per_mille(400) {
             let window_ms = 0;
             let body = BeginPayment { hold: grant.hold, window_ms };
             self.call(trip, CommandBody::BeginPayment(body)).await;
             self.pause(1_500).await;
         }
-        if self.client.chance().per_mille(850) {
+        if self.client.rng().per_mille(850) {
             self.confirm(trip, &grant).await;
             // Cancel most bookings, or the trip would sell out after a few hundred visits.
-            if self.client.chance().per_mille(800) {
+            if self.client.rng().per_mille(800) {
                 self.pause(4_000).await;
                 self.cancel(trip, grant.hold).await;
             }
@@ -159,10 +159,10 @@ impl Buyer {
 
     async fn pay_late(&mut self, trip: &TripId) {
         let Some(grant) = self.hold_for(trip, 1, TTL_MIN_MS).await else { return };
-        let early = self.client.chance().below(20);
+        let early = self.client.rng().below(20);
         let wait = Duration::from_millis((TTL_MIN_MS + 10).saturating_sub(early));
         tokio::time::sleep(wait).await;
-        if self.client.chance().per_mille(300) {
+        if self.client.rng().per_mille(300) {
             self.pause(2_000).await;
         }
         self.confirm(trip, &grant).await;
@@ -171,7 +171,7 @@ impl Buyer {
 
     async fn hoard(&mut self, trip: &TripId) {
         let Some(grant) = self.hold(trip, 3).await else { return };
-        for _ in 0..self.client.chance().between(1, 8) {
+        for _ in 0..self.client.rng().between(1, 8) {
             self.pause(2_500).await;
             let body = Extend { hold: grant.hold, ttl_ms: 6_000 };
             self.call(trip, CommandBody::Extend(body)).await;
@@ -180,8 +180,8 @@ impl Buyer {
     }
 
     async fn bring_a_group(&mut self, trip: &TripId) {
-        let quantity = self.client.chance().between(3, 6) as u32;
-        let adjacent = self.client.chance().per_mille(500);
+        let quantity = self.client.rng().between(3, 6) as u32;
+        let adjacent = self.client.rng().per_mille(500);
         let body = CommandBody::HoldBest(HoldBest {
             buyer: self.name.clone(),
             quantity,
@@ -202,9 +202,9 @@ impl Buyer {
 
     async fn churn(&mut self, trip: &TripId) {
         let Some(mut grant) = self.hold_seats(trip, 2, 0).await else { return };
-        for _ in 0..self.client.chance().between(1, 4) {
+        for _ in 0..self.client.rng().between(1, 4) {
             let Some(&give) = grant.places.seats().first() else { break };
-            let take = SeatNo::new(self.client.chance().below(u64::from(SEATS)) as u32);
+            let take = SeatNo::new(self.client.rng().below(u64::from(SEATS)) as u32);
             let list = |seat: SeatNo| Seats::Numbers(SeatList::from([seat].as_slice()));
             let (give, take) = (list(give), list(take));
             let body = Swap { hold: grant.hold, fence: Some(grant.fence), give, take };
@@ -227,18 +227,18 @@ impl Buyer {
 
     /// Holds up to `most` places with a random TTL.
     pub(super) async fn hold(&mut self, trip: &TripId, most: u64) -> Option<Grant> {
-        let ttl_ms = match self.client.chance().below(3) {
+        let ttl_ms = match self.client.rng().below(3) {
             0 => 0,
             1 => TTL_MIN_MS,
-            _ => self.client.chance().between(TTL_MIN_MS, 10_000),
+            _ => self.client.rng().between(TTL_MIN_MS, 10_000),
         };
         self.hold_for(trip, most, ttl_ms).await
     }
 
     async fn hold_for(&mut self, trip: &TripId, most: u64, ttl_ms: u64) -> Option<Grant> {
-        let quantity = self.client.chance().between(1, most) as u32;
+        let quantity = self.client.rng().between(1, most) as u32;
         let (buyer, legs) = (self.name.clone(), self.legs());
-        let body = match self.client.chance().below(4) {
+        let body = match self.client.rng().below(4) {
             0 => return self.hold_seats(trip, most, ttl_ms).await,
             1 => CommandBody::HoldQuantity(HoldQuantity {
                 buyer,
@@ -266,8 +266,8 @@ impl Buyer {
     }
 
     async fn hold_seats(&mut self, trip: &TripId, most: u64, ttl_ms: u64) -> Option<Grant> {
-        let count = self.client.chance().between(1, most);
-        let first = self.client.chance().below(u64::from(SEATS) - count) as u32;
+        let count = self.client.rng().between(1, most);
+        let first = self.client.rng().below(u64::from(SEATS) - count) as u32;
         let seats: Vec<SeatNo> = (first..first + count as u32).map(SeatNo::new).collect();
         let body = CommandBody::Hold(Hold {
             buyer: self.name.clone(),
@@ -282,15 +282,15 @@ impl Buyer {
     }
 
     fn legs(&mut self) -> Span {
-        let chance = self.client.chance();
-        let from = chance.below(u64::from(LEGS)) as u16;
-        let to = chance.between(u64::from(from) + 1, u64::from(LEGS)) as u16;
+        let rng = self.client.rng();
+        let from = rng.below(u64::from(LEGS)) as u16;
+        let to = rng.between(u64::from(from) + 1, u64::from(LEGS)) as u16;
         let legs = Legs::new(from, to).expect("from is smaller than to");
-        if chance.per_mille(300) { Span::Whole } else { Span::Legs(legs) }
+        if rng.per_mille(300) { Span::Whole } else { Span::Legs(legs) }
     }
 
     async fn confirm(&mut self, trip: &TripId, grant: &Grant) {
-        let fence = self.client.chance().per_mille(500).then_some(grant.fence);
+        let fence = self.client.rng().per_mille(500).then_some(grant.fence);
         let body = Confirm { hold: grant.hold, fence, late: None };
         self.call(trip, CommandBody::Confirm(body)).await;
     }
@@ -326,7 +326,7 @@ impl Buyer {
     }
 
     pub(super) async fn pause(&mut self, longest_ms: u64) {
-        let ms = self.client.chance().between(0, longest_ms);
+        let ms = self.client.rng().between(0, longest_ms);
         tokio::time::sleep(Duration::from_millis(ms)).await;
     }
 }

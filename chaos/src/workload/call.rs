@@ -14,11 +14,11 @@ use raft::mutant::{Mutant, planted};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use super::service::{Service, SimNode, hint, patience};
+use super::service::{Service, SimNode, attempt_deadline, hint};
 use crate::oracle::Asked;
-use crate::sim::chance::Chance;
-use crate::sim::network::{CLIENTS, Life};
+use crate::sim::network::{CLIENTS, Incarnation};
 use crate::sim::node::World;
+use crate::sim::rng::SeededRng;
 
 /// Maximum concurrent copies of a request.
 pub const MAX_COPIES: u64 = 5;
@@ -38,7 +38,7 @@ pub enum Called {
 pub struct Client {
     service: Service,
     world: World,
-    chance: Chance,
+    rng: SeededRng,
     /// Share of requests sent as several copies, in per mille.
     copied: u64,
 }
@@ -46,13 +46,13 @@ pub struct Client {
 impl Client {
     /// A caller of a service.
     #[must_use]
-    pub fn new(service: Service, world: World, chance: Chance, copied: u64) -> Self {
-        Self { service, world, chance, copied }
+    pub fn new(service: Service, world: World, rng: SeededRng, copied: u64) -> Self {
+        Self { service, world, rng, copied }
     }
 
     /// The client's random stream.
-    pub fn chance(&mut self) -> &mut Chance {
-        &mut self.chance
+    pub fn rng(&mut self) -> &mut SeededRng {
+        &mut self.rng
     }
 
     /// Shared simulation state.
@@ -62,8 +62,8 @@ impl Client {
 
     /// The shard's presumed leader or a random node, with equal probability.
     pub(super) fn leader_or_any(&mut self, shard: ShardId) -> u64 {
-        let any = self.chance.between(1, self.world.nodes);
-        if self.chance.per_mille(500) { any } else { self.service.node_for(shard, 0).number }
+        let any = self.rng.between(1, self.world.nodes);
+        if self.rng.per_mille(500) { any } else { self.service.node_for(shard, 0).number }
     }
 
     /// The shard of a trip.
@@ -74,7 +74,7 @@ impl Client {
 
     /// A new id.
     pub fn new_id(&mut self) -> CommandId {
-        let number = u128::from(self.chance.draw()) << 64 | u128::from(self.chance.draw() | 1);
+        let number = u128::from(self.rng.draw()) << 64 | u128::from(self.rng.draw() | 1);
         CommandId::from_u128(number).expect("the number is odd")
     }
 
@@ -92,18 +92,18 @@ impl Client {
     /// Makes a call. `fresh` means that no other command uses its id.
     async fn make(&mut self, trip: &TripId, command: Command, fresh: bool) -> Called {
         let shard = self.shard(trip);
-        let Self { service, world, chance, copied } = self;
+        let Self { service, world, rng, copied } = self;
         let asked_us = world.trace.now_us();
         // Concurrent copies are always marked as retries; other attempts only after a lost reply.
-        let asked = Arc::new(world.oracle.asked(trip, Some(command), chance.per_mille(*copied)));
+        let asked = Arc::new(world.oracle.asked(trip, Some(command), rng.per_mille(*copied)));
         let deadline = Instant::now() + service.options().deadline;
         let (mut once, mut repeated) = (!asked.resent, false);
         let attempt = |node: Arc<SimNode>, maybe_done| {
-            let until = patience(service, deadline);
-            let copies = if asked.resent { chance.between(2, MAX_COPIES) } else { 1 };
+            let until = attempt_deadline(service, deadline);
+            let copies = if asked.resent { rng.between(2, MAX_COPIES) } else { 1 };
             let (answers, arriving) = mpsc::channel(2 * MAX_COPIES as usize);
             for copy in 0..copies {
-                let any = chance.between(1, world.nodes);
+                let any = rng.between(1, world.nodes);
                 let request = Request {
                     world: world.clone(),
                     asked: Arc::clone(&asked),
@@ -142,7 +142,7 @@ impl Client {
         let deadline = Instant::now() + self.service.options().deadline;
         let attempt = |node: Arc<SimNode>, _| {
             let (world, asked) = (self.world.clone(), Arc::clone(&asked));
-            let until = patience(&self.service, deadline);
+            let until = attempt_deadline(&self.service, deadline);
             async move {
                 let read = tokio::time::timeout_at(until, look(&world, node.number, shard, &asked));
                 let read = read.await.unwrap_or(Err(Failure::Lost(Lost::TimedOut)));
@@ -243,7 +243,7 @@ impl Request {
 /// Takes the answer of one copy back to the client.
 struct Reply {
     request: Request,
-    life: Life,
+    life: Incarnation,
 }
 
 impl AnswerSink for Reply {

@@ -2,7 +2,7 @@
 
 mod buyer;
 mod call;
-mod clumsy;
+mod misuse;
 mod service;
 mod subscriber;
 mod trips;

@@ -9,9 +9,9 @@ use client_sdk::{Error, Options};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::sim::chance::Chance;
 use crate::sim::network::{CLIENTS, KEEP_ALIVE};
 use crate::sim::node::World;
+use crate::sim::rng::SeededRng;
 
 /// Prefix of simulated node addresses.
 const ADDRESS: &str = "http://node-";
@@ -24,10 +24,10 @@ pub type Service = Arc<Shared<SimNode>>;
 /// # Panics
 /// If a node address is invalid.
 #[must_use]
-pub fn start_service(world: &World, chance: Chance) -> Service {
+pub fn start_service(world: &World, rng: SeededRng) -> Service {
     let endpoints: Vec<String> = (1..=world.nodes).map(endpoint).collect();
-    let chance = Mutex::new(chance);
-    let draw = move || chance.lock().draw();
+    let rng = Mutex::new(rng);
+    let draw = move || rng.lock().draw();
     let service = Shared::new(&endpoints, world.clone(), Options::default(), draw);
     let service = service.expect("every node has an address");
     tokio::spawn(keep_fresh(Arc::downgrade(&service)));
@@ -112,7 +112,7 @@ pub(super) fn hint(shard: u32, leader: Option<u64>) -> Option<LeaderHint> {
 }
 
 /// The deadline of one attempt, capped by the call's deadline.
-pub(super) fn patience(service: &Service, deadline: Instant) -> Instant {
-    let patience: Duration = service.options().attempt_timeout;
-    deadline.min(Instant::now() + patience)
+pub(super) fn attempt_deadline(service: &Service, deadline: Instant) -> Instant {
+    let timeout: Duration = service.options().attempt_timeout;
+    deadline.min(Instant::now() + timeout)
 }

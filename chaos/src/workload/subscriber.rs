@@ -19,7 +19,7 @@ impl Buyer {
     /// Watches a trip over several streams, each resuming at the last version received.
     pub(super) async fn subscribe(&mut self, trip: &TripId) {
         let mut has = None;
-        for _ in 0..self.client.chance().between(1, STREAMS) {
+        for _ in 0..self.client.rng().between(1, STREAMS) {
             has = self.client.follow(trip, has).await.or(has);
             self.pause(300).await;
         }
@@ -31,7 +31,7 @@ impl Client {
     async fn follow(&mut self, trip: &TripId, mut has: Option<u64>) -> Option<u64> {
         let shard = self.shard(trip);
         let node = self.leader_or_any(shard);
-        let until = Instant::now() + Duration::from_millis(self.chance().between(0, STREAM_MS));
+        let until = Instant::now() + Duration::from_millis(self.rng().between(0, STREAM_MS));
         let world = self.world().clone();
         let (life, shown) = world.connect(node).await?;
         let handle = shown.shards[shard.get() as usize].clone();

@@ -1,7 +1,7 @@
 //! Generates valid histories from a model cluster, with concurrent calls, lost replies, retries and
 //! delayed effects.
 
-use seatgrid_chaos::sim::chance::Chance;
+use seatgrid_chaos::sim::rng::SeededRng;
 use seatgrid_chaos::verify::History;
 use seatgrid_chaos::verify::call::{Kind, Outcome};
 use seatgrid_chaos::verify::history::{Line, Seat};
@@ -11,7 +11,7 @@ const EPOCH_MS: u64 = 1_800_000_000_000;
 
 /// A generated call.
 #[derive(Clone, Debug)]
-pub(crate) struct Told {
+pub(crate) struct Call {
     pub(crate) kind: Kind,
     pub(crate) outcome: Outcome,
     pub(crate) trip: String,
@@ -45,7 +45,7 @@ pub(crate) struct Shape {
 /// A hold in the model cluster.
 #[derive(Clone, Debug)]
 struct Hold {
-    request: Told,
+    request: Call,
     fence: u64,
     /// The deadline in the original reply.
     first_ends_ms: u64,
@@ -75,29 +75,29 @@ struct Cluster {
 /// A call in flight.
 struct Flight {
     effect_us: u64,
-    told: Told,
+    told: Call,
     /// Whether its reply is lost.
     lost: bool,
 }
 
 /// A history that breaks no rule, in the order of answers.
-pub(crate) fn valid(seed: u64, shape: Shape) -> Vec<Told> {
-    let mut chance = Chance::new(seed);
+pub(crate) fn valid(seed: u64, shape: Shape) -> Vec<Call> {
+    let mut rng = SeededRng::new(seed);
     let trips = vec![0; shape.trips as usize];
     let mut cluster = Cluster { holds: Vec::new(), log: [0; 2], trips, clock_ms: EPOCH_MS };
     let (mut flights, mut history) = (Vec::new(), Vec::new());
     for _ in 0..shape.clients {
-        begin(&mut chance, shape, (0, None), &mut flights, &mut history);
+        begin(&mut rng, shape, (0, None), &mut flights, &mut history);
     }
     while history.len() < shape.calls && !flights.is_empty() {
         let next = (0..flights.len()).min_by_key(|&at| flights[at].effect_us).unwrap();
         let Flight { effect_us, mut told, lost } = flights.swap_remove(next);
         cluster.clock_ms = cluster.clock_ms.max(EPOCH_MS + effect_us / 1_000);
-        cluster.decide(&mut told, &mut chance);
+        cluster.decide(&mut told, &mut rng);
         if !lost {
-            told.completed_us = told.completed_us.max(effect_us + chance.below(800));
+            told.completed_us = told.completed_us.max(effect_us + rng.below(800));
             history.push(told.clone());
-            begin(&mut chance, shape, (told.completed_us, Some(&told)), &mut flights, &mut history);
+            begin(&mut rng, shape, (told.completed_us, Some(&told)), &mut flights, &mut history);
         }
     }
     history.sort_by_key(|told| told.completed_us);
@@ -106,24 +106,24 @@ pub(crate) fn valid(seed: u64, shape: Shape) -> Vec<Told> {
 
 /// Issues a client's next calls, up to the first whose reply is not lost.
 fn begin(
-    chance: &mut Chance,
+    rng: &mut SeededRng,
     shape: Shape,
-    (mut free_us, last): (u64, Option<&Told>),
+    (mut free_us, last): (u64, Option<&Call>),
     flights: &mut Vec<Flight>,
-    history: &mut Vec<Told>,
+    history: &mut Vec<Call>,
 ) {
     let mut last = last.cloned();
     loop {
-        let mut told = next(chance, shape, last.as_ref());
-        told.invoked_us = free_us + chance.below(40_000);
-        told.completed_us = told.invoked_us + 1_000 + chance.below(3_000);
-        let effect_us = told.invoked_us + 1 + chance.below(2_000);
-        if !chance.per_mille(shape.lost_per_mille) {
+        let mut told = next(rng, shape, last.as_ref());
+        told.invoked_us = free_us + rng.below(40_000);
+        told.completed_us = told.invoked_us + 1_000 + rng.below(3_000);
+        let effect_us = told.invoked_us + 1 + rng.below(2_000);
+        if !rng.per_mille(shape.lost_per_mille) {
             flights.push(Flight { effect_us, told, lost: false });
             return;
         }
-        let late_us = if chance.per_mille(300) { chance.below(200_000) } else { 0 };
-        if chance.per_mille(600) {
+        let late_us = if rng.per_mille(300) { rng.below(200_000) } else { 0 };
+        if rng.per_mille(600) {
             flights.push(Flight { effect_us: effect_us + late_us, told: told.clone(), lost: true });
         }
         told.outcome = Outcome::Unknown;
@@ -132,17 +132,16 @@ fn begin(
     }
 }
 
-fn next(chance: &mut Chance, shape: Shape, last: Option<&Told>) -> Told {
+fn next(rng: &mut SeededRng, shape: Shape, last: Option<&Call>) -> Call {
     if let Some(last) = last {
         let same = || {
             blank(last.kind, last.trip.clone(), last.hold.clone(), last.seats.clone(), last.legs)
         };
-        let again = matches!(last.outcome, Outcome::Unknown) && chance.per_mille(600);
-        if again || last.outcome == Outcome::Ok && chance.per_mille(60) && last.kind != Kind::Extend
-        {
-            return Told { again: true, ttl_ms: last.ttl_ms, ..same() };
+        let again = matches!(last.outcome, Outcome::Unknown) && rng.per_mille(600);
+        if again || last.outcome == Outcome::Ok && rng.per_mille(60) && last.kind != Kind::Extend {
+            return Call { again: true, ttl_ms: last.ttl_ms, ..same() };
         }
-        let kind = match (last.kind, last.outcome, chance.below(100)) {
+        let kind = match (last.kind, last.outcome, rng.below(100)) {
             (Kind::Hold | Kind::Extend, Outcome::Ok, 0..40) => Some(Kind::Confirm),
             (Kind::Hold | Kind::Extend, Outcome::Ok, 40..70) => Some(Kind::Release),
             (Kind::Hold, Outcome::Ok, 70..80) => Some(Kind::Extend),
@@ -150,24 +149,24 @@ fn next(chance: &mut Chance, shape: Shape, last: Option<&Told>) -> Told {
             _ => None,
         };
         if let Some(kind) = kind {
-            return Told { kind, ttl_ms: 60, ..same() };
+            return Call { kind, ttl_ms: 60, ..same() };
         }
     }
-    let first = chance.below(shape.seats) as u32;
+    let first = rng.below(shape.seats) as u32;
     let mut seats = vec![first];
-    if chance.per_mille(250) && u64::from(first) + 1 < shape.seats {
+    if rng.per_mille(250) && u64::from(first) + 1 < shape.seats {
         seats.push(first + 1);
     }
-    let from = chance.below(shape.legs) as u16;
-    let to = chance.between(u64::from(from) + 1, shape.legs) as u16;
-    let (trip, hold) = (chance.below(shape.trips), format!("h{:x}", chance.draw()));
-    let ttl_ms = chance.between(20, 200);
-    Told { ttl_ms, ..blank(Kind::Hold, trip.to_string(), hold, seats, (from, to)) }
+    let from = rng.below(shape.legs) as u16;
+    let to = rng.between(u64::from(from) + 1, shape.legs) as u16;
+    let (trip, hold) = (rng.below(shape.trips), format!("h{:x}", rng.draw()));
+    let ttl_ms = rng.between(20, 200);
+    Call { ttl_ms, ..blank(Kind::Hold, trip.to_string(), hold, seats, (from, to)) }
 }
 
-fn blank(kind: Kind, trip: String, hold: String, seats: Vec<u32>, legs: (u16, u16)) -> Told {
+fn blank(kind: Kind, trip: String, hold: String, seats: Vec<u32>, legs: (u16, u16)) -> Call {
     let shard = trip.parse::<u32>().unwrap_or(0) % 2;
-    Told {
+    Call {
         kind,
         outcome: Outcome::Refused,
         trip,
@@ -189,7 +188,7 @@ fn blank(kind: Kind, trip: String, hold: String, seats: Vec<u32>, legs: (u16, u1
 
 impl Cluster {
     /// A call takes effect, or is answered from what the cluster knows.
-    fn decide(&mut self, told: &mut Told, chance: &mut Chance) {
+    fn decide(&mut self, told: &mut Call, rng: &mut SeededRng) {
         let (shard, trip) = (told.shard as usize, told.trip.parse::<usize>().unwrap());
         let position = self.log[shard] + 1;
         let known = self.holds.iter().position(|hold| hold.request.hold == told.hold);
@@ -208,14 +207,14 @@ impl Cluster {
             }
         };
         // A call that changes nothing may or may not get a log entry.
-        if wrote || chance.per_mille(300) {
+        if wrote || rng.per_mille(300) {
             self.log[shard] = position;
             self.trips[trip] = position;
         }
         told.position = self.trips[trip];
     }
 
-    fn hold(&mut self, told: &mut Told, position: u64) -> bool {
+    fn hold(&mut self, told: &mut Call, position: u64) -> bool {
         let now_ms = self.clock_ms;
         let taken = self.holds.iter().any(|other| other.has(now_ms) && other.overlaps(told));
         if taken {
@@ -235,7 +234,7 @@ impl Cluster {
         true
     }
 
-    fn change(&mut self, told: &mut Told, known: usize, position: u64) -> bool {
+    fn change(&mut self, told: &mut Call, known: usize, position: u64) -> bool {
         let now_ms = self.clock_ms;
         let others_have = self.holds.iter().enumerate().any(|(place, other)| {
             place != known && other.has(now_ms) && other.overlaps(&self.holds[known].request)
@@ -289,7 +288,7 @@ impl Hold {
         }
     }
 
-    fn overlaps(&self, told: &Told) -> bool {
+    fn overlaps(&self, told: &Call) -> bool {
         let own = &self.request;
         own.trip == told.trip
             && own.legs.0 < told.legs.1
@@ -310,7 +309,7 @@ pub(crate) enum With {
 }
 
 /// The history of some calls.
-pub(crate) fn history(calls: &[Told], with: With) -> History {
+pub(crate) fn history(calls: &[Call], with: With) -> History {
     let mut history = History::new(true);
     for (number, told) in (1..).zip(calls) {
         let only = |wanted: bool, value: u64| if wanted { value } else { 0 };

@@ -18,7 +18,7 @@ fn said(output: &Output) -> String {
 }
 
 #[test]
-fn a_killed_leader_takes_nothing_along_and_a_drained_one_ends() {
+fn killing_and_draining_the_leader_loses_nothing() {
     // One shard and a low minimum load, because this is a debug build on a possibly busy machine.
     let folder = tempfile::tempdir().unwrap();
     let plan = folder.path().join("plan.toml");
@@ -58,7 +58,7 @@ fn a_killed_leader_takes_nothing_along_and_a_drained_one_ends() {
 }
 
 #[test]
-fn a_node_that_had_died_by_itself_is_told_though_a_fault_kills_it() {
+fn a_kill_fault_does_not_hide_an_earlier_crash() {
     let folder = tempfile::tempdir().unwrap();
     let [plan, program, died] = ["plan.toml", "node", "died"].map(|name| folder.path().join(name));
     let text = "proves = \"no node crashes\"\n\
@@ -170,7 +170,7 @@ fn a_staging_cluster_is_asked_for_faults() {
 }
 
 #[test]
-fn a_run_without_enough_load_says_nothing() {
+fn a_run_without_enough_load_is_invalid() {
     let folder = tempfile::tempdir().unwrap();
     let plan = folder.path().join("plan.toml");
     let text = "proves = \"nothing\"\nduration_s = 2\n[cluster]\nshards = 1\n[load]\narrivals_per_s = 5\n\

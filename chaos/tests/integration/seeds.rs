@@ -2,7 +2,7 @@
 //! Those with a name make happen what once showed a defect.
 
 use seatgrid_chaos::sim::fault::Fault;
-use seatgrid_chaos::sim::{Manner, Plan, Report, simulate};
+use seatgrid_chaos::sim::{Plan, Report, RunMode, simulate};
 
 use crate::sweep;
 
@@ -13,7 +13,7 @@ const SHORT_MS: u64 = 10_000;
 const LONG_MS: u64 = 40_000;
 
 fn short(seed: u64) -> Report {
-    simulate(&Plan::lasting(seed, SHORT_MS), Manner::Whole)
+    simulate(&Plan::lasting(seed, SHORT_MS), RunMode::Whole)
 }
 
 fn assert_good(report: &Report) {
@@ -24,7 +24,7 @@ fn assert_good(report: &Report) {
 
 /// A seed in which only these faults happen, for a while.
 fn assert_good_under(faults: &[Fault]) {
-    let report = simulate(&Plan::with(1, LONG_MS, faults), Manner::Whole);
+    let report = simulate(&Plan::with(1, LONG_MS, faults), RunMode::Whole);
     assert!(report.invalid.is_empty(), "{:?}", report.invalid);
     assert_good(&report);
 }
@@ -45,7 +45,7 @@ fn another_seed_leaves_another_trace() {
 
 #[test]
 fn without_faults_every_call_is_answered() {
-    let report = simulate(&Plan::lasting(11, SHORT_MS).without_faults(), Manner::Whole);
+    let report = simulate(&Plan::lasting(11, SHORT_MS).without_faults(), RunMode::Whole);
     assert_good(&report);
     assert_eq!((report.buyers.unknown, report.buyers.unavailable), (0, 0));
     assert!(report.buyers.yes > 20, "{:?}", report.buyers);
@@ -97,12 +97,12 @@ fn a_follower_that_stopped_in_the_midst_of_an_install_catches_up() {
     assert_good_under(&[Fault::Laggard]);
     let plan: Plan =
         toml::from_str(include_str!("../fixtures/stopped-in-an-install.toml")).unwrap();
-    assert_good(&simulate(&plan, Manner::Whole));
+    assert_good(&simulate(&plan, RunMode::Whole));
 }
 
 /// Regression: a resumed node overwrote a received snapshot with one of its older state.
 #[test]
 fn a_snapshot_of_the_own_state_is_not_written_over_a_newer_one() {
     let plan = include_str!("../fixtures/written-over-an-install.toml");
-    assert_good(&simulate(&toml::from_str(plan).unwrap(), Manner::Whole));
+    assert_good(&simulate(&toml::from_str(plan).unwrap(), RunMode::Whole));
 }

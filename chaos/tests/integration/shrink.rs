@@ -2,7 +2,7 @@
 #![cfg(feature = "mutants")]
 
 use raft::mutant::Mutant;
-use seatgrid_chaos::sim::{Manner, Plan, shrink, simulate};
+use seatgrid_chaos::sim::{Plan, RunMode, shrink, simulate};
 
 /// Maximum events in a shrunk plan.
 const FEW: usize = 20;
@@ -13,7 +13,7 @@ fn assert_small(mutant: Mutant, plan: Plan) {
     assert!(small.plan.events.len() <= FEW, "{:#?}", small.plan.events);
     let written = small.plan.to_toml();
     let again: Plan = toml::from_str(&written).expect("it is read back as it was written");
-    let again = simulate(&again, Manner::UntilViolated);
+    let again = simulate(&again, RunMode::UntilViolated);
     assert_eq!(again.trace_hash, small.report.trace_hash, "{written}");
 }
 

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use seatgrid_chaos::sim::chance::Chance;
+use seatgrid_chaos::sim::rng::SeededRng;
 use seatgrid_chaos::verify::call::{Kind, Outcome};
 use seatgrid_chaos::verify::{Judgement, Verdict, verify};
 
-use crate::histories::{Shape, Told, With, history, valid};
+use crate::histories::{Call, Shape, With, history, valid};
 
 const SHAPE: Shape =
     Shape { clients: 8, trips: 2, seats: 12, legs: 3, calls: 400, lost_per_mille: 50 };
 
 const WAYS: [With; 3] = [With::Positions, With::Times, With::Answers];
 
-fn verdict(calls: &[Told], with: With) -> Verdict {
+fn verdict(calls: &[Call], with: With) -> Verdict {
     verify(&history(calls, with))
 }
 
@@ -32,10 +32,10 @@ fn valid_histories_are_consistent_however_little_they_tell() {
 }
 
 /// Corrupts one reply. Returns false if no call is suitable.
-fn falsify(calls: &mut [Told], what: &str, chance: &mut Chance) -> bool {
+fn falsify(calls: &mut [Call], what: &str, rng: &mut SeededRng) -> bool {
     let count = calls.len() as u64;
-    let from = chance.below(count) as usize;
-    let granted: Vec<Told> = calls
+    let from = rng.below(count) as usize;
+    let granted: Vec<Call> = calls
         .iter()
         .filter(|told| (told.kind, told.outcome) == (Kind::Hold, Outcome::Ok))
         .cloned()
@@ -44,7 +44,7 @@ fn falsify(calls: &mut [Told], what: &str, chance: &mut Chance) -> bool {
         let told = calls[place].clone();
         let is = |kind, outcome| (told.kind, told.outcome) == (kind, outcome);
         let changed = match what {
-            "a taken seat is granted" if is(Kind::Hold, Outcome::Refused) => Told {
+            "a taken seat is granted" if is(Kind::Hold, Outcome::Refused) => Call {
                 outcome: Outcome::Ok,
                 code: "",
                 fence: told.position,
@@ -62,7 +62,7 @@ fn falsify(calls: &mut [Told], what: &str, chance: &mut Chance) -> bool {
                 }) else {
                     continue;
                 };
-                Told { seats: other.seats.clone(), legs: other.legs, ..told }
+                Call { seats: other.seats.clone(), legs: other.legs, ..told }
             }
             "a booking is sold again" if is(Kind::Hold, Outcome::Refused) => {
                 let sold = calls.iter().find(|other| {
@@ -72,7 +72,7 @@ fn falsify(calls: &mut [Told], what: &str, chance: &mut Chance) -> bool {
                         && !calls.iter().any(|c| c.hold == other.hold && c.kind == Kind::Cancel)
                 });
                 let Some(sold) = sold else { continue };
-                Told {
+                Call {
                     outcome: Outcome::Ok,
                     code: "",
                     seats: sold.seats.clone(),
@@ -91,13 +91,13 @@ fn falsify(calls: &mut [Told], what: &str, chance: &mut Chance) -> bool {
                 confirm
             }
             "a lost hold" if is(Kind::Confirm, Outcome::Ok) => {
-                Told { outcome: Outcome::Refused, code: "UNKNOWN_HOLD", fence: 0, ..told }
+                Call { outcome: Outcome::Refused, code: "UNKNOWN_HOLD", fence: 0, ..told }
             }
             "another fence" if is(Kind::Hold, Outcome::Ok) && told.again => {
-                Told { fence: told.fence + 1, ..told }
+                Call { fence: told.fence + 1, ..told }
             }
             "an older position" if told.position > 60 && !told.again => {
-                Told { position: told.position - 50, fence: told.fence.saturating_sub(50), ..told }
+                Call { position: told.position - 50, fence: told.fence.saturating_sub(50), ..told }
             }
             "a free seat is refused" if is(Kind::Hold, Outcome::Ok) && !told.again => {
                 let others = calls.iter().any(|other| {
@@ -112,7 +112,7 @@ fn falsify(calls: &mut [Told], what: &str, chance: &mut Chance) -> bool {
                 if others {
                     continue;
                 }
-                Told { outcome: Outcome::Refused, code: "SEAT_TAKEN", fence: 0, ..told }
+                Call { outcome: Outcome::Refused, code: "SEAT_TAKEN", fence: 0, ..told }
             }
             _ => continue,
         };
@@ -122,20 +122,20 @@ fn falsify(calls: &mut [Told], what: &str, chance: &mut Chance) -> bool {
     false
 }
 
-impl Told {
+impl Call {
     fn line_differs(&self, other: &Self) -> bool {
         (self.kind, self.invoked_us) != (other.kind, other.invoked_us)
     }
 }
 
 /// Approximate log time of a call.
-fn clock_at(granted: &[Told], told: &Told) -> u64 {
+fn clock_at(granted: &[Call], told: &Call) -> u64 {
     let earlier = granted.iter().filter(|other| other.completed_us < told.completed_us);
     earlier.map(|other| other.expires_at_ms - other.ttl_ms).max().unwrap_or(1_800_000_000_000)
 }
 
-fn ended(calls: &[Told], hold: &str) -> bool {
-    let about = |told: &&Told| told.hold == hold && told.kind != Kind::Hold;
+fn ended(calls: &[Call], hold: &str) -> bool {
+    let about = |told: &&Call| told.hold == hold && told.kind != Kind::Hold;
     calls.iter().any(|told| about(&told) && told.kind != Kind::Confirm)
 }
 
@@ -158,7 +158,7 @@ fn one_false_answer_is_found() {
     for (what, _) in FOUND {
         for seed in 0..100 {
             let mut calls = valid(seed, SHAPE);
-            if !falsify(&mut calls, what, &mut Chance::new(seed)) {
+            if !falsify(&mut calls, what, &mut SeededRng::new(seed)) {
                 continue;
             }
             let counts = found.entry(what).or_default();

@@ -59,7 +59,7 @@ fn a_contradiction_names_seat_leg_holds_and_lines() {
 }
 
 #[test]
-fn programs_get_everything() {
+fn json_output_has_contradiction_details() {
     let (code, said, _) = verify(&[sold_twice().to_str().unwrap(), "--output", "json"]);
     let outcome: Value = serde_json::from_str(&said).unwrap();
     assert_eq!((code, &outcome["judgement"]), (1, &Value::from("contradiction")));

@@ -6,7 +6,7 @@ use seatgrid_chaos::verify::{read, verify};
 
 /// Verifies a script with one `KIND HOLD FROM-UNTIL [FIELDS]` call per line, and returns the
 /// contradictions. The default is seat 4 on legs 0 to 2.
-fn story(text: &str) -> Vec<String> {
+fn contradictions(text: &str) -> Vec<String> {
     let mut lines = String::from("{\"history\":1,\"complete\":true}\n");
     for call in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
         lines += &line(call);
@@ -46,12 +46,12 @@ fn granted(hold: &str, time: &str, position: u64, at_ms: u64) -> String {
 
 #[track_caller]
 fn fine(text: &str) {
-    assert_eq!(story(text), Vec::<String>::new());
+    assert_eq!(contradictions(text), Vec::<String>::new());
 }
 
 #[track_caller]
 fn wrong(text: &str, expected: &[&str]) {
-    let found = story(text);
+    let found = contradictions(text);
     for expected in expected {
         assert!(found.iter().any(|found| found.contains(expected)), "{expected}\n{found:#?}");
     }
@@ -229,7 +229,7 @@ fn the_states_of_a_hold_follow_each_other() {
 }
 
 #[test]
-fn whoever_is_refused_is_refused_by_somebody() {
+fn seat_taken_requires_a_possible_owner() {
     let refused = "hold!SEAT_TAKEN b 50-60 \"position\":11\n";
     wrong(refused, &["refusals: trip t: hold b (line 2) was refused at position 11"]);
     let a = granted("a", "10-20", 10, 5_000);
@@ -260,7 +260,7 @@ fn seats_are_granted_together_or_not_at_all() {
 
 /// After a swap, granting a hold's original seats to another buyer does not end it.
 #[test]
-fn of_a_hold_that_was_exchanged_nothing_is_concluded() {
+fn swapped_holds_are_not_checked() {
     let exchanged = granted("x", "1-5", 10, 100) + "other x 6-9 \"seats\":[5]\n";
     let others = granted("y", "12-14", 30, 300);
     for then in ["confirm x 20-24", "release x 20-24", "extend x 20-24 \"expires_at_ms\":1500"] {

@@ -4,7 +4,9 @@ use std::path::Path;
 
 use seatgrid_chaos::real::nemesis::Fired;
 use seatgrid_chaos::real::{self, Plan, Report};
-use seatgrid_chaos::report::{Check, Course, Page, Struck, Tone, Waits, checks_of};
+use seatgrid_chaos::report::{
+    Check, ClusterEvents, FailoverTimes, FaultRecord, Page, Tone, checks_of,
+};
 
 use super::{counted, here, write};
 
@@ -121,9 +123,9 @@ fn checks(report: &Report) -> Vec<Check> {
 }
 
 /// Faults, leader changes and failover times of a run.
-fn course(plan: &Plan, report: &Report) -> Course {
+fn course(plan: &Plan, report: &Report) -> ClusterEvents {
     let waits = report.failovers.iter().map(|failover| (failover.fault, failover.took_ms));
-    Course {
+    ClusterEvents {
         faults: report.fired.iter().map(|fired| struck(plan, fired)).collect(),
         counts_when: format!(
             "The run is invalid if a scheduled fault does not fire, or fires at fewer than {} \
@@ -132,11 +134,14 @@ fn course(plan: &Plan, report: &Report) -> Course {
         ),
         leaders: report.leaders.clone(),
         found_ms: Vec::new(),
-        waits: Some(Waits { allowed_ms: plan.failover_within_ms, took_ms: waits.collect() }),
+        waits: Some(FailoverTimes {
+            allowed_ms: plan.failover_within_ms,
+            took_ms: waits.collect(),
+        }),
     }
 }
 
-fn struck(plan: &Plan, fired: &Fired) -> Struck {
+fn struck(plan: &Plan, fired: &Fired) -> FaultRecord {
     let step = &fired.step;
     let nodes: Vec<String> = fired.nodes.iter().map(|id| format!("node {id}")).collect();
     let met = nodes.join(", ");
@@ -148,7 +153,7 @@ fn struck(plan: &Plan, fired: &Fired) -> Struck {
         }
         Some(_) => (Tone::Good, "✓ fired"),
     };
-    Struck {
+    FaultRecord {
         fault: step.fault.name(),
         means: "",
         target: format!("{} = {met}", step.target),

@@ -89,13 +89,13 @@ struct RandomFile {
 }
 
 /// A validation error and its byte offset.
-pub(super) struct Wrong {
+pub(super) struct Invalid {
     pub(super) at: Option<usize>,
     pub(super) reason: String,
 }
 
-fn wrong<T>(at: &Spanned<T>, reason: impl Into<String>) -> Wrong {
-    Wrong { at: Some(at.span().start), reason: reason.into() }
+fn wrong<T>(at: &Spanned<T>, reason: impl Into<String>) -> Invalid {
+    Invalid { at: Some(at.span().start), reason: reason.into() }
 }
 
 /// A value within its range, or the default.
@@ -104,7 +104,7 @@ fn within<T: Copy + PartialOrd + fmt::Display>(
     name: &str,
     default: T,
     range: RangeInclusive<T>,
-) -> Result<T, Wrong> {
+) -> Result<T, Invalid> {
     let Some(value) = value else { return Ok(default) };
     let found = *value.get_ref();
     if range.contains(&found) {
@@ -116,7 +116,7 @@ fn within<T: Copy + PartialOrd + fmt::Display>(
 
 impl File {
     /// Validates the file and applies defaults.
-    pub(super) fn check(self) -> Result<Plan, Wrong> {
+    pub(super) fn check(self) -> Result<Plan, Invalid> {
         let Self { proves, duration_s, failover_within_ms, cluster, load, step, random } = self;
         if proves.get_ref().trim().is_empty() {
             return Err(wrong(&proves, "proves is empty; describe what the plan tests"));
@@ -164,14 +164,14 @@ impl File {
         };
         if plan.steps.is_empty() && plan.random.is_none() {
             let reason = "the plan has no faults: add [[step]] or [random]".to_owned();
-            return Err(Wrong { at: None, reason });
+            return Err(Invalid { at: None, reason });
         }
         Ok(plan)
     }
 }
 
 /// Parses and validates a target.
-fn target(text: &Spanned<String>, nodes: u64) -> Result<Target, Wrong> {
+fn target(text: &Spanned<String>, nodes: u64) -> Result<Target, Invalid> {
     let known = Target::parse(text.get_ref()).filter(|target| match target {
         Target::Node(id) => (1..=nodes).contains(id),
         _ => true,
@@ -201,7 +201,7 @@ fn impossible(fault: Fault, target: Option<Target>, nodes: u64) -> Option<String
 }
 
 impl StepFile {
-    fn check(self, nodes: u64, duration_s: u64) -> Result<Step, Wrong> {
+    fn check(self, nodes: u64, duration_s: u64) -> Result<Step, Invalid> {
         let fault = self.fault;
         let at_ms = within(Some(&self.at_ms), "at_ms", 0, CALM_MS..=duration_s * 1_000)?;
         let target = match &self.target {
@@ -249,7 +249,7 @@ impl StepFile {
 }
 
 impl RandomFile {
-    fn check(self, nodes: u64, duration_s: u64) -> Result<Random, Wrong> {
+    fn check(self, nodes: u64, duration_s: u64) -> Result<Random, Invalid> {
         if self.faults.get_ref().is_empty() {
             return Err(wrong(&self.faults, "random.faults is empty; list at least one fault"));
         }

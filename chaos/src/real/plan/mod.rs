@@ -11,7 +11,7 @@ use node::text_file;
 use serde::Serialize;
 
 use super::fault::{Fault, Need, Target};
-use crate::sim::chance::Chance;
+use crate::sim::rng::SeededRng;
 use file::File;
 
 /// Minimum warm-up before the first fault, and the window for measuring load before each fault.
@@ -150,8 +150,8 @@ impl Plan {
 
     /// The kinds of its faults.
     pub fn faults(&self) -> impl Iterator<Item = Fault> + '_ {
-        let by_chance = self.random.iter().flat_map(|random| random.faults.iter().copied());
-        self.steps.iter().map(|step| step.fault).chain(by_chance)
+        let random_faults = self.random.iter().flat_map(|random| random.faults.iter().copied());
+        self.steps.iter().map(|step| step.fault).chain(random_faults)
     }
 
     /// Host prerequisites of the plan's faults.
@@ -165,28 +165,28 @@ impl Plan {
     pub fn schedule(&self, seed: u64) -> Vec<Step> {
         let mut steps = self.steps.clone();
         if let Some(random) = &self.random {
-            let mut chance = Chance::new(seed);
-            let mut at_ms = CALM_MS + chance.between(random.every_ms.0, random.every_ms.1);
+            let mut rng = SeededRng::new(seed);
+            let mut at_ms = CALM_MS + rng.between(random.every_ms.0, random.every_ms.1);
             let mut unused = random.faults.clone();
             while at_ms < self.duration_s * 1_000 {
                 // Draw without replacement, so that every run includes every kind.
                 if unused.is_empty() {
                     unused.clone_from(&random.faults);
                 }
-                let fault = unused.swap_remove(chance.below(unused.len() as u64) as usize);
+                let fault = unused.swap_remove(rng.below(unused.len() as u64) as usize);
                 steps.push(Step {
                     at_ms,
                     fault,
-                    target: random.target.unwrap_or_else(|| some_target(fault, &mut chance)),
-                    for_ms: chance.between(random.for_ms.0, random.for_ms.1),
-                    every_ms: chance.between(100, 400),
-                    delay_ms: chance.between(5, 150),
-                    bytes_per_s: chance.between(20_000, 400_000),
-                    per_mille: chance.between(50, 500),
-                    jump_ms: chance.between(0, 2 * HOUR_MS) as i64 - HOUR_MS as i64,
-                    rate_percent: if chance.per_mille(500) { 50 } else { 300 },
+                    target: random.target.unwrap_or_else(|| some_target(fault, &mut rng)),
+                    for_ms: rng.between(random.for_ms.0, random.for_ms.1),
+                    every_ms: rng.between(100, 400),
+                    delay_ms: rng.between(5, 150),
+                    bytes_per_s: rng.between(20_000, 400_000),
+                    per_mille: rng.between(50, 500),
+                    jump_ms: rng.between(0, 2 * HOUR_MS) as i64 - HOUR_MS as i64,
+                    rate_percent: if rng.per_mille(500) { 50 } else { 300 },
                 });
-                at_ms += chance.between(random.every_ms.0, random.every_ms.1);
+                at_ms += rng.between(random.every_ms.0, random.every_ms.1);
             }
         }
         steps.sort_by_key(|step| step.at_ms);
@@ -194,12 +194,12 @@ impl Plan {
     }
 }
 
-fn some_target(fault: Fault, chance: &mut Chance) -> Target {
+fn some_target(fault: Fault, rng: &mut SeededRng) -> Target {
     match fault {
         Fault::Snapshot | Fault::RollingRestart | Fault::Upgrade | Fault::Ring => Target::All,
         Fault::HandOver => Target::Leader,
         _ if fault.takes_data() => Target::Follower,
-        _ if chance.per_mille(500) => Target::Leader,
+        _ if rng.per_mille(500) => Target::Leader,
         _ => Target::Follower,
     }
 }
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told_with_its_line() {
+    fn errors_name_the_line() {
         let step = "[[step]]\nat_ms = 2000\n";
         let cases = [
             ("nodes = 3\n".to_owned(), 3, "unknown field `nodes`"),

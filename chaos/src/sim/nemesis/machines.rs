@@ -5,7 +5,7 @@ use super::super::node::End;
 use super::{Nemesis, OUTAGE_MS, Task};
 
 impl Nemesis {
-    pub(super) async fn harm_machine(&mut self, fault: Fault, ms: u64) -> Option<String> {
+    pub(super) async fn inject_machine_fault(&mut self, fault: Fault, ms: u64) -> Option<String> {
         let nodes = self.cluster.world.nodes;
         match fault {
             Fault::Kill => {
@@ -26,7 +26,7 @@ impl Nemesis {
                 Some(format!("{node}"))
             }
             Fault::PowerCutOfAll => {
-                self.darken();
+                self.cut_all_power();
                 Some(String::new())
             }
             Fault::HandOver => self.hand_over().await,
@@ -35,16 +35,16 @@ impl Nemesis {
                 Some(String::new())
             }
             Fault::ClockJump => {
-                let node = self.chance.between(1, nodes);
-                let jump = self.chance.below(7_200_000).cast_signed() - 3_600_000;
+                let node = self.rng.between(1, nodes);
+                let jump = self.rng.below(7_200_000).cast_signed() - 3_600_000;
                 self.cluster.machines.get(&node)?.clock.jump(jump);
                 Some(format!("{node}: {jump} ms"))
             }
             Fault::ClockRate => {
-                let node = self.chance.between(1, nodes);
-                let rate = self.chance.between(500, 3_000);
+                let node = self.rng.between(1, nodes);
+                let rate = self.rng.between(500, 3_000);
                 self.cluster.machines.get(&node)?.clock.run_at(rate);
-                self.plan(ms, Task::MendClock(node));
+                self.plan(ms, Task::HealClock(node));
                 Some(format!("{node}: {rate} per mille"))
             }
             _ => None,
@@ -52,7 +52,7 @@ impl Nemesis {
     }
 
     /// Cuts the power of all machines.
-    pub(super) fn darken(&mut self) {
+    pub(super) fn cut_all_power(&mut self) {
         (1..=self.cluster.world.nodes).for_each(|node| self.crash(node, End::PowerCut, OUTAGE_MS));
     }
 
@@ -66,9 +66,9 @@ impl Nemesis {
     }
 
     async fn hand_over(&mut self) -> Option<String> {
-        let shard = self.chance.below(u64::from(self.cluster.world.shards)) as usize;
+        let shard = self.rng.below(u64::from(self.cluster.world.shards)) as usize;
         let leader = self.cluster.leader(shard)?;
-        let to = self.chance.between(1, self.cluster.world.nodes);
+        let to = self.rng.between(1, self.cluster.world.nodes);
         let replica = self.cluster.running.get(&leader)?.shards[shard].1.clone();
         // Do not wait for the result: the replica may be stopped or paused.
         tokio::spawn(async move { replica.hand_over(to).await });

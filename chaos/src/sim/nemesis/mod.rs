@@ -3,7 +3,7 @@
 mod disks;
 mod links;
 mod machines;
-mod story;
+mod scenarios;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,14 +11,14 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use super::chance::Chance;
 use super::cluster::Cluster;
 use super::fault::Fault;
 use super::network::Weather;
 use super::node::End;
 use super::plan::Event;
-use crate::report::{Struck, Tone};
-use story::Forgets;
+use super::rng::SeededRng;
+use crate::report::{FaultRecord, Tone};
+use scenarios::Corruption;
 
 /// Downtime range after a process exits on an error.
 const RESTART_MS: (u64, u64) = (100, 1_500);
@@ -39,7 +39,7 @@ const RETRY_MS: u64 = 500;
 const LOAD_MS: u64 = 2_000;
 
 /// Maximum faults recorded individually; all are counted.
-const MAX_TOLD: usize = 1_000;
+const MAX_RECORDED: usize = 1_000;
 
 /// A scheduled action.
 #[derive(Clone, Debug)]
@@ -48,15 +48,15 @@ enum Task {
     Restart(u64),
     Crash(u64, End),
     Resume(u64),
-    MendWays(Vec<(u64, u64)>),
+    HealLinks(Vec<(u64, u64)>),
     ResetLinks(u64),
-    LurkForSnapshot(u64),
-    FairWeather,
-    MendDisk(u64),
-    MendClock(u64),
+    ArmInstallFailure(u64),
+    HealNetwork,
+    HealDisk(u64),
+    HealClock(u64),
     Snapshots,
-    LurkForAnswer { all: bool },
-    Forget(u64, Forgets),
+    ArmPowerCut { all: bool },
+    Corrupt(u64, Corruption),
     MeetDeposed { shard: usize, deposed: u64 },
 }
 
@@ -76,18 +76,18 @@ pub struct Nemesis {
     exits: mpsc::Receiver<(u64, u64, String)>,
     /// The event's own stream while a fault is being injected; otherwise the stream for follow-up
     /// tasks.
-    chance: Chance,
-    agenda: BTreeMap<(Instant, u64), Task>,
+    rng: SeededRng,
+    schedule: BTreeMap<(Instant, u64), Task>,
     tasks: u64,
     events: Vec<Event>,
     /// A power cut armed for the next successful reply: of all nodes if true, else of the leader.
-    lurking: Option<bool>,
+    armed_power_cut: Option<bool>,
     /// The node whose next log fsync fails after it receives a snapshot.
-    lurking_install: Option<u64>,
+    armed_install_failure: Option<u64>,
     /// The nodes that stay down at the end.
     spared: Vec<u64>,
     fired: BTreeMap<&'static str, Fired>,
-    struck: Vec<Struck>,
+    struck: Vec<FaultRecord>,
 }
 
 impl Nemesis {
@@ -96,19 +96,19 @@ impl Nemesis {
     pub fn new(
         cluster: Cluster,
         exits: mpsc::Receiver<(u64, u64, String)>,
-        chance: Chance,
+        rng: SeededRng,
         events: Vec<Event>,
     ) -> Self {
-        let (agenda, fired) = (BTreeMap::new(), BTreeMap::new());
+        let (schedule, fired) = (BTreeMap::new(), BTreeMap::new());
         Self {
             cluster,
             exits,
-            chance,
-            agenda,
+            rng,
+            schedule,
             tasks: 0,
             events,
-            lurking: None,
-            lurking_install: None,
+            armed_power_cut: None,
+            armed_install_failure: None,
             spared: Vec::new(),
             fired,
             struck: Vec::new(),
@@ -123,7 +123,7 @@ impl Nemesis {
 
     /// The first faults that fired, each with its time.
     #[must_use]
-    pub fn struck(&self) -> &[Struck] {
+    pub fn struck(&self) -> &[FaultRecord] {
         &self.struck
     }
 
@@ -139,7 +139,7 @@ impl Nemesis {
         let answers = self.cluster.world.oracle.answers_come();
         let mut snapshots = self.cluster.world.oracle.snapshots_come();
         loop {
-            let next = self.agenda.first_key_value().map(|((at, _), _)| *at);
+            let next = self.schedule.first_key_value().map(|((at, _), _)| *at);
             let wake = next.map_or(end, |at| at.min(end));
             tokio::select! {
                 biased;
@@ -148,15 +148,15 @@ impl Nemesis {
                         self.exited(node, life, &why);
                     }
                 }
-                () = answers.notified(), if self.lurking.is_some() => self.strike_at_answer(),
-                _ = snapshots.changed(), if self.lurking_install.is_some() => {
-                    self.strike_at_install(*snapshots.borrow_and_update());
+                () = answers.notified(), if self.armed_power_cut.is_some() => self.on_reply(),
+                _ = snapshots.changed(), if self.armed_install_failure.is_some() => {
+                    self.on_snapshot_received(*snapshots.borrow_and_update());
                 }
                 () = tokio::time::sleep_until(wake) => {
                     if wake == end {
                         return;
                     }
-                    if let Some((_, task)) = self.agenda.pop_first() {
+                    if let Some((_, task)) = self.schedule.pop_first() {
                         self.work(task).await;
                     }
                 }
@@ -166,8 +166,8 @@ impl Nemesis {
 
     /// Heals all faults and cancels pending ones. Nodes in `spared` are not restarted.
     pub fn rest(&mut self, spared: Vec<u64>) {
-        self.agenda.clear();
-        (self.lurking, self.lurking_install) = (None, None);
+        self.schedule.clear();
+        (self.armed_power_cut, self.armed_install_failure) = (None, None);
         let trace = &self.cluster.world.trace;
         trace.line(format_args!("the faults stop; {:?} stays down", spared.first()));
         for node in spared.iter().skip(1) {
@@ -182,7 +182,7 @@ impl Nemesis {
             machine.disk.set_capacity(None);
             machine.trees.fail_syncs(0);
             if !spared.contains(node) && !self.cluster.running.contains_key(node) {
-                self.agenda.insert((Instant::now(), self.tasks), Task::Restart(*node));
+                self.schedule.insert((Instant::now(), self.tasks), Task::Restart(*node));
                 self.tasks += 1;
             }
         }
@@ -198,7 +198,7 @@ impl Nemesis {
 
     fn plan(&mut self, after_ms: u64, task: Task) {
         let at = Instant::now() + Duration::from_millis(after_ms);
-        self.agenda.insert((at, self.tasks), task);
+        self.schedule.insert((at, self.tasks), task);
         self.tasks += 1;
     }
 
@@ -211,7 +211,7 @@ impl Nemesis {
 
     fn crash(&mut self, node: u64, how: End, (least, most): (u64, u64)) {
         if self.cluster.end(node, how) {
-            let after = self.chance.between(least, most);
+            let after = self.rng.between(least, most);
             self.plan(after, Task::Restart(node));
         }
     }
@@ -223,26 +223,26 @@ impl Nemesis {
             Task::Restart(node) => self.restart(node).await,
             Task::Crash(node, how) => self.crash(node, how, OUTAGE_MS),
             Task::Resume(node) => self.resume(node),
-            Task::MendWays(ways) => world.network.mend_ways(&ways),
+            Task::HealLinks(links) => world.network.mend_ways(&links),
             Task::ResetLinks(node) => {
                 (1..=world.nodes).for_each(|other| world.network.reset(node, other));
             }
-            Task::FairWeather => world.network.set_weather(Weather::FAIR),
-            Task::MendDisk(node) => {
+            Task::HealNetwork => world.network.set_weather(Weather::FAIR),
+            Task::HealDisk(node) => {
                 if let Some(machine) = self.cluster.machines.get(&node) {
                     machine.spindle.recover();
                     machine.disk.set_capacity(None);
                 }
             }
-            Task::MendClock(node) => {
+            Task::HealClock(node) => {
                 if let Some(machine) = self.cluster.machines.get(&node) {
                     machine.clock.run_right();
                 }
             }
             Task::Snapshots => self.cluster.write_snapshots(),
-            Task::LurkForSnapshot(node) => self.lurking_install = Some(node),
-            Task::LurkForAnswer { all } => self.lurking = Some(all),
-            Task::Forget(node, how) => drop(self.forget(node, how, SOON_MS)),
+            Task::ArmInstallFailure(node) => self.armed_install_failure = Some(node),
+            Task::ArmPowerCut { all } => self.armed_power_cut = Some(all),
+            Task::Corrupt(node, how) => drop(self.corrupt(node, how, SOON_MS)),
             Task::MeetDeposed { shard, deposed } => self.meet_deposed(shard, deposed),
         }
     }
@@ -256,58 +256,58 @@ impl Nemesis {
     /// A random running node.
     fn victim(&mut self) -> Option<u64> {
         let running: Vec<u64> = self.cluster.running.keys().copied().collect();
-        self.chance.pick(&running).copied()
+        self.rng.pick(&running).copied()
     }
 
     /// The leader of a random shard.
     fn leader(&mut self) -> Option<u64> {
-        let shard = self.chance.below(u64::from(self.cluster.world.shards));
+        let shard = self.rng.below(u64::from(self.cluster.world.shards));
         self.cluster.leader(shard as usize)
     }
 
     /// A leader or a random node, with equal probability.
     fn leader_or_any(&mut self) -> Option<u64> {
-        if self.chance.per_mille(500) { self.leader() } else { self.victim() }
+        if self.rng.per_mille(500) { self.leader() } else { self.victim() }
     }
 
     /// Injects a fault if the cluster's state allows it.
     async fn fire(&mut self, event: Event) {
-        let everything_else = std::mem::replace(&mut self.chance, Chance::new(event.draw));
+        let everything_else = std::mem::replace(&mut self.rng, SeededRng::new(event.draw));
         self.cluster.notice_repairs();
         let under_load = self.cluster.world.oracle.said_yes_within(LOAD_MS);
-        let ms = self.chance.between(FAULT_MS.0, FAULT_MS.1);
+        let ms = self.rng.between(FAULT_MS.0, FAULT_MS.1);
         let (from_ms, first) = (self.cluster.world.trace.now_ms(), self.tasks);
-        if let Some(details) = self.strike(event.fault, ms).await {
+        if let Some(details) = self.inject(event.fault, ms).await {
             let name = event.fault.name();
             let fired = self.fired.entry(name).or_default();
             fired.times += 1;
             fired.under_load += u64::from(under_load);
             self.cluster.world.trace.line(format_args!("FAULT {name} {details}"));
-            let until_ms = from_ms + self.goes_on_ms(first);
-            self.tell(event.fault, details, (from_ms, until_ms), under_load);
+            let until_ms = from_ms + self.remaining_ms(first);
+            self.record(event.fault, details, (from_ms, until_ms), under_load);
         }
-        self.chance = everything_else;
+        self.rng = everything_else;
     }
 
     /// Time until the last of the tasks numbered `first` or higher is due.
-    fn goes_on_ms(&self, first: u64) -> u64 {
-        let own = self.agenda.keys().filter(|(_, task)| *task >= first);
+    fn remaining_ms(&self, first: u64) -> u64 {
+        let own = self.schedule.keys().filter(|(_, task)| *task >= first);
         let last = own.map(|(at, _)| at.saturating_duration_since(Instant::now())).max();
         last.map_or(0, |last| last.as_millis() as u64)
     }
 
     /// Records a fault for the report.
-    fn tell(
+    fn record(
         &mut self,
         fault: Fault,
         target: String,
         (from_ms, until_ms): (u64, u64),
         loaded: bool,
     ) {
-        if self.struck.len() == MAX_TOLD {
+        if self.struck.len() == MAX_RECORDED {
             return;
         }
-        self.struck.push(Struck {
+        self.struck.push(FaultRecord {
             fault: fault.name(),
             means: fault.means(),
             target,
@@ -324,16 +324,16 @@ impl Nemesis {
     }
 
     /// Injects a fault and describes it; `None` if it is not possible now.
-    async fn strike(&mut self, fault: Fault, ms: u64) -> Option<String> {
-        if let Some(details) = self.harm_links(fault, ms) {
+    async fn inject(&mut self, fault: Fault, ms: u64) -> Option<String> {
+        if let Some(details) = self.inject_link_fault(fault, ms) {
             return Some(details);
         }
-        if let Some(details) = self.harm_machine(fault, ms).await {
+        if let Some(details) = self.inject_machine_fault(fault, ms).await {
             return Some(details);
         }
-        match self.harm_disk(fault, ms) {
+        match self.inject_disk_fault(fault, ms) {
             Some(details) => Some(details),
-            None => self.begin_story(fault),
+            None => self.begin_scenario(fault),
         }
     }
 }

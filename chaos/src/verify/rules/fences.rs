@@ -12,10 +12,10 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
     let mut findings = Findings::new(RULE, DEMANDS, "fencing tokens");
     let history = facts.history;
     let mut grants: Vec<(u32, u64, &Call)> = Vec::new();
-    for life in &facts.lives {
-        let held = life.hold.acknowledged(history);
-        let confirmed = life.confirm.acknowledged(history);
-        if let (Some(held), Some(booked)) = (held, life.booked(history))
+    for summary in &facts.summaries {
+        let held = summary.hold.acknowledged(history);
+        let confirmed = summary.confirm.acknowledged(history);
+        if let (Some(held), Some(booked)) = (held, summary.booked(history))
             && let (Some(first), Some(second)) = (held.fence, booked.fence)
         {
             findings.report.checked += 1;

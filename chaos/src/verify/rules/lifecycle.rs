@@ -5,7 +5,7 @@ use std::num::NonZeroU64;
 
 use crate::verify::Facts;
 use crate::verify::call::{Call, Kind, Outcome, Reason};
-use crate::verify::life::Life;
+use crate::verify::hold_summary::HoldSummary;
 use crate::verify::verdict::Findings;
 
 const RULE: &str = "lifecycle";
@@ -17,10 +17,10 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
         if call.kind == Kind::Hold || call.kind == Kind::Other {
             continue;
         }
-        let life = &facts.lives[call.hold as usize];
+        let summary = &facts.summaries[call.hold as usize];
         let wrong = match call.outcome {
-            Outcome::Ok => wrong_yes(facts, life, call),
-            Outcome::Refused => wrong_no(facts, life, call),
+            Outcome::Ok => check_success(facts, summary, call),
+            Outcome::Refused => check_refusal(facts, summary, call),
             _ => continue,
         };
         findings.report.checked += 1;
@@ -44,10 +44,10 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
 type Wrong<'a> = Option<(String, Option<&'a Call>)>;
 
 /// Checks an acknowledged confirm, release, extension or cancellation.
-fn wrong_yes<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
+fn check_success<'a>(facts: &Facts<'a>, summary: &HoldSummary, call: &Call) -> Wrong<'a> {
     let history = facts.history;
-    match life.hold.maybe_us {
-        None if life.hold.asked_us.is_some() => {
+    match summary.hold.maybe_us {
+        None if summary.hold.asked_us.is_some() => {
             return Some(("but every request for the hold failed".to_owned(), None));
         }
         None if facts.history.complete => {
@@ -59,36 +59,36 @@ fn wrong_yes<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
         _ => {}
     }
     let (released, confirmed) =
-        (life.release.acknowledged(history), life.confirm.acknowledged(history));
+        (summary.release.acknowledged(history), summary.confirm.acknowledged(history));
     if call.kind == Kind::Confirm
         && let Some(released) = released
     {
         let why = format!("and so was its release (line {})", released.line);
         return Some((why, Some(released)));
     }
-    if call.kind == Kind::Cancel && confirmed.is_none() && life.confirm.maybe_us.is_none() {
+    if call.kind == Kind::Cancel && confirmed.is_none() && summary.confirm.maybe_us.is_none() {
         let complete = history.complete;
         return complete.then(|| ("but no confirm was requested".to_owned(), None));
     }
     if call.kind == Kind::Cancel || call.reacquired {
         return None;
     }
-    late(facts, life, call)
+    late(facts, summary, call)
 }
 
 /// Checks whether the hold had expired before it was confirmed or released.
-fn late<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
-    let held = life.hold.acknowledged(facts.history)?;
-    let ends_ms = life.ends_at_most_ms(facts.history)?;
+fn late<'a>(facts: &Facts<'a>, summary: &HoldSummary, call: &Call) -> Wrong<'a> {
+    let held = summary.hold.acknowledged(facts.history)?;
+    let ends_ms = summary.ends_at_most_ms(facts.history)?;
     let told = call.at_ms.filter(|_| !call.again).map(NonZeroU64::get);
     let request = match call.kind {
-        Kind::Confirm => life.confirm,
-        Kind::Release => life.release,
+        Kind::Confirm => summary.confirm,
+        Kind::Release => summary.release,
         // The history does not identify the order of several extensions.
         _ => return None,
     };
     let since = || {
-        let floor = facts.floors.of_shard(call.shard, request.maybe_us?)?;
+        let floor = facts.watermarks.of_shard(call.shard, request.maybe_us?)?;
         facts.clock.at_least_ms(call.shard, floor.position)
     };
     let at_ms = told.or_else(since)?;
@@ -103,30 +103,30 @@ fn late<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
 }
 
 /// Checks a refusal.
-fn wrong_no<'a>(facts: &Facts<'a>, life: &Life, call: &Call) -> Wrong<'a> {
+fn check_refusal<'a>(facts: &Facts<'a>, summary: &HoldSummary, call: &Call) -> Wrong<'a> {
     let history = facts.history;
     let code = call.reason.code();
     let asked = |asked_us: Option<u64>| asked_us.is_some_and(|us| us <= call.completed_us);
-    let nobody = |what: &str| {
+    let not_requested = |what: &str| {
         let why = format!("with {code}, but no {what} was requested");
         history.complete.then_some((why, None))
     };
     match call.reason {
-        Reason::HoldReleased if !asked(life.release.maybe_us) => nobody("release"),
-        Reason::HoldConfirmed if !asked(life.confirm.maybe_us) => nobody("confirm"),
-        Reason::HoldCancelled if !asked(life.cancel.maybe_us) => nobody("cancel"),
+        Reason::HoldReleased if !asked(summary.release.maybe_us) => not_requested("release"),
+        Reason::HoldConfirmed if !asked(summary.confirm.maybe_us) => not_requested("confirm"),
+        Reason::HoldCancelled if !asked(summary.cancel.maybe_us) => not_requested("cancel"),
         Reason::UnknownHold => {
-            let held = life.hold.acknowledged(history)?;
+            let held = summary.hold.acknowledged(history)?;
             let why = format!("with {code}, but it had been granted (line {})", held.line);
-            let booked = life.confirm.ok.is_some() && life.cancel.maybe_us.is_none();
+            let booked = summary.confirm.ok.is_some() && summary.cancel.maybe_us.is_none();
             let known = held.completed_us < call.invoked_us
                 && (booked || !facts.may_have_forgotten(held, call));
             known.then_some((why, Some(held)))
         }
         Reason::HoldExpired => {
-            let held = life.hold.acknowledged(history)?;
+            let held = summary.hold.acknowledged(history)?;
             let (at_ms, ends_ms) =
-                (call.at_ms?.get(), life.ends_at_least_ms(history, call.position?.get())?);
+                (call.at_ms?.get(), summary.ends_at_least_ms(history, call.position?.get())?);
             let why = format!(
                 "with {code}, {} ms before its deadline (line {})",
                 ends_ms.saturating_sub(at_ms),

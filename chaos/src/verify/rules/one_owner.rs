@@ -55,13 +55,15 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
 fn claims(facts: &Facts<'_>, findings: &mut Findings) -> Vec<Claim> {
     let history = facts.history;
     let mut claims = Vec::new();
-    for (hold, life) in (0..).zip(&facts.lives) {
-        let Some(call) = life.described_by(history).filter(|_| life.existed()) else { continue };
-        let Some(position) = life.granted_at(history) else {
+    for (hold, summary) in (0..).zip(&facts.summaries) {
+        let Some(call) = summary.described_by(history).filter(|_| summary.existed()) else {
+            continue;
+        };
+        let Some(position) = summary.granted_at(history) else {
             findings.report.pass_over("no position or fence");
             continue;
         };
-        let at_ms = life.hold.acknowledged(history).and_then(|call| call.granted_at_ms());
+        let at_ms = summary.hold.acknowledged(history).and_then(|call| call.granted_at_ms());
         let first = Claim {
             trip: call.trip,
             seat: 0,
@@ -72,7 +74,7 @@ fn claims(facts: &Facts<'_>, findings: &mut Findings) -> Vec<Claim> {
             legs: call.legs,
             again: false,
         };
-        let again = life.reacquired(history).and_then(|call| {
+        let again = summary.reacquired(history).and_then(|call| {
             Some(Claim { position: call.fence?.get(), at_ms: None, again: true, ..first })
         });
         for &seat in history.seats(call) {
@@ -85,24 +87,24 @@ fn claims(facts: &Facts<'_>, findings: &mut Findings) -> Vec<Claim> {
 
 /// Why a hold certainly still owned its seats when another was granted.
 fn why_owned(facts: &Facts<'_>, owner: &Claim, next: &Claim) -> Option<&'static str> {
-    let (history, life) = (facts.history, &facts.lives[owner.hold as usize]);
+    let (history, summary) = (facts.history, &facts.summaries[owner.hold as usize]);
     // A request takes effect after every position seen before it was sent.
     let before = |asked: Option<u64>| {
         asked.is_some_and(|us| {
-            let floor = facts.floors.of_shard(owner.shard, us);
+            let floor = facts.watermarks.of_shard(owner.shard, us);
             floor.is_none_or(|floor| floor.position < next.position)
         })
     };
-    if before(life.cancel.maybe_us) || before(life.other_us) {
+    if before(summary.cancel.maybe_us) || before(summary.other_us) {
         return None;
     }
-    if owner.again || life.booked(history).is_some() && life.release.ok.is_none() {
+    if owner.again || summary.booked(history).is_some() && summary.release.ok.is_none() {
         return Some("it was confirmed before it expired");
     }
-    if before(life.release.maybe_us) {
+    if before(summary.release.maybe_us) {
         return None;
     }
-    let ends_ms = life.ends_at_least_ms(history, next.position)?;
+    let ends_ms = summary.ends_at_least_ms(history, next.position)?;
     let now_ms = next.at_ms.or_else(|| facts.clock.at_most_ms(next.shard, next.position))?;
     (now_ms < ends_ms).then_some("it was neither released nor expired by log time")
 }
@@ -128,7 +130,7 @@ fn contradiction(
     );
     let lines = [owner.hold, next.hold]
         .into_iter()
-        .filter_map(|hold| Some(facts.lives[hold as usize].described_by(history)?.line));
+        .filter_map(|hold| Some(facts.summaries[hold as usize].described_by(history)?.line));
     Contradiction {
         rule: RULE,
         trip: trip.to_owned(),

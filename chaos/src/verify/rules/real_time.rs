@@ -4,7 +4,7 @@ use std::num::NonZeroU64;
 
 use crate::verify::Facts;
 use crate::verify::call::{Call, Kind, Outcome, Reason};
-use crate::verify::life::Request;
+use crate::verify::hold_summary::Request;
 use crate::verify::verdict::Findings;
 
 const RULE: &str = "real_time";
@@ -28,8 +28,8 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
         // A first success goes through the shard's log; other replies may reflect only the trip's
         // state.
         let floor = match goes_through_the_log(facts, call) {
-            true => facts.floors.of_shard(call.shard, call.invoked_us),
-            false => facts.floors.of_trip(call.trip, first_asked_us(facts, call)),
+            true => facts.watermarks.of_shard(call.shard, call.invoked_us),
+            false => facts.watermarks.of_trip(call.trip, first_asked_us(facts, call)),
         };
         let Some(floor) = floor.filter(|floor| floor.position > position) else { continue };
         let text = format!(
@@ -73,12 +73,12 @@ fn first_asked_us(facts: &Facts<'_>, call: &Call) -> u64 {
 
 /// All attempts of the same request, if they can be identified.
 fn request<'a>(facts: &'a Facts<'_>, call: &Call) -> Option<&'a Request> {
-    let life = &facts.lives[call.hold as usize];
+    let summary = &facts.summaries[call.hold as usize];
     match call.kind {
-        Kind::Hold => Some(&life.hold),
-        Kind::Confirm => Some(&life.confirm),
-        Kind::Release => Some(&life.release),
-        Kind::Cancel => Some(&life.cancel),
+        Kind::Hold => Some(&summary.hold),
+        Kind::Confirm => Some(&summary.confirm),
+        Kind::Release => Some(&summary.release),
+        Kind::Cancel => Some(&summary.cancel),
         Kind::Extend | Kind::Other => None,
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::verify::Facts;
 use crate::verify::call::{Call, Kind, Legs, Outcome, Reason};
-use crate::verify::life::Life;
+use crate::verify::hold_summary::HoldSummary;
 use crate::verify::verdict::Findings;
 
 const RULE: &str = "refusals";
@@ -46,7 +46,8 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
         findings.report.checked += 1;
         // The decision lies between this position and the reply's: a duplicated request may return
         // the first outcome with the second position.
-        let floor = facts.floors.of_trip(call.trip, call.invoked_us).map_or(0, |at| at.position);
+        let floor =
+            facts.watermarks.of_trip(call.trip, call.invoked_us).map_or(0, |at| at.position);
         let explained = history.seats(call).iter().any(|&seat| {
             let end = claims.partition_point(|claim| {
                 (claim.trip, claim.seat, claim.position) <= (call.trip, seat, position.get())
@@ -80,12 +81,12 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
 fn claims(facts: &Facts<'_>) -> Vec<Claim> {
     let history = facts.history;
     let mut claims = Vec::new();
-    for (hold, life) in (0..).zip(&facts.lives) {
-        if !life.existed() && !life.hold.unknown {
+    for (hold, summary) in (0..).zip(&facts.summaries) {
+        if !summary.existed() && !summary.hold.unknown {
             continue;
         }
-        let Some(call) = life.described_by(history) else { continue };
-        let position = life.granted_at(history).unwrap_or(0);
+        let Some(call) = summary.described_by(history) else { continue };
+        let position = summary.granted_at(history).unwrap_or(0);
         for &seat in history.seats(call) {
             claims.push(Claim { trip: call.trip, seat, position, hold, legs: call.legs });
         }
@@ -96,24 +97,24 @@ fn claims(facts: &Facts<'_>) -> Vec<Claim> {
 
 /// Whether the hold may have owned its seats at or after `position` and so caused the refusal.
 fn may_own(facts: &Facts<'_>, claim: &Claim, refused: &Call, position: u64) -> bool {
-    let (history, life) = (facts.history, &facts.lives[claim.hold as usize]);
-    if life.hold.asked_us.is_some_and(|us| us > refused.completed_us) {
+    let (history, summary) = (facts.history, &facts.summaries[claim.hold as usize]);
+    if summary.hold.asked_us.is_some_and(|us| us > refused.completed_us) {
         return false;
     }
-    if gone_by(facts, life, refused, position) {
+    if gone_by(facts, summary, refused, position) {
         return false;
     }
-    let paid = life.confirm.may_have_happened();
+    let paid = summary.confirm.may_have_happened();
     let expired = || {
-        let ends_ms = life.ends_at_most_ms(history)?;
+        let ends_ms = summary.ends_at_most_ms(history)?;
         Some(facts.clock.at_least_ms(refused.shard, position)? >= ends_ms)
     };
     paid || expired() != Some(true)
 }
 
 /// Whether the hold was released or cancelled by `position`, or before the refused call was sent.
-fn gone_by(facts: &Facts<'_>, life: &Life, refused: &Call, position: u64) -> bool {
-    let ends = [life.release, life.cancel];
+fn gone_by(facts: &Facts<'_>, summary: &HoldSummary, refused: &Call, position: u64) -> bool {
+    let ends = [summary.release, summary.cancel];
     let mut answers = ends.iter().filter_map(|request| request.acknowledged(facts.history));
     answers.any(|end| {
         end.position.is_some_and(|at| at.get() <= position) || end.completed_us < refused.invoked_us

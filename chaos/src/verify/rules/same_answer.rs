@@ -11,12 +11,12 @@ const DEMANDS: &str = "a retried request executes once and returns the same resu
 pub(super) fn check(facts: &Facts<'_>) -> Findings {
     let mut findings = Findings::new(RULE, DEMANDS, "repeated requests");
     for call in facts.history.calls() {
-        let life = &facts.lives[call.hold as usize];
+        let summary = &facts.summaries[call.hold as usize];
         let request = match call.kind {
-            Kind::Hold => life.hold,
-            Kind::Confirm => life.confirm,
-            Kind::Release => life.release,
-            Kind::Cancel => life.cancel,
+            Kind::Hold => summary.hold,
+            Kind::Confirm => summary.confirm,
+            Kind::Release => summary.release,
+            Kind::Cancel => summary.cancel,
             Kind::Extend | Kind::Other => continue,
         };
         let Some(first) = request.acknowledged(facts.history) else { continue };

@@ -2,7 +2,7 @@
 
 use crate::verify::call::{Call, Legs};
 use crate::verify::verdict::{Contradiction, Findings};
-use crate::verify::{Facts, place, told};
+use crate::verify::{Facts, describe, place};
 
 const RULE: &str = "sold_once";
 const DEMANDS: &str = "a seat has at most one uncancelled booking per leg";
@@ -11,13 +11,13 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
     let mut findings = Findings::new(RULE, DEMANDS, "booked seats");
     let history = facts.history;
     let mut sold: Vec<(u32, u32, &Call, Legs)> = Vec::new();
-    for life in &facts.lives {
-        let Some(confirm) = life.confirm.acknowledged(history) else { continue };
-        if life.cancel.may_have_happened() || life.other_us.is_some() {
+    for summary in &facts.summaries {
+        let Some(confirm) = summary.confirm.acknowledged(history) else { continue };
+        if summary.cancel.may_have_happened() || summary.other_us.is_some() {
             findings.report.pass_over("cancelled, or changed by an untracked operation");
             continue;
         }
-        let Some(described) = life.described_by(history) else {
+        let Some(described) = summary.described_by(history) else {
             findings.report.pass_over("no call lists the seats");
             continue;
         };
@@ -53,7 +53,7 @@ fn contradiction(
     let seat = facts.history.seat(first.1);
     let leg = (first.3 != Legs::ALL || second.3 != Legs::ALL).then_some(leg);
     let place = place(facts.history.trip(first.0), &seat, leg);
-    let sold = |call: &Call| format!("hold {} ({})", facts.history.hold(call.hold), told(call));
+    let sold = |call: &Call| format!("hold {} ({})", facts.history.hold(call.hold), describe(call));
     let text = format!("{place}: sold to {} and to {}", sold(first.2), sold(second.2));
     let found = facts.contradiction(RULE, &[first.2, second.2], text);
     Contradiction { seat: Some(seat), leg, ..found }

@@ -65,7 +65,7 @@ fn contradiction(
     let calls = facts.history.calls();
     let call = &calls[calls.partition_point(|call| call.line < line)];
     let (history, blocked_by) = (facts.history, blocked_by.unwrap_or(call.hold));
-    let other = facts.lives[blocked_by as usize].described_by(history);
+    let other = facts.summaries[blocked_by as usize].described_by(history);
     let other = other.filter(|_| blocked_by != call.hold);
     let shared = other.and_then(|other| call.legs.shared(other.legs).map(|leg| (other, leg)));
     let own = history.seats(call);

@@ -61,7 +61,7 @@ pub(super) enum Until {
 
 /// Possible effects of unanswered calls so far.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Doubt {
+pub(super) struct Uncertainty {
     /// It may have been released or extended.
     pub(super) may_be_over: bool,
     /// It may be a booking.
@@ -86,7 +86,7 @@ pub(super) trait Holds {
     /// The hold's seats and legs.
     fn wanted(&self, hold: u32) -> &Wanted;
     /// Possible effects of unanswered calls on the hold.
-    fn doubt(&self, hold: u32) -> Doubt;
+    fn uncertainty(&self, hold: u32) -> Uncertainty;
     /// Whether an unanswered confirm of another hold may have booked any of these seats.
     fn may_be_booked(&self, wanted: &Wanted) -> bool;
 }
@@ -107,21 +107,21 @@ impl State {
                     next.clock_ms = at_ms;
                 }
                 next.make_room(hold, *at_ms, holds)?;
-                let doubt = holds.doubt(hold.hold);
-                let doubted = doubt.may_be_over || doubt.may_be_cancelled;
+                let uncertainty = holds.uncertainty(hold.hold);
+                let doubted = uncertainty.may_be_over || uncertainty.may_be_cancelled;
                 let until = until_ms.filter(|_| !doubted).map_or(Until::Uncertain, Until::At);
                 next.set(hold.hold, until);
             }
             Action::Confirm(hold) => {
                 next.live(*hold, holds)?;
                 if next.until(*hold).is_some() {
-                    next.set(*hold, booked(holds.doubt(*hold)));
+                    next.set(*hold, booked(holds.uncertainty(*hold)));
                 }
             }
-            Action::Reacquire(hold) if holds.doubt(hold.hold).may_be_another => {}
+            Action::Reacquire(hold) if holds.uncertainty(hold.hold).may_be_another => {}
             Action::Reacquire(hold) => {
                 next.make_room(hold, None, holds)?;
-                next.set(hold.hold, booked(holds.doubt(hold.hold)));
+                next.set(hold.hold, booked(holds.uncertainty(hold.hold)));
             }
             Action::Release(hold) => {
                 next.live(*hold, holds)?;
@@ -130,8 +130,8 @@ impl State {
             Action::Cancel(hold) => {
                 match next.until(*hold) {
                     Some(Until::Booked | Until::Uncertain) => {}
-                    _ if holds.doubt(*hold).may_be_booked => {}
-                    _ if holds.doubt(*hold).may_be_another => {}
+                    _ if holds.uncertainty(*hold).may_be_booked => {}
+                    _ if holds.uncertainty(*hold).may_be_another => {}
                     _ => return Err(*hold),
                 }
                 next.owners.retain(|(owner, _)| owner != hold);
@@ -154,11 +154,11 @@ impl State {
     }
 
     /// Marks a hold's or booking's ownership as uncertain.
-    pub(super) fn doubt(&mut self, hold: u32, doubt: Doubt) {
+    pub(super) fn uncertainty(&mut self, hold: u32, uncertainty: Uncertainty) {
         for (owner, until) in &mut self.owners {
             let doubted = match until {
-                Until::Booked => doubt.may_be_cancelled,
-                _ => doubt.may_be_over || doubt.may_be_cancelled,
+                Until::Booked => uncertainty.may_be_cancelled,
+                _ => uncertainty.may_be_over || uncertainty.may_be_cancelled,
             };
             if *owner == hold && doubted {
                 *until = Until::Uncertain;
@@ -211,7 +211,7 @@ impl State {
     /// A hold that may be confirmed or released now.
     fn live(&self, hold: u32, holds: &impl Holds) -> Result<Until, u32> {
         match self.until(hold) {
-            _ if holds.doubt(hold).may_be_another => Ok(Until::Uncertain),
+            _ if holds.uncertainty(hold).may_be_another => Ok(Until::Uncertain),
             Some(Until::At(until_ms)) if until_ms <= self.clock_ms => Err(hold),
             Some(Until::Booked) | None => Err(hold),
             Some(until) => Ok(until),
@@ -230,6 +230,6 @@ impl State {
     }
 }
 
-fn booked(doubt: Doubt) -> Until {
-    if doubt.may_be_cancelled { Until::Uncertain } else { Until::Booked }
+fn booked(uncertainty: Uncertainty) -> Until {
+    if uncertainty.may_be_cancelled { Until::Uncertain } else { Until::Booked }
 }

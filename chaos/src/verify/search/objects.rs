@@ -2,10 +2,10 @@
 
 use crate::verify::Facts;
 use crate::verify::call::{Call, Kind, Outcome, Reason};
-use crate::verify::life::{Life, Request};
+use crate::verify::hold_summary::{HoldSummary, Request};
 
-use super::model::{Action, Doubt, Wanted};
-use super::order::{Loosened, Object, Op};
+use super::model::{Action, Uncertainty, Wanted};
+use super::order::{Object, Op, UnknownEffect};
 
 /// Maximum size of a group of seats transitively linked by multi-seat holds.
 pub const MAX_SEATS_TOGETHER: usize = 8;
@@ -35,8 +35,8 @@ pub(super) struct Seats {
 impl Objects {
     pub(super) fn of(facts: &Facts<'_>) -> Self {
         let mut seats: Vec<(u32, u32)> = Vec::new();
-        for life in &facts.lives {
-            if let Some(call) = granted(facts, life) {
+        for summary in &facts.summaries {
+            if let Some(call) = granted(facts, summary) {
                 seats.extend(facts.history.seats(call).iter().map(|&seat| (call.trip, seat)));
             }
         }
@@ -51,8 +51,8 @@ impl Objects {
         let object_of = link(facts, &seats);
         let (holds, refusals) = (Vec::new(), Vec::new());
         let mut objects = Self { seats, object_of, holds, refusals, passed_over: 0 };
-        for (hold, life) in (0..).zip(&facts.lives) {
-            if let Some(call) = granted(facts, life) {
+        for (hold, summary) in (0..).zip(&facts.summaries) {
+            if let Some(call) = granted(facts, summary) {
                 let own = objects.objects_of(facts, call);
                 objects.holds.extend(own.into_iter().map(|object| (object, hold)));
             }
@@ -106,8 +106,10 @@ impl Objects {
             return Vec::new();
         }
         let mut doubtful: Vec<(u32, u32, &Call)> = Vec::new();
-        for life in facts.lives.iter().filter(|life| life.hold.unknown && !life.existed()) {
-            if let Some(call) = life.described_by(facts.history) {
+        for summary in
+            facts.summaries.iter().filter(|summary| summary.hold.unknown && !summary.existed())
+        {
+            if let Some(call) = summary.described_by(facts.history) {
                 let seats = facts.history.seats(call).iter();
                 doubtful.extend(seats.map(|&seat| (call.trip, seat, call)));
             }
@@ -154,15 +156,17 @@ fn is_refusal(call: &Call) -> bool {
 }
 
 /// The defining call of a hold that certainly existed and was requested in this history.
-fn granted<'a>(facts: &Facts<'a>, life: &Life) -> Option<&'a Call> {
-    life.described_by(facts.history).filter(|_| life.existed() && life.hold.maybe_us.is_some())
+fn granted<'a>(facts: &Facts<'a>, summary: &HoldSummary) -> Option<&'a Call> {
+    summary
+        .described_by(facts.history)
+        .filter(|_| summary.existed() && summary.hold.maybe_us.is_some())
 }
 
 /// Groups linked seats by union-find. Oversized groups are split into single seats.
 fn link(facts: &Facts<'_>, seats: &[(u32, u32)]) -> Vec<u32> {
     let mut parents: Vec<u32> = (0..seats.len() as u32).collect();
-    for life in &facts.lives {
-        let Some(call) = granted(facts, life) else { continue };
+    for summary in &facts.summaries {
+        let Some(call) = granted(facts, summary) else { continue };
         let mut first = None;
         for &seat in facts.history.seats(call) {
             let Ok(place) = seats.binary_search(&(call.trip, seat)) else { continue };
@@ -204,16 +208,16 @@ fn op(action: Action, invoked_us: u64, call: &Call) -> Op {
 
 /// Adds a hold's operations to an object.
 fn add(facts: &Facts<'_>, object: &mut Object, hold: u32, seats: &[u32]) {
-    let (history, life) = (facts.history, &facts.lives[hold as usize]);
-    let Some((call, asked_us)) = granted(facts, life).zip(life.hold.maybe_us) else { return };
+    let (history, summary) = (facts.history, &facts.summaries[hold as usize]);
+    let Some((call, asked_us)) = granted(facts, summary).zip(summary.hold.maybe_us) else { return };
     let own = wanted(facts, call, seats);
-    let held = life.hold.acknowledged(history);
+    let held = summary.hold.acknowledged(history);
     let grant = Action::Grant {
         hold: own.clone(),
         at_ms: held.and_then(Call::granted_at_ms),
         until_ms: held.and_then(|call| call.expires_at_ms).map(std::num::NonZeroU64::get),
     };
-    let by_us = life.granted_by_us(history).unwrap_or(asked_us).max(asked_us);
+    let by_us = summary.granted_by_us(history).unwrap_or(asked_us).max(asked_us);
     object.ops.push(Op {
         action: grant,
         invoked_us: asked_us,
@@ -221,9 +225,9 @@ fn add(facts: &Facts<'_>, object: &mut Object, hold: u32, seats: &[u32]) {
         line: call.line,
     });
     let ends = [
-        (life.confirm, Action::Confirm(hold)),
-        (life.release, Action::Release(hold)),
-        (life.cancel, Action::Cancel(hold)),
+        (summary.confirm, Action::Confirm(hold)),
+        (summary.release, Action::Release(hold)),
+        (summary.cancel, Action::Cancel(hold)),
     ];
     for (request, action) in ends {
         let Some((call, maybe_us)) = request.acknowledged(history).zip(request.maybe_us) else {
@@ -232,24 +236,26 @@ fn add(facts: &Facts<'_>, object: &mut Object, hold: u32, seats: &[u32]) {
         let action = if call.reacquired { Action::Reacquire(own.clone()) } else { action };
         object.ops.push(op(action, maybe_us, call));
     }
-    for &place in &life.extensions {
+    for &place in &summary.extensions {
         let call = &history.calls()[place as usize];
         if let Some(until_ms) = call.expires_at_ms.filter(|_| !call.again) {
             object.ops.push(op(Action::Extend(hold, until_ms.get()), call.invoked_us, call));
         }
     }
-    object.loosened.extend(doubts(life).into_iter().map(|(at_us, doubt)| Loosened {
-        at_us,
-        hold,
-        doubt,
-    }));
+    object.unknown_effects.extend(
+        uncertainties(summary).into_iter().map(|(at_us, uncertainty)| UnknownEffect {
+            at_us,
+            hold,
+            uncertainty,
+        }),
+    );
     object.holds.push((hold, own));
 }
 
 /// Possible effects of a hold's unanswered calls, each with its send time.
-fn doubts(life: &Life) -> Vec<(u64, Doubt)> {
-    let none = Doubt::default();
-    let all = Doubt {
+fn uncertainties(summary: &HoldSummary) -> Vec<(u64, Uncertainty)> {
+    let none = Uncertainty::default();
+    let all = Uncertainty {
         may_be_over: true,
         may_be_booked: true,
         may_be_cancelled: true,
@@ -257,11 +263,11 @@ fn doubts(life: &Life) -> Vec<(u64, Doubt)> {
     };
     let unanswered = |request: Request| request.maybe_us.filter(|_| request.ok.is_none());
     let kinds = [
-        (unanswered(life.release), Doubt { may_be_over: true, ..none }),
-        (unanswered(life.confirm), Doubt { may_be_booked: true, ..none }),
-        (unanswered(life.cancel), Doubt { may_be_cancelled: true, ..none }),
-        (life.maybe_extended_us, Doubt { may_be_over: true, ..none }),
-        (life.other_us, all),
+        (unanswered(summary.release), Uncertainty { may_be_over: true, ..none }),
+        (unanswered(summary.confirm), Uncertainty { may_be_booked: true, ..none }),
+        (unanswered(summary.cancel), Uncertainty { may_be_cancelled: true, ..none }),
+        (summary.maybe_extended_us, Uncertainty { may_be_over: true, ..none }),
+        (summary.other_us, all),
     ];
-    kinds.into_iter().filter_map(|(at_us, doubt)| Some((at_us?, doubt))).collect()
+    kinds.into_iter().filter_map(|(at_us, uncertainty)| Some((at_us?, uncertainty))).collect()
 }

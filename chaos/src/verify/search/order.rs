@@ -12,7 +12,7 @@
 
 use std::collections::BTreeSet;
 
-use super::model::{Action, Doubt, Holds, State, Wanted};
+use super::model::{Action, Holds, State, Uncertainty, Wanted};
 
 /// Maximum concurrent calls on one object; each takes one bit of a mask.
 pub const MAX_OPEN_CALLS: usize = 64;
@@ -41,13 +41,13 @@ pub(super) struct Op {
 
 /// The point from which an unanswered call may have taken effect.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Loosened {
+pub(super) struct UnknownEffect {
     /// When, in microseconds.
     pub(super) at_us: u64,
     /// The hold.
     pub(super) hold: u32,
     /// The possible effects.
-    pub(super) doubt: Doubt,
+    pub(super) uncertainty: Uncertainty,
 }
 
 /// The calls about some seats.
@@ -56,7 +56,7 @@ pub(super) struct Object {
     /// Calls that took effect.
     pub(super) ops: Vec<Op>,
     /// Possible effects of unanswered calls.
-    pub(super) loosened: Vec<Loosened>,
+    pub(super) unknown_effects: Vec<UnknownEffect>,
     /// Seats and legs of each hold, sorted by hold index.
     pub(super) holds: Vec<(u32, Wanted)>,
 }
@@ -81,13 +81,15 @@ pub(super) enum Found {
 pub(super) fn search(object: &Object, steps: &mut u64) -> Found {
     let mut search = Search {
         object,
-        doubts: vec![Doubt::default(); object.holds.len()],
+        uncertainties: vec![Uncertainty::default(); object.holds.len()],
         open: [None; MAX_OPEN_CALLS],
         configurations: BTreeSet::from([(0, State::default())]),
     };
     for event in events(object) {
         match event {
-            Event::Loosened(place) => search.loosen(object.loosened[place], steps),
+            Event::UnknownEffect(place) => {
+                search.add_uncertainty(object.unknown_effects[place], steps)
+            }
             Event::Asked(op) => {
                 let Some(free) = search.open.iter().position(Option::is_none) else {
                     return Found::Undecided;
@@ -113,19 +115,19 @@ enum Event {
     /// A call starts. Starts sort before replies, so calls with equal timestamps overlap.
     Asked(usize),
     /// The point from which an unanswered call may have taken effect.
-    Loosened(usize),
+    UnknownEffect(usize),
     /// A call is answered.
     Answered(usize),
 }
 
 fn events(object: &Object) -> impl Iterator<Item = Event> {
-    let mut events = Vec::with_capacity(2 * object.ops.len() + object.loosened.len());
+    let mut events = Vec::with_capacity(2 * object.ops.len() + object.unknown_effects.len());
     for (place, op) in object.ops.iter().enumerate() {
         events.push((op.invoked_us, Event::Asked(place)));
         events.push((op.completed_us, Event::Answered(place)));
     }
-    for (place, loosened) in object.loosened.iter().enumerate() {
-        events.push((loosened.at_us, Event::Loosened(place)));
+    for (place, unknown_effect) in object.unknown_effects.iter().enumerate() {
+        events.push((unknown_effect.at_us, Event::UnknownEffect(place)));
     }
     events.sort_unstable();
     events.into_iter().map(|(_, event)| event)
@@ -137,26 +139,26 @@ type Configuration = (u64, State);
 struct Search<'a> {
     object: &'a Object,
     /// Current uncertainty about each hold.
-    doubts: Vec<Doubt>,
+    uncertainties: Vec<Uncertainty>,
     /// The calls that are open, by their bits.
     open: [Option<usize>; MAX_OPEN_CALLS],
     configurations: BTreeSet<Configuration>,
 }
 
 impl Search<'_> {
-    fn loosen(&mut self, loosened: Loosened, steps: &mut u64) {
-        let Some(place) = self.object.place(loosened.hold) else { return };
-        let doubt = &mut self.doubts[place];
-        doubt.may_be_over |= loosened.doubt.may_be_over;
-        doubt.may_be_booked |= loosened.doubt.may_be_booked;
-        doubt.may_be_cancelled |= loosened.doubt.may_be_cancelled;
-        doubt.may_be_another |= loosened.doubt.may_be_another;
-        let (hold, doubt) = (loosened.hold, *doubt);
+    fn add_uncertainty(&mut self, unknown_effect: UnknownEffect, steps: &mut u64) {
+        let Some(place) = self.object.place(unknown_effect.hold) else { return };
+        let uncertainty = &mut self.uncertainties[place];
+        uncertainty.may_be_over |= unknown_effect.uncertainty.may_be_over;
+        uncertainty.may_be_booked |= unknown_effect.uncertainty.may_be_booked;
+        uncertainty.may_be_cancelled |= unknown_effect.uncertainty.may_be_cancelled;
+        uncertainty.may_be_another |= unknown_effect.uncertainty.may_be_another;
+        let (hold, uncertainty) = (unknown_effect.hold, *uncertainty);
         let all = std::mem::take(&mut self.configurations);
         self.configurations = all
             .into_iter()
             .map(|(done, mut state)| {
-                state.doubt(hold, doubt);
+                state.uncertainty(hold, uncertainty);
                 (done, state)
             })
             .collect();
@@ -240,13 +242,13 @@ impl Holds for Search<'_> {
     }
 
     fn may_be_booked(&self, wanted: &Wanted) -> bool {
-        let holds = self.object.holds.iter().zip(&self.doubts);
-        let mut doubted = holds.filter(|(_, doubt)| doubt.may_be_booked);
+        let holds = self.object.holds.iter().zip(&self.uncertainties);
+        let mut doubted = holds.filter(|(_, uncertainty)| uncertainty.may_be_booked);
         doubted.any(|((hold, own), _)| *hold != wanted.hold && own.overlaps(wanted))
     }
 
-    fn doubt(&self, hold: u32) -> Doubt {
-        self.object.place(hold).map(|place| self.doubts[place]).unwrap_or_default()
+    fn uncertainty(&self, hold: u32) -> Uncertainty {
+        self.object.place(hold).map(|place| self.uncertainties[place]).unwrap_or_default()
     }
 }
 

@@ -10,7 +10,7 @@ use client_sdk::{
 use super::buyers::{Buyers, SERVICES};
 use super::history::{History, Record};
 use super::trips::seat_name;
-use crate::sim::chance::Chance;
+use crate::sim::rng::SeededRng;
 use crate::verify::call::{Kind, Outcome};
 
 /// Range of hold TTLs.
@@ -41,7 +41,7 @@ const EXCHANGED_PER_MILLE: u64 = 300;
 const EXCHANGES_ON_ONE_OF: usize = 4;
 
 /// Parameters of one buyer's hold.
-pub(super) struct Wish<'a> {
+pub(super) struct Purchase<'a> {
     pub(super) history: &'a History,
     client: &'a Client,
     trip: &'a TripId,
@@ -51,7 +51,7 @@ pub(super) struct Wish<'a> {
     ttl_ms: u64,
 }
 
-impl Wish<'_> {
+impl Purchase<'_> {
     /// The record of a call that has no answer yet.
     pub(super) fn record(&self, kind: Kind, again: bool) -> Record {
         // A swap changes the hold's seats, so record none.
@@ -84,37 +84,40 @@ impl Wish<'_> {
 
 impl Buyers {
     /// Runs one buyer.
-    pub(super) async fn visit(&self, history: &History, mut chance: Chance) {
-        let client = &self.services[chance.below(SERVICES as u64) as usize];
-        let number = chance.below(self.trips.len() as u64) as usize;
+    pub(super) async fn purchase(&self, history: &History, mut rng: SeededRng) {
+        let client = &self.services[rng.below(SERVICES as u64) as usize];
+        let number = rng.below(self.trips.len() as u64) as usize;
         let trip = &self.trips[number];
-        let first = chance.below(self.seats.into()) as u32;
+        let first = rng.below(self.seats.into()) as u32;
         let mut seats = vec![first];
-        if chance.per_mille(300) && first + 1 < self.seats {
+        if rng.per_mille(300) && first + 1 < self.seats {
             seats.push(first + 1);
         }
-        let from = chance.below(self.legs.into()) as u16;
-        let to = chance.between(u64::from(from) + 1, self.legs.into()) as u16;
+        let from = rng.below(self.legs.into()) as u16;
+        let to = rng.between(u64::from(from) + 1, self.legs.into()) as u16;
         let Ok(legs) = Legs::new(from, to) else { return };
-        let ttl_ms = chance.between(TTL_MS.0, TTL_MS.1);
-        let wish = Wish { history, client, trip, hold: new_hold_id(), seats, legs, ttl_ms };
-        let hold = Hold::numbers(trip, wish.seats.clone()).id(wish.hold).legs(legs).ttl(wish.ttl());
-        let held = self.ask(&wish, Kind::Hold, &mut chance, || client.hold(hold.clone())).await;
+        let ttl_ms = rng.between(TTL_MS.0, TTL_MS.1);
+        let purchase = Purchase { history, client, trip, hold: new_hold_id(), seats, legs, ttl_ms };
+        let hold = Hold::numbers(trip, purchase.seats.clone())
+            .id(purchase.hold)
+            .legs(legs)
+            .ttl(purchase.ttl());
+        let held = self.ask(&purchase, Kind::Hold, &mut rng, || client.hold(hold.clone())).await;
         let Some(held) = held else { return };
-        if chance.per_mille(EXTENDED_PER_MILLE) {
-            think(&mut chance).await;
-            let extend = Extend::new(trip, wish.hold, wish.ttl());
-            self.ask(&wish, Kind::Extend, &mut chance, || client.extend(extend.clone())).await;
+        if rng.per_mille(EXTENDED_PER_MILLE) {
+            think(&mut rng).await;
+            let extend = Extend::new(trip, purchase.hold, purchase.ttl());
+            self.ask(&purchase, Kind::Extend, &mut rng, || client.extend(extend.clone())).await;
         }
-        think(&mut chance).await;
-        match chance.below(1_000) {
+        think(&mut rng).await;
+        match rng.below(1_000) {
             0..CONFIRMED_PER_MILLE => {
                 let exchanges = number % EXCHANGES_ON_ONE_OF == EXCHANGES_ON_ONE_OF - 1;
-                self.buy(&wish, &held, exchanges, &mut chance).await;
+                self.buy(&purchase, &held, exchanges, &mut rng).await;
             }
             n if n < CONFIRMED_PER_MILLE + RELEASED_PER_MILLE => {
-                let release = Release::new(trip, wish.hold);
-                self.ask(&wish, Kind::Release, &mut chance, || client.release(release.clone()))
+                let release = Release::new(trip, purchase.hold);
+                self.ask(&purchase, Kind::Release, &mut rng, || client.release(release.clone()))
                     .await;
             }
             _ => {}
@@ -122,33 +125,39 @@ impl Buyers {
     }
 
     /// Confirms the hold, then sometimes swaps a seat or cancels.
-    async fn buy(&self, wish: &Wish<'_>, held: &Held, exchanges: bool, chance: &mut Chance) {
-        let Wish { client, trip, hold, .. } = *wish;
-        if chance.per_mille(PAID_PER_MILLE) {
+    async fn buy(
+        &self,
+        purchase: &Purchase<'_>,
+        held: &Held,
+        exchanges: bool,
+        rng: &mut SeededRng,
+    ) {
+        let Purchase { client, trip, hold, .. } = *purchase;
+        if rng.per_mille(PAID_PER_MILLE) {
             let begin = BeginPayment::new(trip, hold);
-            self.ask(wish, Kind::Extend, chance, || client.begin_payment(begin.clone())).await;
-            think(chance).await;
+            self.ask(purchase, Kind::Extend, rng, || client.begin_payment(begin.clone())).await;
+            think(rng).await;
         }
         let confirm = Confirm::from(held);
         let confirmed =
-            self.ask(wish, Kind::Confirm, chance, || client.confirm(confirm.clone())).await;
+            self.ask(purchase, Kind::Confirm, rng, || client.confirm(confirm.clone())).await;
         if confirmed.is_none() {
             return;
         }
-        think(chance).await;
-        if exchanges && chance.per_mille(EXCHANGED_PER_MILLE) {
-            let take = chance.below(self.seats.into()) as u32;
-            let swap = Swap::new(trip, hold, [seat_name(wish.seats[0])], [seat_name(take)]);
-            self.ask(wish, Kind::Other, chance, || client.swap(swap.clone())).await;
-            think(chance).await;
+        think(rng).await;
+        if exchanges && rng.per_mille(EXCHANGED_PER_MILLE) {
+            let take = rng.below(self.seats.into()) as u32;
+            let swap = Swap::new(trip, hold, [seat_name(purchase.seats[0])], [seat_name(take)]);
+            self.ask(purchase, Kind::Other, rng, || client.swap(swap.clone())).await;
+            think(rng).await;
         }
-        if chance.per_mille(CANCELLED_PER_MILLE) {
+        if rng.per_mille(CANCELLED_PER_MILLE) {
             let cancel = Cancel::all(trip, hold);
-            self.ask(wish, Kind::Cancel, chance, || client.cancel(cancel.clone())).await;
+            self.ask(purchase, Kind::Cancel, rng, || client.cancel(cancel.clone())).await;
         }
     }
 }
 
-async fn think(chance: &mut Chance) {
-    tokio::time::sleep(Duration::from_millis(chance.below(THINK_MS))).await;
+async fn think(rng: &mut SeededRng) {
+    tokio::time::sleep(Duration::from_millis(rng.below(THINK_MS))).await;
 }

@@ -4,9 +4,9 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// A SplitMix64 generator, whose output for a seed is stable across releases.
 #[derive(Clone, Debug)]
-pub struct Chance(u64);
+pub struct SeededRng(u64);
 
-impl Chance {
+impl SeededRng {
     /// The stream of a seed.
     #[must_use]
     pub fn new(seed: u64) -> Self {
@@ -62,7 +62,7 @@ mod tests {
     #[test]
     fn streams_of_one_seed_repeat_and_differ_from_each_other() {
         let streams = || {
-            let mut all = Chance::new(3);
+            let mut all = SeededRng::new(3);
             let (mut network, mut disk) = (all.fork("network"), all.fork("disk"));
             [network.draw(), network.below(10), disk.draw(), disk.between(5, 9)]
         };
@@ -72,12 +72,12 @@ mod tests {
 
     #[test]
     fn bounds_are_kept() {
-        let mut chance = Chance::new(1);
+        let mut rng = SeededRng::new(1);
         for _ in 0..1_000 {
-            assert!(chance.skewed(7) < 7);
-            assert!((2..=3).contains(&chance.between(2, 3)));
+            assert!(rng.skewed(7) < 7);
+            assert!((2..=3).contains(&rng.between(2, 3)));
         }
-        assert_eq!(chance.below(0), 0);
-        assert!(!chance.per_mille(0) && chance.per_mille(1_000));
+        assert_eq!(rng.below(0), 0);
+        assert!(!rng.per_mille(0) && rng.per_mille(1_000));
     }
 }

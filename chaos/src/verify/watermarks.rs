@@ -7,14 +7,14 @@ use super::history::History;
 
 /// High-water marks over time, per shard and per trip.
 #[derive(Debug, Default)]
-pub struct Floors {
-    shards: BTreeMap<u32, Floor>,
-    trips: BTreeMap<u32, Floor>,
+pub struct Watermarks {
+    shards: BTreeMap<u32, Series>,
+    trips: BTreeMap<u32, Series>,
 }
 
 /// The marks of one shard or trip, in reply order.
 #[derive(Debug, Default)]
-struct Floor(Vec<Known>);
+struct Series(Vec<Known>);
 
 /// A position known to have been reached by a given time.
 #[derive(Clone, Copy, Debug)]
@@ -27,19 +27,23 @@ pub struct Known {
     pub line: u32,
 }
 
-impl Floors {
+impl Watermarks {
     /// Builds the marks from all replies that have a position.
     #[must_use]
     pub fn of(history: &History) -> Self {
-        let mut floors = Self::default();
+        let mut watermarks = Self::default();
         for call in history.calls() {
             let Some(position) = reached(call) else { continue };
             let known = Known { completed_us: call.completed_us, position, line: call.line };
-            floors.shards.entry(call.shard).or_default().0.push(known);
-            floors.trips.entry(call.trip).or_default().0.push(known);
+            watermarks.shards.entry(call.shard).or_default().0.push(known);
+            watermarks.trips.entry(call.trip).or_default().0.push(known);
         }
-        floors.shards.values_mut().chain(floors.trips.values_mut()).for_each(Floor::settle);
-        floors
+        watermarks
+            .shards
+            .values_mut()
+            .chain(watermarks.trips.values_mut())
+            .for_each(Series::settle);
+        watermarks
     }
 
     /// The shard's highest position seen before `before_us`.
@@ -55,7 +59,7 @@ impl Floors {
     }
 }
 
-impl Floor {
+impl Series {
     /// Sorts by time and takes the running maximum.
     fn settle(&mut self) {
         self.0.sort_unstable_by_key(|known| (known.completed_us, known.line));

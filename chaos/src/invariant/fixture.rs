@@ -10,7 +10,7 @@ use proto::ids::BuyerId;
 use super::{Answered, Event, Invariant};
 use crate::workload::{TTL_DEFAULT_MS, coach, trip_id};
 
-pub(super) struct Scene {
+pub(super) struct Fixture {
     trip: TripId,
     map: SeatMap,
 }
@@ -27,7 +27,7 @@ pub(crate) fn at(index: u64) -> Timestamp {
     Timestamp::from_unix_ms(1_000_000 + index)
 }
 
-impl Scene {
+impl Fixture {
     pub(super) fn new() -> Self {
         let map = SeatMap::open(at(0), position(1), id(1), &Arc::new(coach(1))).unwrap();
         Self { trip: trip_id(1), map }

@@ -5,7 +5,7 @@ use actors::ids::ShardId;
 use raft::{Leadership, Replica};
 
 use super::node::World;
-use crate::invariant::Standing;
+use crate::invariant::ReplicaStatus;
 use crate::oracle::Witness;
 
 impl World {
@@ -13,7 +13,7 @@ impl World {
     pub fn look_at(&self, (node, life): (u64, u64), replica: &Replica<Witness>) {
         let status = replica.status();
         let Leadership { leader, term, leads, .. } = status.leadership;
-        self.oracle.stands(&Standing {
+        self.oracle.stands(&ReplicaStatus {
             node,
             life,
             shard: ShardId::new(replica.group()),
@@ -31,8 +31,8 @@ impl World {
     /// Reports the status of all running replicas of a shard.
     pub fn look_at_all(&self, shard: ShardId) {
         for node in 1..=self.nodes {
-            if let Some((_, shown)) = self.network.at(node) {
-                self.look_at((node, shown.number), &shown.replicas[shard.get() as usize]);
+            if let Some((_, endpoint)) = self.network.at(node) {
+                self.look_at((node, endpoint.number), &endpoint.replicas[shard.get() as usize]);
             }
         }
     }

@@ -12,8 +12,8 @@ const EXTEND_EVERY_MS: u64 = 4_000;
 
 impl Buyer {
     /// Performs one random misuse.
-    pub(super) async fn blunder(&mut self, trip: &TripId) {
-        match self.client.chance().below(4) {
+    pub(super) async fn misuse(&mut self, trip: &TripId) {
+        match self.client.rng().below(4) {
             0 => self.confirm_for_another(trip).await,
             1 => self.use_an_id_twice(trip).await,
             2 => self.batch_with_a_taken_seat(trip).await,

@@ -5,7 +5,7 @@ use super::history::History;
 
 /// Summary of the calls on one hold.
 #[derive(Clone, Debug, Default)]
-pub struct Life {
+pub struct HoldSummary {
     /// Its calls to hold.
     pub hold: Request,
     /// Its calls to confirm.
@@ -67,37 +67,37 @@ impl Request {
 
 /// Summaries of all holds, by hold index.
 #[must_use]
-pub fn lives(history: &History) -> Vec<Life> {
-    let mut lives = vec![Life::default(); history.hold_count()];
+pub fn summaries(history: &History) -> Vec<HoldSummary> {
+    let mut summaries = vec![HoldSummary::default(); history.hold_count()];
     let calls = history.calls();
     for (place, call) in (0..).zip(calls) {
-        let life = &mut lives[call.hold as usize];
-        if life.named.is_none() && !history.seats(call).is_empty() {
-            life.named = Some(place);
+        let summary = &mut summaries[call.hold as usize];
+        if summary.named.is_none() && !history.seats(call).is_empty() {
+            summary.named = Some(place);
         }
         match call.kind {
-            Kind::Hold => life.hold.take(place, call, calls),
-            Kind::Confirm => life.confirm.take(place, call, calls),
-            Kind::Release => life.release.take(place, call, calls),
-            Kind::Cancel => life.cancel.take(place, call, calls),
+            Kind::Hold => summary.hold.take(place, call, calls),
+            Kind::Confirm => summary.confirm.take(place, call, calls),
+            Kind::Release => summary.release.take(place, call, calls),
+            Kind::Cancel => summary.cancel.take(place, call, calls),
             Kind::Extend if call.outcome == Outcome::Ok && call.expires_at_ms.is_some() => {
-                life.extensions.push(place);
+                summary.extensions.push(place);
             }
             Kind::Extend if call.may_have_happened() => {
-                let first = life.maybe_extended_us.unwrap_or(u64::MAX).min(call.invoked_us);
-                life.maybe_extended_us = Some(first);
+                let first = summary.maybe_extended_us.unwrap_or(u64::MAX).min(call.invoked_us);
+                summary.maybe_extended_us = Some(first);
             }
             Kind::Other if call.may_have_happened() => {
-                let first = life.other_us.unwrap_or(u64::MAX).min(call.invoked_us);
-                life.other_us = Some(first);
+                let first = summary.other_us.unwrap_or(u64::MAX).min(call.invoked_us);
+                summary.other_us = Some(first);
             }
             Kind::Extend | Kind::Other => {}
         }
     }
-    lives
+    summaries
 }
 
-impl Life {
+impl HoldSummary {
     /// The call that defines its seats: the grant, or else the first that lists them.
     #[must_use]
     pub fn described_by<'a>(&self, history: &'a History) -> Option<&'a Call> {

@@ -9,20 +9,20 @@ const FEW_FAULTS: usize = 12;
 
 /// Events of a run. Times are in milliseconds on the history's clock.
 #[derive(Clone, Debug, Default)]
-pub struct Course {
+pub struct ClusterEvents {
     /// Faults in time order.
-    pub faults: Vec<Struck>,
+    pub faults: Vec<FaultRecord>,
     /// A sentence that states when a fault counts.
     pub counts_when: String,
     /// Leader changes in time order.
-    pub leaders: Vec<Led>,
+    pub leaders: Vec<LeaderChange>,
     /// Times of the first violations, ascending.
     pub found_ms: Vec<u64>,
     /// Failover times, if measured.
-    pub waits: Option<Waits>,
+    pub waits: Option<FailoverTimes>,
 }
 
-impl Course {
+impl ClusterEvents {
     /// Whether its faults are few enough to be shown one by one.
     pub(super) fn has_few_faults(&self) -> bool {
         self.faults.len() <= FEW_FAULTS
@@ -31,7 +31,7 @@ impl Course {
 
 /// An attempted fault.
 #[derive(Clone, Debug)]
-pub struct Struck {
+pub struct FaultRecord {
     /// Its kind.
     pub fault: &'static str,
     /// Description of the kind; may be empty.
@@ -54,7 +54,7 @@ pub struct Struck {
 
 /// An observed change of a shard's leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub struct Led {
+pub struct LeaderChange {
     /// When that was first seen, in milliseconds after the run began.
     pub at_ms: u64,
     /// The shard.
@@ -65,7 +65,7 @@ pub struct Led {
 
 /// Times from a fault on a shard's leader to the shard's next acknowledged hold.
 #[derive(Clone, Debug)]
-pub struct Waits {
+pub struct FailoverTimes {
     /// The limit in milliseconds; 0 if there is none.
     pub allowed_ms: u64,
     /// Fault name and failover time in milliseconds; `None` if the shard never recovered.
