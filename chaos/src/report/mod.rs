@@ -1,6 +1,6 @@
 //! Self-contained HTML reports without scripts.
 //!
-//! [`render`] formats a [`Page`], which may include the [`ClusterEvents`] of a real or simulated run.
+//! [`render`] formats a [`Page`], which may include the [`ClusterEvents`] of a run.
 //! `timeline` and `lanes` draw the charts, and `tables` writes the rest.
 
 #[macro_use]

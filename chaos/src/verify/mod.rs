@@ -1,7 +1,7 @@
 //! Checks a recorded history of calls, without access to a cluster or a clock.
 //!
 //! * [`mod@read`] parses the format in `chaos/HISTORY.md` into a [`History`] of [`call`]s.
-//! * [`hold_summary`], [`watermarks`] and [`log_clock`] index it by hold, log position and log time.
+//! * [`hold_summary`], [`watermarks`] and [`log_clock`] index it by hold, position and log time.
 //! * [`rules`] checks replies and log positions, one rule per file.
 //! * [`search`] checks linearizability without trusting positions.
 //!

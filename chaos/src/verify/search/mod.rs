@@ -31,7 +31,7 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
         findings.report.not_checked += objects.passed_over;
         findings.report.why_not = match facts.history.complete {
             true => {
-                "refusals that an unanswered call may explain, or that span separately searched seats"
+                "refusals that an unanswered call may explain, or that span several searches"
             }
             false => "refusals, because the history is not marked complete",
         };
