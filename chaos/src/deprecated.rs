@@ -89,3 +89,15 @@ pub mod life {
     #[deprecated(note = "renamed to `HoldSummary`")]
     pub type Life = crate::verify::hold_summary::HoldSummary;
 }
+
+/// Former name of [`crate::sim::network::Conditions`].
+#[deprecated(note = "renamed to `Conditions`")]
+pub type Weather = crate::sim::network::Conditions;
+
+impl<E: Clone> crate::sim::network::Network<E> {
+    /// Former name of [`Self::set_conditions`].
+    #[deprecated(note = "renamed to `set_conditions`")]
+    pub fn set_weather(&self, conditions: crate::sim::network::Conditions) {
+        self.set_conditions(conditions);
+    }
+}

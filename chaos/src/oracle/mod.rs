@@ -132,7 +132,7 @@ impl Oracle {
         let (decided, first, map) = (None, true, None);
         let mut answered =
             Answered { trip, id, answer, floor, command, decided, first, resent, map };
-        self.trace.line(format_args!("{id} on {} is answered {}", trip.as_str(), answer.code()));
+        self.trace.line(format_args!("{id} on {} returned {}", trip.as_str(), answer.code()));
         let Answer::Decided { position, outcome, .. } = answer else {
             return self.look(shared, &Event::Answered(answered));
         };

@@ -61,7 +61,7 @@ impl Cluster {
                 Ok(())
             }
             Err(error) => {
-                self.world.trace.line(format_args!("node {node} does not start: {error}"));
+                self.world.trace.line(format_args!("node {node} failed to start: {error}"));
                 // Treat the failed start as a kill, which releases its disk handles.
                 hardware.disk = hardware.disk.kill();
                 hardware.trees = hardware.trees.kill();
@@ -74,7 +74,7 @@ impl Cluster {
     pub fn end(&mut self, node: u64, how: End) -> bool {
         let Some(process) = self.running.remove(&node) else { return false };
         let Some(hardware) = self.machines.get_mut(&node) else { return false };
-        self.world.trace.line(format_args!("node {node} ends: {how:?}"));
+        self.world.trace.line(format_args!("node {node} stopped: {how:?}"));
         process.end(&self.world, hardware, how);
         true
     }

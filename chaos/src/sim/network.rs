@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::rng::SeededRng;
 
 #[allow(deprecated)]
-pub use crate::deprecated::{Census, Life};
+pub use crate::deprecated::{Census, Life, Weather};
 
 /// The node id that represents all clients.
 pub const CLIENTS: u64 = 0;
@@ -32,7 +32,7 @@ pub(crate) const KEEP_ALIVE: Duration = Duration::from_secs(4);
 
 /// Latency, loss and duplication that apply to all links.
 #[derive(Clone, Copy, Debug)]
-pub struct Weather {
+pub struct Conditions {
     /// Minimum one-way latency in milliseconds.
     pub delay_min_ms: u64,
     /// Maximum one-way latency in milliseconds.
@@ -43,7 +43,7 @@ pub struct Weather {
     pub repeated: u64,
 }
 
-impl Weather {
+impl Conditions {
     /// A millisecond each way, and nothing is lost.
     pub const FAIR: Self = Self { delay_min_ms: 1, delay_max_ms: 1, lost: 0, repeated: 0 };
 }
@@ -95,7 +95,7 @@ pub struct Network<E> {
 
 struct State<E> {
     rng: SeededRng,
-    weather: Weather,
+    conditions: Conditions,
     links: BTreeMap<(u64, u64), Link>,
     up: BTreeMap<u64, (Incarnation, E)>,
     /// Paused nodes, which neither send nor receive.
@@ -128,7 +128,7 @@ impl<E: Clone> Network<E> {
     pub fn new(rng: SeededRng) -> Arc<Self> {
         let state = State {
             rng,
-            weather: Weather::FAIR,
+            conditions: Conditions::FAIR,
             links: BTreeMap::new(),
             up: BTreeMap::new(),
             paused: BTreeSet::new(),
@@ -181,8 +181,8 @@ impl<E: Clone> Network<E> {
     }
 
     /// Sets the network-wide conditions.
-    pub fn set_weather(&self, weather: Weather) {
-        self.state.lock().weather = weather;
+    pub fn set_conditions(&self, conditions: Conditions) {
+        self.state.lock().conditions = conditions;
     }
 
     /// Cuts a link in one direction.
@@ -233,7 +233,7 @@ impl<E: Clone> Network<E> {
     /// Heals all links and resumes all nodes.
     pub fn mend(&self) {
         let mut state = self.state.lock();
-        state.weather = Weather::FAIR;
+        state.conditions = Conditions::FAIR;
         state.links.values_mut().for_each(Link::mend);
         state.paused.clear();
         drop(state);
@@ -254,15 +254,15 @@ impl<E: Clone> Network<E> {
             state.census.cut += 1;
             return Vec::new();
         }
-        if state.rng.per_mille(state.weather.lost + link.lost) {
+        if state.rng.per_mille(state.conditions.lost + link.lost) {
             state.census.lost += 1;
             return Vec::new();
         }
-        let copies = 1 + u64::from(state.rng.per_mille(state.weather.repeated));
+        let copies = 1 + u64::from(state.rng.per_mille(state.conditions.repeated));
         state.census.repeated += copies - 1;
         (0..copies)
             .map(|_| {
-                let arrival = Instant::now() + way(&mut state.rng, state.weather, link);
+                let arrival = Instant::now() + way(&mut state.rng, state.conditions, link);
                 state.census.reordered +=
                     u64::from(link.last_arrival.is_some_and(|last| arrival < last));
                 link.last_arrival = link.last_arrival.max(Some(arrival));
@@ -279,8 +279,8 @@ impl<E: Clone> Network<E> {
         let now = Instant::now();
         let mends = link.mends;
         let after = if before.mends == mends { before.at } else { now };
-        let mut takes = way(&mut state.rng, state.weather, link);
-        while state.rng.per_mille((state.weather.lost + link.lost).min(MOST_RESENT)) {
+        let mut takes = way(&mut state.rng, state.conditions, link);
+        while state.rng.per_mille((state.conditions.lost + link.lost).min(MOST_RESENT)) {
             state.census.lost += 1;
             takes += RETRANSMIT;
         }
@@ -368,8 +368,8 @@ impl Arrival {
 }
 
 /// Transit time of a message sent now.
-fn way(rng: &mut SeededRng, weather: Weather, link: &mut Link) -> Duration {
-    let ms = rng.between(weather.delay_min_ms, weather.delay_max_ms);
+fn way(rng: &mut SeededRng, conditions: Conditions, link: &mut Link) -> Duration {
+    let ms = rng.between(conditions.delay_min_ms, conditions.delay_max_ms);
     let passes = if link.each_ms == 0 {
         Duration::ZERO
     } else {

@@ -239,7 +239,7 @@ impl Process {
         let (records, torn) = (recovery.records, recovery.torn_bytes);
         world.trace.line(format_args!("node {node} starts: {records} records, {torn} bytes torn"));
         if let Some(why) = &recovery.damage {
-            world.trace.line(format_args!("node {node} puts its log aside: {why}"));
+            world.trace.line(format_args!("node {node} quarantined its log: {why}"));
         }
         let mut tasks = JoinSet::new();
         let (spindle, wal) = (Arc::clone(&hardware.spindle), raft.wal().clone());

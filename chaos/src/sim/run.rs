@@ -273,14 +273,14 @@ impl Simulation {
             while simulation.buyers.try_join_next().is_some() {}
             simulation.buyers.is_empty()
         };
-        if !self.wait_until("every buyer has gone home", BUYERS_WITHIN, done).await {
+        if !self.wait_until("every buyer has finished", BUYERS_WITHIN, done).await {
             return;
         }
         // Wait until all unconfirmed holds have expired.
         let quiet = Instant::now() + Duration::from_millis(HOLD_CAP_MS + 5_000);
         self.nemesis.work_until(quiet).await;
         let even = |simulation: &mut Self| simulation.nemesis.is_whole();
-        if self.wait_until("every replica has everything", CAUGHT_UP_WITHIN, even).await {
+        if self.wait_until("every replica has caught up", CAUGHT_UP_WITHIN, even).await {
             self.check_final_state().await;
         }
     }

@@ -35,7 +35,7 @@ impl Nemesis {
                 let most = self.rng.between(5, 400);
                 machine.spindle.slow((most / 2, most));
                 self.plan(ms, Task::HealDisk(node));
-                Some(format!("{node}: up to {most} ms a flush"))
+                Some(format!("{node}: up to {most} ms per fsync"))
             }
             Fault::HungDisk => {
                 machine.spindle.hang();

@@ -1,7 +1,7 @@
 //! Network faults.
 
 use super::super::fault::Fault;
-use super::super::network::Weather;
+use super::super::network::Conditions;
 use super::{Nemesis, Task};
 
 /// Both directions between two nodes.
@@ -14,15 +14,15 @@ impl Nemesis {
         let nodes = self.cluster.world.nodes;
         match fault {
             Fault::BadWeather => {
-                let weather = Weather {
+                let conditions = Conditions {
                     delay_min_ms: self.rng.between(0, 3),
                     delay_max_ms: 3 + self.rng.skewed(200),
                     lost: self.rng.below(300),
                     repeated: self.rng.below(500),
                 };
-                self.cluster.world.network.set_weather(weather);
+                self.cluster.world.network.set_conditions(conditions);
                 self.plan(ms, Task::HealNetwork);
-                Some(format!("{weather:?}"))
+                Some(format!("{conditions:?}"))
             }
             Fault::OneWayCut => {
                 let (from, to) = self.two();
@@ -54,7 +54,7 @@ impl Nemesis {
             Fault::Bridge => {
                 let (a, b) = self.two();
                 self.cut(both(a, b).into(), ms);
-                Some(format!("{a} and {b} apart"))
+                Some(format!("{a} and {b} partitioned"))
             }
             Fault::Clog => {
                 let (from, to) = self.two();

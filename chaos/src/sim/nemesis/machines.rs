@@ -58,7 +58,7 @@ impl Nemesis {
 
     /// Resumes a paused process.
     pub(super) fn resume(&mut self, node: u64) {
-        self.cluster.world.trace.line(format_args!("node {node} goes on"));
+        self.cluster.world.trace.line(format_args!("node {node} resumed"));
         if let Some(process) = self.cluster.running.get(&node) {
             process.gate.open();
         }

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 use super::cluster::Cluster;
 use super::fault::Fault;
-use super::network::Weather;
+use super::network::Conditions;
 use super::node::End;
 use super::plan::Event;
 use super::rng::SeededRng;
@@ -204,7 +204,7 @@ impl Nemesis {
 
     fn exited(&mut self, node: u64, life: u64, why: &str) {
         if self.cluster.running.get(&node).is_some_and(|process| process.number == life) {
-            self.cluster.world.trace.line(format_args!("node {node} gives up: {why}"));
+            self.cluster.world.trace.line(format_args!("node {node} exited: {why}"));
             self.crash(node, End::Kill, RESTART_MS);
         }
     }
@@ -227,7 +227,7 @@ impl Nemesis {
             Task::ResetLinks(node) => {
                 (1..=world.nodes).for_each(|other| world.network.reset(node, other));
             }
-            Task::HealNetwork => world.network.set_weather(Weather::FAIR),
+            Task::HealNetwork => world.network.set_conditions(Conditions::FAIR),
             Task::HealDisk(node) => {
                 if let Some(machine) = self.cluster.machines.get(&node) {
                     machine.spindle.recover();

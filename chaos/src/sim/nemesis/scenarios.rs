@@ -48,7 +48,7 @@ impl Nemesis {
     /// Fires the armed power cut just after a client received a reply.
     pub(super) fn on_reply(&mut self) {
         let Some(all) = self.armed_power_cut.take() else { return };
-        self.cluster.world.trace.line(format_args!("an answer came, and it gets dark"));
+        self.cluster.world.trace.line(format_args!("power cut after a reply"));
         if all {
             return self.cut_all_power();
         }
@@ -65,7 +65,7 @@ impl Nemesis {
             return;
         }
         self.armed_install_failure = None;
-        self.cluster.world.trace.line(format_args!("a snapshot came to {node}, and a flush fails"));
+        self.cluster.world.trace.line(format_args!("fsync armed to fail on {node} after snapshot"));
         if let Some(machine) = self.cluster.machines.get(&node) {
             machine.disk.inject(DiskFault::FailSync { after: 0 });
         }
@@ -90,7 +90,7 @@ impl Nemesis {
         if fails {
             self.plan(away / 2, Task::ArmInstallFailure(node));
         }
-        Some(format!("{node} for {away} ms, then {resets} resets, a failed flush: {fails}"))
+        Some(format!("{node} for {away} ms, then {resets} resets, failed fsync: {fails}"))
     }
 
     fn let_a_majority_forget(&mut self) -> Option<String> {
@@ -114,7 +114,7 @@ impl Nemesis {
         self.plan(first, Task::Corrupt(helper, how));
         let end = if self.rng.per_mille(500) { End::Kill } else { End::PowerCut };
         self.plan(first, Task::Crash(leader, end));
-        Some(format!("{behind:?} apart, then {helper} forgets ({how:?}) and {leader} is away"))
+        Some(format!("{behind:?} isolated, then {helper} loses data ({how:?}), {leader} crashes"))
     }
 
     fn depose(&mut self) -> Option<String> {

@@ -30,9 +30,7 @@ pub(super) fn check(facts: &Facts<'_>) -> Findings {
     if objects.passed_over > 0 {
         findings.report.not_checked += objects.passed_over;
         findings.report.why_not = match facts.history.complete {
-            true => {
-                "refusals that an unanswered call may explain, or that span several searches"
-            }
+            true => "refusals that an unanswered call may explain, or that span several searches",
             false => "refusals, because the history is not marked complete",
         };
     }
