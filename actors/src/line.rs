@@ -1,9 +1,9 @@
-//! The stations of a shard on the line of a hold: see [`proto::line`].
+//! The stations of a shard on the line of a hold: see [`proto::spans`].
 //!
 //! Asking whether anybody looks costs one atomic load; it is done once for a batch or an entry, and
 //! everything else here only when somebody does.
 
-use proto::line::{LOG_PROPOSE, SEAT_MAP_HOLD, SHARD_APPLY, TARGET, TRIP_ADMIT};
+use proto::spans::{LOG_PROPOSE, SEAT_MAP_HOLD, SHARD_APPLY, TARGET, TRIP_ADMIT};
 use tracing::{Level, span_enabled, trace_span};
 
 use crate::ids::{HoldId, LogPosition, ShardId};

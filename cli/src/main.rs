@@ -78,7 +78,7 @@ fn start(cli: Cli) -> Result<(), Failure> {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     let threads = match &cli.command {
         Command::Node(args) => args.workers(),
-        Command::Bench(_) | Command::Capacity(_) => Some(benches::course::threads()),
+        Command::Bench(_) | Command::Capacity(_) => Some(benches::load_driver::threads()),
         _ => None,
     };
     if let Some(threads) = threads {
@@ -96,7 +96,7 @@ fn start(cli: Cli) -> Result<(), Failure> {
             command => tokio::select! {
                 // Install the signal handler first, so that child servers are always stopped.
                 biased;
-                () = node::told_to_stop(false) => Err(Failure::interrupted()),
+                () = node::shutdown_signal(false) => Err(Failure::interrupted()),
                 finished = commands::run(&context, command) => finished,
             },
         }

@@ -321,7 +321,7 @@ fn bootstrap_preferred_shards(config: &Config, id: u64, shards: &Shards, tasks: 
             while !replica.may_vote() {
                 tokio::time::sleep(BOOTSTRAP_POLL_INTERVAL).await;
             }
-            if replica.found(peers).await.is_err() {
+            if replica.initialize(peers).await.is_err() {
                 warn!(shard = replica.group(), "failed to bootstrap a shard");
             }
         });

@@ -10,9 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use proto::ids::TripId;
-use proto::line::{
-    LOG_PROPOSE, NODE_HOLD, SEAT_MAP_HOLD, SHARD_APPLY, STATIONS, TARGET, TRIP_ADMIT,
-};
+use proto::spans::{ALL, LOG_PROPOSE, NODE_HOLD, SEAT_MAP_HOLD, SHARD_APPLY, TARGET, TRIP_ADMIT};
 use seatgrid_client_sdk::{Client, Error, Held, Hold, Options};
 use support::{Cluster, DEADLINE};
 use tracing::field::{Field, Visit};
@@ -110,7 +108,7 @@ async fn a_hold_emits_every_span_in_order_and_a_refusal_skips_the_log() {
     let (hold, answer) = rig.hold((1..=20).map(|row| format!("{row}A"))).await;
     assert!(answer.is_ok(), "{answer:?}");
     let trace = rig.record.trace(&hold);
-    assert_eq!(names(&trace), STATIONS, "{trace:?}");
+    assert_eq!(names(&trace), ALL, "{trace:?}");
     assert!(trace[3].is("outcome", "PROPOSE") && trace[7].is("outcome", "OK"), "{trace:?}");
     followers_apply(&rig.record, &hold).await;
 
@@ -124,14 +122,13 @@ async fn a_hold_emits_every_span_in_order_and_a_refusal_skips_the_log() {
         let trace = rig.record.trace(&hold);
         let admitted = trace.iter().find(|recorded| recorded.name == TRIP_ADMIT).unwrap();
         if admitted.is("outcome", "SEAT_TAKEN") {
-            let without_log = STATIONS
-                .iter()
-                .filter(|name| ![LOG_PROPOSE, SHARD_APPLY, SEAT_MAP_HOLD].contains(name));
+            let without_log =
+                ALL.iter().filter(|name| ![LOG_PROPOSE, SHARD_APPLY, SEAT_MAP_HOLD].contains(name));
             assert_eq!(names(&trace), without_log.copied().collect::<Vec<_>>(), "{trace:?}");
             assert!(trace.last().unwrap().is("outcome", "SEAT_TAKEN"), "{trace:?}");
             break;
         }
-        assert_eq!(names(&trace), STATIONS, "the log decides: {trace:?}");
+        assert_eq!(names(&trace), ALL, "the log decides: {trace:?}");
         assert!(Instant::now() < deadline, "the lease is never confirmed");
     }
     cluster.stop().await;

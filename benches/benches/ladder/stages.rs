@@ -391,7 +391,7 @@ impl Replicas {
                 nodes.push(Member::start(id, &peers, incoming).await);
             }
             let voters = peers.into_iter().collect();
-            nodes[0].replica.found(voters).await.expect("the shard is new");
+            nodes[0].replica.initialize(voters).await.expect("the shard is new");
             while !nodes[0].replica.status().leadership.may_answer {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }

@@ -51,7 +51,7 @@ async fn serve(args: &Args) -> Result<(), String> {
     let mut running = started.map_err(|error| error.to_string())?;
     tokio::select! {
         why = running.failed() => return Err(why),
-        () = node::told_to_stop(args.until_stdin_ends) => {}
+        () = node::shutdown_signal(args.until_stdin_ends) => {}
     }
     running.drain_and_stop().await;
     Ok(())

@@ -7,7 +7,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raft::wal::PUT_ASIDE;
+use raft::wal::QUARANTINED as WAL_QUARANTINED;
 use serde::Serialize;
 use tokio::sync::MutexGuard;
 use tokio::task::JoinSet;
@@ -226,7 +226,7 @@ impl Nemesis {
             for (id, process) in nodes.iter().zip(&mut processes) {
                 self.wait_until_up(*id, process, fired).await?;
                 let damages_the_log = matches!(fault, Fault::FlipBit | Fault::TruncateLog);
-                if damages_the_log && process.said(&[PUT_ASIDE])?.is_none() {
+                if damages_the_log && process.said(&[WAL_QUARANTINED])?.is_none() {
                     return Err(io::Error::other("the node did not detect the corruption"));
                 }
             }

@@ -6,8 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use client_sdk::new_hold_id;
-use raft::snapshot::{DAMAGED, MOVED_ASIDE, REBUILDING};
-use raft::wal::PUT_ASIDE;
+use raft::snapshot::{DAMAGED, QUARANTINED, REBUILDING};
+use raft::wal::QUARANTINED as WAL_QUARANTINED;
 use serde::Serialize;
 
 use super::buyers::Buyers;
@@ -172,7 +172,7 @@ async fn unexpected_corruption(plan: &Plan, cluster: &Cluster) -> io::Result<Vec
     let mut damaged = Vec::new();
     if !plan.faults().any(Fault::takes_data) {
         for id in cluster.own() {
-            let phrases = [DAMAGED, MOVED_ASIDE, REBUILDING, PUT_ASIDE];
+            let phrases = [DAMAGED, QUARANTINED, REBUILDING, WAL_QUARANTINED];
             let said = cluster.process(id).await.said(&phrases)?;
             damaged.extend(said.map(|line| {
                 format!("node {id} reported corruption that was not injected: {line}")

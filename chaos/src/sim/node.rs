@@ -408,7 +408,7 @@ fn found_preferred(
                 tokio::time::sleep(FOUND_AFTER).await;
             }
             // A stopped replica is reported by its own monitor task.
-            let _ = replica.found(peers).await;
+            let _ = replica.initialize(peers).await;
         });
     }
 }

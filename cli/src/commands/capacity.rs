@@ -4,11 +4,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use benches::capacity::{Goal, Plan, Unit, plan};
-use benches::contest::{Contestant, Load, Turn};
-use benches::course::Course;
+use benches::comparison::{Load, Target, Trial};
+use benches::load_driver::LoadDriver;
 use benches::results::Spread;
 use benches::system::{Caller, System};
-use benches::work::Workload;
+use benches::workload::Workload;
 use indicatif::ProgressBar;
 use serde::Serialize;
 
@@ -99,14 +99,14 @@ async fn measure(args: &Args) -> Result<Unit, Failure> {
         run_trials(args, (&program, 1), round, turns, &bar).await?;
     }
     bar.finish_and_clear();
-    let median = |turns: &[Turn], of: fn(&Turn) -> f64| Spread::of(turns.iter().map(of)).median;
+    let median = |turns: &[Trial], of: fn(&Trial) -> f64| Spread::of(turns.iter().map(of)).median;
     Ok(Unit {
-        holds_per_second: median(&spread, |turn| turn.per_second),
-        hold_us: median(&spread, |turn| turn.server_us),
-        trip_changes_per_second: median(&trip, |turn| turn.per_second),
-        shard_changes_per_second: median(&shard, |turn| turn.per_second),
-        trip_refusals_per_second: median(&hot, |turn| turn.per_second),
-        refusal_us: median(&hot, |turn| turn.server_us),
+        holds_per_second: median(&spread, |trial| trial.per_second),
+        hold_us: median(&spread, |trial| trial.server_us),
+        trip_changes_per_second: median(&trip, |trial| trial.per_second),
+        shard_changes_per_second: median(&shard, |trial| trial.per_second),
+        trip_refusals_per_second: median(&hot, |trial| trial.per_second),
+        refusal_us: median(&hot, |trial| trial.server_us),
     })
 }
 
@@ -115,7 +115,7 @@ async fn run_trials(
     args: &Args,
     (program, shards): (&Path, u32),
     round: u32,
-    workloads: [(Workload, &mut Vec<Turn>); 2],
+    workloads: [(Workload, &mut Vec<Trial>); 2],
     bar: &ProgressBar,
 ) -> Result<(), Failure> {
     let failed = |what: String| Failure::with_exit(Exit::Failed, what);
@@ -125,12 +125,12 @@ async fn run_trials(
         passivate_after_s: PASSIVATE_AFTER_S,
         caller: Caller::Pipeline,
     };
-    let started = Contestant::start(system, program).await;
+    let started = Target::start(system, program).await;
     let mut nodes = started.map_err(|missing| failed(missing.to_string()))?;
     for (workload, turns) in workloads {
-        let course = Course::closed(workload, LOAD.depth, args.duration);
-        let turn = nodes.turn(LOAD.lanes, Course { seed: round.into(), ..course }).await;
-        turns.push(turn.map_err(|error| failed(error.to_string()))?);
+        let driver = LoadDriver::closed(workload, LOAD.depth, args.duration);
+        let trial = nodes.run_trial(LOAD.lanes, LoadDriver { seed: round.into(), ..driver }).await;
+        turns.push(trial.map_err(|error| failed(error.to_string()))?);
         bar.inc(1);
     }
     Ok(())

@@ -67,7 +67,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let client = connect(context, &config).await?;
     let server = Server::new(config, client, listener).await?;
     eprintln!("edge is listening on {}; press Ctrl-C to stop it", server.url());
-    server.run(node::told_to_stop(false)).await;
+    server.run(node::shutdown_signal(false)).await;
     Ok(())
 }
 

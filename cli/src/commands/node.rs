@@ -75,7 +75,7 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
             let failure = Failure::with_exit(Exit::Failed, why);
             return Err(failure.hint("restart the node; acknowledged commands are on disk"));
         }
-        () = node::told_to_stop(args.until_stdin_ends) => {}
+        () = node::shutdown_signal(args.until_stdin_ends) => {}
     }
     running.drain_and_stop().await;
     Ok(())

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use benches::pace::{Arrivals, Metronome};
+use benches::pace::{Arrivals, Ticker};
 use client_sdk::ids::TripId;
 use client_sdk::pb::SeatState;
 use client_sdk::{Client, Confirm, Error, Hold, Options, TripView};
@@ -71,12 +71,12 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     if let Some(history) = &records.history {
         history::write_header(&mut history.buffer());
     }
-    let (state, workers, metronome) = prepare(context, &client, args, trips, &records);
+    let (state, workers, ticker) = prepare(context, &client, args, trips, &records);
     let mut tasks: JoinSet<Stats> = JoinSet::new();
     workers.into_iter().for_each(|worker| drop(tasks.spawn(worker.run())));
     let stats = join_workers(&state, tasks).await?;
     let ended = Instant::now().min(state.end);
-    drop(metronome);
+    drop(ticker);
     for file in [records.ledger, records.history].into_iter().flatten() {
         file.finish()?;
     }
@@ -120,7 +120,7 @@ fn prepare(
     args: Args,
     trips: Vec<Trip>,
     records: &Records,
-) -> (Arc<RunState>, Vec<Worker>, Option<Metronome>) {
+) -> (Arc<RunState>, Vec<Worker>, Option<Ticker>) {
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     let buyers = args.buyers.min(args.outstanding.unwrap_or(u64::MAX)) as usize;
     let count = args.workers.unwrap_or(processors).clamp(1, buyers);
@@ -160,8 +160,8 @@ fn prepare(
     let workers: Vec<Worker> = (0..count).map(worker).collect();
     let ticks = workers.iter().map(|worker| worker.tick.clone()).collect();
     let rate = args.rate.filter(|_| args.mode == Mode::Open);
-    let metronome = rate.map(|rate| Metronome::start(ticks, rate as f64));
-    (state, workers, metronome)
+    let ticker = rate.map(|rate| Ticker::start(ticks, rate as f64));
+    (state, workers, ticker)
 }
 
 /// Shows progress until all workers finish. Ctrl-C stops them gracefully.
@@ -184,7 +184,7 @@ async fn join_workers(state: &RunState, mut tasks: JoinSet<Stats>) -> Result<Sta
                 bar.set_message(format!("{} commands/s", answered - before));
                 before = answered;
             }
-            () = node::told_to_stop(false) => state.interrupted.store(true, Ordering::Relaxed),
+            () = node::shutdown_signal(false) => state.interrupted.store(true, Ordering::Relaxed),
         }
     }
     bar.finish_and_clear();

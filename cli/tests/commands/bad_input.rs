@@ -97,7 +97,7 @@ fn ids_and_names() -> Vec<Case> {
     vec![
         case("empty trip id", "hold <empty> 1B", USAGE, &["<TRIP>", "must not be empty"]),
         case("over-long trip id", "hold <129> 1B", USAGE, &["<TRIP>", "at most 128"]),
-        case("trip id with a blank", "hold <blank> 1B", USAGE, &["<TRIP>", "blank"]),
+        case("trip id with a blank", "hold <blank> 1B", USAGE, &["<TRIP>", "whitespace"]),
         case("trip id not UTF-8", "hold <latin-1> 1B", USAGE, &["\"caf\\xE9\" is not UTF-8"]),
         case("seat not UTF-8", "hold trip <latin-1>", USAGE, &["\"caf\\xE9\" is not UTF-8"]),
         case("buyer not UTF-8", "hold trip 1B --buyer <latin-1>", USAGE, &["caf\\xE9", "UTF-8"]),

@@ -41,7 +41,8 @@ pub fn run(bytes: &[u8]) {
 pub fn seeds() -> Vec<Seed> {
     let id = |index| Some(pb::LogId { term: 3, node_id: 2, index });
     let vote = Some(pb::RaftVote { term: 3, node_id: 2, committed: true });
-    let envelope = Some(pb::Envelope { cluster_id: "a".into(), from: 2, to: 1, group: 0 });
+    let envelope =
+        Some(pb::Envelope { cluster_id: "a".into(), from: 2, to: 1, group: 0, protocol: None });
     let samples = fuzzing::samples();
     let recall = pb::RecallResponse { blank: false, whole: true, term: 3, last_index: 8 };
     let replicate = pb::ReplicateRequest {

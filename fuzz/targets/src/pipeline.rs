@@ -31,7 +31,7 @@ pub fn run(mut bytes: &[u8]) {
 fn the_short_way_is_the_long_one(piece: &[u8]) {
     let short = node::fuzzing::incoming(piece).expect("it was read above");
     let command = pb::PipelineCommand::decode(piece).expect("it was read above").command;
-    let long = command.ok_or_else(|| pb::Problem::invalid("command", "it is empty"));
+    let long = command.ok_or_else(|| pb::Problem::invalid("command", "a command is required"));
     assert_eq!(short, long.and_then(node::fuzzing::route));
 }
 

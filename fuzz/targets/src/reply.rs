@@ -5,7 +5,7 @@
 use prost::Message;
 use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code};
-use proto::replies::{Answer, read_reply};
+use proto::pipeline::replies::{Answer, read_reply};
 
 use crate::Seed;
 

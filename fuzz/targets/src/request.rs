@@ -5,8 +5,8 @@
 
 use prost::Message;
 use proto::codec::read;
+use proto::codec::shape::Shaped;
 use proto::pb::{self, Problem, pipeline_command::Command as Wire};
-use proto::shape::Shaped;
 
 use crate::command::comes_back;
 use crate::{Seed, world};

@@ -29,7 +29,7 @@ async fn hand_over(shard: &Shard) {
         let rotation = shard.handle.shard().get() as usize;
         let Some(to) = shard.replica.successor(rotation) else { return };
         // A stopped replica is no longer the leader.
-        if shard.replica.hand_over(to).await.is_err() {
+        if shard.replica.transfer_leadership(to).await.is_err() {
             return;
         }
         let elsewhere = wait_for_new_leader(&shard.replica);

@@ -73,7 +73,7 @@ impl Cluster for ClusterService {
             Problem::invalid("to_node", why).into_status()
         })?;
         let stopped = |_| Problem::new(Code::ShuttingDown, "the replica has stopped").into_status();
-        shard.replica.hand_over(to).await.map_err(stopped)?;
+        shard.replica.transfer_leadership(to).await.map_err(stopped)?;
         Ok(Response::new(pb::TransferLeaderResponse {}))
     }
 

@@ -118,7 +118,7 @@ async fn change_leaders(node: NodeState, fault: u64) {
             let leads = shard.replica.leadership().leads;
             if let Some(to) = shard.replica.successor(rotation).filter(|_| leads) {
                 // This fails only if the replica has stopped.
-                let _ = shard.replica.hand_over(to).await;
+                let _ = shard.replica.transfer_leadership(to).await;
                 node.faults.count_transfer(fault);
             }
         }

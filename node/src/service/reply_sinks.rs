@@ -7,7 +7,7 @@ use actors::seat_map::{self, Lateness, Refusal};
 use parking_lot::Mutex;
 use proto::ids::ShardId;
 use proto::pb::{self, Problem, pipeline_reply::Reply};
-use proto::replies::ReplyWriter;
+use proto::pipeline::replies::ReplyWriter;
 use tokio::sync::{Notify, oneshot};
 
 use super::spans::TracedHolds;

@@ -6,7 +6,7 @@ use actors::ask::Answer;
 use actors::line::hold_of;
 use parking_lot::Mutex;
 use proto::ids::{HoldId, ShardId};
-use proto::line::{NODE_HOLD, NODE_REPLY, SHARD_ROUTE, TARGET};
+use proto::spans::{NODE_HOLD, NODE_REPLY, SHARD_ROUTE, TARGET};
 use tracing::trace_span;
 
 use crate::wire::Routed;

@@ -43,7 +43,7 @@ pub(crate) async fn closed(mut closing: watch::Receiver<bool>) {
 impl NodeState {
     /// Whether every shard has a live leader and the node is not draining.
     pub(crate) fn is_ready(&self) -> bool {
-        let led = |shard: &crate::shards::Shard| shard.replica.is_led();
+        let led = |shard: &crate::shards::Shard| shard.replica.has_live_leader();
         !*self.draining.borrow() && self.shards.iter().all(led)
     }
 

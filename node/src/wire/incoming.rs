@@ -3,10 +3,10 @@
 use actors::ids::{BuyerId, HoldId, SeatNo, TripId};
 use actors::seat_map::{Command, CommandBody, Hold, Seats};
 use prost::{DecodeError, Message as _};
-use proto::hold_end::HoldEnd;
 use proto::pb::{Legs, PipelineCommand, Problem};
-use proto::pipeline::Addition;
-use proto::seat_hold::SeatHold;
+use proto::pipeline::Envelope;
+use proto::pipeline::hold_end::HoldEnd;
+use proto::pipeline::seat_hold::SeatHold;
 
 use super::request::{Routed, hold_end, legs, route};
 
@@ -34,7 +34,7 @@ impl Incoming {
     #[inline(never)]
     fn decode(command: &[u8]) -> Result<Self, DecodeError> {
         // Invalid commands fall through to the general path, which reports the error.
-        if let Some((Addition { tag, timeout_ms, resent }, end)) = HoldEnd::read(command)
+        if let Some((Envelope { tag, timeout_ms, resent }, end)) = HoldEnd::read(command)
             && let Ok(trip) = TripId::new(end.trip_id)
             && let Ok(command) = hold_end(&end)
         {

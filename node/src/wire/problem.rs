@@ -9,7 +9,7 @@ use actors::seat_map::{Class, Layout, Refusal, Taken};
 use actors::shard::ReadFailure;
 use proto::ids::{Legs, SeatNo};
 use proto::pb::{self, Code, LeaderHint, Problem};
-use proto::replies::{ReplyWriter, SeatsTaken};
+use proto::pipeline::replies::{ReplyWriter, SeatsTaken};
 
 use super::reply::Origin;
 

@@ -9,9 +9,9 @@ use actors::seat_map::{
     HoldBest, HoldQuantity, LatePolicy, Note, Part, Release, SeatList, Seats, Span, Stock, Swap,
     Unblock, ZoneRef,
 };
-use proto::hold_end::{Ending, HoldEnd};
 use proto::limits::{MAX_BATCH_COMMANDS, MAX_DECODED_LIST_BYTES};
 use proto::pb::{self, Code, Problem, pipeline_command::Command as Wire};
+use proto::pipeline::hold_end::{Ending, HoldEnd};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use super::layout;

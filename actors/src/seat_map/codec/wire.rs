@@ -1,7 +1,7 @@
 //! The primitives of the encoding.
 
-use proto::fields::put_varint;
 use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, Timestamp, ZoneNo};
+use proto::pipeline::fields::put_varint;
 
 use super::DecodeError;
 use crate::seat_map::command::SeatList;

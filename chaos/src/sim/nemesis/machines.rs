@@ -71,7 +71,7 @@ impl Nemesis {
         let to = self.rng.between(1, self.cluster.world.nodes);
         let replica = self.cluster.running.get(&leader)?.shards[shard].1.clone();
         // Do not wait for the result: the replica may be stopped or paused.
-        tokio::spawn(async move { replica.hand_over(to).await });
+        tokio::spawn(async move { replica.transfer_leadership(to).await });
         Some(format!("shard {shard}: {leader} to {to}"))
     }
 }

@@ -3,14 +3,14 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use benches::contest::Load;
-use benches::course::MAX_SLICES;
+use benches::comparison::Load;
+use benches::load_driver::MAX_SLICES;
 use benches::results::Size;
 use benches::system::{Caller, System};
 use benches::systems::etcd::Leases;
-use benches::systems::postgres::Way;
-use benches::systems::redis::{Asking, Persistence};
-use benches::work::Workload;
+use benches::systems::postgres::SqlStrategy;
+use benches::systems::redis::{Persistence, RedisStrategy};
+use benches::workload::Workload;
 
 use crate::value::{duration, positive_duration};
 
@@ -150,7 +150,7 @@ impl SystemChoice {
             args.shards.iter().take(wanted).map(system).collect()
         };
         let lua = |persistence, replica| {
-            vec![System::Redis { asking: Asking::Lua, persistence, replica }]
+            vec![System::Redis { asking: RedisStrategy::Lua, persistence, replica }]
         };
         let postgres = |way, synchronous| vec![System::Postgres { way, synchronous }];
         match self {
@@ -159,16 +159,16 @@ impl SystemChoice {
             Self::SeatgridUnary => seatgrid(Caller::Unary),
             Self::Redis => lua(Persistence::None, false),
             Self::RedisSetNx => {
-                let (asking, persistence) = (Asking::SetNx, Persistence::None);
+                let (asking, persistence) = (RedisStrategy::SetNx, Persistence::None);
                 vec![System::Redis { asking, persistence, replica: false }]
             }
             Self::RedisEverysec => lua(Persistence::EverySecond, false),
             Self::RedisAlways => lua(Persistence::Always, false),
             Self::RedisWait => lua(Persistence::None, true),
             Self::RedisAlwaysWait => lua(Persistence::Always, true),
-            Self::PostgresForUpdate => postgres(Way::ForUpdate, true),
-            Self::Postgres => postgres(Way::OneStatement, true),
-            Self::PostgresAsync => postgres(Way::OneStatement, false),
+            Self::PostgresForUpdate => postgres(SqlStrategy::ForUpdate, true),
+            Self::Postgres => postgres(SqlStrategy::OneStatement, true),
+            Self::PostgresAsync => postgres(SqlStrategy::OneStatement, false),
             Self::Etcd => vec![System::Etcd(Leases::Shared)],
             Self::EtcdLease => vec![System::Etcd(Leases::PerHold)],
             Self::Null => vec![System::Null],

@@ -7,8 +7,8 @@ mod table;
 use std::io;
 use std::path::Path;
 
-use benches::contest::{Contestant, Load, Turn};
-use benches::course::{Arrivals, Course};
+use benches::comparison::{Load, Target, Trial};
+use benches::load_driver::{Arrivals, LoadDriver};
 use benches::report;
 use benches::results::{Results, Row};
 use benches::system::System;
@@ -97,7 +97,7 @@ async fn run_trials(
     results: &mut Results,
 ) -> Vec<String> {
     let Case { system, workload, .. } = case;
-    if let Some(message) = system.complaint(workload) {
+    if let Some(message) = system.unsupported_reason(workload) {
         return vec![message.to_owned()];
     }
     let trial_loads = trial_loads(args, Some(system));
@@ -106,10 +106,10 @@ async fn run_trials(
     }
     let (mut running, mut missing) = (None, Vec::new());
     for (load, arrivals) in trial_loads {
-        let mut contestant = match running.take() {
-            Some(contestant) => contestant,
-            None => match Contestant::start(*system, program).await {
-                Ok(contestant) => contestant,
+        let mut target = match running.take() {
+            Some(target) => target,
+            None => match Target::start(*system, program).await {
+                Ok(target) => target,
                 Err(why) => {
                     missing.push(why.to_string());
                     break;
@@ -117,10 +117,10 @@ async fn run_trials(
             },
         };
         let (slice, rest, seed) = (args.slice, args.rest, round.into());
-        let course = Course::closed(*workload, load.depth, args.duration);
-        let course = Course { arrivals, rest, slice, seed, ..course };
-        let turn = match contestant.turn(load.lanes, course).await {
-            Ok(turn) => Turn { round, ..turn },
+        let driver = LoadDriver::closed(*workload, load.depth, args.duration);
+        let driver = LoadDriver { arrivals, rest, slice, seed, ..driver };
+        let trial = match target.run_trial(load.lanes, driver).await {
+            Ok(trial) => Trial { round, ..trial },
             Err(error) => {
                 missing.push(format!("trial {}×{} failed: {error}", load.lanes, load.depth));
                 continue;
@@ -129,11 +129,11 @@ async fn run_trials(
         let row = row(args, case, (load, arrivals));
         let name = format!("{}, {}", row.system, row.caller);
         let mut configuration: Vec<String> =
-            contestant.version().map(str::to_owned).into_iter().collect();
+            target.version().map(str::to_owned).into_iter().collect();
         configuration.extend(system.configuration());
         results.configurations.insert(name, configuration);
-        results.note(Row { turns: vec![turn], ..row });
-        running = Some(contestant);
+        results.record(Row { turns: vec![trial], ..row });
+        running = Some(target);
     }
     missing
 }

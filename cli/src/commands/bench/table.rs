@@ -1,6 +1,6 @@
 //! Benchmark results as a terminal table.
 
-use benches::contest::Turn;
+use benches::comparison::Trial;
 use benches::results::{Results, Row};
 use serde::{Serialize, Serializer};
 
@@ -45,9 +45,9 @@ impl Show for Table {
 }
 
 fn cells(row: &Row) -> [String; 13] {
-    let rate = row.figure(|turn| turn.per_second);
-    let ms = |of: fn(&Turn) -> f64| format!("{:.2}", row.figure(of).median / 1e3);
-    let us = |of: fn(&Turn) -> f64| format!("{:.1}", row.figure(of).median);
+    let rate = row.figure(|trial| trial.per_second);
+    let ms = |of: fn(&Trial) -> f64| format!("{:.2}", row.figure(of).median / 1e3);
+    let us = |of: fn(&Trial) -> f64| format!("{:.1}", row.figure(of).median);
     let size = row.size.map(|size| format!(", {}×{} seats", size.trips, size.seats));
     [
         row.system.clone() + &size.unwrap_or_default(),
@@ -56,17 +56,17 @@ fn cells(row: &Row) -> [String; 13] {
         row.rate.map_or(String::new(), |rate| format!("{rate:.0}")),
         format!("{:.0}", rate.median),
         format!("{:.0}-{:.0}", rate.least, rate.most),
-        ms(|turn| turn.p50_us),
-        ms(|turn| turn.p99_us),
-        ms(|turn| turn.p999_us),
-        us(|turn| turn.server_us),
-        us(|turn| turn.client_us),
-        format!("{:.0}", row.figure(|turn| turn.server_bytes as f64).median / 1_048_576.0),
+        ms(|trial| trial.p50_us),
+        ms(|trial| trial.p99_us),
+        ms(|trial| trial.p999_us),
+        us(|trial| trial.server_us),
+        us(|trial| trial.client_us),
+        format!("{:.0}", row.figure(|trial| trial.server_bytes as f64).median / 1_048_576.0),
         format!("{:.0} %", row.figure(granted_percent).median),
     ]
 }
 
 /// Percentage of answered hold requests that were granted.
-fn granted_percent(turn: &Turn) -> f64 {
-    turn.held as f64 * 100.0 / (turn.held + turn.taken).max(1) as f64
+fn granted_percent(trial: &Trial) -> f64 {
+    trial.held as f64 * 100.0 / (trial.held + trial.taken).max(1) as f64
 }

@@ -80,7 +80,7 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
     }
     let finished = tokio::select! {
         served = serve(&args, listener) => served,
-        () = node::told_to_stop(false) => Ok(()),
+        () = node::shutdown_signal(false) => Ok(()),
     };
     eprintln!("stopping");
     // Sending fails only if every runner has already finished.
