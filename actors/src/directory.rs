@@ -14,14 +14,12 @@ use crate::ids::TripId;
 use crate::record::{self, BadRecord, Passive};
 use crate::seat_map::{Layout, LayoutDigest, SeatMap};
 use crate::trip::{Recorded, Trip};
-use crate::trust::Trust;
 
 /// A trip of the shard, active or not.
 #[repr(align(64))]
 pub(crate) struct Cell {
     pub(crate) id: TripId,
     pub(crate) slot: Slot,
-    pub(crate) trust: Trust,
 }
 
 const _: () = assert!(size_of::<Cell>() == LINE_BYTES, "a trip is found with one wait for memory");
@@ -166,7 +164,7 @@ impl Directory {
             Slot::Passive(_) => {}
         }
         let key = hash(id.as_str());
-        self.cells.push(Cell { id, slot, trust: Trust::default() });
+        self.cells.push(Cell { id, slot });
         self.by_id.insert(key, number);
         number
     }

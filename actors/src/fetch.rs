@@ -6,13 +6,13 @@
 
 /// Asks for the cache line at a place, and does not wait for it. Nothing depends on it but the time that the
 /// next look at that place takes.
-#[inline(always)]
+#[inline]
 pub(crate) fn fetch<T>(place: &T) {
     fetch_at(std::ptr::from_ref(place).cast());
 }
 
 /// As [`fetch`], for an item of a list, or the place where the next one will be.
-#[inline(always)]
+#[inline]
 pub(crate) fn fetch_item<T>(list: &[T], at: usize) {
     if !list.is_empty() {
         fetch_at(list.as_ptr().wrapping_add(at).cast());
@@ -20,13 +20,13 @@ pub(crate) fn fetch_item<T>(list: &[T], at: usize) {
 }
 
 /// As [`fetch`], for all lines of a value.
-#[inline(always)]
+#[inline]
 pub(crate) fn fetch_whole<T>(value: *const T) {
     fetch_first(value, size_of::<T>());
 }
 
 /// As [`fetch`], for the lines of so many bytes at the beginning of a value.
-#[inline(always)]
+#[inline]
 pub(crate) fn fetch_first<T>(value: *const T, bytes: usize) {
     let first: *const u8 = value.cast();
     for offset in (0..bytes).step_by(LINE_BYTES) {
@@ -40,7 +40,7 @@ pub(crate) fn fetch_first<T>(value: *const T, bytes: usize) {
 
 /// For who reads a list in its order: asks for what it will have read [`AHEAD_BYTES`] later. `rest` has yet to be read, and a
 /// step takes up to two lines. A processor does that by itself only while little else is fetched.
-#[inline(always)]
+#[inline]
 pub(crate) fn fetch_to_read<T>(rest: &[T]) {
     if size_of_val(rest) > AHEAD_BYTES {
         fetch_ahead(rest.as_ptr().cast());
@@ -49,27 +49,27 @@ pub(crate) fn fetch_to_read<T>(rest: &[T]) {
 
 /// As [`fetch_to_read`], for who appends to a list. Nothing waits for a write to memory that is far away, until something
 /// that was written after it is read in other pieces.
-#[inline(always)]
+#[inline]
 pub(crate) fn fetch_to_write<T>(list: &Vec<T>) {
     if (list.capacity() - list.len()) * size_of::<T>() > AHEAD_BYTES {
         fetch_ahead(list.as_ptr_range().end.cast());
     }
 }
 
-#[inline(always)]
+#[inline]
 fn fetch_ahead(place: *const u8) {
     fetch_at(place.wrapping_add(AHEAD_BYTES));
     fetch_at(place.wrapping_add(AHEAD_BYTES + LINE_BYTES));
 }
 
-/// How far ahead a list is fetched: a window of commands of the log, which are looked at in one go (`shard/finder.rs`).
+/// Prefetch distance for sequential reads and writes.
 const AHEAD_BYTES: usize = 3 << 10;
 
 /// Bytes of a cache line on the machines that there are.
 pub(crate) const LINE_BYTES: usize = 64;
 
 #[cfg(target_arch = "x86_64")]
-#[inline(always)]
+#[inline]
 #[expect(unsafe_code, reason = "an instruction that takes an address")]
 fn fetch_at(place: *const u8) {
     use std::arch::x86_64::{_MM_HINT_T1, _mm_prefetch};
@@ -78,5 +78,5 @@ fn fetch_at(place: *const u8) {
 }
 
 #[cfg(not(target_arch = "x86_64"))]
-#[inline(always)]
+#[inline]
 fn fetch_at(_place: *const u8) {}

@@ -28,7 +28,6 @@ pub mod seat_map;
 mod sequencer;
 pub mod shard;
 pub mod trip;
-mod trust;
 pub mod watch;
 
 pub use proto::ids;

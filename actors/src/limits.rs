@@ -35,7 +35,8 @@ pub const BUSY_COMMANDS: usize = 16;
 /// that, and [`MIN_FOLLOWING_COMMANDS`]: fewer and larger entries leave processors free, and with them all wait less.
 pub const PACE_MICROS: u64 = 1_000;
 
-/// After a no, so many holds of a trip are found good before the log before others go into it without a look at the trip.
+/// Has no effect.
+#[deprecated(note = "every hold is checked before it is proposed")]
 pub const DOUBTS_AFTER_A_NO: u8 = 16;
 
 /// Commands that may wait in a shard for their entry; one more is answered `OVERLOADED`.

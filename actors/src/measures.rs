@@ -40,14 +40,11 @@ pub fn name(body: &CommandBody) -> &'static str {
 /// A command of an entry that the shard gave up: only who waited for it is still known.
 pub(crate) const UNKNOWN: usize = KINDS - 1;
 
-/// The kind of [`CommandBody::Hold`].
-pub(crate) const HOLD: usize = 1;
-
 /// The number of a command's kind.
 pub(crate) fn kind(body: &CommandBody) -> usize {
     match body {
         CommandBody::Open(_) => 0,
-        CommandBody::Hold(_) => HOLD,
+        CommandBody::Hold(_) => 1,
         CommandBody::HoldBest(_) => 2,
         CommandBody::HoldQuantity(_) => 3,
         CommandBody::Extend(_) => 4,

@@ -18,7 +18,7 @@ pub(crate) struct Outbox {
 
 impl Outbox {
     /// Takes an answer. It leaves with the next [`Outbox::send`], or when there are [`MAX_OUTBOX_ANSWERS`].
-    #[inline(always)]
+    #[inline]
     pub(crate) fn put(&mut self, waiter: Waiter, answer: Answer) {
         self.waiters.push(waiter);
         self.answers.push(answer);

@@ -16,7 +16,7 @@ use crate::fetch::{fetch, fetch_first};
 use crate::ids::{LogPosition, Timestamp};
 use crate::record::{self, BadRecord};
 use crate::seat_map::{
-    Check, Command, Journal, KeptPages, Outcome, PagesToWrite, PlainHold, Refusal, SeatMap, codec,
+    Check, Command, Journal, KeptPages, Outcome, PagesToWrite, Refusal, SeatMap, codec,
 };
 use crate::watch::Watchers;
 
@@ -155,26 +155,6 @@ impl Trip {
                 Some(map.apply(at, position, command))
             })
         })
-    }
-
-    /// Grants a hold of the log: [`SeatMap::grant`]. Where it says no, [`Trip::apply`] has to decide.
-    #[inline]
-    pub(crate) fn grant(
-        &mut self,
-        at: Timestamp,
-        position: LogPosition,
-        plain: &PlainHold,
-        journal: &mut Journal,
-    ) -> Result<bool, Panicked> {
-        if self.faulty {
-            return Ok(false);
-        }
-        let granted =
-            self.map.with_journal(journal, |map| guarded(|| map.grant(at, position, plain)))?;
-        if granted {
-            self.recorded = Recorded::No;
-        }
-        Ok(granted)
     }
 
     /// Looks at the seat map together with its last changes.

@@ -9,7 +9,7 @@ use proto::ids::{
     BuyerId, CommandId, Fence, HoldId, Legs, LogIndex, LogPosition, SeatNo, Timestamp, ZoneNo,
 };
 use seatgrid_actors::seat_map::codec::{
-    DecodeError, Layouts, LoggedHold, decode_command, decode_layout, decode_state, encode_command,
+    DecodeError, Layouts, decode_command, decode_layout, decode_state, encode_command,
     encode_layout, encode_state, layout_of_state,
 };
 use seatgrid_actors::seat_map::*;
@@ -224,24 +224,25 @@ fn commands_have_these_bytes() {
     }
 }
 
-/// Holds that were in the log before they had an encoding of their own.
+/// Logs of release 1e68afa contain this encoding.
 #[test]
-fn a_hold_that_was_written_as_any_other_command_is_read() {
-    let hold = hold(1, &[0, 2]);
-    let mut bytes = vec![1];
-    bytes.extend_from_slice(hold.id.as_bytes());
-    bytes.extend_from_slice(&[2, 3, b'a', b'n', b'n', 0, 2, 0, 2, 1, 1, 1, 0xe0, 0xd4, 3]);
-    assert_eq!(decode_command(&bytes, &find), Ok(hold));
+fn a_fixed_width_hold_decodes_to_the_ordinary_command() {
+    let text = "010000000000000000000000000000001814\
+                02030100020060ea0000a41716e19bdbe9710000000002000000616e6e";
+    let byte = |at| u8::from_str_radix(&text[at..at + 2], 16).unwrap();
+    let bytes: Vec<u8> = (0..text.len()).step_by(2).map(byte).collect();
+    assert_eq!(decode_command(&bytes, &find), Ok(hold(24, &[0, 2])));
+    assert!((0..bytes.len()).all(|end| decode_command(&bytes[..end], &find).is_err()));
 }
 
-/// The model test compares what it does with what any other command does; here it is seen that it does something.
 #[test]
-fn a_hold_is_granted_as_it_lies_in_the_log_and_only_once() {
+#[expect(deprecated)]
+fn deprecated_grant_applies_a_hold_once() {
     let pos = |index| LogPosition::new(LogIndex::new(index), 0);
     let at = Timestamp::from_unix_ms(5);
     let mut map = SeatMap::open(at, pos(1), CommandId::from(hold_id(100)), &open()).unwrap();
     let bytes = encode_command(&hold(1, &[0, 2]), Layouts::ByDigest);
-    let hold = LoggedHold::find(&bytes).expect("most holds are like this").read().unwrap();
+    let hold = codec::LoggedHold::find(&bytes).expect("most holds are like this").read().unwrap();
     assert!(map.grant(at, pos(2), &hold));
     assert_eq!((map.view().live().len(), map.position()), (1, pos(2)));
     let digest = map.digest();
@@ -250,7 +251,8 @@ fn a_hold_is_granted_as_it_lies_in_the_log_and_only_once() {
 }
 
 #[test]
-fn a_hold_is_granted_as_it_lies_in_the_log_where_its_seat_has_just_expired() {
+#[expect(deprecated)]
+fn deprecated_grant_matches_apply_after_an_expiry() {
     let pos = |index| LogPosition::new(LogIndex::new(index), 0);
     let at = Timestamp::from_unix_ms(5);
     let mut map = SeatMap::open(at, pos(1), CommandId::from(hold_id(100)), &open()).unwrap();
@@ -258,7 +260,7 @@ fn a_hold_is_granted_as_it_lies_in_the_log_where_its_seat_has_just_expired() {
     let (due, mut the_long_way) = (map.next_deadline().unwrap(), map.clone());
     the_long_way.apply(due, pos(3), &hold(2, &[2])).unwrap();
     let bytes = encode_command(&hold(2, &[2]), Layouts::ByDigest);
-    assert!(map.grant(due, pos(3), &LoggedHold::find(&bytes).unwrap().read().unwrap()));
+    assert!(map.grant(due, pos(3), &codec::LoggedHold::find(&bytes).unwrap().read().unwrap()));
     assert_eq!((map.swept(), map.digest()), (1, the_long_way.digest()));
 }
 

@@ -134,24 +134,6 @@ impl SeatMap {
     }
 }
 
-impl Command {
-    /// Whether this is a hold that a trip's legs are enough for to bring into canonical form: see [`Command::complete`].
-    #[inline]
-    pub fn is_complete_hold(&self) -> bool {
-        matches!(&self.body, CommandBody::Hold(hold) if is_numbered(&hold.seats) && hold.ttl_ms != 0)
-    }
-
-    /// Brings such a hold into canonical form, for a trip with these legs.
-    #[inline]
-    pub fn complete(&mut self, whole: Legs) {
-        if let CommandBody::Hold(hold) = &mut self.body
-            && hold.legs == Span::Whole
-        {
-            hold.legs = Span::Legs(whole);
-        }
-    }
-}
-
 /// Whether a body is in canonical form already, told without building anything.
 #[inline]
 pub(super) fn is_canonical(body: &CommandBody) -> bool {
@@ -201,7 +183,7 @@ fn is_canonical_part(part: &Part) -> bool {
     }
 }
 
-fn is_numbered(seats: &Seats) -> bool {
+pub(super) fn is_numbered(seats: &Seats) -> bool {
     matches!(seats, Seats::Numbers(numbers)
         if numbers.len() <= MAX_SEATS_PER_COMMAND && is_ascending(numbers))
 }

@@ -6,11 +6,10 @@ use raft::mutant::{Mutant, planted};
 use super::change::ChangeKind;
 use super::command::Confirm;
 use super::open::LatePolicy;
-use super::record::{HoldState, Record};
+use super::record::{HoldState, NONE, Record};
 use super::refusal::{Refusal, Winners};
 use super::registry::Found;
 use super::reply::{Lateness, Places, Reply};
-use super::slab::NONE;
 use super::{Outcome, SeatMap, Turn, extend, grant, hold_quantity};
 
 /// The ladder: the hold, its fence, its expiry; for a late one also the buyer's limit and whether its

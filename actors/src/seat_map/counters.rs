@@ -108,7 +108,7 @@ impl Counters {
 }
 
 /// One leg is counted without a loop: of a short loop compilers make masked vector stores, which some processors take long for.
-#[inline(always)]
+#[inline]
 fn change_each(cells: &mut [u32], change: impl Fn(&mut u32)) {
     match cells {
         [cell] => change(cell),

@@ -5,7 +5,7 @@
 
 use proto::ids::Timestamp;
 
-use super::slab::{BySlot, NONE, heap_bytes, push_slot};
+use super::record::NONE;
 use crate::fetch::{fetch, fetch_item};
 
 /// Children of a node: four share a cache line.
@@ -21,7 +21,7 @@ const TOP: usize = FIRST_DUE + CHILDREN * CHILDREN;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Deadlines {
     /// A row for each slot.
-    rows: BySlot<Row>,
+    rows: Vec<Row>,
     /// So many rows have a node of the heap: no node is later than its children.
     len: usize,
     /// The earliest deadline, if there is any.
@@ -88,7 +88,7 @@ impl Deadlines {
     #[inline]
     pub(super) fn insert(&mut self, slot: u32, at: Timestamp) {
         while self.rows.len() <= slot as usize {
-            push_slot(&mut self.rows, Row { at, slot: NONE, place: NONE });
+            self.rows.push(Row { at, slot: NONE, place: NONE });
         }
         assert!(self.rows[slot as usize].place == NONE, "slot {slot} has a deadline already");
         let place = self.len;
@@ -152,7 +152,7 @@ impl Deadlines {
 
     /// Bytes on the heap.
     pub(super) fn heap_bytes(&self) -> usize {
-        heap_bytes(&self.rows)
+        self.rows.capacity() * size_of::<Row>()
     }
 
     #[inline]

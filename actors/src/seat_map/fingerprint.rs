@@ -2,12 +2,17 @@
 //!
 //! Fingerprints are kept in snapshots: how they are made may not change without a new snapshot version.
 //! They are compared only under one id, so that nobody can gain by finding two bodies with one print.
+//!
+//! Patterns list every field, so that adding one without hashing it is a compile error.
 
 use proto::ids::{Fence, HoldId, Legs};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::codec;
-use super::command::{Adjacent, Block, CommandBody, HoldBest, Part, Seats, Span, Stock, ZoneRef};
+use super::command::{
+    Adjacent, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow, Extend, Hold,
+    HoldBest, HoldQuantity, Part, Release, Seats, Span, Stock, Swap, Unblock, ZoneRef,
+};
 use super::open::LatePolicy;
 
 /// The fingerprint of a body, best taken over its canonical form.
@@ -20,63 +25,65 @@ pub(super) fn of(body: &CommandBody) -> u64 {
             codec::put_open(open, &mut bytes);
             print.word(xxh3_64(&bytes));
         }
-        CommandBody::Hold(hold) => {
+        CommandBody::Hold(Hold { buyer, seats, legs, ttl_ms }) => {
             print.word(2);
-            print.text(hold.buyer.as_str());
-            print.seats(&hold.seats);
-            print.span(hold.legs);
-            print.word(hold.ttl_ms);
+            print.text(buyer.as_str());
+            print.seats(seats);
+            print.span(*legs);
+            print.word(*ttl_ms);
         }
         CommandBody::HoldBest(best) => print.best(best),
-        CommandBody::HoldQuantity(hold) => {
+        CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms }) => {
             print.word(4);
-            print.text(hold.buyer.as_str());
-            print.zone(&hold.zone);
-            print.word(u64::from(hold.quantity));
-            print.span(hold.legs);
-            print.word(hold.ttl_ms);
+            print.text(buyer.as_str());
+            print.zone(zone);
+            print.word(u64::from(*quantity));
+            print.span(*legs);
+            print.word(*ttl_ms);
         }
-        CommandBody::Extend(extend) => print.about(5, extend.hold.as_u128(), extend.ttl_ms),
-        CommandBody::BeginPayment(pay) => print.about(6, pay.hold.as_u128(), pay.window_ms),
-        CommandBody::Confirm(confirm) => {
-            print.about(7, confirm.hold.as_u128(), late(confirm.late));
-            print.fence(confirm.fence);
+        CommandBody::Extend(Extend { hold, ttl_ms }) => print.about(5, hold.as_u128(), *ttl_ms),
+        CommandBody::BeginPayment(BeginPayment { hold, window_ms }) => {
+            print.about(6, hold.as_u128(), *window_ms)
         }
-        CommandBody::Release(release) => print.about(8, release.hold.as_u128(), 0),
-        CommandBody::Cancel(cancel) => {
-            print.about(9, cancel.hold.as_u128(), 0);
-            print.part(&cancel.part);
+        CommandBody::Confirm(Confirm { hold, fence, late }) => {
+            print.about(7, hold.as_u128(), late_tag(*late));
+            print.fence(*fence);
         }
-        CommandBody::Swap(swap) => {
-            print.about(10, swap.hold.as_u128(), 0);
-            print.fence(swap.fence);
-            print.seats(&swap.give);
-            print.seats(&swap.take);
+        CommandBody::Release(Release { hold }) => print.about(8, hold.as_u128(), 0),
+        CommandBody::Cancel(Cancel { hold, part }) => {
+            print.about(9, hold.as_u128(), 0);
+            print.part(part);
+        }
+        CommandBody::Swap(Swap { hold, fence, give, take }) => {
+            print.about(10, hold.as_u128(), 0);
+            print.fence(*fence);
+            print.seats(give);
+            print.seats(take);
         }
         CommandBody::Block(block) => print.block(block),
-        CommandBody::Unblock(unblock) => {
-            print.about(12, unblock.block.as_u128(), 0);
-            print.part(&unblock.part);
+        CommandBody::Unblock(Unblock { block, part }) => {
+            print.about(12, block.as_u128(), 0);
+            print.part(part);
         }
         CommandBody::Freeze => print.word(13),
         CommandBody::Thaw => print.word(14),
         CommandBody::CloseSales => print.word(15),
         CommandBody::Expire => print.word(16),
         CommandBody::Forget { before } => print.about(20, before.as_unix_ms().into(), 0),
-        CommandBody::ExpireNow(expire) => {
-            print.about(19, expire.hold.map_or(0, HoldId::as_u128), 0);
+        CommandBody::ExpireNow(ExpireNow { hold }) => {
+            print.about(19, hold.map_or(0, HoldId::as_u128), 0);
         }
         CommandBody::Batch(commands) => {
             print.word(17);
-            for command in commands {
-                print.about(18, command.id.as_u128(), of(&command.body));
+            for Command { id, body } in commands {
+                print.about(18, id.as_u128(), of(body));
             }
         }
     }
     print.0
 }
 
-fn late(late: Option<LatePolicy>) -> u64 {
+fn late_tag(late: Option<LatePolicy>) -> u64 {
     match late {
         None => 0,
         Some(LatePolicy::Refuse) => 1,
@@ -103,23 +110,26 @@ impl Print {
     }
 
     fn best(&mut self, best: &HoldBest) {
+        let HoldBest { buyer, quantity, zone, required, wanted, avoided, adjacent, legs, ttl_ms } =
+            best;
         self.word(3);
-        self.text(best.buyer.as_str());
-        let required = u64::from(best.adjacent == Adjacent::Required);
-        self.word(u64::from(best.quantity) << 1 | required);
-        match &best.zone {
+        self.text(buyer.as_str());
+        let adjacent = u64::from(*adjacent == Adjacent::Required);
+        self.word(u64::from(*quantity) << 1 | adjacent);
+        match zone {
             Some(zone) => self.zone(zone),
             None => self.word(u64::MAX),
         }
-        self.word(u64::from(best.required.bits()) << 32 | u64::from(best.wanted.bits()));
-        self.word(u64::from(best.avoided.bits()));
-        self.span(best.legs);
-        self.word(best.ttl_ms);
+        self.word(u64::from(required.bits()) << 32 | u64::from(wanted.bits()));
+        self.word(u64::from(avoided.bits()));
+        self.span(*legs);
+        self.word(*ttl_ms);
     }
 
     fn block(&mut self, block: &Block) {
+        let Block { stock, legs, note } = block;
         self.word(11);
-        match &block.stock {
+        match stock {
             Stock::Seats(seats) => self.seats(seats),
             Stock::Quantity { zone, count } => {
                 // No list of seats is as long.
@@ -128,8 +138,8 @@ impl Print {
                 self.word(u64::from(*count));
             }
         }
-        self.span(block.legs);
-        self.text(block.note.as_str());
+        self.span(*legs);
+        self.text(note.as_str());
     }
 
     fn text(&mut self, text: &str) {
@@ -197,10 +207,7 @@ mod tests {
     use proto::ids::{BuyerId, SeatNo, Timestamp, ZoneNo};
 
     use super::super::attributes::Attributes;
-    use super::super::command::{
-        BeginPayment, Cancel, Command, Confirm, ExpireNow, Extend, Hold, HoldQuantity, Note,
-        Release, Swap, Unblock,
-    };
+    use super::super::command::Note;
     use super::*;
 
     fn hold_id(number: u128) -> HoldId {

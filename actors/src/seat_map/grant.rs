@@ -1,6 +1,6 @@
 //! What the three ways to hold have in common: the rungs about the trip and the buyer, and the grant.
 
-use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp};
+use proto::ids::{BuyerId, HoldId, Legs, Timestamp};
 use raft::mutant::{Mutant, planted};
 
 use super::change::ChangeKind;
@@ -104,28 +104,7 @@ pub(super) fn check_buyer(map: &SeatMap, buyer: &BuyerId, more: u32) -> Result<(
     Ok(())
 }
 
-/// Holds places that are free. Below the last rung.
-#[inline(always)]
-pub(super) fn give(map: &mut SeatMap, turn: Turn, id: HoldId, ask: &Ask<'_>, places: &Places) {
-    let ttl_ms = u32::try_from(ask.ttl_ms).expect("a time to live is bounded by a day");
-    let (buyer, legs, state) = (ask.buyer, ask.legs, HoldState::Held);
-    let new = New { id, buyer, places, legs, state, ttl_ms, extra: None };
-    map.admit(turn, new, ChangeKind::Held);
-}
-
-/// The answer to who was given places.
-pub(super) fn granted(
-    at: Timestamp,
-    pos: LogPosition,
-    hold: HoldId,
-    ask: &Ask<'_>,
-    places: Places,
-) -> Reply {
-    let expires_at = at.plus_ms(ask.ttl_ms);
-    Reply::Held(Grant { hold, fence: pos.into(), expires_at, legs: ask.legs, places })
-}
-
-/// As [`give`], with the answer.
+/// Holds places that have passed every check.
 pub(super) fn hold(
     map: &mut SeatMap,
     turn: Turn,
@@ -133,6 +112,10 @@ pub(super) fn hold(
     ask: &Ask<'_>,
     places: Places,
 ) -> Outcome {
-    give(map, turn, id, ask, &places);
-    Ok(granted(turn.at, turn.pos, id, ask, places))
+    let ttl_ms = u32::try_from(ask.ttl_ms).expect("a TTL is at most one day");
+    let (buyer, legs, state) = (ask.buyer, ask.legs, HoldState::Held);
+    let new = New { id, buyer, places: &places, legs, state, ttl_ms, extra: None };
+    map.admit(turn, new, ChangeKind::Held);
+    let expires_at = turn.at.plus_ms(ask.ttl_ms);
+    Ok(Reply::Held(Grant { hold: id, fence: turn.pos.into(), expires_at, legs, places }))
 }

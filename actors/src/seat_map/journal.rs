@@ -50,9 +50,9 @@ impl Journal {
         Self(Some(Box::new(Ring::new(limit))))
     }
 
-    /// Adds a change to the chain that ends at `before`; gives the new end. The change is made where it stays.
-    #[inline(always)]
-    pub(super) fn push(&mut self, before: u64, change: impl FnOnce() -> Change) -> u64 {
+    /// Adds a change to the chain that ends at `before`; gives the new end.
+    #[inline]
+    pub(super) fn push(&mut self, before: u64, change: Change) -> u64 {
         self.0.get_or_insert_with(|| Box::new(Ring::new(MAX_CHANGES))).push(before, change)
     }
 
@@ -93,15 +93,12 @@ impl Ring {
         Self { entries: Vec::new(), oldest: 0, next: 0, at: 0, limit: limit as u64 }
     }
 
-    #[inline(always)]
-    fn push(&mut self, before: u64, change: impl FnOnce() -> Change) -> u64 {
+    #[inline]
+    fn push(&mut self, before: u64, change: Change) -> u64 {
         let number = self.next;
         match self.entries.get_mut(self.at) {
-            Some(place) => {
-                place.before = before;
-                place.change = change();
-            }
-            None => self.entries.push(Entry { change: change(), before }),
+            Some(place) => *place = Entry { change, before },
+            None => self.entries.push(Entry { change, before }),
         }
         self.go_to(number + 1, self.at + 1);
         // What is there has to be read before it is replaced, and was written long ago.

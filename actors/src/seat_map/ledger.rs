@@ -24,47 +24,28 @@ pub(super) struct New<'a> {
 
 impl SeatMap {
     /// Adds a hold or block and takes its places, which are free. Gives its slot.
-    #[inline(always)]
+    #[inline]
     pub(super) fn admit(&mut self, turn: Turn, new: New<'_>, kind: ChangeKind) -> u32 {
         let New { id, buyer, places, legs, state, ttl_ms, extra } = new;
         let deadline = turn.at.plus_ms(ttl_ms.into());
-        let slot = self.registry.insert(
-            id.into(),
-            #[inline(always)]
-            || Record {
-                id,
-                buyer: buyer.clone(),
-                places: places.clone(),
-                legs,
-                state,
-                fence: turn.pos.into(),
-                granted_at: turn.at,
-                ttl_ms,
-                deadline,
-                fingerprint: turn.fingerprint,
-                extra,
-            },
-        );
-        if self.counts(buyer, state) {
-            self.buyers.add(buyer, places.count());
-        }
-        self.occupy(slot, places, legs, state.class().expect("what is new is live"));
+        let slot = self.registry.insert(Record {
+            id,
+            buyer: buyer.clone(),
+            places: places.clone(),
+            legs,
+            state,
+            fence: turn.pos.into(),
+            granted_at: turn.at,
+            ttl_ms,
+            deadline,
+            fingerprint: turn.fingerprint,
+            extra,
+        });
+        self.take_places(slot, places);
         if state.can_expire() {
             self.deadlines.insert(slot, deadline);
         }
-        self.write(
-            #[inline(always)]
-            |version| Change {
-                version,
-                pos: turn.pos,
-                at: turn.at,
-                kind,
-                hold: Some(id),
-                buyer: buyer.clone(),
-                legs: Some(legs),
-                places: places.clone(),
-            },
-        );
+        self.note(turn.at, turn.pos, kind, slot, places.clone());
         slot
     }
 
@@ -93,11 +74,7 @@ impl SeatMap {
         if self.counts(&record.buyer, record.state) {
             self.buyers.add(&record.buyer, places.count());
         }
-        self.occupy(slot, places, legs, class);
-    }
 
-    #[inline(always)]
-    fn occupy(&mut self, slot: u32, places: &Places, legs: Legs, class: Class) {
         match places {
             Places::Seats(seats) => {
                 for &seat in seats {
@@ -174,20 +151,10 @@ impl SeatMap {
     ) {
         let record = self.registry.record(slot);
         let (hold, buyer, legs) = (Some(record.id), record.buyer.clone(), Some(record.legs));
-        self.write(|version| Change { version, pos, at, kind, hold, buyer, legs, places });
-    }
-
-    /// Writes the change to the next version, which is made where it stays.
-    #[inline(always)]
-    fn write(&mut self, change: impl FnOnce(u64) -> Change) {
         self.version += 1;
-        let version = self.version;
-        if !(planted(Mutant::DropsAChange) && version.is_multiple_of(7)) {
-            self.last_change = self.journal.push(
-                self.last_change,
-                #[inline(always)]
-                || change(version),
-            );
+        let change = Change { version: self.version, pos, at, kind, hold, buyer, legs, places };
+        if !(planted(Mutant::DropsAChange) && self.version.is_multiple_of(7)) {
+            self.last_change = self.journal.push(self.last_change, change);
         }
     }
 
@@ -204,7 +171,7 @@ impl SeatMap {
             legs: None,
             places: Places::none(),
         };
-        self.last_change = self.journal.push(self.last_change, || change);
+        self.last_change = self.journal.push(self.last_change, change);
     }
 
     /// Whether the trip counts a record of this buyer, in this state, towards the buyer's limit.

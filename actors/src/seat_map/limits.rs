@@ -89,9 +89,6 @@ pub const PAGE_ENTRIES: usize = 64;
 /// that did leaves the answer that told of it.
 pub const MAX_PAGES: usize = 2 * MAX_REMEMBERED / PAGE_ENTRIES;
 
-/// Places of ended records that a thread keeps for new ones: 128 KiB, which stay in the second-level cache.
-pub(super) const MAX_SPARE_RECORDS: usize = 1_024;
-
 /// Changes in a trip's own journal. A shard's trips share one.
 pub const MAX_CHANGES: usize = 128;
 

@@ -28,7 +28,6 @@ mod attributes;
 mod batch;
 mod block;
 mod blocking;
-mod boxed;
 mod buyers;
 mod cancel;
 mod canonical;
@@ -39,6 +38,7 @@ mod command;
 mod confirm;
 mod counters;
 mod deadlines;
+mod deprecated;
 mod expire;
 mod extend;
 mod few;
@@ -58,7 +58,6 @@ mod occupancy;
 mod open;
 mod pages;
 mod payment;
-mod plain;
 mod prefetch;
 mod readable;
 mod record;
@@ -68,7 +67,6 @@ mod registry;
 mod release;
 mod reply;
 mod sales;
-mod slab;
 mod swap;
 mod terms;
 mod view;
@@ -95,14 +93,15 @@ pub use command::{
     HoldBest, HoldQuantity, Note, Part, Release, SeatList, Seats, Span, Stock, Swap, Unblock,
     ZoneRef,
 };
+#[expect(deprecated)]
+pub use deprecated::{Coming, PlainHold};
 pub use few::Few;
 pub use journal::Journal;
 pub use layout::{Layout, LayoutDigest, LayoutSpec, Place, SeatSpec, ZoneKind, ZoneSpec};
 pub use layout_check::LayoutFault;
 pub use open::{LatePolicy, Open, Rules, Stop, TripFault};
 pub use pages::{KeptPages, PagesToWrite};
-pub use plain::PlainHold;
-pub use prefetch::{Coming, Link};
+pub use prefetch::Link;
 pub use record::HoldState;
 pub use refusal::{BatchFault, Blocking, CODES, Class, Refusal, SeatRef, Taken, Winners};
 pub use reply::{Check, Grant, Lateness, Outcome, Places, Reply};
@@ -334,7 +333,7 @@ impl SeatMap {
     pub fn hand_over_changes(&mut self, journal: &mut Journal) {
         let own = std::mem::take(&mut self.journal);
         let changes = own.changes().cloned();
-        self.last_change = changes.fold(NOWHERE, |last, change| journal.push(last, || change));
+        self.last_change = changes.fold(NOWHERE, |last, change| journal.push(last, change));
     }
 
     /// The changes after `version`, oldest first; `None` if some of them are no longer in the journal,

@@ -12,7 +12,7 @@ use std::ops::{Range, RangeInclusive};
 use proto::ids::{Legs, SeatNo};
 use raft::mutant::{Mutant, planted};
 
-use super::slab::NONE;
+use super::record::NONE;
 use crate::fetch::{fetch, fetch_item};
 
 /// Marks a number beside the bits as the first cell of a list of claims instead of an owner.
@@ -99,7 +99,7 @@ impl Occupancy {
     }
 
     /// Whether the seat is free on all of the legs.
-    #[inline(always)]
+    #[inline]
     pub(super) fn is_free(&self, seat: SeatNo, legs: Legs) -> bool {
         if self.words_per_seat == 1 {
             return self.word(seat.index() * 2) & short_mask(legs) == 0;
@@ -257,7 +257,7 @@ impl Occupancy {
     }
 
     /// A word of the table, or what it would be.
-    #[inline(always)]
+    #[inline]
     fn word(&self, at: usize) -> u64 {
         if self.seats.is_empty() { self.word_without_table(at) } else { self.seats[at] }
     }

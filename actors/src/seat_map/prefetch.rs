@@ -5,26 +5,14 @@
 //! and do not wait for them. Each reads what the one before it has asked for, so others have their turns in
 //! between. Nothing depends on it: leaving it out changes only the speed.
 
-use proto::ids::{HoldId, Legs, SeatNo, Timestamp};
+use proto::ids::{Legs, SeatNo, Timestamp};
 
 use super::SeatMap;
 use super::answer::hold_of;
-use super::command::{Command, CommandBody, Seats, Span};
-use super::plain::PlainHold;
+use super::command::{Command, CommandBody, Hold, Seats, Span};
 use crate::fetch::fetch_whole;
 
-/// A command that has its turn soon.
-#[derive(Clone, Copy)]
-pub enum Coming<'a> {
-    /// A hold of a few seats.
-    Hold(&'a PlainHold),
-    /// Any other command.
-    Command(&'a Command),
-    /// Any command that is only checked: it makes no record.
-    Check(&'a Command),
-}
-
-/// What is asked for after [`SeatMap::prefetch`], in this order, of the holds that a command is about or that expire
+/// What is asked for after a trip's tables, in this order, of the holds that a command is about or that expire
 /// before it. With each comes one more of the claims on a seat that is wanted.
 #[derive(Clone, Copy)]
 pub enum Link {
@@ -43,26 +31,16 @@ impl SeatMap {
     /// Asks for what is in places that the state's own lines tell, which should be there by now, for a turn at `at`. Says
     /// whether there are [`Link`]s to follow from there.
     #[inline]
-    pub fn prefetch(&self, coming: Coming<'_>, at: Timestamp) -> bool {
-        match coming {
-            Coming::Hold(hold) => {
-                self.registry.prefetch(hold.id.into());
-                hold.places.seats().iter().for_each(|&seat| self.prefetch_seat(seat, hold.legs));
-                self.prefetch_new_record();
-            }
-            Coming::Command(command) | Coming::Check(command) => {
-                self.registry.prefetch(command.id);
-                if let Some(hold) = hold_of(&command.body) {
-                    self.registry.prefetch(hold.into());
-                } else if let CommandBody::Hold(hold) = &command.body {
-                    self.prefetch_seats(&hold.seats, &hold.legs);
-                    if matches!(coming, Coming::Command(_)) {
-                        self.prefetch_new_record();
-                    }
-                }
-            }
+    pub(crate) fn prefetch_tables(&self, command: &Command, at: Timestamp) -> bool {
+        self.registry.prefetch(command.id);
+        let target = hold_of(&command.body);
+        if let Some(hold) = target {
+            self.registry.prefetch(hold.into());
+        } else if let CommandBody::Hold(hold) = &command.body {
+            self.prefetch_seats(&hold.seats, &hold.legs);
+            self.deadlines.prefetch();
         }
-        let ends_holds = coming.about().is_some() || self.has_due(at);
+        let ends_holds = target.is_some() || self.has_due(at);
         if ends_holds {
             self.deadlines.prefetch_first();
             self.registry.prefetch_memory();
@@ -77,29 +55,28 @@ impl SeatMap {
     }
 
     /// Follows one more link.
-    #[inline(always)]
-    pub fn prefetch_link(&self, link: Link, coming: Coming<'_>, at: Timestamp) {
-        if let Some(slot) = coming.about().and_then(|hold| self.registry.probable_record(hold)) {
+    #[inline]
+    pub(crate) fn prefetch_holds(&self, link: Link, command: &Command, at: Timestamp) {
+        if let Some(slot) =
+            hold_of(&command.body).and_then(|hold| self.registry.probable_record(hold))
+        {
             self.prefetch_hold(link, slot);
         }
         if self.has_due(at) {
             self.deadlines.first_due(at).for_each(|slot| self.prefetch_hold(link, slot));
         }
-        if let Coming::Hold(hold) = coming
+        if let CommandBody::Hold(Hold { seats: Seats::Numbers(seats), .. }) = &command.body
             && self.occupancy.has_lists()
         {
-            let known = hold.places.seats().iter().filter(|&&seat| self.has_seat(seat));
+            let known = seats.iter().filter(|&&seat| self.has_seat(seat));
             known.for_each(|&seat| self.occupancy.prefetch_claim(seat, link as usize));
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn prefetch_hold(&self, link: Link, slot: u32) {
         match link {
-            Link::Slot => {
-                self.registry.prefetch_slot(slot);
-                self.deadlines.prefetch_place(slot);
-            }
+            Link::Slot => self.deadlines.prefetch_place(slot),
             Link::Record => self.registry.prefetch_record(slot),
             Link::End => {
                 let record = self.registry.record(slot);
@@ -109,12 +86,6 @@ impl SeatMap {
                 }
             }
         }
-    }
-
-    #[inline(always)]
-    fn prefetch_new_record(&self) {
-        self.prefetch_hold(Link::Slot, self.registry.next_slot());
-        self.deadlines.prefetch();
     }
 
     #[inline]
@@ -144,22 +115,11 @@ impl SeatMap {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     fn prefetch_seat(&self, seat: SeatNo, legs: Legs) {
         if self.has_seat(seat) && legs.to() <= self.terms.leg_count {
             self.occupancy.prefetch(seat);
             self.counters.prefetch(self.terms.layout.zone_of(seat), legs);
-        }
-    }
-}
-
-impl Coming<'_> {
-    /// The hold that it is about, if that is there already.
-    #[inline]
-    fn about(self) -> Option<HoldId> {
-        match self {
-            Self::Hold(_) => None,
-            Self::Command(command) | Self::Check(command) => hold_of(&command.body),
         }
     }
 }

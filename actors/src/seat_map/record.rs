@@ -6,6 +6,9 @@ use super::command::Note;
 use super::refusal::Class;
 use super::reply::{Grant, Places, Reply};
 
+/// Sentinel for an absent slot or index.
+pub(super) const NONE: u32 = u32::MAX;
+
 /// A hold, booking or block.
 #[derive(Clone, Debug)]
 pub(super) struct Record {

@@ -4,14 +4,13 @@ use std::borrow::Cow;
 
 use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
 use raft::mutant::{Mutant, planted};
+use slab::Slab;
 
 use super::answer::Answer;
-use super::boxed::Boxed;
 use super::codec::finished::{self, Finished};
 use super::limits::{MAX_PAGES, MAX_REMEMBERED, MIN_REMEMBER_MS, PAGE_ENTRIES, REMEMBER_MS};
 use super::memory::{Entry, Memory, Place};
-use super::record::Record;
-use super::slab::{NONE, Slab};
+use super::record::{NONE, Record};
 use crate::fetch::fetch_whole;
 use crate::id_table::IdTable;
 
@@ -27,7 +26,7 @@ pub(super) struct Registry {
     /// From id to the slot of a record, or to a place in the memory when marked.
     ids: IdTable,
     /// Live holds, bookings and blocks.
-    records: Slab<Boxed>,
+    records: Slab<Box<Record>>,
     /// What is finished.
     memory: Memory,
 }
@@ -53,13 +52,13 @@ impl Registry {
     /// The record in a slot.
     #[inline]
     pub(super) fn record(&self, slot: u32) -> &Record {
-        &self.records[slot]
+        &self.records[slot as usize]
     }
 
     /// The record in a slot, to change.
     #[inline]
     pub(super) fn record_mut(&mut self, slot: u32) -> &mut Record {
-        &mut self.records[slot]
+        &mut self.records[slot as usize]
     }
 
     /// What is finished, and in which order.
@@ -74,7 +73,7 @@ impl Registry {
 
     /// Every live record with its slot. The order says nothing: sort before it shows.
     pub(super) fn records(&self) -> impl Iterator<Item = (u32, &Record)> {
-        self.records.iter().map(|(slot, record)| (slot, &**record))
+        self.records.iter().map(|(slot, record)| (slot as u32, &**record))
     }
 
     /// How many live records there are.
@@ -117,18 +116,6 @@ impl Registry {
         self.ids.prefetch(hash(id));
     }
 
-    /// The slot that the next record will have.
-    #[inline]
-    pub(super) fn next_slot(&self) -> u32 {
-        self.records.next_slot()
-    }
-
-    /// Asks for what says where the record in a slot is.
-    #[inline]
-    pub(super) fn prefetch_slot(&self, slot: u32) {
-        self.records.prefetch(slot);
-    }
-
     /// The record that is probably that of a live hold, found without a look at it.
     #[inline]
     pub(super) fn probable_record(&self, id: HoldId) -> Option<u32> {
@@ -136,7 +123,7 @@ impl Registry {
         (tagged & IS_FINISHED == 0).then_some(tagged)
     }
 
-    /// Asks for the record in a slot: after [`Registry::prefetch_slot`].
+    /// Asks for the record in a slot.
     #[inline]
     pub(super) fn prefetch_record(&self, slot: u32) {
         fetch_whole(self.record(slot));
@@ -155,10 +142,11 @@ impl Registry {
         self.memory.prefetch_end();
     }
 
-    /// Adds a live hold, booking or block whose id is not known. Its record is made where it stays.
-    #[inline(always)]
-    pub(super) fn insert(&mut self, id: CommandId, record: impl FnOnce() -> Record) -> u32 {
-        let slot = self.records.insert(Boxed::new(record));
+    /// Adds a live hold, booking or block whose id is not known.
+    #[inline]
+    pub(super) fn insert(&mut self, record: Record) -> u32 {
+        let id = record.id.into();
+        let slot = self.records.insert(Box::new(record)) as u32;
         self.ids.insert(hash(id), slot);
         slot
     }
@@ -180,7 +168,7 @@ impl Registry {
 
     /// Moves a live hold, booking or block, whose state says how it ended, to the finished ones.
     pub(super) fn finish(&mut self, slot: u32, at: Timestamp) {
-        let record = self.records.remove(slot).into_record();
+        let record = *self.records.remove(slot as usize);
         let id = record.id.into();
         let what = Finished::Record(record);
         let place = self.memory.append(at, |out| finished::put(out, at, &what));
@@ -209,7 +197,7 @@ impl Registry {
             panic!("only a hold comes back to life")
         };
         self.memory.take_out(place);
-        let slot = self.records.insert(Boxed::new(|| record));
+        let slot = self.records.insert(Box::new(record)) as u32;
         self.ids.replace(hash, tagged, slot);
         slot
     }
@@ -234,7 +222,8 @@ impl Registry {
 
     /// Bytes on the heap, without what records own.
     pub(super) fn heap_bytes(&self) -> usize {
-        let records = self.records.heap_bytes() + self.records.len() * size_of::<Record>();
+        let slots = self.records.capacity() * size_of::<(usize, Box<Record>)>();
+        let records = slots + self.records.len() * size_of::<Record>();
         self.ids.heap_bytes() + records + self.memory.heap_bytes()
     }
 
@@ -271,7 +260,7 @@ impl Registry {
     #[inline]
     fn id_of(&self, tagged: u32) -> CommandId {
         if tagged & IS_FINISHED == 0 {
-            return self.records[tagged].id.into();
+            return self.record(tagged).id.into();
         }
         self.memory.entry(Place::from_number(tagged)).id()
     }

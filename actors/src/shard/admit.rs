@@ -6,7 +6,7 @@ use super::Shard;
 use super::prefetch::{PREFETCH_WINDOW, find_trips};
 use crate::ask::{Answer, Ask, Failure, Waiter};
 use crate::fetch::fetch_whole;
-use crate::ids::{Legs, LogPosition, Timestamp, TripId};
+use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::line;
 use crate::measures::{UNKNOWN, kind};
 use crate::seat_map::codec::Layouts;
@@ -66,14 +66,7 @@ impl Shard {
         while !asks.as_slice().is_empty() {
             let window = asks.as_slice().iter().take(PREFETCH_WINDOW);
             let numbers = find_trips(&self.directory, window.clone().map(|ask| ask.trip.as_str()));
-            // What nobody looks at is not fetched.
-            let mut asked = numbers;
-            for (ask, number) in window.clone().zip(&mut asked) {
-                *number = number.filter(|&number| self.trusted(number, ask).is_none());
-            }
-            if asked.iter().any(Option::is_some) {
-                self.fetch_trips(window.map(|ask| &ask.command), &asked);
-            }
+            self.fetch_trips(window.map(|ask| &ask.command), &numbers);
             for number in numbers {
                 if let Some(ask) = asks.as_slice().get(PREFETCH_WINDOW) {
                     fetch_whole(ask);
@@ -130,17 +123,10 @@ impl Shard {
     }
 
     /// Counts an answer. It leaves by the end of the turn.
-    #[inline(always)]
+    #[inline]
     pub(super) fn answer(&mut self, kind: usize, waiter: Waiter, answer: Answer) {
         self.measures.answered(kind, &answer);
         self.outbox.put(waiter, answer);
-    }
-
-    /// All legs of a trip, if a command for it is a hold that goes into the log without a check.
-    #[inline]
-    fn trusted(&self, number: u32, ask: &Ask) -> Option<Legs> {
-        let legs = self.directory.cells()[number as usize].trust.legs()?;
-        (!ask.resent && ask.command.is_complete_hold()).then_some(legs)
     }
 
     /// The pre-check can only refuse, or repeat an answer. It speaks only while `may_answer`: a leader
@@ -157,10 +143,7 @@ impl Shard {
                 _ => unless_unreadable(&ask.command),
             };
         };
-        if let Some(legs) = self.trusted(number, ask) {
-            ask.command.complete(legs);
-            return Way::Propose;
-        }
+
         let tick = self.tick;
         let trip = match self.directory.activate(number) {
             Ok(Some(trip)) => trip,
@@ -170,10 +153,7 @@ impl Shard {
         };
         trip.touched_at_tick = tick;
         let may_answer = may_answer || planted(Mutant::IgnoresTheLease);
-        let admission = trip.admit(now, &mut ask.command);
-        let (legs, is_good) =
-            (trip.map().legs(), matches!(admission, Ok(Admission::Propose | Admission::Known(..))));
-        let way = match admission {
+        match trip.admit(now, &mut ask.command) {
             Ok(Admission::Known(position, outcome)) if may_answer => {
                 Way::Answer(decided(trip.map(), position, &ask.command, outcome))
             }
@@ -186,14 +166,7 @@ impl Shard {
             Ok(Admission::Known(..) | Admission::Refuse(_)) => unless_unreadable(&ask.command),
             Ok(Admission::Propose) => Way::Propose,
             Err(_) => Way::Answer(Answer::Failed(Failure::Fenced)),
-        };
-        let trust = &mut self.directory.cell_mut(number).trust;
-        if is_good {
-            trust.found_good(legs)
-        } else {
-            trust.refused()
         }
-        way
     }
 
     /// A layout that is applied here will be known wherever the entry is applied.

@@ -8,16 +8,15 @@ use tracing::error;
 
 use super::Shard;
 use super::admit::decided;
-use super::lookahead::{Logged, Lookahead, Upcoming};
+use super::lookahead::{Lookahead, Upcoming};
 use crate::ask::{Answer, Failure, Waiter};
 use crate::directory::{Load, Slot};
 use crate::entry::{EntryReader, Kind};
-use crate::expiry::Expiry;
 use crate::fetch::fetch_to_read;
 use crate::ids::{LogIndex, LogPosition, Timestamp, TripId};
 use crate::line::{self, hold_of};
-use crate::measures::{HOLD, kind};
-use crate::seat_map::{Command, CommandBody, Journal, Open, PlainHold, Refusal, SeatMap};
+use crate::measures::kind;
+use crate::seat_map::{Command, CommandBody, Open, Refusal, SeatMap};
 use crate::trip::{Recorded, Trip, guarded};
 
 /// What the commands of one entry are applied with.
@@ -66,60 +65,12 @@ impl Shard {
         while let Some(Upcoming { trip, number, command, .. }) = commands.next(&self.directory)? {
             let position = LogPosition::new(LogIndex::new(entry.index), slot);
             slot += 1;
-            let mut waiter = waiters.next().flatten();
+            let waiter = waiters.next().flatten();
             fetch_to_read(waiters.as_slice());
-            let command = match command {
-                Logged::Hold(hold) => {
-                    if let Some(number) = *number
-                        && !turn.followed
-                        && self.grant(turn, position, number, hold, &mut waiter)?
-                    {
-                        continue;
-                    }
-                    &hold.to_command()
-                }
-                Logged::Other(command) => command,
-            };
+
             self.apply_command(turn, position, (trip, *number), command, waiter)?;
         }
         Ok(())
-    }
-
-    /// Grants a hold if that is all there is to do; false: it has to be decided as any other command.
-    #[inline(always)]
-    fn grant(
-        &mut self,
-        turn: Turn,
-        position: LogPosition,
-        number: u32,
-        hold: &PlainHold,
-        waiter: &mut Option<Waiter>,
-    ) -> Result<bool, String> {
-        self.audit_before_change(number);
-        let Some(trip) = self.directory.activate(number).map_err(|bad| bad.0)? else {
-            return Ok(false);
-        };
-        trip.touched_at_tick = self.tick;
-        let had = Load::of(trip.map());
-        match trip.grant(turn.at, position, hold, &mut self.journal) {
-            Ok(true) => {}
-            Ok(false) => return Ok(false),
-            Err(panicked) => {
-                self.directory.load_changed(had, Load::default());
-                self.fence(number, &panicked.0);
-                return Ok(false);
-            }
-        }
-        look_after(trip, number, &mut self.expiry, &mut self.journal);
-        self.measures.expired_holds += u64::from(trip.map().swept()) * u64::from(turn.own);
-        let (has, at) = (Load::of(trip.map()), trip.map().clock());
-        self.directory.load_changed(had, has);
-        if let Some(waiter) = waiter.take() {
-            self.measures.through_log += 1;
-            let outcome = hold.granted(at, position);
-            self.answer(HOLD, waiter, Answer::Decided { outcome, position, layout: None });
-        }
-        Ok(true)
     }
 
     fn apply_command(
@@ -173,16 +124,17 @@ impl Shard {
                 if let CommandBody::Forget { before } = command.body {
                     self.forgetting.heed(before);
                 }
-                look_after(trip, number, &mut self.expiry, &mut self.journal);
+                if let Some(deadline) = trip.map().next_deadline() {
+                    self.expiry.register(number, &mut trip.registered, deadline);
+                }
+                if !trip.watchers.is_empty() {
+                    trip.send_to_watchers(&mut self.journal);
+                }
                 self.measures.expired_holds += u64::from(trip.map().swept()) * u64::from(turn.own);
                 let has = Load::of(trip.map());
                 let decided_at = trip.map().decided_at();
-                let refused = outcome.is_err();
                 let answer = wanted.then(|| decided(trip.map(), decided_at, command, outcome));
                 self.directory.load_changed(had, has);
-                if refused && turn.own {
-                    self.directory.cell_mut(number).trust.refused();
-                }
                 Ok(answer)
             }
             Err(panicked) => {
@@ -217,11 +169,9 @@ impl Shard {
                 map.hand_over_changes(&mut self.journal);
                 let outcome = Ok(map.opened());
                 let answer = Answer::Decided { outcome, position, layout: None };
-                let legs = map.legs();
                 let mut trip = Trip::new(map);
                 trip.touched_at_tick = self.tick;
-                let number = self.directory.add(id, Slot::Active(Box::new(trip)));
-                self.directory.cell_mut(number).trust.found_good(legs);
+                self.directory.add(id, Slot::Active(Box::new(trip)));
                 answer
             }
             Ok(Err(refusal)) => Answer::Decided { outcome: Err(refusal), position, layout: None },
@@ -237,16 +187,5 @@ impl Shard {
         let trip = &self.directory.cells()[number as usize].id;
         error!(shard = %self.id, %trip, why, "a trip is fenced after a panic in its turn");
         self.directory.fence(number, why);
-    }
-}
-
-/// What follows from a turn: when the trip's next hold is due, and what its watchers are told.
-#[inline]
-fn look_after(trip: &mut Trip, number: u32, expiry: &mut Expiry, journal: &mut Journal) {
-    if let Some(deadline) = trip.map().next_deadline() {
-        expiry.register(number, &mut trip.registered, deadline);
-    }
-    if !trip.watchers.is_empty() {
-        trip.send_to_watchers(journal);
     }
 }

@@ -1,16 +1,15 @@
 //! The commands of an entry, read ahead of their turns, so that what they touch is in the cache by then.
 //!
-//! A command's memory is a chain: its trip (`finder.rs`) leads to its tables, those to a
+//! A command's memory is a chain: its trip leads to its tables, those to a
 //! record. Every other turn a command that waits here follows one more link. So memory works while the processor
 //! decides, and is never asked for more at once than it can have on its way: software-pipelined prefetching (Chen et al.,
 //! "Improving Hash Join Performance through Prefetching", ICDE 2004).
 
-use super::finder::{Finder, Found};
 use crate::directory::Directory;
 use crate::entry::EntryReader;
 use crate::ids::Timestamp;
-use crate::seat_map::codec::{self, LoggedHold};
-use crate::seat_map::{Coming, Command, Link, PlainHold, SeatMap};
+use crate::seat_map::codec;
+use crate::seat_map::{Command, Link, SeatMap};
 use crate::trip::guarded;
 
 /// Steps from one link to the next: memory can take longer than one turn does.
@@ -27,7 +26,7 @@ const PLACES: usize = (LEAD_STEPS + 1).next_power_of_two();
 
 /// Gives the commands of an entry in their order.
 pub(super) struct Lookahead<'a> {
-    finder: Finder<'a>,
+    reader: EntryReader<'a>,
     /// The log time at which they are applied.
     at: Timestamp,
     /// What was read in each of the last steps; nothing before the entry's beginning and behind its end.
@@ -44,20 +43,12 @@ pub(super) struct Upcoming<'a> {
     pub(super) number: Option<u32>,
     /// It touches more than its trip's tables.
     has_links: bool,
-    pub(super) command: Logged,
-}
-
-/// A command of the log.
-pub(super) enum Logged {
-    /// The hold of nearly every buyer.
-    Hold(PlainHold),
-    /// Any other.
-    Other(Command),
+    pub(super) command: Command,
 }
 
 impl<'a> Lookahead<'a> {
     pub(super) fn new(reader: EntryReader<'a>, at: Timestamp) -> Self {
-        Self { finder: Finder::new(reader), at, ring: [const { None }; PLACES], steps: 0 }
+        Self { reader, at, ring: [const { None }; PLACES], steps: 0 }
     }
 
     /// The command whose turn it is; none at the end of the entry.
@@ -78,37 +69,29 @@ impl<'a> Lookahead<'a> {
     }
 
     /// The place of what was read so many links ago.
-    #[inline(always)]
+    #[inline]
     fn place(&self, age: usize) -> usize {
         self.steps.wrapping_sub(age * STEPS_A_LINK) % PLACES
     }
 
     /// Reads one more command, and asks for its trip.
-    #[inline(always)]
+    #[inline]
     fn read(&mut self, directory: &Directory) -> Result<(), String> {
         let place = &mut self.ring[self.place(0)];
         *place = None;
-        let Some(Found { trip, number, bytes }) = self.finder.next(directory)? else {
-            return Ok(());
-        };
+        let Some((trip, bytes)) = self.reader.next().map_err(|bad| bad.0)? else { return Ok(()) };
+        let number = directory.find(trip);
         if let Some(trip) = number.and_then(|number| directory.active_trip(number)) {
             trip.prefetch();
         }
-        let upcoming = |command| Some(Upcoming { trip, number, has_links: false, command });
-        if let Some(hold) = LoggedHold::find(bytes) {
-            *place = upcoming(Logged::Hold(hold.read_head().map_err(|bad| bad.to_string())?));
-            if let Some(Upcoming { command: Logged::Hold(plain), .. }) = place {
-                hold.read_rest(plain).map_err(|bad| bad.to_string())?;
-            }
-        } else {
-            let command = codec::decode_command(bytes, &|digest| directory.layouts.get(digest));
-            *place = upcoming(Logged::Other(command.map_err(|bad| bad.to_string())?));
-        }
+        let command = codec::decode_command(bytes, &|digest| directory.layouts.get(digest));
+        let command = command.map_err(|bad| bad.to_string())?;
+        *place = Some(Upcoming { trip, number, has_links: false, command });
         Ok(())
     }
 
     /// From a trip to what the command touches there, and to what expires before it.
-    #[inline(always)]
+    #[inline]
     fn fetch_state(&mut self, directory: &Directory) {
         self.follow(4, Link::End, directory);
         self.follow(3, Link::Record, directory);
@@ -116,33 +99,25 @@ impl<'a> Lookahead<'a> {
         if let Some(one) = &mut self.ring[self.place(1)]
             && let Some(map) = one.map(directory)
         {
-            one.has_links = map.prefetch(one.coming(), self.at);
+            one.has_links = map.prefetch_tables(&one.command, self.at);
         }
     }
 
     /// Follows a link for what was read so many links ago.
-    #[inline(always)]
+    #[inline]
     fn follow(&self, age: usize, link: Link, directory: &Directory) {
         if let Some(one @ Upcoming { has_links: true, .. }) = &self.ring[self.place(age)]
             && let Some(map) = one.map(directory)
         {
-            map.prefetch_link(link, one.coming(), self.at);
+            map.prefetch_holds(link, &one.command, self.at);
         }
     }
 }
 
 impl Upcoming<'_> {
     /// Its trip's seat map, if that is in memory.
-    #[inline(always)]
+    #[inline]
     fn map<'a>(&self, directory: &'a Directory) -> Option<&'a SeatMap> {
         Some(directory.active_trip(self.number?)?.map())
-    }
-
-    #[inline(always)]
-    fn coming(&self) -> Coming<'_> {
-        match &self.command {
-            Logged::Hold(hold) => Coming::Hold(hold),
-            Logged::Other(command) => Coming::Command(command),
-        }
     }
 }

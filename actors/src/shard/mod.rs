@@ -10,7 +10,6 @@ mod admit;
 mod apply;
 mod audit;
 mod expire;
-mod finder;
 mod forget;
 mod handle;
 mod lapse;

@@ -1,12 +1,12 @@
 //! Bringing trips into the cache before the first of them is looked at: those of a batch of commands, and those that are due.
 //!
-//! See [`crate::seat_map::SeatMap::prefetch`] for why, and `lookahead.rs` for the same after the log.
+//! See [`crate::seat_map::SeatMap::prefetch_tables`] for why, and `lookahead.rs` for the same after the log.
 
 use super::Shard;
 use crate::directory::Directory;
 use crate::fetch::fetch;
 use crate::ids::Timestamp;
-use crate::seat_map::{Coming, Command, Link};
+use crate::seat_map::{Command, Link};
 use crate::trip::{Trip, guarded};
 
 /// Commands that are prefetched together, at most: enough for their waits to overlap, few enough that
@@ -53,14 +53,17 @@ impl Shard {
         // The first lines right behind each other, so that their pages are looked for together.
         trips.into_iter().flatten().for_each(fetch);
         trips.into_iter().flatten().for_each(Trip::prefetch);
-        let all = trips.iter().zip(commands.map(Coming::Check));
-        let active = all.filter_map(|(trip, coming)| Some(((*trip)?.map(), coming)));
+        let all = trips.iter().zip(commands);
+        let active = all.filter_map(|(trip, command)| Some(((*trip)?.map(), command)));
         // A check lets nothing expire.
         let at = Timestamp::default();
         let _ = guarded(|| {
-            if active.clone().fold(false, |more, (map, coming)| map.prefetch(coming, at) | more) {
+            if active
+                .clone()
+                .fold(false, |more, (map, command)| map.prefetch_tables(command, at) | more)
+            {
                 for link in [Link::Slot, Link::Record] {
-                    active.clone().for_each(|(map, coming)| map.prefetch_link(link, coming, at));
+                    active.clone().for_each(|(map, command)| map.prefetch_holds(link, command, at));
                 }
             }
         });

@@ -31,8 +31,7 @@ fn restored(map: &SeatMap) -> SeatMap {
     restored
 }
 
-/// Applies a command as a replica does: read from the log, and where it is a hold like most, granted without being
-/// turned into a command.
+/// Applies a command as a replica does, after a round trip through the log encoding.
 fn replay(map: &mut SeatMap, at: Timestamp, pos: LogPosition, command: &Command) -> Outcome {
     let mut canonical = command.clone();
     let command = map.canonical(&mut canonical).map_or(command, |()| &canonical);
@@ -40,11 +39,7 @@ fn replay(map: &mut SeatMap, at: Timestamp, pos: LogPosition, command: &Command)
         return map.apply(at, pos, command);
     }
     let bytes = codec::encode_command(command, codec::Layouts::Inline);
-    if let Some(hold) = codec::LoggedHold::find(&bytes).map(|hold| hold.read().unwrap())
-        && map.grant(at, pos, &hold)
-    {
-        return hold.granted(map.clock(), pos);
-    }
+
     map.apply(at, pos, &codec::decode_command(&bytes, &|_| None).unwrap())
 }
 

@@ -41,7 +41,7 @@ async fn a_refusal_needs_the_log_only_while_the_lease_is_not_confirmed() {
 }
 
 #[tokio::test]
-async fn only_a_trip_that_has_said_no_is_asked_before_the_log() {
+async fn a_taken_seat_is_refused_without_a_log_entry() {
     let rig = Rig::new(DEADLINE).await;
     let entries = async |id, seat| {
         let before = rig.entries();
@@ -49,27 +49,10 @@ async fn only_a_trip_that_has_said_no_is_asked_before_the_log() {
         (is_held(&answer), is_taken(&answer), rig.entries() - before)
     };
     assert_eq!(entries(1, 0).await, (true, false, 1));
-    assert_eq!(entries(2, 0).await, (false, true, 1), "nothing was refused so far");
     assert_eq!(entries(3, 0).await, (false, true, 0));
     assert_eq!(entries(4, 1).await, (true, false, 1));
     let audit = rig.audit().await;
     assert_eq!(audit.violations, Vec::<String>::new());
-}
-
-/// Among very many trips nearly every hold is a trip's first one.
-#[tokio::test]
-async fn a_trip_is_trusted_from_its_opening_and_the_log_refuses_what_the_check_would() {
-    let rig = Rig::new(DEADLINE).await;
-    let refusal = async |id| {
-        let before = rig.entries();
-        match rig.ask(id, hold_of_number(4)).await {
-            Answer::Decided { outcome: Err(refusal), .. } => (refusal, rig.entries() - before),
-            other => panic!("a fifth of four seats: {other:?}"),
-        }
-    };
-    let ((by_the_log, first), (by_the_check, second)) = (refusal(1).await, refusal(2).await);
-    assert_eq!((first, second), (1, 0), "entries");
-    assert_eq!(by_the_log, by_the_check);
 }
 
 /// Commands are read, and their trips looked for, some turns before their own.

@@ -1,10 +1,12 @@
 //! The bytes of a command. The tags are part of the log: they are never used again for another command.
+//!
+//! Patterns list every field, so that adding one without encoding it is a compile error.
 
 use std::sync::Arc;
 
 use super::open::{get_late, put_late};
 use super::wire::{Reader, invalid, put_legs, put_number, put_seats, put_text};
-use super::{DecodeError, Layouts, Resolver, open};
+use super::{DecodeError, Layouts, Resolver, legacy, open};
 use crate::seat_map::attributes::Attributes;
 use crate::seat_map::command::{
     Adjacent, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow, Extend, Hold,
@@ -17,58 +19,59 @@ use proto::ids::Fence;
 
 /// Writes a command: its id, its tag, its fields.
 pub(super) fn put(out: &mut Vec<u8>, command: &Command, layouts: Layouts) {
-    out.extend_from_slice(command.id.as_bytes());
-    match &command.body {
+    let Command { id, body } = command;
+    out.extend_from_slice(id.as_bytes());
+    match body {
         CommandBody::Open(open) => {
             out.push(1);
             open::put(out, open, layouts);
         }
-        CommandBody::Hold(hold) => {
+        CommandBody::Hold(Hold { buyer, seats, legs, ttl_ms }) => {
             out.push(2);
-            put_text(out, hold.buyer.as_str());
-            put_seat_names(out, &hold.seats);
-            put_span(out, hold.legs);
-            put_number(out, hold.ttl_ms);
+            put_text(out, buyer.as_str());
+            put_seat_names(out, seats);
+            put_span(out, *legs);
+            put_number(out, *ttl_ms);
         }
         CommandBody::HoldBest(best) => put_best(out, best),
         CommandBody::HoldQuantity(hold) => put_quantity(out, hold),
-        CommandBody::Extend(extend) => {
+        CommandBody::Extend(Extend { hold, ttl_ms }) => {
             out.push(5);
-            out.extend_from_slice(extend.hold.as_bytes());
-            put_number(out, extend.ttl_ms);
+            out.extend_from_slice(hold.as_bytes());
+            put_number(out, *ttl_ms);
         }
-        CommandBody::BeginPayment(payment) => {
+        CommandBody::BeginPayment(BeginPayment { hold, window_ms }) => {
             out.push(6);
-            out.extend_from_slice(payment.hold.as_bytes());
-            put_number(out, payment.window_ms);
+            out.extend_from_slice(hold.as_bytes());
+            put_number(out, *window_ms);
         }
-        CommandBody::Confirm(confirm) => {
+        CommandBody::Confirm(Confirm { hold, fence, late }) => {
             out.push(7);
-            out.extend_from_slice(confirm.hold.as_bytes());
-            put_fence(out, confirm.fence);
-            out.push(confirm.late.map_or(0, put_late));
+            out.extend_from_slice(hold.as_bytes());
+            put_fence(out, *fence);
+            out.push(late.map_or(0, put_late));
         }
-        CommandBody::Release(release) => {
+        CommandBody::Release(Release { hold }) => {
             out.push(8);
-            out.extend_from_slice(release.hold.as_bytes());
+            out.extend_from_slice(hold.as_bytes());
         }
-        CommandBody::Cancel(cancel) => {
+        CommandBody::Cancel(Cancel { hold, part }) => {
             out.push(9);
-            out.extend_from_slice(cancel.hold.as_bytes());
-            put_part(out, &cancel.part);
+            out.extend_from_slice(hold.as_bytes());
+            put_part(out, part);
         }
-        CommandBody::Swap(swap) => {
+        CommandBody::Swap(Swap { hold, fence, give, take }) => {
             out.push(10);
-            out.extend_from_slice(swap.hold.as_bytes());
-            put_fence(out, swap.fence);
-            put_seat_names(out, &swap.give);
-            put_seat_names(out, &swap.take);
+            out.extend_from_slice(hold.as_bytes());
+            put_fence(out, *fence);
+            put_seat_names(out, give);
+            put_seat_names(out, take);
         }
         CommandBody::Block(block) => put_block(out, block),
-        CommandBody::Unblock(unblock) => {
+        CommandBody::Unblock(Unblock { block, part }) => {
             out.push(12);
-            out.extend_from_slice(unblock.block.as_bytes());
-            put_part(out, &unblock.part);
+            out.extend_from_slice(block.as_bytes());
+            put_part(out, part);
         }
         CommandBody::Freeze => out.push(13),
         CommandBody::Thaw => out.push(14),
@@ -78,10 +81,10 @@ pub(super) fn put(out: &mut Vec<u8>, command: &Command, layouts: Layouts) {
             out.push(19);
             put_number(out, before.as_unix_ms());
         }
-        CommandBody::ExpireNow(expire) => {
+        CommandBody::ExpireNow(ExpireNow { hold }) => {
             out.push(18);
-            out.push(u8::from(expire.hold.is_some()));
-            if let Some(hold) = expire.hold {
+            out.push(u8::from(hold.is_some()));
+            if let Some(hold) = *hold {
                 out.extend_from_slice(hold.as_bytes());
             }
         }
@@ -154,37 +157,41 @@ pub(super) fn get(
             hold: if reader.flag("hold")? { Some(reader.hold()?) } else { None },
         }),
         19 => CommandBody::Forget { before: reader.timestamp()? },
+        20 if outer => CommandBody::Hold(legacy::get_fixed_width_hold(reader)?),
         _ => return invalid("command"),
     };
     Ok(Command { id, body })
 }
 
 fn put_quantity(out: &mut Vec<u8>, hold: &HoldQuantity) {
+    let HoldQuantity { buyer, zone, quantity, legs, ttl_ms } = hold;
     out.push(4);
-    put_text(out, hold.buyer.as_str());
-    put_zone(out, &hold.zone);
-    put_number(out, hold.quantity.into());
-    put_span(out, hold.legs);
-    put_number(out, hold.ttl_ms);
+    put_text(out, buyer.as_str());
+    put_zone(out, zone);
+    put_number(out, (*quantity).into());
+    put_span(out, *legs);
+    put_number(out, *ttl_ms);
 }
 
 fn put_best(out: &mut Vec<u8>, best: &HoldBest) {
+    let HoldBest { buyer, quantity, zone, required, wanted, avoided, adjacent, legs, ttl_ms } =
+        best;
     out.push(3);
-    put_text(out, best.buyer.as_str());
-    put_number(out, best.quantity.into());
-    match &best.zone {
+    put_text(out, buyer.as_str());
+    put_number(out, (*quantity).into());
+    match zone {
         None => out.push(0),
         Some(zone) => {
             out.push(1);
             put_zone(out, zone);
         }
     }
-    for attributes in [best.required, best.wanted, best.avoided] {
+    for attributes in [*required, *wanted, *avoided] {
         put_number(out, attributes.bits().into());
     }
-    out.push(u8::from(best.adjacent == Adjacent::Required));
-    put_span(out, best.legs);
-    put_number(out, best.ttl_ms);
+    out.push(u8::from(*adjacent == Adjacent::Required));
+    put_span(out, *legs);
+    put_number(out, *ttl_ms);
 }
 
 fn get_best(reader: &mut Reader<'_>) -> Result<HoldBest, DecodeError> {
@@ -199,8 +206,9 @@ fn get_best(reader: &mut Reader<'_>) -> Result<HoldBest, DecodeError> {
 }
 
 fn put_block(out: &mut Vec<u8>, block: &Block) {
+    let Block { stock, legs, note } = block;
     out.push(11);
-    match &block.stock {
+    match stock {
         Stock::Seats(seats) => {
             out.push(0);
             put_seat_names(out, seats);
@@ -211,8 +219,8 @@ fn put_block(out: &mut Vec<u8>, block: &Block) {
             put_number(out, (*count).into());
         }
     }
-    put_span(out, block.legs);
-    put_text(out, block.note.as_str());
+    put_span(out, *legs);
+    put_text(out, note.as_str());
 }
 
 fn get_block(reader: &mut Reader<'_>) -> Result<Block, DecodeError> {
@@ -242,7 +250,7 @@ fn put_seat_names(out: &mut Vec<u8>, seats: &Seats) {
     }
 }
 
-#[inline(always)]
+#[inline]
 fn get_seat_names(reader: &mut Reader<'_>) -> Result<Seats, DecodeError> {
     if !reader.flag("seats")? {
         return reader.seats().map(Seats::Numbers);
@@ -282,7 +290,7 @@ fn put_span(out: &mut Vec<u8>, span: Span) {
     }
 }
 
-#[inline(always)]
+#[inline]
 fn get_span(reader: &mut Reader<'_>) -> Result<Span, DecodeError> {
     if reader.flag("legs")? { reader.legs().map(Span::Legs) } else { Ok(Span::Whole) }
 }

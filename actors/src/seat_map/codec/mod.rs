@@ -4,16 +4,14 @@
 //! ids are 16 bytes; texts and lists begin with their length. There is one encoding of a value, so that
 //! equal states have equal bytes. Decoding is bounded: whatever the bytes, it never panics and, apart
 //! from the seats and legs of a trip itself, never allocates more than a small multiple of their number.
-//!
-//! Most holds have a form of their own in the log (`plain.rs`). The one that every hold had before is still read.
 
 mod command;
 pub(super) mod finished;
 mod layout;
+mod legacy;
 mod memory;
 mod open;
 mod outcome;
-mod plain;
 mod state;
 mod wire;
 
@@ -22,10 +20,11 @@ use std::sync::Arc;
 
 use super::SeatMap;
 use super::command::Command;
+#[expect(deprecated)]
+pub use super::deprecated::LoggedHold;
 use super::layout::{Layout, LayoutDigest, LayoutSpec};
 use super::open::Open;
 use super::reply::Outcome;
-pub use plain::LoggedHold;
 use wire::Reader;
 
 /// The version of commands in the log.
@@ -105,18 +104,12 @@ pub fn encode_command(command: &Command, layouts: Layouts) -> Vec<u8> {
 
 /// Like [`encode_command`], at the end of a buffer that is used again.
 pub fn encode_command_into(command: &Command, layouts: Layouts, out: &mut Vec<u8>) {
-    if plain::put(out, command) {
-        return;
-    }
     out.push(COMMAND_VERSION);
     command::put(out, command, layouts);
 }
 
 /// Decodes a command of the log.
 pub fn decode_command(bytes: &[u8], resolver: Resolver<'_>) -> Result<Command, DecodeError> {
-    if let Some(hold) = LoggedHold::find(bytes) {
-        return hold.read().map(|plain| plain.to_command());
-    }
     let mut reader = Reader::new(bytes);
     reader.version(COMMAND_VERSION)?;
     let command = command::get(&mut reader, resolver, true)?;

@@ -9,33 +9,43 @@ use crate::seat_map::open::{LatePolicy, Open, Rules, Stop};
 
 /// Writes the layout (its digest first), title, stops and rules.
 pub(super) fn put(out: &mut Vec<u8>, open: &Open, layouts: Layouts) {
-    out.extend_from_slice(&open.layout.digest().0);
+    let Open { title, stops, layout, rules } = open;
+    out.extend_from_slice(&layout.digest().0);
     match layouts {
         Layouts::ByDigest => out.push(0),
         Layouts::Inline => {
             out.push(1);
-            layout::put(out, open.layout.spec());
+            layout::put(out, layout.spec());
         }
     }
-    put_text(out, &open.title);
-    put_number(out, open.stops.len() as u64);
-    for stop in &open.stops {
-        put_text(out, &stop.name);
-        put_moment(out, stop.arrives_at);
-        put_moment(out, stop.departs_at);
-        out.push(u8::from(stop.boarding) | u8::from(stop.alighting) << 1);
+    put_text(out, title);
+    put_number(out, stops.len() as u64);
+    for Stop { name, arrives_at, departs_at, boarding, alighting } in stops {
+        put_text(out, name);
+        put_moment(out, *arrives_at);
+        put_moment(out, *departs_at);
+        out.push(u8::from(*boarding) | u8::from(*alighting) << 1);
     }
-    let rules = &open.rules;
-    put_moment(out, rules.sale_opens_at);
-    put_moment(out, rules.sale_closes_at);
-    put_number(out, rules.max_seats_per_buyer.into());
-    put_number(out, rules.max_seats_per_hold.into());
-    put_number(out, rules.ttl_min_ms);
-    put_number(out, rules.ttl_default_ms);
-    put_number(out, rules.ttl_max_ms);
-    put_number(out, rules.payment_window_ms);
-    put_number(out, rules.hold_cap_ms);
-    out.push(put_late(rules.late));
+    let Rules {
+        sale_opens_at,
+        sale_closes_at,
+        max_seats_per_buyer,
+        max_seats_per_hold,
+        ttl_min_ms,
+        ttl_default_ms,
+        ttl_max_ms,
+        payment_window_ms,
+        hold_cap_ms,
+        late,
+    } = *rules;
+    put_moment(out, sale_opens_at);
+    put_moment(out, sale_closes_at);
+    put_number(out, max_seats_per_buyer.into());
+    put_number(out, max_seats_per_hold.into());
+    for ms in [ttl_min_ms, ttl_default_ms, ttl_max_ms, payment_window_ms, hold_cap_ms] {
+        put_number(out, ms);
+    }
+    out.push(put_late(late));
 }
 
 /// Reads a trip. It may break rules that [`Open::check`] refuses: an answer, not an error.

@@ -94,7 +94,7 @@ fn restore_live(map: &mut SeatMap, record: Record) -> Result<(), DecodeError> {
     if deadline.is_some_and(|deadline| deadline <= map.clock) {
         return invalid("deadline");
     }
-    let slot = map.registry.insert(record.id.into(), || record);
+    let slot = map.registry.insert(record);
     map.take_places(slot, &places);
     if let Some(deadline) = deadline {
         map.deadlines.insert(slot, deadline);

@@ -81,7 +81,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads so many bytes.
-    #[inline(always)]
+    #[inline]
     pub(super) fn take(&mut self, count: usize) -> Result<&'a [u8], DecodeError> {
         let (taken, rest) = self.rest.split_at_checked(count).ok_or(DecodeError::Truncated)?;
         self.rest = rest;
@@ -111,13 +111,13 @@ impl<'a> Reader<'a> {
         }
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) fn byte(&mut self) -> Result<u8, DecodeError> {
         Ok(self.take(1)?[0])
     }
 
     /// Reads a yes or no.
-    #[inline(always)]
+    #[inline]
     pub(super) fn flag(&mut self, what: &'static str) -> Result<bool, DecodeError> {
         match self.byte()? {
             0 => Ok(false),
@@ -127,7 +127,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a number; refuses one that could have been written in fewer bytes.
-    #[inline(always)]
+    #[inline]
     pub(super) fn number(&mut self) -> Result<u64, DecodeError> {
         match self.rest {
             [byte @ ..0x80, rest @ ..] => {
@@ -155,13 +155,13 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a number that fits a smaller type.
-    #[inline(always)]
+    #[inline]
     pub(super) fn small<T: TryFrom<u64>>(&mut self, what: &'static str) -> Result<T, DecodeError> {
         T::try_from(self.number()?).map_err(|_| DecodeError::Invalid { what })
     }
 
     /// Reads the length of a list whose items take at least one byte each.
-    #[inline(always)]
+    #[inline]
     pub(super) fn count(&mut self, max: usize, what: &'static str) -> Result<usize, DecodeError> {
         let count: usize = self.small(what)?;
         if count > max {
@@ -179,25 +179,25 @@ impl<'a> Reader<'a> {
         std::str::from_utf8(self.take(len)?).map_err(|_| DecodeError::Invalid { what })
     }
 
-    #[inline(always)]
-    pub(super) fn bytes16(&mut self) -> Result<[u8; 16], DecodeError> {
-        Ok(self.take(16)?.try_into().expect("16 bytes were taken"))
+    #[inline]
+    pub(super) fn array<const N: usize>(&mut self) -> Result<[u8; N], DecodeError> {
+        Ok(self.take(N)?.try_into().expect("N bytes were taken"))
     }
 
     pub(super) fn digest(&mut self) -> Result<LayoutDigest, DecodeError> {
-        Ok(LayoutDigest(self.bytes16()?))
+        Ok(LayoutDigest(self.array()?))
     }
 
     pub(super) fn hold(&mut self) -> Result<HoldId, DecodeError> {
-        HoldId::new(self.bytes16()?).map_err(|_| DecodeError::Invalid { what: "hold id" })
+        HoldId::new(self.array()?).map_err(|_| DecodeError::Invalid { what: "hold id" })
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) fn command_id(&mut self) -> Result<CommandId, DecodeError> {
-        CommandId::new(self.bytes16()?).map_err(|_| DecodeError::Invalid { what: "command id" })
+        CommandId::new(self.array()?).map_err(|_| DecodeError::Invalid { what: "command id" })
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) fn buyer(&mut self) -> Result<BuyerId, DecodeError> {
         let len = self.count(proto::ids::MAX_BUYER_ID_BYTES, "buyer")?;
         BuyerId::from_utf8(self.take(len)?).ok_or(DecodeError::Invalid { what: "buyer" })
@@ -215,7 +215,7 @@ impl<'a> Reader<'a> {
         self.number().map(Fence::new)
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) fn seat(&mut self) -> Result<SeatNo, DecodeError> {
         self.small("seat").map(SeatNo::new)
     }
@@ -224,7 +224,7 @@ impl<'a> Reader<'a> {
         self.small("zone").map(ZoneNo::new)
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) fn legs(&mut self) -> Result<Legs, DecodeError> {
         let from: u16 = self.small("legs")?;
         let count: u16 = self.small("legs")?;
@@ -232,12 +232,9 @@ impl<'a> Reader<'a> {
         Legs::new(from, to).map_err(|_| DecodeError::Invalid { what: "legs" })
     }
 
-    #[inline(always)]
+    #[inline]
     pub(super) fn seats(&mut self) -> Result<SeatList, DecodeError> {
-        match self.count(MAX_SEATS_PER_COMMAND, "seats")? {
-            1 => self.seat().map(SeatList::one),
-            count => (0..count).map(|_| self.seat()).collect(),
-        }
+        (0..self.count(MAX_SEATS_PER_COMMAND, "seats")?).map(|_| self.seat()).collect()
     }
 
     /// Reads places as the seat map makes them: at least one, seats ascending.
