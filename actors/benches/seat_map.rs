@@ -90,7 +90,7 @@ fn command_id(number: u64) -> CommandId {
 }
 
 fn hold_on(id: u64, seat: u32, legs: Legs) -> Command {
-    let seats = Seats::Numbers(Few::one(SeatNo::new(seat)));
+    let seats = Seats::Numbers(InlineVec::one(SeatNo::new(seat)));
     let buyer = BuyerId::new("buyer-0001").unwrap();
     let body = Hold { buyer, seats, legs: Span::Legs(legs), ttl_ms: 600_000 };
     Command { id: command_id(id), body: CommandBody::Hold(body) }
@@ -126,7 +126,7 @@ fn best(id: u64, quantity: u32) -> Command {
     Command { id: command_id(id), body: CommandBody::HoldBest(body) }
 }
 
-/// Measures commands that fill an empty trip: a fresh one for every round, its making not counted.
+/// ShardMetrics commands that fill an empty trip: a fresh one for every round, its making not counted.
 fn fill(c: &mut Criterion, name: &str, trip: &Trip, commands: &[Command]) {
     let mut group = c.benchmark_group("seat_map");
     group.throughput(Throughput::Elements(u64::from(SEATS)));

@@ -16,12 +16,12 @@ use parking_lot::Mutex;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use raft::snapshot::SnapshotStore;
 use raft::{Committed, Leadership, Machine as _, OnFailure, ShardLog, Stopped};
-use seatgrid_actors::ask::{Answer, AnswerSink, Ask, NEVER, Waiter};
 use seatgrid_actors::clock::Clock;
 use seatgrid_actors::ids::{BuyerId, CommandId, SeatNo, ShardId, TripId, ZoneNo};
+use seatgrid_actors::request::{Answer, AnswerSink, CommandRequest, NEVER, Waiter};
 use seatgrid_actors::seat_map::{
-    Attributes, Command, CommandBody, Few, Hold, Layout, LayoutSpec, Open, Reply, Rules, SeatSpec,
-    Seats, Span, Stop, ZoneKind, ZoneSpec,
+    Attributes, Command, CommandBody, Hold, InlineVec, Layout, LayoutSpec, Open, Reply, Rules,
+    SeatSpec, Seats, Span, Stop, ZoneKind, ZoneSpec,
 };
 use seatgrid_actors::shard::{ShardHandle, ShardSettings};
 
@@ -219,7 +219,7 @@ fn holds(per_trip: u32) -> Vec<(TripId, Command)> {
     let command = |number: u32| {
         let hold = Hold {
             buyer: BuyerId::new(&format!("buyer-{number}")).unwrap(),
-            seats: Seats::Numbers(Few::one(SeatNo::new(number / TRIPS))),
+            seats: Seats::Numbers(InlineVec::one(SeatNo::new(number / TRIPS))),
             legs: Span::Whole,
             ttl_ms: 60_000,
         };
@@ -236,7 +236,7 @@ fn resident_bytes() -> u64 {
 
 async fn run(batch: usize, per_trip: u32) {
     let granted = Arc::new(Granted::default());
-    let ask = |(trip, command)| Ask {
+    let ask = |(trip, command)| CommandRequest {
         trip,
         command,
         waiter: Waiter { sink: granted.clone(), tag: 0 },
@@ -258,7 +258,7 @@ async fn run(batch: usize, per_trip: u32) {
     let mut holds = holds.into_iter().map(ask);
     let mut time = Duration::ZERO;
     loop {
-        let asks: Vec<Ask> = holds.by_ref().take(batch).collect();
+        let asks: Vec<CommandRequest> = holds.by_ref().take(batch).collect();
         let begun = Instant::now();
         if !asks.is_empty() {
             leader.handle.admit(asks);

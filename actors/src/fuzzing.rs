@@ -1,10 +1,10 @@
 //! Doors to this crate's private decoders. They are there for the fuzz targets alone.
 
-use crate::entry::{BadEntry, EntryReader, EntryWriter, Kind, audit_mark};
 use crate::ids::{Timestamp, TripId};
-use crate::record::{self, TripRecord};
+use crate::log::entry::{BadEntry, EntryReader, EntryWriter, Kind, audit_mark};
 use crate::seat_map::codec::{Layouts, PageStore, Resolver};
 use crate::seat_map::{Command, Layout, SeatMap};
+use crate::trips::record::{self, TripRecord};
 
 /// A snapshot record: its key and its value.
 pub type Record = (Vec<u8>, Vec<u8>);

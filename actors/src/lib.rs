@@ -7,27 +7,21 @@
 
 #![warn(missing_docs)]
 
-pub mod ask;
-pub mod audit;
-pub mod clock;
-mod directory;
-pub mod entry;
-mod expiry;
-mod fetch;
+mod collections;
+mod deprecated;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
 pub mod fuzzing;
-mod id_table;
 pub mod limits;
-pub mod line;
-pub mod machine;
-pub mod measures;
-mod outbox;
-mod record;
+mod log;
+pub mod request;
 pub mod seat_map;
-mod sequencer;
 pub mod shard;
-pub mod trip;
-pub mod watch;
+pub mod telemetry;
+mod trips;
 
+#[expect(deprecated)]
+pub use deprecated::{ask, line, measures};
+pub use log::{clock, entry, machine};
 pub use proto::ids;
+pub use trips::{audit, trip, watch};

@@ -148,8 +148,8 @@ fn busy_trip() -> SeatMap {
     let pos = |index| LogPosition::new(LogIndex::new(index), 0);
     let at = |ms| Timestamp::from_unix_ms(ms);
     let mut map = SeatMap::open(at(0), pos(1), id, &open()).unwrap();
-    let part = |seat| Part::Seats(Seats::Numbers(Few::one(SeatNo::new(seat))));
-    let one = |seat| Seats::Numbers(Few::one(SeatNo::new(seat)));
+    let part = |seat| Part::Seats(Seats::Numbers(InlineVec::one(SeatNo::new(seat))));
+    let one = |seat| Seats::Numbers(InlineVec::one(SeatNo::new(seat)));
     let confirm = |hold| Confirm { hold: hold_id(hold), fence: None, late: None };
     let quantity = HoldQuantity {
         buyer: buyer(),

@@ -64,7 +64,7 @@ fn id(number: u128) -> CommandId {
 }
 
 fn hold(seat: u32) -> CommandBody {
-    let seats = Seats::Numbers(Few::one(SeatNo::new(seat)));
+    let seats = Seats::Numbers(InlineVec::one(SeatNo::new(seat)));
     CommandBody::Hold(Hold { buyer: BuyerId::default(), seats, legs: Span::Whole, ttl_ms: 60_000 })
 }
 
@@ -120,7 +120,7 @@ fn a_watcher_that_is_too_far_behind_is_told_so() {
 fn a_trip_of_very_many_legs_sells_its_last_leg() {
     let mut log = Log::open(3, MAX_LEGS + 1);
     let last = proto::ids::Legs::new(MAX_LEGS as u16 - 1, MAX_LEGS as u16).unwrap();
-    let seats = || Seats::Numbers(Few::one(SeatNo::new(2)));
+    let seats = || Seats::Numbers(InlineVec::one(SeatNo::new(2)));
     let on_last =
         Hold { buyer: BuyerId::default(), seats: seats(), legs: Span::Legs(last), ttl_ms: 0 };
     log.apply(0, id(1), CommandBody::Hold(on_last.clone())).unwrap();

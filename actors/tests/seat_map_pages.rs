@@ -86,7 +86,8 @@ impl World {
         let seat = SeatNo::new(self.draw(SEATS.into()) as u32);
         let buyer = BuyerId::new("ann").unwrap();
         let ttl_ms = 1_000 + self.draw(9_000);
-        let hold = Hold { buyer, seats: Seats::Numbers(Few::one(seat)), legs: Span::Whole, ttl_ms };
+        let hold =
+            Hold { buyer, seats: Seats::Numbers(InlineVec::one(seat)), legs: Span::Whole, ttl_ms };
         if let Ok(Reply::Held(grant)) = self.apply(CommandBody::Hold(hold)) {
             self.holds.push(grant.hold);
         }

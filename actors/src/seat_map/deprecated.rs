@@ -3,9 +3,12 @@
 
 use proto::ids::{Legs, LogPosition, Timestamp};
 
-use super::canonical::{is_canonical, is_numbered};
-use super::codec::{DecodeError, decode_command};
-use super::{Command, CommandBody, Grant, Link, Outcome, Places, Reply, SeatMap, Span};
+use super::codec::decode_command;
+use super::codec::values::error::DecodeError;
+use super::commands::canonical::{is_canonical, is_numbered};
+use super::model::Outcome;
+use super::state::SeatMap;
+use super::{Command, CommandBody, Grant, Link, Places, Reply, Span};
 
 /// A hold in canonical form.
 #[deprecated(note = "use `Command`")]
@@ -112,3 +115,7 @@ impl Command {
         }
     }
 }
+
+/// Former name of [`super::InlineVec`].
+#[deprecated(note = "renamed to `InlineVec`")]
+pub type Few<T, const N: usize> = super::InlineVec<T, N>;

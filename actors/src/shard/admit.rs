@@ -1,18 +1,18 @@
 //! Commands of clients: answered at once, or put into the log.
 
-use raft::mutant::{Mutant, planted};
+use mutants::{Mutant, planted};
 
 use super::Shard;
 use super::prefetch::{PREFETCH_WINDOW, find_trips};
-use crate::ask::{Answer, Ask, Failure, Waiter};
-use crate::fetch::fetch_whole;
+use crate::collections::prefetch::fetch_whole;
 use crate::ids::{LogPosition, Timestamp, TripId};
-use crate::line;
-use crate::measures::{UNKNOWN, kind};
+use crate::log::sequencer::Waiters;
+use crate::request::{Answer, CommandRequest, Failure, Waiter};
 use crate::seat_map::codec::Layouts;
 use crate::seat_map::{Command, CommandBody, Outcome, Refusal, Reply, SeatMap};
-use crate::sequencer::Waiters;
-use crate::trip::Admission;
+use crate::telemetry::metrics::{UNKNOWN, kind};
+use crate::telemetry::spans;
+use crate::trips::trip::Admission;
 
 /// What becomes of a command before the log.
 enum Way {
@@ -21,7 +21,7 @@ enum Way {
 }
 
 /// What all commands of a batch are admitted with.
-struct Turn {
+struct AdmitContext {
     /// The log time.
     now: Timestamp,
     /// The clock by which callers stop waiting.
@@ -42,13 +42,13 @@ impl Way {
 }
 
 impl Shard {
-    pub(super) fn admit(&mut self, asks: Vec<Ask>, since_ms: u64) {
+    pub(super) fn admit(&mut self, asks: Vec<CommandRequest>, since_ms: u64) {
         let monotonic_ms = self.clock.monotonic_ms();
         self.mailbox.took(asks.len(), monotonic_ms.saturating_sub(since_ms));
         let leadership = self.leadership();
         if !leadership.leads {
             let failure = Failure::NotLeader { leader: leadership.leader };
-            if line::is_followed() {
+            if spans::is_followed() {
                 asks.iter().for_each(|ask| self.trace_admit(ask, failure.code()));
             }
             asks.into_iter().for_each(|ask| {
@@ -56,11 +56,11 @@ impl Shard {
             });
             return;
         }
-        let turn = Turn {
+        let turn = AdmitContext {
             now: self.now(),
             monotonic_ms,
             may_answer: leadership.may_answer,
-            followed: line::is_followed(),
+            followed: spans::is_followed(),
         };
         let mut asks = asks.into_iter();
         while !asks.as_slice().is_empty() {
@@ -77,7 +77,7 @@ impl Shard {
         }
     }
 
-    fn admit_one(&mut self, turn: &Turn, mut ask: Ask, number: Option<u32>) {
+    fn admit_one(&mut self, turn: &AdmitContext, mut ask: CommandRequest, number: Option<u32>) {
         let way = if ask.wanted_until_ms <= turn.monotonic_ms {
             Way::Answer(Answer::Failed(Failure::Late))
         } else {
@@ -93,7 +93,7 @@ impl Shard {
             }
             Way::Propose => {
                 let times = (turn.monotonic_ms, ask.max_wait_ms());
-                let Ask { ref trip, ref command, waiter, .. } = ask;
+                let CommandRequest { ref trip, ref command, waiter, .. } = ask;
                 let layouts = self.layouts_for(command);
                 let waiter = match self.answer_early(turn.now, trip, command) {
                     Some(answer) => {
@@ -131,7 +131,7 @@ impl Shard {
 
     /// The pre-check can only refuse, or repeat an answer. It speaks only while `may_answer`: a leader
     /// that might have been deposed leaves the decision to the log.
-    fn way(&mut self, turn: &Turn, ask: &mut Ask, number: Option<u32>) -> Way {
+    fn way(&mut self, turn: &AdmitContext, ask: &mut CommandRequest, number: Option<u32>) -> Way {
         let (now, may_answer) = (turn.now, turn.may_answer);
         let Some(number) = number else {
             return match &ask.command.body {
@@ -208,7 +208,7 @@ impl Shard {
 }
 
 /// Whether what a caller is answered has to be remembered, also a refusal.
-fn is_remembered(ask: &Ask) -> bool {
+fn is_remembered(ask: &CommandRequest) -> bool {
     ask.resent && !planted(Mutant::RefusesCopiesUnremembered)
 }
 

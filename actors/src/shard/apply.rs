@@ -2,26 +2,26 @@
 
 use std::sync::Arc;
 
-use raft::mutant::{Mutant, planted};
+use mutants::{Mutant, planted};
 use raft::{Committed, MachineFailed};
 use tracing::error;
 
 use super::Shard;
 use super::admit::decided;
 use super::lookahead::{Lookahead, Upcoming};
-use crate::ask::{Answer, Failure, Waiter};
-use crate::directory::{Load, Slot};
-use crate::entry::{EntryReader, Kind};
-use crate::fetch::fetch_to_read;
+use crate::collections::prefetch::fetch_to_read;
 use crate::ids::{LogIndex, LogPosition, Timestamp, TripId};
-use crate::line::{self, hold_of};
-use crate::measures::kind;
+use crate::log::entry::{EntryReader, Kind};
+use crate::request::{Answer, Failure, Waiter};
 use crate::seat_map::{Command, CommandBody, Open, Refusal, SeatMap};
-use crate::trip::{Recorded, Trip, guarded};
+use crate::telemetry::metrics::kind;
+use crate::telemetry::spans::{self, hold_of};
+use crate::trips::directory::{Load, Slot};
+use crate::trips::trip::{Recorded, Trip, guarded};
 
 /// What the commands of one entry are applied with.
 #[derive(Clone, Copy)]
-struct Turn {
+struct EntryContext {
     /// The entry's log time.
     at: Timestamp,
     /// This replica has proposed the entry.
@@ -58,7 +58,7 @@ impl Shard {
             self.measures.committed(reader.left(), micros);
         }
         let at = if planted(Mutant::ExpiresByItsOwnClock) { self.now() } else { reader.at };
-        let turn = Turn { at, own, followed: line::is_followed() };
+        let turn = EntryContext { at, own, followed: spans::is_followed() };
         let mut waiters = landed.unwrap_or_default().waiters.into_iter();
         let mut slot = 0;
         let mut commands = Lookahead::new(reader, at);
@@ -75,7 +75,7 @@ impl Shard {
 
     fn apply_command(
         &mut self,
-        turn: Turn,
+        turn: EntryContext,
         position: LogPosition,
         (trip, number): (&str, Option<u32>),
         command: &Command,
@@ -84,7 +84,7 @@ impl Shard {
         let kind = kind(&command.body);
         let hold = if turn.followed { hold_of(command) } else { None };
         if let Some(hold) = hold {
-            line::shard_apply(self.id, position, trip, hold, turn.own);
+            spans::shard_apply(self.id, position, trip, hold, turn.own);
         }
         let wanted = waiter.is_some() || hold.is_some();
         // One that was not there yet may have been opened in this very entry.
@@ -93,7 +93,7 @@ impl Shard {
             None => self.apply_to_nobody(turn.at, position, trip, command)?,
         };
         if let (Some(hold), Some(answer @ Answer::Decided { .. })) = (hold, &answer) {
-            line::seat_map_hold(self.id, hold, turn.own, answer.code());
+            spans::seat_map_hold(self.id, hold, turn.own, answer.code());
         }
         if let (Some(waiter), Some(answer)) = (waiter, answer) {
             self.measures.through_log += 1;
@@ -105,7 +105,7 @@ impl Shard {
     /// Gives the answer where it is wanted.
     fn apply_to_trip(
         &mut self,
-        turn: Turn,
+        turn: EntryContext,
         position: LogPosition,
         number: u32,
         command: &Command,

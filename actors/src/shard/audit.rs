@@ -9,11 +9,11 @@ use std::collections::VecDeque;
 use tokio::sync::oneshot;
 
 use super::{Shard, ShardMessage};
-use crate::ask::Failure;
-use crate::audit::{Audit, Tally, share};
-use crate::directory::{Cell, Slot};
 use crate::limits::{AUDIT_STEP_MICROS, AUDITS_KEPT, MAX_VIOLATIONS};
+use crate::request::Failure;
 use crate::seat_map::invariants;
+use crate::trips::audit::{Audit, Tally, share};
+use crate::trips::directory::{Cell, Slot};
 
 /// The audits of a shard.
 #[derive(Default)]

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use super::prefetch::PREFETCH_WINDOW;
 use super::{Shard, ShardMessage};
-use crate::directory::Slot;
 use crate::ids::Timestamp;
 use crate::limits::{
     EXPIRY_GRACE_MS, EXPIRY_PAUSE_MS, EXPIRY_RETRY_MS, EXPIRY_STEP, FOLLOWER_EXPIRY_LAG_MS,
 };
 use crate::seat_map::CommandBody;
+use crate::trips::directory::Slot;
 
 impl Shard {
     /// Goes on with what is due, if this replica still leads.

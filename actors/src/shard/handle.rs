@@ -9,17 +9,17 @@ use raft::ShardLog;
 use raft::snapshot::ShardSnapshots;
 use tokio::sync::{mpsc, oneshot};
 
-use super::readers::{Awaited, Read, Readers};
+use super::read_queue::{Awaited, Read, Readers};
 use super::{Counts, Mailbox, Page, ShardActor, ShardArgs, ShardMessage};
-use crate::ask::{Answer, Ask, Failure};
-use crate::audit::Audit;
-use crate::clock::Clock;
 use crate::ids::{ShardId, TripId};
 use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS, TICK_MS, WATCH_QUEUE};
-use crate::machine::ShardMachine;
-use crate::measures::Measures;
+use crate::log::clock::Clock;
+use crate::log::machine::ShardMachine;
+use crate::request::{Answer, CommandRequest, Failure};
 use crate::seat_map::SeatMap;
-use crate::watch::WatchEvent;
+use crate::telemetry::metrics::ShardMetrics;
+use crate::trips::audit::Audit;
+use crate::trips::watch::WatchEvent;
 
 /// Why a trip could not be looked at.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -119,7 +119,7 @@ impl ShardHandle {
     }
 
     /// Hands commands over. Every one of them is answered, here or later.
-    pub fn admit(&self, mut asks: Vec<Ask>) {
+    pub fn admit(&self, mut asks: Vec<CommandRequest>) {
         if !self.mailbox.enter(asks.len(), MAX_WAIT_MS) {
             let (again, new) = asks.into_iter().partition(|ask| ask.resent);
             self.turn_away(new);
@@ -207,11 +207,11 @@ impl ShardHandle {
     }
 
     /// Numbers about the shard, and what it has counted; `None` when it has stopped.
-    pub async fn measure(&self) -> Option<(Counts, Box<Measures>)> {
+    pub async fn measure(&self) -> Option<(Counts, Box<ShardMetrics>)> {
         self.ask(ShardMessage::Measure).await
     }
 
-    fn turn_away(&self, asks: Vec<Ask>) {
+    fn turn_away(&self, asks: Vec<CommandRequest>) {
         self.mailbox.refused(asks.len());
         refuse(asks, Failure::Overloaded);
     }
@@ -238,6 +238,6 @@ impl ShardHandle {
     }
 }
 
-fn refuse(asks: Vec<Ask>, failure: Failure) {
+fn refuse(asks: Vec<CommandRequest>, failure: Failure) {
     asks.into_iter().for_each(|ask| ask.waiter.answer(Answer::Failed(failure)));
 }

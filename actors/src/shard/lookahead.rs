@@ -5,12 +5,12 @@
 //! decides, and is never asked for more at once than it can have on its way: software-pipelined prefetching (Chen et al.,
 //! "Improving Hash Join Performance through Prefetching", ICDE 2004).
 
-use crate::directory::Directory;
-use crate::entry::EntryReader;
 use crate::ids::Timestamp;
+use crate::log::entry::EntryReader;
 use crate::seat_map::codec;
 use crate::seat_map::{Command, Link, SeatMap};
-use crate::trip::guarded;
+use crate::trips::directory::Directory;
+use crate::trips::trip::guarded;
 
 /// Steps from one link to the next: memory can take longer than one turn does.
 const STEPS_A_LINK: usize = 2;

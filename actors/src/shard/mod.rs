@@ -1,69 +1,71 @@
 //! A shard's actor: hosts the trips of one Raft group on one node.
 //!
 //! Everything reaches it through its mailbox, in batches: commands from clients ([`admit`], or
-//! [`vacancy`] while the leadership moves), committed entries from the log ([`apply`]), ticks for what is
-//! due ([`tick`]), steps of a snapshot ([`records`]), reads ([`readers`]). The node's supervisor restarts
+//! [`awaiting_leader`] while the leadership moves), committed entries from the log ([`apply`]), ticks for what is
+//! due ([`tick`]), steps of a snapshot ([`snapshot`]), reads ([`read_queue`]). The node's supervisor restarts
 //! nothing behind a shard's back: when the actor dies the replica stops, for its state is only right
 //! together with the log.
 
 mod admit;
 mod apply;
 mod audit;
+mod awaiting_leader;
+mod eviction;
 mod expire;
-mod forget;
 mod handle;
-mod lapse;
+mod lease_backoff;
 mod lookahead;
+mod mailbox;
 mod prefetch;
 mod read;
-mod readers;
-mod records;
-mod stations;
+mod read_queue;
+mod reply_batch;
+mod snapshot;
 mod tick;
-mod vacancy;
+mod trace;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use mutants::{Mutant, planted};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use raft::mutant::{Mutant, planted};
 use raft::snapshot::ShardSnapshots;
 use raft::{Committed, Leadership, MachineFailed, ProposeError, ShardLog};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 pub use handle::{ReadFailure, ShardHandle, ShardSettings};
 pub use read::Page;
-pub(crate) use records::RecordStep;
+pub(crate) use snapshot::RecordStep;
 
 use self::audit::Audits;
-use self::forget::Forgetting;
-use self::lapse::Lapse;
-use self::readers::{Line, Place, Read, Readers};
-use self::records::Meanwhile;
-use self::vacancy::Vacancy;
-use crate::ask::{Ask, Failure};
-use crate::audit::Audit;
-use crate::clock::{Clock, LogClock};
-use crate::directory::Directory;
-use crate::entry::EntryReader;
-use crate::expiry::Expiry;
+use self::awaiting_leader::AwaitingLeader;
+use self::eviction::Forgetting;
+use self::lease_backoff::LeaseBackoff;
+use self::mailbox::Mailbox;
+use self::read_queue::{Line, Place, Read, Readers};
+use self::snapshot::Meanwhile;
 use crate::ids::{ShardId, Timestamp, TripId};
-use crate::limits::{MAX_JOURNAL_CHANGES, MAX_MAILBOX_COMMANDS};
-use crate::line;
-use crate::machine::Restored;
-use crate::measures::Measures;
-use crate::outbox::Outbox;
+use crate::limits::MAX_JOURNAL_CHANGES;
+use crate::log::clock::{Clock, LogClock};
+use crate::log::entry::EntryReader;
+use crate::log::machine::Restored;
+use crate::log::sequencer::Sequencer;
+use crate::request::{CommandRequest, Failure};
 use crate::seat_map::Journal;
-use crate::sequencer::Sequencer;
+use crate::shard::reply_batch::ReplyBatch;
+use crate::telemetry::metrics::ShardMetrics;
+use crate::telemetry::spans;
+use crate::trips::audit::Audit;
+use crate::trips::directory::Directory;
+use crate::trips::expiry::Expiry;
 
 /// What a shard's actor is told.
 pub(crate) enum ShardMessage {
     /// The replica runs: this is its log.
     Attach(Arc<dyn ShardLog>),
     /// Commands of clients, and since when they wait in the mailbox, in milliseconds of the clock.
-    Admit(Vec<Ask>, u64),
+    Admit(Vec<CommandRequest>, u64),
     /// Committed entries, and the place that they take until they are applied.
     Apply(Vec<Committed>, OwnedSemaphorePermit),
     /// Answer: what came before is applied.
@@ -100,7 +102,7 @@ pub(crate) enum ShardMessage {
     /// Numbers for people.
     Count(oneshot::Sender<Counts>),
     /// Numbers for metrics.
-    Measure(oneshot::Sender<(Counts, Box<Measures>)>),
+    Measure(oneshot::Sender<(Counts, Box<ShardMetrics>)>),
     /// Give the next changed records to a snapshot: `from` is where the step before ended.
     TakeRecords {
         /// The first trip to look at.
@@ -183,10 +185,10 @@ pub(crate) struct Shard {
     directory: Directory,
     sequencer: Sequencer,
     /// Empty between turns.
-    outbox: Outbox,
+    outbox: ReplyBatch,
     /// It will be told when what waits has gathered.
     gathering: bool,
-    lapse: Lapse,
+    lapse: LeaseBackoff,
     expiry: Expiry,
     /// What is due has another turn soon.
     expiring: bool,
@@ -208,10 +210,10 @@ pub(crate) struct Shard {
     mailbox: Arc<Mailbox>,
     readers: Arc<Readers>,
     line: Line,
-    measures: Box<Measures>,
+    measures: Box<ShardMetrics>,
     /// The last leader that was known.
     leader: Option<u64>,
-    vacancy: Vacancy,
+    vacancy: AwaitingLeader,
 }
 
 /// The ractor actor of a shard.
@@ -235,9 +237,9 @@ impl Actor for ShardActor {
             stamps_known_in: 0,
             directory: Directory::new(args.snapshots),
             sequencer: Sequencer::new(args.first_proposal),
-            outbox: Outbox::default(),
+            outbox: ReplyBatch::default(),
             gathering: false,
-            lapse: Lapse::default(),
+            lapse: LeaseBackoff::default(),
             expiry: Expiry::default(),
             expiring: false,
             forgetting: Forgetting::new(args.remember_bytes),
@@ -254,7 +256,7 @@ impl Actor for ShardActor {
             line: Line::default(),
             measures: Box::default(),
             leader: None,
-            vacancy: Vacancy::None,
+            vacancy: AwaitingLeader::None,
         })
     }
 
@@ -333,7 +335,7 @@ impl Shard {
         while let Some((proposal, payload)) =
             self.sequencer.next(self.clock.micros(), || (self.clock.stamp(), self.clock.micros()))
         {
-            if line::is_followed() {
+            if spans::is_followed() {
                 self.trace_proposal(&payload);
             }
             let actor = self.myself.clone();
@@ -374,65 +376,5 @@ impl Shard {
 
     fn now(&self) -> Timestamp {
         self.clock.now()
-    }
-}
-
-/// The commands in a shard's mailbox, as its handles count them.
-#[derive(Default)]
-pub(crate) struct Mailbox {
-    commands: AtomicUsize,
-    /// How long those waited that were taken out last, in milliseconds.
-    waited_ms: AtomicU64,
-    /// Commands that found it full.
-    refused: AtomicU64,
-}
-
-impl Mailbox {
-    /// Commands want to go in: false when there is no room for them, or those before them wait for `max_wait_ms`.
-    fn enter(&self, commands: usize, max_wait_ms: u64) -> bool {
-        let before = self.commands.fetch_add(commands, Ordering::Relaxed);
-        let late = before > 0 && self.waited_ms.load(Ordering::Relaxed) >= max_wait_ms;
-        let enters = !late && before + commands <= MAX_MAILBOX_COMMANDS;
-        if !enters {
-            self.leave(commands);
-        }
-        enters
-    }
-
-    /// Commands were sent away.
-    fn refused(&self, commands: usize) {
-        self.refused.fetch_add(commands as u64, Ordering::Relaxed);
-    }
-
-    /// Commands have not gone in after all.
-    fn leave(&self, commands: usize) {
-        self.commands.fetch_sub(commands, Ordering::Relaxed);
-    }
-
-    /// Commands were taken out that had waited for so long, in milliseconds.
-    fn took(&self, commands: usize, waited_ms: u64) {
-        self.waited_ms.store(waited_ms, Ordering::Relaxed);
-        self.leave(commands);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS};
-
-    #[test]
-    fn a_mailbox_in_which_commands_wait_for_long_takes_no_more_until_they_are_out() {
-        let mailbox = Mailbox::default();
-        let enter = |commands| mailbox.enter(commands, MAX_WAIT_MS);
-        assert!(enter(10) && enter(10));
-        mailbox.took(10, MAX_WAIT_MS);
-        assert!(!enter(1), "ten wait as long as those before them");
-        assert!(mailbox.enter(1, MAX_WAIT_AGAIN_MS), "it has been sent before");
-        mailbox.took(11, MAX_WAIT_AGAIN_MS);
-        assert!(enter(1), "nobody waits");
-        mailbox.took(1, 0);
-        assert!(enter(MAX_MAILBOX_COMMANDS));
-        assert!(!enter(1) && !mailbox.enter(1, MAX_WAIT_AGAIN_MS));
     }
 }

@@ -3,11 +3,11 @@
 //! See [`crate::seat_map::SeatMap::prefetch_tables`] for why, and `lookahead.rs` for the same after the log.
 
 use super::Shard;
-use crate::directory::Directory;
-use crate::fetch::fetch;
+use crate::collections::prefetch::fetch;
 use crate::ids::Timestamp;
 use crate::seat_map::{Command, Link};
-use crate::trip::{Trip, guarded};
+use crate::trips::directory::Directory;
+use crate::trips::trip::{Trip, guarded};
 
 /// Commands that are prefetched together, at most: enough for their waits to overlap, few enough that
 /// what they brought is still there when their turns come.

@@ -4,12 +4,12 @@ use std::sync::atomic::Ordering;
 
 use tokio::sync::mpsc;
 
-use super::readers::Look;
+use super::read_queue::Look;
 use super::{Counts, ReadFailure, Shard};
-use crate::directory::Slot;
 use crate::ids::TripId;
 use crate::seat_map::limits::REMEMBER_MS;
-use crate::watch::WatchEvent;
+use crate::trips::directory::Slot;
+use crate::trips::watch::WatchEvent;
 
 /// Trips of a shard in the order of their ids.
 #[derive(Clone, Debug, Default)]
@@ -72,7 +72,7 @@ impl Shard {
             found.truncate(limit);
         }
         found.sort_unstable_by(|a, b| a.id.cmp(&b.id));
-        let trip = |cell: &&crate::directory::Cell| {
+        let trip = |cell: &&crate::trips::directory::Cell| {
             (cell.id.clone(), matches!(cell.slot, Slot::Active(_)))
         };
         Page { trips: found.iter().map(trip).collect() }

@@ -1,11 +1,11 @@
 //! What happens by itself: expiry (`expire.rs`), forgetting (`forget.rs`), time marks, watchers that fell behind, passivation.
 
 use super::Shard;
-use crate::directory::Slot;
 use crate::ids::CommandId;
 use crate::limits::{PASSIVATION_STEP, TIME_MARK_MS};
 use crate::seat_map::codec::Layouts;
 use crate::seat_map::{Command, CommandBody};
+use crate::trips::directory::Slot;
 
 impl Shard {
     pub(super) fn tick(&mut self) {

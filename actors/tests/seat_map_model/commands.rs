@@ -1,4 +1,4 @@
-//! Random trips and random commands. Few seats and few buyers, so that they meet often.
+//! Random trips and random commands. InlineVec seats and few buyers, so that they meet often.
 //!
 //! A command is drawn first and made to fit the trip when its turn comes: mostly it is about a hold that
 //! exists, on legs that exist, and brings the right fence; sometimes it is left as wild as it was drawn.

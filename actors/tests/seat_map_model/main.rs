@@ -47,7 +47,7 @@ fn replay(map: &mut SeatMap, at: Timestamp, pos: LogPosition, command: &Command)
 fn comparable(outcome: &Outcome) -> Outcome {
     match outcome {
         Err(Refusal::SeatsTaken(taken)) => {
-            let alternatives = Few::new();
+            let alternatives = InlineVec::new();
             Err(Refusal::SeatsTaken(Taken { alternatives, ..taken.clone() }))
         }
         Err(Refusal::InBatch { place, refusal }) => {

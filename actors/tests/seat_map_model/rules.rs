@@ -12,7 +12,7 @@ impl Model {
     }
 
     pub(crate) fn check_free(&self, seats: &[SeatNo], legs: Legs) -> Result<(), Refusal> {
-        let (mut blocking, mut retry_at) = (Few::new(), None);
+        let (mut blocking, mut retry_at) = (InlineVec::new(), None);
         for &seat in seats {
             for (owned, id, state) in self.owners(seat) {
                 if !owned.overlaps(legs) {
@@ -30,7 +30,7 @@ impl Model {
         if blocking.is_empty() {
             return Ok(());
         }
-        Err(Refusal::SeatsTaken(Taken { blocking, retry_at, alternatives: Few::new() }))
+        Err(Refusal::SeatsTaken(Taken { blocking, retry_at, alternatives: InlineVec::new() }))
     }
 
     pub(crate) fn check_stock(

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use seatgrid_actors::ask::{Answer, Failure, NEVER};
 use seatgrid_actors::clock::Clock as _;
 use seatgrid_actors::ids::CommandId;
 use seatgrid_actors::limits::{FOLLOWER_EXPIRY_LAG_MS, MAX_VACANCY_MS};
+use seatgrid_actors::request::{Answer, Failure, NEVER};
 use seatgrid_actors::seat_map::{CommandBody, Release};
 
 use super::rig::*;

@@ -13,9 +13,9 @@ use std::time::Duration;
 use raft::Machine as _;
 use raft::snapshot::{Item, Manifest, SnapshotView};
 use rig::*;
-use seatgrid_actors::ask::{Answer, Failure, NEVER};
 use seatgrid_actors::ids::CommandId;
 use seatgrid_actors::limits::{EXPIRY_GRACE_MS, EXPIRY_STEP};
+use seatgrid_actors::request::{Answer, Failure, NEVER};
 use seatgrid_actors::seat_map::{Command, CommandBody, Confirm, Open, Refusal, Release, Reply};
 
 #[tokio::test]

@@ -9,11 +9,11 @@ use futures::future::BoxFuture;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use raft::snapshot::{Manifest, SnapshotStore};
 use raft::{Committed, Leadership, Machine as _, OnFailure, ProposeError, ShardLog, Stopped};
-use seatgrid_actors::ask::{Answer, AnswerSink, Ask, NEVER, Waiter};
 use seatgrid_actors::audit::Audit;
 use seatgrid_actors::clock::Clock;
 use seatgrid_actors::ids::{BuyerId, CommandId, SeatNo, ShardId, Timestamp, TripId};
 use seatgrid_actors::machine::ShardMachine;
+use seatgrid_actors::request::{Answer, AnswerSink, CommandRequest, NEVER, Waiter};
 use seatgrid_actors::seat_map::{
     Command, CommandBody, Hold, Layout, LayoutSpec, Open, Refusal, Reply, Rules, SeatSpec, Seats,
     Span, Stop, ZoneKind, ZoneSpec,
@@ -217,7 +217,7 @@ impl Rig {
             let sink = Arc::new(One(parking_lot::Mutex::new(Some(sender))));
             let command = Command { id: CommandId::from_u128(id).unwrap(), body };
             let (trip, waiter) = (TripId::new(trip).unwrap(), Waiter { sink, tag: 0 });
-            (Ask { trip, command, waiter, resent: false, wanted_until_ms }, answer)
+            (CommandRequest { trip, command, waiter, resent: false, wanted_until_ms }, answer)
         };
         let (asks, answers): (_, Vec<_>) = commands.into_iter().map(ask).unzip();
         self.handle.admit(asks);

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use actors::ask::{Answer, AnswerSink, Ask, NEVER, Waiter};
 use actors::clock::Clock;
 use actors::ids::{LogIndex, LogPosition, ShardId, Timestamp, TripId};
 use actors::machine::ShardMachine;
+use actors::request::{Answer, AnswerSink, CommandRequest, NEVER, Waiter};
 use actors::seat_map::{Command, CommandBody, SeatMap};
 use actors::shard::{ShardHandle, ShardSettings};
 use bytes::Bytes;
@@ -176,8 +176,8 @@ impl Answers {
     }
 }
 
-fn requests(commands: Vec<(TripId, Command)>, sink: &Arc<Answers>) -> Vec<Ask> {
-    let ask = |(trip, command)| Ask {
+fn requests(commands: Vec<(TripId, Command)>, sink: &Arc<Answers>) -> Vec<CommandRequest> {
+    let ask = |(trip, command)| CommandRequest {
         trip,
         command,
         waiter: Waiter { sink: Arc::clone(sink) as Arc<dyn AnswerSink>, tag: 0 },

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::ids::{BuyerId, CommandId, SeatNo, TripId, ZoneNo};
 use actors::seat_map::{
-    Attributes, Command, CommandBody, Few, Hold, Layout, LayoutSpec, Open, Release, Rules,
+    Attributes, Command, CommandBody, Hold, InlineVec, Layout, LayoutSpec, Open, Release, Rules,
     SeatSpec, Seats, Span, Stop, ZoneKind, ZoneSpec,
 };
 
@@ -87,7 +87,7 @@ impl Work {
         self.held.push((trip, id));
         let hold = Hold {
             buyer: BuyerId::new(&format!("buyer-{number}")).expect("a short word is a buyer id"),
-            seats: Seats::Numbers(Few::one(SeatNo::new(seat))),
+            seats: Seats::Numbers(InlineVec::one(SeatNo::new(seat))),
             legs: Span::Whole,
             ttl_ms: 3_600_000,
         };

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use actors::ask::Answer;
 use actors::ids::{HoldId, TripId};
+use actors::request::Answer;
 use actors::seat_map::{HoldState, Reply};
 
 use super::{Event, Invariant, Subject};

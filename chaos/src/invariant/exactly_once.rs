@@ -9,8 +9,8 @@
 
 use std::collections::BTreeMap;
 
-use actors::ask::Answer;
 use actors::ids::{CommandId, LogPosition, Timestamp, TripId};
+use actors::request::Answer;
 use actors::seat_map::{CommandBody, Outcome, Refusal};
 
 use super::{Event, Invariant, Subject};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use actors::ask::Answer;
 use actors::ids::{CommandId, LogIndex, LogPosition, Timestamp, TripId};
+use actors::request::Answer;
 use actors::seat_map::{Command, CommandBody, HoldQuantity, Outcome, SeatMap, Span, ZoneRef};
 use proto::ids::BuyerId;
 

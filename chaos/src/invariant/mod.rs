@@ -27,9 +27,9 @@ mod witness;
 
 use std::collections::BTreeMap;
 
-use actors::ask::Answer;
 use actors::audit::Audit;
 use actors::ids::{CommandId, LogPosition, ShardId, Timestamp, TripId};
+use actors::request::Answer;
 use actors::seat_map::{Change, Command, Outcome, SeatMap};
 use actors::watch::WatchEvent;
 

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
-use actors::ask::Answer;
 use actors::ids::{CommandId, LogPosition, TripId};
+use actors::request::Answer;
 use actors::seat_map::{CommandBody, Outcome};
 
 use super::{Event, Invariant, Subject};

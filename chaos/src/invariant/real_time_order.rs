@@ -1,6 +1,6 @@
 //! No stale replies: a request sent after a reply arrived sees at least that reply's position.
 
-use actors::ask::Answer;
+use actors::request::Answer;
 use actors::seat_map::Refusal;
 
 use super::{Event, Invariant, Subject};

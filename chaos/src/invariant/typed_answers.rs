@@ -1,7 +1,7 @@
 //! Valid requests never fail with `Fenced` or `TooLarge`. `Overloaded` is allowed: it is normal
 //! backpressure when the log is slow.
 
-use actors::ask::{Answer, Failure};
+use actors::request::{Answer, Failure};
 
 use super::{Event, Invariant, Subject};
 

@@ -1,7 +1,7 @@
 //! Every reply matches a replay of the log at the reply's position. A precheck refusal must follow
 //! from the state at that position.
 
-use actors::ask::Answer;
+use actors::request::Answer;
 use actors::seat_map::{Check, Refusal};
 
 use super::{Answered, Event, Invariant, Subject};

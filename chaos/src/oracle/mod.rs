@@ -10,10 +10,10 @@ mod witness;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use actors::ask::Answer;
 use actors::audit::Audit;
 use actors::entry::EntryReader;
 use actors::ids::{CommandId, LogPosition, ShardId, TripId};
+use actors::request::Answer;
 use actors::seat_map::{Command, SeatMap};
 use actors::watch::WatchEvent;
 use parking_lot::Mutex;

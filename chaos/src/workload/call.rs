@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use actors::ask::{Answer, AnswerSink, Ask, Waiter};
 use actors::clock::Clock as _;
 use actors::ids::{CommandId, ShardId, TripId};
+use actors::request::{Answer, AnswerSink, CommandRequest, Waiter};
 use actors::seat_map::{Command, CommandBody, Outcome, SeatMap};
 use client_sdk::simulation::Failure;
 use client_sdk::{Error, Lost};
@@ -236,7 +236,7 @@ impl Request {
         let wanted_until_ms = clock.monotonic_ms() + left.as_millis() as u64;
         let sink = Arc::new(Reply { request: self, life });
         let waiter = Waiter { sink, tag: 0 };
-        handle.admit(vec![Ask { trip, command, waiter, resent, wanted_until_ms }]);
+        handle.admit(vec![CommandRequest { trip, command, waiter, resent, wanted_until_ms }]);
     }
 }
 

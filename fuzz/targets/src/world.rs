@@ -10,8 +10,8 @@ use actors::seat_map::codec::encode_page;
 use actors::seat_map::limits::PAGE_ENTRIES;
 use actors::seat_map::{
     Adjacent, Attributes, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow,
-    Extend, Few, Hold, HoldBest, HoldQuantity, LatePolicy, Layout, LayoutDigest, LayoutSpec, Note,
-    Open, Part, Release, Rules, SeatMap, SeatSpec, Seats, Span, Stock, Stop, Swap, Unblock,
+    Extend, Hold, HoldBest, HoldQuantity, InlineVec, LatePolicy, Layout, LayoutDigest, LayoutSpec,
+    Note, Open, Part, Release, Rules, SeatMap, SeatSpec, Seats, Span, Stock, Stop, Swap, Unblock,
     ZoneKind, ZoneRef, ZoneSpec,
 };
 
@@ -106,7 +106,7 @@ fn span() -> Span {
 }
 
 fn one(seat: u32) -> Seats {
-    Seats::Numbers(Few::one(SeatNo::new(seat)))
+    Seats::Numbers(InlineVec::one(SeatNo::new(seat)))
 }
 
 fn names(names: &[&str]) -> Seats {

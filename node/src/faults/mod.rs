@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use actors::ask::{Answer, AnswerSink};
+use actors::request::{Answer, AnswerSink};
 use parking_lot::Mutex;
 use proto::ids::ShardId;
 use proto::pb::{self, Code, Problem};

@@ -5,8 +5,8 @@ use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
 use actors::ids::{BuyerId, HoldId, TripId};
-use actors::measures;
 use actors::seat_map::{Command, CommandBody};
+use actors::telemetry::metrics;
 use proto::pb::{self, Problem, order_fault_request::Effect as Wire};
 
 use super::Injection;
@@ -124,7 +124,7 @@ impl Rule {
         let Effect::Commands(injection) = self.effect else { return None };
         let fits = self.trip.as_ref().is_none_or(|wanted| wanted == trip)
             && self.matches_buyer(command)
-            && self.command.is_none_or(|wanted| wanted == measures::name(&command.body));
+            && self.command.is_none_or(|wanted| wanted == metrics::name(&command.body));
         let chosen = || self.per_mille == ALL || rand::random_range(0..ALL) < self.per_mille;
         (fits && chosen()).then_some(injection)
     }
@@ -151,7 +151,7 @@ fn within(field: &str, ms: u64, allowed: RangeInclusive<u64>) -> Result<Duration
 }
 
 fn command_named(name: &str) -> Result<&'static str, Problem> {
-    let known = measures::NAMES.iter().copied();
+    let known = metrics::NAMES.iter().copied();
     known.clone().find(|known| *known == name).ok_or_else(|| {
         let names: Vec<&str> = known.collect();
         let why = format!("unknown command {name:?}; expected one of: {}", names.join(", "));

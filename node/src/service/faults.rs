@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use actors::ask::{Answer, Ask, NEVER, Waiter};
+use actors::request::{Answer, CommandRequest, NEVER, Waiter};
 use actors::seat_map::{Command, CommandBody, ExpireNow, Reply};
 use proto::pb::faults_server::Faults as Service;
 use proto::pb::order_fault_request::Effect;
@@ -88,7 +88,7 @@ impl Service for FaultsService {
         let body = CommandBody::ExpireNow(ExpireNow { hold });
         let command = Command { id: wire::new_command_id(), body };
         let waiter = Waiter { sink, tag: 0 };
-        shard.handle.admit(vec![Ask {
+        shard.handle.admit(vec![CommandRequest {
             trip,
             command,
             waiter,

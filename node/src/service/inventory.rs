@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use actors::ask::{Ask, NEVER, Waiter};
-use actors::line::is_followed;
+use actors::request::{CommandRequest, NEVER, Waiter};
+use actors::telemetry::spans::is_followed;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
@@ -58,7 +58,7 @@ impl InventoryService {
         let (trip, command) = (routed.trip, routed.command);
         // The gRPC deadline is enforced by dropping this future.
         let wanted_until_ms = NEVER;
-        shard.handle.admit(vec![Ask { trip, command, waiter, resent, wanted_until_ms }]);
+        shard.handle.admit(vec![CommandRequest { trip, command, waiter, resent, wanted_until_ms }]);
         let stopped = || Problem::new(Code::ShuttingDown, "the node is stopping").into_status();
         let answer = answer.await.map_err(|_| stopped())?;
         match injection {

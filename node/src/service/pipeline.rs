@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
-use actors::ask::{Answer, AnswerSink, Ask, Failure, NEVER, Waiter};
 use actors::clock::Clock;
 use actors::limits::OVERLOAD_RETRY_MS;
-use actors::line::is_followed;
+use actors::request::{Answer, AnswerSink, CommandRequest, Failure, NEVER, Waiter};
+use actors::telemetry::spans::is_followed;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use proto::codec::unreadable;
@@ -125,7 +125,7 @@ struct Admission {
     /// Number of admitted commands, added to the window in one step.
     count: usize,
     /// Admitted commands.
-    by_shard: BTreeMap<ShardId, Vec<Ask>>,
+    by_shard: BTreeMap<ShardId, Vec<CommandRequest>>,
     /// Replies to rejected commands.
     refused: Vec<pb::PipelineReply>,
 }
@@ -194,7 +194,7 @@ impl Reader {
             .by_shard
             .entry(shard)
             .or_insert_with(|| Vec::with_capacity(admission.size_hint));
-        asks.push(Ask {
+        asks.push(CommandRequest {
             trip: routed.trip,
             command: routed.command,
             waiter,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::ask::{Answer, AnswerSink};
+use actors::request::{Answer, AnswerSink};
 use actors::seat_map::{self, Lateness, Refusal};
 use parking_lot::Mutex;
 use proto::ids::ShardId;
@@ -165,7 +165,7 @@ pub(super) fn tagged(tag: u32, reply: Reply) -> pb::PipelineReply {
 mod tests {
     use actors::ids::{LogIndex, LogPosition, Timestamp};
     use actors::seat_map::{
-        Blocking, Class, Few, Grant, Layout, LayoutSpec, Places, SeatSpec, Taken, ZoneKind,
+        Blocking, Class, Grant, InlineVec, Layout, LayoutSpec, Places, SeatSpec, Taken, ZoneKind,
         ZoneSpec,
     };
     use proto::ids::{Fence, HoldId, Legs, SeatNo, ZoneNo};
@@ -235,9 +235,9 @@ mod tests {
         let seats: Vec<SeatNo> = (0..4).map(SeatNo::new).collect();
         let taken = [
             Taken {
-                blocking: Few::one(blocking(1, Class::Sold)),
+                blocking: InlineVec::one(blocking(1, Class::Sold)),
                 retry_at: None,
-                alternatives: Few::new(),
+                alternatives: InlineVec::new(),
             },
             Taken {
                 blocking: many().collect(),

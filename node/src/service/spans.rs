@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use actors::ask::Answer;
-use actors::line::hold_of;
+use actors::request::Answer;
+use actors::telemetry::spans::hold_of;
 use parking_lot::Mutex;
 use proto::ids::{HoldId, ShardId};
 use proto::spans::{NODE_HOLD, NODE_REPLY, SHARD_ROUTE, TARGET};

@@ -3,10 +3,10 @@
 
 use std::fmt::Write as _;
 
-use actors::measures::Steps;
+use actors::telemetry::metrics::Histogram;
 
 /// A histogram as it is written: step `n` counts what is at most `2^n` units, the last step the rest.
-pub(super) struct Histogram<'a> {
+pub(super) struct HistogramText<'a> {
     pub(super) name: &'a str,
     pub(super) help: &'a str,
     pub(super) counts: &'a [u64],
@@ -15,11 +15,11 @@ pub(super) struct Histogram<'a> {
     pub(super) per: f64,
 }
 
-impl<'a> Histogram<'a> {
+impl<'a> HistogramText<'a> {
     /// A histogram of these steps.
     pub(super) fn of<const N: usize>(
         (name, help): (&'a str, &'a str),
-        steps: &'a Steps<N>,
+        steps: &'a Histogram<N>,
         per: f64,
     ) -> Self {
         Self { name, help, counts: &steps.counts, sum: steps.sum as f64 / per, per }
@@ -48,10 +48,10 @@ mod tests {
 
     #[test]
     fn buckets_are_cumulative_and_the_last_has_everything() {
-        let mut steps = Steps::<4>::default();
+        let mut steps = Histogram::<4>::default();
         [1, 2, 3, 4, 9].into_iter().for_each(|value| steps.add(value));
         let mut text = String::new();
-        Histogram::of(("t_seconds", "Time."), &steps, 2.0).write(&mut text);
+        HistogramText::of(("t_seconds", "Time."), &steps, 2.0).write(&mut text);
         let expected = "# HELP t_seconds Time.\n# TYPE t_seconds histogram\n\
                         t_seconds_bucket{le=\"0.5\"} 1\nt_seconds_bucket{le=\"1\"} 2\n\
                         t_seconds_bucket{le=\"2\"} 4\nt_seconds_bucket{le=\"+Inf\"} 5\n\

@@ -2,13 +2,13 @@
 //!
 //! A test checks them against the table in `docs/OBSERVABILITY.md`.
 
-use actors::measures::Measures;
 use actors::shard::Counts;
+use actors::telemetry::metrics::ShardMetrics;
 use metrics::{counter, describe_counter, describe_gauge, gauge};
 use proto::pb;
 use raft::wal::WalStats;
 
-use super::histogram::Histogram;
+use super::histogram::HistogramText;
 use crate::telemetry::traffic::Traffic;
 
 /// Microseconds per second.
@@ -25,7 +25,7 @@ pub(crate) struct Reading {
     /// Number of active injected faults.
     pub(crate) faults: usize,
     /// Metrics by shard id.
-    pub(crate) shards: Vec<(u32, Counts, Box<Measures>)>,
+    pub(crate) shards: Vec<(u32, Counts, Box<ShardMetrics>)>,
 }
 
 impl Reading {
@@ -124,8 +124,8 @@ impl Reading {
     }
 
     /// Sums the metrics of all shards.
-    fn total(&self) -> Measures {
-        let mut all = Measures::default();
+    fn total(&self) -> ShardMetrics {
+        let mut all = ShardMetrics::default();
         self.shards.iter().for_each(|(_, _, measures)| all.add_all(measures));
         all
     }
@@ -134,12 +134,12 @@ impl Reading {
     pub(crate) fn write_histograms(&self, traffic: &Traffic, text: &mut String) {
         let (all, answer_micros) = (self.total(), traffic.answer_micros());
         let answer = ("seatgrid_answer_seconds", "Command latency from arrival to reply.");
-        Histogram::of(answer, &answer_micros, MICROS).write(text);
+        HistogramText::of(answer, &answer_micros, MICROS).write(text);
         let commit = ("seatgrid_commit_seconds", "Time from proposing an entry to applying it.");
-        Histogram::of(commit, &all.commit_micros, MICROS).write(text);
+        HistogramText::of(commit, &all.commit_micros, MICROS).write(text);
         let entry = ("seatgrid_entry_commands", "Commands per log entry.");
-        Histogram::of(entry, &all.entry_commands, 1.0).write(text);
-        Histogram {
+        HistogramText::of(entry, &all.entry_commands, 1.0).write(text);
+        HistogramText {
             name: "seatgrid_wal_flush_seconds",
             help: "WAL write latency, including fsync.",
             counts: &self.wal.flush_time_steps,

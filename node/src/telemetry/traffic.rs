@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
-use actors::ask::{Answer, AnswerSink};
-use actors::measures::{MICROS_STEPS, Steps};
+use actors::request::{Answer, AnswerSink};
+use actors::telemetry::metrics::{Histogram, MICROS_STEPS};
 
 /// Node-wide counters. Pipelines sample latency once per message to limit contention.
 #[derive(Debug, Default)]
@@ -31,7 +31,7 @@ impl Traffic {
     /// Records the latency of a command that arrived at `since`.
     pub(crate) fn answered(&self, since: Instant) {
         let micros = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
-        let step = Steps::<MICROS_STEPS>::of(micros);
+        let step = Histogram::<MICROS_STEPS>::of(micros);
         self.answer_counts[step].fetch_add(1, Ordering::Relaxed);
         self.answer_micros.fetch_add(micros, Ordering::Relaxed);
     }
@@ -47,8 +47,8 @@ impl Traffic {
     }
 
     /// The request latency histogram, in microseconds.
-    pub(crate) fn answer_micros(&self) -> Steps<MICROS_STEPS> {
-        let mut steps = Steps::default();
+    pub(crate) fn answer_micros(&self) -> Histogram<MICROS_STEPS> {
+        let mut steps = Histogram::default();
         for (step, count) in steps.counts.iter_mut().zip(&self.answer_counts) {
             *step = count.load(Ordering::Relaxed);
         }

@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
-use actors::ask::Failure;
 use actors::ids::InvalidId;
 use actors::limits::OVERLOAD_RETRY_MS;
+use actors::request::Failure;
 use actors::seat_map::{Class, Layout, Refusal, Taken};
 use actors::shard::ReadFailure;
 use proto::ids::{Legs, SeatNo};

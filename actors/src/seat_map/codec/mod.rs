@@ -5,27 +5,20 @@
 //! equal states have equal bytes. Decoding is bounded: whatever the bytes, it never panics and, apart
 //! from the seats and legs of a trip itself, never allocates more than a small multiple of their number.
 
-mod command;
-pub(super) mod finished;
-mod layout;
-mod legacy;
-mod memory;
-mod open;
-mod outcome;
-mod state;
-mod wire;
+mod snapshot;
+pub(super) mod values;
 
-use std::fmt;
-use std::sync::Arc;
-
-use super::SeatMap;
-use super::command::Command;
 #[expect(deprecated)]
 pub use super::deprecated::LoggedHold;
-use super::layout::{Layout, LayoutDigest, LayoutSpec};
-use super::open::Open;
-use super::reply::Outcome;
-use wire::Reader;
+use super::model::{Command, Layout, LayoutDigest};
+use super::state::SeatMap;
+use snapshot::{idempotency, state};
+use values::wire::Reader;
+use values::{command, layout};
+
+pub use snapshot::idempotency::{PageStore, Pages};
+pub use values::error::DecodeError;
+pub use values::open::{Layouts, Resolver};
 
 /// The version of commands in the log.
 const COMMAND_VERSION: u8 = 1;
@@ -35,65 +28,6 @@ const LAYOUT_VERSION: u8 = 1;
 
 /// The version of states in snapshots.
 const STATE_VERSION: u8 = 5;
-
-/// Finds a layout by its digest: in the cache or store of the shell.
-pub type Resolver<'a> = &'a dyn Fn(LayoutDigest) -> Option<Arc<Layout>>;
-
-/// How a trip that is put on sale carries its layout.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Layouts {
-    /// In full: whoever reads it needs nothing else.
-    Inline,
-    /// By digest: whoever reads it must have the layout.
-    ByDigest,
-}
-
-/// Finds the content of a sealed page of what is remembered, by its number.
-pub type PageStore<'a> = &'a mut dyn FnMut(u64) -> Option<Vec<u8>>;
-
-/// Where the content of sealed pages is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pages {
-    /// In the state: whoever reads it needs nothing else.
-    Inline,
-    /// By itself: [`encode_page`].
-    Apart,
-}
-
-/// Why bytes cannot be decoded.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DecodeError {
-    /// The bytes end too early.
-    Truncated,
-    /// Bytes are left over at the end.
-    Trailing,
-    /// The version is not one that this code reads.
-    Version(u8),
-    /// A value is out of its range or contradicts another one.
-    Invalid {
-        /// Which value.
-        what: &'static str,
-    },
-    /// The layout is not known here: fetch it and decode again.
-    UnknownLayout(LayoutDigest),
-    /// A sealed page of what is remembered is not there.
-    MissingPage(u64),
-}
-
-impl fmt::Display for DecodeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Truncated => f.write_str("the bytes end too early"),
-            Self::Trailing => f.write_str("bytes are left over"),
-            Self::Version(version) => write!(f, "version {version} is not known"),
-            Self::Invalid { what } => write!(f, "the {what} is not valid"),
-            Self::MissingPage(number) => write!(f, "page {number} of its answers is not there"),
-            Self::UnknownLayout(digest) => write!(f, "the layout {digest} is not known here"),
-        }
-    }
-}
-
-impl std::error::Error for DecodeError {}
 
 /// Encodes a command for the log. A trip to be opened brings its layout along as `layouts` says.
 pub fn encode_command(command: &Command, layouts: Layouts) -> Vec<u8> {
@@ -120,7 +54,7 @@ pub fn decode_command(bytes: &[u8], resolver: Resolver<'_>) -> Result<Command, D
 /// Encodes a layout.
 pub fn encode_layout(layout: &Layout) -> Vec<u8> {
     let mut out = vec![LAYOUT_VERSION];
-    layout::put(&mut out, layout.spec());
+    layout.spec().write_canonical(&mut out);
     out
 }
 
@@ -160,7 +94,7 @@ pub(crate) fn put_state(out: &mut Vec<u8>, map: &SeatMap, pages: Pages) {
 
 /// Encodes a sealed page of what is remembered: [`SeatMap::sealed_pages`].
 pub fn encode_page(map: &SeatMap, number: u64) -> Vec<u8> {
-    memory::encode_page(&map.registry, number)
+    idempotency::encode_page(&map.registry, number)
 }
 
 /// The digest of a state whose pages are apart: replicas that applied the same log have the same.
@@ -193,27 +127,10 @@ pub fn layout_of_state(bytes: &[u8]) -> Result<LayoutDigest, DecodeError> {
     reader.digest()
 }
 
-/// The content of a layout, from which its digest is made.
-pub(super) fn put_spec(spec: &LayoutSpec, out: &mut Vec<u8>) {
-    layout::put(out, spec);
-}
-
-/// The content of a trip as it is put on sale, from which its fingerprint is made.
-pub(super) fn put_open(open: &Open, out: &mut Vec<u8>) {
-    open::put(out, open, Layouts::ByDigest);
-}
-
-/// Encodes an outcome for the memory of answers.
-pub(super) fn encode_outcome(outcome: &Outcome) -> Vec<u8> {
-    let mut out = Vec::with_capacity(64);
-    outcome::put(&mut out, outcome);
-    out
-}
-
-/// Decodes a remembered outcome.
-pub(super) fn decode_outcome(bytes: &[u8]) -> Result<Outcome, DecodeError> {
-    let mut reader = Reader::new(bytes);
-    let outcome = outcome::get(&mut reader)?;
-    reader.end()?;
-    Ok(outcome)
+impl SeatMap {
+    /// The whole state as 64 bits: equal on all replicas that applied the same log, on every platform.
+    /// It takes as long as encoding what is live.
+    pub fn digest(&self) -> u64 {
+        digest_of_state(&encode_head(self))
+    }
 }

@@ -1,0 +1,7 @@
+//! Generic containers and cache prefetching.
+
+pub(crate) mod id_table;
+mod inline_vec;
+pub(crate) mod prefetch;
+
+pub use inline_vec::InlineVec;

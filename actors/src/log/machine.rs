@@ -1,0 +1,183 @@
+//! The door through which the log reaches a shard's actor.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ractor::ActorRef;
+use raft::snapshot::{Item, Parts, SnapshotView, SnapshotWriter};
+use raft::{Committed, Machine, MachineFailed, runtime};
+use tokio::sync::{Semaphore, oneshot};
+
+use crate::ids::{LogPosition, Timestamp, TripId};
+use crate::limits::MAX_BATCHES_TO_APPLY;
+use crate::seat_map::Layout;
+use crate::shard::{RecordStep, ShardMessage};
+use crate::trips::record::{self, Passive, TripRecord};
+use crate::trips::trip::Trip;
+
+/// A [`Machine`] whose state is a shard's actor.
+pub struct ShardMachine {
+    actor: ActorRef<ShardMessage>,
+    /// For batches of entries that the actor has not applied yet.
+    room: Arc<Semaphore>,
+}
+
+/// What a shard starts from.
+#[derive(Default)]
+pub(crate) struct Restored {
+    pub(crate) newest: Timestamp,
+    /// The index of the newest command in any trip: records may be newer than the snapshot says.
+    pub(crate) upto: u64,
+    pub(crate) layouts: Vec<Arc<Layout>>,
+    pub(crate) trips: Vec<(TripId, RestoredTrip)>,
+}
+
+impl Restored {
+    fn saw(&mut self, position: LogPosition) {
+        self.upto = self.upto.max(position.index().get());
+    }
+}
+
+/// A trip as its record has it.
+pub(crate) enum RestoredTrip {
+    /// It stays passive.
+    Passive(Passive),
+    /// It has live holds: their expiry must be looked after.
+    Active(Box<Trip>),
+    /// It is fenced.
+    Fenced(Box<str>),
+}
+
+impl ShardMachine {
+    /// The machine of a shard's actor.
+    pub(crate) fn new(actor: ActorRef<ShardMessage>) -> Self {
+        Self { actor, room: Arc::new(Semaphore::new(MAX_BATCHES_TO_APPLY)) }
+    }
+
+    /// Sends the actor a message and waits for its answer.
+    async fn call<T>(
+        &self,
+        message: impl FnOnce(oneshot::Sender<T>) -> ShardMessage,
+    ) -> Result<T, MachineFailed> {
+        let (reply, answer) = oneshot::channel();
+        self.actor.cast(message(reply)).map_err(|_| gone())?;
+        answer.await.map_err(|_| gone())
+    }
+}
+
+fn gone() -> MachineFailed {
+    MachineFailed("the shard's actor has stopped".to_owned())
+}
+
+impl Machine for ShardMachine {
+    /// Nobody waits for the actor here: to wake the log's thread for every entry costs more than many a hold. An
+    /// entry that cannot be applied ends the actor, and with it the node.
+    async fn apply(&self, entries: Vec<Committed>) -> Result<(), MachineFailed> {
+        let place = Arc::clone(&self.room).acquire_owned().await.map_err(|_| gone())?;
+        self.actor.cast(ShardMessage::Apply(entries, place)).map_err(|_| gone())
+    }
+
+    async fn settle(&self) -> Result<(), MachineFailed> {
+        self.call(ShardMessage::Settle).await
+    }
+
+    async fn write_snapshot(
+        &self,
+        mut writer: SnapshotWriter,
+    ) -> Result<SnapshotWriter, MachineFailed> {
+        let mut from = 0;
+        loop {
+            let step = self.call(|reply| ShardMessage::TakeRecords { from, reply }).await?;
+            let RecordStep { records, next, pause } = step;
+            let put = runtime::blocking(move || {
+                records.iter().try_for_each(|record| record.write(&mut writer)).map(|()| writer)
+            });
+            let put = put.await.map_err(|e| MachineFailed(e.to_string()))?;
+            writer = put.map_err(|e| MachineFailed(e.to_string()))?;
+            if !pause.is_zero() {
+                tokio::time::sleep(pause).await;
+            }
+            match next {
+                Some(next) => from = next,
+                None => return Ok(writer),
+            }
+        }
+    }
+
+    fn snapshot_done(&self, committed: bool) {
+        // When the actor has gone there is nothing to tell.
+        let _ = self.actor.cast(ShardMessage::SnapshotDone { committed });
+    }
+
+    async fn restore(&self, view: Option<SnapshotView>) -> Result<(), MachineFailed> {
+        let read = runtime::blocking(move || view.map_or(Ok(Restored::default()), read));
+        let restored = read.await.map_err(|e| MachineFailed(e.to_string()))??;
+        self.call(|reply| ShardMessage::Restore(Box::new(restored), reply)).await
+    }
+}
+
+/// A trip with live holds, as its record has it.
+struct Busy {
+    map: Vec<u8>,
+    pages: Parts,
+    /// Pages that are records of their own.
+    earlier: Parts,
+}
+
+/// Reads every record of a snapshot.
+fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
+    let failed = |why: String| MachineFailed(format!("a snapshot cannot be used: {why}"));
+    let mut restored = Restored::default();
+    let mut busy: BTreeMap<TripId, Busy> = BTreeMap::new();
+    let mut pages = Parts::new();
+    for item in view.records() {
+        let (key, value) = match item.map_err(|e| failed(e.to_string()))? {
+            Item::Record(key, value) => (key, value),
+            Item::Part(number, page) => {
+                pages.insert(number, page);
+                continue;
+            }
+        };
+        let pages = std::mem::take(&mut pages);
+        match key.split_first() {
+            Some((b't', id)) => {
+                let id = std::str::from_utf8(id).ok().and_then(|id| TripId::new(id).ok());
+                let id = id.ok_or_else(|| failed("a trip id is not valid".into()))?;
+                match record::decode_trip(&value).map_err(|e| failed(e.0))? {
+                    TripRecord::Fenced(why) => {
+                        restored.trips.push((id, RestoredTrip::Fenced(why.into())));
+                    }
+                    TripRecord::Map { passive, idle: true, .. } => {
+                        restored.saw(passive.position);
+                        restored.trips.push((id, RestoredTrip::Passive(passive)));
+                    }
+                    TripRecord::Map { map, .. } => {
+                        let (map, earlier) = (map.to_vec(), Parts::new());
+                        busy.insert(id, Busy { map, pages, earlier });
+                    }
+                }
+            }
+            Some((b'm', name)) => {
+                let name = record::split_page_key(name);
+                let (id, page) = name.ok_or_else(|| failed("a page has no trip".into()))?;
+                // It comes after its trip; the pages of one that stays passive are read when they are needed.
+                if let Some(trip) = TripId::new(id).ok().and_then(|id| busy.get_mut(&id)) {
+                    trip.earlier.insert(page, value);
+                }
+            }
+            Some((b'l', _)) => {
+                let layout = record::decode_layout(&value).map_err(|e| failed(e.0))?;
+                restored.layouts.push(Arc::new(layout));
+            }
+            _ => restored.newest = record::decode_shard(&value).map_err(|e| failed(e.0))?,
+        }
+    }
+    for (id, Busy { map, pages, mut earlier }) in busy {
+        let layout = |digest| restored.layouts.iter().find(|l| l.digest() == digest).cloned();
+        let trip = Trip::restored(&map, &layout, pages, |page| earlier.remove(&page));
+        let trip = trip.map_err(|e| failed(e.0))?;
+        restored.saw(trip.map().position());
+        restored.trips.push((id, RestoredTrip::Active(Box::new(trip))));
+    }
+    Ok(restored)
+}

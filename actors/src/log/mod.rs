@@ -1,0 +1,6 @@
+//! A shard's interface to Raft: entry format, log time, group commit and the state machine adapter.
+
+pub mod clock;
+pub mod entry;
+pub mod machine;
+pub(crate) mod sequencer;

@@ -1,0 +1,382 @@
+//! Group commit: commands gather while the entries before theirs are on the way to the disks.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+
+use crate::collections::prefetch::fetch_to_write;
+use crate::ids::{Timestamp, TripId};
+use crate::limits::{
+    BUSY_COMMANDS, LARGE_ENTRY_COMMANDS, MAX_COMMAND_BYTES, MAX_ENTRIES_IN_FLIGHT, MAX_ENTRY_BYTES,
+    MAX_ENTRY_COMMANDS, MAX_WAITING_BYTES, MAX_WAITING_COMMANDS, MIN_FOLLOWING_COMMANDS,
+    PACE_MICROS,
+};
+use crate::log::entry::{self, EntryWriter};
+use crate::request::{Failure, Waiter};
+use crate::seat_map::Command;
+use crate::seat_map::codec::Layouts;
+
+/// Who waits for the commands of one entry, in their order; `None` where nobody does.
+pub(crate) type Waiters = Vec<Option<Waiter>>;
+
+/// Entries of one shard: those being filled, and those in the log.
+pub(crate) struct Sequencer {
+    filling: VecDeque<Filling>,
+    /// Audit marks that wait, by their proposals.
+    marks: VecDeque<u64>,
+    in_flight: VecDeque<InFlight>,
+    next_proposal: u64,
+    /// Entries begun so far.
+    begun: u64,
+    waiting: usize,
+    waiting_bytes: usize,
+    /// Until when the next entry gathers, in microseconds of the clock.
+    gathers_until: u64,
+    /// Commands and bytes of the last entry: the next one will probably be like it.
+    last_commands: usize,
+    last_bytes: usize,
+}
+
+struct Filling {
+    entry: EntryWriter,
+    waiters: Waiters,
+    begun: Begun,
+}
+
+/// Where an entry stands in the order in which commands came.
+#[derive(Clone, Copy, Default)]
+struct Begun {
+    number: u64,
+    /// When it was begun, in milliseconds of the clock.
+    since_ms: u64,
+}
+
+struct InFlight {
+    proposal: u64,
+    begun: Begun,
+    landed: Landed,
+}
+
+/// An own entry that has left the log.
+#[derive(Default)]
+pub(crate) struct Landed {
+    /// Who waits for its commands.
+    pub(crate) waiters: Waiters,
+    /// When it was handed to the log, in microseconds of the clock.
+    pub(crate) proposed_at_micros: u64,
+}
+
+/// What an entry is sealed with: the log time, and the microseconds of the clock.
+pub(crate) type Stamp = (Timestamp, u64);
+
+impl Sequencer {
+    /// `first_proposal` differs from one start of any replica to the next, so that an entry of an
+    /// earlier life is not taken for an own one.
+    pub(crate) fn new(first_proposal: u64) -> Self {
+        Self {
+            filling: VecDeque::new(),
+            marks: VecDeque::new(),
+            in_flight: VecDeque::new(),
+            next_proposal: first_proposal,
+            begun: 0,
+            waiting: 0,
+            waiting_bytes: 0,
+            gathers_until: 0,
+            last_commands: 0,
+            last_bytes: 0,
+        }
+    }
+
+    /// Adds a command to the entry being filled, at a millisecond of the clock.
+    ///
+    /// # Errors
+    /// The waiter and why, when a limit is reached, or the oldest command that waits has done so for `max_wait_ms`.
+    /// That is no limit for a command that nobody waits for.
+    pub(crate) fn push(
+        &mut self,
+        (now_ms, max_wait_ms): (u64, u64),
+        trip: &TripId,
+        command: &Command,
+        layouts: Layouts,
+        waiter: Option<Waiter>,
+    ) -> Result<(), (Option<Waiter>, Failure)> {
+        let late = |oldest: &Filling| oldest.begun.since_ms + max_wait_ms <= now_ms;
+        if self.waiting >= MAX_WAITING_COMMANDS
+            || self.waiting_bytes >= MAX_WAITING_BYTES
+            || waiter.is_some() && self.filling.front().is_some_and(late)
+        {
+            return Err((waiter, Failure::Overloaded));
+        }
+        let filling = self.room(now_ms);
+        let bytes = filling.entry.push(trip, command, layouts);
+        if bytes > MAX_COMMAND_BYTES {
+            filling.entry.pop(bytes);
+            return Err((waiter, Failure::TooLarge));
+        }
+        filling.waiters.push(waiter);
+        fetch_to_write(&filling.waiters);
+        self.waiting += 1;
+        self.waiting_bytes += bytes;
+        Ok(())
+    }
+
+    fn room(&mut self, now_ms: u64) -> &mut Filling {
+        let full = self.filling.back().is_none_or(|last| {
+            last.entry.commands() >= MAX_ENTRY_COMMANDS || last.entry.bytes() >= MAX_ENTRY_BYTES
+        });
+        if full {
+            self.begin(now_ms);
+        }
+        self.filling.back_mut().expect("one was pushed if there was none")
+    }
+
+    fn begin(&mut self, since_ms: u64) {
+        let begun = Begun { number: self.begun, since_ms };
+        self.begun += 1;
+        let entry = EntryWriter::with_capacity(self.last_bytes.next_power_of_two());
+        let waiters = Vec::with_capacity(self.last_commands.next_power_of_two());
+        self.filling.push_back(Filling { entry, waiters, begun });
+    }
+
+    /// The next entry for the log at a microsecond of the clock, if one is waiting and there is room.
+    pub(crate) fn next(
+        &mut self,
+        now_micros: u64,
+        stamp: impl FnOnce() -> Stamp,
+    ) -> Option<(u64, Bytes)> {
+        if self.in_flight.len() >= MAX_ENTRIES_IN_FLIGHT || !self.is_worth_an_entry(now_micros) {
+            return None;
+        }
+        let Some(Filling { entry, waiters, begun }) = self.filling.pop_front() else {
+            let proposal = self.marks.pop_front()?;
+            let (at, proposed_at_micros) = stamp();
+            let landed = Landed { waiters: Vec::new(), proposed_at_micros };
+            self.in_flight.push_back(InFlight { proposal, begun: Begun::default(), landed });
+            return Some((proposal, entry::audit_mark(at, proposal)));
+        };
+        self.waiting -= entry.commands();
+        self.waiting_bytes = match self.filling.is_empty() {
+            true => 0,
+            false => self.waiting_bytes.saturating_sub(entry.bytes()),
+        };
+        let (at, proposed_at_micros) = stamp();
+        let busy = entry.commands() >= BUSY_COMMANDS;
+        self.gathers_until = if busy { proposed_at_micros + PACE_MICROS } else { 0 };
+        (self.last_commands, self.last_bytes) = (entry.commands(), entry.bytes());
+        let proposal = self.launch(begun, Landed { waiters, proposed_at_micros });
+        Some((proposal, entry.seal(at, proposal)))
+    }
+
+    /// Whether what waits goes into the log now. An entry costs the same whatever it holds, so that a shard that is busy makes
+    /// few and large ones. Behind others it has to be as much as is in all of them. And it gathers until as much waits as went
+    /// with the last one: where buyers ask again when they are answered, all of them are back then, and where others come all
+    /// the time, it would be a small one.
+    fn is_worth_an_entry(&self, now_micros: u64) -> bool {
+        let under_way: usize = self.in_flight.iter().map(|entry| entry.landed.waiters.len()).sum();
+        let last = self.last_commands.min(LARGE_ENTRY_COMMANDS);
+        let enough = under_way.max(last).clamp(MIN_FOLLOWING_COMMANDS, MAX_ENTRY_COMMANDS);
+        let gathered = now_micros >= self.gathers_until;
+        self.in_flight.is_empty() && gathered || self.waiting >= enough
+    }
+
+    /// How long what waits still gathers, in microseconds, where nothing else will call for it.
+    pub(crate) fn gathers_for(&self, now_micros: u64) -> Option<u64> {
+        let rest = self.gathers_until.saturating_sub(now_micros);
+        (self.has_something() && self.in_flight.is_empty() && rest > 0).then_some(rest)
+    }
+
+    /// That time has passed: what waits goes into the log.
+    pub(crate) fn gathered(&mut self) {
+        self.gathers_until = 0;
+    }
+
+    /// Lines up an audit mark behind the commands that wait; gives the proposal that it will have.
+    pub(crate) fn audit(&mut self) -> u64 {
+        let proposal = self.next_proposal;
+        self.next_proposal = self.next_proposal.wrapping_add(1);
+        self.marks.push_back(proposal);
+        proposal
+    }
+
+    /// Lines up an entry without commands, unless one is on its way.
+    pub(crate) fn mark_time(&mut self, now_ms: u64) {
+        if self.filling.is_empty() && self.in_flight.is_empty() {
+            self.begin(now_ms);
+        }
+    }
+
+    fn launch(&mut self, begun: Begun, landed: Landed) -> u64 {
+        let proposal = self.next_proposal;
+        self.next_proposal = self.next_proposal.wrapping_add(1);
+        self.in_flight.push_back(InFlight { proposal, begun, landed });
+        proposal
+    }
+
+    /// An entry that left the log, applied or failed; `None` when it is not ours.
+    pub(crate) fn landed(&mut self, proposal: u64) -> Option<Landed> {
+        let at = self.in_flight.iter().position(|entry| entry.proposal == proposal)?;
+        self.in_flight.remove(at).map(|entry| entry.landed)
+    }
+
+    /// An own entry that the log has not taken waits again, before those that were begun after it.
+    pub(crate) fn take_back(&mut self, proposal: u64, entry: EntryWriter) {
+        let Some(at) = self.in_flight.iter().position(|entry| entry.proposal == proposal) else {
+            return;
+        };
+        let InFlight { begun, landed, .. } = self.in_flight.remove(at).expect("it was found there");
+        self.waiting += entry.commands();
+        self.waiting_bytes += entry.bytes();
+        let at = self.filling.partition_point(|later| later.begun.number < begun.number);
+        self.filling.insert(at, Filling { entry, waiters: landed.waiters, begun });
+    }
+
+    /// Every command that has not entered the log: leadership is gone, nothing happened to them.
+    pub(crate) fn give_up(&mut self) -> Vec<Waiters> {
+        self.marks.clear();
+        self.waiting = 0;
+        self.waiting_bytes = 0;
+        self.filling.drain(..).map(|filling| filling.waiters).collect()
+    }
+
+    /// Whether anything waits for an entry.
+    pub(crate) fn has_something(&self) -> bool {
+        !self.filling.is_empty() || !self.marks.is_empty()
+    }
+
+    pub(crate) fn waiting(&self) -> usize {
+        self.waiting
+    }
+
+    /// Entries under way in the log.
+    pub(crate) fn in_flight(&self) -> usize {
+        self.in_flight.len()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::ids::CommandId;
+    use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS};
+    use crate::request::{Answer, AnswerSink};
+    use crate::seat_map::CommandBody;
+
+    struct Nobody;
+
+    impl AnswerSink for Nobody {
+        fn answer(&self, _tag: u32, _answer: Answer) {}
+    }
+
+    fn push(sequencer: &mut Sequencer, now_ms: u64, somebody: bool) -> Result<(), Failure> {
+        push_within(sequencer, (now_ms, MAX_WAIT_MS), somebody)
+    }
+
+    fn push_within(
+        sequencer: &mut Sequencer,
+        times: (u64, u64),
+        somebody: bool,
+    ) -> Result<(), Failure> {
+        let id = CommandId::from_u128(1).expect("one is not zero");
+        let command = Command { id, body: CommandBody::Expire };
+        let trip = TripId::new("trip").expect("a word is a trip id");
+        let waiter = somebody.then(|| Waiter { sink: Arc::new(Nobody), tag: 0 });
+        let pushed = sequencer.push(times, &trip, &command, Layouts::ByDigest, waiter);
+        pushed.map_err(|(_, failure)| failure)
+    }
+
+    #[test]
+    fn behind_a_large_entry_the_next_one_gathers_for_a_moment() {
+        let mut sequencer = Sequencer::new(7);
+        let fill = |sequencer: &mut Sequencer, commands| {
+            (0..commands).for_each(|_| push(sequencer, 0, true).expect("there is room"));
+        };
+        let send = |sequencer: &mut Sequencer, now| {
+            let (proposal, _) = sequencer.next(now, || (Timestamp::default(), now))?;
+            sequencer.landed(proposal)
+        };
+        fill(&mut sequencer, 1);
+        assert!(send(&mut sequencer, 10).is_some());
+        fill(&mut sequencer, BUSY_COMMANDS);
+        assert!(send(&mut sequencer, 11).is_some(), "a small one makes nobody wait");
+        fill(&mut sequencer, 1);
+        assert!(send(&mut sequencer, 12).is_none());
+        assert_eq!(sequencer.gathers_for(12), Some(PACE_MICROS - 1));
+        fill(&mut sequencer, MIN_FOLLOWING_COMMANDS - 1);
+        assert!(send(&mut sequencer, 13).is_some(), "it is large enough");
+        assert_eq!(sequencer.gathers_for(13), None, "nothing waits");
+        fill(&mut sequencer, 1);
+        assert!(send(&mut sequencer, 12 + PACE_MICROS).is_none());
+        assert!(send(&mut sequencer, 13 + PACE_MICROS).is_some());
+        fill(&mut sequencer, BUSY_COMMANDS);
+        assert!(send(&mut sequencer, 20_000).is_some());
+        fill(&mut sequencer, 1);
+        assert!(send(&mut sequencer, 20_000).is_none());
+        sequencer.gathered();
+        assert!(send(&mut sequencer, 20_000).is_some(), "whatever the clock says");
+    }
+
+    #[test]
+    fn an_entry_gathers_until_as_many_wait_as_went_with_the_last_one() {
+        let mut sequencer = Sequencer::new(7);
+        let mut begins_with = |commands, now| {
+            (0..commands).for_each(|_| push(&mut sequencer, 0, true).expect("there is room"));
+            let (proposal, _) = sequencer.next(now, || (Timestamp::default(), now))?;
+            sequencer.landed(proposal).map(|landed| landed.waiters.len())
+        };
+        assert_eq!(begins_with(200, 0), Some(200));
+        assert_eq!(begins_with(199, 1), None);
+        assert_eq!(begins_with(1, 1), Some(200), "all are back");
+        assert_eq!(begins_with(199, 1 + PACE_MICROS), Some(199), "it was long enough");
+        let large = 2 * LARGE_ENTRY_COMMANDS;
+        assert_eq!(begins_with(large, 2 * PACE_MICROS), Some(large));
+        assert_eq!(begins_with(LARGE_ENTRY_COMMANDS - 1, 2 * PACE_MICROS), None);
+        assert_eq!(begins_with(1, 2 * PACE_MICROS), Some(LARGE_ENTRY_COMMANDS));
+    }
+
+    #[test]
+    fn a_shard_whose_oldest_command_waits_for_long_takes_no_more() {
+        let mut sequencer = Sequencer::new(7);
+        push(&mut sequencer, 1_000, true).expect("nobody waits");
+        push(&mut sequencer, 999 + MAX_WAIT_MS, true).expect("the first has not waited for long");
+        let refused = push(&mut sequencer, 1_000 + MAX_WAIT_MS, true);
+        assert_eq!(refused, Err(Failure::Overloaded));
+        push(&mut sequencer, 1_000 + MAX_WAIT_MS, false).expect("an expiry has nobody who waits");
+        let mut again = |now_ms| push_within(&mut sequencer, (now_ms, MAX_WAIT_AGAIN_MS), true);
+        again(1_000 + MAX_WAIT_MS).expect("who asks again is waited for longer");
+        assert_eq!(again(1_000 + MAX_WAIT_AGAIN_MS), Err(Failure::Overloaded));
+        sequencer.next(0, Default::default).expect("an entry");
+        push(&mut sequencer, 1_000 + MAX_WAIT_MS, true).expect("nobody waits any more");
+    }
+
+    #[test]
+    fn entries_that_the_log_has_not_taken_keep_their_order() {
+        let mut sequencer = Sequencer::new(1);
+        let stamp = || (Timestamp::from_unix_ms(1), 1);
+        let next = |sequencer: &mut Sequencer| sequencer.next(u64::MAX, stamp);
+        let mut sealed = Vec::new();
+        for count in [1, MIN_FOLLOWING_COMMANDS, 2 * MIN_FOLLOWING_COMMANDS] {
+            (0..count).for_each(|_| push(&mut sequencer, 5, true).expect("there is room"));
+            sealed.push(next(&mut sequencer).expect("it is worth an entry"));
+        }
+        push(&mut sequencer, 6, true).expect("there is room");
+        // The second comes back before the first.
+        for at in [1, 0, 2] {
+            let (proposal, payload) = &sealed[at];
+            sequencer.take_back(*proposal, EntryWriter::reopen(payload).expect("it has commands"));
+        }
+        assert_eq!(
+            (sequencer.in_flight(), sequencer.waiting()),
+            (0, 3 * MIN_FOLLOWING_COMMANDS + 2)
+        );
+        let mut counts = Vec::new();
+        while let Some((proposal, payload)) = next(&mut sequencer) {
+            let landed = sequencer.landed(proposal).expect("it is under way");
+            let reader = crate::log::entry::EntryReader::new(&payload).expect("it was sealed here");
+            assert_eq!((reader.left(), reader.proposal), (landed.waiters.len(), proposal));
+            counts.push(reader.left());
+        }
+        assert_eq!(counts, [1, MIN_FOLLOWING_COMMANDS, 2 * MIN_FOLLOWING_COMMANDS, 1]);
+    }
+}

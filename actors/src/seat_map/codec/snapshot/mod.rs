@@ -1,0 +1,4 @@
+//! Encoding of a trip's state.
+
+pub(super) mod idempotency;
+pub(super) mod state;

@@ -1,0 +1,136 @@
+//! The bytes of a state.
+//!
+//! Only what cannot be rebuilt is written: the trip, its switches, and the records. Bits, counters,
+//! deadlines, buyers and the table of ids follow from them. Live records stand in order of fence and
+//! id, finished ones and answers in order of finishing (`memory.rs`): both are the same on every replica.
+
+use std::sync::Arc;
+
+use proto::ids::{CommandId, LogPosition, Timestamp};
+
+use super::idempotency;
+use super::idempotency::{PageStore, Pages};
+use crate::collections::prefetch::fetch_whole;
+use crate::seat_map::codec::values::error::DecodeError;
+use crate::seat_map::codec::values::open;
+use crate::seat_map::codec::values::open::{Layouts, Resolver};
+use crate::seat_map::codec::values::record::{get_record, put_record};
+use crate::seat_map::codec::values::wire::{Reader, invalid, put_number};
+use crate::seat_map::model::limits::MAX_TTL_MS;
+use crate::seat_map::model::{Places, Record, ZoneKind};
+use crate::seat_map::state::SeatMap;
+
+/// About how many bytes a state takes without its sealed pages: a hold has some 60.
+pub(crate) fn about_bytes(map: &SeatMap) -> usize {
+    256 + 64 * (map.registry.id_count() - map.registry.memory().sealed_entries())
+}
+
+/// Writes a state. The layout's digest comes first.
+pub(crate) fn put(out: &mut Vec<u8>, map: &SeatMap, pages: Pages) {
+    open::put(out, &map.open, Layouts::ByDigest);
+    out.extend_from_slice(map.opened_by.as_bytes());
+    put_number(out, map.opened_at.packed());
+    put_number(out, map.clock.as_unix_ms());
+    put_number(out, map.position.packed());
+    put_number(out, map.version);
+    out.push(u8::from(map.frozen) | u8::from(map.closed) << 1);
+    let mut live: Vec<&Record> = Vec::with_capacity(map.registry.record_count());
+    live.extend(map.registry.records().map(|(_, record)| record));
+    live.iter().for_each(|&record| fetch_whole(record));
+    live.sort_unstable_by_key(|record| (record.fence, record.id));
+    put_number(out, live.len() as u64);
+    for record in live {
+        put_record(out, record);
+    }
+    idempotency::put(out, &map.registry, pages);
+}
+
+/// Reads a state and rebuilds what follows from it.
+pub(crate) fn get(
+    reader: &mut Reader<'_>,
+    resolver: Resolver<'_>,
+    pages: PageStore<'_>,
+) -> Result<SeatMap, DecodeError> {
+    let open = open::get(reader, resolver)?;
+    if open.check().is_err() {
+        return invalid("trip");
+    }
+    let mut map = SeatMap::empty(Arc::new(open), reader.command_id()?);
+    map.opened_at = LogPosition::from_packed(reader.number()?);
+    map.clock = reader.timestamp()?;
+    map.position = LogPosition::from_packed(reader.number()?);
+    map.version = reader.number()?;
+    let flags = reader.byte()?;
+    if flags > 3 {
+        return invalid("flags of the trip");
+    }
+    (map.frozen, map.closed) = (flags & 1 != 0, flags & 2 != 0);
+    for _ in 0..reader.number()? {
+        let record = get_record(reader)?;
+        check_record(&map, &record)?;
+        if record.state.class().is_none() {
+            return invalid("live record");
+        }
+        restore_live(&mut map, record)?;
+    }
+    idempotency::get(reader, &mut map, pages)?;
+    Ok(map)
+}
+
+/// Adds a live record, if its places are free.
+fn restore_live(map: &mut SeatMap, record: Record) -> Result<(), DecodeError> {
+    check_new(map, record.id.into())?;
+    let free = match &record.places {
+        Places::Seats(seats) => seats.iter().all(|&seat| map.occupancy.is_free(seat, record.legs)),
+        Places::Quantity { zone, count } => {
+            let taken = map.counters.most_taken(*zone, record.legs);
+            *count <= map.open.layout.capacity(*zone) - taken
+        }
+    };
+    if !free {
+        return invalid("owner of a place");
+    }
+    let places = record.places.clone();
+    let deadline = record.state.can_expire().then_some(record.deadline);
+    if deadline.is_some_and(|deadline| deadline <= map.clock) {
+        return invalid("deadline");
+    }
+    let slot = map.registry.insert(record);
+    map.take_places(slot, &places);
+    if let Some(deadline) = deadline {
+        map.deadlines.insert(slot, deadline);
+    }
+    Ok(())
+}
+
+/// Refuses a record that the trip cannot have. Whether its id is new is not looked at.
+pub(crate) fn check_record(map: &SeatMap, record: &Record) -> Result<(), DecodeError> {
+    check_places(map, &record.places)?;
+    if record.legs.to() > map.open.leg_count()
+        || record.fence.get() > map.position.packed()
+        || u64::from(record.ttl_ms) > MAX_TTL_MS
+    {
+        return invalid("record");
+    }
+    Ok(())
+}
+
+/// Refuses an id that the state has already.
+pub(crate) fn check_new(map: &SeatMap, id: CommandId) -> Result<(), DecodeError> {
+    match map.registry.find(id, Timestamp::default()) {
+        Some(_) => invalid("id: it occurs twice"),
+        None => Ok(()),
+    }
+}
+
+/// Refuses places that the layout does not have.
+fn check_places(map: &SeatMap, places: &Places) -> Result<(), DecodeError> {
+    let layout = &map.open.layout;
+    let known = match places {
+        Places::Seats(seats) => seats.iter().all(|seat| layout.seat(*seat).is_some()),
+        Places::Quantity { zone, .. } => layout
+            .zone(*zone)
+            .is_some_and(|zone| matches!(zone.kind, ZoneKind::GeneralAdmission { .. })),
+    };
+    if known { Ok(()) } else { invalid("place") }
+}

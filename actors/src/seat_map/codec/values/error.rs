@@ -1,0 +1,40 @@
+//! Decoding errors.
+
+use std::fmt;
+
+use crate::seat_map::model::LayoutDigest;
+
+/// Why bytes cannot be decoded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DecodeError {
+    /// The bytes end too early.
+    Truncated,
+    /// Bytes are left over at the end.
+    Trailing,
+    /// The version is not one that this code reads.
+    Version(u8),
+    /// A value is out of its range or contradicts another one.
+    Invalid {
+        /// Which value.
+        what: &'static str,
+    },
+    /// The layout is not known here: fetch it and decode again.
+    UnknownLayout(LayoutDigest),
+    /// A sealed page of what is remembered is not there.
+    MissingPage(u64),
+}
+
+impl fmt::Display for DecodeError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Truncated => f.write_str("the bytes end too early"),
+            Self::Trailing => f.write_str("bytes are left over"),
+            Self::Version(version) => write!(f, "version {version} is not known"),
+            Self::Invalid { what } => write!(f, "the {what} is not valid"),
+            Self::MissingPage(number) => write!(f, "page {number} of its answers is not there"),
+            Self::UnknownLayout(digest) => write!(f, "the layout {digest} is not known here"),
+        }
+    }
+}
+
+impl std::error::Error for DecodeError {}

@@ -1,0 +1,157 @@
+//! The bytes of something finished: what the memory keeps of it, in a trip as in a snapshot.
+
+use proto::ids::{CommandId, LogPosition, Timestamp};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::error::DecodeError;
+use super::outcome;
+use super::record::{get_fingerprint, get_record, put_record};
+use super::stored_outcome::StoredOutcome;
+use super::wire::{Reader, invalid, put_number};
+use crate::seat_map::model::Record;
+
+/// Longest remembered outcome that is read, in bytes: a batch of large grants.
+const MAX_OUTCOME_BYTES: usize = 1 << 24;
+
+/// Why what the memory has can be read.
+const CHECKED: &str = "it was written or checked here";
+
+/// Something finished.
+pub(crate) enum Finished {
+    /// A hold, booking or block.
+    Record(Record),
+    /// A command that made none.
+    Command {
+        /// Its id.
+        id: CommandId,
+        /// What it asked for.
+        fingerprint: u64,
+        /// Where it was decided.
+        position: LogPosition,
+        /// What it was answered.
+        answer: StoredOutcome,
+    },
+}
+
+/// Writes an entry behind its length; gives where it begins.
+pub(crate) fn put_entry(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) -> usize {
+    let begin = out.len();
+    out.push(0);
+    write(out);
+    let length = out.len() - begin - 1;
+    if length < 0x80 {
+        out[begin] = length as u8;
+        return begin + 1;
+    }
+    let mut long = Vec::new();
+    put_number(&mut long, length as u64);
+    out.splice(begin..=begin, long.iter().copied());
+    begin + long.len()
+}
+
+/// The first of some entries that this process wrote or checked, and the rest.
+#[inline]
+pub(crate) fn split_entry(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    if let [length @ ..0x80, rest @ ..] = bytes {
+        return rest.split_at_checked((*length).into());
+    }
+    let mut reader = Reader::new(bytes);
+    let length = reader.number().ok()?;
+    let entry = reader.take(usize::try_from(length).ok()?).ok()?;
+    Some((entry, reader.rest()))
+}
+
+/// Writes something finished: when, its kind, and itself.
+pub(crate) fn put(out: &mut Vec<u8>, at: Timestamp, what: &Finished) {
+    put_number(out, at.as_unix_ms());
+    match what {
+        Finished::Record(record) => {
+            out.push(0);
+            put_record(out, record);
+        }
+        Finished::Command { id, fingerprint, position, answer } => {
+            out.push(1);
+            out.extend_from_slice(id.as_bytes());
+            out.extend_from_slice(&fingerprint.to_le_bytes());
+            put_number(out, position.packed());
+            put_answer(out, answer);
+        }
+    }
+}
+
+/// Reads something finished. Whether it fits a trip is not looked at.
+pub(crate) fn get(reader: &mut Reader<'_>) -> Result<(Timestamp, Finished), DecodeError> {
+    let at = reader.timestamp()?;
+    if !reader.flag("entry")? {
+        return Ok((at, Finished::Record(get_record(reader)?)));
+    }
+    let id = reader.command_id()?;
+    let fingerprint = get_fingerprint(reader)?;
+    let position = LogPosition::from_packed(reader.number()?);
+    let answer = get_answer(reader)?;
+    Ok((at, Finished::Command { id, fingerprint, position, answer }))
+}
+
+/// The digest of an entry. The sum over a page is the page's.
+pub(crate) fn digest(entry: &[u8]) -> u64 {
+    xxh3_64(entry)
+}
+
+/// When an entry finished, and its id.
+#[inline]
+pub(crate) fn name(entry: &[u8]) -> (Timestamp, CommandId) {
+    let mut reader = Reader::new(entry);
+    let at = reader.timestamp().expect(CHECKED);
+    reader.byte().expect(CHECKED);
+    (at, reader.command_id().expect(CHECKED))
+}
+
+/// What an entry is.
+pub(crate) fn read(entry: &[u8]) -> Finished {
+    get(&mut Reader::new(entry)).expect(CHECKED).1
+}
+
+fn put_answer(out: &mut Vec<u8>, answer: &StoredOutcome) {
+    let (tag, number) = match answer {
+        StoredOutcome::Extended(at) => (1, Some(at.as_unix_ms())),
+        StoredOutcome::Paying(at) => (2, Some(at.as_unix_ms())),
+        StoredOutcome::Confirmed(fence) => (3, Some(fence.get())),
+        StoredOutcome::Reacquired(fence) => (4, Some(fence.get())),
+        StoredOutcome::Released => (5, None),
+        StoredOutcome::Cancelled(left) => (6, Some((*left).into())),
+        StoredOutcome::Unblocked(left) => (7, Some((*left).into())),
+        StoredOutcome::Frozen => (8, None),
+        StoredOutcome::Thawed => (9, None),
+        StoredOutcome::SalesClosed => (10, None),
+        StoredOutcome::Other(bytes) => (11, Some(bytes.len() as u64)),
+    };
+    out.push(tag);
+    if let Some(number) = number {
+        put_number(out, number);
+    }
+    if let StoredOutcome::Other(bytes) = answer {
+        out.extend_from_slice(bytes);
+    }
+}
+
+fn get_answer(reader: &mut Reader<'_>) -> Result<StoredOutcome, DecodeError> {
+    Ok(match reader.byte()? {
+        1 => StoredOutcome::Extended(reader.timestamp()?),
+        2 => StoredOutcome::Paying(reader.timestamp()?),
+        3 => StoredOutcome::Confirmed(reader.fence()?),
+        4 => StoredOutcome::Reacquired(reader.fence()?),
+        5 => StoredOutcome::Released,
+        6 => StoredOutcome::Cancelled(reader.small("count")?),
+        7 => StoredOutcome::Unblocked(reader.small("count")?),
+        8 => StoredOutcome::Frozen,
+        9 => StoredOutcome::Thawed,
+        10 => StoredOutcome::SalesClosed,
+        11 => {
+            let count = reader.count(MAX_OUTCOME_BYTES, "outcome")?;
+            let bytes = reader.take(count)?;
+            outcome::decode(bytes).map(drop)?;
+            StoredOutcome::Other(bytes.into())
+        }
+        _ => return invalid("answer"),
+    })
+}

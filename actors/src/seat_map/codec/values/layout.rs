@@ -1,0 +1,65 @@
+//! The bytes of a layout.
+
+use proto::ids::SeatNo;
+
+use super::error::DecodeError;
+use super::wire::{Reader, invalid};
+use crate::seat_map::model::limits::{
+    MAX_PLACES, MAX_ROWS, MAX_SEAT_NAME_BYTES, MAX_SEATS, MAX_ZONE_NAME_BYTES, MAX_ZONES,
+};
+use crate::seat_map::model::{
+    Attributes, Layout, LayoutFault, LayoutSpec, SeatSpec, ZoneKind, ZoneSpec,
+};
+
+/// Reads a layout and checks it.
+pub(crate) fn get(reader: &mut Reader<'_>) -> Result<Layout, DecodeError> {
+    let zones = (0..reader.count(MAX_ZONES, "number of zones")?).map(|_| get_zone(reader));
+    let zones = zones.collect::<Result<_, _>>()?;
+    let seats = (0..reader.count(MAX_SEATS, "number of seats")?).map(|_| get_seat(reader));
+    let seats = seats.collect::<Result<_, _>>()?;
+    let rows = (0..reader.count(MAX_ROWS, "number of rows")?).map(|_| get_row(reader));
+    let rows = rows.collect::<Result<_, _>>()?;
+    Layout::new(LayoutSpec { zones, seats, rows })
+        .map_err(|fault| DecodeError::Invalid { what: name_of(&fault) })
+}
+
+fn get_zone(reader: &mut Reader<'_>) -> Result<ZoneSpec, DecodeError> {
+    let name = reader.text(MAX_ZONE_NAME_BYTES, "zone name")?.into();
+    let kind = match reader.byte()? {
+        0 => ZoneKind::Numbered,
+        1 => ZoneKind::GeneralAdmission { capacity: reader.small("capacity")? },
+        _ => return invalid("zone kind"),
+    };
+    Ok(ZoneSpec { name, kind })
+}
+
+fn get_seat(reader: &mut Reader<'_>) -> Result<SeatSpec, DecodeError> {
+    Ok(SeatSpec {
+        name: reader.text(MAX_SEAT_NAME_BYTES, "seat name")?.into(),
+        zone: reader.zone()?,
+        deck: reader.byte()?,
+        attributes: Attributes::from_bits(reader.small("attributes")?),
+    })
+}
+
+fn get_row(reader: &mut Reader<'_>) -> Result<Vec<Option<SeatNo>>, DecodeError> {
+    let count = reader.count(MAX_PLACES, "number of places")?;
+    let place = |place: u64| match place.checked_sub(1) {
+        None => Ok(None),
+        Some(seat) => match u32::try_from(seat) {
+            Ok(seat) => Ok(Some(SeatNo::new(seat))),
+            Err(_) => invalid("place"),
+        },
+    };
+    (0..count).map(|_| reader.number().and_then(place)).collect()
+}
+
+fn name_of(fault: &LayoutFault) -> &'static str {
+    match fault {
+        LayoutFault::TooMany { what, .. } => what,
+        LayoutFault::NothingToSell => "layout",
+        LayoutFault::BadZone { .. } => "zone",
+        LayoutFault::BadSeat { .. } | LayoutFault::DuplicateNames { .. } => "seat",
+        LayoutFault::BadRow { .. } => "row",
+    }
+}

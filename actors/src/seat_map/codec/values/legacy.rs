@@ -1,0 +1,30 @@
+//! Encodings that are read but no longer written.
+
+use proto::ids::{BuyerId, Legs, SeatNo};
+
+use super::error::DecodeError;
+use super::wire::{Reader, invalid};
+use crate::seat_map::model::{Hold, SeatList, Seats, Span};
+
+/// Maximum number of seats in a fixed-width hold.
+const MAX_SEATS: u8 = 5;
+
+/// Reads the body of a fixed-width hold. Integers are little-endian.
+pub(crate) fn get_fixed_width_hold(reader: &mut Reader<'_>) -> Result<Hold, DecodeError> {
+    let [seat_count, buyer_bytes] = reader.array()?;
+    let from = u16::from_le_bytes(reader.array()?);
+    let to = u16::from_le_bytes(reader.array()?);
+    let Ok(legs) = Legs::new(from, to) else { return invalid("legs") };
+    let ttl_ms = u32::from_le_bytes(reader.array()?).into();
+    // Apply computes the same value from the command.
+    let _fingerprint: [u8; 8] = reader.array()?;
+    let seats = (0..seat_count).map(|_| reader.array().map(u32::from_le_bytes).map(SeatNo::new));
+    let seats: SeatList = seats.collect::<Result<_, _>>()?;
+    if seat_count > MAX_SEATS || !seats.is_sorted_by(|a, b| a < b) {
+        return invalid("seats");
+    }
+    let Some(buyer) = BuyerId::from_utf8(reader.take(buyer_bytes.into())?) else {
+        return invalid("buyer");
+    };
+    Ok(Hold { buyer, seats: Seats::Numbers(seats), legs: Span::Legs(legs), ttl_ms })
+}

@@ -1,0 +1,13 @@
+//! Encodings of model types.
+
+pub(crate) mod command;
+pub(crate) mod error;
+pub(crate) mod fingerprint;
+pub(crate) mod finished;
+pub(crate) mod layout;
+mod legacy;
+pub(crate) mod open;
+pub(crate) mod outcome;
+pub(crate) mod record;
+pub(crate) mod stored_outcome;
+pub(crate) mod wire;

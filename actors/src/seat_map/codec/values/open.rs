@@ -1,0 +1,121 @@
+//! The bytes of a trip as it is put on sale.
+
+use std::sync::Arc;
+
+use super::error::DecodeError;
+use super::layout;
+use super::wire::{Reader, invalid, put_moment, put_number, put_text};
+use crate::seat_map::model::limits::{MAX_LEGS, MAX_STOP_NAME_BYTES, MAX_TITLE_BYTES};
+use crate::seat_map::model::{LatePolicy, Layout, LayoutDigest, Open, Rules, Stop};
+
+/// Finds a layout by its digest: in the cache or store of the shell.
+pub type Resolver<'a> = &'a dyn Fn(LayoutDigest) -> Option<Arc<Layout>>;
+
+/// How a trip that is put on sale carries its layout.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Layouts {
+    /// In full: whoever reads it needs nothing else.
+    Inline,
+    /// By digest: whoever reads it must have the layout.
+    ByDigest,
+}
+
+/// Writes the layout (its digest first), title, stops and rules.
+pub(crate) fn put(out: &mut Vec<u8>, open: &Open, layouts: Layouts) {
+    let Open { title, stops, layout, rules } = open;
+    out.extend_from_slice(&layout.digest().0);
+    match layouts {
+        Layouts::ByDigest => out.push(0),
+        Layouts::Inline => {
+            out.push(1);
+            layout.spec().write_canonical(out);
+        }
+    }
+    put_text(out, title);
+    put_number(out, stops.len() as u64);
+    for Stop { name, arrives_at, departs_at, boarding, alighting } in stops {
+        put_text(out, name);
+        put_moment(out, *arrives_at);
+        put_moment(out, *departs_at);
+        out.push(u8::from(*boarding) | u8::from(*alighting) << 1);
+    }
+    let Rules {
+        sale_opens_at,
+        sale_closes_at,
+        max_seats_per_buyer,
+        max_seats_per_hold,
+        ttl_min_ms,
+        ttl_default_ms,
+        ttl_max_ms,
+        payment_window_ms,
+        hold_cap_ms,
+        late,
+    } = *rules;
+    put_moment(out, sale_opens_at);
+    put_moment(out, sale_closes_at);
+    put_number(out, max_seats_per_buyer.into());
+    put_number(out, max_seats_per_hold.into());
+    for ms in [ttl_min_ms, ttl_default_ms, ttl_max_ms, payment_window_ms, hold_cap_ms] {
+        put_number(out, ms);
+    }
+    out.push(put_late(late));
+}
+
+/// Reads a trip. It may break rules that [`Open::check`] refuses: an answer, not an error.
+pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Open, DecodeError> {
+    let digest = reader.digest()?;
+    let layout = match reader.byte()? {
+        0 => resolver(digest).ok_or(DecodeError::UnknownLayout(digest))?,
+        1 => Arc::new(layout::get(reader)?),
+        _ => return invalid("form of the layout"),
+    };
+    if layout.digest() != digest {
+        return invalid("digest of the layout");
+    }
+    let title = reader.text(MAX_TITLE_BYTES, "title")?.into();
+    let count = reader.count(MAX_LEGS + 1, "number of stops")?;
+    // No more room than they need: the trip keeps them.
+    let mut stops = Vec::with_capacity(count);
+    for _ in 0..count {
+        stops.push(get_stop(reader)?);
+    }
+    let rules = Rules {
+        sale_opens_at: reader.moment()?,
+        sale_closes_at: reader.moment()?,
+        max_seats_per_buyer: reader.small("seats per buyer")?,
+        max_seats_per_hold: reader.small("seats per hold")?,
+        ttl_min_ms: reader.number()?,
+        ttl_default_ms: reader.number()?,
+        ttl_max_ms: reader.number()?,
+        payment_window_ms: reader.number()?,
+        hold_cap_ms: reader.number()?,
+        late: get_late(reader.byte()?)?,
+    };
+    Ok(Open { title, stops: stops.into(), layout, rules })
+}
+
+fn get_stop(reader: &mut Reader<'_>) -> Result<Stop, DecodeError> {
+    let name = reader.text(MAX_STOP_NAME_BYTES, "stop name")?.into();
+    let (arrives_at, departs_at) = (reader.moment()?, reader.moment()?);
+    let flags = reader.byte()?;
+    if flags > 3 {
+        return invalid("flags of a stop");
+    }
+    let (boarding, alighting) = (flags & 1 != 0, flags & 2 != 0);
+    Ok(Stop { name, arrives_at, departs_at, boarding, alighting })
+}
+
+pub(crate) fn put_late(late: LatePolicy) -> u8 {
+    match late {
+        LatePolicy::Refuse => 1,
+        LatePolicy::Reacquire => 2,
+    }
+}
+
+pub(crate) fn get_late(byte: u8) -> Result<LatePolicy, DecodeError> {
+    match byte {
+        1 => Ok(LatePolicy::Refuse),
+        2 => Ok(LatePolicy::Reacquire),
+        _ => invalid("late policy"),
+    }
+}

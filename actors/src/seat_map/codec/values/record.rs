@@ -1,0 +1,97 @@
+//! Encoding of a hold, booking or block.
+
+use super::error::DecodeError;
+use super::wire::{Reader, invalid, put_grant, put_legs, put_number, put_places, put_text};
+use crate::seat_map::model::limits::MAX_NOTE_BYTES;
+use crate::seat_map::model::{Extra, HoldState, Note, Record};
+
+/// Writes a record.
+pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
+    out.extend_from_slice(record.id.as_bytes());
+    let extra = record.extra.as_deref();
+    let first = extra.and_then(|extra| extra.first.as_ref());
+    let note = record.note();
+    let has = u8::from(first.is_some()) | u8::from(!note.is_empty()) << 1;
+    out.push(state_tag(record.state) << 2 | has);
+    put_text(out, record.buyer.as_str());
+    put_legs(out, record.legs);
+    put_places(out, &record.places);
+    put_number(out, record.fence.get());
+    put_number(out, record.granted_at.as_unix_ms());
+    put_number(out, record.ttl_ms.into());
+    put_number(out, record.deadline.ms_since(record.granted_at));
+    out.extend_from_slice(&record.fingerprint.to_le_bytes());
+    if let Some(first) = first {
+        put_grant(out, first);
+    }
+    if !note.is_empty() {
+        put_text(out, note);
+    }
+}
+
+/// Reads a record. Whether it fits a trip is not looked at.
+pub(crate) fn get_record(reader: &mut Reader<'_>) -> Result<Record, DecodeError> {
+    let id = reader.hold()?;
+    let tag = reader.byte()?;
+    let state = state_of(tag >> 2)?;
+    let buyer = reader.buyer()?;
+    let legs = reader.legs()?;
+    let places = reader.places()?;
+    let fence = reader.fence()?;
+    let granted_at = reader.timestamp()?;
+    let ttl_ms: u32 = reader.small("time to live")?;
+    let deadline = granted_at.plus_ms(reader.number()?);
+    let fingerprint = get_fingerprint(reader)?;
+    let first = if tag & 1 != 0 { Some(reader.grant()?) } else { None };
+    let note = if tag & 2 != 0 { reader.text(MAX_NOTE_BYTES, "note")? } else { "" };
+    if tag & 2 != 0 && note.is_empty() {
+        return invalid("record");
+    }
+    let extra = first.is_some() || !note.is_empty();
+    let extra = extra.then(|| Box::new(Extra { first, note: Note::new(note) }));
+    Ok(Record {
+        id,
+        buyer,
+        places,
+        legs,
+        state,
+        fence,
+        granted_at,
+        ttl_ms,
+        deadline,
+        fingerprint,
+        extra,
+    })
+}
+
+/// Reads a fingerprint.
+pub(crate) fn get_fingerprint(reader: &mut Reader<'_>) -> Result<u64, DecodeError> {
+    Ok(u64::from_le_bytes(reader.take(8)?.try_into().expect("8 bytes were taken")))
+}
+
+fn state_tag(state: HoldState) -> u8 {
+    match state {
+        HoldState::Held => 1,
+        HoldState::Paying => 2,
+        HoldState::Sold => 3,
+        HoldState::Blocked => 4,
+        HoldState::Expired => 5,
+        HoldState::Released => 6,
+        HoldState::Cancelled => 7,
+        HoldState::Unblocked => 8,
+    }
+}
+
+fn state_of(tag: u8) -> Result<HoldState, DecodeError> {
+    Ok(match tag {
+        1 => HoldState::Held,
+        2 => HoldState::Paying,
+        3 => HoldState::Sold,
+        4 => HoldState::Blocked,
+        5 => HoldState::Expired,
+        6 => HoldState::Released,
+        7 => HoldState::Cancelled,
+        8 => HoldState::Unblocked,
+        _ => return invalid("state of a record"),
+    })
+}

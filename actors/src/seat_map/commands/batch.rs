@@ -1,0 +1,79 @@
+//! Batch: several commands, all or none.
+
+use mutants::{Mutant, planted};
+use proto::ids::{CommandId, Timestamp};
+
+use super::{grant, hold, lookup};
+use crate::seat_map::model::bounds::check_batch_shape;
+use crate::seat_map::model::{Check, Command, CommandBody, Hold, Outcome, Refusal, Reply, hold_of};
+use crate::seat_map::state::{ApplyContext, SeatMap};
+
+/// Does the commands in order, each seeing what those before it did. At the first refusal everything is
+/// put back as it was: the batch is remembered, its commands are not.
+///
+/// Putting back needs a copy of the whole trip. None is made where the end is known from the beginning.
+pub(super) fn apply(
+    map: &mut SeatMap,
+    turn: ApplyContext,
+    id: CommandId,
+    commands: &[Command],
+) -> Outcome {
+    check_batch_shape(id, commands)?;
+    if let Check::Refuse(refusal) = map.check_canonical(turn.at, &commands[0]) {
+        return Err(Refusal::InBatch { place: 0, refusal: Box::new(refusal) });
+    }
+    let certain = |place| is_certain(map, turn.at, &commands[..place], &commands[place]);
+    let before = (!(0..commands.len()).all(certain)).then(|| map.clone());
+    let mark = map.journal.next_number();
+    let mut replies = Vec::with_capacity(commands.len());
+    for (place, command) in (0..).zip(commands) {
+        match map.run(turn.at, turn.pos, command) {
+            Ok(reply) => replies.push(reply),
+            Err(refusal) => {
+                if planted(Mutant::KeepsHalfABatch) {
+                    return Err(Refusal::InBatch { place, refusal: Box::new(refusal) });
+                }
+                let before = before.expect("what is certain is not refused");
+                let failed = std::mem::replace(map, before);
+                map.journal = failed.journal;
+                map.journal.forget_from(mark);
+                return Err(Refusal::InBatch { place, refusal: Box::new(refusal) });
+            }
+        }
+    }
+    Ok(Reply::Batch(replies))
+}
+
+/// Whether a command will be done, told before the earlier ones of its batch are: these are certain, too. It is so for
+/// a hold, or the end of a live one, that would be done by itself and has nothing in common with them.
+fn is_certain(map: &SeatMap, at: Timestamp, earlier: &[Command], command: &Command) -> bool {
+    let would_be_done = || map.known(at, command).is_none() && map.refuse(at, command).is_ok();
+    let ends_alone = |hold| {
+        lookup::live(map, at, hold).is_ok()
+            && earlier.iter().all(|other| hold_of(&other.body) != Some(hold))
+    };
+    match &command.body {
+        CommandBody::Hold(hold) => would_be_done() && fits_beside(map, earlier, hold),
+        CommandBody::Confirm(confirm) => would_be_done() && ends_alone(confirm.hold),
+        CommandBody::Release(release) => would_be_done() && ends_alone(release.hold),
+        _ => false,
+    }
+}
+
+/// Whether a hold wants no seat of the earlier ones, and its buyer may have all that is asked for in that name.
+fn fits_beside(map: &SeatMap, earlier: &[Command], hold: &Hold) -> bool {
+    let mut quantity = hold::ask(hold).quantity;
+    for other in earlier {
+        let CommandBody::Hold(other) = &other.body else { continue };
+        let is_wanted = |seat| hold.seats.numbers().binary_search(seat).is_ok();
+        if other.legs.legs().overlaps(hold.legs.legs())
+            && other.seats.numbers().iter().any(is_wanted)
+        {
+            return false;
+        }
+        if other.buyer == hold.buyer {
+            quantity += hold::ask(other).quantity;
+        }
+    }
+    grant::check_buyer(map, &hold.buyer, quantity).is_ok()
+}

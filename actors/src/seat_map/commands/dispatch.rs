@@ -1,0 +1,186 @@
+//! Entry points: `check` before a command is proposed, and `apply` once it is committed.
+
+use std::sync::Arc;
+
+use mutants::{Mutant, planted};
+use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
+
+use super::{
+    batch, block, cancel, canonical, confirm, expire, extend, hold, hold_best, hold_quantity,
+    payment, release, sales, swap,
+};
+use crate::seat_map::codec::values::fingerprint;
+use crate::seat_map::model::bounds::check_batch_shape;
+use crate::seat_map::model::{
+    ChangeKind, Check, Command, CommandBody, Open, Outcome, Refusal, Reply,
+};
+use crate::seat_map::state::{ApplyContext, SeatMap};
+
+impl SeatMap {
+    /// Puts a trip on sale: the state after the command `id` with this body.
+    pub fn open(
+        at: Timestamp,
+        pos: LogPosition,
+        id: CommandId,
+        open: &Arc<Open>,
+    ) -> Result<Self, Refusal> {
+        open.check()?;
+        let mut map = Self::empty(Arc::clone(open), id);
+        map.clock = at;
+        (map.position, map.opened_at, map.decided_at) = (pos, pos, pos);
+        map.note_trip(at, pos, ChangeKind::Opened);
+        Ok(map)
+    }
+
+    /// The answer to the command that put the trip on sale.
+    pub fn opened(&self) -> Reply {
+        let zones = (0..).map(proto::ids::ZoneNo::new).take(self.open.layout.zones().len());
+        let places = zones.map(|zone| self.open.layout.capacity(zone)).sum();
+        Reply::Opened { places, legs: self.open.leg_count() }
+    }
+
+    /// Answers a command without changing anything, as far as that is possible: what is known is
+    /// answered again, what the state refuses is refused, and the rest has to be proposed.
+    ///
+    /// A [`Check::Refuse`] is what [`SeatMap::apply`] would answer at the same time with the same
+    /// state. A confirm that lost its seats is not refused here: that answer means money, so the log has
+    /// to know it.
+    pub fn check(&self, at: Timestamp, command: &Command) -> Check {
+        if canonical::is_canonical(&command.body) {
+            return self.check_canonical(at, command);
+        }
+        let mut canonical = command.clone();
+        match self.canonical(&mut canonical) {
+            Ok(()) => self.check_canonical(at, &canonical),
+            Err(refusal) => match self.known(at, command) {
+                Some((position, outcome)) => Check::Known(position, outcome),
+                None => Check::Refuse(refusal),
+            },
+        }
+    }
+
+    /// Applies a command of the log. The answer to a command whose id is known is the first answer.
+    ///
+    /// # Panics
+    /// If `pos` does not come after the last position applied: the caller has to skip what the state
+    /// already has ([`SeatMap::position`]).
+    pub fn apply(&mut self, at: Timestamp, pos: LogPosition, command: &Command) -> Outcome {
+        let again = pos <= self.position && planted(Mutant::AppliesTwice);
+        let follows = pos > self.position || again;
+        assert!(follows, "{pos} was applied before: the trip is at {}", self.position);
+        let at = at.max(self.clock);
+        self.clock = at;
+        (self.position, self.decided_at) = (pos, pos);
+        self.swept = expire::sweep(self, at, pos);
+        if let CommandBody::Forget { before } = command.body {
+            self.registry.forget_before(before, at);
+        }
+        if command.body.is_upkeep() {
+            return Ok(Reply::Expired { count: self.swept });
+        }
+        if again {
+            return self.decide(ApplyContext { at, pos, fingerprint: 0 }, command);
+        }
+        if canonical::is_canonical(&command.body) {
+            return self.run(at, pos, command);
+        }
+        let mut canonical = command.clone();
+        match self.canonical(&mut canonical) {
+            Ok(()) => self.run(at, pos, &canonical),
+            Err(refusal) => match self.known(at, command) {
+                Some(known) => self.again(known),
+                None => {
+                    let outcome = Err(refusal);
+                    self.remember((at, pos), fingerprint::of(&command.body), command, &outcome);
+                    outcome
+                }
+            },
+        }
+    }
+
+    pub(in crate::seat_map) fn check_canonical(&self, at: Timestamp, command: &Command) -> Check {
+        if command.body.is_upkeep() {
+            return Check::Propose;
+        }
+        if let Some((position, outcome)) = self.known(at, command)
+            && !planted(Mutant::LooksAtTheSeatFirst)
+        {
+            return Check::Known(position, outcome);
+        }
+        let Err(refusal) = self.refuse(at, command) else { return Check::Propose };
+        let counts = refusal.rests_on_counts();
+        let lost_money = matches!(command.body, CommandBody::Confirm(_))
+            && (counts || matches!(refusal, Refusal::HoldLost { .. }));
+        let due = self.deadlines.earliest().is_some_and(|deadline| deadline <= at);
+        if lost_money || due && counts { Check::Propose } else { Check::Refuse(refusal) }
+    }
+
+    /// The ladder of a command, without what stands below it.
+    pub(in crate::seat_map) fn refuse(
+        &self,
+        at: Timestamp,
+        command: &Command,
+    ) -> Result<(), Refusal> {
+        match &command.body {
+            CommandBody::Open(_) => Err(Refusal::TripExists),
+            CommandBody::Hold(hold) => {
+                hold::check(self, at, hold.seats.numbers(), &hold::ask(hold))
+            }
+            CommandBody::HoldBest(best) => hold_best::check(self, at, best).map(drop),
+            CommandBody::HoldQuantity(hold) => hold_quantity::check(self, at, hold).map(drop),
+            CommandBody::Extend(extend) => extend::check(self, at, extend).map(drop),
+            CommandBody::BeginPayment(payment) => payment::check(self, at, payment).map(drop),
+            CommandBody::Confirm(confirm) => confirm::check(self, at, confirm).map(drop),
+            CommandBody::Release(release) => release::check(self, at, release).map(drop),
+            CommandBody::Cancel(cancel) => cancel::check(self, at, cancel).map(drop),
+            CommandBody::Swap(swap) => swap::check(self, at, swap).map(drop),
+            CommandBody::Block(block) => block::check(self, at, block),
+            CommandBody::Unblock(unblock) => block::check_lift(self, at, unblock).map(drop),
+            CommandBody::Freeze | CommandBody::Thaw | CommandBody::CloseSales => Ok(()),
+            CommandBody::Expire | CommandBody::Forget { .. } => Ok(()),
+            CommandBody::ExpireNow(expire) => expire::check(self, at, expire),
+            CommandBody::Batch(commands) => check_batch_shape(command.id, commands),
+        }
+    }
+
+    /// Answers a canonical command and remembers the answer.
+    pub(in crate::seat_map) fn run(
+        &mut self,
+        at: Timestamp,
+        pos: LogPosition,
+        command: &Command,
+    ) -> Outcome {
+        if let Some(known) = self.known(at, command) {
+            return self.again(known);
+        }
+        let turn = ApplyContext { at, pos, fingerprint: fingerprint::of(&command.body) };
+        let outcome = self.decide(turn, command);
+        self.remember((at, pos), turn.fingerprint, command, &outcome);
+        outcome
+    }
+
+    /// Decides a command that was not answered before: one line a command.
+    fn decide(&mut self, turn: ApplyContext, command: &Command) -> Outcome {
+        let id = HoldId::from(command.id);
+        match &command.body {
+            CommandBody::Open(_) => Err(Refusal::TripExists),
+            CommandBody::Hold(hold) => hold::apply(self, turn, id, hold),
+            CommandBody::HoldBest(best) => hold_best::apply(self, turn, id, best),
+            CommandBody::HoldQuantity(hold) => hold_quantity::apply(self, turn, id, hold),
+            CommandBody::Extend(extend) => extend::apply(self, turn, extend),
+            CommandBody::BeginPayment(payment) => payment::apply(self, turn, payment),
+            CommandBody::Confirm(confirm) => confirm::apply(self, turn, confirm),
+            CommandBody::Release(release) => release::apply(self, turn, release),
+            CommandBody::Cancel(cancel) => cancel::apply(self, turn, cancel),
+            CommandBody::Swap(swap) => swap::apply(self, turn, swap),
+            CommandBody::Block(block) => block::apply(self, turn, id, block),
+            CommandBody::Unblock(unblock) => block::lift(self, turn, unblock),
+            CommandBody::Freeze => sales::freeze(self, turn),
+            CommandBody::Thaw => sales::thaw(self, turn),
+            CommandBody::CloseSales => sales::close(self, turn),
+            CommandBody::Expire | CommandBody::Forget { .. } => Ok(Reply::Expired { count: 0 }),
+            CommandBody::ExpireNow(expire) => expire::apply(self, turn, expire),
+            CommandBody::Batch(commands) => batch::apply(self, turn, command.id, commands),
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! Extend: move a hold's expiry further away, within the trip's hold cap.
+
+use mutants::{Mutant, planted};
+use proto::ids::Timestamp;
+
+use super::{grant, lookup};
+use crate::seat_map::model::{ChangeKind, Extend, Outcome, Refusal, Reply};
+use crate::seat_map::state::{ApplyContext, SeatMap};
+
+/// The ladder: the time to live, the trip, the hold, the cap. Gives the slot and the new deadline.
+pub(super) fn check(
+    map: &SeatMap,
+    at: Timestamp,
+    extend: &Extend,
+) -> Result<(u32, Timestamp), Refusal> {
+    grant::check_ttl(map, extend.ttl_ms)?;
+    if map.frozen {
+        return Err(Refusal::TripFrozen);
+    }
+    let slot = lookup::live(map, at, extend.hold)?;
+    let deadline = capped(map, slot, at.plus_ms(extend.ttl_ms))?;
+    Ok((slot, deadline))
+}
+
+/// Moves the expiry.
+pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, extend: &Extend) -> Outcome {
+    let (slot, expires_at) = check(map, turn.at, extend)?;
+    map.set_deadline(slot, expires_at);
+    let places = map.registry.record(slot).places.clone();
+    map.note(turn.at, turn.pos, ChangeKind::Extended, slot, places);
+    Ok(Reply::Extended { hold: extend.hold, expires_at })
+}
+
+/// The deadline that a hold gets when it is asked to live until `wanted`: never nearer than it was,
+/// never beyond the cap. Refused when the cap leaves no room at all.
+pub(super) fn capped(map: &SeatMap, slot: u32, wanted: Timestamp) -> Result<Timestamp, Refusal> {
+    let record = map.registry.record(slot);
+    let cap = record.granted_at.plus_ms(map.open.rules.hold_cap_ms);
+    if planted(Mutant::IgnoresTheCap) {
+        return Ok(wanted.max(record.deadline));
+    }
+    if record.deadline >= cap && wanted > cap {
+        return Err(Refusal::HoldCapReached { until: record.deadline });
+    }
+    Ok(wanted.min(cap).max(record.deadline))
+}

@@ -1,0 +1,19 @@
+//! Release: give a hold's places back before it expires.
+
+use proto::ids::Timestamp;
+
+use super::lookup;
+use crate::seat_map::model::{ChangeKind, HoldState, Outcome, Refusal, Release, Reply};
+use crate::seat_map::state::{ApplyContext, SeatMap};
+
+/// The ladder: the hold is alive and not a booking. Gives its slot.
+pub(super) fn check(map: &SeatMap, at: Timestamp, release: &Release) -> Result<u32, Refusal> {
+    lookup::live(map, at, release.hold)
+}
+
+/// Frees the places.
+pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, release: &Release) -> Outcome {
+    let slot = check(map, turn.at, release)?;
+    map.finish((turn.at, turn.pos), slot, HoldState::Released, ChangeKind::Released);
+    Ok(Reply::Released { hold: release.hold })
+}

@@ -1,0 +1,58 @@
+//! Swap: change seats of a hold or booking in one step. The seats taken are a new grant, so the hold
+//! gets a new fence.
+
+use mutants::{Mutant, planted};
+use proto::ids::{SeatNo, Timestamp};
+
+use super::{cancel, confirm, conflicts, lookup};
+use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
+use crate::seat_map::model::{
+    ChangeKind, HoldState, Outcome, Part, Places, Refusal, Reply, SeatList, Swap,
+};
+use crate::seat_map::state::registry::Found;
+use crate::seat_map::state::{ApplyContext, SeatMap};
+
+/// The ladder: which seats, how many, the trip, the hold and its fence, and whether the seats to take
+/// are free. Gives the slot.
+pub(super) fn check(map: &SeatMap, at: Timestamp, swap: &Swap) -> Result<u32, Refusal> {
+    let (give, take) = (swap.give.numbers(), swap.take.numbers());
+    conflicts::check_known(map, take)?;
+    let count = |seats: &SeatList| u32::try_from(seats.len()).unwrap_or(u32::MAX);
+    if give.is_empty() || give.len() != take.len() {
+        let wanted = count(give).clamp(1, MAX_SEATS_PER_HOLD);
+        let quantity = count(take);
+        return Err(Refusal::InvalidQuantity { quantity, min: wanted, max: wanted });
+    }
+    if map.frozen {
+        return Err(Refusal::TripFrozen);
+    }
+    let (Found { slot, record }, state) = lookup::find(map, at, swap.hold)?;
+    confirm::check_fence(&record, swap.fence)?;
+    if state == HoldState::Expired {
+        return Err(lookup::expired(map, at, &record));
+    }
+    cancel::part_of(&record, &Part::Seats(swap.give.clone()))?;
+    conflicts::check_free(map, at, take, record.legs)?;
+    Ok(slot)
+}
+
+/// Gives the seats back and takes the others.
+pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, swap: &Swap) -> Outcome {
+    let slot = check(map, turn.at, swap)?;
+    let (give, take) = (swap.give.numbers(), swap.take.numbers());
+    if !planted(Mutant::KeepsSwappedSeats) {
+        map.free_places(slot, &Places::Seats(give.clone()));
+    }
+    map.take_places(slot, &Places::Seats(take.clone()));
+    let record = map.registry.record_mut(slot);
+    record.keep_first_grant();
+    let stay = record.places.seats().iter().filter(|seat| give.binary_search(seat).is_err());
+    let mut seats: Vec<SeatNo> = stay.chain(take).copied().collect();
+    seats.sort_unstable();
+    record.places = Places::Seats(seats.into());
+    record.fence = turn.pos.into();
+    let reply = Reply::Swapped(record.grant());
+    map.note(turn.at, turn.pos, ChangeKind::SwappedOut, slot, Places::Seats(give.clone()));
+    map.note(turn.at, turn.pos, ChangeKind::SwappedIn, slot, Places::Seats(take.clone()));
+    Ok(reply)
+}

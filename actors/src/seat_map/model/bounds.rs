@@ -1,0 +1,125 @@
+//! Whether a command can be read back from the log.
+//!
+//! What is decoded from the log is bounded, and every replica stops at an entry that does not decode. So
+//! a command that was not brought into canonical form by its trip is looked at here before it is proposed.
+
+use proto::ids::CommandId;
+
+use super::command::{Command, CommandBody, Part, Seats, Stock, ZoneRef};
+use super::limits::{MAX_BATCH, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND, MAX_ZONE_NAME_BYTES};
+use super::refusal::{BatchFault, Refusal, SeatRef};
+
+impl Command {
+    /// Whether the command can be read back from the log. If not, every trip refuses it: no layout has
+    /// such a name, no command names so many seats.
+    ///
+    /// # Errors
+    /// What a trip that has room for none of it would answer.
+    pub fn check_readable(&self) -> Result<(), Refusal> {
+        match &self.body {
+            CommandBody::Open(open) => Ok(open.check()?),
+            CommandBody::Hold(hold) => check_seats(&hold.seats),
+            CommandBody::HoldBest(best) => best.zone.as_ref().map_or(Ok(()), check_zone),
+            CommandBody::HoldQuantity(hold) => check_zone(&hold.zone),
+            CommandBody::Cancel(cancel) => check_part(&cancel.part),
+            CommandBody::Unblock(unblock) => check_part(&unblock.part),
+            CommandBody::Swap(swap) => {
+                check_seats(&swap.give).and_then(|()| check_seats(&swap.take))
+            }
+            CommandBody::Block(block) => match &block.stock {
+                Stock::Seats(seats) => check_seats(seats),
+                Stock::Quantity { zone, .. } => check_zone(zone),
+            },
+            CommandBody::Batch(commands) => check_batch(self, commands),
+            CommandBody::Extend(_)
+            | CommandBody::BeginPayment(_)
+            | CommandBody::Confirm(_)
+            | CommandBody::Release(_)
+            | CommandBody::Freeze
+            | CommandBody::Thaw
+            | CommandBody::CloseSales
+            | CommandBody::Expire
+            | CommandBody::Forget { .. }
+            | CommandBody::ExpireNow(_) => Ok(()),
+        }
+    }
+}
+
+fn check_batch(batch: &Command, commands: &[Command]) -> Result<(), Refusal> {
+    check_batch_shape(batch.id, commands)?;
+    for (place, command) in (0..).zip(commands) {
+        let in_batch = |refusal| Refusal::InBatch { place, refusal: Box::new(refusal) };
+        command.check_readable().map_err(in_batch)?;
+    }
+    Ok(())
+}
+
+fn check_part(part: &Part) -> Result<(), Refusal> {
+    match part {
+        Part::Seats(seats) => check_seats(seats),
+        Part::All | Part::Quantity(_) => Ok(()),
+    }
+}
+
+fn check_seats(seats: &Seats) -> Result<(), Refusal> {
+    check_seat_count(seats)?;
+    let Seats::Names(names) = seats else { return Ok(()) };
+    match names.iter().find(|name| name.len() > MAX_SEAT_NAME_BYTES) {
+        Some(name) => Err(unknown_seat(name)),
+        None => Ok(()),
+    }
+}
+
+fn check_zone(zone: &ZoneRef) -> Result<(), Refusal> {
+    match zone {
+        ZoneRef::Name(name) if name.len() > MAX_ZONE_NAME_BYTES => Err(unknown_zone(name)),
+        ZoneRef::Name(_) | ZoneRef::Number(_) => Ok(()),
+    }
+}
+
+/// The ladder of the batch itself: its size, what it holds, its ids. What its commands are answered
+/// depends on those before them, so only the log can tell.
+pub(crate) fn check_batch_shape(id: CommandId, commands: &[Command]) -> Result<(), Refusal> {
+    if commands.is_empty() || commands.len() > MAX_BATCH {
+        let commands = u32::try_from(commands.len()).unwrap_or(u32::MAX);
+        return Err(Refusal::BatchInvalid(BatchFault::Size { commands }));
+    }
+    for (place, command) in (0..).zip(commands) {
+        let whole = matches!(command.body, CommandBody::Open(_) | CommandBody::Batch(_));
+        if whole || command.body.is_upkeep() {
+            return Err(Refusal::BatchInvalid(BatchFault::NotAllowed { place }));
+        }
+        let earlier = &commands[..usize::from(place)];
+        if command.id == id || earlier.iter().any(|other| other.id == command.id) {
+            return Err(Refusal::BatchInvalid(BatchFault::DuplicateId { place }));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses more seats than a command may name.
+pub(crate) fn check_seat_count(seats: &Seats) -> Result<(), Refusal> {
+    let count = match seats {
+        Seats::Numbers(numbers) => numbers.len(),
+        Seats::Names(names) => names.len(),
+    };
+    if count <= MAX_SEATS_PER_COMMAND {
+        return Ok(());
+    }
+    let number = |n| u32::try_from(n).unwrap_or(u32::MAX);
+    let (quantity, max) = (number(count), number(MAX_SEATS_PER_COMMAND));
+    Err(Refusal::InvalidQuantity { quantity, min: 1, max })
+}
+
+pub(crate) fn unknown_seat(name: &str) -> Refusal {
+    Refusal::UnknownSeat(SeatRef::Name(cut(name, MAX_SEAT_NAME_BYTES)))
+}
+
+pub(crate) fn unknown_zone(name: &str) -> Refusal {
+    Refusal::UnknownZone { zone: cut(name, MAX_ZONE_NAME_BYTES) }
+}
+
+/// A name that does not exist, cut to the length that a name may have: a refusal stays small.
+fn cut(name: &str, max: usize) -> Box<str> {
+    name[..name.floor_char_boundary(max)].into()
+}

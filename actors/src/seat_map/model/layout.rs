@@ -1,0 +1,265 @@
+//! A layout: the static geometry that all trips with the same vehicle or hall share.
+
+use std::fmt;
+use std::ops::Range;
+
+use hashbrown::HashTable;
+use proto::fields::put_varint;
+use proto::ids::{SeatNo, ZoneNo};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+
+use super::attributes::Attributes;
+use super::layout_check;
+use super::layout_check::LayoutFault;
+
+/// What a layout is made of, as it is imported: [`Layout::new`] checks it.
+#[derive(Clone, Debug, PartialEq, Default)]
+pub struct LayoutSpec {
+    /// The zones, numbered in this order.
+    pub zones: Vec<ZoneSpec>,
+    /// The seats, numbered in this order.
+    pub seats: Vec<SeatSpec>,
+    /// The rows: seat numbers from left to right, `None` for an aisle or gap. Seats that follow each
+    /// other in a row are neighbours. A seat stands in at most one row.
+    pub rows: Vec<Vec<Option<SeatNo>>>,
+}
+
+impl LayoutSpec {
+    /// Appends the bytes that are stored and hashed into the digest.
+    /// In a row a gap is 0 and a seat is one more than its number.
+    pub(crate) fn write_canonical(&self, out: &mut Vec<u8>) {
+        put_varint(self.zones.len() as u64, out);
+        for zone in &self.zones {
+            put_varint(zone.name.len() as u64, out);
+            out.extend_from_slice(zone.name.as_bytes());
+            match zone.kind {
+                ZoneKind::Numbered => out.push(0),
+                ZoneKind::GeneralAdmission { capacity } => {
+                    out.push(1);
+                    put_varint(capacity.into(), out);
+                }
+            }
+        }
+        put_varint(self.seats.len() as u64, out);
+        for seat in &self.seats {
+            put_varint(seat.name.len() as u64, out);
+            out.extend_from_slice(seat.name.as_bytes());
+            put_varint(seat.zone.get().into(), out);
+            out.push(seat.deck);
+            put_varint(seat.attributes.bits().into(), out);
+        }
+        put_varint(self.rows.len() as u64, out);
+        for row in &self.rows {
+            put_varint(row.len() as u64, out);
+            for place in row {
+                put_varint(place.map_or(0, |seat| u64::from(seat.get()) + 1), out);
+            }
+        }
+    }
+}
+
+/// A zone: a fare or seat class, sold by seat or by number.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ZoneSpec {
+    /// Its name, unique in the layout: 1 to [`super::limits::MAX_ZONE_NAME_BYTES`] bytes.
+    pub name: Box<str>,
+    /// How it is sold.
+    pub kind: ZoneKind,
+}
+
+/// How a zone is sold.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ZoneKind {
+    /// By numbered seat.
+    Numbered,
+    /// By number only.
+    GeneralAdmission {
+        /// How many places there are on every leg: at most [`super::limits::MAX_ZONE_CAPACITY`].
+        capacity: u32,
+    },
+}
+
+/// A numbered seat.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SeatSpec {
+    /// Its name, unique in the layout: 1 to [`super::limits::MAX_SEAT_NAME_BYTES`] bytes.
+    pub name: Box<str>,
+    /// Its zone; the zone must be numbered.
+    pub zone: ZoneNo,
+    /// Its deck, counted from 0 at the bottom.
+    pub deck: u8,
+    /// What it is like.
+    pub attributes: Attributes,
+}
+
+/// The content of a layout as 128 bits: equal layouts have equal digests on every platform.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct LayoutDigest(pub [u8; 16]);
+
+impl fmt::Display for LayoutDigest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:032x}", u128::from_be_bytes(self.0))
+    }
+}
+
+impl fmt::Debug for LayoutDigest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "LayoutDigest({self})")
+    }
+}
+
+/// Where a seat stands in its row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Place {
+    /// The row, counted from 0 in the layout's order.
+    pub row: u32,
+    /// The place in the row, counted from 0 at the left, gaps included.
+    pub place: u32,
+}
+
+/// A layout that is known to be sound. Made by [`Layout::new`].
+#[derive(Clone)]
+pub struct Layout {
+    spec: LayoutSpec,
+    places: Box<[Option<Place>]>,
+    /// The zone of every seat, close together: deciding reads it more often than all else.
+    zone_of: Box<[ZoneNo]>,
+    zones: Box<[ZoneIndex]>,
+    by_name: HashTable<u32>,
+    rows_ascend: bool,
+    digest: LayoutDigest,
+}
+
+/// Where the seats of a zone are.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ZoneIndex {
+    /// How many seats it has.
+    pub(crate) seats: u32,
+    /// Its seats as runs of consecutive numbers, ascending.
+    pub(crate) runs: Vec<Range<u32>>,
+    /// The rows that hold any of them, ascending.
+    pub(crate) rows: Vec<u32>,
+    /// Its seats without a row, ascending.
+    pub(crate) loose: Vec<SeatNo>,
+}
+
+impl Layout {
+    /// Checks a layout and indexes it.
+    pub fn new(spec: LayoutSpec) -> Result<Self, LayoutFault> {
+        layout_check::check_sizes(&spec)?;
+        layout_check::check_zones(&spec)?;
+        let by_name = layout_check::index_names(&spec)?;
+        let places = layout_check::place_seats(&spec)?;
+        let zone_of = spec.seats.iter().map(|seat| seat.zone).collect();
+        let zones = layout_check::index_zones(&spec, &places);
+        let in_rows = spec.rows.iter().flatten().flatten();
+        let rows_ascend = in_rows.is_sorted();
+        let mut bytes = Vec::new();
+        spec.write_canonical(&mut bytes);
+        let digest = LayoutDigest(xxh3_128(&bytes).to_be_bytes());
+        Ok(Self { spec, places, zone_of, zones, by_name, rows_ascend, digest })
+    }
+
+    /// The seats in order of their numbers.
+    pub fn seats(&self) -> &[SeatSpec] {
+        &self.spec.seats
+    }
+
+    /// The zones in order of their numbers.
+    pub fn zones(&self) -> &[ZoneSpec] {
+        &self.spec.zones
+    }
+
+    /// The rows: see [`LayoutSpec::rows`].
+    pub fn rows(&self) -> &[Vec<Option<SeatNo>>] {
+        &self.spec.rows
+    }
+
+    /// What the layout was made of.
+    pub fn spec(&self) -> &LayoutSpec {
+        &self.spec
+    }
+
+    /// The content as 128 bits.
+    pub fn digest(&self) -> LayoutDigest {
+        self.digest
+    }
+
+    /// The seat of this number.
+    pub fn seat(&self, seat: SeatNo) -> Option<&SeatSpec> {
+        self.spec.seats.get(seat.index())
+    }
+
+    /// The zone of this number.
+    pub fn zone(&self, zone: ZoneNo) -> Option<&ZoneSpec> {
+        self.spec.zones.get(zone.index())
+    }
+
+    /// The zone of a seat that exists.
+    #[inline]
+    pub(crate) fn zone_of(&self, seat: SeatNo) -> ZoneNo {
+        self.zone_of[seat.index()]
+    }
+
+    /// Where a seat stands; `None` for a seat without a row.
+    pub fn place(&self, seat: SeatNo) -> Option<Place> {
+        self.places.get(seat.index()).copied().flatten()
+    }
+
+    /// How many places a zone has on every leg: its seats, or its capacity.
+    pub fn capacity(&self, zone: ZoneNo) -> u32 {
+        match self.zone(zone).map(|zone| zone.kind) {
+            Some(ZoneKind::Numbered) => self.zones[zone.index()].seats,
+            Some(ZoneKind::GeneralAdmission { capacity }) => capacity,
+            None => 0,
+        }
+    }
+
+    /// The rows that hold seats of a zone, ascending.
+    pub(crate) fn rows_of(&self, zone: ZoneNo) -> &[u32] {
+        &self.zones[zone.index()].rows
+    }
+
+    /// The seats of a zone as runs of consecutive numbers, ascending.
+    pub(crate) fn runs_of(&self, zone: ZoneNo) -> &[Range<u32>] {
+        &self.zones[zone.index()].runs
+    }
+
+    /// The seats of a zone that stand in no row, ascending.
+    pub(crate) fn loose_seats_of(&self, zone: ZoneNo) -> &[SeatNo] {
+        &self.zones[zone.index()].loose
+    }
+
+    /// Whether walking through the rows meets seats in order of their numbers.
+    pub(crate) fn rows_ascend(&self) -> bool {
+        self.rows_ascend
+    }
+
+    /// The seat of this name.
+    pub fn seat_named(&self, name: &str) -> Option<SeatNo> {
+        let same = |&seat: &u32| &*self.spec.seats[seat as usize].name == name;
+        self.by_name.find(xxh3_64(name.as_bytes()), same).map(|&seat| SeatNo::new(seat))
+    }
+
+    /// The zone of this name.
+    pub fn zone_named(&self, name: &str) -> Option<ZoneNo> {
+        let zone = self.spec.zones.iter().position(|zone| &*zone.name == name)?;
+        Some(ZoneNo::new(u16::try_from(zone).expect("zones are counted in 16 bits")))
+    }
+}
+
+impl PartialEq for Layout {
+    fn eq(&self, other: &Self) -> bool {
+        self.digest == other.digest
+    }
+}
+
+impl fmt::Debug for Layout {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Layout")
+            .field("digest", &self.digest)
+            .field("seats", &self.spec.seats.len())
+            .field("zones", &self.spec.zones.len())
+            .finish()
+    }
+}

@@ -1,0 +1,246 @@
+//! What is always true of a seat map, whatever was applied. Tests check it after every step, replicas
+//! can check it online, and chaos runs check it at the end.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use proto::ids::{HoldId, Legs, SeatNo, Timestamp, ZoneNo};
+
+use super::counters::Counters;
+use super::idempotency::Entry;
+use super::map::SeatMap;
+use super::registry::Known;
+use super::terms::Terms;
+use crate::seat_map::codec::values::finished::Finished;
+use crate::seat_map::model::limits::MAX_REMEMBERED;
+use crate::seat_map::model::{Places, Record, ZoneKind};
+
+/// Something that is never true unless the seat map has a fault.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Violation {
+    /// Two owners have a seat on the same leg.
+    DoubleOwner {
+        /// The seat.
+        seat: SeatNo,
+        /// The legs of the second owner.
+        legs: Legs,
+        /// The second owner.
+        hold: HoldId,
+    },
+    /// A seat's bits are not the union of its holds, bookings and blocks.
+    Bits {
+        /// The seat.
+        seat: SeatNo,
+    },
+    /// A seat's list of claims is not the list of its owners in order of legs.
+    Claims {
+        /// The seat.
+        seat: SeatNo,
+    },
+    /// A zone's counters are not the sum of its holds, bookings and blocks.
+    Counters,
+    /// More places are taken on a leg than the zone has.
+    Oversold {
+        /// The zone.
+        zone: ZoneNo,
+        /// The leg.
+        leg: u16,
+    },
+    /// The deadline index does not hold exactly the live holds.
+    Deadlines,
+    /// A buyer's counter is not the sum of the buyer's live holds and bookings.
+    Buyers,
+    /// The table of ids does not hold exactly what is known.
+    Ids,
+    /// What is remembered is out of order or beyond its limit.
+    Memory,
+    /// A record contradicts itself.
+    Record {
+        /// The record.
+        hold: HoldId,
+    },
+    /// The kept changes do not lead to the version.
+    Changes,
+    /// The terms of sale are not the trip's.
+    Terms,
+}
+
+impl fmt::Display for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::DoubleOwner { seat, legs, hold } => {
+                write!(f, "seat {seat} on {legs} belongs to {hold} and to another")
+            }
+            Self::Bits { seat } => write!(f, "the bits of seat {seat} are not its owners'"),
+            Self::Claims { seat } => write!(f, "the claims on seat {seat} are not its owners'"),
+            Self::Counters => f.write_str("counters are not the sum of holds, bookings and blocks"),
+            Self::Oversold { zone, leg } => write!(f, "zone {zone} is oversold on leg {leg}"),
+            Self::Deadlines => f.write_str("the deadline index does not hold the live holds"),
+            Self::Buyers => f.write_str("a buyer's counter is not the sum of the buyer's places"),
+            Self::Ids => f.write_str("the table of ids does not hold what is known"),
+            Self::Memory => f.write_str("the memory is out of order or beyond its limit"),
+            Self::Record { hold } => write!(f, "the record of {hold} contradicts itself"),
+            Self::Changes => f.write_str("the kept changes do not lead to the version"),
+            Self::Terms => f.write_str("the terms of sale are not the trip's"),
+        }
+    }
+}
+
+impl std::error::Error for Violation {}
+
+/// Checks everything that is always true. It takes as long as rebuilding the state.
+pub fn check(map: &SeatMap) -> Result<(), Violation> {
+    check_records(map)?;
+    check_seats(map)?;
+    check_counters(map)?;
+    check_deadlines(map)?;
+    check_buyers(map)?;
+    check_ids(map)?;
+    check_memory(map)?;
+    check_changes(map)?;
+    if map.terms == Terms::of(&map.open) { Ok(()) } else { Err(Violation::Terms) }
+}
+
+fn check_records(map: &SeatMap) -> Result<(), Violation> {
+    let finished = map.registry.memory().iter().filter_map(|(_, entry)| match entry.read() {
+        Finished::Record(record) => Some((false, Cow::Owned(record))),
+        Finished::Command { .. } => None,
+    });
+    let live = map.registry.records().map(|(_, record)| (true, Cow::Borrowed(record)));
+    for (live, record) in live.chain(finished) {
+        let ascending = record.places.seats().is_sorted_by(|a, b| a < b);
+        let in_trip = record.legs.to() <= map.open.leg_count();
+        if live != record.state.class().is_some()
+            || !ascending
+            || !in_trip
+            || record.places.count() == 0
+            || live && record.state.can_expire() && record.deadline <= map.clock
+            || record.fence.get() > map.position.packed()
+        {
+            return Err(Violation::Record { hold: record.id });
+        }
+    }
+    Ok(())
+}
+
+fn check_seats(map: &SeatMap) -> Result<(), Violation> {
+    let seats = map.open.layout.seats().len();
+    let leg_count = usize::from(map.open.leg_count());
+    let mut owners: Vec<Option<u32>> = vec![None; seats * leg_count];
+    for (slot, record) in map.registry.records() {
+        for &seat in record.places.seats() {
+            for leg in record.legs.from()..record.legs.to() {
+                let owner = &mut owners[seat.index() * leg_count + usize::from(leg)];
+                if owner.replace(slot).is_some() {
+                    let (legs, hold) = (record.legs, record.id);
+                    return Err(Violation::DoubleOwner { seat, legs, hold });
+                }
+            }
+        }
+    }
+    for (seat, owners) in (0..).map(SeatNo::new).zip(owners.chunks(leg_count)) {
+        let words: Vec<_> = map.occupancy.words_of(seat).collect();
+        let bit = |leg: usize| words[leg / 64] >> (leg % 64) & 1 == 1;
+        let stray = (leg_count..words.len() * 64).any(bit);
+        if stray || owners.iter().enumerate().any(|(leg, owner)| bit(leg) != owner.is_some()) {
+            return Err(Violation::Bits { seat });
+        }
+        let mut from_legs: Vec<u32> = owners.iter().copied().flatten().collect();
+        from_legs.dedup();
+        let claims: Vec<_> = map.occupancy.claims_on(seat).collect();
+        let right = |claim: &super::occupancy::Claim| {
+            let record = map.registry.record(claim.owner);
+            record.legs == claim.legs && record.places.seats().binary_search(&seat).is_ok()
+        };
+        let listed = claims.iter().map(|claim| claim.owner);
+        if !listed.eq(from_legs) || !claims.iter().all(right) {
+            return Err(Violation::Claims { seat });
+        }
+    }
+    Ok(())
+}
+
+fn check_counters(map: &SeatMap) -> Result<(), Violation> {
+    let layout = &map.open.layout;
+    let leg_count = map.open.leg_count();
+    let mut counters = Counters::new(layout.zones().len(), leg_count);
+    for (_, record) in map.registry.records() {
+        let Some(class) = record.state.class() else { continue };
+        match &record.places {
+            Places::Seats(seats) => {
+                for seat in seats {
+                    counters.add(layout.seats()[seat.index()].zone, record.legs, class, 1);
+                }
+            }
+            Places::Quantity { zone, count } => counters.add(*zone, record.legs, class, *count),
+        }
+    }
+    if counters.cells() != map.counters.cells() {
+        return Err(Violation::Counters);
+    }
+    for (zone, spec) in (0..).map(ZoneNo::new).zip(layout.zones()) {
+        let capacity = match spec.kind {
+            ZoneKind::Numbered => layout.capacity(zone),
+            ZoneKind::GeneralAdmission { capacity } => capacity,
+        };
+        let taken = |leg: &u16| counters.on_leg(zone, *leg).iter().sum::<u32>();
+        if let Some(leg) = (0..leg_count).find(|leg| taken(leg) > capacity) {
+            return Err(Violation::Oversold { zone, leg });
+        }
+    }
+    Ok(())
+}
+
+fn check_deadlines(map: &SeatMap) -> Result<(), Violation> {
+    let expected = |(slot, record): (u32, &Record)| {
+        let deadline = record.state.can_expire().then_some(record.deadline);
+        map.deadlines.get(slot) == deadline
+    };
+    let can_expire = map.registry.records().filter(|(_, record)| record.state.can_expire()).count();
+    let sound = map.deadlines.is_sound()
+        && can_expire == map.deadlines.len()
+        && map.registry.records().all(expected);
+    if sound { Ok(()) } else { Err(Violation::Deadlines) }
+}
+
+fn check_buyers(map: &SeatMap) -> Result<(), Violation> {
+    let mut expected = std::collections::BTreeMap::new();
+    for (_, record) in
+        map.registry.records().filter(|(_, record)| map.counts(&record.buyer, record.state))
+    {
+        *expected.entry(&record.buyer).or_insert(0) += record.places.count();
+    }
+    let right = expected.iter().all(|(buyer, count)| map.buyers.count(buyer) == *count);
+    if right && expected.len() == map.buyers.len() { Ok(()) } else { Err(Violation::Buyers) }
+}
+
+fn check_ids(map: &SeatMap) -> Result<(), Violation> {
+    let registry = &map.registry;
+    let live = |(slot, record): (u32, &Record)| {
+        registry.find(record.id.into(), map.clock) == Some(Known::Live(slot))
+    };
+    let finished = |(_, entry): (_, Entry<'_>)| {
+        registry.find(entry.id(), Timestamp::default()) == Some(Known::Finished(entry))
+    };
+    let sound = registry.id_count() == registry.record_count() + registry.memory().len()
+        && registry.records().all(live)
+        && registry.memory().iter().all(finished);
+    if sound { Ok(()) } else { Err(Violation::Ids) }
+}
+
+fn check_memory(map: &SeatMap) -> Result<(), Violation> {
+    let memory = map.registry.memory();
+    let ends = || memory.iter().map(|(_, entry)| entry.at());
+    let sound = ends().is_sorted()
+        && memory.since() == ends().next()
+        && ends().all(|at| at <= map.clock)
+        && memory.len() <= MAX_REMEMBERED
+        && memory.is_sound();
+    if sound { Ok(()) } else { Err(Violation::Memory) }
+}
+
+fn check_changes(map: &SeatMap) -> Result<(), Violation> {
+    let expected = (1..=map.version).rev();
+    let sound = map.changes().zip(expected).all(|(change, version)| change.version == version);
+    if sound { Ok(()) } else { Err(Violation::Changes) }
+}

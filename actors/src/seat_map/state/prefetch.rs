@@ -1,0 +1,124 @@
+//! Bringing a trip into the cache before its turn.
+//!
+//! A shard has far more trips than fit a cache, so nearly everything that a command touches has to come
+//! from memory, one wait after the other. The functions here ask for the lines that a command will need,
+//! and do not wait for them. Each reads what the one before it has asked for, so others have their turns in
+//! between. Nothing depends on it: leaving it out changes only the speed.
+
+use proto::ids::{Legs, SeatNo, Timestamp};
+
+use super::map::SeatMap;
+use crate::collections::prefetch::fetch_whole;
+use crate::seat_map::model::{Command, CommandBody, Hold, Seats, Span, hold_of};
+
+/// What is asked for after a trip's tables, in this order, of the holds that a command is about or that expire
+/// before it. With each comes one more of the claims on a seat that is wanted.
+#[derive(Clone, Copy)]
+pub enum Link {
+    /// What says where their records are.
+    Slot,
+    /// Their records.
+    Record,
+    /// What their end changes.
+    End,
+}
+
+impl SeatMap {
+    /// Bytes at the beginning of the state that every hold touches.
+    pub(crate) const HOT_BYTES: usize = std::mem::offset_of!(Self, open);
+
+    /// Asks for what is in places that the state's own lines tell, which should be there by now, for a turn at `at`. Says
+    /// whether there are [`Link`]s to follow from there.
+    #[inline]
+    pub(crate) fn prefetch_tables(&self, command: &Command, at: Timestamp) -> bool {
+        self.registry.prefetch(command.id);
+        let target = hold_of(&command.body);
+        if let Some(hold) = target {
+            self.registry.prefetch(hold.into());
+        } else if let CommandBody::Hold(hold) = &command.body {
+            self.prefetch_seats(&hold.seats, &hold.legs);
+            self.deadlines.prefetch();
+        }
+        let ends_holds = target.is_some() || self.has_due(at);
+        if ends_holds {
+            self.deadlines.prefetch_first();
+            self.registry.prefetch_memory();
+        }
+        ends_holds || self.occupancy.has_lists()
+    }
+
+    /// Asks for what [`SeatMap::next_deadline`] reads.
+    #[inline]
+    pub(crate) fn prefetch_deadline(&self) {
+        fetch_whole(&self.deadlines);
+    }
+
+    /// Follows one more link.
+    #[inline]
+    pub(crate) fn prefetch_holds(&self, link: Link, command: &Command, at: Timestamp) {
+        if let Some(slot) =
+            hold_of(&command.body).and_then(|hold| self.registry.probable_record(hold))
+        {
+            self.prefetch_hold(link, slot);
+        }
+        if self.has_due(at) {
+            self.deadlines.first_due(at).for_each(|slot| self.prefetch_hold(link, slot));
+        }
+        if let CommandBody::Hold(Hold { seats: Seats::Numbers(seats), .. }) = &command.body
+            && self.occupancy.has_lists()
+        {
+            let known = seats.iter().filter(|&&seat| self.has_seat(seat));
+            known.for_each(|&seat| self.occupancy.prefetch_claim(seat, link as usize));
+        }
+    }
+
+    #[inline]
+    fn prefetch_hold(&self, link: Link, slot: u32) {
+        match link {
+            Link::Slot => self.deadlines.prefetch_place(slot),
+            Link::Record => self.registry.prefetch_record(slot),
+            Link::End => {
+                let record = self.registry.record(slot);
+                self.registry.prefetch_end_of(record.id);
+                for &seat in record.places.seats() {
+                    self.prefetch_seat(seat, record.legs);
+                }
+            }
+        }
+    }
+
+    #[inline]
+    fn has_due(&self, at: Timestamp) -> bool {
+        self.deadlines.earliest().is_some_and(|deadline| deadline <= at)
+    }
+
+    #[inline]
+    fn has_seat(&self, seat: SeatNo) -> bool {
+        seat.index() < self.terms.layout.seats().len()
+    }
+
+    #[inline]
+    fn prefetch_seats(&self, seats: &Seats, legs: &Span) {
+        let legs = match legs {
+            Span::Legs(legs) => *legs,
+            Span::Whole => self.terms.whole(),
+        };
+        match seats {
+            Seats::Numbers(numbers) => {
+                numbers.iter().for_each(|&seat| self.prefetch_seat(seat, legs));
+            }
+            Seats::Names(names) => {
+                let numbers = names.iter().filter_map(|name| self.terms.layout.seat_named(name));
+                numbers.for_each(|seat| self.prefetch_seat(seat, legs));
+            }
+        }
+    }
+
+    #[inline]
+    fn prefetch_seat(&self, seat: SeatNo, legs: Legs) {
+        if self.has_seat(seat) && legs.to() <= self.terms.leg_count {
+            self.occupancy.prefetch(seat);
+            self.counters.prefetch(self.terms.layout.zone_of(seat), legs);
+        }
+    }
+}

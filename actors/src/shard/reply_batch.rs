@@ -1,0 +1,96 @@
+//! Answers leave a shard together.
+//!
+//! To hand one over takes a lock and lets go of a shared sink. Before each of these a processor waits until all that it has
+//! written is in the cache: after a hold, that is a dozen lines of which some are far away. In between nothing waits for them.
+
+use std::sync::Arc;
+
+use crate::limits::MAX_OUTBOX_ANSWERS;
+use crate::request::{Answer, Waiter};
+
+/// Answers that have not left yet, in their order.
+#[derive(Default)]
+pub(crate) struct ReplyBatch {
+    waiters: Vec<Waiter>,
+    /// One for each of the waiters.
+    answers: Vec<Answer>,
+}
+
+impl ReplyBatch {
+    /// Takes an answer. It leaves with the next [`ReplyBatch::send`], or when there are [`MAX_OUTBOX_ANSWERS`].
+    #[inline]
+    pub(crate) fn put(&mut self, waiter: Waiter, answer: Answer) {
+        self.waiters.push(waiter);
+        self.answers.push(answer);
+        if self.waiters.len() == MAX_OUTBOX_ANSWERS {
+            self.send();
+        }
+    }
+
+    /// Lets all answers go: those that follow each other to one sink in one call.
+    pub(crate) fn send(&mut self) {
+        let mut answers = self.answers.drain(..);
+        for alike in self.waiters.chunk_by(|a, b| Arc::ptr_eq(&a.sink, &b.sink)) {
+            let tags = alike.iter().map(|waiter| waiter.tag);
+            alike[0].sink.answer_all(&mut tags.zip(&mut answers));
+        }
+        self.waiters.clear();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use parking_lot::Mutex;
+
+    use super::*;
+    use crate::request::{AnswerSink, Failure};
+
+    /// Keeps the tags of each call. An answer names its tag as the leader.
+    #[derive(Default)]
+    struct Calls(Mutex<Vec<Vec<u32>>>);
+
+    impl AnswerSink for Calls {
+        fn answer(&self, tag: u32, answer: Answer) {
+            self.answer_all(&mut std::iter::once((tag, answer)));
+        }
+
+        fn answer_all(&self, answers: &mut dyn Iterator<Item = (u32, Answer)>) {
+            let tags = answers.map(|(tag, answer)| {
+                assert!(
+                    matches!(answer, Answer::Failed(failure) if failure == of(tag)),
+                    "{answer:?}"
+                );
+                tag
+            });
+            self.0.lock().push(tags.collect());
+        }
+    }
+
+    fn of(tag: u32) -> Failure {
+        Failure::NotLeader { leader: Some(tag.into()) }
+    }
+
+    fn put(outbox: &mut ReplyBatch, sink: &Arc<Calls>, tag: u32) {
+        outbox.put(Waiter { sink: sink.clone(), tag }, Answer::Failed(of(tag)));
+    }
+
+    #[test]
+    fn each_sink_gets_its_own_answers_in_their_order_and_once() {
+        let (mut outbox, [a, b]) =
+            (ReplyBatch::default(), [(); 2].map(|()| Arc::<Calls>::default()));
+        (0..).zip([&a, &a, &b, &a, &b, &b]).for_each(|(tag, sink)| put(&mut outbox, sink, tag));
+        outbox.send();
+        outbox.send();
+        assert_eq!(*a.0.lock(), [vec![0, 1], vec![3]]);
+        assert_eq!(*b.0.lock(), [vec![2], vec![4, 5]]);
+        assert_eq!(Arc::strong_count(&a), 1, "a sink that has its answers is let go");
+    }
+
+    #[test]
+    fn a_full_outbox_sends_by_itself() {
+        let (mut outbox, sink) = (ReplyBatch::default(), Arc::<Calls>::default());
+        let tags: Vec<u32> = (0..).take(MAX_OUTBOX_ANSWERS + 1).collect();
+        tags.iter().for_each(|&tag| put(&mut outbox, &sink, tag));
+        assert_eq!(*sink.0.lock(), [&tags[..MAX_OUTBOX_ANSWERS]]);
+    }
+}

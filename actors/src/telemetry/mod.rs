@@ -1,0 +1,4 @@
+//! Metrics and trace spans of a shard.
+
+pub mod metrics;
+pub mod spans;

@@ -1,0 +1,273 @@
+//! The trips of a shard: which there are, which are active, and how a passive one comes back.
+
+use std::sync::Arc;
+
+use foldhash::fast::FixedState;
+use hashbrown::HashMap;
+use mutants::{Mutant, planted};
+use raft::snapshot::ShardSnapshots;
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::collections::id_table::IdTable;
+use crate::collections::prefetch::{LINE_BYTES, fetch_whole};
+use crate::ids::TripId;
+use crate::seat_map::{Layout, LayoutDigest, SeatMap};
+use crate::trips::record::{self, BadRecord, Passive};
+use crate::trips::trip::{Recorded, Trip};
+
+/// A trip of the shard, active or not.
+#[repr(align(64))]
+pub(crate) struct Cell {
+    pub(crate) id: TripId,
+    pub(crate) slot: Slot,
+}
+
+const _: () = assert!(size_of::<Cell>() == LINE_BYTES, "a trip is found with one wait for memory");
+
+/// Where a trip's state is.
+pub(crate) enum Slot {
+    /// In memory.
+    Active(Box<Trip>),
+    /// In its snapshot record.
+    Passive(Box<Passive>),
+    /// A defect was found in it: it takes no part any more. Whether a snapshot knows.
+    Fenced(Box<str>, Recorded),
+}
+
+/// The trips of a shard. A trip's number is its place here; trips are not removed.
+pub(crate) struct Directory {
+    cells: Vec<Cell>,
+    by_id: IdTable,
+    pub(crate) layouts: Layouts,
+    snapshots: ShardSnapshots,
+    active: usize,
+    fenced: usize,
+    /// What the active trips have.
+    load: Load,
+}
+
+/// What trips have in memory.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Load {
+    /// Holds that have not ended. Passive trips have none.
+    pub(crate) live_holds: usize,
+    /// Bytes of what is remembered of those that have.
+    pub(crate) remembered_bytes: usize,
+}
+
+impl Load {
+    /// That of one trip.
+    #[inline]
+    pub(crate) fn of(map: &SeatMap) -> Self {
+        let remembered_bytes = map.remembered_bytes();
+        Self { live_holds: map.view().live_holds(), remembered_bytes }
+    }
+
+    /// Adds what a trip has now, and takes away what it had.
+    #[inline]
+    pub(crate) fn change(&mut self, had: Self, has: Self) {
+        self.live_holds = self.live_holds + has.live_holds - had.live_holds;
+        self.remembered_bytes = self.remembered_bytes + has.remembered_bytes - had.remembered_bytes;
+    }
+}
+
+impl Directory {
+    pub(crate) fn new(snapshots: ShardSnapshots) -> Self {
+        Self {
+            cells: Vec::new(),
+            by_id: IdTable::default(),
+            layouts: Layouts::default(),
+            snapshots,
+            active: 0,
+            fenced: 0,
+            load: Load::default(),
+        }
+    }
+
+    pub(crate) fn snapshots(&self) -> &ShardSnapshots {
+        &self.snapshots
+    }
+
+    pub(crate) fn find(&self, id: &str) -> Option<u32> {
+        self.by_id.find(hash(id), |number| self.cells[number as usize].id.as_str() == id)
+    }
+
+    /// Asks for where a name is looked up; gives its hash.
+    pub(crate) fn prefetch(&self, id: &str) -> u32 {
+        let hash = hash(id);
+        self.by_id.prefetch(hash);
+        hash
+    }
+
+    /// The first trip that may be the one whose name has this hash, without a look at it: see
+    /// [`Directory::find_at`], for which it is fetched.
+    pub(crate) fn candidate(&self, hash: u32) -> Option<u32> {
+        let number = self.by_id.find(hash, |_| true)?;
+        fetch_whole(&self.cells[number as usize]);
+        Some(number)
+    }
+
+    /// As [`Directory::find`], where a trip may be this candidate.
+    pub(crate) fn find_at(&self, candidate: u32, id: &str) -> Option<u32> {
+        match self.cells[candidate as usize].id.as_str() == id {
+            true => Some(candidate),
+            false => self.find(id),
+        }
+    }
+
+    /// The trip's actor, if it is in memory.
+    pub(crate) fn active_trip(&self, number: u32) -> Option<&Trip> {
+        match &self.cells[number as usize].slot {
+            Slot::Active(trip) => Some(trip),
+            Slot::Passive(_) | Slot::Fenced(..) => None,
+        }
+    }
+
+    pub(crate) fn cells(&self) -> &[Cell] {
+        &self.cells
+    }
+
+    pub(crate) fn cell_mut(&mut self, number: u32) -> &mut Cell {
+        &mut self.cells[number as usize]
+    }
+
+    /// Active trips.
+    pub(crate) fn active(&self) -> usize {
+        self.active
+    }
+
+    /// Trips that are fenced.
+    pub(crate) fn fenced(&self) -> usize {
+        self.fenced
+    }
+
+    /// What the active trips have in memory.
+    pub(crate) fn load(&self) -> Load {
+        self.load
+    }
+
+    /// A turn of an active trip has changed what it has.
+    #[inline]
+    pub(crate) fn load_changed(&mut self, had: Load, has: Load) {
+        self.load.change(had, has);
+    }
+
+    /// Adds a trip that is not here yet.
+    pub(crate) fn add(&mut self, id: TripId, slot: Slot) -> u32 {
+        let number = u32::try_from(self.cells.len()).expect("a shard holds fewer than 2^32 trips");
+        match &slot {
+            Slot::Active(trip) => {
+                self.active += 1;
+                self.load.change(Load::default(), Load::of(trip.map()));
+            }
+            Slot::Fenced(..) => self.fenced += 1,
+            Slot::Passive(_) => {}
+        }
+        let key = hash(id.as_str());
+        self.cells.push(Cell { id, slot });
+        self.by_id.insert(key, number);
+        number
+    }
+
+    /// The trip's actor, activated from its record when it is passive; `Ok(None)` when it is fenced.
+    #[inline]
+    pub(crate) fn activate(&mut self, number: u32) -> Result<Option<&mut Trip>, BadRecord> {
+        if let Slot::Passive(_) = self.cells[number as usize].slot {
+            self.read_back(number)?;
+        }
+        match &mut self.cells[number as usize].slot {
+            Slot::Active(trip) => Ok(Some(trip)),
+            Slot::Fenced(..) => Ok(None),
+            Slot::Passive(_) => unreachable!("a passive trip was activated above"),
+        }
+    }
+
+    /// Makes a passive trip active.
+    #[cold]
+    fn read_back(&mut self, number: u32) -> Result<(), BadRecord> {
+        let cell = &mut self.cells[number as usize];
+        let failed =
+            |why: String| BadRecord(format!("trip {} cannot be activated: {why}", cell.id));
+        let stored = self.snapshots.get(&record::trip_key(&cell.id));
+        let stored = stored.map_err(|e| failed(e.to_string()))?;
+        let (bytes, pages) = stored.ok_or_else(|| failed("its record is gone".into()))?;
+        let record = record::decode_trip(&bytes).map_err(|e| failed(e.0))?;
+        let record::TripRecord::Map { map, .. } = record else {
+            return Err(failed("its record says that it is fenced".into()));
+        };
+        let mut broken = None;
+        let earlier = |number| {
+            let page = self.snapshots.get(&record::page_key(&cell.id, number));
+            let page = page.inspect_err(|error| broken = Some(error.to_string()));
+            page.ok().flatten().map(|(page, _)| page)
+        };
+        let trip = Trip::restored(map, &|digest| self.layouts.get(digest), pages, earlier);
+        let trip = trip.map_err(|e| failed(broken.unwrap_or(e.0)))?;
+        self.load.change(Load::default(), Load::of(trip.map()));
+        cell.slot = Slot::Active(Box::new(trip));
+        self.active += 1;
+        Ok(())
+    }
+
+    /// Makes the next turn of a trip panic, if it is active.
+    pub(crate) fn make_faulty(&mut self, id: &str) -> bool {
+        let slot = self.find(id).map(|number| &mut self.cells[number as usize].slot);
+        let Some(Slot::Active(trip)) = slot else { return false };
+        trip.faulty = true;
+        true
+    }
+
+    /// Passivates a trip whose state is in its record, if nobody watches it and nothing is due.
+    pub(crate) fn passivate(&mut self, number: u32) -> bool {
+        let cell = &mut self.cells[number as usize];
+        let Slot::Active(trip) = &cell.slot else { return false };
+        let recorded = trip.recorded == Recorded::Yes || planted(Mutant::PassivatesUnrecorded);
+        let may = recorded && trip.map().is_idle() && trip.watchers.is_empty();
+        if may {
+            self.load.change(Load::of(trip.map()), Load::default());
+            cell.slot = Slot::Passive(Box::new(Passive::of(trip.map())));
+            self.active -= 1;
+        }
+        may
+    }
+
+    /// Fences a trip of which nothing is counted any more.
+    pub(crate) fn fence(&mut self, number: u32, why: &str) {
+        let cell = &mut self.cells[number as usize];
+        self.active -= usize::from(matches!(cell.slot, Slot::Active(_)));
+        self.fenced += usize::from(!matches!(cell.slot, Slot::Fenced(..)));
+        cell.slot = Slot::Fenced(why.into(), Recorded::No);
+    }
+}
+
+fn hash(id: &str) -> u32 {
+    xxh3_64(id.as_bytes()) as u32
+}
+
+/// The layouts of a shard, each once, however many trips have it.
+#[derive(Default)]
+pub(crate) struct Layouts(HashMap<LayoutDigest, (Arc<Layout>, Recorded), FixedState>);
+
+impl Layouts {
+    pub(crate) fn get(&self, digest: LayoutDigest) -> Option<Arc<Layout>> {
+        self.0.get(&digest).map(|(layout, _)| Arc::clone(layout))
+    }
+
+    pub(crate) fn knows(&self, digest: LayoutDigest) -> bool {
+        self.0.contains_key(&digest)
+    }
+
+    /// The shared copy of a layout.
+    pub(crate) fn intern(&mut self, layout: &Arc<Layout>) -> Arc<Layout> {
+        let entry = self.0.entry(layout.digest());
+        Arc::clone(&entry.or_insert_with(|| (Arc::clone(layout), Recorded::No)).0)
+    }
+
+    pub(crate) fn restored(&mut self, layout: Arc<Layout>) {
+        self.0.insert(layout.digest(), (layout, Recorded::Yes));
+    }
+
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (&Arc<Layout>, &mut Recorded)> {
+        self.0.values_mut().map(|(layout, recorded)| (&*layout, recorded))
+    }
+}

@@ -1,0 +1,8 @@
+//! The trips that a shard hosts: directory, expiry queue, watchers, audits and snapshot records.
+
+pub mod audit;
+pub(crate) mod directory;
+pub(crate) mod expiry;
+pub(crate) mod record;
+pub mod trip;
+pub mod watch;
