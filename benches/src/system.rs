@@ -76,7 +76,7 @@ impl System {
                 let kept = match persistence {
                     Persistence::None => "no persistence",
                     Persistence::EverySecond => "AOF everysec",
-                    Persistence::ConstantReply => "AOF always",
+                    Persistence::Always => "AOF always",
                 };
                 let wait = if *replica { " + WAIT 1" } else { "" };
                 format!("Redis {asking}{wait}, {kept}")

@@ -62,7 +62,7 @@ pub enum Persistence {
     /// Fsync every second: a crash loses the most recent holds.
     EverySecond,
     /// Fsync before each reply.
-    ConstantReply,
+    Always,
 }
 
 impl Persistence {
@@ -80,7 +80,7 @@ impl Persistence {
                 "--auto-aof-rewrite-percentage",
                 "0",
             ],
-            Self::ConstantReply => &[
+            Self::Always => &[
                 "--save",
                 "",
                 "--appendonly",

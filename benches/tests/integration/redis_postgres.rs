@@ -34,7 +34,7 @@ fn freed(workload: Workload) -> u64 {
 async fn redis_holds_every_seat_once() {
     for (persistence, replica, asking) in [
         (Persistence::None, false, RedisStrategy::Lua),
-        (Persistence::ConstantReply, true, RedisStrategy::Lua),
+        (Persistence::Always, true, RedisStrategy::Lua),
         (Persistence::None, false, RedisStrategy::SetNx),
     ] {
         let redis = match Redis::start(persistence, replica).await {
