@@ -3,7 +3,7 @@
 use crate::ids::{Timestamp, TripId};
 use crate::log::entry::{BadEntry, EntryReader, EntryWriter, Kind, audit_mark};
 use crate::seat_map::codec::{Layouts, PageStore, Resolver};
-use crate::seat_map::{Command, Layout, SeatMap};
+use crate::seat_map::{ClusterVersion, Command, Layout, SeatMap};
 use crate::trips::record::{self, TripRecord};
 
 /// A snapshot record: its key and its value.
@@ -16,7 +16,7 @@ pub fn records(trip: &TripId, map: &SeatMap, newest: Timestamp) -> [Record; 3] {
     [
         (record::trip_key(trip), record::encode_trip(map)),
         (record::layout_key(layout.digest()), record::encode_layout(layout)),
-        (record::SHARD_KEY.to_vec(), record::encode_shard(newest)),
+        (record::SHARD_KEY.to_vec(), record::encode_shard(newest, ClusterVersion::LATEST)),
     ]
 }
 
@@ -66,7 +66,7 @@ pub fn read_record<'a>(
             record::decode_layout(value).map(Box::new).map(Read::Layout).map_err(|bad| bad.0)
         }
         Some(b'm') => Err("a page is read with its trip".to_owned()),
-        _ => record::decode_shard(value).map(Read::Shard).map_err(|bad| bad.0),
+        _ => record::decode_shard(value).map(|(at, _)| Read::Shard(at)).map_err(|bad| bad.0),
     }
 }
 
@@ -77,7 +77,7 @@ pub fn write_record(read: &Read<'_>) -> Vec<u8> {
         Read::Trip { map, .. } => record::encode_trip(map),
         Read::Fenced(why) => record::encode_fenced(why),
         Read::Layout(layout) => record::encode_layout(layout),
-        Read::Shard(newest) => record::encode_shard(*newest),
+        Read::Shard(newest) => record::encode_shard(*newest, ClusterVersion::LATEST),
     }
 }
 
@@ -88,13 +88,13 @@ pub fn entry(at: Timestamp, proposal: u64, commands: &[(TripId, Command)]) -> Ve
     for (trip, command) in commands {
         writer.push(trip, command, Layouts::Inline);
     }
-    writer.seal(at, proposal).into()
+    writer.seal(at, proposal, ClusterVersion::LATEST).into()
 }
 
 /// An audit mark as a leader writes it.
 #[must_use]
 pub fn audit_entry(at: Timestamp, proposal: u64) -> Vec<u8> {
-    audit_mark(at, proposal).into()
+    audit_mark(at, proposal, ClusterVersion::V1).into()
 }
 
 /// The commands of an entry as they stand in it.

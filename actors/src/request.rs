@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::ids::{LogPosition, TripId};
 use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS};
-use crate::seat_map::{Command, Layout, Outcome, Refusal};
+use crate::seat_map::{ClusterVersion, Command, Layout, Outcome, Refusal};
 
 /// A command on its way to its trip.
 pub struct CommandRequest {
@@ -105,10 +105,15 @@ pub enum Failure {
     Stopped,
     /// Nobody waited any more when the command had its turn. Nothing happened.
     Late,
+    /// The command needs a cluster version that is not active yet. It was not executed.
+    VersionInactive {
+        /// The version that it needs.
+        required: ClusterVersion,
+    },
 }
 
 impl Failure {
-    /// The codes of all failures, by their numbers.
+    /// The codes of all failures that exist at cluster version 1.
     pub const CODES: [&str; 7] = [
         "NOT_LEADER",
         "OVERLOADED",
@@ -119,13 +124,20 @@ impl Failure {
         "DEADLINE_EXCEEDED",
     ];
 
+    /// The codes of all failures, indexed by [`Failure::number`].
+    pub(crate) const ALL_CODES: [&str; 8] = {
+        let mut all = ["UNAVAILABLE"; 8];
+        all.split_at_mut(7).0.copy_from_slice(&Self::CODES);
+        all
+    };
+
     /// Its code: stable, one word, upper case.
     #[must_use]
     pub fn code(self) -> &'static str {
-        Self::CODES[self.number()]
+        Self::ALL_CODES[self.number()]
     }
 
-    /// The place of its code in [`Failure::CODES`]: only for counting.
+    /// The place of its code in [`Failure::ALL_CODES`]: only for counting.
     pub(crate) fn number(self) -> usize {
         match self {
             Self::NotLeader { .. } => 0,
@@ -135,6 +147,7 @@ impl Failure {
             Self::Fenced => 4,
             Self::Stopped => 5,
             Self::Late => 6,
+            Self::VersionInactive { .. } => 7,
         }
     }
 }

@@ -73,8 +73,8 @@ pub use self::reply::{
 };
 pub use self::request::id::{new_command_id, new_hold_id};
 pub use self::request::{
-    Batch, BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, OpenTrip,
-    Release, SaleAction, SetSale, Swap, Unblock,
+    Batch, BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, HoldWith,
+    OpenTrip, Release, SaleAction, SetSale, Swap, Unblock,
 };
 pub use self::watch::view::{Gap, SeatMapView, SeatView};
 pub use self::watch::{Event, Watch};

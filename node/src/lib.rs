@@ -32,5 +32,5 @@ pub use deprecated::*;
 pub use lifecycle::signals::shutdown_signal;
 #[doc(hidden)]
 pub use net::ports;
-pub use node::{Node, StartError};
+pub use node::{Node, StartError, StartOptions};
 pub use state::{clock, shards};

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use actors::clock::Clock;
 use actors::machine::ShardMachine;
+use actors::seat_map::ClusterVersion;
 use actors::shard::{ShardHandle, ShardSettings};
 use futures::TryStreamExt as _;
 use futures::future::BoxFuture;
@@ -32,7 +33,7 @@ use crate::clock::SystemClock;
 use crate::config::Config;
 use crate::faults::{Faults, Token};
 use crate::lifecycle::drain;
-use crate::lifecycle::identity::Identity;
+use crate::lifecycle::identity::{self, Identity};
 use crate::lifecycle::supervisor::Supervisor;
 use crate::net::connection::Connection;
 use crate::net::dial_overrides::DialOverrides;
@@ -112,6 +113,14 @@ impl StartError {
     }
 }
 
+/// Settings of one node process that are not part of the shared configuration.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct StartOptions {
+    /// Keeps shards from activating a higher cluster version, so that a rollback stays possible.
+    pub max_cluster_version: Option<u32>,
+}
+
 /// A running node.
 pub struct Node {
     state: NodeState,
@@ -138,18 +147,38 @@ impl Node {
         id: u64,
         data_dir: &'a Path,
     ) -> BoxFuture<'a, Result<Self, StartError>> {
-        // Boxed because an `async fn` is compiled into each crate that awaits it, and this one
-        // instantiates all of openraft.
-        Box::pin(Self::bring_up(config, id, data_dir))
+        Self::start_with(config, id, data_dir, StartOptions::default())
     }
 
-    async fn bring_up(config: &Config, id: u64, data_dir: &Path) -> Result<Self, StartError> {
+    /// Like [`Node::start`], with settings for this process only.
+    pub fn start_with<'a>(
+        config: &'a Config,
+        id: u64,
+        data_dir: &'a Path,
+        options: StartOptions,
+    ) -> BoxFuture<'a, Result<Self, StartError>> {
+        // Boxed because an `async fn` is compiled into each crate that awaits it, and this one
+        // instantiates all of openraft.
+        Box::pin(Self::bring_up(config, id, data_dir, options))
+    }
+
+    async fn bring_up(
+        config: &Config,
+        id: u64,
+        data_dir: &Path,
+        options: StartOptions,
+    ) -> Result<Self, StartError> {
         let member = config.member(id).ok_or(StartError::UnknownNode(id))?;
         let shard_count = *config.cluster.shards.get_ref();
         let cluster_id = config.cluster.id.clone();
-        Identity { cluster_id: cluster_id.clone(), node_id: id, shards: shard_count }
-            .claim(data_dir)
-            .map_err(StartError::Identity)?;
+        Identity {
+            format: identity::FORMAT,
+            cluster_id: cluster_id.clone(),
+            node_id: id,
+            shards: shard_count,
+        }
+        .claim(data_dir)
+        .map_err(StartError::Identity)?;
         // Fail on a bad token or address before the slow WAL recovery.
         let faults = Arc::new(faults(config)?);
         let [peer, client, admin] = [&member.peer, &member.client, &member.admin]
@@ -160,6 +189,8 @@ impl Node {
             Arc::new(RealDisk::new()),
             Arc::new(DialOverrides::new(GrpcTransport::default(), config.dial_overrides())),
         )?;
+        let version = options.max_cluster_version.unwrap_or(u32::MAX);
+        let raft = raft.with_supported_version(version.clamp(1, ClusterVersion::LATEST.get()));
         info!(node = id, ?recovery, "opened the write-ahead log");
 
         let (draining, drains) = watch::channel(false);

@@ -8,18 +8,31 @@
 //! | 8 | proposal: tells the leader its own entries |
 //! | 4 | number of commands |
 //! | per command | 2 bytes length and the trip id, 4 bytes length and the encoded command |
+//! | format 2 only | [`Trailer`] as protobuf, then 2 bytes with its length |
+//!
+//! Format 1 implies cluster version 1. Every entry states its own version, so replay does not depend
+//! on the snapshot that it starts from.
 
 use bytes::{BufMut as _, Bytes};
+use prost::Message as _;
 
 use crate::collections::prefetch::{fetch_to_read, fetch_to_write};
 use crate::ids::{Timestamp, TripId, text_of};
-use crate::seat_map::Command;
 use crate::seat_map::codec::{self, Layouts};
+use crate::seat_map::{ClusterVersion, Command};
 
-const VERSION: u8 = 1;
+const FORMAT_V1: u8 = 1;
+const FORMAT_V2: u8 = 2;
 const COMMANDS: u8 = 1;
 const AUDIT: u8 = 2;
 const HEADER_BYTES: usize = 22;
+
+/// Tagged fields of an entry. They come last because they are known only when it is sealed.
+#[derive(prost::Message)]
+struct Trailer {
+    #[prost(uint32, tag = "1")]
+    cluster_version: u32,
+}
 
 /// An entry being filled. The header is completed when the entry is sealed.
 #[derive(Debug)]
@@ -40,7 +53,10 @@ impl EntryWriter {
     pub(crate) fn reopen(sealed: &[u8]) -> Option<Self> {
         let reader =
             EntryReader::new(sealed).ok().filter(|reader| reader.kind == Kind::Commands)?;
-        Some(Self { bytes: sealed.to_vec(), commands: reader.left })
+        Some(Self {
+            bytes: sealed[..HEADER_BYTES + reader.rest.len()].to_vec(),
+            commands: reader.left,
+        })
     }
 
     /// Adds a command; gives the bytes that it takes. A layout goes along as `layouts` says.
@@ -74,24 +90,30 @@ impl EntryWriter {
         self.commands -= 1;
     }
 
-    pub(crate) fn seal(self, at: Timestamp, proposal: u64) -> Bytes {
-        self.finish(COMMANDS, at, proposal)
+    pub(crate) fn seal(self, at: Timestamp, proposal: u64, version: ClusterVersion) -> Bytes {
+        self.finish(COMMANDS, at, proposal, version)
     }
 
-    fn finish(mut self, kind: u8, at: Timestamp, proposal: u64) -> Bytes {
+    fn finish(mut self, kind: u8, at: Timestamp, proposal: u64, version: ClusterVersion) -> Bytes {
         let mut header = &mut self.bytes[..HEADER_BYTES];
-        header.put_u8(VERSION);
+        let has_trailer = version > ClusterVersion::V1;
+        header.put_u8(if has_trailer { FORMAT_V2 } else { FORMAT_V1 });
         header.put_u8(kind);
         header.put_u64_le(at.as_unix_ms());
         header.put_u64_le(proposal);
         header.put_u32_le(self.commands);
+        if has_trailer {
+            let trailer = Trailer { cluster_version: version.get() }.encode_to_vec();
+            self.bytes.put_slice(&trailer);
+            self.bytes.put_u16_le(u16::try_from(trailer.len()).expect("a trailer is a few bytes"));
+        }
         Bytes::from(self.bytes)
     }
 }
 
 /// An audit mark: every replica checks itself where it applies this.
-pub(crate) fn audit_mark(at: Timestamp, proposal: u64) -> Bytes {
-    EntryWriter::with_capacity(HEADER_BYTES).finish(AUDIT, at, proposal)
+pub(crate) fn audit_mark(at: Timestamp, proposal: u64, version: ClusterVersion) -> Bytes {
+    EntryWriter::with_capacity(HEADER_BYTES).finish(AUDIT, at, proposal, version)
 }
 
 /// What an entry asks for.
@@ -110,6 +132,8 @@ pub struct EntryReader<'a> {
     pub kind: Kind,
     /// The log time.
     pub at: Timestamp,
+    /// The cluster version under which the entry was proposed.
+    pub version: ClusterVersion,
     pub(crate) proposal: u64,
     left: u32,
     rest: &'a [u8],
@@ -119,6 +143,17 @@ pub struct EntryReader<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadEntry(pub(crate) &'static str);
 
+const TOO_NEW: BadEntry = BadEntry("written by a newer release; upgrade this node");
+
+/// Splits the bytes after the header into the commands and the cluster version.
+fn split_trailer(bytes: &[u8]) -> Result<(&[u8], ClusterVersion), BadEntry> {
+    let truncated = BadEntry("the trailer is truncated");
+    let (bytes, length) = bytes.split_last_chunk().ok_or(truncated)?;
+    let start = bytes.len().checked_sub(u16::from_le_bytes(*length).into()).ok_or(truncated)?;
+    let Trailer { cluster_version } = codec::decode_message(&bytes[start..]).or(Err(TOO_NEW))?;
+    Ok((&bytes[..start], ClusterVersion::new(cluster_version).ok_or(TOO_NEW)?))
+}
+
 impl<'a> EntryReader<'a> {
     /// Reads the header.
     ///
@@ -127,9 +162,11 @@ impl<'a> EntryReader<'a> {
     pub fn new(bytes: &'a [u8]) -> Result<Self, BadEntry> {
         let (header, rest) =
             bytes.split_first_chunk::<HEADER_BYTES>().ok_or(BadEntry("its header is cut off"))?;
-        if header[0] != VERSION {
-            return Err(BadEntry("its version is not known"));
-        }
+        let (rest, version) = match header[0] {
+            FORMAT_V1 => (rest, ClusterVersion::V1),
+            FORMAT_V2 => split_trailer(rest)?,
+            _ => return Err(TOO_NEW),
+        };
         let kind = match header[1] {
             COMMANDS => Kind::Commands,
             AUDIT => Kind::Audit,
@@ -143,6 +180,7 @@ impl<'a> EntryReader<'a> {
         Ok(Self {
             kind,
             at: Timestamp::from_unix_ms(u64_at(2)),
+            version,
             proposal: u64_at(10),
             left: u32::from_le_bytes(count),
             rest,
@@ -179,5 +217,36 @@ impl<'a> EntryReader<'a> {
         self.rest = rest;
         let trip = text_of(trip).ok_or(BadEntry("a trip id is not UTF-8"))?;
         Ok(Some((trip, command)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sealed(version: ClusterVersion) -> Bytes {
+        EntryWriter::with_capacity(0).seal(Timestamp::from_unix_ms(5), 7, version)
+    }
+
+    #[test]
+    fn the_encoding_of_each_version_is_stable() {
+        let header = [1, 5, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+        assert_eq!(sealed(ClusterVersion::V1), [&[1][..], &header].concat());
+        assert_eq!(sealed(ClusterVersion::V2), [&[2][..], &header, &[8, 2, 2, 0]].concat());
+    }
+
+    #[test]
+    fn resealing_replaces_the_trailer() {
+        let entry = sealed(ClusterVersion::V2);
+        let writer = EntryWriter::reopen(&entry).unwrap();
+        assert_eq!(writer.seal(Timestamp::from_unix_ms(5), 7, ClusterVersion::V2), entry);
+    }
+
+    #[test]
+    fn an_unknown_version_or_field_is_rejected() {
+        for trailer in [&[8, 99, 2, 0][..], &[8, 2, 120, 1, 4, 0]] {
+            let entry = [&sealed(ClusterVersion::V2)[..HEADER_BYTES], trailer].concat();
+            assert_eq!(EntryReader::new(&entry).unwrap_err(), TOO_NEW);
+        }
     }
 }

@@ -10,7 +10,7 @@ use tokio::sync::{Semaphore, oneshot};
 
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::limits::MAX_BATCHES_TO_APPLY;
-use crate::seat_map::Layout;
+use crate::seat_map::{ClusterVersion, Layout};
 use crate::shard::{RecordStep, ShardMessage};
 use crate::trips::record::{self, Passive, TripRecord};
 use crate::trips::trip::Trip;
@@ -26,6 +26,7 @@ pub struct ShardMachine {
 #[derive(Default)]
 pub(crate) struct Restored {
     pub(crate) newest: Timestamp,
+    pub(crate) version: ClusterVersion,
     /// The index of the newest command in any trip: records may be newer than the snapshot says.
     pub(crate) upto: u64,
     pub(crate) layouts: Vec<Arc<Layout>>,
@@ -169,7 +170,10 @@ fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
                 let layout = record::decode_layout(&value).map_err(|e| failed(e.0))?;
                 restored.layouts.push(Arc::new(layout));
             }
-            _ => restored.newest = record::decode_shard(&value).map_err(|e| failed(e.0))?,
+            _ => {
+                (restored.newest, restored.version) =
+                    record::decode_shard(&value).map_err(|e| failed(e.0))?
+            }
         }
     }
     for (id, Busy { map, pages, mut earlier }) in busy {

@@ -13,8 +13,8 @@ use crate::limits::{
 };
 use crate::log::entry::{self, EntryWriter};
 use crate::request::{Failure, Waiter};
-use crate::seat_map::Command;
 use crate::seat_map::codec::Layouts;
+use crate::seat_map::{ClusterVersion, Command};
 
 /// Who waits for the commands of one entry, in their order; `None` where nobody does.
 pub(crate) type Waiters = Vec<Option<Waiter>>;
@@ -26,6 +26,8 @@ pub(crate) struct Sequencer {
     marks: VecDeque<u64>,
     in_flight: VecDeque<InFlight>,
     next_proposal: u64,
+    /// The cluster version of new entries.
+    version: ClusterVersion,
     /// Entries begun so far.
     begun: u64,
     waiting: usize,
@@ -78,6 +80,7 @@ impl Sequencer {
             marks: VecDeque::new(),
             in_flight: VecDeque::new(),
             next_proposal: first_proposal,
+            version: ClusterVersion::V1,
             begun: 0,
             waiting: 0,
             waiting_bytes: 0,
@@ -100,6 +103,10 @@ impl Sequencer {
         layouts: Layouts,
         waiter: Option<Waiter>,
     ) -> Result<(), (Option<Waiter>, Failure)> {
+        let required = command.body.min_version();
+        if required > self.version {
+            return Err((waiter, Failure::VersionInactive { required }));
+        }
         let late = |oldest: &Filling| oldest.begun.since_ms + max_wait_ms <= now_ms;
         if self.waiting >= MAX_WAITING_COMMANDS
             || self.waiting_bytes >= MAX_WAITING_BYTES
@@ -118,6 +125,11 @@ impl Sequencer {
         self.waiting += 1;
         self.waiting_bytes += bytes;
         Ok(())
+    }
+
+    /// Raises the cluster version of new entries. It never decreases.
+    pub(crate) fn raise_version(&mut self, version: ClusterVersion) {
+        self.version = self.version.max(version);
     }
 
     fn room(&mut self, now_ms: u64) -> &mut Filling {
@@ -152,7 +164,7 @@ impl Sequencer {
             let (at, proposed_at_micros) = stamp();
             let landed = Landed { waiters: Vec::new(), proposed_at_micros };
             self.in_flight.push_back(InFlight { proposal, begun: Begun::default(), landed });
-            return Some((proposal, entry::audit_mark(at, proposal)));
+            return Some((proposal, entry::audit_mark(at, proposal, self.version)));
         };
         self.waiting -= entry.commands();
         self.waiting_bytes = match self.filling.is_empty() {
@@ -164,7 +176,7 @@ impl Sequencer {
         self.gathers_until = if busy { proposed_at_micros + PACE_MICROS } else { 0 };
         (self.last_commands, self.last_bytes) = (entry.commands(), entry.bytes());
         let proposal = self.launch(begun, Landed { waiters, proposed_at_micros });
-        Some((proposal, entry.seal(at, proposal)))
+        Some((proposal, entry.seal(at, proposal, self.version)))
     }
 
     /// Whether what waits goes into the log now. An entry costs the same whatever it holds, so that a shard that is busy makes

@@ -81,7 +81,7 @@ impl SeatMap {
         let at = at.max(self.clock);
         pos > self.position
             && self.known(at, &plain.0).is_none()
-            && self.refuse(at, &plain.0).is_ok()
+            && self.refuse(at, plain.0.id, &plain.0.body).is_ok()
             && self.apply(at, pos, &plain.0).is_ok()
     }
 

@@ -34,11 +34,11 @@ pub use crate::collections::InlineVec;
 pub use deprecated::{Coming, Few, PlainHold};
 pub use model::{
     Adjacent, Attributes, BatchFault, BeginPayment, Block, Blocking, CODES, Cancel, Change,
-    ChangeKind, Check, Class, Command, CommandBody, Confirm, ExpireNow, Extend, Grant, Hold,
-    HoldBest, HoldQuantity, HoldState, LatePolicy, Lateness, Layout, LayoutDigest, LayoutFault,
-    LayoutSpec, Note, Open, Outcome, Part, Place, Places, Refusal, Release, Reply, Rules, SeatList,
-    SeatRef, SeatSpec, Seats, Span, Stock, Stop, Swap, Taken, TripFault, Unblock, Winners,
-    ZoneKind, ZoneRef, ZoneSpec, limits,
+    ChangeKind, Check, Class, ClusterVersion, Command, CommandBody, Confirm, ExpireNow, Extend,
+    Grant, Hold, HoldBest, HoldOptions, HoldQuantity, HoldState, InvalidOption, LatePolicy,
+    Lateness, Layout, LayoutDigest, LayoutFault, LayoutSpec, Note, Open, Outcome, Part, Place,
+    Places, Refusal, Release, Reply, Rules, SeatList, SeatRef, SeatSpec, Seats, Span, Stock, Stop,
+    Swap, Taken, TripFault, Unblock, Winners, WithOptions, ZoneKind, ZoneRef, ZoneSpec, limits,
 };
 pub use state::{
     Counts, HoldView, Journal, KeptPages, Link, Owner, PagesToWrite, SeatMap, SeatStory, View,

@@ -234,7 +234,7 @@ pub(super) fn decided(
     outcome: Outcome,
 ) -> Answer {
     let names_seats = match &outcome {
-        Ok(Reply::Held(_)) => !matches!(command.body, CommandBody::Hold(_)),
+        Ok(Reply::Held(_)) => !matches!(command.body.base(), CommandBody::Hold(_)),
         Ok(Reply::Batch(_)) => true,
         Ok(_) => false,
         Err(refusal) => !matches!(refusal, Refusal::UnknownHold | Refusal::IdReused),

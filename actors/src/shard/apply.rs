@@ -46,6 +46,7 @@ impl Shard {
         self.meanwhile.bytes += entry.payload.len();
         let reader = EntryReader::new(&entry.payload).map_err(|bad| bad.0.to_owned())?;
         let landed = self.sequencer.landed(reader.proposal);
+        self.activate_version(reader.version);
         let own = landed.is_some();
         self.clock.observe(reader.at, self.log.is_some() && !own);
         if reader.kind == Kind::Audit {

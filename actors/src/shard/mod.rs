@@ -23,6 +23,7 @@ mod reply_batch;
 mod snapshot;
 mod tick;
 mod trace;
+mod upgrade;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +53,7 @@ use crate::log::entry::EntryReader;
 use crate::log::machine::Restored;
 use crate::log::sequencer::Sequencer;
 use crate::request::{CommandRequest, Failure};
-use crate::seat_map::Journal;
+use crate::seat_map::{ClusterVersion, Journal};
 use crate::shard::reply_batch::ReplyBatch;
 use crate::telemetry::metrics::ShardMetrics;
 use crate::telemetry::spans;
@@ -180,6 +181,8 @@ pub(crate) struct Shard {
     myself: ActorRef<ShardMessage>,
     log: Option<Arc<dyn ShardLog>>,
     clock: LogClock,
+    /// The active cluster version.
+    version: ClusterVersion,
     /// The term in which this replica's clock goes by the stamps of the leaders before.
     stamps_known_in: u64,
     directory: Directory,
@@ -234,6 +237,7 @@ impl Actor for ShardActor {
             myself,
             log: None,
             clock: LogClock::new(args.clock),
+            version: ClusterVersion::V1,
             stamps_known_in: 0,
             directory: Directory::new(args.snapshots),
             sequencer: Sequencer::new(args.first_proposal),
@@ -357,6 +361,7 @@ impl Shard {
         // One that cannot be read is told of when it is applied.
         if let Some(Ok(entry)) = newest.as_deref().map(EntryReader::new) {
             self.clock.observe(entry.at, false);
+            self.sequencer.raise_version(entry.version);
         }
     }
 

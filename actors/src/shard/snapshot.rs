@@ -87,7 +87,7 @@ impl Shard {
         let mut records = Vec::new();
         if from == 0 {
             self.meanwhile = Meanwhile::default();
-            let shard = record::encode_shard(self.clock.newest());
+            let shard = record::encode_shard(self.clock.newest(), self.version);
             records.push(Changed::new(record::SHARD_KEY.to_vec(), shard));
         }
         let trips = self.directory.cells().len();
@@ -168,6 +168,7 @@ impl Shard {
         self.passivation_from = 0;
         self.writing.clear();
         self.audits.restart(restored.upto);
+        self.activate_version(restored.version);
         self.clock.observe(restored.newest, false);
         for layout in restored.layouts {
             self.directory.layouts.restored(Arc::clone(&layout));

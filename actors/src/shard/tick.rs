@@ -13,6 +13,7 @@ impl Shard {
         let leadership = self.leadership();
         self.notice_leader(leadership.leader);
         if leadership.leads {
+            self.propose_upgrade();
             self.expire();
             self.forget();
             self.mark_time();

@@ -1,7 +1,7 @@
 //! What a shard counts on its turns: plain integers, given away as a copy when somebody asks.
 
 use crate::request::{Answer, Failure};
-use crate::seat_map::{CODES, CommandBody};
+use crate::seat_map::{CODES, ClusterVersion, CommandBody};
 
 /// The kinds of commands, by [`kind`].
 const COMMANDS: [&str; KINDS] = [
@@ -62,11 +62,12 @@ pub(crate) fn kind(body: &CommandBody) -> usize {
         CommandBody::Expire => 16,
         CommandBody::ExpireNow(_) => 17,
         CommandBody::Forget { .. } => 18,
+        CommandBody::WithOptions(with) => kind(&with.base),
     }
 }
 
 /// Outcomes: yes, every refusal, every failure.
-const OUTCOMES: usize = 1 + CODES.len() + Failure::CODES.len();
+const OUTCOMES: usize = 1 + CODES.len() + Failure::ALL_CODES.len();
 
 fn outcome(answer: &Answer) -> usize {
     match answer {
@@ -77,7 +78,7 @@ fn outcome(answer: &Answer) -> usize {
 }
 
 fn outcome_code(number: usize) -> &'static str {
-    let codes = std::iter::once("OK").chain(CODES.iter().copied()).chain(Failure::CODES);
+    let codes = std::iter::once("OK").chain(CODES.iter().copied()).chain(Failure::ALL_CODES);
     codes.into_iter().nth(number).expect("outcomes are numbered below OUTCOMES")
 }
 
@@ -141,6 +142,8 @@ pub struct ShardMetrics {
     pub expired_holds: u64,
     /// How often the replica saw another leader than before.
     pub leader_changes: u64,
+    /// The highest cluster version of an applied entry.
+    pub cluster_version: ClusterVersion,
 }
 
 impl Default for ShardMetrics {
@@ -153,6 +156,7 @@ impl Default for ShardMetrics {
             commit_micros: Histogram::default(),
             expired_holds: 0,
             leader_changes: 0,
+            cluster_version: ClusterVersion::V1,
         }
     }
 }

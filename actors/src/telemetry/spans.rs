@@ -19,7 +19,7 @@ pub fn is_followed() -> bool {
 /// The id of the hold that a command asks for. Holds inside of a batch are not followed.
 #[must_use]
 pub fn hold_of(command: &Command) -> Option<HoldId> {
-    match command.body {
+    match command.body.base() {
         CommandBody::Hold(_) | CommandBody::HoldBest(_) | CommandBody::HoldQuantity(_) => {
             Some(HoldId::from(command.id))
         }

@@ -6,12 +6,15 @@
 //! page. Shorter keys come first: a trip before such pages.
 
 use bytes::{Buf as _, BufMut as _};
+use prost::Message as _;
 
 use crate::ids::{LogPosition, Timestamp, TripId};
-use crate::seat_map::{Layout, LayoutDigest, SeatMap, codec};
+use crate::seat_map::{ClusterVersion, Layout, LayoutDigest, SeatMap, codec};
 use crate::trips::audit::Tally;
 
 const VERSION: u8 = 2;
+/// Format of the shard's record from cluster version 2 on.
+const TAGGED_SHARD_VERSION: u8 = 3;
 const MAP: u8 = 1;
 const FENCED: u8 = 2;
 
@@ -137,19 +140,34 @@ pub(crate) fn decode_layout(bytes: &[u8]) -> Result<Layout, BadRecord> {
     codec::decode_layout(rest).map_err(|e| BadRecord(format!("a layout: {e}")))
 }
 
-/// The shard's own record: the log time that it has reached.
-pub(crate) fn encode_shard(newest: Timestamp) -> Vec<u8> {
-    let mut out = vec![VERSION];
-    out.put_u64_le(newest.as_unix_ms());
-    out
+#[derive(prost::Message)]
+struct ShardRecord {
+    #[prost(uint64, tag = "1")]
+    log_time_ms: u64,
+    #[prost(uint32, tag = "2")]
+    cluster_version: u32,
 }
 
-pub(crate) fn decode_shard(bytes: &[u8]) -> Result<Timestamp, BadRecord> {
-    match bytes.split_first_chunk::<1>() {
-        Some((&[VERSION], rest)) => match rest.try_into() {
-            Ok(ms) => Ok(Timestamp::from_unix_ms(u64::from_le_bytes(ms))),
-            Err(_) => Err(BadRecord("the shard's record has a wrong length".into())),
-        },
-        _ => Err(BadRecord("the shard's record has an unknown version".into())),
+/// Encodes the shard's log time and cluster version, in a format that all its replicas can read.
+pub(crate) fn encode_shard(newest: Timestamp, version: ClusterVersion) -> Vec<u8> {
+    let log_time_ms = newest.as_unix_ms();
+    if version == ClusterVersion::V1 {
+        return [&[VERSION][..], &log_time_ms.to_le_bytes()].concat();
     }
+    let record = ShardRecord { log_time_ms, cluster_version: version.get() };
+    [vec![TAGGED_SHARD_VERSION], record.encode_to_vec()].concat()
+}
+
+pub(crate) fn decode_shard(bytes: &[u8]) -> Result<(Timestamp, ClusterVersion), BadRecord> {
+    let too_new = || BadRecord("written by a newer release; upgrade this node".into());
+    let ShardRecord { log_time_ms, cluster_version } = match bytes {
+        [VERSION, rest @ ..] if rest.len() == 8 => {
+            ShardRecord { log_time_ms: { rest }.get_u64_le(), cluster_version: 1 }
+        }
+        [] | [VERSION, ..] => return Err(BadRecord("the shard record has a wrong length".into())),
+        [TAGGED_SHARD_VERSION, rest @ ..] => codec::decode_message(rest).map_err(|_| too_new())?,
+        _ => return Err(too_new()),
+    };
+    let version = ClusterVersion::new(cluster_version).ok_or_else(too_new)?;
+    Ok((Timestamp::from_unix_ms(log_time_ms), version))
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::ids::ShardId;
+use actors::seat_map::ClusterVersion;
 use actors::shard::{ShardHandle, ShardSettings};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SupervisionEvent};
 use raft::disk::{Fault, MemDisk, PowerCut};
@@ -236,6 +237,7 @@ impl Process {
             Arc::new(transport),
             hardware.trees.clone(),
         )?;
+        let raft = raft.with_supported_version(ClusterVersion::LATEST.get());
         let (records, torn) = (recovery.records, recovery.torn_bytes);
         world.trace.line(format_args!("node {node} starts: {records} records, {torn} bytes torn"));
         if let Some(why) = &recovery.damage {

@@ -225,6 +225,7 @@ struct Replica {
     applied: u64,
     last: u64,
     snapshot: u64,
+    cluster_version: u32,
 }
 
 impl Shards {
@@ -259,14 +260,23 @@ impl Shard {
             applied: replica.applied_index,
             last: replica.last_log_index,
             snapshot: replica.snapshot_index,
+            cluster_version: replica.cluster_version.max(1),
         });
     }
 }
 
 impl Show for Shards {
     fn text(&self) -> String {
-        let mut table =
-            table(["SHARD", "LEADER", "TERM", "TRIPS", "HOLDS", "VOTERS", "APPLIED BY NODE"]);
+        let mut table = table([
+            "SHARD",
+            "LEADER",
+            "TERM",
+            "TRIPS",
+            "HOLDS",
+            "VOTERS",
+            "APPLIED BY NODE",
+            "VERSION",
+        ]);
         for shard in &self.shards {
             let leader =
                 if shard.leader == 0 { "none".to_owned() } else { shard.leader.to_string() };
@@ -276,6 +286,7 @@ impl Show for Shards {
                 .iter()
                 .map(|replica| format!("{}:{}", replica.node, replica.applied))
                 .collect();
+            let version = shard.replicas.iter().map(|replica| replica.cluster_version).max();
             table.add_row([
                 shard.shard.to_string(),
                 leader,
@@ -284,6 +295,7 @@ impl Show for Shards {
                 shard.live_holds.to_string(),
                 voters.join(","),
                 applied.join(" "),
+                version.map(|version| version.to_string()).unwrap_or_default(),
             ]);
         }
         table_text(&table)
@@ -310,6 +322,6 @@ mod tests {
             shard.add(node, pb::ReplicaStatus { role, applied_index, ..Default::default() });
         }
         let text = Shards { shards: vec![shard] }.text();
-        assert!(text.ends_with("1,2     1:90 2:88"), "{text}");
+        assert!(text.ends_with("1,2     1:90 2:88        1"), "{text}");
     }
 }

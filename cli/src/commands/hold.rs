@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::ArgGroup;
 use clap::builder::NonEmptyStringValueParser;
 use client_sdk::ids::{BuyerId, HoldId, Legs, TripId};
-use client_sdk::{Held, Hold, HoldBest, HoldQuantity, new_hold_id};
+use client_sdk::{Held, Hold, HoldBest, HoldQuantity, HoldWith, new_hold_id};
 use serde::Serialize;
 
 use crate::context::Context;
@@ -87,7 +87,7 @@ impl Show for HeldView {
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let client = context.client().await?;
     let id = args.id.unwrap_or_else(new_hold_id);
-    let held = if let Some(quantity) = args.best {
+    let request: HoldWith = if let Some(quantity) = args.best {
         let request = HoldBest::new(&args.trip, quantity);
         let request = HoldBest {
             id,
@@ -98,17 +98,17 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
             ttl: args.ttl,
             ..request
         };
-        client.hold_best(request).await
+        request.into()
     } else if let Some(quantity) = args.quantity {
         let request = HoldQuantity::new(&args.trip, args.zone.unwrap_or_default(), quantity);
         let (legs, ttl) = (args.legs, args.ttl);
-        client.hold_quantity(HoldQuantity { id, buyer: args.buyer, legs, ttl, ..request }).await
+        HoldQuantity { id, buyer: args.buyer, legs, ttl, ..request }.into()
     } else {
         let request = Hold::seats(&args.trip, args.seats);
         let (legs, ttl) = (args.legs, args.ttl);
-        client.hold(Hold { id, buyer: args.buyer, legs, ttl, ..request }).await
+        Hold { id, buyer: args.buyer, legs, ttl, ..request }.into()
     };
-    let held = held.map_err(|error| {
+    let held = client.hold_with(request).await.map_err(|error| {
         let unknown = matches!(error, client_sdk::Error::Unknown { .. });
         let failure = Failure::from(error);
         if unknown { failure.hint(format!("retry with --id {id}")) } else { failure }

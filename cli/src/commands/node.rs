@@ -3,7 +3,7 @@
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-use node::{Config, Node};
+use node::{Config, Node, StartOptions};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::cpu_idle::disable_idle_states;
@@ -27,6 +27,9 @@ pub(crate) struct Args {
     /// Memory to reserve at startup, in MiB. Overrides `memory.reserve_mib`.
     #[arg(long, env = "SEATGRID_RESERVE_MIB", value_parser = clap::value_parser!(u32).range(0..=1_048_576))]
     reserve_mib: Option<u32>,
+    /// Do not activate a higher cluster version, so that the previous release can be restored.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    max_cluster_version: Option<u32>,
     /// Also stop when stdin closes, so that the node does not outlive its parent.
     #[arg(long, hide = true)]
     until_stdin_ends: bool,
@@ -61,7 +64,9 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
     )?;
     let awake = *config.processor.awake.get_ref();
     let _awake = awake.then(|| disable_idle_states("processor.awake")).transpose()?;
-    let started = Node::start(&config, args.id, &args.data_dir).await;
+    let mut options = StartOptions::default();
+    options.max_cluster_version = args.max_cluster_version;
+    let started = Node::start_with(&config, args.id, &args.data_dir, options).await;
     let mut running = started.map_err(|error| {
         let failure = Failure::with_exit(Exit::Failed, error.to_string());
         match error.hint() {

@@ -1,6 +1,6 @@
 //! One client method per command.
 
-use proto::ids::{Fence, HoldId, Timestamp, TripId};
+use proto::ids::{Fence, Timestamp, TripId};
 use proto::pb;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
@@ -11,8 +11,8 @@ use crate::reply::{
     Batched, Blocked, Confirmed, Done, Extended, Held, PaymentBegun, Reduced, Swapped, unexpected,
 };
 use crate::request::{
-    Batch, BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, Release,
-    Request, SetSale, Swap, Unblock,
+    Batch, BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, HoldWith,
+    Release, Request, SetSale, Swap, Unblock,
 };
 use crate::spans;
 
@@ -38,27 +38,22 @@ impl Client {
 
     /// Holds specific seats atomically.
     pub async fn hold(&self, request: Hold) -> Result<Held, Error> {
-        let (trip, hold, seats) = (request.trip.clone(), request.id, request.seats.clone());
-        self.held(trip, hold, seats, request).await
+        self.hold_with(request.into()).await
     }
 
     /// Holds seats chosen by the server.
     pub async fn hold_best(&self, request: HoldBest) -> Result<Held, Error> {
-        self.held(request.trip.clone(), request.id, Vec::new(), request).await
+        self.hold_with(request.into()).await
     }
 
     /// Holds places in a general-admission zone.
     pub async fn hold_quantity(&self, request: HoldQuantity) -> Result<Held, Error> {
-        self.held(request.trip.clone(), request.id, Vec::new(), request).await
+        self.hold_with(request.into()).await
     }
 
-    async fn held(
-        &self,
-        trip: TripId,
-        hold: HoldId,
-        seats: Vec<String>,
-        request: impl Request,
-    ) -> Result<Held, Error> {
+    /// Sends a hold of any kind with optional fields.
+    pub async fn hold_with(&self, request: HoldWith) -> Result<Held, Error> {
+        let (trip, hold, seats) = (request.trip.clone(), request.id, request.seats());
         let span = spans::start_hold(|| self.shared.topology.shard_of(&trip), &trip, hold);
         let held = self.take_held(request).await;
         spans::record_outcome(&span, &held);

@@ -5,8 +5,8 @@ use proto::pb;
 use proto::pb::pipeline_command::Command;
 
 use super::{
-    BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, Release, Request,
-    SetSale, Swap, Unblock, command_bytes,
+    BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, HoldWith, Release,
+    Request, SetSale, Swap, Unblock, command_bytes,
 };
 use crate::request::id::new_command_id;
 
@@ -40,6 +40,7 @@ batch_commands! {
     hold Hold "holds specific seats";
     hold_best HoldBest "holds seats chosen by the server";
     hold_quantity HoldQuantity "holds places of a zone";
+    hold_with HoldWith "holds places, with optional fields";
     extend Extend "extends a hold";
     begin_payment BeginPayment "starts a payment";
     confirm Confirm "turns a hold into a booking";

@@ -11,6 +11,7 @@ mod batch;
 mod change;
 mod hold;
 pub(crate) mod id;
+mod options;
 mod stock;
 mod trip;
 
@@ -24,6 +25,7 @@ use proto::pb::pipeline_command::Command;
 pub use self::batch::Batch;
 pub use self::change::{BeginPayment, Cancel, Confirm, Extend, Release, Swap};
 pub use self::hold::{Hold, HoldBest, HoldQuantity};
+pub use self::options::HoldWith;
 pub use self::stock::{Block, SaleAction, SetSale, Unblock};
 pub use self::trip::OpenTrip;
 

@@ -161,7 +161,7 @@ fn command_named(name: &str) -> Result<&'static str, Problem> {
 
 /// The buyer of a command that creates a hold.
 fn buyer(body: &CommandBody) -> Option<&BuyerId> {
-    match body {
+    match body.base() {
         CommandBody::Hold(hold) => Some(&hold.buyer),
         CommandBody::HoldBest(hold) => Some(&hold.buyer),
         CommandBody::HoldQuantity(hold) => Some(&hold.buyer),

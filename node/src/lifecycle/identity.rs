@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::text_file;
 
+/// Version of the data directory layout.
+pub(crate) const FORMAT: u32 = 1;
+
 /// File in the data directory.
 const FILE: &str = "IDENTITY.toml";
 
@@ -17,9 +20,16 @@ const MAX_BYTES: u64 = 4 << 10;
 /// The owner of a data directory.
 #[derive(Debug, Serialize, Deserialize, PartialEq, Eq)]
 pub(crate) struct Identity {
+    #[serde(default = "unversioned")]
+    pub(crate) format: u32,
     pub(crate) cluster_id: String,
     pub(crate) node_id: u64,
     pub(crate) shards: u32,
+}
+
+/// The format of a directory whose file names none.
+fn unversioned() -> u32 {
+    1
 }
 
 impl Identity {
@@ -30,6 +40,10 @@ impl Identity {
         match text_file::read(&path, MAX_BYTES) {
             Ok(text) => {
                 let found = Self::parse(&text).map_err(|e| format!("{shown}: {e}"))?;
+                if found.format != FORMAT {
+                    let found = found.format;
+                    return Err(format!("{shown}: unsupported format {found}; upgrade this node"));
+                }
                 if found == *self {
                     return Ok(());
                 }
@@ -71,12 +85,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn an_unversioned_directory_opens_and_a_newer_one_is_refused() {
+        let dir = tempfile::tempdir().unwrap();
+        let mine = Identity { format: FORMAT, cluster_id: "c".into(), node_id: 1, shards: 8 };
+        let text = "cluster_id = 'c'\nnode_id = 1\nshards = 8\n";
+        fs::write(dir.path().join(FILE), text).unwrap();
+        mine.claim(dir.path()).unwrap();
+        fs::write(dir.path().join(FILE), format!("{text}format = 2")).unwrap();
+        assert!(mine.claim(dir.path()).unwrap_err().contains("unsupported format 2"));
+    }
+
+    #[test]
     fn a_directory_of_another_node_is_refused() {
         let dir = tempfile::tempdir().unwrap();
-        let mine = Identity { cluster_id: "c".into(), node_id: 1, shards: 8 };
+        let mine = Identity { format: FORMAT, cluster_id: "c".into(), node_id: 1, shards: 8 };
         mine.claim(dir.path()).unwrap();
         mine.claim(dir.path()).unwrap();
-        let other = Identity { cluster_id: "c".into(), node_id: 2, shards: 8 };
+        let other = Identity { format: FORMAT, cluster_id: "c".into(), node_id: 2, shards: 8 };
         assert!(other.claim(dir.path()).unwrap_err().contains("says node 1"));
     }
 }

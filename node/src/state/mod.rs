@@ -72,7 +72,8 @@ impl NodeState {
     pub(crate) async fn status(&self) -> pb::GetStatusResponse {
         let mut replicas = Vec::with_capacity(self.shards.count());
         for shard in self.shards.iter() {
-            let (status, counts) = (shard.replica.status(), shard.handle.count().await);
+            let status = shard.replica.status();
+            let (counts, metrics) = shard.handle.measure().await.unwrap_or_default();
             replicas.push(pb::ReplicaStatus {
                 shard: shard.handle.shard().get(),
                 role: status.role.to_owned(),
@@ -86,6 +87,7 @@ impl NodeState {
                 active_trips: counts.active as u64,
                 live_holds: counts.live_holds as u64,
                 fenced_trips: counts.fenced as u64,
+                cluster_version: metrics.cluster_version.get(),
             });
         }
         pb::GetStatusResponse {

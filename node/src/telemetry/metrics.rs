@@ -61,6 +61,7 @@ impl Reading {
                 gauge!(name, "shard" => shard.clone()).set(value as f64);
             };
             put("seatgrid_shard_leads", u64::from(replica.role == "leader"));
+            put("seatgrid_shard_cluster_version", replica.cluster_version.into());
             put("seatgrid_shard_term", replica.term);
             put("seatgrid_shard_last_log_index", replica.last_log_index);
             put("seatgrid_shard_applied_index", replica.applied_index);
@@ -164,6 +165,7 @@ pub(crate) fn describe() {
         "Commands and reads rejected because a queue was full."
     );
     describe_gauge!("seatgrid_shard_leads", "1 if this replica is the leader.");
+    describe_gauge!("seatgrid_shard_cluster_version", "Active cluster version of the shard.");
     describe_gauge!("seatgrid_shard_term", "Raft term of the shard.");
     describe_gauge!("seatgrid_shard_last_log_index", "Index of the last log entry.");
     describe_gauge!("seatgrid_shard_applied_index", "Index of the last applied entry.");

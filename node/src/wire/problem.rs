@@ -180,6 +180,10 @@ pub fn failure_problem(
             "the trip is disabled after an internal error and needs operator attention",
         ),
         Failure::Stopped => Problem::new(Code::ShuttingDown, "the node is stopping"),
+        Failure::VersionInactive { required } => Problem::new(
+            Code::Unavailable,
+            format!("the command needs cluster version {required}; upgrade and start every node"),
+        ),
         Failure::Late => Problem::new(
             Code::DeadlineExceeded,
             "the deadline passed while the command was queued; it was not executed",

@@ -462,6 +462,10 @@ impl<M: Machine> ShardLog for Replica<M> {
         }
     }
 
+    fn supported_version(&self) -> u32 {
+        Self::supported_version(self)
+    }
+
     fn leadership_moves(&self) -> BoxFuture<'static, ()> {
         // The cheaper server metrics are published before the metrics that `leadership` reads.
         let mut metrics = self.inner.raft.metrics();

@@ -81,4 +81,9 @@ pub trait ShardLog: Send + Sync + 'static {
 
     /// Completes when [`ShardLog::leadership`] may have changed since this call.
     fn leadership_moves(&self) -> BoxFuture<'static, ()>;
+
+    /// On the leader, the highest cluster version that every member supports.
+    fn supported_version(&self) -> u32 {
+        1
+    }
 }

@@ -19,6 +19,7 @@ use values::{command, layout};
 pub use snapshot::idempotency::{PageStore, Pages};
 pub use values::error::DecodeError;
 pub use values::open::{Layouts, Resolver};
+pub(crate) use values::wire::decode_message;
 
 /// The version of commands in the log.
 const COMMAND_VERSION: u8 = 1;

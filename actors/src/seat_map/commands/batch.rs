@@ -47,12 +47,13 @@ pub(super) fn apply(
 /// Whether a command will be done, told before the earlier ones of its batch are: these are certain, too. It is so for
 /// a hold, or the end of a live one, that would be done by itself and has nothing in common with them.
 fn is_certain(map: &SeatMap, at: Timestamp, earlier: &[Command], command: &Command) -> bool {
-    let would_be_done = || map.known(at, command).is_none() && map.refuse(at, command).is_ok();
+    let would_be_done =
+        || map.known(at, command).is_none() && map.refuse(at, command.id, &command.body).is_ok();
     let ends_alone = |hold| {
         lookup::live(map, at, hold).is_ok()
             && earlier.iter().all(|other| hold_of(&other.body) != Some(hold))
     };
-    match &command.body {
+    match command.body.base() {
         CommandBody::Hold(hold) => would_be_done() && fits_beside(map, earlier, hold),
         CommandBody::Confirm(confirm) => would_be_done() && ends_alone(confirm.hold),
         CommandBody::Release(release) => would_be_done() && ends_alone(release.hold),
@@ -64,7 +65,7 @@ fn is_certain(map: &SeatMap, at: Timestamp, earlier: &[Command], command: &Comma
 fn fits_beside(map: &SeatMap, earlier: &[Command], hold: &Hold) -> bool {
     let mut quantity = hold::ask(hold).quantity;
     for other in earlier {
-        let CommandBody::Hold(other) = &other.body else { continue };
+        let CommandBody::Hold(other) = other.body.base() else { continue };
         let is_wanted = |seat| hold.seats.numbers().binary_search(seat).is_ok();
         if other.legs.legs().overlaps(hold.legs.legs())
             && other.seats.numbers().iter().any(is_wanted)

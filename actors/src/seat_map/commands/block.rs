@@ -46,7 +46,7 @@ pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, id: HoldId, block: &B
         legs: block.legs.legs(),
         state: HoldState::Blocked,
         ttl_ms: 0,
-        extra: Some(Box::new(Extra { first: None, note: block.note.clone() })),
+        extra: Some(Box::new(Extra { note: block.note.clone(), ..Extra::default() })),
     };
     map.admit(turn, new, ChangeKind::Blocked);
     Ok(Reply::Blocked { block: id, count })

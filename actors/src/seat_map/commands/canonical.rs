@@ -62,6 +62,7 @@ impl SeatMap {
                 self.resolve(&mut block.legs);
             }
             CommandBody::Unblock(unblock) => self.canonical_part(&mut unblock.part)?,
+            CommandBody::WithOptions(with) => self.canonical_body(&mut with.base)?,
             CommandBody::Batch(commands) => {
                 for (place, command) in (0..).zip(commands) {
                     if matches!(command.body, CommandBody::Batch(_)) {
@@ -164,6 +165,7 @@ pub(crate) fn is_canonical(body: &CommandBody) -> bool {
             numbered && block.legs != Span::Whole
         }
         CommandBody::Unblock(unblock) => is_canonical_part(&unblock.part),
+        CommandBody::WithOptions(with) => is_canonical(&with.base),
         CommandBody::Batch(commands) => commands.iter().all(|command| {
             matches!(command.body, CommandBody::Batch(_)) || is_canonical(&command.body)
         }),

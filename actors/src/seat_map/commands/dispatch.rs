@@ -79,7 +79,11 @@ impl SeatMap {
             return Ok(Reply::Expired { count: self.swept });
         }
         if again {
-            return self.decide(ApplyContext { at, pos, fingerprint: 0 }, command);
+            return self.decide(
+                ApplyContext { at, pos, fingerprint: 0 },
+                command.id.into(),
+                &command.body,
+            );
         }
         if canonical::is_canonical(&command.body) {
             return self.run(at, pos, command);
@@ -107,7 +111,9 @@ impl SeatMap {
         {
             return Check::Known(position, outcome);
         }
-        let Err(refusal) = self.refuse(at, command) else { return Check::Propose };
+        let Err(refusal) = self.refuse(at, command.id, &command.body) else {
+            return Check::Propose;
+        };
         let counts = refusal.rests_on_counts();
         let lost_money = matches!(command.body, CommandBody::Confirm(_))
             && (counts || matches!(refusal, Refusal::HoldLost { .. }));
@@ -119,9 +125,10 @@ impl SeatMap {
     pub(in crate::seat_map) fn refuse(
         &self,
         at: Timestamp,
-        command: &Command,
+        id: CommandId,
+        body: &CommandBody,
     ) -> Result<(), Refusal> {
-        match &command.body {
+        match body {
             CommandBody::Open(_) => Err(Refusal::TripExists),
             CommandBody::Hold(hold) => {
                 hold::check(self, at, hold.seats.numbers(), &hold::ask(hold))
@@ -139,7 +146,8 @@ impl SeatMap {
             CommandBody::Freeze | CommandBody::Thaw | CommandBody::CloseSales => Ok(()),
             CommandBody::Expire | CommandBody::Forget { .. } => Ok(()),
             CommandBody::ExpireNow(expire) => expire::check(self, at, expire),
-            CommandBody::Batch(commands) => check_batch_shape(command.id, commands),
+            CommandBody::Batch(commands) => check_batch_shape(id, commands),
+            CommandBody::WithOptions(with) => self.refuse(at, id, &with.base),
         }
     }
 
@@ -154,15 +162,14 @@ impl SeatMap {
             return self.again(known);
         }
         let turn = ApplyContext { at, pos, fingerprint: fingerprint::of(&command.body) };
-        let outcome = self.decide(turn, command);
+        let outcome = self.decide(turn, command.id.into(), &command.body);
         self.remember((at, pos), turn.fingerprint, command, &outcome);
         outcome
     }
 
     /// Decides a command that was not answered before: one line a command.
-    fn decide(&mut self, turn: ApplyContext, command: &Command) -> Outcome {
-        let id = HoldId::from(command.id);
-        match &command.body {
+    fn decide(&mut self, turn: ApplyContext, id: HoldId, body: &CommandBody) -> Outcome {
+        match body {
             CommandBody::Open(_) => Err(Refusal::TripExists),
             CommandBody::Hold(hold) => hold::apply(self, turn, id, hold),
             CommandBody::HoldBest(best) => hold_best::apply(self, turn, id, best),
@@ -180,7 +187,12 @@ impl SeatMap {
             CommandBody::CloseSales => sales::close(self, turn),
             CommandBody::Expire | CommandBody::Forget { .. } => Ok(Reply::Expired { count: 0 }),
             CommandBody::ExpireNow(expire) => expire::apply(self, turn, expire),
-            CommandBody::Batch(commands) => batch::apply(self, turn, command.id, commands),
+            CommandBody::Batch(commands) => batch::apply(self, turn, id.into(), commands),
+            CommandBody::WithOptions(with) => {
+                let reply = self.decide(turn, id, &with.base)?;
+                self.set_options(id, &with.options);
+                Ok(reply)
+            }
         }
     }
 }

@@ -16,37 +16,40 @@ impl Command {
     /// # Errors
     /// What a trip that has room for none of it would answer.
     pub fn check_readable(&self) -> Result<(), Refusal> {
-        match &self.body {
-            CommandBody::Open(open) => Ok(open.check()?),
-            CommandBody::Hold(hold) => check_seats(&hold.seats),
-            CommandBody::HoldBest(best) => best.zone.as_ref().map_or(Ok(()), check_zone),
-            CommandBody::HoldQuantity(hold) => check_zone(&hold.zone),
-            CommandBody::Cancel(cancel) => check_part(&cancel.part),
-            CommandBody::Unblock(unblock) => check_part(&unblock.part),
-            CommandBody::Swap(swap) => {
-                check_seats(&swap.give).and_then(|()| check_seats(&swap.take))
-            }
-            CommandBody::Block(block) => match &block.stock {
-                Stock::Seats(seats) => check_seats(seats),
-                Stock::Quantity { zone, .. } => check_zone(zone),
-            },
-            CommandBody::Batch(commands) => check_batch(self, commands),
-            CommandBody::Extend(_)
-            | CommandBody::BeginPayment(_)
-            | CommandBody::Confirm(_)
-            | CommandBody::Release(_)
-            | CommandBody::Freeze
-            | CommandBody::Thaw
-            | CommandBody::CloseSales
-            | CommandBody::Expire
-            | CommandBody::Forget { .. }
-            | CommandBody::ExpireNow(_) => Ok(()),
-        }
+        check_body(self.id, &self.body)
     }
 }
 
-fn check_batch(batch: &Command, commands: &[Command]) -> Result<(), Refusal> {
-    check_batch_shape(batch.id, commands)?;
+fn check_body(id: CommandId, body: &CommandBody) -> Result<(), Refusal> {
+    match body {
+        CommandBody::Open(open) => Ok(open.check()?),
+        CommandBody::Hold(hold) => check_seats(&hold.seats),
+        CommandBody::HoldBest(best) => best.zone.as_ref().map_or(Ok(()), check_zone),
+        CommandBody::HoldQuantity(hold) => check_zone(&hold.zone),
+        CommandBody::Cancel(cancel) => check_part(&cancel.part),
+        CommandBody::Unblock(unblock) => check_part(&unblock.part),
+        CommandBody::Swap(swap) => check_seats(&swap.give).and_then(|()| check_seats(&swap.take)),
+        CommandBody::Block(block) => match &block.stock {
+            Stock::Seats(seats) => check_seats(seats),
+            Stock::Quantity { zone, .. } => check_zone(zone),
+        },
+        CommandBody::Batch(commands) => check_batch(id, commands),
+        CommandBody::WithOptions(with) => check_body(id, &with.base),
+        CommandBody::Extend(_)
+        | CommandBody::BeginPayment(_)
+        | CommandBody::Confirm(_)
+        | CommandBody::Release(_)
+        | CommandBody::Freeze
+        | CommandBody::Thaw
+        | CommandBody::CloseSales
+        | CommandBody::Expire
+        | CommandBody::Forget { .. }
+        | CommandBody::ExpireNow(_) => Ok(()),
+    }
+}
+
+fn check_batch(id: CommandId, commands: &[Command]) -> Result<(), Refusal> {
+    check_batch_shape(id, commands)?;
     for (place, command) in (0..).zip(commands) {
         let in_batch = |refusal| Refusal::InBatch { place, refusal: Box::new(refusal) };
         command.check_readable().map_err(in_batch)?;

@@ -7,6 +7,8 @@ use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, Timestamp, Zon
 use super::attributes::Attributes;
 use super::limits::MAX_NOTE_BYTES;
 use super::open::{LatePolicy, Open};
+use super::options::{HoldOptions, InvalidOption};
+use super::version::ClusterVersion;
 use crate::collections::InlineVec;
 
 /// A list of seats: ascending and without doubles wherever the seat map made it.
@@ -67,9 +69,64 @@ pub enum CommandBody {
     ExpireNow(ExpireNow),
     /// Several commands, all or none. They are bounded, have distinct ids and are not batches.
     Batch(Vec<Command>),
+    /// A hold of any kind with optional fields; see [`CommandBody::with_options`].
+    WithOptions(Box<WithOptions>),
+}
+
+/// A hold command and its validated, non-empty options.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct WithOptions {
+    pub(crate) base: CommandBody,
+    pub(crate) options: HoldOptions,
 }
 
 impl CommandBody {
+    /// Attaches options to a hold. Empty options leave the command, and its fingerprint, unchanged.
+    pub fn with_options(self, options: HoldOptions) -> Result<Self, InvalidOption> {
+        if options.is_empty() {
+            return Ok(self);
+        }
+        if !matches!(self, Self::Hold(_) | Self::HoldBest(_) | Self::HoldQuantity(_)) {
+            return Err(InvalidOption { field: "options", reason: "apply only to holds".into() });
+        }
+        options.validate()?;
+        Ok(Self::WithOptions(Box::new(WithOptions { base: self, options })))
+    }
+
+    /// The command without its options.
+    pub fn base(&self) -> &Self {
+        if let Self::WithOptions(with) = self { &with.base } else { self }
+    }
+
+    /// The lowest cluster version at which the command may be logged.
+    pub fn min_version(&self) -> ClusterVersion {
+        match self {
+            Self::Open(_)
+            | Self::Hold(_)
+            | Self::HoldBest(_)
+            | Self::HoldQuantity(_)
+            | Self::Extend(_)
+            | Self::BeginPayment(_)
+            | Self::Confirm(_)
+            | Self::Release(_)
+            | Self::Cancel(_)
+            | Self::Swap(_)
+            | Self::Block(_)
+            | Self::Unblock(_)
+            | Self::Freeze
+            | Self::Thaw
+            | Self::CloseSales
+            | Self::Expire
+            | Self::Forget { .. }
+            | Self::ExpireNow(_) => ClusterVersion::V1,
+            Self::Batch(commands) => {
+                commands.iter().map(|command| command.body.min_version()).max().unwrap_or_default()
+            }
+            Self::WithOptions(with) => with.options.min_version().max(with.base.min_version()),
+        }
+    }
+
     /// Whether it is what a shard asks of its trips by itself: nobody waits for an answer, and no id is remembered.
     pub fn is_upkeep(&self) -> bool {
         matches!(self, Self::Expire | Self::Forget { .. })

@@ -3,6 +3,7 @@
 use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 
 use super::command::Note;
+use super::options::HoldOptions;
 use super::refusal::Class;
 use super::reply::{Grant, Places, Reply};
 
@@ -44,6 +45,8 @@ pub(crate) struct Extra {
     pub(crate) first: Option<Grant>,
     /// Why it is blocked.
     pub(crate) note: Note,
+    /// The optional fields of the hold.
+    pub(crate) options: HoldOptions,
 }
 
 /// Where a hold, booking or block stands.
@@ -150,6 +153,11 @@ impl Record {
             return Reply::Blocked { block: self.id, count: grant.places.count() };
         }
         Reply::Held(grant)
+    }
+
+    /// The optional fields, if any is set.
+    pub(crate) fn options(&self) -> Option<&HoldOptions> {
+        self.extra.as_ref().map(|extra| &extra.options).filter(|options| !options.is_empty())
     }
 
     /// Why it is blocked; empty for anything but a block.

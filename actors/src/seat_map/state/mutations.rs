@@ -5,7 +5,9 @@ use mutants::{Mutant, planted};
 use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp};
 
 use super::map::{ApplyContext, SeatMap};
-use crate::seat_map::model::{Change, ChangeKind, Class, Extra, HoldState, Places, Record};
+use crate::seat_map::model::{
+    Change, ChangeKind, Class, Extra, HoldOptions, HoldState, Places, Record,
+};
 
 /// A hold or block that is new.
 pub(in crate::seat_map) struct New<'a> {
@@ -133,6 +135,12 @@ impl SeatMap {
             }
         }
         self.registry.record_mut(slot).state = state;
+    }
+
+    /// Stores the options of a hold that has just been granted.
+    pub(in crate::seat_map) fn set_options(&mut self, id: HoldId, options: &HoldOptions) {
+        let slot = self.registry.find_hold(id, self.clock).expect("the hold is live").slot;
+        self.registry.record_mut(slot).extra.get_or_insert_default().options = options.clone();
     }
 
     /// Moves the deadline of a live hold.

@@ -35,7 +35,7 @@ impl SeatMap {
         let target = hold_of(&command.body);
         if let Some(hold) = target {
             self.registry.prefetch(hold.into());
-        } else if let CommandBody::Hold(hold) = &command.body {
+        } else if let CommandBody::Hold(hold) = command.body.base() {
             self.prefetch_seats(&hold.seats, &hold.legs);
             self.deadlines.prefetch();
         }
@@ -64,7 +64,7 @@ impl SeatMap {
         if self.has_due(at) {
             self.deadlines.first_due(at).for_each(|slot| self.prefetch_hold(link, slot));
         }
-        if let CommandBody::Hold(Hold { seats: Seats::Numbers(seats), .. }) = &command.body
+        if let CommandBody::Hold(Hold { seats: Seats::Numbers(seats), .. }) = command.body.base()
             && self.occupancy.has_lists()
         {
             let known = seats.iter().filter(|&&seat| self.has_seat(seat));

@@ -3,7 +3,9 @@
 use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, SeatNo, Timestamp, ZoneNo};
 
 use super::map::SeatMap;
-use crate::seat_map::model::{Change, Class, HoldState, Note, Places, Record, ZoneKind};
+use crate::seat_map::model::{
+    Change, Class, HoldOptions, HoldState, Note, Places, Record, ZoneKind,
+};
 
 /// A seat map to read. It shows what was applied: a hold whose deadline has come shows until the next
 /// command is applied.
@@ -193,6 +195,12 @@ impl<'a> View<'a> {
     /// The hold, booking or block of this id, also a finished one while it is remembered.
     pub fn hold(&self, id: HoldId) -> Option<HoldView> {
         self.0.registry.find_hold(id, self.0.clock).map(|found| hold_view(&found.record))
+    }
+
+    /// The optional fields of a hold; empty if it has none or is unknown.
+    pub fn hold_options(&self, id: HoldId) -> HoldOptions {
+        let found = self.0.registry.find_hold(id, self.0.clock);
+        found.and_then(|found| found.record.options().cloned()).unwrap_or_default()
     }
 
     /// All live holds, bookings and blocks, in order of their grants.

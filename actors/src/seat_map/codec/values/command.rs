@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::error::DecodeError;
 use super::open::{Layouts, Resolver, get_late, put_late};
-use super::wire::{Reader, invalid, put_legs, put_number, put_seats, put_text};
+use super::wire::{Reader, invalid, put_legs, put_message, put_number, put_seats, put_text};
 use super::{legacy, open};
 use crate::seat_map::model::limits::{
     MAX_BATCH, MAX_NOTE_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND, MAX_ZONE_NAME_BYTES,
@@ -14,14 +14,21 @@ use crate::seat_map::model::limits::{
 use crate::seat_map::model::{
     Adjacent, Attributes, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow,
     Extend, Hold, HoldBest, HoldQuantity, Note, Part, Release, Seats, Span, Stock, Swap, Unblock,
-    ZoneRef,
+    WithOptions, ZoneRef,
 };
 use proto::ids::Fence;
+
+/// Tag of the options that may precede a command body.
+const WITH_OPTIONS: u8 = 21;
 
 /// Writes a command: its id, its tag, its fields.
 pub(crate) fn put(out: &mut Vec<u8>, command: &Command, layouts: Layouts) {
     let Command { id, body } = command;
     out.extend_from_slice(id.as_bytes());
+    put_body(out, body, layouts);
+}
+
+fn put_body(out: &mut Vec<u8>, body: &CommandBody, layouts: Layouts) {
     match body {
         CommandBody::Open(open) => {
             out.push(1);
@@ -89,6 +96,12 @@ pub(crate) fn put(out: &mut Vec<u8>, command: &Command, layouts: Layouts) {
                 out.extend_from_slice(hold.as_bytes());
             }
         }
+        CommandBody::WithOptions(with) => {
+            let WithOptions { base, options } = &**with;
+            out.push(WITH_OPTIONS);
+            put_message(out, options);
+            put_body(out, base, layouts);
+        }
         CommandBody::Batch(commands) => {
             out.push(17);
             put_number(out, commands.len() as u64);
@@ -106,7 +119,24 @@ pub(crate) fn get(
     outer: bool,
 ) -> Result<Command, DecodeError> {
     let id = reader.command_id()?;
-    let body = match reader.byte()? {
+    let (options, tag) = match reader.byte()? {
+        WITH_OPTIONS => (Some(reader.options()?), reader.byte()?),
+        tag => (None, tag),
+    };
+    let mut body = get_body(reader, tag, resolver, outer)?;
+    if let Some(options) = options {
+        body = body.with_options(options).or_else(|error| invalid(error.field))?;
+    }
+    Ok(Command { id, body })
+}
+
+fn get_body(
+    reader: &mut Reader<'_>,
+    tag: u8,
+    resolver: Resolver<'_>,
+    outer: bool,
+) -> Result<CommandBody, DecodeError> {
+    let body = match tag {
         1 => CommandBody::Open(Arc::new(open::get(reader, resolver)?)),
         2 => CommandBody::Hold(Hold {
             buyer: reader.buyer()?,
@@ -161,7 +191,7 @@ pub(crate) fn get(
         20 if outer => CommandBody::Hold(legacy::get_fixed_width_hold(reader)?),
         _ => return invalid("command"),
     };
-    Ok(Command { id, body })
+    Ok(body)
 }
 
 fn put_quantity(out: &mut Vec<u8>, hold: &HoldQuantity) {

@@ -5,6 +5,7 @@
 //!
 //! Patterns list every field, so that adding one without hashing it is a compile error.
 
+use prost::Message as _;
 use proto::ids::{Fence, HoldId, Legs};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -12,7 +13,8 @@ use super::open;
 use super::open::Layouts;
 use crate::seat_map::model::{
     Adjacent, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow, Extend, Hold,
-    HoldBest, HoldQuantity, LatePolicy, Part, Release, Seats, Span, Stock, Swap, Unblock, ZoneRef,
+    HoldBest, HoldQuantity, LatePolicy, Part, Release, Seats, Span, Stock, Swap, Unblock,
+    WithOptions, ZoneRef,
 };
 
 /// The fingerprint of a body, best taken over its canonical form.
@@ -72,6 +74,10 @@ pub(crate) fn of(body: &CommandBody) -> u64 {
         CommandBody::Forget { before } => print.about(20, before.as_unix_ms().into(), 0),
         CommandBody::ExpireNow(ExpireNow { hold }) => {
             print.about(19, hold.map_or(0, HoldId::as_u128), 0);
+        }
+        CommandBody::WithOptions(with) => {
+            let WithOptions { base, options } = &**with;
+            print.about(21, of(base).into(), xxh3_64(&options.encode_to_vec()));
         }
         CommandBody::Batch(commands) => {
             print.word(17);

@@ -1,9 +1,14 @@
 //! Encoding of a hold, booking or block.
 
 use super::error::DecodeError;
-use super::wire::{Reader, invalid, put_grant, put_legs, put_number, put_places, put_text};
+use super::wire::{
+    Reader, invalid, put_grant, put_legs, put_message, put_number, put_places, put_text,
+};
 use crate::seat_map::model::limits::MAX_NOTE_BYTES;
-use crate::seat_map::model::{Extra, HoldState, Note, Record};
+use crate::seat_map::model::{Extra, HoldOptions, HoldState, Note, Record};
+
+/// Flag in the state byte: the record ends with options. Needs cluster version 2.
+const HAS_OPTIONS: u8 = 1 << 7;
 
 /// Writes a record.
 pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
@@ -12,7 +17,7 @@ pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
     let first = extra.and_then(|extra| extra.first.as_ref());
     let note = record.note();
     let has = u8::from(first.is_some()) | u8::from(!note.is_empty()) << 1;
-    out.push(state_tag(record.state) << 2 | has);
+    out.push(state_tag(record.state) << 2 | has | record.options().map_or(0, |_| HAS_OPTIONS));
     put_text(out, record.buyer.as_str());
     put_legs(out, record.legs);
     put_places(out, &record.places);
@@ -27,13 +32,16 @@ pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
     if !note.is_empty() {
         put_text(out, note);
     }
+    if let Some(options) = record.options() {
+        put_message(out, options);
+    }
 }
 
 /// Reads a record. Whether it fits a trip is not looked at.
 pub(crate) fn get_record(reader: &mut Reader<'_>) -> Result<Record, DecodeError> {
     let id = reader.hold()?;
     let tag = reader.byte()?;
-    let state = state_of(tag >> 2)?;
+    let state = state_of((tag & !HAS_OPTIONS) >> 2)?;
     let buyer = reader.buyer()?;
     let legs = reader.legs()?;
     let places = reader.places()?;
@@ -47,8 +55,9 @@ pub(crate) fn get_record(reader: &mut Reader<'_>) -> Result<Record, DecodeError>
     if tag & 2 != 0 && note.is_empty() {
         return invalid("record");
     }
-    let extra = first.is_some() || !note.is_empty();
-    let extra = extra.then(|| Box::new(Extra { first, note: Note::new(note) }));
+    let options = if tag & HAS_OPTIONS != 0 { reader.options()? } else { HoldOptions::default() };
+    let extra = first.is_some() || !note.is_empty() || !options.is_empty();
+    let extra = extra.then(|| Box::new(Extra { first, note: Note::new(note), options }));
     Ok(Record {
         id,
         buyer,

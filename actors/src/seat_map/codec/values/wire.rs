@@ -1,11 +1,12 @@
 //! The primitives of the encoding.
 
+use prost::Message;
 use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, Timestamp, ZoneNo};
 use proto::pipeline::fields::put_varint;
 
 use super::error::DecodeError;
 use crate::seat_map::model::limits::{MAX_SEATS_PER_COMMAND, MAX_ZONE_CAPACITY};
-use crate::seat_map::model::{Grant, LayoutDigest, Places, SeatList};
+use crate::seat_map::model::{Grant, HoldOptions, LayoutDigest, Places, SeatList};
 
 /// Writes a number in groups of 7 bits, least significant first.
 #[inline]
@@ -56,6 +57,20 @@ pub(crate) fn put_places(out: &mut Vec<u8>, places: &Places) {
             put_number(out, zone.get().into());
             put_number(out, (*count).into());
         }
+    }
+}
+
+/// Writes a length-delimited protobuf message.
+pub(crate) fn put_message(out: &mut Vec<u8>, message: &impl Message) {
+    message.encode_length_delimited(out).expect("a Vec grows as needed");
+}
+
+/// Decodes a stored protobuf message. Unlike plain prost it rejects unknown fields, because a
+/// replica that skipped one would diverge from the others.
+pub(crate) fn decode_message<M: Message + Default>(bytes: &[u8]) -> Result<M, DecodeError> {
+    match M::decode(bytes) {
+        Ok(message) if message.encode_to_vec() == bytes => Ok(message),
+        _ => invalid("set of tagged fields"),
     }
 }
 
@@ -180,6 +195,21 @@ impl<'a> Reader<'a> {
     #[inline]
     pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], DecodeError> {
         Ok(self.take(N)?.try_into().expect("N bytes were taken"))
+    }
+
+    /// Reads a length-delimited protobuf message.
+    pub(crate) fn message<M: Message + Default>(&mut self) -> Result<M, DecodeError> {
+        let len = self.count(usize::MAX, "message length")?;
+        decode_message(self.take(len)?)
+    }
+
+    /// Reads options, which are stored only when valid and non-empty.
+    pub(crate) fn options(&mut self) -> Result<HoldOptions, DecodeError> {
+        let options: HoldOptions = self.message()?;
+        if options.is_empty() || options.validate().is_err() {
+            return invalid("set of options");
+        }
+        Ok(options)
     }
 
     pub(crate) fn digest(&mut self) -> Result<LayoutDigest, DecodeError> {

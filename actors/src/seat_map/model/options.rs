@@ -1,0 +1,49 @@
+//! Optional fields of a hold, stored as protobuf.
+//!
+//! A field added to [`HoldOptions`] is logged, fingerprinted and snapshotted without further code.
+//! Tags are never reused.
+
+use std::fmt;
+
+use super::version::ClusterVersion;
+
+/// Optional fields of a hold. They stay with it when it is confirmed or ends.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct HoldOptions {}
+
+impl HoldOptions {
+    /// Whether no field is set.
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The lowest cluster version that knows every field that is set.
+    pub(super) fn min_version(&self) -> ClusterVersion {
+        let Self {} = self;
+        ClusterVersion::V2
+    }
+
+    pub(crate) fn validate(&self) -> Result<(), InvalidOption> {
+        let Self {} = self;
+        Ok(())
+    }
+}
+
+/// An option that is malformed or does not apply to its command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct InvalidOption {
+    /// The name of the field.
+    pub field: &'static str,
+    /// The rule that it violates.
+    pub reason: String,
+}
+
+impl fmt::Display for InvalidOption {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.field, self.reason)
+    }
+}
+
+impl std::error::Error for InvalidOption {}

@@ -1,0 +1,39 @@
+//! The cluster version, which gates every change to the log format and to apply rules.
+
+use std::fmt;
+
+/// A set of formats and apply rules. A shard activates one once all its replicas support it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct ClusterVersion(u32);
+
+impl ClusterVersion {
+    /// The formats of release 1e68afa.
+    pub const V1: Self = Self(1);
+    /// Tagged fields in log entries, commands and snapshots.
+    pub const V2: Self = Self(2);
+    /// The highest version that this build supports.
+    pub const LATEST: Self = Self::V2;
+
+    /// Returns `None` if this build does not support the version.
+    pub fn new(number: u32) -> Option<Self> {
+        (Self::V1.0..=Self::LATEST.0).contains(&number).then_some(Self(number))
+    }
+
+    /// The version number.
+    pub const fn get(self) -> u32 {
+        self.0
+    }
+}
+
+impl Default for ClusterVersion {
+    fn default() -> Self {
+        Self::V1
+    }
+}
+
+impl fmt::Display for ClusterVersion {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
