@@ -376,3 +376,15 @@ fn a_length_beyond_the_bytes_is_refused() {
     bytes.extend_from_slice(&[2, 0, 0, 0x90, 0x4e]);
     assert_eq!(decode_command(&bytes, &find), Err(DecodeError::Truncated));
 }
+
+#[test]
+fn options_have_a_stable_encoding_and_unknown_fields_are_rejected() {
+    let mut options = HoldOptions::default();
+    options.reference = "ab".into();
+    let command = command(1, hold(1, &[0, 2]).body.with_options(options).unwrap());
+    let mut bytes = encode_command(&command, Layouts::ByDigest);
+    assert_eq!(hex(&bytes[17..]), "15040a0261620203616e6e00020002010101e0d403");
+    assert_eq!(decode_command(&bytes, &find), Ok(command));
+    bytes[19] = 15 << 3 | 2;
+    assert!(decode_command(&bytes, &find).is_err());
+}

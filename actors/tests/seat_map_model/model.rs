@@ -123,6 +123,7 @@ impl Model {
 
     fn decide(&mut self, id: CommandId, body: &CommandBody, real: &Outcome) -> Outcome {
         match body {
+            CommandBody::WithOptions(_) => unreachable!("the generator sets no options"),
             CommandBody::Hold(hold) => self.hold(id.into(), hold, body),
             CommandBody::HoldBest(best) => self.hold_best(id.into(), best, body, real),
             CommandBody::HoldQuantity(hold) => self.hold_quantity(id.into(), hold, body),

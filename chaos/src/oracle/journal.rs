@@ -169,7 +169,7 @@ impl Journal {
             expires_at_ms: 0,
             reacquired: false,
         };
-        let fields = match &command.body {
+        let fields = match command.body.base() {
             // The different uses of a reused id are not tracked.
             _ if !fresh => about(Kind::Other, command.id.into()),
             CommandBody::Hold(hold) => {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use actors::ids::{BuyerId, HoldId, TripId};
 use actors::seat_map::{
     Adjacent, BeginPayment, Cancel, CommandBody, Confirm, Extend, Grant, Hold, HoldBest,
-    HoldQuantity, Part, Release, Reply, SeatList, Seats, Span, Swap, ZoneRef,
+    HoldOptions, HoldQuantity, Part, Release, Reply, SeatList, Seats, Span, Swap, ZoneRef,
 };
 use parking_lot::Mutex;
 use proto::ids::{Legs, SeatNo};
@@ -259,6 +259,11 @@ impl Buyer {
                 ttl_ms,
             }),
         };
+        let mut options = HoldOptions::default();
+        if quantity.is_multiple_of(2) {
+            options.reference = format!("order-{}", self.name);
+        }
+        let body = body.with_options(options).expect("a hold with a short reference");
         match self.call(trip, body).await {
             Some(Reply::Held(grant)) => Some(grant),
             _ => None,

@@ -36,6 +36,9 @@ pub(crate) struct Args {
     /// Buyer id.
     #[arg(long, default_value = "")]
     buyer: BuyerId,
+    /// Your order number, shown by `lookup`.
+    #[arg(long)]
+    reference: Option<String>,
     /// Time to live. Default: the trip's default.
     #[arg(long, value_parser = value::positive_duration)]
     ttl: Option<Duration>,
@@ -108,6 +111,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         let (legs, ttl) = (args.legs, args.ttl);
         Hold { id, buyer: args.buyer, legs, ttl, ..request }.into()
     };
+    let request = request.reference(args.reference.unwrap_or_default());
     let held = client.hold_with(request).await.map_err(|error| {
         let unknown = matches!(error, client_sdk::Error::Unknown { .. });
         let failure = Failure::from(error);

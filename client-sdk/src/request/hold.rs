@@ -199,6 +199,7 @@ impl Request for Hold {
             seat_numbers: self.seat_numbers,
             legs: wire_legs(self.legs),
             ttl_ms: wire_ms(self.ttl),
+            ..Default::default()
         })
     }
 }
@@ -221,6 +222,7 @@ impl Request for HoldBest {
             adjacent: self.adjacent,
             legs: wire_legs(self.legs),
             ttl_ms: wire_ms(self.ttl),
+            ..Default::default()
         })
     }
 }
@@ -239,6 +241,7 @@ impl Request for HoldQuantity {
             quantity: self.quantity,
             legs: wire_legs(self.legs),
             ttl_ms: wire_ms(self.ttl),
+            ..Default::default()
         })
     }
 }

@@ -15,6 +15,18 @@ pub struct HoldWith {
 }
 
 impl HoldWith {
+    /// Sets the caller's order number, which `get_hold` returns. At most 128 bytes.
+    #[must_use]
+    pub fn reference(mut self, reference: impl Into<String>) -> Self {
+        match &mut self.command {
+            Command::Hold(hold) => hold.reference = reference.into(),
+            Command::HoldBest(hold) => hold.reference = reference.into(),
+            Command::HoldQuantity(hold) => hold.reference = reference.into(),
+            _ => unreachable!("built only from holds"),
+        }
+        self
+    }
+
     /// The seats requested by name.
     pub(crate) fn seats(&self) -> Vec<String> {
         if let Command::Hold(hold) = &self.command { hold.seats.clone() } else { Vec::new() }
@@ -23,6 +35,14 @@ impl HoldWith {
 
 macro_rules! from_holds {
     ($($name:ident),+) => {$(
+        impl $name {
+            /// See [`HoldWith::reference`].
+            #[must_use]
+            pub fn reference(self, reference: impl Into<String>) -> HoldWith {
+                HoldWith::from(self).reference(reference)
+            }
+        }
+
         impl From<$name> for HoldWith {
             fn from(hold: $name) -> Self {
                 Self { trip: hold.trip.clone(), id: hold.id, command: hold.into_command() }

@@ -31,6 +31,8 @@ pub(crate) struct HoldRequest {
     #[serde(default)]
     pub(crate) prefer: Vec<String>,
     pub(crate) buyer_id: Option<String>,
+    /// The caller's order number, at most 128 bytes.
+    pub(crate) reference: Option<String>,
     pub(crate) ttl_ms: Option<u64>,
     pub(crate) from_stop: Option<u16>,
     pub(crate) to_stop: Option<u16>,
@@ -41,6 +43,7 @@ impl HoldRequest {
     pub(crate) fn into_command(self, trip: &TripId, id: HoldId, standing: bool) -> Result<Command> {
         let (trip_id, hold_id) = (trip.as_str().to_owned(), wire_id(id));
         let (buyer_id, ttl_ms) = (self.buyer_id.unwrap_or_default(), self.ttl_ms.unwrap_or(0));
+        let reference = self.reference.unwrap_or_default();
         let legs = wire_legs(self.from_stop, self.to_stop)?;
         let require = attributes("require", &self.require)?;
         let avoid = attributes("avoid", &self.avoid)?;
@@ -60,6 +63,7 @@ impl HoldRequest {
                     seat_numbers,
                     legs,
                     ttl_ms,
+                    reference,
                 }))
             }
             Some(quantity) if seats.is_empty() && standing => {
@@ -71,6 +75,7 @@ impl HoldRequest {
                     quantity,
                     legs,
                     ttl_ms,
+                    reference,
                 }))
             }
             Some(quantity) if seats.is_empty() => Ok(Command::HoldBest(pb::HoldBestRequest {
@@ -85,6 +90,7 @@ impl HoldRequest {
                 adjacent,
                 legs,
                 ttl_ms,
+                reference,
             })),
             _ => Err(Error::invalid("seats", "give either seats, or a quantity and its zone")),
         }

@@ -154,6 +154,7 @@ async fn explain_seat(
 #[derive(Serialize, ToSchema)]
 struct Hold {
     hold_id: String,
+    reference: Option<String>,
     buyer_id: Option<String>,
     /// `held`, `paying`, `confirmed`, `released`, `expired` or `cancelled`.
     state: String,
@@ -181,6 +182,7 @@ async fn get_hold(
     Ok(Data::from(Hold {
         hold_id: id.to_string(),
         buyer_id: non_empty(&hold.buyer_id),
+        reference: non_empty(&hold.reference),
         state: enum_word(hold.state().as_str_name()),
         zone: non_empty(&hold.zone),
         quantity: hold.quantity.max(hold.seats.len() as u32),

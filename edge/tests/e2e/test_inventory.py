@@ -30,6 +30,13 @@ def test_hold_lifecycle(trip):
     assert trip.taken() == {}
 
 
+def test_reference_is_stored_with_the_hold(trip):
+    hold = trip.hold("1A", reference="order 42/é")
+    assert ok(trip.get(f"holds/{hold['hold_id']}"))["reference"] == "order 42/é"
+    assert trip.post("holds", seats=["1B"], reference="x" * 129).status_code == 400
+    assert trip.taken() == {"1A": "held"}
+
+
 def test_release_needs_no_body(trip):
     hold = trip.hold("1A")
     ok(trip.gateway.request("POST", f"{trip.path}/holds/{hold['hold_id']}/release"))

@@ -181,6 +181,8 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
         legs: Span::Whole,
         ttl_ms: 0,
     };
+    let mut options = actors::seat_map::HoldOptions::default();
+    options.reference = "order-1".into();
     let stock = Stock::Quantity { zone, count: 5 };
     let block = Block { stock, legs: span(), note: Note::new("crew") };
     let swap = Swap { hold: about, fence, give: names(&["1C"]), take: names(&["1A"]) };
@@ -207,6 +209,7 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
             "batch",
             CommandBody::Batch(vec![command(191, hold(one(0))), command(192, CommandBody::Thaw)]),
         ),
+        ("hold-options", hold(one(0)).with_options(options).expect("the reference is valid")),
     ];
     (201..).zip(bodies).map(|(number, (name, body))| (name, command(number, body))).collect()
 }

@@ -6,8 +6,8 @@ use actors::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, TripId};
 use actors::seat_map::limits::MAX_SEATS_PER_COMMAND;
 use actors::seat_map::{
     Adjacent, Attributes, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, Extend, Hold,
-    HoldBest, HoldQuantity, LatePolicy, Note, Part, Release, SeatList, Seats, Span, Stock, Swap,
-    Unblock, ZoneRef,
+    HoldBest, HoldOptions, HoldQuantity, LatePolicy, Note, Part, Release, SeatList, Seats, Span,
+    Stock, Swap, Unblock, ZoneRef,
 };
 use proto::limits::{MAX_BATCH_COMMANDS, MAX_DECODED_LIST_BYTES};
 use proto::pb::{self, Code, Problem, pipeline_command::Command as Wire};
@@ -95,7 +95,7 @@ fn hold(r: pb::HoldRequest) -> Result<Command, Problem> {
         }
     };
     let body = Hold { buyer: buyer_id(&r.buyer_id)?, seats, legs: legs(r.legs)?, ttl_ms: r.ttl_ms };
-    Ok(Command { id: hold_id(&r.hold_id)?.into(), body: CommandBody::Hold(body) })
+    new_hold(&r.hold_id, CommandBody::Hold(body), r.reference)
 }
 
 fn hold_best(r: pb::HoldBestRequest) -> Result<Command, Problem> {
@@ -110,7 +110,7 @@ fn hold_best(r: pb::HoldBestRequest) -> Result<Command, Problem> {
         legs: legs(r.legs)?,
         ttl_ms: r.ttl_ms,
     };
-    Ok(Command { id: hold_id(&r.hold_id)?.into(), body: CommandBody::HoldBest(body) })
+    new_hold(&r.hold_id, CommandBody::HoldBest(body), r.reference)
 }
 
 fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<Command, Problem> {
@@ -121,7 +121,14 @@ fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<Command, Problem> {
         legs: legs(r.legs)?,
         ttl_ms: r.ttl_ms,
     };
-    Ok(Command { id: hold_id(&r.hold_id)?.into(), body: CommandBody::HoldQuantity(body) })
+    new_hold(&r.hold_id, CommandBody::HoldQuantity(body), r.reference)
+}
+
+fn new_hold(id: &[u8], body: CommandBody, reference: String) -> Result<Command, Problem> {
+    let mut options = HoldOptions::default();
+    options.reference = reference;
+    let body = body.with_options(options).map_err(|e| Problem::invalid(e.field, &e.reason))?;
+    Ok(Command { id: hold_id(id)?.into(), body })
 }
 
 fn extend(r: &pb::ExtendRequest) -> Result<Command, Problem> {

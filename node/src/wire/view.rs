@@ -205,6 +205,7 @@ pub(crate) fn hold_view(
         quantity,
         legs: Some(legs_out(found.legs)),
         fence: found.fence.get(),
+        reference: map.view().hold_options(hold).reference,
         expires_at_ms: found.expires_at.as_unix_ms(),
         position: origin(shard, map.position()),
     })

@@ -16,3 +16,4 @@ mod faults;
 mod health;
 mod idempotency;
 mod malformed;
+mod upgrade;

@@ -11,7 +11,7 @@ use proto::pb::inventory_client::InventoryClient;
 use proto::pb::{self, Code, Problem};
 use proto::ring::shard_of;
 use seatgrid_node::ports::Ports;
-use seatgrid_node::{Config, Node, StartError};
+use seatgrid_node::{Config, Node, StartError, StartOptions};
 use tokio::runtime::{Builder, Runtime};
 use tonic::transport::Channel;
 use tonic::{Code as GrpcCode, Status};
@@ -26,6 +26,8 @@ const SLOW_RAFT_TIMEOUTS: &str = "[raft]\nheartbeat_ms = 50\nelection_timeout_mi
 
 pub(crate) struct Cluster {
     pub(crate) config: Config,
+    /// Used for each node that is started from now on.
+    pub(crate) options: StartOptions,
     dir: tempfile::TempDir,
     nodes: Vec<Option<Node>>,
     killable: Option<(u64, NodeRuntime)>,
@@ -50,6 +52,10 @@ impl Cluster {
 
     /// Starts three nodes with more lines in their configuration.
     pub(crate) async fn with_settings(settings: &str) -> Self {
+        Self::with_options(settings, StartOptions::default()).await
+    }
+
+    pub(crate) async fn with_options(settings: &str, options: StartOptions) -> Self {
         let mut text =
             format!("{settings}\n{SLOW_RAFT_TIMEOUTS}[cluster]\nid = \"test\"\nshards = 3\n");
         let claimed = Ports::claim(9).unwrap();
@@ -69,7 +75,7 @@ impl Cluster {
         config.telemetry.log_filter = "off".into();
         seatgrid_node::telemetry::start_logging(&config.telemetry);
         let (dir, nodes) = (tempfile::tempdir().unwrap(), vec![None, None, None]);
-        let mut cluster = Self { config, dir, nodes, killable: None, _ports: claimed };
+        let mut cluster = Self { config, dir, nodes, options, killable: None, _ports: claimed };
         for id in 1..=3 {
             cluster.start_node(id).await;
         }
@@ -82,7 +88,9 @@ impl Cluster {
     }
 
     pub(crate) async fn start_node(&mut self, id: u64) {
-        let node = start(&self.config, id, &self.data_dir(id), Instant::now() + DEADLINE).await;
+        let node =
+            start(&self.config, &self.options, id, &self.data_dir(id), Instant::now() + DEADLINE)
+                .await;
         self.nodes[id as usize - 1] = Some(node);
     }
 
@@ -90,9 +98,11 @@ impl Cluster {
     pub(crate) async fn start_mortal_node(&mut self, id: u64) {
         assert!(self.killable.is_none(), "another node can be killed");
         let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
+        let options = self.options.clone();
         let (config, dir, deadline) =
             (self.config.clone(), self.data_dir(id), Instant::now() + DEADLINE);
-        let started = runtime.spawn(async move { start(&config, id, &dir, deadline).await });
+        let started =
+            runtime.spawn(async move { start(&config, &options, id, &dir, deadline).await });
         self.killable = Some((id, NodeRuntime(Some(runtime))));
         self.nodes[id as usize - 1] = Some(started.await.unwrap());
     }
@@ -320,9 +330,15 @@ fn passes(status: &Status) -> bool {
 }
 
 /// Starts a node, retrying while its previous listeners are still closing.
-async fn start(config: &Config, id: u64, dir: &Path, deadline: Instant) -> Node {
+async fn start(
+    config: &Config,
+    options: &StartOptions,
+    id: u64,
+    dir: &Path,
+    deadline: Instant,
+) -> Node {
     loop {
-        match Node::start(config, id, dir).await {
+        match Node::start_with(config, id, dir, options.clone()).await {
             Ok(node) => return node,
             Err(error) => assert!(Instant::now() < deadline, "node {id}: {error}"),
         }

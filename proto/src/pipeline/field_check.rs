@@ -23,7 +23,8 @@ check_fields! {
     PipelineCommand { tag, command, timeout_ms, resent };
 
     // `SeatHold` and `HoldEnd`.
-    HoldRequest { trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms } prost_only { seats };
+    HoldRequest { trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms }
+        prost_only { seats, reference };
     ConfirmRequest { trip_id, hold_id, command_id, fence, late };
     ReleaseRequest { trip_id, hold_id, command_id };
     Legs { from, to };

@@ -7,10 +7,17 @@ use std::fmt;
 
 use super::version::ClusterVersion;
 
+/// Fits the order ids of payment providers, and bounds the memory per hold.
+const MAX_REFERENCE_BYTES: usize = 128;
+
 /// Optional fields of a hold. They stay with it when it is confirmed or ends.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 #[non_exhaustive]
-pub struct HoldOptions {}
+pub struct HoldOptions {
+    /// The caller's order number. It need not be unique.
+    #[prost(string, tag = "1")]
+    pub reference: String,
+}
 
 impl HoldOptions {
     /// Whether no field is set.
@@ -20,12 +27,17 @@ impl HoldOptions {
 
     /// The lowest cluster version that knows every field that is set.
     pub(super) fn min_version(&self) -> ClusterVersion {
-        let Self {} = self;
+        let Self { reference: _ } = self;
         ClusterVersion::V2
     }
 
     pub(crate) fn validate(&self) -> Result<(), InvalidOption> {
-        let Self {} = self;
+        let Self { reference } = self;
+        if reference.len() > MAX_REFERENCE_BYTES || reference.contains(char::is_control) {
+            let reason =
+                format!("must be at most {MAX_REFERENCE_BYTES} bytes, without control characters");
+            return Err(InvalidOption { field: "reference", reason });
+        }
         Ok(())
     }
 }
