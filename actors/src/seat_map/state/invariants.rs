@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use proto::ids::{HoldId, Legs, SeatNo, Timestamp, ZoneNo};
+use proto::ids::{HoldId, Legs, SeatNo, ZoneNo};
 
 use super::counters::Counters;
 use super::idempotency::Entry;
@@ -219,9 +219,7 @@ fn check_ids(map: &SeatMap) -> Result<(), Violation> {
     let live = |(slot, record): (u32, &Record)| {
         registry.find(record.id.into(), map.clock) == Some(Known::Live(slot))
     };
-    let finished = |(_, entry): (_, Entry<'_>)| {
-        registry.find(entry.id(), Timestamp::default()) == Some(Known::Finished(entry))
-    };
+    let finished = |(place, entry): (_, Entry<'_>)| registry.resolves_to(entry.id(), place);
     let sound = registry.id_count() == registry.record_count() + registry.memory().len()
         && registry.records().all(live)
         && registry.memory().iter().all(finished);

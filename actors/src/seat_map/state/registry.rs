@@ -101,6 +101,13 @@ impl Registry {
         (!is_forgotten(entry.at(), at)).then_some(Known::Finished(entry))
     }
 
+    /// Whether a lookup of `id` leads to `place`. Unlike `find`, it does not scan the page.
+    pub(crate) fn resolves_to(&self, id: CommandId, place: Place) -> bool {
+        let expected = mark(place);
+        self.ids.find(hash(id), |tagged| tagged == expected || self.id_of(tagged) == id)
+            == Some(expected)
+    }
+
     /// A hold, booking or block.
     #[inline]
     pub(crate) fn find_hold(&self, id: HoldId, at: Timestamp) -> Option<Found<'_>> {
