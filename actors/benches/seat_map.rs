@@ -1,8 +1,8 @@
-//! What one decision costs: nanoseconds of one core, nothing around it.
+//! Single-core microbenchmarks of the seat map.
 //!
-//! The trip has 2,000 seats on one leg and fits the cache, unless the name says otherwise. A hold is
-//! measured with its release or confirm where it could not be repeated without; the difference to the
-//! plain figures tells the parts.
+//! Unless named otherwise, the trip has 2,000 seats on one leg and fits in the cache. Some cases
+//! pair a hold with its release or confirm to be repeatable; subtract the plain hold to get the
+//! cost of the second command.
 
 #![allow(clippy::unwrap_used)]
 
@@ -72,7 +72,7 @@ impl Trip {
         self.map.check(Timestamp::from_unix_ms(self.at), command)
     }
 
-    /// Holds every seat, each for itself.
+    /// Creates a separate hold on every seat.
     fn sold_out(mut self) -> Self {
         for seat in 0..SEATS {
             let id = u64::from(seat) + 1;
@@ -83,7 +83,7 @@ impl Trip {
     }
 }
 
-/// An id as a client makes it: no order in it.
+/// A pseudorandom id, like those that clients generate.
 fn command_id(number: u64) -> CommandId {
     let mixed = u128::from(number).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835) | 1;
     HoldId::from_u128(mixed).unwrap().into()
@@ -126,7 +126,7 @@ fn best(id: u64, quantity: u32) -> Command {
     Command { id: command_id(id), body: CommandBody::HoldBest(body) }
 }
 
-/// ShardMetrics commands that fill an empty trip: a fresh one for every round, its making not counted.
+/// Measures commands that fill an empty trip, excluding each iteration's setup.
 fn fill(c: &mut Criterion, name: &str, trip: &Trip, commands: &[Command]) {
     let mut group = c.benchmark_group("seat_map");
     group.throughput(Throughput::Elements(u64::from(SEATS)));

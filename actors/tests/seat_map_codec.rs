@@ -1,5 +1,4 @@
-//! The bytes of commands, layouts and states: what they are, that they come back, and that no bytes at
-//! all make decoding panic.
+//! Codec tests: golden bytes, round trips and corrupt input.
 
 #![allow(clippy::unwrap_used)]
 
@@ -203,8 +202,8 @@ fn every_command_comes_back_as_it_was() {
     }
 }
 
-/// A log that was written yesterday must be read today: these bytes never change within a version.
-/// `UPDATE_GOLDEN=1` writes them anew, for a new version.
+/// Existing logs must stay readable, so the bytes are fixed within a version. `UPDATE_GOLDEN=1`
+/// regenerates them for a new version.
 #[test]
 fn commands_have_these_bytes() {
     let commands = commands();
@@ -294,8 +293,8 @@ fn another_version_is_told_apart_from_damage() {
     assert_eq!(decode_command(&bytes, &find), Err(DecodeError::Version(200)));
 }
 
-/// Every cut and every flipped bit is refused or read as something else, never a panic. What is read as
-/// a state is sound, so that damage cannot sell a seat twice.
+/// Truncations and bit flips never panic. Any state that still decodes satisfies the invariants, so
+/// corruption cannot cause a double sale.
 #[test]
 fn no_damage_makes_decoding_panic() {
     for command in commands() {
@@ -320,7 +319,7 @@ fn no_damage_makes_decoding_panic() {
     assert!(read_anyway > 0, "some bits only change a number");
 }
 
-/// Calls `with` on every truncation and on every flip of one bit; says which of both it is.
+/// Calls `with` on every truncation and single-bit flip, with a flag that distinguishes them.
 fn each_damage(bytes: &[u8], mut with: impl FnMut(&[u8], bool)) {
     for end in 0..bytes.len() {
         with(&bytes[..end], true);
@@ -333,7 +332,7 @@ fn each_damage(bytes: &[u8], mut with: impl FnMut(&[u8], bool)) {
     }
 }
 
-/// What a replica could not read is told before it enters the log, and nothing else is.
+/// `check_readable` refuses exactly the commands that a replica could not decode.
 #[test]
 fn a_command_says_whether_it_can_be_read_back() {
     for command in commands() {
@@ -368,7 +367,7 @@ fn hold_named(seat: &str) -> CommandBody {
     CommandBody::Hold(hold)
 }
 
-/// A few bytes must not ask for gigabytes: lengths are compared with what is left to read.
+/// Lengths are checked against the remaining input to prevent huge allocations.
 #[test]
 fn a_length_beyond_the_bytes_is_refused() {
     let mut bytes = vec![1];

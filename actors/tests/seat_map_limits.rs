@@ -1,4 +1,4 @@
-//! What happens at the bounds: the memory of ids, the kept changes, the size of a trip.
+//! Limits of the idempotency log, the journal and trip size.
 
 #![allow(clippy::unwrap_used)]
 
@@ -72,7 +72,7 @@ fn release(hold: u128) -> CommandBody {
     CommandBody::Release(Release { hold: HoldId::from(id(hold)) })
 }
 
-/// However many ids a trip has seen, it remembers a bounded number, and forgets the oldest first.
+/// The idempotency log is bounded and evicts the oldest ids first.
 #[test]
 fn the_memory_of_ids_is_bounded() {
     let mut log = Log::open(1, 2);
@@ -164,7 +164,7 @@ fn a_position_is_applied_once() {
     let _ = log.apply(0, id(1), hold(0));
 }
 
-/// Time that runs backwards in the log is held back: it cannot bring an expired hold to life.
+/// An earlier timestamp is clamped, so it cannot revive an expired hold.
 #[test]
 fn time_does_not_run_backwards() {
     let mut log = Log::open(1, 2);

@@ -1,4 +1,4 @@
-//! What a trip remembers, kept in pages: a snapshot writes what is new, and the trip comes back from it.
+//! Incremental snapshots and restores of idempotency pages.
 
 #![allow(clippy::unwrap_used)]
 
@@ -36,7 +36,7 @@ fn open() -> Arc<Open> {
     Arc::new(Open { title: "trip".into(), stops: vec![stop; 2].into(), layout, rules })
 }
 
-/// A trip, the log that it sees, and the pages of it that somebody keeps.
+/// A trip with its log and page store.
 struct World {
     map: SeatMap,
     index: u64,
@@ -45,11 +45,11 @@ struct World {
     holds: Vec<HoldId>,
     kept: KeptPages,
     store: BTreeMap<u64, Vec<u8>>,
-    /// A snapshot that does not count yet.
+    /// The uncommitted snapshot.
     writing: Option<Snapshot>,
-    /// How often a page was written that was there before.
+    /// Number of page rewrites.
     rewritten: usize,
-    /// Holds that came back to life.
+    /// Number of reacquired holds.
     revived: usize,
 }
 
@@ -113,13 +113,13 @@ impl World {
         self.writing = Some(Snapshot { head, digest, pages, kept: keep, removed: remove });
     }
 
-    /// The snapshot counts: the trip comes back from it as it was when it began.
+    /// Commits the snapshot and restores the trip as of its start.
     fn end_snapshot(&mut self) -> Option<SeatMap> {
         let Snapshot { head, digest, pages, kept, removed } = self.writing.take()?;
         self.kept.settle(&mut self.map, true);
         let mut there = std::mem::take(&mut self.store);
         self.store = kept.map(|page| (page, there.remove(&page).unwrap())).collect();
-        // Those of an earlier version are removed, and there is nothing else.
+        // Only legacy page records are removed, and all at once.
         assert!(removed.is_empty() || removed.eq(there.into_keys()) && self.store.is_empty());
         for (number, page) in pages {
             self.rewritten += usize::from(self.store.insert(number, page).is_some());
@@ -133,7 +133,7 @@ impl World {
         Some(back)
     }
 
-    /// A snapshot begins, ends, or is lost; or the trip leaves the memory and comes back.
+    /// Starts, commits or aborts a snapshot, or passivates and restores the trip.
     fn snapshot(&mut self) {
         if self.writing.is_none() {
             return self.begin_snapshot();
@@ -165,7 +165,7 @@ fn a_trip_comes_back_from_its_pages_whatever_was_done_between_snapshots() {
                 60..66 => world.confirm(),
                 66..98 => world.now_ms += world.draw(800),
                 98 => world.snapshot(),
-                // A quarter of an hour to an hour: what finished a day ago is forgotten now and then.
+                // Advance by 15 to 60 minutes, so that day-old entries are sometimes evicted.
                 _ => world.now_ms += 900_000 + world.draw(2_700_000),
             }
             if world.index.is_multiple_of(311) {

@@ -1,7 +1,7 @@
-//! Defects that can be planted, to see whether the chaos harness finds them.
+//! Planted bugs that verify the chaos harness can detect them.
 //!
-//! They exist only in a build with the feature `mutants`, which nothing but the harness's own tests asks
-//! for; in any other build [`planted`] is `false` at compile time and nothing of them is left.
+//! They require the `mutants` feature, which only the harness's tests enable. Without it,
+//! [`planted`] is always `false` and the bugs are compiled out.
 
 #[cfg(feature = "mutants")]
 thread_local! {
@@ -10,7 +10,7 @@ thread_local! {
 
 macro_rules! mutants {
     ($($(#[doc = $doc:literal])+ $name:ident = $text:literal,)+) => {
-        /// A defect. Each is one that somebody could make.
+        /// A realistic bug that can be planted.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum Mutant {
             $($(#[doc = $doc])+ $name,)+
@@ -38,31 +38,31 @@ macro_rules! mutants {
 }
 
 mutants! {
-    /// Taking a seat forgets the last of several legs.
+    /// Taking a seat omits the last of several legs.
     ForgetsALeg = "forgets-a-leg",
-    /// A seat that is given back is free on one leg more.
+    /// Freeing a seat frees one extra leg.
     FreesALegTooMany = "frees-a-leg-too-many",
-    /// A seat is looked at before the id: the retry of a hold is answered "taken".
+    /// Availability is checked before deduplication, so a retried hold is refused.
     LooksAtTheSeatFirst = "looks-at-the-seat-first",
-    /// An id that comes back with another body gets the first answer.
+    /// An id reused with a different body gets the original outcome.
     ForgetsTheFingerprint = "forgets-the-fingerprint",
-    /// Answers of commands that made no hold are not remembered.
+    /// Outcomes of commands that created no hold are not recorded.
     ForgetsAnswers = "forgets-answers",
-    /// A repeated answer names the trip's latest position.
+    /// A duplicate reports the trip's latest position instead of the original one.
     NamesTheLatestPosition = "names-the-latest-position",
-    /// A request that was sent before is refused without the log, and nothing remembers it.
+    /// A retried request is refused without logging the refusal.
     RefusesCopiesUnremembered = "refuses-copies-unremembered",
-    /// A client takes a lost answer for a request that was not sent.
+    /// A client treats a lost response as an unsent request.
     TakesLostForUnsent = "takes-lost-for-unsent",
     /// A confirm does not compare the fence.
     IgnoresTheFence = "ignores-the-fence",
     /// A late confirm that takes its seats again keeps its old fence.
     KeepsTheOldFence = "keeps-the-old-fence",
-    /// A late confirm takes its seats again without looking whether they are free.
+    /// A late confirm reacquires its seats without checking availability.
     TakesBackBlindly = "takes-back-blindly",
-    /// A batch that is refused keeps what it did before.
+    /// A refused batch is not rolled back.
     KeepsHalfABatch = "keeps-half-a-batch",
-    /// A swap keeps the seats that it gives.
+    /// A swap does not free the old seats.
     KeepsSwappedSeats = "keeps-swapped-seats",
     /// Ending a hold forgets to count its places as free.
     ForgetsTheCounters = "forgets-the-counters",
@@ -72,61 +72,61 @@ mutants! {
     NeverExpires = "never-expires",
     /// Every replica expires by its own clock instead of log time.
     ExpiresByItsOwnClock = "expires-by-its-own-clock",
-    /// A leader stamps with its own clock: log time stands still while that is behind the log.
+    /// A leader timestamps entries with its own clock, so log time stalls while that clock lags.
     StampsByItsOwnClock = "stamps-by-its-own-clock",
     /// A buyer gets places beyond the trip's limit.
     IgnoresTheBuyerLimit = "ignores-the-buyer-limit",
     /// An extension ignores how long a hold may live.
     IgnoresTheCap = "ignores-the-cap",
-    /// One of a few change records is not written.
+    /// Every seventh change record is dropped.
     DropsAChange = "drops-a-change",
     /// Refusals are answered without a lease.
     IgnoresTheLease = "ignores-the-lease",
-    /// A hold is answered when it is proposed.
+    /// A hold is acknowledged before it is committed.
     AnswersBeforeTheLog = "answers-before-the-log",
-    /// What a snapshot record has is applied again, as if it were new.
+    /// Commands already included in a snapshot are applied again.
     AppliesTwice = "applies-twice",
-    /// Snapshot records leave out what is remembered.
+    /// Snapshots omit the idempotency log.
     LosesAnswersInSnapshots = "loses-answers-in-snapshots",
-    /// A snapshot leaves out one changed trip of a few.
+    /// Snapshots omit some modified trips.
     SkipsATripInSnapshots = "skips-a-trip-in-snapshots",
-    /// A page of answers is written once, also when one of them was taken out since.
+    /// An idempotency page is not rewritten after an entry is removed.
     KeepsPagesAsTheyWere = "keeps-pages-as-they-were",
-    /// A trip leaves the memory although no snapshot has its newest state.
+    /// A trip is passivated before its latest state is in a snapshot.
     PassivatesUnrecorded = "passivates-unrecorded",
     /// The log is written and not flushed.
     SkipsTheFlush = "skips-the-flush",
-    /// The log tells when it has taken something in, before it has written.
+    /// The log acknowledges an append before writing it.
     TellsBeforeTheFlush = "tells-before-the-flush",
-    /// The first damage ends the log instead of refusing it.
+    /// Recovery truncates the log at the first corruption instead of failing.
     CutsTheLogAtDamage = "cuts-the-log-at-damage",
     /// A vote is not stored.
     ForgetsTheVote = "forgets-the-vote",
     /// The log is purged a few entries further than the older snapshot reaches.
     PurgesTooFar = "purges-too-far",
-    /// A snapshot counts before it is on the disk.
+    /// A snapshot is committed before it is durable.
     CommitsSnapshotsUnflushed = "commits-snapshots-unflushed",
-    /// A snapshot counts before its long records are on the disk.
+    /// A snapshot is committed before its large records are durable.
     ForgetsLongRecords = "forgets-long-records",
-    /// A snapshot says that it has what was applied while it was written.
+    /// A snapshot claims to include entries applied while it was being written.
     StampsSnapshotsLate = "stamps-snapshots-late",
     /// A snapshot that comes from a peer lacks its last record.
     LosesARecordOnTheWay = "loses-a-record-on-the-way",
-    /// A replica votes for everybody who asks, also for whom lacks entries.
+    /// A replica grants every vote, even to a candidate whose log is behind.
     VotesForEverybody = "votes-for-everybody",
-    /// A leader counts entries as stored that a peer has only been sent.
+    /// A leader counts sent entries as replicated.
     TakesSentForStored = "takes-sent-for-stored",
-    /// A replica that forgot everything votes.
+    /// A replica that lost its storage votes before it has recovered.
     VotesWithoutMemory = "votes-without-memory",
-    /// A replica that forgot everything asks one other too few what it forgot.
+    /// A replica that lost its storage queries one peer too few during recovery.
     AsksTooFew = "asks-too-few",
-    /// A leader that starts again leads on.
+    /// A restarted leader resumes leadership without an election.
     LeadsOnAfterARestart = "leads-on-after-a-restart",
-    /// A new leader stamps entries without a look at those that it has not applied.
+    /// A new leader ignores the timestamps of unapplied entries.
     IgnoresOldStamps = "ignores-old-stamps",
-    /// What ended within the last minute is forgotten, too, where memory is short.
+    /// Memory pressure evicts idempotency entries less than a minute old.
     ForgetsTooSoon = "forgets-too-soon",
-    /// A replica that forgot everything listens to a deposed leader.
+    /// A replica that lost its storage follows a deposed leader.
     ListensToADeposedLeader = "listens-to-a-deposed-leader",
 }
 
@@ -151,7 +151,7 @@ pub fn plant(mutant: Option<Mutant>) {
     let _ = mutant;
 }
 
-/// Does something as it is without a planted defect: for whoever judges.
+/// Runs `work` with the planted bug disabled, for use by checkers.
 pub fn honest<T>(work: impl FnOnce() -> T) -> T {
     #[cfg(feature = "mutants")]
     {

@@ -1,13 +1,13 @@
-//! The best choice of seats by trying all of them.
+//! Brute-force seat selection.
 
 use proto::ids::{Legs, SeatNo, ZoneNo};
 use seatgrid_actors::seat_map::*;
 
 use crate::model::Model;
 
-/// The seats that a `HoldBest` has to get. A party in one piece is compared with the best of all
-/// pieces; a party in several has the fewest possible, and which they are is taken from `real`. (So a
-/// batch that is undone must not hold such a party: its choice is not known.)
+/// The expected seats of a `HoldBest`. An adjacent party must get the best piece. A split party
+/// must get the fewest pieces, with the seats taken from `real`. A rolled-back batch does not
+/// reveal its seats, so it must not contain a split party.
 pub(crate) fn choose(
     model: &Model,
     best: &HoldBest,
@@ -32,7 +32,7 @@ pub(crate) fn choose(
     }
     let enough = zones.iter().find(|zone| suitable(model, best, **zone, legs).len() >= quantity);
     let Some(&zone_chosen) = enough else {
-        // How many are free is only promised to be an upper bound.
+        // `available` is only guaranteed to be an upper bound.
         let Err(Refusal::InsufficientStock { available, .. }) = real else {
             return Err(Refusal::InsufficientStock {
                 zone,
@@ -91,7 +91,7 @@ fn blocks(model: &Model) -> Vec<Vec<SeatNo>> {
     blocks
 }
 
-/// All ways to seat so many side by side.
+/// All groups of adjacent seats of the given size.
 fn windows(
     model: &Model,
     best: &HoldBest,

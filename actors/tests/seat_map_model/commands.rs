@@ -1,7 +1,7 @@
-//! Random trips and random commands. InlineVec seats and few buyers, so that they meet often.
+//! Generators for trips and commands. Few seats and buyers make conflicts frequent.
 //!
-//! A command is drawn first and made to fit the trip when its turn comes: mostly it is about a hold that
-//! exists, on legs that exist, and brings the right fence; sometimes it is left as wild as it was drawn.
+//! Just before use, most commands are adjusted to refer to an existing hold, valid legs and the
+//! current fence. The rest are left as generated.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ pub(crate) const START_MS: u64 = 1_000_000;
 /// Ids drawn for holds: the one of this number counts back from the last hold.
 const IDS: u128 = 6;
 
-/// What the trip is like.
+/// Parameters of the generated trip.
 #[derive(Clone, Debug)]
 pub(crate) struct Setting {
     stops: u16,
@@ -36,7 +36,7 @@ pub(crate) struct Step {
     pub(crate) after_ms: u64,
     /// Whether the second replica restarts from a snapshot before.
     pub(crate) restart: bool,
-    /// Decides what is made to fit.
+    /// Random bits that select the fields to adjust.
     luck: u32,
     /// The command as it was drawn.
     drawn: Command,
@@ -74,8 +74,8 @@ impl Step {
 }
 
 impl Setting {
-    /// Seats 0 to 3 and 4 to 7 in two rows with an aisle in the first, 8 in a row of its own, 9 without
-    /// a row; zone 2 is first class, zone 1 is general admission.
+    /// Seats 0 to 3 and 4 to 7 in two rows with an aisle in the first, 8 in a row of its own, 9
+    /// without a row; zone 2 is first class, zone 1 is general admission.
     pub(crate) fn open(&self) -> Open {
         let zone = |name: &str, kind| ZoneSpec { name: name.into(), kind };
         let zones = vec![

@@ -1,11 +1,11 @@
-//! How a drawn command is made to fit the trip.
+//! Adjusts generated commands to the trip's state.
 
 use proto::ids::{Fence, HoldId, SeatNo};
 use seatgrid_actors::seat_map::*;
 
 use crate::commands::legs;
 
-/// Makes a command fit the trip, each part with some luck.
+/// Makes randomly selected fields valid for the trip.
 pub(crate) fn fit(body: &mut CommandBody, luck: u32, map: &SeatMap, sent: &[Command]) {
     let made: Vec<HoldId> = sent
         .iter()
@@ -74,7 +74,7 @@ pub(crate) fn fit(body: &mut CommandBody, luck: u32, map: &SeatMap, sent: &[Comm
     }
 }
 
-/// Brings the right fence, mostly.
+/// Usually substitutes the current fence.
 fn fit_fence(fence: &mut Option<Fence>, hold: HoldId, luck: u32, map: &SeatMap) {
     if let (Some(fence), Some(hold)) = (fence, map.view().hold(hold))
         && luck >> 16 & 3 != 0
@@ -83,7 +83,7 @@ fn fit_fence(fence: &mut Option<Fence>, hold: HoldId, luck: u32, map: &SeatMap) 
     }
 }
 
-/// Names the hold's own seats, mostly.
+/// Usually substitutes the hold's own seats.
 fn fit_part(part: &mut Part, hold: HoldId, luck: u32, map: &SeatMap) {
     let Some(hold) = map.view().hold(hold).filter(|_| luck >> 18 & 7 != 0) else { return };
     match (&mut *part, hold.places) {

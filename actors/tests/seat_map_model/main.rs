@@ -1,5 +1,5 @@
-//! The seat map against a model that is as plain as can be: random commands at random times, and after
-//! every one the same answer, the same owners, and everything that is always true.
+//! Property tests against a reference model. Outcomes, owners and invariants are checked after each
+//! random command.
 
 #![allow(clippy::unwrap_used)]
 
@@ -43,7 +43,7 @@ fn replay(map: &mut SeatMap, at: Timestamp, pos: LogPosition, command: &Command)
     map.apply(at, pos, &codec::decode_command(&bytes, &|_| None).unwrap())
 }
 
-/// A refusal without what the model does not tell: alternatives, and how near a miss it was.
+/// Strips refusal details that the model does not compute, such as alternatives.
 fn comparable(outcome: &Outcome) -> Outcome {
     match outcome {
         Err(Refusal::SeatsTaken(taken)) => {
@@ -68,7 +68,7 @@ fn check_owners(map: &SeatMap, model: &Model) {
     assert_eq!(live.len(), model.live_count());
 }
 
-/// What the check before the log may say, given what the log said.
+/// Asserts that the result of `check` is consistent with the applied outcome.
 fn check_the_check(map_due: bool, command: &Command, checked: &Check, outcome: &Outcome) {
     match (checked, outcome) {
         (Check::Known(_, known), outcome) => assert_eq!(known, outcome),

@@ -1,5 +1,5 @@
-//! The model: a list of holds, searched from end to end for every question. No bits, no indexes, no
-//! caches; whoever doubts it can read it in one go.
+//! The reference model: a linearly scanned list of holds, without indexes or caches so that it is
+//! easy to review.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub(crate) struct Item {
     made_by: (CommandBody, Outcome),
 }
 
-/// The plainest seat map.
+/// A naive seat map.
 #[derive(Clone)]
 pub(crate) struct Model {
     pub(crate) open: Arc<Open>,
@@ -52,7 +52,7 @@ impl Model {
         }
     }
 
-    /// Everybody who has the seat, in order of legs.
+    /// The seat's owners in leg order.
     pub(crate) fn owners(&self, seat: SeatNo) -> Vec<(Legs, HoldId, Class)> {
         let live = self.live().filter(|item| item.places.seats().contains(&seat));
         let mut owners: Vec<_> =
@@ -96,7 +96,7 @@ impl Model {
         self.answer(command, real)
     }
 
-    /// Forgets what finished at other moments than these.
+    /// Evicts finished entries whose finish time fails the predicate.
     fn remember(&mut self, remembered: impl Fn(Timestamp) -> bool) {
         self.items.retain(|item| item.finished_at.is_none_or(&remembered));
         self.answers.retain(|(.., finished)| remembered(*finished));
@@ -220,7 +220,8 @@ impl Model {
                 Err(Refusal::InBatch { place: at, refusal }) if *at == place => {
                     Err((**refusal).clone())
                 }
-                // Undone: what it chose is not known, so batches choose only where one choice is best.
+                // A rollback hides the selection, so batches select only where the best choice is
+                // unique.
                 _ => Err(Refusal::TripNotFound),
             };
             match self.answer(command, &real) {

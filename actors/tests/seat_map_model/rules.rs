@@ -1,4 +1,4 @@
-//! The rungs that several commands of the model share.
+//! Checks shared by the model's commands.
 
 use proto::ids::{BuyerId, Legs, SeatNo, ZoneNo};
 use seatgrid_actors::seat_map::*;
@@ -6,7 +6,7 @@ use seatgrid_actors::seat_map::*;
 use crate::model::Model;
 
 impl Model {
-    /// Whether nobody has the seat on any of the legs.
+    /// Whether the seat is free on all of the legs.
     pub(crate) fn is_free(&self, seat: SeatNo, legs: Legs) -> bool {
         self.owners(seat).iter().all(|(owned, ..)| !owned.overlaps(legs))
     }

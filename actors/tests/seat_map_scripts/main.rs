@@ -1,7 +1,7 @@
-//! Runs every script of `tests/scripts`: commands, a line `---`, and what the seat map answers.
+//! Runs the golden scripts in `tests/scripts`: commands, a `---` line and the expected output.
 //!
-//! The scripts are the manual of the seat map. `UPDATE_SCRIPTS=1` writes the answers anew: read the
-//! difference before you keep it.
+//! The scripts also document the seat map. `UPDATE_SCRIPTS=1` regenerates the output; review the
+//! diff before committing it.
 
 #![allow(clippy::unwrap_used)]
 
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use world::World;
 
-/// Runs a script and gives it back with the answers of today.
+/// Runs a script and returns it with the actual output.
 fn run(script: &str) -> String {
     let mut world = World::default();
     let mut out = String::new();

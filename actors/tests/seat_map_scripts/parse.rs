@@ -47,7 +47,7 @@ impl<'a> Line<'a> {
         self.words.remove(0)
     }
 
-    /// Refuses what was not understood.
+    /// Panics on unused arguments.
     pub(crate) fn end(&self) {
         assert!(self.words.is_empty() && self.keys.is_empty(), "{:?} {:?}", self.words, self.keys);
     }

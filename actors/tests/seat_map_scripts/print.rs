@@ -1,4 +1,4 @@
-//! How answers look in a script: seats and ids by name.
+//! Formats outcomes for scripts, with seats and ids by name.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

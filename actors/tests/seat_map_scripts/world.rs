@@ -1,4 +1,4 @@
-//! The trip that a script talks to. After every line it checks what is always true.
+//! The script interpreter. Checks invariants after every line.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub(crate) struct World {
 }
 
 impl World {
-    /// Does one line and gives what there is to say about it.
+    /// Executes a line and returns its output.
     pub(crate) fn line(&mut self, text: &str) -> String {
         let mut line = Line::new(text.split('{').next().unwrap_or(text));
         if let Some(at) = line.take("at") {

@@ -1,9 +1,9 @@
-//! The bytes of commands (the log's payload), layouts and states (snapshots).
+//! Binary encodings of commands (log payloads), layouts and states (snapshots).
 //!
-//! Every encoding begins with its version. Numbers are variable-length, least significant bits first;
-//! ids are 16 bytes; texts and lists begin with their length. There is one encoding of a value, so that
-//! equal states have equal bytes. Decoding is bounded: whatever the bytes, it never panics and, apart
-//! from the seats and legs of a trip itself, never allocates more than a small multiple of their number.
+//! Each encoding starts with a version. Integers are little-endian varints, ids are 16 bytes, and
+//! strings and lists are length-prefixed. Equal states encode to equal bytes. Decoding never panics
+//! and, apart from a trip's seat and leg tables, allocates at most a small multiple of the input
+//! size.
 
 mod snapshot;
 pub(super) mod values;
@@ -30,14 +30,14 @@ const LAYOUT_VERSION: u8 = 1;
 /// The version of states in snapshots.
 const STATE_VERSION: u8 = 5;
 
-/// Encodes a command for the log. A trip to be opened brings its layout along as `layouts` says.
+/// Encodes a command for the log. `layouts` selects how `Open` stores its layout.
 pub fn encode_command(command: &Command, layouts: Layouts) -> Vec<u8> {
     let mut out = Vec::with_capacity(64);
     encode_command_into(command, layouts, &mut out);
     out
 }
 
-/// Like [`encode_command`], at the end of a buffer that is used again.
+/// Like [`encode_command`], but appends to a buffer.
 pub fn encode_command_into(command: &Command, layouts: Layouts, out: &mut Vec<u8>) {
     out.push(COMMAND_VERSION);
     command::put(out, command, layouts);
@@ -68,21 +68,21 @@ pub fn decode_layout(bytes: &[u8]) -> Result<Layout, DecodeError> {
     Ok(layout)
 }
 
-/// Encodes a state. It refers to its layout by digest and does not hold the kept changes.
+/// Encodes a state without its journal. The layout is referenced by digest.
 pub fn encode_state(map: &SeatMap) -> Vec<u8> {
     let mut out = Vec::with_capacity(about_bytes(map));
     put_state(&mut out, map, Pages::Inline);
     out
 }
 
-/// Encodes a state whose sealed pages are apart: [`encode_page`].
+/// Encodes a state without its sealed pages; see [`encode_page`].
 pub fn encode_head(map: &SeatMap) -> Vec<u8> {
     let mut out = Vec::with_capacity(about_bytes(map));
     put_state(&mut out, map, Pages::Apart);
     out
 }
 
-/// About how many bytes a state takes whose pages are apart.
+/// Estimated encoded size without sealed pages, in bytes.
 pub(crate) fn about_bytes(map: &SeatMap) -> usize {
     state::about_bytes(map)
 }
@@ -93,22 +93,22 @@ pub(crate) fn put_state(out: &mut Vec<u8>, map: &SeatMap, pages: Pages) {
     state::put(out, map, pages);
 }
 
-/// Encodes a sealed page of what is remembered: [`SeatMap::sealed_pages`].
+/// Encodes one of the [`SeatMap::sealed_pages`].
 pub fn encode_page(map: &SeatMap, number: u64) -> Vec<u8> {
     idempotency::encode_page(&map.registry, number)
 }
 
-/// The digest of a state whose pages are apart: replicas that applied the same log have the same.
+/// Hashes a state encoded without sealed pages. Equal on replicas that applied the same log.
 pub(crate) fn digest_of_state(state: &[u8]) -> u64 {
     xxhash_rust::xxh3::xxh3_64(state)
 }
 
-/// Decodes a state with all its pages and rebuilds what follows from it.
+/// Decodes a state with inline pages and rebuilds its indexes.
 pub fn decode_state(bytes: &[u8], resolver: Resolver<'_>) -> Result<SeatMap, DecodeError> {
     decode_state_with(bytes, resolver, &mut |_| None)
 }
 
-/// Decodes a state whose pages are apart.
+/// Decodes a state whose sealed pages are stored separately.
 pub fn decode_state_with(
     bytes: &[u8],
     resolver: Resolver<'_>,
@@ -129,8 +129,8 @@ pub fn layout_of_state(bytes: &[u8]) -> Result<LayoutDigest, DecodeError> {
 }
 
 impl SeatMap {
-    /// The whole state as 64 bits: equal on all replicas that applied the same log, on every platform.
-    /// It takes as long as encoding what is live.
+    /// A platform-independent hash of the state, equal on replicas that applied the same log. Costs
+    /// about as much as encoding the live records.
     pub fn digest(&self) -> u64 {
         digest_of_state(&encode_head(self))
     }

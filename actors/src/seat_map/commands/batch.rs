@@ -1,4 +1,4 @@
-//! Batch: several commands, all or none.
+//! Batch: applies several commands atomically.
 
 use mutants::{Mutant, planted};
 use proto::ids::{CommandId, Timestamp};
@@ -8,10 +8,10 @@ use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::{Check, Command, CommandBody, Hold, Outcome, Refusal, Reply, hold_of};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// Does the commands in order, each seeing what those before it did. At the first refusal everything is
-/// put back as it was: the batch is remembered, its commands are not.
+/// Applies the commands in order and rolls back at the first refusal. After a rollback, only the
+/// batch's own id is recorded.
 ///
-/// Putting back needs a copy of the whole trip. None is made where the end is known from the beginning.
+/// Rollback needs a copy of the trip, which is skipped when every command is certain to succeed.
 pub(super) fn apply(
     map: &mut SeatMap,
     turn: ApplyContext,
@@ -44,8 +44,8 @@ pub(super) fn apply(
     Ok(Reply::Batch(replies))
 }
 
-/// Whether a command will be done, told before the earlier ones of its batch are: these are certain, too. It is so for
-/// a hold, or the end of a live one, that would be done by itself and has nothing in common with them.
+/// Whether `command` will succeed, assuming that `earlier` does. True for a hold, or a confirm or
+/// release of a live hold, that passes its checks and is independent of `earlier`.
 fn is_certain(map: &SeatMap, at: Timestamp, earlier: &[Command], command: &Command) -> bool {
     let would_be_done =
         || map.known(at, command).is_none() && map.refuse(at, command.id, &command.body).is_ok();
@@ -61,7 +61,7 @@ fn is_certain(map: &SeatMap, at: Timestamp, earlier: &[Command], command: &Comma
     }
 }
 
-/// Whether a hold wants no seat of the earlier ones, and its buyer may have all that is asked for in that name.
+/// Whether the hold overlaps no earlier hold, and their total is within the buyer's limit.
 fn fits_beside(map: &SeatMap, earlier: &[Command], hold: &Hold) -> bool {
     let mut quantity = hold::ask(hold).quantity;
     for other in earlier {

@@ -10,8 +10,7 @@ use crate::seat_map::model::{
 use crate::seat_map::state::mutations::New;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// The ladder of a block: which places, how many, the legs, and whether they are free. Neither the sale
-/// nor a freeze keeps operators from blocking.
+/// Checks the places, quantity, legs and availability. The sale window and freezes do not apply.
 pub(super) fn check(map: &SeatMap, at: Timestamp, block: &Block) -> Result<(), Refusal> {
     let legs = block.legs.legs();
     match &block.stock {
@@ -52,7 +51,7 @@ pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, id: HoldId, block: &B
     Ok(Reply::Blocked { block: id, count })
 }
 
-/// The ladder of an unblock: the block, and whether it has the places. Gives its slot and what is freed.
+/// Checks that the block contains the places. Returns its slot and the places to free.
 pub(super) fn check_lift(
     map: &SeatMap,
     at: Timestamp,

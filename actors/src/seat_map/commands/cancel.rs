@@ -1,4 +1,4 @@
-//! Cancel: give places of a booking back, all or some, once.
+//! Cancel: frees all or part of a booking.
 
 use proto::ids::Timestamp;
 
@@ -8,7 +8,7 @@ use crate::seat_map::model::{
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// The ladder: the booking, and whether it has the places. Gives its slot and what is freed.
+/// Checks that the booking contains the places. Returns its slot and the places to free.
 pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
@@ -29,7 +29,7 @@ pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, cancel: &Cancel) -> O
     Ok(Reply::Cancelled { hold: cancel.hold, left })
 }
 
-/// The places of a record that a part stands for; refused if they are not all the record's.
+/// Resolves `part` to places, refusing any that the record does not own.
 pub(super) fn part_of(record: &Record, part: &Part) -> Result<Places, Refusal> {
     match (part, &record.places) {
         (Part::All, places) => Ok(places.clone()),
@@ -50,7 +50,7 @@ pub(super) fn part_of(record: &Record, part: &Part) -> Result<Places, Refusal> {
     }
 }
 
-/// Frees some of a record's places, or ends it if none is left. Says how many are left.
+/// Frees some of a record's places, and ends it if none remain. Returns the remaining count.
 pub(super) fn shrink(
     map: &mut SeatMap,
     turn: ApplyContext,
@@ -72,7 +72,7 @@ pub(super) fn shrink(
     count
 }
 
-/// What is left of `places` without `freed`, which is a part of them.
+/// Returns `places` minus its subset `freed`.
 fn without(places: &Places, freed: &Places) -> Places {
     match (places, freed) {
         (Places::Seats(own), Places::Seats(freed)) => {

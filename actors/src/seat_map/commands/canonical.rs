@@ -1,5 +1,5 @@
-//! The canonical form of a command: numbers for names, legs for the whole trip, the trip's defaults
-//! filled in, lists of seats ascending. Fingerprints are taken over it.
+//! Canonicalization: resolves names and spans, fills in defaults and sorts seats. Fingerprints are
+//! computed over the canonical form.
 
 use proto::ids::{Legs, SeatNo, ZoneNo};
 
@@ -16,8 +16,8 @@ impl SeatMap {
         self.terms.whole()
     }
 
-    /// Turns a command into its canonical form. Call it before the command is checked and proposed: a
-    /// command that is refused here may be too long to be read back from the log.
+    /// Turns a command into its canonical form. Call it before the command is checked and proposed:
+    /// a command that is refused here may be too long to be read back from the log.
     pub fn canonical(&self, command: &mut Command) -> Result<(), Refusal> {
         self.canonical_body(&mut command.body)
     }
@@ -137,7 +137,7 @@ impl SeatMap {
     }
 }
 
-/// Whether a body is in canonical form already, told without building anything.
+/// Whether the body is already canonical. Does not allocate.
 #[inline]
 pub(crate) fn is_canonical(body: &CommandBody) -> bool {
     match body {

@@ -1,26 +1,29 @@
-//! How seats are chosen for a buyer who leaves the choice to us.
+//! Best-available seat selection.
 //!
-//! Among all ways to seat the party side by side the best is, in this order: the one with most of the
-//! wanted attributes; the one that leaves fewest single free seats behind, because nobody buys them; the
-//! one on seats whose free legs fit tightest, because a seat that is free from end to end can still be
-//! sold to anybody; the one with the lowest seat number. A party that cannot sit side by side is seated
-//! in as few pieces as possible, each chosen the same way.
+//! Groups of adjacent seats are ranked by, in order:
+//!
+//! 1. Most preferred attributes.
+//! 2. Fewest isolated free seats left, since those are hard to sell.
+//! 3. Tightest fit of free legs, which keeps other seats available for long journeys.
+//! 4. Lowest seat number.
+//!
+//! A party that cannot sit together is split into as few pieces as possible, ranked the same way.
 
 use proto::ids::{Legs, SeatNo, ZoneNo};
 
 use crate::seat_map::model::{Attributes, HoldBest, SeatList};
 use crate::seat_map::state::SeatMap;
 
-/// Why a zone does not serve.
+/// Availability in a zone that cannot satisfy the request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Miss {
-    /// How many seats are free and suit.
+    /// Upper bound on the number of eligible free seats.
     pub(super) available: u32,
-    /// How many of them are side by side at most.
+    /// Longest run of adjacent eligible seats.
     pub(super) longest: u32,
 }
 
-/// How good a choice is: the least is the best.
+/// Rank of a candidate; lower is better.
 type Score = (u32, u32, u32, SeatNo);
 
 /// Chooses seats side by side in one zone.
@@ -82,7 +85,7 @@ pub(super) fn in_pieces(map: &SeatMap, best: &HoldBest, zone: ZoneNo) -> Option<
     Some(search.chosen.into_sorted())
 }
 
-/// A run of suitable seats with its best piece of the length that is looked for.
+/// A run of eligible seats and its best piece of the current target length.
 struct Candidate {
     run: Piece,
     best: Option<(Score, Piece)>,
@@ -96,12 +99,12 @@ struct Piece {
     len: usize,
 }
 
-/// Where a piece stands.
+/// The row of a piece.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Row {
     /// In this row of the layout.
     At(u32),
-    /// The seat stands alone.
+    /// A seat that belongs to no row.
     Alone(SeatNo),
 }
 
@@ -117,7 +120,7 @@ struct Search<'a> {
     best: &'a HoldBest,
     zone: ZoneNo,
     legs: Legs,
-    /// Attributes that keep a seat from this buyer.
+    /// Attributes that disqualify a seat.
     barred: Attributes,
     /// Seats chosen already, in earlier pieces.
     chosen: Vec<SeatNo>,
@@ -130,19 +133,18 @@ impl<'a> Search<'a> {
         Self { map, best, zone, legs, barred: kept | best.avoided, chosen: Vec::new() }
     }
 
-    /// No more seats than this can be free.
+    /// Upper bound on the number of free seats.
     fn upper_bound(&self) -> u32 {
         let taken = self.map.counters.most_taken(self.zone, self.legs);
         self.map.terms.layout.capacity(self.zone) - taken
     }
 
-    /// Whether nothing can be better, so that the search may end: only if seats are seen in order of
-    /// their numbers.
+    /// Whether the search can stop at this score. Requires seats to be visited in ascending order.
     fn is_perfect(&self, score: &Score) -> bool {
         (score.0, score.1, score.2) == (0, 0, 0) && self.map.terms.layout.rows_ascend()
     }
 
-    /// Shows every run of suitable seats, until `stop` says so.
+    /// Calls `stop` on each run of eligible seats until it returns true.
     fn each_run(&self, stop: &mut dyn FnMut(Piece) -> bool) {
         let layout = &self.map.terms.layout;
         for &row in layout.rows_of(self.zone) {

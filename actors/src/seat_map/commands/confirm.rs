@@ -1,4 +1,4 @@
-//! Confirm: a hold becomes a booking. Also decides what happens to money that comes too late.
+//! Confirm: turns a hold into a booking, applying the late policy if it has expired.
 
 use mutants::{Mutant, planted};
 use proto::ids::{Fence, HoldId, Timestamp};
@@ -11,9 +11,9 @@ use crate::seat_map::model::{
 use crate::seat_map::state::registry::Found;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// The ladder: the hold, its fence, its expiry; for a late one also the buyer's limit and whether its
-/// places are still free. A late confirm is not held up by a freeze or by the end of the sale: the money
-/// has been taken. Gives the slot of a hold that is still alive.
+/// Checks the hold, fence and expiry, and for a late confirm the buyer limit and availability.
+/// Freezes and closed sales do not apply, because the buyer has already paid. The returned slot is
+/// valid only for a live hold.
 pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
@@ -55,7 +55,7 @@ pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, confirm: &Confirm) ->
     Ok(Reply::Confirmed { hold: confirm.hold, fence, late })
 }
 
-/// Refuses a caller who acts on another grant than the hold's last one.
+/// Refuses a fence that differs from the hold's current one.
 pub(super) fn check_fence(record: &Record, fence: Option<Fence>) -> Result<(), Refusal> {
     match fence {
         Some(fence) if fence != record.fence && !planted(Mutant::IgnoresTheFence) => {
@@ -65,7 +65,7 @@ pub(super) fn check_fence(record: &Record, fence: Option<Fence>) -> Result<(), R
     }
 }
 
-/// Refuses an expired hold whose places someone else has.
+/// Checks that an expired hold can reacquire its places.
 fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(), Refusal> {
     let record = &found.record;
     let swept = found.slot == NONE;
@@ -85,7 +85,7 @@ fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(
     if lost { Err(Refusal::HoldLost { expired_at: record.deadline, winners }) } else { Ok(()) }
 }
 
-/// Takes an expired hold's places again: a new grant with a new fence. Gives its slot.
+/// Reacquires an expired hold's places under a new fence. Returns its slot.
 fn reacquire(map: &mut SeatMap, turn: ApplyContext, hold: HoldId) -> u32 {
     let slot = map.registry.revive(hold);
     let record = map.registry.record_mut(slot);

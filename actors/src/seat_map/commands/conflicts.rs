@@ -1,4 +1,4 @@
-//! Which seats are not free, who has them, and what else is free: the answer to a conflict.
+//! Seat conflict detection and suggested alternatives.
 
 use proto::ids::{Legs, SeatNo, Timestamp};
 
@@ -20,7 +20,7 @@ pub(super) fn check_known(map: &SeatMap, seats: &[SeatNo]) -> Result<(), Refusal
     }
 }
 
-/// Refuses seats that someone else has. What is due at `at` counts as free.
+/// Refuses occupied seats. Seats of holds that are due at `at` count as free.
 #[inline]
 pub(super) fn check_free(
     map: &SeatMap,
@@ -34,7 +34,7 @@ pub(super) fn check_free(
     }
 }
 
-/// Lists what stands in the way from the first seat that is not free.
+/// Builds the refusal from the conflicting claims on `seats[first..]`, if there are any.
 fn explain(
     map: &SeatMap,
     at: Timestamp,
@@ -64,7 +64,7 @@ fn explain(
     Err(Refusal::SeatsTaken(Taken { blocking, retry_at, alternatives }))
 }
 
-/// Free seats of the same zone around a taken one, nearest first, none of those asked for.
+/// Free seats in the zone of `near`, nearest first, excluding the requested ones.
 fn alternatives(map: &SeatMap, asked: &[SeatNo], near: SeatNo, legs: Legs) -> InlineVec<SeatNo, 5> {
     let mut found = InlineVec::new();
     let layout = &map.terms.layout;
@@ -97,12 +97,12 @@ fn alternatives(map: &SeatMap, asked: &[SeatNo], near: SeatNo, legs: Legs) -> In
     found
 }
 
-/// Whether a seat is kept only for those for whom the asked one is kept too.
+/// Whether the requested seat has every restricted attribute of `seat`.
 fn kept_like(seat: Attributes, asked: Attributes) -> bool {
     asked.contains(seat.shared_with(Attributes::KEPT))
 }
 
-/// The fencing numbers of those who have any of the seats now, in order of seats and legs.
+/// Fences of the seats' current owners, ordered by seat and leg.
 pub(super) fn winners(map: &SeatMap, at: Timestamp, seats: &[SeatNo], legs: Legs) -> Winners {
     let mut winners = Winners::new();
     for &seat in seats {

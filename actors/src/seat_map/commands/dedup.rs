@@ -11,7 +11,7 @@ use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::registry::Known;
 
 impl SeatMap {
-    /// Gives an answer again, and where it was decided.
+    /// Returns a recorded outcome and sets `decided_at` to its original position.
     pub(in crate::seat_map) fn again(
         &mut self,
         (decided_at, outcome): (LogPosition, Outcome),
@@ -22,8 +22,8 @@ impl SeatMap {
         outcome
     }
 
-    /// The first answer to this id and where it was decided, if it is known; a refusal if it came with
-    /// another body, which was decided there too.
+    /// Looks up the original position and outcome of the id. A different body yields `IdReused`,
+    /// also at the original position.
     pub(in crate::seat_map) fn known(
         &self,
         at: Timestamp,
@@ -52,7 +52,7 @@ impl SeatMap {
         })
     }
 
-    /// The answer to the id that put the trip on sale.
+    /// The outcome of a command that repeats the id of `Open`.
     fn opened_again(&self, body: &CommandBody) -> (LogPosition, Outcome) {
         match body {
             CommandBody::Open(open) if **open == *self.open => (self.opened_at, Ok(self.opened())),
@@ -60,7 +60,7 @@ impl SeatMap {
         }
     }
 
-    /// Remembers an answer, unless a hold or block was made that tells it anyway.
+    /// Records an outcome, unless it can be derived from the hold or block that was created.
     pub(in crate::seat_map) fn remember(
         &mut self,
         now: (Timestamp, LogPosition),

@@ -17,7 +17,7 @@ use crate::seat_map::model::{
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 impl SeatMap {
-    /// Puts a trip on sale: the state after the command `id` with this body.
+    /// Creates the state that results from the `Open` command `id`.
     pub fn open(
         at: Timestamp,
         pos: LogPosition,
@@ -32,19 +32,18 @@ impl SeatMap {
         Ok(map)
     }
 
-    /// The answer to the command that put the trip on sale.
+    /// The reply to the `Open` command.
     pub fn opened(&self) -> Reply {
         let zones = (0..).map(proto::ids::ZoneNo::new).take(self.open.layout.zones().len());
         let places = zones.map(|zone| self.open.layout.capacity(zone)).sum();
         Reply::Opened { places, legs: self.open.leg_count() }
     }
 
-    /// Answers a command without changing anything, as far as that is possible: what is known is
-    /// answered again, what the state refuses is refused, and the rest has to be proposed.
+    /// Checks, without mutation, whether a command is a duplicate, is refused or must be proposed.
     ///
-    /// A [`Check::Refuse`] is what [`SeatMap::apply`] would answer at the same time with the same
-    /// state. A confirm that lost its seats is not refused here: that answer means money, so the log has
-    /// to know it.
+    /// A [`Check::Refuse`] matches what [`SeatMap::apply`] would return for the same time and
+    /// state. A confirm that lost its seats is always proposed: its refusal leads to a refund, so
+    /// it must be logged.
     pub fn check(&self, at: Timestamp, command: &Command) -> Check {
         if canonical::is_canonical(&command.body) {
             return self.check_canonical(at, command);
@@ -59,11 +58,10 @@ impl SeatMap {
         }
     }
 
-    /// Applies a command of the log. The answer to a command whose id is known is the first answer.
+    /// Applies a committed command. A duplicate returns the original outcome.
     ///
     /// # Panics
-    /// If `pos` does not come after the last position applied: the caller has to skip what the state
-    /// already has ([`SeatMap::position`]).
+    /// If `pos` is not after [`SeatMap::position`]. The caller must skip commands already applied.
     pub fn apply(&mut self, at: Timestamp, pos: LogPosition, command: &Command) -> Outcome {
         let again = pos <= self.position && planted(Mutant::AppliesTwice);
         let follows = pos > self.position || again;
@@ -121,7 +119,7 @@ impl SeatMap {
         if lost_money || due && counts { Check::Propose } else { Check::Refuse(refusal) }
     }
 
-    /// The ladder of a command, without what stands below it.
+    /// Runs a command's checks without applying it.
     pub(in crate::seat_map) fn refuse(
         &self,
         at: Timestamp,
@@ -151,7 +149,7 @@ impl SeatMap {
         }
     }
 
-    /// Answers a canonical command and remembers the answer.
+    /// Deduplicates and applies a canonical command, then records its outcome.
     pub(in crate::seat_map) fn run(
         &mut self,
         at: Timestamp,
@@ -167,7 +165,7 @@ impl SeatMap {
         outcome
     }
 
-    /// Decides a command that was not answered before: one line a command.
+    /// Dispatches a new command to its handler.
     fn decide(&mut self, turn: ApplyContext, id: HoldId, body: &CommandBody) -> Outcome {
         match body {
             CommandBody::Open(_) => Err(Refusal::TripExists),

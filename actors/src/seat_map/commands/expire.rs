@@ -1,5 +1,4 @@
-//! Expire: end every hold whose time has come, and forget what finished long ago. Expire now: the time of
-//! some has come because somebody says so.
+//! Expire: removes due holds and old idempotency entries. ExpireNow: expires holds early.
 
 use mutants::{Mutant, planted};
 use proto::ids::{LogPosition, Timestamp};
@@ -9,7 +8,7 @@ use super::lookup;
 use crate::seat_map::model::{ChangeKind, ExpireNow, HoldState, Outcome, Refusal, Reply};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// Whether something expires or is forgotten at a moment.
+/// Whether a hold or idempotency entry expires by `at`.
 #[inline]
 fn is_anything_due(map: &SeatMap, at: Timestamp) -> bool {
     let at = if planted(Mutant::ExpiresEarly) { at.plus_ms(1_000) } else { at };
@@ -17,8 +16,8 @@ fn is_anything_due(map: &SeatMap, at: Timestamp) -> bool {
     (expires || map.registry.has_old(at)) && !planted(Mutant::NeverExpires)
 }
 
-/// Expires everything that is due at `at` and says how many holds that were. Holds that are due expire
-/// in order of deadline, fence and id, which is the same on every replica.
+/// Expires everything due at `at` and returns the number of holds. They are processed by deadline,
+/// fence and id, so that all replicas use the same order.
 #[inline]
 pub(super) fn sweep(map: &mut SeatMap, at: Timestamp, pos: LogPosition) -> u32 {
     if is_anything_due(map, at) { sweep_due(map, at, pos) } else { 0 }
@@ -38,7 +37,7 @@ fn sweep_due(map: &mut SeatMap, at: Timestamp, pos: LogPosition) -> u32 {
     u32::try_from(due.len()).expect("holds are counted in 32 bits")
 }
 
-/// The ladder of [`ExpireNow`]: the hold, if one is named, is alive.
+/// Checks that the hold, if specified, is live.
 pub(super) fn check(map: &SeatMap, at: Timestamp, expire: &ExpireNow) -> Result<(), Refusal> {
     expire.hold.map_or(Ok(()), |hold| lookup::live(map, at, hold).map(drop))
 }

@@ -1,4 +1,4 @@
-//! Extend: move a hold's expiry further away, within the trip's hold cap.
+//! Extend: postpones a hold's expiry, up to the trip's hold cap.
 
 use mutants::{Mutant, planted};
 use proto::ids::Timestamp;
@@ -7,7 +7,7 @@ use super::{grant, lookup};
 use crate::seat_map::model::{ChangeKind, Extend, Outcome, Refusal, Reply};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// The ladder: the time to live, the trip, the hold, the cap. Gives the slot and the new deadline.
+/// Checks the TTL, freeze, hold and cap. Returns the slot and the new deadline.
 pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
@@ -31,8 +31,8 @@ pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, extend: &Extend) -> O
     Ok(Reply::Extended { hold: extend.hold, expires_at })
 }
 
-/// The deadline that a hold gets when it is asked to live until `wanted`: never nearer than it was,
-/// never beyond the cap. Refused when the cap leaves no room at all.
+/// Clamps `wanted` between the current deadline and the hold cap. Refuses to extend a hold that is
+/// already at the cap.
 pub(super) fn capped(map: &SeatMap, slot: u32, wanted: Timestamp) -> Result<Timestamp, Refusal> {
     let record = map.registry.record(slot);
     let cap = record.granted_at.plus_ms(map.open.rules.hold_cap_ms);

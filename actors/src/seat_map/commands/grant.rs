@@ -1,4 +1,4 @@
-//! What the three ways to hold have in common: the rungs about the trip and the buyer, and the grant.
+//! Checks and grant logic shared by the three hold commands.
 
 use mutants::{Mutant, planted};
 use proto::ids::{BuyerId, HoldId, Legs, Timestamp};
@@ -8,19 +8,19 @@ use crate::seat_map::model::{ChangeKind, Grant, HoldState, Outcome, Places, Refu
 use crate::seat_map::state::mutations::New;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// What a buyer asks for, however the places are found.
+/// Parameters common to all hold commands.
 pub(super) struct GrantRequest<'a> {
-    /// Who asks.
+    /// The buyer.
     pub(super) buyer: &'a BuyerId,
-    /// How many places.
+    /// Number of places.
     pub(super) quantity: u32,
-    /// On which legs.
+    /// The legs covered.
     pub(super) legs: Legs,
-    /// For how long, in milliseconds.
+    /// TTL in milliseconds.
     pub(super) ttl_ms: u64,
 }
 
-/// Refuses a number of places that no hold may have.
+/// Refuses a quantity that is out of range.
 #[inline]
 pub(super) fn check_quantity(quantity: u32, max: u32) -> Result<(), Refusal> {
     let max = max.min(MAX_SEATS_PER_HOLD);
@@ -30,7 +30,7 @@ pub(super) fn check_quantity(quantity: u32, max: u32) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The rungs about legs, time to live, sale and limits.
+/// Checks the legs, TTL, sale status and limits.
 #[inline]
 pub(super) fn check(map: &SeatMap, at: Timestamp, ask: &GrantRequest<'_>) -> Result<(), Refusal> {
     check_legs(map, ask.legs)?;

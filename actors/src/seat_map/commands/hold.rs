@@ -1,4 +1,4 @@
-//! Hold: seats that the caller names, all or none.
+//! Hold: atomically holds the specified seats.
 
 use proto::ids::{HoldId, SeatNo, Timestamp};
 
@@ -8,7 +8,7 @@ use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
 use crate::seat_map::model::{Hold, Outcome, Places, Refusal};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// The ladder: which seats, how many, the rungs of every hold, and whether the seats are free.
+/// Checks the seats, quantity, common hold rules and availability.
 #[inline]
 pub(super) fn check(
     map: &SeatMap,

@@ -1,4 +1,4 @@
-//! HoldBest: seats that the seat map chooses, all or none.
+//! HoldBest: atomically holds the best available seats.
 
 use proto::ids::{HoldId, Timestamp, ZoneNo};
 
@@ -9,8 +9,7 @@ use crate::seat_map::model::limits::MAX_BEST_QUANTITY;
 use crate::seat_map::model::{Adjacent, HoldBest, Outcome, Places, Refusal, SeatList, ZoneKind};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// The ladder: which zone, how many, the rungs of every hold, and whether there is a choice. Gives the
-/// seats chosen.
+/// Checks the zone, quantity and common hold rules. Returns the selected seats.
 pub(super) fn check(map: &SeatMap, at: Timestamp, best: &HoldBest) -> Result<SeatList, Refusal> {
     let zone = best.zone.as_ref().map(|zone| zone.number());
     if let Some(zone) = zone {
@@ -30,8 +29,8 @@ pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, id: HoldId, best: &Ho
     grant::hold(map, turn, id, &ask(best), Places::Seats(seats))
 }
 
-/// Seats of the zone asked for; else of the first zone that has them side by side; else, unless they
-/// have to be, of the first zone that has enough.
+/// Searches the requested zone, or all numbered zones. Prefers the first with adjacent seats; if
+/// adjacency is optional, falls back to the first with enough seats.
 fn choose(map: &SeatMap, best: &HoldBest, zone: Option<ZoneNo>) -> Result<SeatList, Refusal> {
     let requested = best.quantity;
     let zones = map.terms.layout.zones();

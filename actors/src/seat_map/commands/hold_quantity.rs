@@ -8,7 +8,7 @@ use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
 use crate::seat_map::model::{HoldQuantity, Outcome, Places, Refusal, ZoneKind};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// The ladder: which zone, how many, the rungs of every hold, and whether so many are free.
+/// Checks the zone, quantity, common hold rules and availability.
 pub(super) fn check(map: &SeatMap, at: Timestamp, hold: &HoldQuantity) -> Result<Places, Refusal> {
     let zone = hold.zone.number();
     let ask = ask(hold);

@@ -7,7 +7,7 @@ use crate::seat_map::model::{HoldState, Record, Refusal};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::registry::Found;
 
-/// The slot of a hold that is alive: neither finished nor a booking.
+/// The slot of a hold that is neither finished nor confirmed.
 pub(super) fn live(map: &SeatMap, at: Timestamp, hold: HoldId) -> Result<u32, Refusal> {
     let (Found { slot, record }, state) = find(map, at, hold)?;
     match state {
@@ -35,7 +35,7 @@ pub(super) fn find(
     }
 }
 
-/// The refusal for a hold that has expired: when, and who has its seats now.
+/// Builds `HoldExpired` with the fences of the seats' current owners.
 pub(super) fn expired(map: &SeatMap, at: Timestamp, record: &Record) -> Refusal {
     let winners = conflicts::winners(map, at, record.places.seats(), record.legs);
     Refusal::HoldExpired { expired_at: record.deadline, winners }

@@ -1,4 +1,4 @@
-//! BeginPayment: pin a hold while its payment runs, so that expiry cannot race the money.
+//! BeginPayment: extends a hold so that it does not expire during payment.
 
 use proto::ids::Timestamp;
 
@@ -7,7 +7,7 @@ use crate::seat_map::model::limits::MIN_TTL_MS;
 use crate::seat_map::model::{BeginPayment, ChangeKind, HoldState, Outcome, Refusal, Reply};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// The ladder: the window, the hold, the cap. Gives the slot and the deadline of the pin.
+/// Checks the window, hold and cap. Returns the slot and the new deadline.
 pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
@@ -23,7 +23,7 @@ pub(super) fn check(
     Ok((slot, deadline))
 }
 
-/// Pins the hold. A second payment pins it anew, within the same cap.
+/// Starts the payment window. A second payment restarts it, subject to the same cap.
 pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, payment: &BeginPayment) -> Outcome {
     let (slot, expires_at) = check(map, turn.at, payment)?;
     map.set_deadline(slot, expires_at);

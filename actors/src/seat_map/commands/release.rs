@@ -1,4 +1,4 @@
-//! Release: give a hold's places back before it expires.
+//! Release: frees a hold's places before it expires.
 
 use proto::ids::Timestamp;
 
@@ -6,7 +6,7 @@ use super::lookup;
 use crate::seat_map::model::{ChangeKind, HoldState, Outcome, Refusal, Release, Reply};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// The ladder: the hold is alive and not a booking. Gives its slot.
+/// Checks that the hold is live and unconfirmed. Returns its slot.
 pub(super) fn check(map: &SeatMap, at: Timestamp, release: &Release) -> Result<u32, Refusal> {
     lookup::live(map, at, release.hold)
 }

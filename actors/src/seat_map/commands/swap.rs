@@ -1,5 +1,5 @@
-//! Swap: change seats of a hold or booking in one step. The seats taken are a new grant, so the hold
-//! gets a new fence.
+//! Swap: change seats of a hold or booking in one step. The seats taken are a new grant, so the
+//! hold gets a new fence.
 
 use mutants::{Mutant, planted};
 use proto::ids::{SeatNo, Timestamp};
@@ -12,8 +12,7 @@ use crate::seat_map::model::{
 use crate::seat_map::state::registry::Found;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// The ladder: which seats, how many, the trip, the hold and its fence, and whether the seats to take
-/// are free. Gives the slot.
+/// Checks the seats, quantity, freeze, hold, fence and availability. Returns the slot.
 pub(super) fn check(map: &SeatMap, at: Timestamp, swap: &Swap) -> Result<u32, Refusal> {
     let (give, take) = (swap.give.numbers(), swap.take.numbers());
     conflicts::check_known(map, take)?;
@@ -36,7 +35,7 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, swap: &Swap) -> Result<u32, Re
     Ok(slot)
 }
 
-/// Gives the seats back and takes the others.
+/// Frees the old seats and takes the new ones.
 pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, swap: &Swap) -> Outcome {
     let slot = check(map, turn.at, swap)?;
     let (give, take) = (swap.give.numbers(), swap.take.numbers());

@@ -1,8 +1,8 @@
-//! What a seat is like.
+//! Seat attributes.
 
 use std::ops::BitOr;
 
-/// What a seat is like: a set of properties.
+/// A set of seat attributes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub struct Attributes(u32);
 
@@ -17,7 +17,7 @@ impl Attributes {
     pub const TABLE: Self = Self(1 << 2);
     /// For a wheelchair or a passenger with reduced mobility.
     pub const ACCESSIBLE: Self = Self(1 << 3);
-    /// For whoever accompanies the passenger on the accessible place beside.
+    /// For the companion of a passenger in the adjacent accessible place.
     pub const COMPANION: Self = Self(1 << 4);
     /// For women only.
     pub const WOMEN_ONLY: Self = Self(1 << 5);
@@ -42,8 +42,7 @@ impl Attributes {
     /// In the family area.
     pub const FAMILY: Self = Self(1 << 15);
 
-    /// Kept for those who need it: chosen for a buyer only when asked for by required or wanted
-    /// attributes.
+    /// Restricted attributes. Such seats are selected only if the request requires or prefers them.
     pub const KEPT: Self = Self(Self::ACCESSIBLE.0 | Self::COMPANION.0 | Self::WOMEN_ONLY.0);
 
     /// The set with these bits; bits without a name are kept for layouts from later versions.

@@ -1,7 +1,7 @@
-//! Whether a command can be read back from the log.
+//! Size checks that ensure a command can be decoded from the log.
 //!
-//! What is decoded from the log is bounded, and every replica stops at an entry that does not decode. So
-//! a command that was not brought into canonical form by its trip is looked at here before it is proposed.
+//! Decoding enforces limits, and an undecodable entry stops every replica. Commands that were not
+//! canonicalized by their trip are therefore checked here before they are proposed.
 
 use proto::ids::CommandId;
 
@@ -10,11 +10,11 @@ use super::limits::{MAX_BATCH, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND, MAX_Z
 use super::refusal::{BatchFault, Refusal, SeatRef};
 
 impl Command {
-    /// Whether the command can be read back from the log. If not, every trip refuses it: no layout has
-    /// such a name, no command names so many seats.
+    /// Checks that the command is within the log decoder's limits. No trip would accept one that
+    /// exceeds them.
     ///
     /// # Errors
-    /// What a trip that has room for none of it would answer.
+    /// The refusal that a trip would return for the oversized name, seat list or batch.
     pub fn check_readable(&self) -> Result<(), Refusal> {
         check_body(self.id, &self.body)
     }
@@ -80,8 +80,8 @@ fn check_zone(zone: &ZoneRef) -> Result<(), Refusal> {
     }
 }
 
-/// The ladder of the batch itself: its size, what it holds, its ids. What its commands are answered
-/// depends on those before them, so only the log can tell.
+/// Checks a batch's size, command kinds and ids. The commands depend on each other, so their own
+/// checks run at apply time.
 pub(crate) fn check_batch_shape(id: CommandId, commands: &[Command]) -> Result<(), Refusal> {
     if commands.is_empty() || commands.len() > MAX_BATCH {
         let commands = u32::try_from(commands.len()).unwrap_or(u32::MAX);
@@ -122,7 +122,7 @@ pub(crate) fn unknown_zone(name: &str) -> Refusal {
     Refusal::UnknownZone { zone: cut(name, MAX_ZONE_NAME_BYTES) }
 }
 
-/// A name that does not exist, cut to the length that a name may have: a refusal stays small.
+/// Truncates an unknown name to bound the size of the refusal.
 fn cut(name: &str, max: usize) -> Box<str> {
     name[..name.floor_char_boundary(max)].into()
 }

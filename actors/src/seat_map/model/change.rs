@@ -1,4 +1,4 @@
-//! What happened: one record for every change of a trip.
+//! Change records of a trip.
 
 use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp};
 
@@ -9,15 +9,15 @@ use super::reply::Places;
 pub struct Change {
     /// The trip's version after the change: from 1, without gaps.
     pub version: u64,
-    /// Where the command that made the change stands in the log.
+    /// Log position of the command that made the change.
     pub pos: LogPosition,
     /// The log time of the change.
     pub at: Timestamp,
-    /// What happened.
+    /// The kind of change.
     pub kind: ChangeKind,
     /// The hold, booking or block that changed; `None` when the whole trip did.
     pub hold: Option<HoldId>,
-    /// Whose it is.
+    /// The buyer.
     pub buyer: BuyerId,
     /// The legs that changed; `None` when the whole trip did.
     pub legs: Option<Legs>,
@@ -25,14 +25,14 @@ pub struct Change {
     pub places: Places,
 }
 
-/// What happened.
+/// The kind of change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeKind {
     /// The trip went on sale.
     Opened,
     /// Free places were held.
     Held,
-    /// A hold's expiry moved away.
+    /// The hold was extended.
     Extended,
     /// A hold began to wait for its payment.
     Paying,
@@ -54,10 +54,10 @@ pub enum ChangeKind {
     Blocked,
     /// Blocked places became free.
     Unblocked,
-    /// The trip stopped giving out places for the moment.
+    /// Sales were suspended.
     Frozen,
-    /// The trip gives out places again.
+    /// Sales were resumed.
     Thawed,
-    /// The trip stopped giving out places for good.
+    /// Sales were permanently closed.
     SalesClosed,
 }

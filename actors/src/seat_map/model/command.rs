@@ -1,4 +1,4 @@
-//! What can be asked of a seat map: one struct a command.
+//! Seat map commands.
 
 use std::sync::Arc;
 
@@ -11,20 +11,20 @@ use super::options::{HoldOptions, InvalidOption};
 use super::version::ClusterVersion;
 use crate::collections::InlineVec;
 
-/// A list of seats: ascending and without doubles wherever the seat map made it.
+/// A list of seats. Lists produced by the seat map are sorted and have no duplicates.
 pub type SeatList = InlineVec<SeatNo, 5>;
 
-/// One command with the id under which it happens once.
+/// A command with its idempotency key.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Command {
-    /// The id that a retry repeats. For [`Hold`], [`HoldBest`], [`HoldQuantity`] and [`Block`] it is
-    /// also the id of the hold or block that the command makes.
+    /// The id that a retry repeats. For [`Hold`], [`HoldBest`], [`HoldQuantity`] and [`Block`] it
+    /// is also the id of the hold or block that the command makes.
     pub id: CommandId,
-    /// What to do.
+    /// The operation and its arguments.
     pub body: CommandBody,
 }
 
-/// What to do.
+/// The operation and its arguments.
 #[derive(Clone, Debug, PartialEq)]
 pub enum CommandBody {
     /// Put a trip on sale.
@@ -35,11 +35,11 @@ pub enum CommandBody {
     HoldBest(HoldBest),
     /// Hold places of a general-admission zone.
     HoldQuantity(HoldQuantity),
-    /// Move a hold's expiry further away.
+    /// Postpone a hold's expiry.
     Extend(Extend),
     /// Pin a hold while its payment runs.
     BeginPayment(BeginPayment),
-    /// ApplyContext a hold into a booking.
+    /// Turn a hold into a booking.
     Confirm(Confirm),
     /// Give a hold's seats back.
     Release(Release),
@@ -51,21 +51,21 @@ pub enum CommandBody {
     Block(Block),
     /// Put blocked seats back on sale.
     Unblock(Unblock),
-    /// Stop giving out seats until [`CommandBody::Thaw`]. Confirm and release go on.
+    /// Suspend sales until [`CommandBody::Thaw`]. Confirm and release still work.
     Freeze,
-    /// Give out seats again.
+    /// Resume sales.
     Thaw,
-    /// Stop giving out seats for good.
+    /// Close sales permanently.
     CloseSales,
-    /// Expire everything that is due at the log time of the command. Its id is not remembered.
+    /// Expire everything due at the command's log time. Not deduplicated.
     Expire,
-    /// Expire what is due, and forget what finished before a moment, but nothing of the last
-    /// [`MIN_REMEMBER_MS`](super::limits::MIN_REMEMBER_MS). Its id is not remembered.
+    /// Expire due holds and evict idempotency entries that finished before a cutoff and are at
+    /// least [`MIN_REMEMBER_MS`](super::limits::MIN_REMEMBER_MS) old. Not deduplicated.
     Forget {
-        /// The moment, in log time.
+        /// The cutoff, in log time.
         before: Timestamp,
     },
-    /// Expire holds before their time. For rehearsals: no booking service asks for it by itself.
+    /// Expire holds early. Intended for testing; the booking service never initiates it.
     ExpireNow(ExpireNow),
     /// Several commands, all or none. They are bounded, have distinct ids and are not batches.
     Batch(Vec<Command>),
@@ -127,23 +127,23 @@ impl CommandBody {
         }
     }
 
-    /// Whether it is what a shard asks of its trips by itself: nobody waits for an answer, and no id is remembered.
+    /// Whether this is shard maintenance, which has no waiting client and is not deduplicated.
     pub fn is_upkeep(&self) -> bool {
         matches!(self, Self::Expire | Self::Forget { .. })
     }
 }
 
-/// Expires a hold, or all holds of the trip, as if its time had come.
+/// Expires one hold or all holds immediately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExpireNow {
-    /// The hold; all live ones of the trip unless given.
+    /// The hold, or `None` for all live holds.
     pub hold: Option<HoldId>,
 }
 
 /// Holds the named seats on the legs, all or none.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Hold {
-    /// Who holds.
+    /// The buyer.
     pub buyer: BuyerId,
     /// The seats, at least one, none twice.
     pub seats: Seats,
@@ -153,15 +153,14 @@ pub struct Hold {
     pub ttl_ms: u64,
 }
 
-/// Holds seats that the seat map chooses: see `hold_best.rs` for how.
+/// Holds the best available seats, as ranked in `commands/choose.rs`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HoldBest {
-    /// Who holds.
+    /// The buyer.
     pub buyer: BuyerId,
     /// How many seats: 1 to [`super::limits::MAX_BEST_QUANTITY`].
     pub quantity: u32,
-    /// The zone to choose from; `None` takes the first numbered zone that serves. A party is never
-    /// spread over zones.
+    /// The zone, or `None` for the first numbered zone that fits. A party never spans zones.
     pub zone: Option<ZoneRef>,
     /// Attributes that every seat must have.
     pub required: Attributes,
@@ -177,10 +176,10 @@ pub struct HoldBest {
     pub ttl_ms: u64,
 }
 
-/// Holds places of a general-admission zone: a number, no seats.
+/// Holds a quantity of general-admission places.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HoldQuantity {
-    /// Who holds.
+    /// The buyer.
     pub buyer: BuyerId,
     /// The zone; it must be general admission.
     pub zone: ZoneRef,
@@ -192,7 +191,7 @@ pub struct HoldQuantity {
     pub ttl_ms: u64,
 }
 
-/// Moves a hold's expiry to `ttl_ms` from now; never nearer, never beyond the trip's hold cap.
+/// Extends a hold to `ttl_ms` from now, up to the trip's hold cap. Never shortens it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Extend {
     /// The hold.
@@ -201,8 +200,7 @@ pub struct Extend {
     pub ttl_ms: u64,
 }
 
-/// Pins a hold for a payment: it does not expire before the window ends. The window is bounded by the
-/// trip's hold cap; an expiry that is later anyway stays.
+/// Extends a hold to the end of a payment window, up to the trip's hold cap. Never shortens it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BeginPayment {
     /// The hold.
@@ -232,7 +230,7 @@ pub struct Release {
 /// Gives back seats of a booking.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Cancel {
-    /// The hold that the booking was.
+    /// The booking's hold id.
     pub hold: HoldId,
     /// Which of its seats.
     pub part: Part,
@@ -245,7 +243,7 @@ pub struct Swap {
     pub hold: HoldId,
     /// The fencing number that the caller was granted; `None` skips the comparison.
     pub fence: Option<Fence>,
-    /// Seats to give back, all of the hold.
+    /// Seats to free. Each must belong to the hold.
     pub give: Seats,
     /// Seats to take, all free; as many as are given back.
     pub take: Seats,
@@ -256,9 +254,9 @@ pub struct Swap {
 pub struct Block {
     /// What to take out of sale.
     pub stock: Stock,
-    /// On which legs.
+    /// The legs covered.
     pub legs: Span,
-    /// Why, for whoever asks about the seat.
+    /// The reason for the block, shown in seat lookups.
     pub note: Note,
 }
 
@@ -353,7 +351,7 @@ pub enum Part {
     All,
     /// These seats.
     Seats(Seats),
-    /// So many places of its general-admission zone.
+    /// A quantity of general-admission places.
     Quantity(u32),
 }
 
@@ -362,7 +360,7 @@ pub enum Part {
 pub enum Stock {
     /// These seats.
     Seats(Seats),
-    /// So many places of a general-admission zone.
+    /// A quantity of general-admission places.
     Quantity {
         /// The zone.
         zone: ZoneRef,
@@ -376,7 +374,7 @@ pub enum Stock {
 pub struct Note(Box<str>);
 
 impl Note {
-    /// Takes the text, cut after the last character that fits.
+    /// Creates a note, truncating long text at a character boundary.
     pub fn new(text: &str) -> Self {
         Self(text[..text.floor_char_boundary(MAX_NOTE_BYTES)].into())
     }

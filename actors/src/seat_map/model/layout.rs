@@ -12,15 +12,15 @@ use super::attributes::Attributes;
 use super::layout_check;
 use super::layout_check::LayoutFault;
 
-/// What a layout is made of, as it is imported: [`Layout::new`] checks it.
+/// An unvalidated layout, the input to [`Layout::new`].
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct LayoutSpec {
     /// The zones, numbered in this order.
     pub zones: Vec<ZoneSpec>,
     /// The seats, numbered in this order.
     pub seats: Vec<SeatSpec>,
-    /// The rows: seat numbers from left to right, `None` for an aisle or gap. Seats that follow each
-    /// other in a row are neighbours. A seat stands in at most one row.
+    /// The rows: seat numbers from left to right, `None` for an aisle or gap. Seats that follow
+    /// each other in a row are neighbours. A seat stands in at most one row.
     pub rows: Vec<Vec<Option<SeatNo>>>,
 }
 
@@ -58,7 +58,7 @@ impl LayoutSpec {
     }
 }
 
-/// A zone: a fare or seat class, sold by seat or by number.
+/// A fare or seat class, sold by seat or by quantity.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ZoneSpec {
     /// Its name, unique in the layout: 1 to [`super::limits::MAX_ZONE_NAME_BYTES`] bytes.
@@ -72,7 +72,7 @@ pub struct ZoneSpec {
 pub enum ZoneKind {
     /// By numbered seat.
     Numbered,
-    /// By number only.
+    /// By quantity.
     GeneralAdmission {
         /// How many places there are on every leg: at most [`super::limits::MAX_ZONE_CAPACITY`].
         capacity: u32,
@@ -88,11 +88,11 @@ pub struct SeatSpec {
     pub zone: ZoneNo,
     /// Its deck, counted from 0 at the bottom.
     pub deck: u8,
-    /// What it is like.
+    /// Seat attributes.
     pub attributes: Attributes,
 }
 
-/// The content of a layout as 128 bits: equal layouts have equal digests on every platform.
+/// A platform-independent 128-bit hash of the layout.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LayoutDigest(pub [u8; 16]);
 
@@ -108,7 +108,7 @@ impl fmt::Debug for LayoutDigest {
     }
 }
 
-/// Where a seat stands in its row.
+/// A seat's position in its row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Place {
     /// The row, counted from 0 in the layout's order.
@@ -117,12 +117,12 @@ pub struct Place {
     pub place: u32,
 }
 
-/// A layout that is known to be sound. Made by [`Layout::new`].
+/// A validated, indexed layout, created by [`Layout::new`].
 #[derive(Clone)]
 pub struct Layout {
     spec: LayoutSpec,
     places: Box<[Option<Place>]>,
-    /// The zone of every seat, close together: deciding reads it more often than all else.
+    /// Each seat's zone, stored densely because it is the most frequently read property.
     zone_of: Box<[ZoneNo]>,
     zones: Box<[ZoneIndex]>,
     by_name: HashTable<u32>,
@@ -175,12 +175,12 @@ impl Layout {
         &self.spec.rows
     }
 
-    /// What the layout was made of.
+    /// The specification that the layout was built from.
     pub fn spec(&self) -> &LayoutSpec {
         &self.spec
     }
 
-    /// The content as 128 bits.
+    /// A platform-independent 128-bit hash of the layout.
     pub fn digest(&self) -> LayoutDigest {
         self.digest
     }
@@ -201,7 +201,7 @@ impl Layout {
         self.zone_of[seat.index()]
     }
 
-    /// Where a seat stands; `None` for a seat without a row.
+    /// A seat's position, or `None` if it has no row.
     pub fn place(&self, seat: SeatNo) -> Option<Place> {
         self.places.get(seat.index()).copied().flatten()
     }
@@ -230,7 +230,7 @@ impl Layout {
         &self.zones[zone.index()].loose
     }
 
-    /// Whether walking through the rows meets seats in order of their numbers.
+    /// Whether iterating over the rows visits seats in ascending order.
     pub(crate) fn rows_ascend(&self) -> bool {
         self.rows_ascend
     }

@@ -1,4 +1,4 @@
-//! Whether a layout can be used, and its indexes.
+//! Layout validation and indexing.
 
 use std::fmt;
 
@@ -15,9 +15,9 @@ use super::limits::{
 /// Why a layout cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LayoutFault {
-    /// There are more of something than allowed.
+    /// A size limit is exceeded.
     TooMany {
-        /// Of what.
+        /// The kind of item.
         what: &'static str,
         /// How many there are.
         count: u64,
@@ -41,7 +41,7 @@ pub enum LayoutFault {
         /// Every name that occurs more than once, in order of first occurrence.
         names: Vec<Box<str>>,
     },
-    /// A row names a seat that does not exist or stands in a row already.
+    /// A row contains an unknown or already placed seat.
     BadRow {
         /// The row, counted from 0.
         row: u32,
@@ -76,7 +76,7 @@ impl fmt::Display for LayoutFault {
     }
 }
 
-/// Refuses more of anything than is allowed.
+/// Checks the size limits.
 pub(crate) fn check_sizes(spec: &LayoutSpec) -> Result<(), LayoutFault> {
     let places = spec.rows.iter().map(Vec::len).sum::<usize>();
     let sizes = [
@@ -93,7 +93,7 @@ pub(crate) fn check_sizes(spec: &LayoutSpec) -> Result<(), LayoutFault> {
     }
 }
 
-/// Refuses zones without a name of their own, and a layout that has nothing to sell.
+/// Checks zone names and capacities, and that the layout has at least one place.
 pub(crate) fn check_zones(spec: &LayoutSpec) -> Result<(), LayoutFault> {
     let mut capacity = spec.seats.len() as u64;
     for (at, zone) in spec.zones.iter().enumerate() {
@@ -112,7 +112,7 @@ pub(crate) fn check_zones(spec: &LayoutSpec) -> Result<(), LayoutFault> {
     if capacity == 0 { Err(LayoutFault::NothingToSell) } else { Ok(()) }
 }
 
-/// Checks the seats and finds them by name.
+/// Validates the seats and indexes them by name.
 pub(crate) fn index_names(spec: &LayoutSpec) -> Result<HashTable<u32>, LayoutFault> {
     let hash = |&seat: &u32| xxh3_64(spec.seats[seat as usize].name.as_bytes());
     let mut by_name: HashTable<u32> = HashTable::with_capacity(spec.seats.len());

@@ -1,27 +1,27 @@
-//! Every limit of the seat map: a name, a unit and a reason each.
+//! Seat map limits and defaults.
 
-/// Most seats of a layout, in seats: the largest stadiums hold about 130,000.
+/// Maximum seats per layout. The largest stadiums have about 130,000.
 pub const MAX_SEATS: usize = 200_000;
 
-/// Most zones of a layout, in zones: a stadium has a few hundred blocks.
+/// Maximum zones per layout. A stadium has a few hundred.
 pub const MAX_ZONES: usize = 1024;
 
-/// Most rows of a layout, in rows: never more than one a seat.
+/// Maximum rows per layout: one per seat.
 pub const MAX_ROWS: usize = MAX_SEATS;
 
-/// Most places of all rows together, in places (seats and gaps): leaves room for an aisle a seat.
+/// Maximum seats and gaps across all rows. Allows one aisle per seat.
 pub const MAX_PLACES: usize = 2 * MAX_SEATS;
 
-/// Most legs of a trip, in legs: the longest train runs known to us have 118.
+/// Maximum legs per trip. The longest known train routes have 118.
 pub const MAX_LEGS: usize = 1024;
 
-/// Most zones times legs of a trip, in counters: 16 bytes each, so at most 1 MiB a trip.
+/// Maximum zones times legs. At 16 bytes each, counters take at most 1 MiB per trip.
 pub const MAX_ZONE_LEGS: usize = 65_536;
 
-/// Most mask words of a trip, in words of 64 legs: 8 bytes each, so at most 8 MiB a trip.
+/// Maximum 64-leg occupancy words. At 8 bytes each, they take at most 8 MiB per trip.
 pub const MAX_MASK_WORDS: usize = 1 << 20;
 
-/// Largest general-admission zone, in places: a festival field.
+/// Maximum places in a general-admission zone, sized for a festival.
 pub const MAX_ZONE_CAPACITY: u32 = 1_000_000;
 
 /// Longest seat name, in bytes: it is printed on a ticket.
@@ -39,69 +39,68 @@ pub const MAX_TITLE_BYTES: usize = 256;
 /// Longest note on a block, in bytes: one sentence; it is kept in memory while the block lasts.
 pub const MAX_NOTE_BYTES: usize = 256;
 
-/// Most seats (or places of a zone) of one hold, in seats: a chartered train; more is a contract.
+/// Maximum places per hold, sized for a chartered train.
 pub const MAX_SEATS_PER_HOLD: u32 = 1000;
 
-/// Most seats that one command may name, in seats: a stand that is blocked at once.
+/// Maximum seats per command, enough to block a stadium stand.
 pub const MAX_SEATS_PER_COMMAND: usize = 10_000;
 
-/// Most seats that the seat map chooses for one hold, in seats: bounds the search for pieces.
+/// Maximum seats per best-available hold. Bounds the search.
 pub const MAX_BEST_QUANTITY: u32 = 100;
 
-/// Most commands of a batch, in commands: a batch copies the trip's state to be able to step back.
+/// Maximum commands per batch. A batch may copy the trip's state for rollback.
 pub const MAX_BATCH: usize = 64;
 
-/// Shortest time to live that a trip may allow, in milliseconds: shorter than a round trip is useless.
+/// Lowest configurable TTL, in milliseconds. A hold must outlast a round trip.
 pub const MIN_TTL_MS: u64 = 1000;
 
-/// Longest time to live, payment window and life of a hold that a trip may allow, in milliseconds: a
-/// day. Longer is a reservation, not a hold.
+/// Highest configurable TTL, payment window and hold cap, in milliseconds. Holds are temporary.
 pub const MAX_TTL_MS: u64 = 24 * HOUR_MS;
 
-/// Time to live of a hold when neither the caller nor the trip says otherwise, in milliseconds.
+/// Default hold TTL, in milliseconds.
 pub const DEFAULT_TTL_MS: u64 = 10 * MINUTE_MS;
 
-/// Longest time to live of a hold when the trip does not say otherwise, in milliseconds.
+/// Default maximum hold TTL, in milliseconds.
 pub const DEFAULT_MAX_TTL_MS: u64 = HOUR_MS;
 
-/// Payment window when the trip does not say otherwise, in milliseconds: a bank's challenge fits.
+/// Default payment window, in milliseconds. Allows for a bank's authentication challenge.
 pub const DEFAULT_PAYMENT_WINDOW_MS: u64 = 15 * MINUTE_MS;
 
-/// Life of a hold from its grant over all extensions and payments when the trip does not say
-/// otherwise, in milliseconds: nobody keeps seats from others for longer without paying.
+/// Default maximum lifetime of a hold, including extensions and payments, in milliseconds. Limits
+/// how long unpaid seats are unavailable.
 pub const DEFAULT_HOLD_CAP_MS: u64 = 2 * HOUR_MS;
 
-/// How long a finished id is remembered, in milliseconds of log time: no client retries for a day.
+/// Maximum retention of a finished id, in milliseconds of log time. Far exceeds client retries.
 pub const REMEMBER_MS: u64 = 24 * HOUR_MS;
 
-/// How long a finished id is remembered at least, in milliseconds of log time, however short memory is, unless
-/// [`MAX_REMEMBERED`] have finished since: clients retry for seconds.
+/// Minimum retention of a finished id under memory pressure, in milliseconds of log time. Clients
+/// retry for seconds. [`MAX_REMEMBERED`] takes precedence.
 pub const MIN_REMEMBER_MS: u64 = MINUTE_MS;
 
-/// Most finished ids that a trip remembers, in ids: 6 MB where holds have few seats. With one more it forgets the oldest
-/// [`PAGE_ENTRIES`].
+/// Maximum finished ids per trip, about 6 MB for small holds. Exceeding it evicts the oldest page
+/// of [`PAGE_ENTRIES`].
 pub const MAX_REMEMBERED: usize = 65_536;
 
-/// Finished holds and answers of a page: what a snapshot writes once. A page takes some 4 KiB.
+/// Entries per idempotency page (about 4 KiB), the unit of incremental snapshots.
 pub const PAGE_ENTRIES: usize = 64;
 
-/// Pages of a trip: twice as many as full ones. Where holds came back to life pages are not full, but every one
-/// that did leaves the answer that told of it.
+/// Maximum idempotency pages per trip. Reacquired holds leave gaps, but each also adds an outcome,
+/// so twice the number of full pages is enough.
 pub const MAX_PAGES: usize = 2 * MAX_REMEMBERED / PAGE_ENTRIES;
 
 /// Changes in a trip's own journal. A shard's trips share one.
 pub const MAX_CHANGES: usize = 128;
 
-/// Most blocking seats that a refusal lists, in entries: enough to draw a group's conflict.
+/// Maximum conflicts listed in a refusal, enough to display those of a group.
 pub const MAX_BLOCKING: usize = 16;
 
-/// Most winners that a late confirm is told, in fences.
+/// Maximum owner fences reported to a late confirm.
 pub const MAX_WINNERS: usize = 16;
 
-/// Free seats that a refusal offers instead, in seats.
+/// Maximum alternative seats suggested in a refusal.
 pub const ALTERNATIVES: usize = 4;
 
-/// How far from the first taken seat alternatives are looked for, in seat numbers to either side.
+/// Search radius for alternatives around the first conflict, in seat numbers.
 pub const ALTERNATIVES_REACH: u32 = 64;
 
 /// A minute in milliseconds.

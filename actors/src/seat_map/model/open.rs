@@ -1,5 +1,4 @@
-//! A trip as it is put on sale: stops, layout and rules. Nothing of it changes while the trip is on
-//! sale.
+//! The immutable definition of a trip: stops, layout and rules.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,10 +12,10 @@ use super::limits::{
     MAX_ZONE_LEGS, MIN_TTL_MS,
 };
 
-/// A trip as it is put on sale.
+/// The trip definition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Open {
-    /// What people call the trip; at most [`MAX_TITLE_BYTES`] bytes.
+    /// Display title; at most [`MAX_TITLE_BYTES`] bytes.
     pub title: Box<str>,
     /// The stops in order of travel: at least two. An event has a beginning and an end.
     pub stops: Box<[Stop]>,
@@ -41,16 +40,16 @@ pub struct Stop {
     pub alighting: bool,
 }
 
-/// The rules under which a trip is sold. [`Rules::default`] has no sale window and no limit a buyer.
+/// Sale rules. [`Rules::default`] has no sale window or buyer limit.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Rules {
-    /// Before this moment nothing is held; `None` is on sale from the start.
+    /// Start of the sale, inclusive; `None` starts it immediately.
     pub sale_opens_at: Option<Timestamp>,
-    /// From this moment on nothing is held; `None` is on sale until closed by hand.
+    /// End of the sale, exclusive; `None` keeps it open until `CloseSales`.
     pub sale_closes_at: Option<Timestamp>,
-    /// Most seats that one buyer may have in live holds and bookings; 0 is no limit.
+    /// Maximum seats per buyer across live holds and bookings; 0 means unlimited.
     pub max_seats_per_buyer: u32,
-    /// Most seats of one hold: 1 to [`MAX_SEATS_PER_HOLD`].
+    /// Maximum seats per hold: 1 to [`MAX_SEATS_PER_HOLD`].
     pub max_seats_per_hold: u32,
     /// Shortest time to live of a hold, in milliseconds.
     pub ttl_min_ms: u64,
@@ -62,14 +61,14 @@ pub struct Rules {
     pub payment_window_ms: u64,
     /// Longest life of a hold from its grant, over all extensions and payments, in milliseconds.
     pub hold_cap_ms: u64,
-    /// What a confirm does that comes after the hold has expired and does not say.
+    /// Default policy for confirming an expired hold.
     pub late: LatePolicy,
 }
 
 /// What to do with a confirm that comes after the hold has expired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LatePolicy {
-    /// Refuse it: the caller gives the money back.
+    /// Refuse it. The caller refunds the payment.
     Refuse,
     /// Take the seats again if all of them are still free, else refuse it.
     Reacquire,
@@ -92,7 +91,7 @@ impl Default for Rules {
     }
 }
 
-/// Why a trip cannot be put on sale as it is described.
+/// Why a trip definition is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TripFault {
     /// The title is too long.
@@ -160,8 +159,7 @@ impl Open {
         Legs::new(0, self.leg_count()).expect("a checked trip has at least two stops")
     }
 
-    /// Checks what the types do not: text lengths, the number of stops, the size of the state and the
-    /// rules.
+    /// Validates text lengths, stop count, state size and rules.
     pub fn check(&self) -> Result<(), TripFault> {
         if self.title.len() > MAX_TITLE_BYTES {
             let bytes = u32::try_from(self.title.len()).unwrap_or(u32::MAX);

@@ -1,4 +1,4 @@
-//! What the seat map knows of one hold, booking or block, alive or finished.
+//! The record of a hold, booking or block.
 
 use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 
@@ -15,15 +15,15 @@ pub(crate) const NONE: u32 = u32::MAX;
 pub(crate) struct Record {
     /// Its id, which is also the id of the command that made it.
     pub(crate) id: HoldId,
-    /// Whose it is.
+    /// The buyer.
     pub(crate) buyer: BuyerId,
-    /// What it covers. Kept after the end, so that a late confirm can take it again.
+    /// Its places, retained after expiry so that a late confirm can reacquire them.
     pub(crate) places: Places,
-    /// On which legs.
+    /// The legs covered.
     pub(crate) legs: Legs,
-    /// Where it stands.
+    /// Its lifecycle state.
     pub(crate) state: HoldState,
-    /// Its fencing number: where in the log its places were given to it last.
+    /// Its fencing number: the log position of its latest grant.
     pub(crate) fence: Fence,
     /// When it was granted, from which the hold cap counts.
     pub(crate) granted_at: Timestamp,
@@ -31,17 +31,16 @@ pub(crate) struct Record {
     pub(crate) ttl_ms: u32,
     /// When it expires, or expired; for a booking, when the hold would have.
     pub(crate) deadline: Timestamp,
-    /// What the command that made it asked for.
+    /// Fingerprint of the command that created it.
     pub(crate) fingerprint: u64,
-    /// What only a few have.
+    /// Rarely used fields.
     pub(crate) extra: Option<Box<Extra>>,
 }
 
-/// What only a few holds have.
+/// Rarely used fields.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Extra {
-    /// The first answer, once the record no longer tells it: after a swap, a partial cancel or a
-    /// reacquisition.
+    /// The original grant, saved before a swap, partial cancel or reacquisition.
     pub(crate) first: Option<Grant>,
     /// Why it is blocked.
     pub(crate) note: Note,
@@ -49,7 +48,7 @@ pub(crate) struct Extra {
     pub(crate) options: HoldOptions,
 }
 
-/// Where a hold, booking or block stands.
+/// Lifecycle state of a hold, booking or block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum HoldState {
     /// A live hold.
@@ -71,7 +70,7 @@ pub enum HoldState {
 }
 
 impl HoldState {
-    /// What its places are taken for; `None` once it is finished.
+    /// The occupancy class, or `None` once finished.
     pub fn class(self) -> Option<Class> {
         match self {
             Self::Held => Some(Class::Held),
@@ -82,7 +81,7 @@ impl HoldState {
         }
     }
 
-    /// Whether time can end it.
+    /// Whether the state is subject to expiry.
     pub fn can_expire(self) -> bool {
         matches!(self, Self::Held | Self::Paying)
     }
@@ -99,19 +98,19 @@ impl HoldState {
 }
 
 impl Record {
-    /// The state at a moment: a hold whose deadline has come is expired, swept or not.
+    /// The state at `at`. An overdue hold counts as expired even before it is swept.
     #[inline]
     pub(crate) fn state_at(&self, at: Timestamp) -> HoldState {
         if self.state.can_expire() && self.deadline <= at { HoldState::Expired } else { self.state }
     }
 
-    /// Whether its places are no longer its own although nobody has swept it yet.
+    /// Whether the hold has reached its deadline but has not been swept.
     #[inline]
     pub(crate) fn is_due(&self, at: Timestamp) -> bool {
         self.state.can_expire() && self.deadline <= at
     }
 
-    /// What it has now, as a grant.
+    /// The current grant.
     #[inline]
     pub(crate) fn grant(&self) -> Grant {
         Grant {
@@ -123,7 +122,7 @@ impl Record {
         }
     }
 
-    /// What it was granted first.
+    /// The original grant.
     pub(crate) fn first_grant(&self) -> Grant {
         match self.extra.as_ref().and_then(|extra| extra.first.as_ref()) {
             Some(first) => first.clone(),
@@ -134,19 +133,19 @@ impl Record {
         }
     }
 
-    /// Where its first answer was decided.
+    /// Log position of the original grant.
     pub(crate) fn decided_at(&self) -> LogPosition {
         let first = self.extra.as_ref().and_then(|extra| extra.first.as_ref());
         LogPosition::from_packed(first.map_or(self.fence, |first| first.fence).get())
     }
 
-    /// Keeps the first answer before the record changes in a way that would lose it.
+    /// Saves the original grant for retries. Call before changing the places or fence.
     pub(crate) fn keep_first_grant(&mut self) {
         let first = self.first_grant();
         self.extra.get_or_insert_default().first = Some(first);
     }
 
-    /// The answer to the command that made it.
+    /// The reply to the command that created the record.
     pub(crate) fn first_reply(&self) -> Reply {
         let grant = self.first_grant();
         if self.state.is_block() {

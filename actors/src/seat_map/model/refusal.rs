@@ -1,4 +1,4 @@
-//! What a seat map answers when it says no.
+//! Reasons for refusing a command.
 
 use proto::ids::{Fence, Legs, SeatNo, Timestamp, ZoneNo};
 
@@ -6,14 +6,13 @@ use super::layout_check::LayoutFault;
 use super::open::TripFault;
 use crate::collections::InlineVec;
 
-/// Why a command was not done. The variants stand in the order in which they are checked, so that a
-/// command that is wrong in two ways is always refused for the same one. (Only a late confirm meets the
-/// buyer's limit last.)
+/// Why a command was refused. Variants are listed in check order, and the first failure is
+/// reported. The exception is a late confirm, which checks the buyer limit last.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Refusal {
     /// The id was used before for another command. Make a new id.
     IdReused,
-    /// The batch itself is wrong: none of its commands was looked at. Correct the batch.
+    /// The batch is malformed, so none of its commands was evaluated. Correct the batch.
     BatchInvalid(BatchFault),
     /// A command of the batch was refused, so none was done. Correct that command or leave it out.
     InBatch {
@@ -37,7 +36,7 @@ pub enum Refusal {
         /// The name, or the number as text.
         zone: Box<str>,
     },
-    /// The zone is sold the other way: by seat instead of by number, or by number instead of by seat.
+    /// The command does not match the zone's kind: numbered or general admission.
     WrongZone {
         /// The zone.
         zone: ZoneNo,
@@ -53,9 +52,9 @@ pub enum Refusal {
     InvalidQuantity {
         /// How many places were asked for.
         quantity: u32,
-        /// The fewest that are allowed.
+        /// The minimum allowed.
         min: u32,
-        /// The most that are allowed.
+        /// The maximum allowed.
         max: u32,
     },
     /// The legs go beyond the last stop. Correct them.
@@ -65,39 +64,39 @@ pub enum Refusal {
         /// The last stop of the trip.
         last: u16,
     },
-    /// Nobody may board at this stop. Choose another one.
+    /// Boarding is not allowed at this stop. Choose another one.
     NoBoarding {
         /// The stop, counted from 0.
         stop: u16,
     },
-    /// Nobody may alight at this stop. Choose another one.
+    /// Alighting is not allowed at this stop. Choose another one.
     NoAlighting {
         /// The stop, counted from 0.
         stop: u16,
     },
     /// The time to live or payment window is out of its range. Correct it.
     InvalidTtl {
-        /// What was asked for, in milliseconds.
+        /// The requested duration, in milliseconds.
         ttl_ms: u64,
         /// The shortest that is allowed, in milliseconds.
         min_ms: u64,
         /// The longest that is allowed, in milliseconds.
         max_ms: u64,
     },
-    /// The sale is over. Nothing will be given out any more.
+    /// The sale is permanently closed.
     SaleClosed,
-    /// The sale has not begun. Come back when it has.
+    /// The sale has not started. Retry at `opens_at`.
     SaleNotOpen {
         /// When it begins.
         opens_at: Timestamp,
     },
-    /// The trip gives out no seats for the moment. Come back later.
+    /// Sales are suspended. Retry later.
     TripFrozen,
     /// The hold is larger than the trip allows. Hold fewer places at a time.
     MaxPerHoldExceeded {
         /// How many places were asked for.
         requested: u32,
-        /// The most that are allowed.
+        /// The maximum allowed.
         max: u32,
     },
     /// The trip counts places by buyer and the command names none. Name the buyer.
@@ -108,12 +107,12 @@ pub enum Refusal {
         has: u32,
         /// How many more were asked for.
         requested: u32,
-        /// The most that are allowed.
+        /// The maximum allowed.
         max: u32,
     },
-    /// There is no such hold, or it was finished and forgotten. Hold again.
+    /// The hold does not exist or is no longer retained. Create a new hold.
     UnknownHold,
-    /// There is no such block, or it was lifted. GrantRequest for the seat's story.
+    /// The block does not exist or was removed. Check the seat's history.
     UnknownBlock,
     /// The hold is a booking already. Cancel it to give its seats back.
     HoldConfirmed {
@@ -124,40 +123,41 @@ pub enum Refusal {
     HoldReleased,
     /// The booking was cancelled. Its places were freed once and are not freed again.
     HoldCancelled,
-    /// The hold's fencing number is another one: the caller acts on an outdated grant. Read the hold.
+    /// The caller's fence is stale. Read the hold to get the current one.
     HoldFenced {
         /// The hold's fencing number.
         fence: Fence,
     },
-    /// The hold has expired. Hold again; if it is paid, confirm with reacquire or give the money back.
+    /// The hold has expired. Hold again or, if it was paid, confirm with reacquire or refund.
     HoldExpired {
         /// When it expired.
         expired_at: Timestamp,
-        /// The fencing numbers of those who have its seats now; empty if all are free.
+        /// Fences of the seats' current owners; empty if all are free.
         winners: Winners,
     },
-    /// The hold has expired and its places could not be taken again. Give the money back.
+    /// The hold has expired and its places could not be reacquired. Refund the payment.
     HoldLost {
         /// When it expired.
         expired_at: Timestamp,
-        /// The fencing numbers of those who have its seats now; empty for general admission.
+        /// Fences of the seats' current owners; empty for general admission.
         winners: Winners,
     },
     /// The hold is not a booking yet. Release it instead.
     HoldNotConfirmed,
     /// The seat is not one of the hold's, or the hold has no seats of that kind. Read the hold.
     NotInHold {
-        /// The seat; `None` where the hold is general admission and the command is not, or vice versa.
+        /// The seat; `None` where the hold is general admission and the command is not, or vice
+        /// versa.
         seat: Option<SeatNo>,
     },
-    /// The hold has lived for as long as the trip allows. Confirm it or let it go.
+    /// The hold has reached its maximum lifetime. Confirm or release it.
     HoldCapReached {
-        /// When it expires for good.
+        /// Its final deadline.
         until: Timestamp,
     },
     /// Seats are not free. Take the alternatives, or come back at `retry_at`.
     SeatsTaken(Taken),
-    /// Not enough places are free. GrantRequest for fewer, or another zone, or come back later.
+    /// Not enough places are free. Request fewer, try another zone or retry later.
     InsufficientStock {
         /// The zone; `None` if every numbered zone was tried.
         zone: Option<ZoneNo>,
@@ -166,16 +166,16 @@ pub enum Refusal {
         /// How many are free at most.
         available: u32,
     },
-    /// Enough seats are free, but not side by side. GrantRequest again with adjacency preferred.
+    /// Enough seats are free, but they are not adjacent. Retry with adjacency preferred.
     NotAdjacent {
         /// How many seats were asked for.
         requested: u32,
-        /// How many are free side by side at most.
+        /// The longest run of adjacent free seats.
         longest: u32,
     },
 }
 
-/// The fencing numbers of those who have seats now: at most [`super::limits::MAX_WINNERS`].
+/// Fences of current seat owners: at most [`super::limits::MAX_WINNERS`].
 pub type Winners = InlineVec<Fence, 3>;
 
 /// A seat that does not exist.
@@ -187,12 +187,12 @@ pub enum SeatRef {
     Name(Box<str>),
 }
 
-/// Which seats are not free, and what to do about it.
+/// Details of a seat conflict.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Taken {
-    /// What stands in the way, by seat and leg: at most [`super::limits::MAX_BLOCKING`] entries.
+    /// Conflicts ordered by seat and leg: at most [`super::limits::MAX_BLOCKING`].
     pub blocking: InlineVec<Blocking, 2>,
-    /// When the first of the blocking holds expires at the earliest; `None` if all is sold or blocked.
+    /// Earliest expiry of a conflicting hold; `None` if all conflicts are bookings or blocks.
     pub retry_at: Option<Timestamp>,
     /// Free seats nearby, in the same zone and on the same legs, nearest first: at most
     /// [`super::limits::ALTERNATIVES`].
@@ -206,7 +206,7 @@ pub struct Blocking {
     pub seat: SeatNo,
     /// The legs on which its owner has it.
     pub legs: Legs,
-    /// What its owner has it for.
+    /// The occupancy class.
     pub state: Class,
 }
 
@@ -218,7 +218,7 @@ impl Default for Blocking {
     }
 }
 
-/// What a place is taken for. The number is its index into counters.
+/// The occupancy class of a place. The discriminant indexes the counters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub enum Class {
     /// A hold.
@@ -240,7 +240,7 @@ pub enum BatchFault {
         /// How many commands it has.
         commands: u32,
     },
-    /// It holds a command that has to stand alone: open, expire or a batch.
+    /// It contains a command that cannot be batched: open, expire or another batch.
     NotAllowed {
         /// The command's place, counted from 0.
         place: u16,
@@ -253,14 +253,13 @@ pub enum BatchFault {
 }
 
 impl Refusal {
-    /// The refusal's code: stable, one word, upper case. A batch has the code of the command that was
-    /// refused.
+    /// The refusal's code: stable, one word, upper case. A batch has the code of the command that
+    /// was refused.
     pub fn code(&self) -> &'static str {
         CODES[self.number()]
     }
 
-    /// Whether the refusal rests on counts that an expiry could change: before what is due has been
-    /// swept it is no answer yet.
+    /// Whether the refusal depends on counters, which are stale until due holds are swept.
     pub(crate) fn rests_on_counts(&self) -> bool {
         match self {
             Self::MaxPerBuyerExceeded { .. }
@@ -272,7 +271,7 @@ impl Refusal {
     }
 }
 
-/// Writes the one table of codes. The numbers are only for counting: they may change with a version.
+/// Defines the refusal codes. The numbers only index counters and may change between versions.
 macro_rules! codes {
     ($($number:literal $code:literal $variant:ident $(($any:tt))? $({ $rest:tt })?;)*) => {
         /// The codes of all refusals, by their numbers.

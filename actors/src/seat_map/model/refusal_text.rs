@@ -1,5 +1,4 @@
-//! Refusals as sentences, for logs and for people without a catalogue of texts. Programs read the code
-//! and the fields.
+//! Human-readable refusal messages. Programs should use the code and fields instead.
 
 use std::fmt::{self, Display};
 
@@ -55,7 +54,7 @@ impl fmt::Display for Refusal {
 impl std::error::Error for Refusal {}
 
 impl Refusal {
-    /// The sentences about holds and stock.
+    /// Formats refusals about holds and availability.
     fn fmt_about_hold(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::UnknownHold => f.write_str("there is no such hold, or it is forgotten"),

@@ -1,26 +1,25 @@
-//! What a seat map answers when it says yes.
+//! Replies to successful commands.
 
 use proto::ids::{Fence, HoldId, Legs, LogPosition, Timestamp, ZoneNo};
 
 use super::command::SeatList;
 use super::refusal::Refusal;
 
-/// The answer to a command: what was done, or why not.
+/// The result of a command.
 pub type Outcome = Result<Reply, Refusal>;
 
-/// The answer before a command is put into the log.
+/// The result of checking a command before it is proposed.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Check {
-    /// The id has been answered before: where, and the first answer; or a refusal because the id came
-    /// back with another body.
+    /// A duplicate id: the original position and outcome, or a refusal if the body differs.
     Known(LogPosition, Outcome),
-    /// The seat map says no as it stands; nothing has to be logged.
+    /// The current state refuses the command. No log entry is needed.
     Refuse(Refusal),
-    /// Only the log can tell.
+    /// The command must be proposed.
     Propose,
 }
 
-/// What was done.
+/// The result of a successful command.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reply {
     /// The trip is on sale.
@@ -32,7 +31,7 @@ pub enum Reply {
     },
     /// Places are held.
     Held(Grant),
-    /// The hold lives on.
+    /// The hold was extended.
     Extended {
         /// The hold.
         hold: HoldId,
@@ -62,12 +61,12 @@ pub enum Reply {
     },
     /// Places of the booking are free.
     Cancelled {
-        /// The hold that the booking was.
+        /// The booking's hold id.
         hold: HoldId,
         /// How many places are still booked.
         left: u32,
     },
-    /// The hold or booking has other seats.
+    /// The seats were swapped.
     Swapped(Grant),
     /// The places are out of sale.
     Blocked {
@@ -83,18 +82,18 @@ pub enum Reply {
         /// How many places are still blocked by it.
         left: u32,
     },
-    /// No seats are given out until thawed.
+    /// Sales were suspended.
     Frozen,
-    /// Seats are given out again.
+    /// Sales were resumed.
     Thawed,
-    /// No seats are given out any more.
+    /// Sales were permanently closed.
     SalesClosed,
     /// What was due has expired.
     Expired {
         /// How many holds expired.
         count: u32,
     },
-    /// Every command of the batch was done: their answers, in order.
+    /// The replies to the batch's commands, in order.
     Batch(Vec<Reply>),
 }
 
@@ -118,11 +117,11 @@ pub struct Grant {
 pub enum Places {
     /// Numbered seats, ascending.
     Seats(SeatList),
-    /// So many places of a general-admission zone.
+    /// A quantity of general-admission places.
     Quantity {
         /// The zone.
         zone: ZoneNo,
-        /// How many.
+        /// Number of places.
         count: u32,
     },
 }
@@ -134,7 +133,7 @@ impl Places {
         Self::Seats(SeatList::new())
     }
 
-    /// How many places.
+    /// Number of places.
     pub fn count(&self) -> u32 {
         match self {
             Self::Seats(seats) => u32::try_from(seats.len()).expect("a list of seats is bounded"),

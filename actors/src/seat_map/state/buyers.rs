@@ -1,4 +1,4 @@
-//! How many places every buyer has, for trips that limit it.
+//! Per-buyer place counts, for trips with a buyer limit.
 
 use std::collections::BTreeMap;
 
@@ -14,15 +14,15 @@ impl Buyers {
         self.0.get(buyer).copied().unwrap_or(0)
     }
 
-    /// Counts places as the buyer's.
+    /// Increases the buyer's count.
     pub(crate) fn add(&mut self, buyer: &BuyerId, places: u32) {
         *self.0.entry(buyer.clone()).or_insert(0) += places;
     }
 
-    /// Counts places as no longer the buyer's.
+    /// Decreases the buyer's count.
     ///
     /// # Panics
-    /// If the buyer does not have so many.
+    /// If the buyer has fewer places.
     pub(crate) fn subtract(&mut self, buyer: &BuyerId, places: u32) {
         let count = self.0.get_mut(buyer).expect("a buyer with places is counted");
         *count -= places;

@@ -1,4 +1,4 @@
-//! How many places of each zone are taken on each leg, and for what.
+//! Counts of occupied places by class, zone and leg.
 
 use proto::ids::{Legs, ZoneNo};
 
@@ -8,10 +8,10 @@ use crate::seat_map::model::Class;
 /// Taken places of one zone on one leg, by [`Class`].
 pub(crate) type Taken = [u32; CLASSES];
 
-/// How many classes there are.
+/// Number of [`Class`] variants.
 const CLASSES: usize = 4;
 
-/// Classes times zones times legs. A hold counts on all its legs in one class, so these stand together.
+/// Counters indexed by class, zone and leg, so that a hold updates a contiguous range.
 #[derive(Clone, Debug)]
 pub(crate) struct Counters {
     leg_count: u32,
@@ -20,17 +20,17 @@ pub(crate) struct Counters {
     cells: Cells,
 }
 
-/// Where the counters are. Apart from their trip they are one more page of memory for each hold to wait for.
+/// Counter storage. Inline storage saves each hold an access to another memory page.
 #[derive(Clone, Debug)]
 enum Cells {
-    /// Those of a trip with one zone and one leg.
+    /// Inline, for a trip with one zone and one leg.
     InPlace(Taken),
-    /// Those of any other.
+    /// Heap-allocated, for all other trips.
     Apart(Box<[u32]>),
 }
 
 impl Counters {
-    /// Nothing taken anywhere.
+    /// Creates zeroed counters.
     pub(crate) fn new(zones: usize, leg_count: u16) -> Self {
         let stride = zones * usize::from(leg_count);
         let cells = match stride {
@@ -53,7 +53,7 @@ impl Counters {
         change_each(self.cells_of(zone, legs, class), |cell| *cell -= count);
     }
 
-    /// Asks for the counters that a hold changes, at both ends.
+    /// Prefetches the first and last counter that a hold updates.
     #[inline]
     pub(crate) fn prefetch(&self, zone: ZoneNo, legs: Legs) {
         let Cells::Apart(cells) = &self.cells else { return };
@@ -62,7 +62,7 @@ impl Counters {
         fetch(&cells[usize::from(legs.to() - 1)]);
     }
 
-    /// What is taken of a zone on one leg.
+    /// A zone's counts on one leg.
     pub(crate) fn on_leg(&self, zone: ZoneNo, leg: u16) -> Taken {
         std::array::from_fn(|class| self.cells()[self.start_of(class, zone) + usize::from(leg)])
     }
@@ -74,7 +74,7 @@ impl Counters {
         taken.max().expect("legs are never empty")
     }
 
-    /// Every counter, to compare.
+    /// All counters.
     pub(crate) fn cells(&self) -> &[u32] {
         match &self.cells {
             Cells::InPlace(cells) => cells,
@@ -107,7 +107,8 @@ impl Counters {
     }
 }
 
-/// One leg is counted without a loop: of a short loop compilers make masked vector stores, which some processors take long for.
+/// Updates each cell. A single leg bypasses the loop, which compiles to masked vector stores that
+/// are slow on some CPUs.
 #[inline]
 fn change_each(cells: &mut [u32], change: impl Fn(&mut u32)) {
     match cells {

@@ -1,7 +1,7 @@
-//! Which hold expires next: a heap of four children a node, in which every hold knows its place.
+//! An indexed 4-ary min-heap of hold deadlines.
 //!
-//! Holds that live equally long come in order, so an insertion is nearly always one write at the end.
-//! The order of holds with equal deadlines depends on history: whoever takes several out sorts them.
+//! Holds with equal TTLs arrive in deadline order, so most insertions are appends. The order of
+//! ties depends on history, so callers must sort the slots they pop.
 
 use proto::ids::Timestamp;
 
@@ -11,10 +11,10 @@ use crate::seat_map::model::NONE;
 /// Children of a node: four share a cache line.
 const CHILDREN: usize = 4;
 
-/// Holds that are looked at ahead of their end: the earliest, and its children.
+/// Number of holds prefetched before expiry: the root and its children.
 const FIRST_DUE: usize = 1 + CHILDREN;
 
-/// Nodes among which a gap sinks at first: three levels of the heap.
+/// Number of nodes in the top three levels.
 const TOP: usize = FIRST_DUE + CHILDREN * CHILDREN;
 
 /// The deadlines of all live holds, by slot.
@@ -22,16 +22,16 @@ const TOP: usize = FIRST_DUE + CHILDREN * CHILDREN;
 pub(crate) struct Deadlines {
     /// A row for each slot.
     rows: Vec<Row>,
-    /// So many rows have a node of the heap: no node is later than its children.
+    /// Number of rows that contain a heap node.
     len: usize,
     /// The earliest deadline, if there is any.
     earliest: Timestamp,
-    /// No deadline is later.
+    /// Upper bound on all deadlines.
     latest: Timestamp,
 }
 
-/// The n-th node of the heap, and the place of the n-th slot. While a trip fills these are of the same hold, and entering
-/// it touches one line.
+/// Heap node n and the heap position of slot n. While a trip fills, both belong to the same hold,
+/// so an insertion touches one cache line.
 #[derive(Clone, Copy, Debug)]
 struct Row {
     /// The node's deadline.
@@ -49,26 +49,26 @@ impl Deadlines {
         (self.len > 0).then_some(self.earliest)
     }
 
-    /// Asks for the place where the next deadline will be entered.
+    /// Prefetches the row for the next insertion.
     #[inline]
     pub(crate) fn prefetch(&self) {
         fetch_item(&self.rows, self.len);
     }
 
-    /// Asks for what says which holds are due first, and which take their places.
+    /// Prefetches the top levels and the last node, which a pop reads.
     #[inline]
     pub(crate) fn prefetch_first(&self) {
         self.heap().iter().take(TOP).step_by(CHILDREN).for_each(fetch);
         self.heap().last().into_iter().for_each(fetch);
     }
 
-    /// Asks for what says where a slot stands.
+    /// Prefetches a slot's heap position.
     #[inline]
     pub(crate) fn prefetch_place(&self, slot: u32) {
         fetch_item(&self.rows, slot as usize);
     }
 
-    /// The slots that are due at `at`, as far as they are the earliest or stand next to it.
+    /// Slots due at `at` among the root and its children.
     #[inline]
     pub(crate) fn first_due(&self, at: Timestamp) -> impl Iterator<Item = u32> + '_ {
         self.heap().iter().take(FIRST_DUE).filter(move |node| node.at <= at).map(|node| node.slot)
@@ -96,7 +96,7 @@ impl Deadlines {
         if place == 0 || at < self.earliest {
             self.earliest = at;
         }
-        // The latest stands behind its parent, which need not be looked at.
+        // A new maximum needs no comparison with its parent.
         let place = if at >= self.latest { place } else { self.rise(place, at) };
         self.latest = self.latest.max(at);
         self.set(place, at, slot);
@@ -123,7 +123,7 @@ impl Deadlines {
         }
     }
 
-    /// Takes out a slot that is due at `at`.
+    /// Pops the earliest slot if it is due at `at`.
     pub(crate) fn pop_due(&mut self, at: Timestamp) -> Option<u32> {
         let slot = self.heap().first().filter(|first| first.at <= at)?.slot;
         self.remove(slot);
@@ -136,7 +136,7 @@ impl Deadlines {
         self.heap().get(place as usize).map(|node| node.at)
     }
 
-    /// Whether the heap is in order and every place is right.
+    /// Checks the heap order, position index and cached bounds.
     pub(crate) fn is_sound(&self) -> bool {
         let heap = self.heap();
         let ordered =
@@ -160,7 +160,7 @@ impl Deadlines {
         &self.rows[..self.len]
     }
 
-    /// Moves a gap up until its parent is not later than `at`; says where it came to rest.
+    /// Moves a gap up until its parent is not later than `at`. Returns its final position.
     fn rise(&mut self, mut gap: usize, at: Timestamp) -> usize {
         while gap > 0 && self.rows[(gap - 1) / CHILDREN].at > at {
             gap = self.fill(gap, (gap - 1) / CHILDREN);
@@ -168,7 +168,7 @@ impl Deadlines {
         gap
     }
 
-    /// Moves a gap down until no child is earlier than `at`; says where it came to rest.
+    /// Moves a gap down until no child is earlier than `at`. Returns its final position.
     fn sink(&mut self, mut gap: usize, at: Timestamp) -> usize {
         loop {
             let children = (gap * CHILDREN + 1..self.len).take(CHILDREN);
@@ -179,14 +179,14 @@ impl Deadlines {
         }
     }
 
-    /// Moves a node into a gap; gives the gap that it leaves.
+    /// Moves a node into a gap and returns the vacated position.
     #[inline]
     fn fill(&mut self, gap: usize, from: usize) -> usize {
         self.set(gap, self.rows[from].at, self.rows[from].slot);
         from
     }
 
-    /// Writes a node and remembers its place.
+    /// Writes a node and updates the position index.
     #[inline]
     fn set(&mut self, place: usize, at: Timestamp, slot: u32) {
         let node = &mut self.rows[place];
@@ -199,7 +199,7 @@ impl Deadlines {
 mod tests {
     use super::*;
 
-    /// Compared with a sorted list under a fixed, irregular order of insertions and removals.
+    /// Compares the heap with a sorted list over seeded random operations.
     #[test]
     fn the_earliest_deadline_is_always_first() {
         let mut deadlines = Deadlines::default();

@@ -1,12 +1,12 @@
-//! What is finished but still remembered: a list in order of finishing, oldest first, forgotten in that order.
+//! The idempotency log: a FIFO of finished records and command outcomes.
 //!
-//! Nearly all of it is never looked at again, so it is kept as its bytes ([`finished::put`]), some 70 each,
-//! and read when a late retry or confirm asks for it.
+//! Entries are rarely read, so they stay encoded ([`finished::put`], about 70 bytes each) until a
+//! retry or late confirm needs them.
 //!
-//! It is kept in *pages* of [`PAGE_ENTRIES`]. The last one is open; those before it are sealed: what a snapshot
-//! writes of a trip each time has only their digests, and their content is written once. A sealed page changes
-//! when a late confirm brings one of its holds back to life. What is forgotten at the beginning of the first
-//! page is still in its content; how many are left is told with the digest.
+//! They are grouped into pages of [`PAGE_ENTRIES`]. All pages but the last are sealed. Snapshots
+//! write a sealed page once and then refer to it by digest, unless a late confirm reacquires one of
+//! its holds. Eviction does not rewrite the first page: the number of remaining entries is stored
+//! with the digest.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -18,17 +18,17 @@ use crate::seat_map::codec::values::finished;
 use crate::seat_map::codec::values::finished::Finished;
 use crate::seat_map::model::limits::{MAX_PAGES, PAGE_ENTRIES};
 
-/// Bytes for which a page has room when something is added to it.
+/// Bytes reserved before each append.
 const ROOM_BYTES: usize = 96;
 
-/// Bytes for which a trip's first page has room: its first few holds end there. To move it later is a wait for memory, and
-/// leaves a hole for which the next trip waits.
+/// Initial capacity of the first page. It fits a few holds, which avoids the cache misses and
+/// fragmentation of an early reallocation.
 const FIRST_ROOM_BYTES: usize = 4 * ROOM_BYTES;
 
-/// The largest piece of memory that the next page takes over from the one before it, in bytes.
+/// Largest buffer reused for the next page, in bytes.
 const MAX_REUSED_BYTES: usize = 4 * ROOM_BYTES * PAGE_ENTRIES;
 
-/// The list.
+/// Finished records and command outcomes, oldest first.
 #[derive(Clone, Debug)]
 pub(crate) struct IdempotencyLog {
     /// How many entries there are.
@@ -37,38 +37,38 @@ pub(crate) struct IdempotencyLog {
     since: Timestamp,
     /// Bytes of all entries.
     bytes: usize,
-    /// The number of the first page: so many have been forgotten as a whole.
+    /// Number of the first page, which equals the count of evicted pages.
     first_page: u64,
     /// All pages; the last one is open.
     pages: VecDeque<Page>,
-    /// Sealed pages that changed since somebody took them. No part of the state: only for who keeps pages.
+    /// Sealed pages modified since the last `take_changed`. Not replicated.
     changed: Vec<u64>,
 }
 
-/// Where an entry is: the low bits of its page's number, and its place among those that were written there.
+/// An entry's location: the low bits of its page number, and its index in the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Place(u32);
 
-/// Something finished, as its bytes.
+/// An encoded [`Finished`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Entry<'a>(pub(crate) &'a [u8]);
 
 /// A run of entries.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Page {
-    /// The entries, each behind its length; also those that are no longer there.
+    /// Length-prefixed entries, including removed ones.
     content: Vec<u8>,
-    /// Where the first one that is still there begins.
+    /// Offset of the first retained entry.
     begin: usize,
-    /// A bit for each that was written and is still there.
+    /// Bitmap of retained entries.
     there: u64,
-    /// How many were written.
+    /// Number of entries written to `content`.
     written: u32,
-    /// How many are still there.
+    /// Number of retained entries.
     pub(crate) left: u32,
-    /// How many have been put into the page, by whomever: those that a snapshot did not keep are not written here.
+    /// Number of entries ever added, including those omitted by a snapshot restore.
     pub(crate) filled: u32,
-    /// The sum of the digests of all that are still there.
+    /// Sum of the digests of retained entries.
     pub(crate) digest: u64,
 }
 
@@ -89,7 +89,7 @@ impl IdempotencyLog {
         self.len
     }
 
-    /// How many of them are in sealed pages.
+    /// Number of entries in sealed pages.
     pub(crate) fn sealed_entries(&self) -> usize {
         self.len - self.pages.back().map_or(0, |page| page.left as usize)
     }
@@ -127,27 +127,26 @@ impl IdempotencyLog {
         self.pages.iter()
     }
 
-    /// The entries of a page by its number, as far as they are still there.
+    /// The retained entries of a page.
     pub(crate) fn page(&self, number: u64) -> impl Iterator<Item = (Place, Entry<'_>)> {
         let page = number.checked_sub(self.first_page).and_then(|at| self.pages.get(at as usize));
         let entries = page.into_iter().flat_map(Page::entries);
         entries.map(move |(at, entry)| (Place::new(number, at), entry))
     }
 
-    /// Takes the numbers of the sealed pages that changed since they were taken last. One that changes from now
-    /// on is told the next time.
+    /// Returns and clears the list of modified sealed pages.
     pub(crate) fn take_changed(&mut self) -> Vec<u64> {
         std::mem::take(&mut self.changed)
     }
 
-    /// A sealed page has changed.
+    /// Marks a sealed page as modified.
     pub(crate) fn changes(&mut self, number: u64) {
         if !self.changed.contains(&number) {
             self.changed.push(number);
         }
     }
 
-    /// Asks for what says where something would be remembered.
+    /// Prefetches the header of the open idempotency page.
     #[inline]
     pub(crate) fn prefetch(&self) {
         if let Some(page) = self.pages.back() {
@@ -155,7 +154,7 @@ impl IdempotencyLog {
         }
     }
 
-    /// Asks for the place itself: after [`IdempotencyLog::prefetch`].
+    /// Prefetches the append position. Call after [`IdempotencyLog::prefetch`].
     #[inline]
     pub(crate) fn prefetch_end(&self) {
         if let Some(page) = self.pages.back() {
@@ -163,7 +162,7 @@ impl IdempotencyLog {
         }
     }
 
-    /// Adds what finishes now, as `write` writes it ([`finished::put`]).
+    /// Appends an entry, which `write` must encode in the format of [`finished::put`].
     #[inline]
     pub(crate) fn append(&mut self, at: Timestamp, write: impl FnOnce(&mut Vec<u8>)) -> Place {
         if self.pages.back().is_none_or(|page| page.filled as usize >= PAGE_ENTRIES) {
@@ -180,7 +179,7 @@ impl IdempotencyLog {
         Place::new(number, place)
     }
 
-    /// Takes an entry out, wherever it stands.
+    /// Removes the entry at `place`.
     pub(crate) fn take_out(&mut self, place: Place) {
         let at = self.page_at(place);
         let number = self.first_page + at as u64;
@@ -191,8 +190,8 @@ impl IdempotencyLog {
         self.taken_out(1, bytes);
     }
 
-    /// Forgets what finished first, for as long as `is_over` says so of when it did, up to the end of a page. Tells
-    /// each id and where it was.
+    /// Evicts entries from the first page while their finish time satisfies `is_over`. Reports each
+    /// id and location to the callback.
     pub(crate) fn forget_first(
         &mut self,
         mut is_over: impl FnMut(Timestamp) -> bool,
@@ -217,33 +216,33 @@ impl IdempotencyLog {
         content + self.pages.capacity() * size_of::<Page>()
     }
 
-    /// Begins with another number than 0, for who restores pages: those before it have been forgotten.
+    /// Sets the first page number during a restore.
     pub(crate) fn begin_at(&mut self, first_page: u64) {
         debug_assert!(self.pages.is_empty(), "it is done before anything is remembered");
         self.first_page = first_page;
     }
 
-    /// Begins the next page, also when the last one is not full, for who restores pages.
+    /// Seals the open page and starts a new one. A restore may seal a page that is not full.
     #[cold]
     pub(crate) fn begin_page(&mut self) {
         let first = || Vec::with_capacity(FIRST_ROOM_BYTES);
         let content = self.pages.back_mut().map_or_else(first, Page::seal);
         if self.pages.is_empty() {
-            // Trips where little ends are many.
+            // Many trips never need a second page.
             self.pages.reserve_exact(1);
         }
         self.pages.push_back(Page { content, ..Page::default() });
         self.drop_empty_pages();
     }
 
-    /// Says how many have been put into the last page, for who restores it: some may be forgotten.
+    /// Restores the last page's fill count, which includes evicted entries.
     pub(crate) fn filled(&mut self, count: u32) {
         if let Some(page) = self.pages.back_mut() {
             page.filled = count;
         }
     }
 
-    /// Whether what is counted is there, and digests are right.
+    /// Checks counts and digests against the entries.
     pub(crate) fn is_sound(&self) -> bool {
         let filled = self.pages.len() <= 1 || self.pages.front().is_some_and(|page| page.left > 0);
         let left: usize = self.pages.iter().map(|page| page.left as usize).sum();
@@ -255,13 +254,13 @@ impl IdempotencyLog {
             && self.pages.iter().all(Page::is_sound)
     }
 
-    /// Where the page of a place stands.
+    /// Index into `pages` for a location.
     fn page_at(&self, place: Place) -> usize {
         let first = Place::new(self.first_page, 0);
         (place.0.wrapping_sub(first.0) & Place::MASK) as usize / PAGE_ENTRIES
     }
 
-    /// So many entries have been taken out, and so many bytes with them.
+    /// Updates the totals and the oldest timestamp after a removal.
     fn taken_out(&mut self, count: usize, bytes: usize) {
         self.len -= count;
         self.bytes -= bytes;
@@ -270,7 +269,7 @@ impl IdempotencyLog {
         self.since = oldest.map_or(Timestamp::default(), |(_, entry)| entry.at());
     }
 
-    /// Forgets sealed pages at the beginning that have nothing left.
+    /// Drops leading sealed pages that are empty.
     fn drop_empty_pages(&mut self) {
         while self.pages.len() > 1 && self.pages.front().is_some_and(|page| page.left == 0) {
             self.pages.pop_front();
@@ -280,7 +279,7 @@ impl IdempotencyLog {
 }
 
 impl Place {
-    /// Bits of a place: those above are free for whoever keeps it.
+    /// Width of a location. Callers may use the higher bits as tags.
     pub(crate) const BITS: u32 = 30;
     const MASK: u32 = (1 << Self::BITS) - 1;
 
@@ -298,7 +297,7 @@ impl Place {
         Self(number & Self::MASK)
     }
 
-    /// Which of the entries of its page it is.
+    /// The entry's index in its page.
     fn in_page(self) -> u32 {
         self.0 % PAGE_ENTRIES as u32
     }
@@ -315,19 +314,19 @@ impl Entry<'_> {
         finished::name(self.0).1
     }
 
-    /// What it was.
+    /// Decodes the entry.
     pub(crate) fn read(self) -> Finished {
         finished::read(self.0)
     }
 }
 
 impl Page {
-    /// The entries that are still there, each with its place among those that were written.
+    /// Retained entries with their indexes.
     fn entries(&self) -> impl Iterator<Item = (u32, Entry<'_>)> {
         self.walk().map(|(at, _, entry)| (at, entry))
     }
 
-    /// The same, with where each begins.
+    /// Retained entries with their indexes and byte offsets.
     fn walk(&self) -> impl Iterator<Item = (u32, usize, Entry<'_>)> {
         let mut rest = &self.content[self.begin..];
         let entries = std::iter::from_fn(move || {
@@ -341,7 +340,7 @@ impl Page {
         placed.filter(|(at, ..)| self.there >> at & 1 == 1)
     }
 
-    /// Adds an entry; gives its place and its length.
+    /// Appends an entry and returns its index and length.
     #[inline]
     fn append(&mut self, write: impl FnOnce(&mut Vec<u8>)) -> (u32, usize) {
         self.content.reserve(ROOM_BYTES);
@@ -358,7 +357,7 @@ impl Page {
         (at, self.content.len() - entry)
     }
 
-    /// Takes an entry out; gives its length.
+    /// Removes an entry and returns its length.
     fn take_out(&mut self, at: u32) -> usize {
         let (_, _, entry) = self.walk().find(|(place, ..)| *place == at).expect("it is there");
         let (digest, bytes) = (finished::digest(entry.0), entry.0.len());
@@ -371,7 +370,7 @@ impl Page {
         bytes
     }
 
-    /// Takes out the first entries for as long as `is_over` says so; gives how many, and their bytes.
+    /// Evicts leading entries while `is_over` is true. Returns their count and total size.
     fn forget_first(&mut self, mut is_over: impl FnMut(u32, Entry<'_>) -> bool) -> (usize, usize) {
         let (mut there, mut count, mut bytes, mut begin) = (self.there, 0, 0, self.content.len());
         for (at, entry_begin, entry) in self.walk() {
@@ -383,7 +382,7 @@ impl Page {
             count += 1;
             bytes += entry.0.len();
         }
-        // Nothing is left of most pages then, and nobody has to read their entries again.
+        // Usually the page is now empty, so nothing needs rehashing.
         self.digest = match there {
             0 => 0,
             _ => self.walk().take(count).fold(self.digest, |left, (.., entry)| {
@@ -396,7 +395,7 @@ impl Page {
         (count, bytes)
     }
 
-    /// A trip where little ends keeps its page for long: what is gone from it gives its room to what comes.
+    /// Reclaims the space of evicted entries, since a quiet trip keeps its page for a long time.
     fn make_room(&mut self) {
         if self.begin * 2 > self.content.len() {
             self.content.drain(..self.begin);
@@ -404,7 +403,7 @@ impl Page {
         }
     }
 
-    /// Keeps no more room than it needs; gives the rest to the page that comes next.
+    /// Copies the content to an exact-size buffer and returns the old buffer for reuse.
     fn seal(&mut self) -> Vec<u8> {
         let exact = self.content.as_slice().to_vec();
         let mut room = std::mem::replace(&mut self.content, exact);
@@ -412,7 +411,7 @@ impl Page {
         if room.capacity() > MAX_REUSED_BYTES { Vec::new() } else { room }
     }
 
-    /// Whether what is counted is there, in order of finishing, and the digest is right.
+    /// Checks counts and digests against the entries.
     fn is_sound(&self) -> bool {
         let digests = self.entries().map(|(_, entry)| finished::digest(entry.0));
         self.digest == digests.fold(0, u64::wrapping_add)

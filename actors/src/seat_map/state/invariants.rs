@@ -1,5 +1,5 @@
-//! What is always true of a seat map, whatever was applied. Tests check it after every step, replicas
-//! can check it online, and chaos runs check it at the end.
+//! Seat map invariants. Tests check them after every step and chaos runs at the end; replicas can
+//! check them online.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -15,7 +15,7 @@ use crate::seat_map::codec::values::finished::Finished;
 use crate::seat_map::model::limits::MAX_REMEMBERED;
 use crate::seat_map::model::{Places, Record, ZoneKind};
 
-/// Something that is never true unless the seat map has a fault.
+/// A violated invariant, which indicates a bug.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Violation {
     /// Two owners have a seat on the same leg.
@@ -50,18 +50,18 @@ pub enum Violation {
     Deadlines,
     /// A buyer's counter is not the sum of the buyer's live holds and bookings.
     Buyers,
-    /// The table of ids does not hold exactly what is known.
+    /// The id index does not match the records and the idempotency log.
     Ids,
-    /// What is remembered is out of order or beyond its limit.
+    /// The idempotency log is inconsistent or exceeds its limit.
     Memory,
-    /// A record contradicts itself.
+    /// A record is inconsistent.
     Record {
         /// The record.
         hold: HoldId,
     },
-    /// The kept changes do not lead to the version.
+    /// The journal does not match the trip version.
     Changes,
-    /// The terms of sale are not the trip's.
+    /// The cached sale terms do not match the trip.
     Terms,
 }
 
@@ -88,7 +88,7 @@ impl fmt::Display for Violation {
 
 impl std::error::Error for Violation {}
 
-/// Checks everything that is always true. It takes as long as rebuilding the state.
+/// Checks all invariants. Costs about as much as rebuilding the state.
 pub fn check(map: &SeatMap) -> Result<(), Violation> {
     check_records(map)?;
     check_seats(map)?;

@@ -1,8 +1,8 @@
-//! The last changes of many trips, kept for watchers.
+//! A ring buffer of recent changes, for watchers.
 //!
-//! A shard has one journal for all of its trips: it is bounded however many trips there are, a trip that
-//! sells fast has more of it than one that rests, and writing a change costs the next cache line instead
-//! of a far one. The changes of one trip are a chain from the newest to older ones.
+//! All trips of a shard share one journal. This bounds memory regardless of the trip count, gives
+//! busy trips more history and keeps writes sequential. Each trip's changes form a linked list,
+//! newest first.
 
 use std::fmt;
 
@@ -13,24 +13,22 @@ use crate::seat_map::model::limits::MAX_CHANGES;
 /// The end of a chain.
 pub(crate) const NOWHERE: u64 = u64::MAX;
 
-/// Changes from when a place is asked for until it is written: memory takes longer than one hold does.
+/// Prefetch distance in entries. A memory access takes longer than applying one hold.
 const FETCHED_AHEAD: usize = 4;
 
-/// The last changes of some trips. A pointer, so that lending it moves little; a journal without a
-/// place of its own gets one at its first change. A clone is empty: what a copy of a trip goes through
-/// is not what the trip went through.
+/// Recent changes of one or more trips. Boxed so that lending it is cheap; the default journal
+/// allocates on first use. A clone is empty, because a copied trip has its own history.
 #[derive(Default)]
 pub struct Journal(Option<Box<Ring>>);
 
-/// The changes with numbers from `oldest` to below `next`, each in the place that its number has when
-/// counted modulo the limit. Numbers go up.
+/// Changes numbered `oldest..next`, each stored at its number modulo `limit`.
 struct Ring {
     entries: Vec<Entry>,
     oldest: u64,
     next: u64,
-    /// The place of `next`.
+    /// The index of `next`.
     at: usize,
-    /// So many are kept.
+    /// Capacity in changes.
     limit: u64,
 }
 
@@ -50,7 +48,7 @@ impl Journal {
         Self(Some(Box::new(Ring::new(limit))))
     }
 
-    /// Adds a change to the chain that ends at `before`; gives the new end.
+    /// Appends a change linked to `before` and returns its number.
     #[inline]
     pub(crate) fn push(&mut self, before: u64, change: Change) -> u64 {
         self.0.get_or_insert_with(|| Box::new(Ring::new(MAX_CHANGES))).push(before, change)
@@ -61,7 +59,7 @@ impl Journal {
         self.0.as_ref().map_or(0, |ring| ring.next)
     }
 
-    /// Takes back every change from a number on. What they have pushed out stays forgotten.
+    /// Rolls back all changes from `number` on. Entries that they overwrote are not restored.
     pub(crate) fn forget_from(&mut self, number: u64) {
         if let Some(ring) = &mut self.0 {
             let next = ring.next.min(number.max(ring.oldest));
@@ -101,7 +99,7 @@ impl Ring {
             None => self.entries.push(Entry { change, before }),
         }
         self.go_to(number + 1, self.at + 1);
-        // What is there has to be read before it is replaced, and was written long ago.
+        // Overwriting an entry reads it first, and it is unlikely to be cached.
         if let Some(place) = self.entries.get(self.at + FETCHED_AHEAD) {
             fetch_whole(place);
         }
@@ -109,7 +107,7 @@ impl Ring {
         number
     }
 
-    /// Goes on with a number, whose place is `at` or the first one behind the last.
+    /// Sets the next number and its index, wrapping at the end of the buffer.
     #[inline]
     fn go_to(&mut self, next: u64, at: usize) {
         self.next = next;

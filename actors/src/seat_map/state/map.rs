@@ -13,11 +13,11 @@ use super::registry::Registry;
 use super::terms::Terms;
 use crate::seat_map::model::{Change, Open};
 
-/// The state of one trip. What every hold touches comes first: a trip out of many is in no cache.
+/// The state of one trip. Fields used by every hold come first, to reduce cache misses.
 #[derive(Clone)]
 #[repr(C)]
 pub struct SeatMap {
-    /// The latest log time seen: time does not run backwards here even if a caller lets it.
+    /// The latest log time seen. Monotonic even if the caller's timestamps are not.
     pub(in crate::seat_map) clock: Timestamp,
     /// The last command applied.
     pub(in crate::seat_map) position: LogPosition,
@@ -25,49 +25,49 @@ pub struct SeatMap {
     pub(in crate::seat_map) version: u64,
     /// The number of the last change in the journal.
     pub(in crate::seat_map) last_change: u64,
-    /// Where the answer to the last command was decided. No part of the state: only for whoever asked.
+    /// Position of the last command's original outcome. Not replicated.
     pub(in crate::seat_map) decided_at: LogPosition,
-    /// How many holds the last command found expired. No part of the state: only for counting.
+    /// Number of holds that expired before the last command, for metrics. Not replicated.
     pub(in crate::seat_map) swept: u32,
-    /// Whether no seats are given out for the moment.
+    /// Whether sales are suspended.
     pub(in crate::seat_map) frozen: bool,
-    /// Whether no seats are given out any more.
+    /// Whether sales are permanently closed.
     pub(in crate::seat_map) closed: bool,
     /// Where changes are written: the trip's own journal, or one lent to it.
     pub(in crate::seat_map) journal: Journal,
-    /// What every hold is checked against.
+    /// Cached sale rules.
     pub(in crate::seat_map) terms: Terms,
-    /// Live holds, bookings and blocks, and what is remembered of finished ones.
+    /// Live holds, bookings and blocks, and the idempotency log.
     pub(in crate::seat_map) registry: Registry,
     /// When the live holds expire.
     pub(in crate::seat_map) deadlines: Deadlines,
-    /// Who has which seat on which leg.
+    /// Seat ownership by leg.
     pub(in crate::seat_map) occupancy: Occupancy,
     /// How many places are taken, by zone, leg and class.
     pub(in crate::seat_map) counters: Counters,
-    /// The command that put it on sale: known for as long as the trip exists.
+    /// Id of the `Open` command, retained for the lifetime of the trip.
     pub(in crate::seat_map) opened_by: CommandId,
-    /// The trip as it was put on sale. From here on nothing is touched by every hold.
+    /// The trip definition. This is the first field outside the hot prefix.
     pub(in crate::seat_map) open: Arc<Open>,
-    /// Where that was decided.
+    /// Log position of the `Open` command.
     pub(in crate::seat_map) opened_at: LogPosition,
     /// How many places every buyer has; empty unless the trip limits it.
     pub(in crate::seat_map) buyers: Buyers,
 }
 
-/// What a command is applied with.
+/// Context of the command being applied.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::seat_map) struct ApplyContext {
     /// The log time.
     pub(in crate::seat_map) at: Timestamp,
     /// The log position.
     pub(in crate::seat_map) pos: LogPosition,
-    /// What the command asks for.
+    /// Fingerprint of the command body.
     pub(in crate::seat_map) fingerprint: u64,
 }
 
 impl SeatMap {
-    /// A trip without a past.
+    /// Creates a trip with no holds or history.
     pub(in crate::seat_map) fn empty(open: Arc<Open>, opened_by: CommandId) -> Self {
         let legs = open.leg_count();
         let (seats, zones) = (open.layout.seats().len(), open.layout.zones().len());
@@ -93,8 +93,8 @@ impl SeatMap {
         }
     }
 
-    /// Where the answer to the last command that was applied had been decided: at its own position, or at
-    /// that of an earlier command with its id.
+    /// The position at which the last command's outcome was decided. For a duplicate, this is the
+    /// position of the original.
     pub fn decided_at(&self) -> LogPosition {
         self.decided_at
     }
@@ -114,12 +114,12 @@ impl SeatMap {
         self.swept
     }
 
-    /// Whether nothing can happen by itself: no live hold. The trip may be passivated.
+    /// Whether no hold can expire, so that the trip may be passivated.
     pub fn is_idle(&self) -> bool {
         self.deadlines.len() == 0
     }
 
-    /// The last command applied: what is not beyond it must not be applied again.
+    /// Position of the last applied command. Commands up to it must not be applied again.
     pub fn position(&self) -> LogPosition {
         self.position
     }
@@ -129,13 +129,13 @@ impl SeatMap {
         self.version
     }
 
-    /// The trip as it was put on sale.
+    /// The trip definition.
     pub fn trip(&self) -> &Arc<Open> {
         &self.open
     }
 
-    /// Does something while the trip writes its changes into `journal` and reads them there, instead of
-    /// in a journal of its own. A trip has to be lent the same journal all its life.
+    /// Runs `work` with `journal` in place of the trip's own. Every call for a trip must pass the
+    /// same journal.
     #[inline]
     pub fn with_journal<T>(
         &mut self,
@@ -155,8 +155,8 @@ impl SeatMap {
         self.last_change = changes.fold(NOWHERE, |last, change| journal.push(last, change));
     }
 
-    /// The changes after `version`, oldest first; `None` if some of them are no longer in the journal,
-    /// or if the trip has not come so far: read the view anew.
+    /// The changes after `version`, oldest first. Returns `None` if some were evicted or `version`
+    /// is in the future; the caller must then reload the view.
     pub fn changes_since(&self, version: u64) -> Option<impl Iterator<Item = &Change>> {
         let behind = usize::try_from(self.version.checked_sub(version)?).ok()?;
         let mut changes: Vec<&Change> = self.changes().take(behind).collect();

@@ -1,5 +1,5 @@
-//! The entries of the books: every change of who has what goes through here, so that bits, counters,
-//! deadlines, buyers and change records cannot fall out of step.
+//! Ownership mutations. All go through this module, which keeps occupancy, counters, deadlines,
+//! buyer counts and the journal consistent.
 
 use mutants::{Mutant, planted};
 use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp};
@@ -9,20 +9,20 @@ use crate::seat_map::model::{
     Change, ChangeKind, Class, Extra, HoldOptions, HoldState, Places, Record,
 };
 
-/// A hold or block that is new.
+/// A hold or block to create.
 pub(in crate::seat_map) struct New<'a> {
     pub(in crate::seat_map) id: HoldId,
     pub(in crate::seat_map) buyer: &'a BuyerId,
     pub(in crate::seat_map) places: &'a Places,
     pub(in crate::seat_map) legs: Legs,
     pub(in crate::seat_map) state: HoldState,
-    /// For how long it is granted, in milliseconds.
+    /// TTL in milliseconds.
     pub(in crate::seat_map) ttl_ms: u32,
     pub(in crate::seat_map) extra: Option<Box<Extra>>,
 }
 
 impl SeatMap {
-    /// Adds a hold or block and takes its places, which are free. Gives its slot.
+    /// Adds a hold or block on free places and returns its slot.
     #[inline]
     pub(in crate::seat_map) fn admit(
         &mut self,
@@ -196,7 +196,7 @@ impl SeatMap {
     }
 }
 
-/// What a live record has its places for.
+/// The occupancy class of a live record.
 #[inline]
 fn live_class(record: &Record) -> Class {
     record.state.class().expect("a finished hold has no places")

@@ -1,11 +1,10 @@
-//! Who has which seat on which leg: one bit a seat and leg, and a list of claims a seat.
+//! Seat ownership: one bit per seat and leg, and a list of claims per seat.
 //!
-//! The bits answer "is it free?" in a nanosecond; the claims answer "who has it?" when it is not. A seat
-//! that one alone has, as on a trip of one leg, has its claim beside its bits; only more claims on one
-//! seat make a list.
+//! The bits give availability and the claims identify owners. A seat's only claim is stored next to
+//! its bits; multiple claims form a linked list.
 //!
-//! A trip has no table of seats until it has two claims at once: most trips of a timetable wait for weeks for their first
-//! buyers, who need not wait for memory that nobody has touched since.
+//! The table is allocated once a trip has two claims at the same time. Most scheduled trips are
+//! idle for weeks, and this spares their first buyer an access to cold memory.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -15,10 +14,10 @@ use proto::ids::{Legs, SeatNo};
 use crate::collections::prefetch::{fetch, fetch_item};
 use crate::seat_map::model::NONE;
 
-/// Marks a number beside the bits as the first cell of a list of claims instead of an owner.
+/// Tags a packed value as a list head rather than an owner.
 const IS_LIST: u32 = 1 << 31;
 
-/// Seats times legs.
+/// Ownership of every seat on every leg.
 #[derive(Clone, Debug)]
 pub(crate) struct Occupancy {
     /// Words of 64 legs for each seat: at least 1.
@@ -29,20 +28,21 @@ pub(crate) struct Occupancy {
     seat_count: u32,
     /// The first free cell of `lists`, or [`NONE`].
     free: u32,
-    /// For each seat its bits, set where someone has it, and then its [`Claims`], packed. Empty until there are two claims.
+    /// Each seat's occupancy bits, then its packed [`Claims`]. Empty until there are two claims.
     seats: Box<[u64]>,
-    /// The claim of a trip without that table.
+    /// The only claim, before the table is allocated.
     only: Option<(SeatNo, Claim)>,
-    /// The claims on seats that have more than one: lists in order of legs, and one list of free cells.
+    /// The claims on seats that have more than one: lists in order of legs, and one list of free
+    /// cells.
     lists: Vec<Cell>,
 }
 
-/// Someone has a seat on some legs.
+/// Ownership of a seat on a range of legs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Claim {
     /// The slot of the hold, booking or block.
     pub(crate) owner: u32,
-    /// On which legs.
+    /// The legs covered.
     pub(crate) legs: Legs,
 }
 
@@ -54,14 +54,14 @@ struct Cell {
     next: u32,
 }
 
-/// The claims on one seat, as they stand beside its bits.
+/// The claims on one seat.
 #[derive(Clone, Copy, Debug)]
 enum Claims {
-    /// Nobody has the seat.
+    /// The seat is free.
     None,
-    /// One has it.
+    /// A single claim, stored inline.
     One(Claim),
-    /// More than one have it: the first cell of their list.
+    /// The head of a list of claims.
     List(u32),
 }
 
@@ -139,8 +139,7 @@ impl Occupancy {
         self.word(self.start_of(seat) + usize::from(leg) / 64) >> (leg % 64) & 1 == 0
     }
 
-    /// How many legs in a row around `legs` the seat is free on, `legs` included, given that it is
-    /// free on them.
+    /// Length of the seat's run of free legs that contains `legs`, which must be free.
     pub(crate) fn free_run(&self, seat: SeatNo, legs: Legs) -> u16 {
         if self.words_per_seat == 1 {
             let word = self.word(seat.index() * 2);
@@ -156,7 +155,7 @@ impl Occupancy {
         legs.count() + u16::try_from(before + after).expect("legs are counted in 16 bits")
     }
 
-    /// Asks for what taking a seat reads.
+    /// Prefetches a seat's table entry.
     #[inline]
     pub(crate) fn prefetch(&self, seat: SeatNo) {
         fetch_item(&self.seats, self.start_of(seat));
@@ -168,7 +167,8 @@ impl Occupancy {
         !self.lists.is_empty()
     }
 
-    /// Asks for a claim in a seat's list, after those before it; with the first, for the cell of a new one.
+    /// Prefetches a seat's `nth` claim; call in ascending order. For 0, also prefetches a free
+    /// cell.
     #[inline]
     pub(crate) fn prefetch_claim(&self, seat: SeatNo, nth: usize) {
         if nth == 0 {
@@ -195,10 +195,10 @@ impl Occupancy {
         one.into_iter().chain(list)
     }
 
-    /// Gives a free seat to an owner.
+    /// Assigns a free seat to an owner.
     ///
     /// # Panics
-    /// If it is not free on all of the legs: a double sale is never written down.
+    /// If the seat is occupied on any of the legs, so that a double sale is never stored.
     #[inline]
     pub(crate) fn take(&mut self, seat: SeatNo, legs: Legs, owner: u32) {
         assert!(self.is_free(seat, legs), "seat {seat} is taken on {legs}");
@@ -248,7 +248,7 @@ impl Occupancy {
         size_of_val(&*self.seats) + self.lists.capacity() * size_of::<Cell>()
     }
 
-    /// Makes the table of seats, with the claim that there is.
+    /// Allocates the table and inserts the existing claim.
     #[cold]
     fn make_table(&mut self, (seat, claim): (SeatNo, Claim)) {
         self.seats = vec![0; self.start_of(SeatNo::new(self.seat_count))].into();
@@ -256,7 +256,7 @@ impl Occupancy {
         self.set_claims(seat, Claims::One(claim));
     }
 
-    /// A word of the table, or what it would be.
+    /// Reads a table word, or computes it if the table is not allocated.
     #[inline]
     fn word(&self, at: usize) -> u64 {
         if self.seats.is_empty() { self.word_without_table(at) } else { self.seats[at] }
@@ -272,7 +272,7 @@ impl Occupancy {
         }
     }
 
-    /// Enters a claim into a list; gives the list's first cell.
+    /// Inserts a claim in leg order and returns the list head.
     fn enlist(&mut self, first: u32, claim: Claim) -> u32 {
         let (mut before, mut next) = (NONE, first);
         while next != NONE && self.lists[next as usize].claim.legs.from() < claim.legs.from() {
@@ -286,7 +286,7 @@ impl Occupancy {
         first
     }
 
-    /// Takes a claim out of a list; gives what is left.
+    /// Removes a claim and returns the remaining ones.
     fn strike(&mut self, first: u32, claim: Claim) -> Claims {
         let (mut before, mut at) = (NONE, first);
         while at != NONE && self.lists[at as usize].claim != claim {
@@ -319,7 +319,7 @@ impl Occupancy {
         at
     }
 
-    /// Puts a cell to the free ones.
+    /// Returns a cell to the free list.
     fn release(&mut self, at: u32) {
         self.lists[at as usize].next = self.free;
         self.free = at;
@@ -342,7 +342,7 @@ impl Occupancy {
         seat.index() * (usize::from(self.words_per_seat) + 1)
     }
 
-    /// Turns the bits of the legs over.
+    /// Toggles the bits of the legs.
     #[inline]
     fn flip(&mut self, seat: SeatNo, legs: Legs) {
         let legs = match Legs::new(legs.from(), legs.to() - 1) {
@@ -421,7 +421,7 @@ mod tests {
         }
     }
 
-    /// All that can be seen of nine seats on some legs.
+    /// The observable state of nine seats on some legs.
     fn seen(occupancy: &Occupancy, asked: Legs) -> impl PartialEq + std::fmt::Debug + use<> {
         let of_seat = |seat: u32| {
             let (free, seat) = (occupancy.count_free(seat..9, asked), SeatNo::new(seat));

@@ -1,4 +1,4 @@
-//! What a trip remembers, for who keeps it in pages (`memory.rs`).
+//! Tracks which idempotency pages a snapshot must write.
 
 use std::ops::Range;
 
@@ -7,57 +7,56 @@ use proto::ids::Timestamp;
 
 use super::map::SeatMap;
 
-/// Bytes that the table of ids has for each of them, on average.
+/// Average size of the id index per entry, in bytes.
 const ID_BYTES: usize = 24;
 
 impl SeatMap {
-    /// When what is remembered longest finished.
+    /// Finish time of the oldest idempotency entry.
     pub fn remembers_since(&self) -> Option<Timestamp> {
         self.registry.memory().since()
     }
 
-    /// About how many bytes of memory all that is remembered takes.
+    /// Approximate size of the idempotency log and its index, in bytes.
     pub fn remembered_bytes(&self) -> usize {
         let memory = self.registry.memory();
         memory.bytes() + ID_BYTES * memory.len()
     }
 
-    /// The sealed pages of what is remembered, by their numbers: their content changes seldom and can be kept
-    /// apart ([`crate::seat_map::codec::encode_page`]). Those before them have been forgotten.
+    /// Numbers of the sealed idempotency pages; earlier pages were evicted. They rarely change and
+    /// can be stored separately with [`crate::seat_map::codec::encode_page`].
     pub fn sealed_pages(&self) -> Range<u64> {
         self.registry.memory().sealed()
     }
 }
 
-/// The pages of a trip that somebody keeps, by their numbers: a snapshot writes what is new or has changed.
+/// The persisted pages of a trip, tracked so that snapshots write only new or modified ones.
 #[derive(Debug, Default)]
 pub struct KeptPages {
     kept: Range<u64>,
-    /// They are not with the trip yet, but records of their own, as earlier versions wrote them.
+    /// Whether the pages are stored as separate records, the legacy format.
     apart: bool,
-    /// What will be kept once the snapshot that is being written counts, and the changed pages that it has.
+    /// The page range and modified pages of the snapshot in progress.
     writing: Option<(Range<u64>, Vec<u64>)>,
 }
 
-/// What a snapshot does about the pages of a trip.
+/// The page operations of one snapshot of a trip.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PagesToWrite {
-    /// Those that stay as they were written, unless they are among the next ones.
+    /// Pages to retain, unless they are also in `write`.
     pub keep: Range<u64>,
-    /// Those to be written, as they are now, in order.
+    /// Pages to write, ascending.
     pub write: Vec<u64>,
-    /// Those to be removed as records of their own.
+    /// Legacy page records to remove.
     pub remove: Range<u64>,
 }
 
 impl KeptPages {
-    /// All sealed pages of a trip that has just come back from where they are kept. `apart`: as records of their own.
+    /// Marks all sealed pages of a restored trip as persisted, as separate records if `apart`.
     pub fn all(map: &SeatMap, apart: bool) -> Self {
         Self { kept: map.sealed_pages(), apart, writing: None }
     }
 
-    /// A snapshot takes the pages of a trip. Until [`KeptPages::settle`] the trip goes on: a page that changes
-    /// meanwhile is for the next snapshot.
+    /// Starts a snapshot. Pages modified before [`KeptPages::settle`] go into the next one.
     pub fn take(&mut self, map: &mut SeatMap) -> PagesToWrite {
         self.settle(map, false);
         let (sealed, kept) = (map.sealed_pages(), self.kept.clone());
@@ -74,7 +73,7 @@ impl KeptPages {
         PagesToWrite { keep, write, remove }
     }
 
-    /// The snapshot that took pages, if one did, counts or is lost.
+    /// Commits or aborts the snapshot in progress, if any.
     pub fn settle(&mut self, map: &mut SeatMap, committed: bool) {
         match self.writing.take() {
             Some((kept, _)) if committed => (self.kept, self.apart) = (kept, false),

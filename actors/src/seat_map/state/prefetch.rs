@@ -1,9 +1,8 @@
-//! Bringing a trip into the cache before its turn.
+//! Prefetches a trip's state before a command is applied.
 //!
-//! A shard has far more trips than fit a cache, so nearly everything that a command touches has to come
-//! from memory, one wait after the other. The functions here ask for the lines that a command will need,
-//! and do not wait for them. Each reads what the one before it has asked for, so others have their turns in
-//! between. Nothing depends on it: leaving it out changes only the speed.
+//! A shard's trips do not fit in the CPU cache, so a command would incur a series of dependent
+//! misses. Each stage reads what the previous one prefetched, and the shard applies other commands
+//! in between. Prefetching affects only performance.
 
 use proto::ids::{Legs, SeatNo, Timestamp};
 
@@ -11,15 +10,15 @@ use super::map::SeatMap;
 use crate::collections::prefetch::fetch_whole;
 use crate::seat_map::model::{Command, CommandBody, Hold, Seats, Span, hold_of};
 
-/// What is asked for after a trip's tables, in this order, of the holds that a command is about or that expire
-/// before it. With each comes one more of the claims on a seat that is wanted.
+/// Prefetch stages, in order, for the holds that a command targets or expires. Each stage also
+/// prefetches one more claim on each requested seat.
 #[derive(Clone, Copy)]
 pub enum Link {
-    /// What says where their records are.
+    /// The holds' positions in the deadline heap.
     Slot,
-    /// Their records.
+    /// The holds' records.
     Record,
-    /// What their end changes.
+    /// The state that is updated when the holds end.
     End,
 }
 
@@ -27,8 +26,8 @@ impl SeatMap {
     /// Bytes at the beginning of the state that every hold touches.
     pub(crate) const HOT_BYTES: usize = std::mem::offset_of!(Self, open);
 
-    /// Asks for what is in places that the state's own lines tell, which should be there by now, for a turn at `at`. Says
-    /// whether there are [`Link`]s to follow from there.
+    /// Prefetches the table entries for a command applied at `at`. The hot prefix should already be
+    /// cached. Returns whether the [`Link`] stages are needed.
     #[inline]
     pub(crate) fn prefetch_tables(&self, command: &Command, at: Timestamp) -> bool {
         self.registry.prefetch(command.id);
@@ -47,13 +46,13 @@ impl SeatMap {
         ends_holds || self.occupancy.has_lists()
     }
 
-    /// Asks for what [`SeatMap::next_deadline`] reads.
+    /// Prefetches the data for [`SeatMap::next_deadline`].
     #[inline]
     pub(crate) fn prefetch_deadline(&self) {
         fetch_whole(&self.deadlines);
     }
 
-    /// Follows one more link.
+    /// Runs one prefetch stage.
     #[inline]
     pub(crate) fn prefetch_holds(&self, link: Link, command: &Command, at: Timestamp) {
         if let Some(slot) =

@@ -1,4 +1,4 @@
-//! Every id that the trip knows: of live holds, and of what is finished but still remembered (`memory.rs`).
+//! Live records and the idempotency log, indexed by id.
 
 use std::borrow::Cow;
 
@@ -17,7 +17,7 @@ use crate::seat_map::model::limits::{
 };
 use crate::seat_map::model::{NONE, Record};
 
-/// Marks a number in the table of ids as a place in the memory instead of a record's slot.
+/// Tags an index value as a location in the idempotency log rather than a record slot.
 const IS_FINISHED: u32 = 1 << 31;
 
 const _: () =
@@ -26,24 +26,24 @@ const _: () =
 /// All known ids.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Registry {
-    /// From id to the slot of a record, or to a place in the memory when marked.
+    /// Maps an id to a record slot or a tagged location in the idempotency log.
     ids: IdTable,
     /// Live holds, bookings and blocks.
     records: Slab<Box<Record>>,
-    /// What is finished.
+    /// Finished records and command outcomes.
     memory: IdempotencyLog,
 }
 
-/// What an id stands for.
+/// The result of an id lookup.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Known<'a> {
     /// A live hold, booking or block: the slot of its record.
     Live(u32),
-    /// Something finished.
+    /// A finished record or command outcome.
     Finished(Entry<'a>),
 }
 
-/// A hold, booking or block that somebody names, alive or finished.
+/// A live or finished hold, booking or block.
 pub(crate) struct Found<'a> {
     /// The slot of its record; [`NONE`] if it is finished.
     pub(crate) slot: u32,
@@ -58,23 +58,23 @@ impl Registry {
         &self.records[slot as usize]
     }
 
-    /// The record in a slot, to change.
+    /// Mutable access to the record in a slot.
     #[inline]
     pub(crate) fn record_mut(&mut self, slot: u32) -> &mut Record {
         &mut self.records[slot as usize]
     }
 
-    /// What is finished, and in which order.
+    /// The idempotency log.
     pub(crate) fn memory(&self) -> &IdempotencyLog {
         &self.memory
     }
 
-    /// The same, for who restores it.
+    /// Mutable access to the idempotency log, for snapshots and restores.
     pub(crate) fn memory_mut(&mut self) -> &mut IdempotencyLog {
         &mut self.memory
     }
 
-    /// Every live record with its slot. The order says nothing: sort before it shows.
+    /// Live records with their slots. The order is unspecified; sort before exposing it.
     pub(crate) fn records(&self) -> impl Iterator<Item = (u32, &Record)> {
         self.records.iter().map(|(slot, record)| (slot as u32, &**record))
     }
@@ -89,8 +89,7 @@ impl Registry {
         self.ids.len()
     }
 
-    /// What the id stands for at a moment: what has been finished for [`REMEMBER_MS`] is forgotten,
-    /// swept or not.
+    /// Looks up an id. Entries aged [`REMEMBER_MS`] or more are ignored even before eviction.
     #[inline]
     pub(crate) fn find(&self, id: CommandId, at: Timestamp) -> Option<Known<'_>> {
         let tagged = self.ids.find(hash(id), |tagged| self.id_of(tagged) == id)?;
@@ -120,32 +119,32 @@ impl Registry {
         }
     }
 
-    /// Asks for the place where an id would be found.
+    /// Prefetches the index bucket of an id.
     #[inline]
     pub(crate) fn prefetch(&self, id: CommandId) {
         self.ids.prefetch(hash(id));
     }
 
-    /// The record that is probably that of a live hold, found without a look at it.
+    /// The probable slot of a live hold, matched by hash alone.
     #[inline]
     pub(crate) fn probable_record(&self, id: HoldId) -> Option<u32> {
         let tagged = self.ids.find(hash(id.into()), |_| true)?;
         (tagged & IS_FINISHED == 0).then_some(tagged)
     }
 
-    /// Asks for the record in a slot.
+    /// Prefetches the record in a slot.
     #[inline]
     pub(crate) fn prefetch_record(&self, slot: u32) {
         fetch_whole(self.record(slot));
     }
 
-    /// Asks for what says where something would be remembered.
+    /// Prefetches the header of the open idempotency page.
     #[inline]
     pub(crate) fn prefetch_memory(&self) {
         self.memory.prefetch();
     }
 
-    /// Asks for what the end of a live hold changes here: its place in the table of ids, and where it would be remembered.
+    /// Prefetches the index bucket and append position that finishing a hold writes.
     #[inline]
     pub(crate) fn prefetch_end_of(&self, id: HoldId) {
         self.ids.prefetch(hash(id.into()));
@@ -161,7 +160,7 @@ impl Registry {
         slot
     }
 
-    /// Remembers the answer to a command that made no hold and whose id is not known.
+    /// Records the outcome of a new command that created no hold.
     #[inline]
     pub(crate) fn remember(
         &mut self,
@@ -176,7 +175,7 @@ impl Registry {
         self.forget_beyond_limit();
     }
 
-    /// Moves a live hold, booking or block, whose state says how it ended, to the finished ones.
+    /// Moves a record to the idempotency log. Its final state must already be set.
     pub(crate) fn finish(&mut self, slot: u32, at: Timestamp) {
         let record = *self.records.remove(slot as usize);
         let id = record.id.into();
@@ -186,17 +185,17 @@ impl Registry {
         self.forget_beyond_limit();
     }
 
-    /// Adds something finished as its bytes, which were checked.
+    /// Restores an encoded entry that has been validated.
     pub(crate) fn restore(&mut self, at: Timestamp, id: CommandId, bytes: &[u8]) {
         let place = self.memory.append(at, |out| out.extend_from_slice(bytes));
         self.ids.insert(hash(id), mark(place));
         self.forget_beyond_limit();
     }
 
-    /// Brings a finished hold back to life; gives its slot.
+    /// Makes a finished hold live again and returns its slot.
     ///
     /// # Panics
-    /// If there is no finished hold of this id.
+    /// If no finished hold has this id.
     pub(crate) fn revive(&mut self, hold: HoldId) -> u32 {
         let hash = hash(hold.into());
         let found = self.ids.find(hash, |tagged| self.id_of(tagged) == hold.into());
@@ -212,19 +211,19 @@ impl Registry {
         slot
     }
 
-    /// Whether something has been finished for [`REMEMBER_MS`].
+    /// Whether any entry is at least [`REMEMBER_MS`] old.
     #[inline]
     pub(crate) fn has_old(&self, now: Timestamp) -> bool {
         self.memory.since().is_some_and(|finished| is_forgotten(finished, now))
     }
 
-    /// Forgets what has been finished for [`REMEMBER_MS`].
+    /// Evicts entries that are at least [`REMEMBER_MS`] old.
     #[inline]
     pub(crate) fn forget_old(&mut self, now: Timestamp) {
         self.forget_while(|finished| is_forgotten(finished, now));
     }
 
-    /// Forgets what finished before a moment, but nothing of the last [`MIN_REMEMBER_MS`].
+    /// Evicts entries that finished before `before` and are at least [`MIN_REMEMBER_MS`] old.
     pub(crate) fn forget_before(&mut self, before: Timestamp, now: Timestamp) {
         let is_young = |at| now.ms_since(at) < MIN_REMEMBER_MS && !planted(Mutant::ForgetsTooSoon);
         self.forget_while(|finished| finished < before && !is_young(finished));
@@ -237,7 +236,7 @@ impl Registry {
         self.ids.heap_bytes() + records + self.memory.heap_bytes()
     }
 
-    /// Forgets the oldest page beyond a limit: one by one, each would be looked for by itself.
+    /// Enforces the size limits. Evicts whole pages so that index removals are batched.
     #[inline]
     fn forget_beyond_limit(&mut self) {
         while self.memory.len() > MAX_REMEMBERED || self.memory.pages().len() > MAX_PAGES {
@@ -245,7 +244,7 @@ impl Registry {
         }
     }
 
-    /// Forgets what finished first, for as long as `is_over` says so of when it did.
+    /// Evicts the oldest entries while their finish time satisfies `is_over`.
     #[inline]
     fn forget_while(&mut self, is_over: impl Fn(Timestamp) -> bool) {
         while self.memory.since().is_some_and(&is_over) {
@@ -253,8 +252,8 @@ impl Registry {
         }
     }
 
-    /// The same within a page. The places of all its ids are asked for before the first one is needed: they are all
-    /// over the table, and nobody has touched them of late.
+    /// Evicts from the first page. Index buckets are scattered and cold, so all are prefetched
+    /// first.
     fn forget_page(&mut self, is_over: impl FnMut(Timestamp) -> bool) {
         let mut gone = [(0, 0); PAGE_ENTRIES];
         let mut count = 0;
@@ -276,19 +275,19 @@ impl Registry {
     }
 }
 
-/// The number in the table of ids of something finished.
+/// The tagged index value of a location.
 #[inline]
 fn mark(place: Place) -> u32 {
     place.number() | IS_FINISHED
 }
 
-/// Whether something that finished at `finished` is forgotten at `now`.
+/// Whether an entry's retention period has elapsed.
 fn is_forgotten(finished: Timestamp, now: Timestamp) -> bool {
     finished.plus_ms(REMEMBER_MS) <= now
 }
 
-/// Mixes an id to a hash. Ids are random, but some clients count upwards and some keep low bits equal:
-/// each half goes through a folded multiplication, which spreads every bit over all others.
+/// Mixes an id to a hash. Ids are random, but some clients count upwards and some keep low bits
+/// equal: each half goes through a folded multiplication, which spreads every bit over all others.
 #[inline]
 fn hash(id: CommandId) -> u32 {
     let number = id.as_u128();
@@ -306,7 +305,7 @@ fn fold(a: u64, b: u64) -> u64 {
 mod tests {
     use super::*;
 
-    /// The table takes the place from the low bits, and tells ids apart by all of them.
+    /// The table selects a bucket by the low bits and compares the whole hash.
     #[test]
     fn ids_that_look_alike_spread_over_the_table() {
         for shift in [0, 32, 60, 64, 100] {

@@ -1,5 +1,4 @@
-//! What every hold and its confirm are checked against: the part of a trip's rules that is kept with the state, because
-//! the trip as it was put on sale lies a few cache misses away.
+//! Sale rules used by every hold and confirm, copied into the state to avoid cache misses.
 
 use std::sync::Arc;
 
@@ -7,28 +6,28 @@ use proto::ids::{Legs, Timestamp};
 
 use crate::seat_map::model::{LatePolicy, Layout, Open};
 
-/// The terms of sale, as [`Open`] has them.
+/// Sale terms copied from [`Open`].
 #[derive(Clone, PartialEq)]
 pub(crate) struct Terms {
     /// The seats and zones.
     pub(crate) layout: Arc<Layout>,
-    /// Before this moment nothing is held.
+    /// Start of the sale, inclusive.
     pub(crate) sale_opens_at: Timestamp,
-    /// From this moment on nothing is held; the end of time if that has not been said.
+    /// End of the sale, exclusive; `Timestamp::MAX` if unset.
     pub(crate) sale_closes_at: Timestamp,
-    /// Shortest, usual and longest time to live of a hold, in milliseconds.
+    /// Minimum, default and maximum hold TTL, in milliseconds.
     pub(crate) ttl_min_ms: u64,
     pub(crate) ttl_default_ms: u64,
     pub(crate) ttl_max_ms: u64,
-    /// Most seats of one hold.
+    /// Maximum seats per hold.
     pub(crate) max_seats_per_hold: u32,
-    /// Most seats that one buyer may have; 0 is no limit.
+    /// Maximum seats per buyer; 0 means unlimited.
     pub(crate) max_seats_per_buyer: u32,
     /// How many legs the trip has.
     pub(crate) leg_count: u16,
-    /// Whether people can board and alight at every stop, as nearly always.
+    /// Whether every stop allows boarding and alighting, the common case.
     pub(crate) serves_all_stops: bool,
-    /// What a confirm that does not say wants done if its hold has expired.
+    /// Default policy for confirming an expired hold.
     pub(crate) late: LatePolicy,
 }
 

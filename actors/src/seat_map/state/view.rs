@@ -1,4 +1,4 @@
-//! Reading a seat map: what watchers, audits and people who ask about a seat need.
+//! Read-only queries for watchers, audits and seat lookups.
 
 use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, SeatNo, Timestamp, ZoneNo};
 
@@ -7,12 +7,11 @@ use crate::seat_map::model::{
     Change, Class, HoldOptions, HoldState, Note, Places, Record, ZoneKind,
 };
 
-/// A seat map to read. It shows what was applied: a hold whose deadline has come shows until the next
-/// command is applied.
+/// A read-only view of the applied state. An overdue hold appears live until the next command.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a>(&'a SeatMap);
 
-/// How many places are taken for what.
+/// Place counts by class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Counts {
     /// All places.
@@ -28,20 +27,20 @@ pub struct Counts {
 }
 
 impl Counts {
-    /// Places that nobody has.
+    /// Number of free places.
     pub fn free(&self) -> u32 {
         self.capacity - self.held - self.paying - self.sold - self.blocked
     }
 }
 
-/// A hold, booking or block, alive or remembered.
+/// A live or recently finished hold, booking or block.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HoldView {
     /// Its id.
     pub id: HoldId,
-    /// Whose it is.
+    /// The buyer.
     pub buyer: BuyerId,
-    /// Where it stands.
+    /// Its lifecycle state.
     pub state: HoldState,
     /// Its legs.
     pub legs: Legs,
@@ -57,35 +56,35 @@ pub struct HoldView {
     pub note: Note,
 }
 
-/// Who has a seat on some legs.
+/// The owner of a seat on a range of legs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Owner {
-    /// On which legs.
+    /// The legs covered.
     pub legs: Legs,
-    /// For what.
+    /// The occupancy class.
     pub class: Class,
     /// The hold, booking or block.
     pub hold: HoldView,
 }
 
-/// What is known about a seat.
+/// A seat's owners and recent history.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SeatStory<'a> {
-    /// Who has it now, in order of legs. On legs without an owner it is free.
+    /// Current owners in leg order. The seat is free on all other legs.
     pub owners: Vec<Owner>,
-    /// The changes that touched it, oldest first, as far as they are kept.
+    /// Retained changes to the seat, oldest first.
     pub changes: Vec<&'a Change>,
     /// The first version whose change is still kept.
     pub kept_from: u64,
 }
 
 impl SeatMap {
-    /// The seat map to read.
+    /// Returns a read-only view.
     pub fn view(&self) -> View<'_> {
         View(self)
     }
 
-    /// What is known about a seat on some legs: its owners now and what happened to it lately.
+    /// A seat's current owners and recent changes on the given legs.
     pub fn seat_story(&self, seat: SeatNo, legs: Legs) -> SeatStory<'_> {
         let owners = self.view().owners(seat).filter(|owner| owner.legs.overlaps(legs)).collect();
         let touches = |change: &&Change| {
@@ -125,18 +124,17 @@ impl<'a> View<'a> {
         self.0.clock
     }
 
-    /// Whether no seats are given out for the moment.
+    /// Whether sales are suspended.
     pub fn is_frozen(&self) -> bool {
         self.0.frozen
     }
 
-    /// Whether the sale was closed by hand.
+    /// Whether the sale was closed by `CloseSales`.
     pub fn is_closed(&self) -> bool {
         self.0.closed
     }
 
-    /// What the seat is taken for on any of the legs; `None` if it is free on all of them. Of several
-    /// reasons the most lasting one.
+    /// The seat's highest [`Class`] on any of the legs, or `None` if it is free on all of them.
     pub fn seat(&self, seat: SeatNo, legs: Legs) -> Option<Class> {
         if self.0.occupancy.is_free(seat, legs) {
             return None;
@@ -151,7 +149,7 @@ impl<'a> View<'a> {
         (0..count).map(move |seat| self.seat(SeatNo::new(seat), legs))
     }
 
-    /// Who has the seat, in order of legs.
+    /// The seat's owners in leg order.
     pub fn owners(self, seat: SeatNo) -> impl Iterator<Item = Owner> + 'a {
         let known = seat.index() < self.0.open.layout.seats().len();
         let claims = known.then(|| self.0.occupancy.claims_on(seat)).into_iter().flatten();
@@ -174,13 +172,13 @@ impl<'a> View<'a> {
         runs.map(|run| self.0.occupancy.count_free(run.clone(), legs)).sum()
     }
 
-    /// How the places of a zone are taken on one leg.
+    /// Counts for one zone on one leg.
     pub fn zone(&self, zone: ZoneNo, leg: u16) -> Counts {
         let [held, paying, sold, blocked] = self.0.counters.on_leg(zone, leg);
         Counts { capacity: self.0.open.layout.capacity(zone), held, paying, sold, blocked }
     }
 
-    /// How the places of all zones are taken on one leg.
+    /// Counts for all zones on one leg.
     pub fn leg(&self, leg: u16) -> Counts {
         let zones = (0..).map(ZoneNo::new).take(self.0.open.layout.zones().len());
         zones.map(|zone| self.zone(zone, leg)).fold(Counts::default(), |sum, counts| Counts {
@@ -192,7 +190,7 @@ impl<'a> View<'a> {
         })
     }
 
-    /// The hold, booking or block of this id, also a finished one while it is remembered.
+    /// Looks up a hold, booking or block, including finished ones that are still retained.
     pub fn hold(&self, id: HoldId) -> Option<HoldView> {
         self.0.registry.find_hold(id, self.0.clock).map(|found| hold_view(&found.record))
     }

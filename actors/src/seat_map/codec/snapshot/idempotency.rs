@@ -1,5 +1,4 @@
-//! The bytes of what is remembered: the digests of sealed pages, the content of the open one, and pages by
-//! themselves.
+//! Encoding of the idempotency log: sealed page digests, the open page and standalone pages.
 
 use mutants::{Mutant, planted};
 use proto::ids::{CommandId, Timestamp};
@@ -16,19 +15,19 @@ use crate::seat_map::state::registry::Registry;
 /// The version of pages.
 const PAGE_VERSION: u8 = 2;
 
-/// Finds the content of a sealed page of what is remembered, by its number.
+/// Loads a sealed idempotency page by number.
 pub type PageStore<'a> = &'a mut dyn FnMut(u64) -> Option<Vec<u8>>;
 
-/// Where the content of sealed pages is.
+/// Where sealed pages are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pages {
-    /// In the state: whoever reads it needs nothing else.
+    /// Inside the encoded state, which makes it self-contained.
     Inline,
-    /// By itself: [`encode_page`](crate::seat_map::codec::encode_page).
+    /// Separately; see [`encode_page`](crate::seat_map::codec::encode_page).
     Apart,
 }
 
-/// Writes what is remembered, with or without the content of sealed pages.
+/// Writes the idempotency log, with or without the content of sealed pages.
 pub(crate) fn put(out: &mut Vec<u8>, registry: &Registry, pages: Pages) {
     let memory = registry.memory();
     let forgotten = planted(Mutant::LosesAnswersInSnapshots);
@@ -53,7 +52,7 @@ pub(crate) fn put(out: &mut Vec<u8>, registry: &Registry, pages: Pages) {
     }
 }
 
-/// Reads what is remembered.
+/// Reads the idempotency log.
 pub(crate) fn get(
     reader: &mut Reader<'_>,
     map: &mut SeatMap,
@@ -61,7 +60,7 @@ pub(crate) fn get(
 ) -> Result<(), DecodeError> {
     let inline = reader.flag("pages")?;
     let first = reader.number()?;
-    // One more is open.
+    // The limit includes the open page.
     let sealed = reader.count(MAX_PAGES - 1, "number of pages")? as u64;
     let Some(end) = first.checked_add(sealed) else { return invalid("number of a page") };
     map.registry.memory_mut().begin_at(first);
@@ -100,14 +99,14 @@ pub(crate) fn get(
     Ok(())
 }
 
-/// The content of a page, as far as it is still there.
+/// Encodes a standalone page.
 pub(crate) fn encode_page(registry: &Registry, number: u64) -> Vec<u8> {
     let mut out = vec![PAGE_VERSION];
     put_entries(&mut out, registry, number);
     out
 }
 
-/// Writes the entries of a page that are still there.
+/// Writes a page's retained entries.
 fn put_entries(out: &mut Vec<u8>, registry: &Registry, page: u64) {
     for (_, entry) in registry.memory().page(page) {
         put_number(out, entry.0.len() as u64);
@@ -115,7 +114,7 @@ fn put_entries(out: &mut Vec<u8>, registry: &Registry, page: u64) {
     }
 }
 
-/// An entry that was read and fits the trip.
+/// An entry that has been validated against the trip.
 struct Fitting<'a> {
     at: Timestamp,
     id: CommandId,
@@ -144,7 +143,7 @@ fn restore_page(
     entries.into_iter().skip(forgotten).try_for_each(|entry| restore(map, entry, earlier))
 }
 
-/// Reads an entry behind its length, and checks it.
+/// Reads and validates a length-prefixed entry.
 fn get_entry<'a>(reader: &mut Reader<'a>, map: &SeatMap) -> Result<Fitting<'a>, DecodeError> {
     let length = reader.count(usize::MAX, "length of an entry")?;
     let bytes = reader.take(length)?;
@@ -170,7 +169,7 @@ fn get_entry<'a>(reader: &mut Reader<'a>, map: &SeatMap) -> Result<Fitting<'a>, 
     Ok(Fitting { at, id, bytes })
 }
 
-/// Adds something finished behind what finished before.
+/// Appends a restored entry to the idempotency log.
 fn restore(
     map: &mut SeatMap,
     Fitting { at, id, bytes }: Fitting<'_>,

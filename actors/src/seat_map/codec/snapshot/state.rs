@@ -1,8 +1,8 @@
-//! The bytes of a state.
+//! Snapshot encoding of a trip.
 //!
-//! Only what cannot be rebuilt is written: the trip, its switches, and the records. Bits, counters,
-//! deadlines, buyers and the table of ids follow from them. Live records stand in order of fence and
-//! id, finished ones and answers in order of finishing (`memory.rs`): both are the same on every replica.
+//! Only the definition, flags and records are stored. Occupancy, counters, deadlines, buyer counts
+//! and the id index are rebuilt. Live records are ordered by fence and id, and idempotency entries
+//! by completion, so all replicas write the same bytes.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::seat_map::model::limits::MAX_TTL_MS;
 use crate::seat_map::model::{Places, Record, ZoneKind};
 use crate::seat_map::state::SeatMap;
 
-/// About how many bytes a state takes without its sealed pages: a hold has some 60.
+/// Estimated encoded size without sealed pages. A hold takes about 60 bytes.
 pub(crate) fn about_bytes(map: &SeatMap) -> usize {
     256 + 64 * (map.registry.id_count() - map.registry.memory().sealed_entries())
 }
@@ -45,7 +45,7 @@ pub(crate) fn put(out: &mut Vec<u8>, map: &SeatMap, pages: Pages) {
     idempotency::put(out, &map.registry, pages);
 }
 
-/// Reads a state and rebuilds what follows from it.
+/// Reads a state and rebuilds its indexes.
 pub(crate) fn get(
     reader: &mut Reader<'_>,
     resolver: Resolver<'_>,
@@ -103,7 +103,7 @@ fn restore_live(map: &mut SeatMap, record: Record) -> Result<(), DecodeError> {
     Ok(())
 }
 
-/// Refuses a record that the trip cannot have. Whether its id is new is not looked at.
+/// Validates a record against the trip. Does not check for duplicate ids.
 pub(crate) fn check_record(map: &SeatMap, record: &Record) -> Result<(), DecodeError> {
     check_places(map, &record.places)?;
     if record.legs.to() > map.open.leg_count()

@@ -1,4 +1,4 @@
-//! The bytes of a command. The tags are part of the log: they are never used again for another command.
+//! Encoding of commands. Tags are persisted in the log and must never be reused.
 //!
 //! Patterns list every field, so that adding one without encoding it is a compile error.
 

@@ -7,11 +7,11 @@ use crate::seat_map::model::LayoutDigest;
 /// Why bytes cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DecodeError {
-    /// The bytes end too early.
+    /// The input ends unexpectedly.
     Truncated,
     /// Bytes are left over at the end.
     Trailing,
-    /// The version is not one that this code reads.
+    /// The format version is unsupported.
     Version(u8),
     /// A value is out of its range or contradicts another one.
     Invalid {
@@ -20,7 +20,7 @@ pub enum DecodeError {
     },
     /// The layout is not known here: fetch it and decode again.
     UnknownLayout(LayoutDigest),
-    /// A sealed page of what is remembered is not there.
+    /// A sealed idempotency page is missing.
     MissingPage(u64),
 }
 

@@ -1,7 +1,7 @@
-//! The content of a command as 64 bits, by which a retry is told from an id that is used again.
+//! 64-bit hashes of command bodies, which distinguish a retry from a reused id.
 //!
-//! Fingerprints are kept in snapshots: how they are made may not change without a new snapshot version.
-//! They are compared only under one id, so that nobody can gain by finding two bodies with one print.
+//! Fingerprints are persisted, so changing the algorithm requires a new snapshot version. They are
+//! compared only within one id, so a crafted collision gains nothing.
 //!
 //! Patterns list every field, so that adding one without hashing it is a compile error.
 
@@ -138,7 +138,7 @@ impl Print {
         match stock {
             Stock::Seats(seats) => self.seats(seats),
             Stock::Quantity { zone, count } => {
-                // No list of seats is as long.
+                // Larger than any seat count, so it cannot be mistaken for one.
                 self.word(1 << 32);
                 self.zone(zone);
                 self.word(u64::from(*count));
@@ -348,7 +348,7 @@ mod tests {
         ]
     }
 
-    /// An id that comes back with one field changed is another command: no field may be left out.
+    /// Changing any field must make it a different command.
     #[test]
     fn every_field_shows_in_the_fingerprint() {
         let mut bodies = [holds(), bests(), others()].concat();

@@ -1,4 +1,4 @@
-//! The bytes of something finished: what the memory keeps of it, in a trip as in a snapshot.
+//! Encoding of idempotency entries, used both in memory and in snapshots.
 
 use proto::ids::{CommandId, LogPosition, Timestamp};
 use xxhash_rust::xxh3::xxh3_64;
@@ -10,30 +10,30 @@ use super::stored_outcome::StoredOutcome;
 use super::wire::{Reader, invalid, put_number};
 use crate::seat_map::model::Record;
 
-/// Longest remembered outcome that is read, in bytes: a batch of large grants.
+/// Maximum size of a stored outcome, in bytes. Fits a batch of large grants.
 const MAX_OUTCOME_BYTES: usize = 1 << 24;
 
-/// Why what the memory has can be read.
+/// Panic message for decoding an in-memory entry.
 const CHECKED: &str = "it was written or checked here";
 
-/// Something finished.
+/// A finished record or command outcome.
 pub(crate) enum Finished {
     /// A hold, booking or block.
     Record(Record),
-    /// A command that made none.
+    /// A command that created no record.
     Command {
         /// Its id.
         id: CommandId,
-        /// What it asked for.
+        /// Fingerprint of the command body.
         fingerprint: u64,
-        /// Where it was decided.
+        /// Its log position.
         position: LogPosition,
-        /// What it was answered.
+        /// Its outcome.
         answer: StoredOutcome,
     },
 }
 
-/// Writes an entry behind its length; gives where it begins.
+/// Writes a length-prefixed entry and returns the offset of its payload.
 pub(crate) fn put_entry(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) -> usize {
     let begin = out.len();
     out.push(0);
@@ -49,7 +49,7 @@ pub(crate) fn put_entry(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) -> 
     begin + long.len()
 }
 
-/// The first of some entries that this process wrote or checked, and the rest.
+/// Splits off the first entry. This process must have written or validated the bytes.
 #[inline]
 pub(crate) fn split_entry(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     if let [length @ ..0x80, rest @ ..] = bytes {
@@ -61,7 +61,7 @@ pub(crate) fn split_entry(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     Some((entry, reader.rest()))
 }
 
-/// Writes something finished: when, its kind, and itself.
+/// Writes an entry's finish time, kind and payload.
 pub(crate) fn put(out: &mut Vec<u8>, at: Timestamp, what: &Finished) {
     put_number(out, at.as_unix_ms());
     match what {
@@ -79,7 +79,7 @@ pub(crate) fn put(out: &mut Vec<u8>, at: Timestamp, what: &Finished) {
     }
 }
 
-/// Reads something finished. Whether it fits a trip is not looked at.
+/// Reads an entry without validating it against a trip.
 pub(crate) fn get(reader: &mut Reader<'_>) -> Result<(Timestamp, Finished), DecodeError> {
     let at = reader.timestamp()?;
     if !reader.flag("entry")? {
@@ -106,7 +106,7 @@ pub(crate) fn name(entry: &[u8]) -> (Timestamp, CommandId) {
     (at, reader.command_id().expect(CHECKED))
 }
 
-/// What an entry is.
+/// Decodes a validated entry.
 pub(crate) fn read(entry: &[u8]) -> Finished {
     get(&mut Reader::new(entry)).expect(CHECKED).1
 }

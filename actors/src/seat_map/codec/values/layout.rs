@@ -1,4 +1,4 @@
-//! The bytes of a layout.
+//! Encoding of a layout.
 
 use proto::ids::SeatNo;
 

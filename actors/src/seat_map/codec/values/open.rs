@@ -1,4 +1,4 @@
-//! The bytes of a trip as it is put on sale.
+//! Encoding of a trip definition.
 
 use std::sync::Arc;
 
@@ -8,15 +8,15 @@ use super::wire::{Reader, invalid, put_moment, put_number, put_text};
 use crate::seat_map::model::limits::{MAX_LEGS, MAX_STOP_NAME_BYTES, MAX_TITLE_BYTES};
 use crate::seat_map::model::{LatePolicy, Layout, LayoutDigest, Open, Rules, Stop};
 
-/// Finds a layout by its digest: in the cache or store of the shell.
+/// Looks up a layout by digest in the caller's cache or store.
 pub type Resolver<'a> = &'a dyn Fn(LayoutDigest) -> Option<Arc<Layout>>;
 
-/// How a trip that is put on sale carries its layout.
+/// How an encoded trip definition stores its layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Layouts {
-    /// In full: whoever reads it needs nothing else.
+    /// In full, which makes the encoding self-contained.
     Inline,
-    /// By digest: whoever reads it must have the layout.
+    /// By digest. The decoder must already have the layout.
     ByDigest,
 }
 
@@ -61,7 +61,7 @@ pub(crate) fn put(out: &mut Vec<u8>, open: &Open, layouts: Layouts) {
     out.push(put_late(late));
 }
 
-/// Reads a trip. It may break rules that [`Open::check`] refuses: an answer, not an error.
+/// Reads a trip without running [`Open::check`], whose failures are refusals, not decode errors.
 pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Open, DecodeError> {
     let digest = reader.digest()?;
     let layout = match reader.byte()? {
@@ -74,7 +74,7 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Ope
     }
     let title = reader.text(MAX_TITLE_BYTES, "title")?.into();
     let count = reader.count(MAX_LEGS + 1, "number of stops")?;
-    // No more room than they need: the trip keeps them.
+    // Allocate the exact capacity, since the trip retains the stops.
     let mut stops = Vec::with_capacity(count);
     for _ in 0..count {
         stops.push(get_stop(reader)?);

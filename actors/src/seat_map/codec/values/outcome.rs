@@ -1,4 +1,4 @@
-//! The bytes of an outcome, as far as a trip that is on sale can answer it.
+//! Encoding of the outcomes that an open trip can return.
 
 use proto::ids::Fence;
 
@@ -14,7 +14,7 @@ use crate::seat_map::model::{
     BatchFault, Blocking, Class, Lateness, Outcome, Refusal, Reply, SeatRef, Taken, Winners,
 };
 
-/// Encodes an outcome for the memory of answers.
+/// Encodes an outcome for the idempotency log.
 pub(crate) fn encode(outcome: &Outcome) -> Vec<u8> {
     let mut out = Vec::with_capacity(64);
     put(&mut out, outcome);

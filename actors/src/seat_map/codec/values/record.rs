@@ -37,7 +37,7 @@ pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
     }
 }
 
-/// Reads a record. Whether it fits a trip is not looked at.
+/// Reads a record without validating it against a trip.
 pub(crate) fn get_record(reader: &mut Reader<'_>) -> Result<Record, DecodeError> {
     let id = reader.hold()?;
     let tag = reader.byte()?;

@@ -1,11 +1,11 @@
-//! How the answer to a finished command is kept: in 16 bytes where the command itself tells the rest.
+//! Compact outcomes: 16 bytes when the rest can be derived from the command.
 
 use proto::ids::{Fence, Timestamp};
 
 use super::outcome;
 use crate::seat_map::model::{CommandBody, Lateness, Outcome, Reply, hold_of};
 
-/// A remembered answer. A retry brings the same body, so what the body says is not stored.
+/// A stored outcome. Omits the fields that a retry's body supplies.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum StoredOutcome {
     /// [`Reply::Extended`].
@@ -33,7 +33,7 @@ pub(crate) enum StoredOutcome {
 }
 
 impl StoredOutcome {
-    /// What to keep of an outcome.
+    /// Converts an outcome to its stored form.
     pub(crate) fn of(outcome: &Outcome) -> Self {
         match outcome {
             Ok(Reply::Extended { expires_at, .. }) => Self::Extended(*expires_at),
@@ -50,7 +50,7 @@ impl StoredOutcome {
         }
     }
 
-    /// The outcome, given the body that it answered.
+    /// Reconstructs the outcome from the command body.
     pub(crate) fn outcome(&self, body: &CommandBody) -> Outcome {
         let hold = || hold_of(body).expect("only a command about a hold has such an answer");
         let confirmed = |fence, late| Reply::Confirmed { hold: hold(), fence, late };

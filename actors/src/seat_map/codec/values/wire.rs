@@ -20,7 +20,7 @@ pub(crate) fn put_text(out: &mut Vec<u8>, text: &str) {
     out.extend_from_slice(text.as_bytes());
 }
 
-/// Writes a moment that may be missing: 0, or one more than its milliseconds.
+/// Writes an optional timestamp: 0 for `None`, otherwise its milliseconds plus one.
 pub(crate) fn put_moment(out: &mut Vec<u8>, moment: Option<Timestamp>) {
     match moment {
         None => out.push(0),
@@ -31,13 +31,13 @@ pub(crate) fn put_moment(out: &mut Vec<u8>, moment: Option<Timestamp>) {
     }
 }
 
-/// Writes legs: the first stop and how many.
+/// Writes the first stop and the leg count.
 pub(crate) fn put_legs(out: &mut Vec<u8>, legs: Legs) {
     put_number(out, legs.from().into());
     put_number(out, legs.count().into());
 }
 
-/// Writes seats: how many, and each as it is.
+/// Writes a length-prefixed list of seat numbers.
 pub(crate) fn put_seats(out: &mut Vec<u8>, seats: &[SeatNo]) {
     put_number(out, seats.len() as u64);
     for seat in seats {
@@ -83,7 +83,7 @@ pub(crate) fn put_grant(out: &mut Vec<u8>, grant: &Grant) {
     put_places(out, &grant.places);
 }
 
-/// Reads what was written, never beyond the end.
+/// A bounds-checked cursor over encoded bytes.
 pub(crate) struct Reader<'a> {
     rest: &'a [u8],
 }
@@ -93,7 +93,7 @@ impl<'a> Reader<'a> {
         Self { rest: bytes }
     }
 
-    /// Reads so many bytes.
+    /// Reads `count` bytes.
     #[inline]
     pub(crate) fn take(&mut self, count: usize) -> Result<&'a [u8], DecodeError> {
         let (taken, rest) = self.rest.split_at_checked(count).ok_or(DecodeError::Truncated)?;
@@ -101,7 +101,7 @@ impl<'a> Reader<'a> {
         Ok(taken)
     }
 
-    /// What was not read.
+    /// The unread bytes.
     pub(crate) fn rest(&self) -> &'a [u8] {
         self.rest
     }
@@ -129,7 +129,7 @@ impl<'a> Reader<'a> {
         Ok(self.take(1)?[0])
     }
 
-    /// Reads a yes or no.
+    /// Reads a boolean.
     #[inline]
     pub(crate) fn flag(&mut self, what: &'static str) -> Result<bool, DecodeError> {
         match self.byte()? {
