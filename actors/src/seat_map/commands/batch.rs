@@ -14,26 +14,26 @@ use crate::seat_map::state::{ApplyContext, SeatMap};
 /// Rollback needs a copy of the trip, which is skipped when every command is certain to succeed.
 pub(super) fn apply(
     map: &mut SeatMap,
-    turn: ApplyContext,
+    ctx: ApplyContext,
     id: CommandId,
     commands: &[Command],
 ) -> Outcome {
     check_batch_shape(id, commands)?;
-    if let Check::Refuse(refusal) = map.check_canonical(turn.at, &commands[0]) {
+    if let Check::Refuse(refusal) = map.check_canonical(ctx.at, &commands[0]) {
         return Err(Refusal::InBatch { place: 0, refusal: Box::new(refusal) });
     }
-    let certain = |place| is_certain(map, turn.at, &commands[..place], &commands[place]);
+    let certain = |place| is_certain(map, ctx.at, &commands[..place], &commands[place]);
     let before = (!(0..commands.len()).all(certain)).then(|| map.clone());
     let mark = map.journal.next_number();
     let mut replies = Vec::with_capacity(commands.len());
     for (place, command) in (0..).zip(commands) {
-        match map.run(turn.at, turn.pos, command) {
+        match map.run(ctx.at, ctx.pos, command) {
             Ok(reply) => replies.push(reply),
             Err(refusal) => {
                 if planted(Mutant::KeepsHalfABatch) {
                     return Err(Refusal::InBatch { place, refusal: Box::new(refusal) });
                 }
-                let before = before.expect("what is certain is not refused");
+                let before = before.expect("a batch that can fail has a rollback copy");
                 let failed = std::mem::replace(map, before);
                 map.journal = failed.journal;
                 map.journal.forget_from(mark);
@@ -63,7 +63,7 @@ fn is_certain(map: &SeatMap, at: Timestamp, earlier: &[Command], command: &Comma
 
 /// Whether the hold overlaps no earlier hold, and their total is within the buyer's limit.
 fn fits_beside(map: &SeatMap, earlier: &[Command], hold: &Hold) -> bool {
-    let mut quantity = hold::ask(hold).quantity;
+    let mut quantity = hold::request(hold).quantity;
     for other in earlier {
         let CommandBody::Hold(other) = other.body.base() else { continue };
         let is_wanted = |seat| hold.seats.numbers().binary_search(seat).is_ok();
@@ -73,7 +73,7 @@ fn fits_beside(map: &SeatMap, earlier: &[Command], hold: &Hold) -> bool {
             return false;
         }
         if other.buyer == hold.buyer {
-            quantity += hold::ask(other).quantity;
+            quantity += hold::request(other).quantity;
         }
     }
     grant::check_buyer(map, &hold.buyer, quantity).is_ok()

@@ -7,7 +7,7 @@ use crate::seat_map::model::limits::{MAX_SEATS_PER_COMMAND, MAX_ZONE_CAPACITY};
 use crate::seat_map::model::{
     Block, ChangeKind, Extra, HoldState, Outcome, Places, Refusal, Reply, Stock, Unblock,
 };
-use crate::seat_map::state::mutations::New;
+use crate::seat_map::state::mutations::NewRecord;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Checks the places, quantity, legs and availability. The sale window and freezes do not apply.
@@ -31,14 +31,14 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, block: &Block) -> Result<(), R
 }
 
 /// Takes the places out of sale.
-pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, id: HoldId, block: &Block) -> Outcome {
-    check(map, turn.at, block)?;
+pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, id: HoldId, block: &Block) -> Outcome {
+    check(map, ctx.at, block)?;
     let places = match &block.stock {
         Stock::Seats(seats) => Places::Seats(seats.numbers().clone()),
         Stock::Quantity { zone, count } => Places::Quantity { zone: zone.number(), count: *count },
     };
     let count = places.count();
-    let new = New {
+    let new = NewRecord {
         id,
         buyer: &BuyerId::default(),
         places: &places,
@@ -47,12 +47,12 @@ pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, id: HoldId, block: &B
         ttl_ms: 0,
         extra: Some(Box::new(Extra { note: block.note.clone(), ..Extra::default() })),
     };
-    map.admit(turn, new, ChangeKind::Blocked);
+    map.admit(ctx, new, ChangeKind::Blocked);
     Ok(Reply::Blocked { block: id, count })
 }
 
 /// Checks that the block contains the places. Returns its slot and the places to free.
-pub(super) fn check_lift(
+pub(super) fn check_unblock(
     map: &SeatMap,
     at: Timestamp,
     unblock: &Unblock,
@@ -65,10 +65,10 @@ pub(super) fn check_lift(
 }
 
 /// Puts the places back on sale; the rest stays blocked.
-pub(super) fn lift(map: &mut SeatMap, turn: ApplyContext, unblock: &Unblock) -> Outcome {
-    let (slot, freed) = check_lift(map, turn.at, unblock)?;
+pub(super) fn apply_unblock(map: &mut SeatMap, ctx: ApplyContext, unblock: &Unblock) -> Outcome {
+    let (slot, freed) = check_unblock(map, ctx.at, unblock)?;
     let end = (HoldState::Unblocked, ChangeKind::Unblocked);
-    let left = cancel::shrink(map, turn, slot, freed, end);
+    let left = cancel::shrink(map, ctx, slot, freed, end);
     Ok(Reply::Unblocked { block: unblock.block, left })
 }
 

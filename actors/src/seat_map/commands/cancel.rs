@@ -23,9 +23,9 @@ pub(super) fn check(
 }
 
 /// Frees the places; the rest stays booked.
-pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, cancel: &Cancel) -> Outcome {
-    let (slot, freed) = check(map, turn.at, cancel)?;
-    let left = shrink(map, turn, slot, freed, (HoldState::Cancelled, ChangeKind::Cancelled));
+pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, cancel: &Cancel) -> Outcome {
+    let (slot, freed) = check(map, ctx.at, cancel)?;
+    let left = shrink(map, ctx, slot, freed, (HoldState::Cancelled, ChangeKind::Cancelled));
     Ok(Reply::Cancelled { hold: cancel.hold, left })
 }
 
@@ -53,7 +53,7 @@ pub(super) fn part_of(record: &Record, part: &Part) -> Result<Places, Refusal> {
 /// Frees some of a record's places, and ends it if none remain. Returns the remaining count.
 pub(super) fn shrink(
     map: &mut SeatMap,
-    turn: ApplyContext,
+    ctx: ApplyContext,
     slot: u32,
     freed: Places,
     (end, kind): (HoldState, ChangeKind),
@@ -61,14 +61,14 @@ pub(super) fn shrink(
     let left = without(&map.registry.record(slot).places, &freed);
     let count = left.count();
     if count == 0 {
-        map.finish((turn.at, turn.pos), slot, end, kind);
+        map.finish((ctx.at, ctx.pos), slot, end, kind);
         return 0;
     }
     map.free_places(slot, &freed);
     let record = map.registry.record_mut(slot);
     record.keep_first_grant();
     record.places = left;
-    map.note(turn.at, turn.pos, kind, slot, freed);
+    map.record_change(ctx.at, ctx.pos, kind, slot, freed);
     count
 }
 
@@ -82,6 +82,6 @@ fn without(places: &Places, freed: &Places) -> Places {
         (Places::Quantity { zone, count }, Places::Quantity { count: freed, .. }) => {
             Places::Quantity { zone: *zone, count: count - freed }
         }
-        _ => panic!("a part has the kind of its whole"),
+        _ => panic!("freed places must be of the record's kind"),
     }
 }

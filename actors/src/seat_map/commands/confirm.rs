@@ -39,19 +39,19 @@ pub(super) fn check(
 }
 
 /// Books the hold's places.
-pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, confirm: &Confirm) -> Outcome {
-    let (slot, late) = check(map, turn.at, confirm)?;
+pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, confirm: &Confirm) -> Outcome {
+    let (slot, late) = check(map, ctx.at, confirm)?;
     let (slot, kind) = match late {
         Lateness::InTime => {
             map.deadlines.remove(slot);
             map.reclass(slot, HoldState::Sold);
             (slot, ChangeKind::Confirmed)
         }
-        Lateness::Reacquired => (reacquire(map, turn, confirm.hold), ChangeKind::Reacquired),
+        Lateness::Reacquired => (reacquire(map, ctx, confirm.hold), ChangeKind::Reacquired),
     };
     let record = map.registry.record(slot);
     let (fence, places) = (record.fence, record.places.clone());
-    map.note(turn.at, turn.pos, kind, slot, places);
+    map.record_change(ctx.at, ctx.pos, kind, slot, places);
     Ok(Reply::Confirmed { hold: confirm.hold, fence, late })
 }
 
@@ -86,13 +86,13 @@ fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(
 }
 
 /// Reacquires an expired hold's places under a new fence. Returns its slot.
-fn reacquire(map: &mut SeatMap, turn: ApplyContext, hold: HoldId) -> u32 {
+fn reacquire(map: &mut SeatMap, ctx: ApplyContext, hold: HoldId) -> u32 {
     let slot = map.registry.revive(hold);
     let record = map.registry.record_mut(slot);
     record.keep_first_grant();
     record.state = HoldState::Sold;
     if !planted(Mutant::KeepsTheOldFence) {
-        record.fence = turn.pos.into();
+        record.fence = ctx.pos.into();
     }
     let places = record.places.clone();
     map.take_places(slot, &places);

@@ -54,7 +54,7 @@ fn explain(
                 retry_at = Some(retry_at.map_or(record.deadline, |at| at.min(record.deadline)));
             }
             if blocking.len() < MAX_BLOCKING {
-                let state = record.state.class().expect("who has a claim is live");
+                let state = record.state.class().expect("only live records have claims");
                 blocking.push(Blocking { seat, legs: claim.legs, state });
             }
         }

@@ -33,8 +33,8 @@ impl SeatMap {
             let is_ours = command.id == self.opened_by;
             return is_ours.then(|| self.opened_again(&command.body));
         };
-        let print = fingerprint::of(&command.body);
-        let same = |fingerprint| fingerprint == print || planted(Mutant::ForgetsTheFingerprint);
+        let incoming = fingerprint::of(&command.body);
+        let same = |fingerprint| fingerprint == incoming || planted(Mutant::ForgetsTheFingerprint);
         let made = |record: &Record| {
             let first = || Ok(record.first_reply());
             let again = same(record.fingerprint);
@@ -46,7 +46,10 @@ impl SeatMap {
                 Finished::Record(record) => made(&record),
                 Finished::Command { fingerprint, position, answer, .. } => {
                     let first = || answer.outcome(&command.body);
-                    (position, if fingerprint == print { first() } else { Err(Refusal::IdReused) })
+                    (
+                        position,
+                        if fingerprint == incoming { first() } else { Err(Refusal::IdReused) },
+                    )
                 }
             },
         })
@@ -64,7 +67,7 @@ impl SeatMap {
     pub(in crate::seat_map) fn remember(
         &mut self,
         now: (Timestamp, LogPosition),
-        print: u64,
+        fingerprint: u64,
         command: &Command,
         outcome: &Outcome,
     ) {
@@ -72,7 +75,7 @@ impl SeatMap {
             return;
         }
         if !matches!(outcome, Ok(Reply::Held(_) | Reply::Blocked { .. })) {
-            self.registry.remember(now, command.id, print, StoredOutcome::of(outcome));
+            self.registry.remember(now, command.id, fingerprint, StoredOutcome::of(outcome));
         }
     }
 }

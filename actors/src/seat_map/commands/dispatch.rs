@@ -28,7 +28,7 @@ impl SeatMap {
         let mut map = Self::empty(Arc::clone(open), id);
         map.clock = at;
         (map.position, map.opened_at, map.decided_at) = (pos, pos, pos);
-        map.note_trip(at, pos, ChangeKind::Opened);
+        map.record_trip_change(at, pos, ChangeKind::Opened);
         Ok(map)
     }
 
@@ -129,7 +129,7 @@ impl SeatMap {
         match body {
             CommandBody::Open(_) => Err(Refusal::TripExists),
             CommandBody::Hold(hold) => {
-                hold::check(self, at, hold.seats.numbers(), &hold::ask(hold))
+                hold::check(self, at, hold.seats.numbers(), &hold::request(hold))
             }
             CommandBody::HoldBest(best) => hold_best::check(self, at, best).map(drop),
             CommandBody::HoldQuantity(hold) => hold_quantity::check(self, at, hold).map(drop),
@@ -140,7 +140,7 @@ impl SeatMap {
             CommandBody::Cancel(cancel) => cancel::check(self, at, cancel).map(drop),
             CommandBody::Swap(swap) => swap::check(self, at, swap).map(drop),
             CommandBody::Block(block) => block::check(self, at, block),
-            CommandBody::Unblock(unblock) => block::check_lift(self, at, unblock).map(drop),
+            CommandBody::Unblock(unblock) => block::check_unblock(self, at, unblock).map(drop),
             CommandBody::Freeze | CommandBody::Thaw | CommandBody::CloseSales => Ok(()),
             CommandBody::Expire | CommandBody::Forget { .. } => Ok(()),
             CommandBody::ExpireNow(expire) => expire::check(self, at, expire),
@@ -159,35 +159,35 @@ impl SeatMap {
         if let Some(known) = self.known(at, command) {
             return self.again(known);
         }
-        let turn = ApplyContext { at, pos, fingerprint: fingerprint::of(&command.body) };
-        let outcome = self.decide(turn, command.id.into(), &command.body);
-        self.remember((at, pos), turn.fingerprint, command, &outcome);
+        let ctx = ApplyContext { at, pos, fingerprint: fingerprint::of(&command.body) };
+        let outcome = self.decide(ctx, command.id.into(), &command.body);
+        self.remember((at, pos), ctx.fingerprint, command, &outcome);
         outcome
     }
 
     /// Dispatches a new command to its handler.
-    fn decide(&mut self, turn: ApplyContext, id: HoldId, body: &CommandBody) -> Outcome {
+    fn decide(&mut self, ctx: ApplyContext, id: HoldId, body: &CommandBody) -> Outcome {
         match body {
             CommandBody::Open(_) => Err(Refusal::TripExists),
-            CommandBody::Hold(hold) => hold::apply(self, turn, id, hold),
-            CommandBody::HoldBest(best) => hold_best::apply(self, turn, id, best),
-            CommandBody::HoldQuantity(hold) => hold_quantity::apply(self, turn, id, hold),
-            CommandBody::Extend(extend) => extend::apply(self, turn, extend),
-            CommandBody::BeginPayment(payment) => payment::apply(self, turn, payment),
-            CommandBody::Confirm(confirm) => confirm::apply(self, turn, confirm),
-            CommandBody::Release(release) => release::apply(self, turn, release),
-            CommandBody::Cancel(cancel) => cancel::apply(self, turn, cancel),
-            CommandBody::Swap(swap) => swap::apply(self, turn, swap),
-            CommandBody::Block(block) => block::apply(self, turn, id, block),
-            CommandBody::Unblock(unblock) => block::lift(self, turn, unblock),
-            CommandBody::Freeze => sales::freeze(self, turn),
-            CommandBody::Thaw => sales::thaw(self, turn),
-            CommandBody::CloseSales => sales::close(self, turn),
+            CommandBody::Hold(hold) => hold::apply(self, ctx, id, hold),
+            CommandBody::HoldBest(best) => hold_best::apply(self, ctx, id, best),
+            CommandBody::HoldQuantity(hold) => hold_quantity::apply(self, ctx, id, hold),
+            CommandBody::Extend(extend) => extend::apply(self, ctx, extend),
+            CommandBody::BeginPayment(payment) => payment::apply(self, ctx, payment),
+            CommandBody::Confirm(confirm) => confirm::apply(self, ctx, confirm),
+            CommandBody::Release(release) => release::apply(self, ctx, release),
+            CommandBody::Cancel(cancel) => cancel::apply(self, ctx, cancel),
+            CommandBody::Swap(swap) => swap::apply(self, ctx, swap),
+            CommandBody::Block(block) => block::apply(self, ctx, id, block),
+            CommandBody::Unblock(unblock) => block::apply_unblock(self, ctx, unblock),
+            CommandBody::Freeze => sales::freeze(self, ctx),
+            CommandBody::Thaw => sales::thaw(self, ctx),
+            CommandBody::CloseSales => sales::close(self, ctx),
             CommandBody::Expire | CommandBody::Forget { .. } => Ok(Reply::Expired { count: 0 }),
-            CommandBody::ExpireNow(expire) => expire::apply(self, turn, expire),
-            CommandBody::Batch(commands) => batch::apply(self, turn, id.into(), commands),
+            CommandBody::ExpireNow(expire) => expire::apply(self, ctx, expire),
+            CommandBody::Batch(commands) => batch::apply(self, ctx, id.into(), commands),
             CommandBody::WithOptions(with) => {
-                let reply = self.decide(turn, id, &with.base)?;
+                let reply = self.decide(ctx, id, &with.base)?;
                 self.set_options(id, &with.options);
                 Ok(reply)
             }

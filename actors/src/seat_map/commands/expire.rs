@@ -43,13 +43,13 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, expire: &ExpireNow) -> Result<
 }
 
 /// Brings deadlines forward to now, and sweeps.
-pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, expire: &ExpireNow) -> Outcome {
+pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, expire: &ExpireNow) -> Outcome {
     let slots = match expire.hold {
-        Some(hold) => vec![lookup::live(map, turn.at, hold)?],
+        Some(hold) => vec![lookup::live(map, ctx.at, hold)?],
         None => map.deadlines.slots().collect(),
     };
     for slot in slots {
-        map.set_deadline(slot, turn.at);
+        map.set_deadline(slot, ctx.at);
     }
-    Ok(Reply::Expired { count: sweep(map, turn.at, turn.pos) })
+    Ok(Reply::Expired { count: sweep(map, ctx.at, ctx.pos) })
 }

@@ -23,11 +23,11 @@ pub(super) fn check(
 }
 
 /// Moves the expiry.
-pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, extend: &Extend) -> Outcome {
-    let (slot, expires_at) = check(map, turn.at, extend)?;
+pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, extend: &Extend) -> Outcome {
+    let (slot, expires_at) = check(map, ctx.at, extend)?;
     map.set_deadline(slot, expires_at);
     let places = map.registry.record(slot).places.clone();
-    map.note(turn.at, turn.pos, ChangeKind::Extended, slot, places);
+    map.record_change(ctx.at, ctx.pos, ChangeKind::Extended, slot, places);
     Ok(Reply::Extended { hold: extend.hold, expires_at })
 }
 

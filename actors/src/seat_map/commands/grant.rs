@@ -5,7 +5,7 @@ use proto::ids::{BuyerId, HoldId, Legs, Timestamp};
 
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
 use crate::seat_map::model::{ChangeKind, Grant, HoldState, Outcome, Places, Refusal, Reply};
-use crate::seat_map::state::mutations::New;
+use crate::seat_map::state::mutations::NewRecord;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Parameters common to all hold commands.
@@ -32,12 +32,16 @@ pub(super) fn check_quantity(quantity: u32, max: u32) -> Result<(), Refusal> {
 
 /// Checks the legs, TTL, sale status and limits.
 #[inline]
-pub(super) fn check(map: &SeatMap, at: Timestamp, ask: &GrantRequest<'_>) -> Result<(), Refusal> {
-    check_legs(map, ask.legs)?;
+pub(super) fn check(
+    map: &SeatMap,
+    at: Timestamp,
+    request: &GrantRequest<'_>,
+) -> Result<(), Refusal> {
+    check_legs(map, request.legs)?;
     if !map.terms.serves_all_stops {
-        check_stops(map, ask.legs)?;
+        check_stops(map, request.legs)?;
     }
-    check_ttl(map, ask.ttl_ms)?;
+    check_ttl(map, request.ttl_ms)?;
     let terms = &map.terms;
     if map.closed || terms.sale_closes_at <= at {
         return Err(Refusal::SaleClosed);
@@ -48,11 +52,11 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, ask: &GrantRequest<'_>) -> Res
     if map.frozen {
         return Err(Refusal::TripFrozen);
     }
-    if ask.quantity > terms.max_seats_per_hold {
+    if request.quantity > terms.max_seats_per_hold {
         let max = terms.max_seats_per_hold;
-        return Err(Refusal::MaxPerHoldExceeded { requested: ask.quantity, max });
+        return Err(Refusal::MaxPerHoldExceeded { requested: request.quantity, max });
     }
-    check_buyer(map, ask.buyer, ask.quantity)
+    check_buyer(map, request.buyer, request.quantity)
 }
 
 /// Refuses to board or alight where that is not possible.
@@ -104,15 +108,15 @@ pub(super) fn check_buyer(map: &SeatMap, buyer: &BuyerId, more: u32) -> Result<(
 /// Holds places that have passed every check.
 pub(super) fn hold(
     map: &mut SeatMap,
-    turn: ApplyContext,
+    ctx: ApplyContext,
     id: HoldId,
-    ask: &GrantRequest<'_>,
+    request: &GrantRequest<'_>,
     places: Places,
 ) -> Outcome {
-    let ttl_ms = u32::try_from(ask.ttl_ms).expect("a TTL is at most one day");
-    let (buyer, legs, state) = (ask.buyer, ask.legs, HoldState::Held);
-    let new = New { id, buyer, places: &places, legs, state, ttl_ms, extra: None };
-    map.admit(turn, new, ChangeKind::Held);
-    let expires_at = turn.at.plus_ms(ask.ttl_ms);
-    Ok(Reply::Held(Grant { hold: id, fence: turn.pos.into(), expires_at, legs, places }))
+    let ttl_ms = u32::try_from(request.ttl_ms).expect("a TTL is at most one day");
+    let (buyer, legs, state) = (request.buyer, request.legs, HoldState::Held);
+    let new = NewRecord { id, buyer, places: &places, legs, state, ttl_ms, extra: None };
+    map.admit(ctx, new, ChangeKind::Held);
+    let expires_at = ctx.at.plus_ms(request.ttl_ms);
+    Ok(Reply::Held(Grant { hold: id, fence: ctx.pos.into(), expires_at, legs, places }))
 }

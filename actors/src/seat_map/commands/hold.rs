@@ -14,24 +14,24 @@ pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
     seats: &[SeatNo],
-    ask: &GrantRequest<'_>,
+    request: &GrantRequest<'_>,
 ) -> Result<(), Refusal> {
     conflicts::check_known(map, seats)?;
-    grant::check_quantity(ask.quantity, MAX_SEATS_PER_HOLD)?;
-    grant::check(map, at, ask)?;
-    conflicts::check_free(map, at, seats, ask.legs)
+    grant::check_quantity(request.quantity, MAX_SEATS_PER_HOLD)?;
+    grant::check(map, at, request)?;
+    conflicts::check_free(map, at, seats, request.legs)
 }
 
 /// Holds the seats.
-pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, id: HoldId, hold: &Hold) -> Outcome {
-    let ask = ask(hold);
-    check(map, turn.at, hold.seats.numbers(), &ask)?;
+pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, id: HoldId, hold: &Hold) -> Outcome {
+    let request = request(hold);
+    check(map, ctx.at, hold.seats.numbers(), &request)?;
     let places = Places::Seats(hold.seats.numbers().clone());
-    grant::hold(map, turn, id, &ask, places)
+    grant::hold(map, ctx, id, &request, places)
 }
 
 #[inline]
-pub(super) fn ask(hold: &Hold) -> GrantRequest<'_> {
+pub(super) fn request(hold: &Hold) -> GrantRequest<'_> {
     let quantity = u32::try_from(hold.seats.numbers().len()).unwrap_or(u32::MAX);
     GrantRequest { buyer: &hold.buyer, quantity, legs: hold.legs.legs(), ttl_ms: hold.ttl_ms }
 }

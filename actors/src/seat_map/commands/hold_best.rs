@@ -19,14 +19,14 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, best: &HoldBest) -> Result<Sea
         }
     }
     grant::check_quantity(best.quantity, MAX_BEST_QUANTITY)?;
-    grant::check(map, at, &ask(best))?;
+    grant::check(map, at, &request(best))?;
     choose(map, best, zone)
 }
 
 /// Holds the seats chosen.
-pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, id: HoldId, best: &HoldBest) -> Outcome {
-    let seats = check(map, turn.at, best)?;
-    grant::hold(map, turn, id, &ask(best), Places::Seats(seats))
+pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, id: HoldId, best: &HoldBest) -> Outcome {
+    let seats = check(map, ctx.at, best)?;
+    grant::hold(map, ctx, id, &request(best), Places::Seats(seats))
 }
 
 /// Searches the requested zone, or all numbered zones. Prefers the first with adjacent seats; if
@@ -60,7 +60,7 @@ fn choose(map: &SeatMap, best: &HoldBest, zone: Option<ZoneNo>) -> Result<SeatLi
     Ok(pieces.expect("a zone has enough seats, as counted above"))
 }
 
-fn ask(best: &HoldBest) -> GrantRequest<'_> {
+fn request(best: &HoldBest) -> GrantRequest<'_> {
     GrantRequest {
         buyer: &best.buyer,
         quantity: best.quantity,

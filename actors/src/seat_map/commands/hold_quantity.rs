@@ -11,23 +11,23 @@ use crate::seat_map::state::{ApplyContext, SeatMap};
 /// Checks the zone, quantity, common hold rules and availability.
 pub(super) fn check(map: &SeatMap, at: Timestamp, hold: &HoldQuantity) -> Result<Places, Refusal> {
     let zone = hold.zone.number();
-    let ask = ask(hold);
+    let request = request(hold);
     check_kind(map, zone)?;
-    grant::check_quantity(ask.quantity, MAX_SEATS_PER_HOLD)?;
-    grant::check(map, at, &ask)?;
-    check_stock(map, zone, ask.legs, ask.quantity)?;
+    grant::check_quantity(request.quantity, MAX_SEATS_PER_HOLD)?;
+    grant::check(map, at, &request)?;
+    check_stock(map, zone, request.legs, request.quantity)?;
     Ok(Places::Quantity { zone, count: hold.quantity })
 }
 
 /// Holds the places.
 pub(super) fn apply(
     map: &mut SeatMap,
-    turn: ApplyContext,
+    ctx: ApplyContext,
     id: HoldId,
     hold: &HoldQuantity,
 ) -> Outcome {
-    let places = check(map, turn.at, hold)?;
-    grant::hold(map, turn, id, &ask(hold), places)
+    let places = check(map, ctx.at, hold)?;
+    grant::hold(map, ctx, id, &request(hold), places)
 }
 
 /// Refuses a zone that does not exist or is sold by seat.
@@ -53,7 +53,7 @@ pub(super) fn check_stock(
     Ok(())
 }
 
-fn ask(hold: &HoldQuantity) -> GrantRequest<'_> {
+fn request(hold: &HoldQuantity) -> GrantRequest<'_> {
     GrantRequest {
         buyer: &hold.buyer,
         quantity: hold.quantity,

@@ -24,11 +24,11 @@ pub(super) fn check(
 }
 
 /// Starts the payment window. A second payment restarts it, subject to the same cap.
-pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, payment: &BeginPayment) -> Outcome {
-    let (slot, expires_at) = check(map, turn.at, payment)?;
+pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, payment: &BeginPayment) -> Outcome {
+    let (slot, expires_at) = check(map, ctx.at, payment)?;
     map.set_deadline(slot, expires_at);
     map.reclass(slot, HoldState::Paying);
     let places = map.registry.record(slot).places.clone();
-    map.note(turn.at, turn.pos, ChangeKind::Paying, slot, places);
+    map.record_change(ctx.at, ctx.pos, ChangeKind::Paying, slot, places);
     Ok(Reply::Paying { hold: payment.hold, expires_at })
 }

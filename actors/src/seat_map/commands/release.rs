@@ -12,8 +12,8 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, release: &Release) -> Result<u
 }
 
 /// Frees the places.
-pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, release: &Release) -> Outcome {
-    let slot = check(map, turn.at, release)?;
-    map.finish((turn.at, turn.pos), slot, HoldState::Released, ChangeKind::Released);
+pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, release: &Release) -> Outcome {
+    let slot = check(map, ctx.at, release)?;
+    map.finish((ctx.at, ctx.pos), slot, HoldState::Released, ChangeKind::Released);
     Ok(Reply::Released { hold: release.hold })
 }

@@ -5,25 +5,25 @@ use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Suspends holds, extensions and swaps. Existing holds can be paid, confirmed and released, and
 /// still expire.
-pub(super) fn freeze(map: &mut SeatMap, turn: ApplyContext) -> Outcome {
+pub(super) fn freeze(map: &mut SeatMap, ctx: ApplyContext) -> Outcome {
     if !std::mem::replace(&mut map.frozen, true) {
-        map.note_trip(turn.at, turn.pos, ChangeKind::Frozen);
+        map.record_trip_change(ctx.at, ctx.pos, ChangeKind::Frozen);
     }
     Ok(Reply::Frozen)
 }
 
 /// Resumes sales.
-pub(super) fn thaw(map: &mut SeatMap, turn: ApplyContext) -> Outcome {
+pub(super) fn thaw(map: &mut SeatMap, ctx: ApplyContext) -> Outcome {
     if std::mem::replace(&mut map.frozen, false) {
-        map.note_trip(turn.at, turn.pos, ChangeKind::Thawed);
+        map.record_trip_change(ctx.at, ctx.pos, ChangeKind::Thawed);
     }
     Ok(Reply::Thawed)
 }
 
 /// Permanently refuses new holds. Existing holds can be extended, paid and confirmed.
-pub(super) fn close(map: &mut SeatMap, turn: ApplyContext) -> Outcome {
+pub(super) fn close(map: &mut SeatMap, ctx: ApplyContext) -> Outcome {
     if !std::mem::replace(&mut map.closed, true) {
-        map.note_trip(turn.at, turn.pos, ChangeKind::SalesClosed);
+        map.record_trip_change(ctx.at, ctx.pos, ChangeKind::SalesClosed);
     }
     Ok(Reply::SalesClosed)
 }

@@ -36,8 +36,8 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, swap: &Swap) -> Result<u32, Re
 }
 
 /// Frees the old seats and takes the new ones.
-pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, swap: &Swap) -> Outcome {
-    let slot = check(map, turn.at, swap)?;
+pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, swap: &Swap) -> Outcome {
+    let slot = check(map, ctx.at, swap)?;
     let (give, take) = (swap.give.numbers(), swap.take.numbers());
     if !planted(Mutant::KeepsSwappedSeats) {
         map.free_places(slot, &Places::Seats(give.clone()));
@@ -49,9 +49,9 @@ pub(super) fn apply(map: &mut SeatMap, turn: ApplyContext, swap: &Swap) -> Outco
     let mut seats: Vec<SeatNo> = stay.chain(take).copied().collect();
     seats.sort_unstable();
     record.places = Places::Seats(seats.into());
-    record.fence = turn.pos.into();
+    record.fence = ctx.pos.into();
     let reply = Reply::Swapped(record.grant());
-    map.note(turn.at, turn.pos, ChangeKind::SwappedOut, slot, Places::Seats(give.clone()));
-    map.note(turn.at, turn.pos, ChangeKind::SwappedIn, slot, Places::Seats(take.clone()));
+    map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedOut, slot, Places::Seats(give.clone()));
+    map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedIn, slot, Places::Seats(take.clone()));
     Ok(reply)
 }

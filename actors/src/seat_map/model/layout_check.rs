@@ -70,7 +70,7 @@ impl fmt::Display for LayoutFault {
                 write!(f, "seat names occur more than once: {}", names.join(", "))
             }
             Self::BadRow { row, seat } => {
-                write!(f, "row {row} names seat {seat}, which is unknown or stands elsewhere")
+                write!(f, "row {row} names seat {seat}, which is unknown or already placed")
             }
         }
     }

@@ -140,7 +140,7 @@ impl fmt::Display for TripFault {
                 write!(f, "the layout has too many zones or seats for a trip of {legs} legs")
             }
             Self::SaleWindow => f.write_str("the sale ends before it begins"),
-            Self::Rule { rule } => write!(f, "the rule {rule} is out of its range"),
+            Self::Rule { rule } => write!(f, "the rule {rule} is out of range"),
         }
     }
 }

@@ -144,7 +144,7 @@ pub enum Refusal {
     },
     /// The hold is not a booking yet. Release it instead.
     HoldNotConfirmed,
-    /// The seat is not one of the hold's, or the hold has no seats of that kind. Read the hold.
+    /// The seat is not part of the hold, or the hold has no seats of that kind. Read the hold.
     NotInHold {
         /// The seat; `None` where the hold is general admission and the command is not, or vice
         /// versa.

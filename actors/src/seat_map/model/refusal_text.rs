@@ -21,30 +21,35 @@ impl fmt::Display for Refusal {
             Self::UnknownSeat(SeatRef::Name(name)) => write!(f, "there is no seat {name}"),
             Self::UnknownZone { zone } => write!(f, "there is no zone {zone}"),
             Self::WrongZone { zone, general_admission: true } => {
-                write!(f, "zone {zone} is sold by number, not by seat")
+                write!(f, "zone {zone} is sold by quantity, not by seat")
             }
-            Self::WrongZone { zone, .. } => write!(f, "zone {zone} is sold by seat, not by number"),
+            Self::WrongZone { zone, .. } => {
+                write!(f, "zone {zone} is sold by seat, not by quantity")
+            }
             Self::DuplicateSeat { seat } => write!(f, "seat number {seat} is named twice"),
             Self::InvalidQuantity { quantity, min, max } => {
-                write!(f, "{quantity} places were asked for, {min} to {max} are allowed")
+                write!(f, "quantity {quantity} is outside the allowed range of {min} to {max}")
             }
             Self::InvalidLegs { legs, last } => {
                 write!(f, "the legs {legs} go beyond the last stop, which is {last}")
             }
-            Self::NoBoarding { stop } => write!(f, "nobody may board at stop {stop}"),
-            Self::NoAlighting { stop } => write!(f, "nobody may alight at stop {stop}"),
+            Self::NoBoarding { stop } => write!(f, "boarding is not allowed at stop {stop}"),
+            Self::NoAlighting { stop } => write!(f, "alighting is not allowed at stop {stop}"),
             Self::InvalidTtl { ttl_ms, min_ms, max_ms } => {
-                write!(f, "{ttl_ms} ms were asked for, {min_ms} to {max_ms} ms are allowed")
+                write!(
+                    f,
+                    "duration {ttl_ms} ms is outside the allowed range of {min_ms} to {max_ms} ms"
+                )
             }
             Self::SaleClosed => f.write_str("the sale is over"),
             Self::SaleNotOpen { opens_at } => write!(f, "the sale begins at {opens_at}"),
-            Self::TripFrozen => f.write_str("the trip gives out no seats for the moment"),
+            Self::TripFrozen => f.write_str("sales for the trip are temporarily suspended"),
             Self::MaxPerHoldExceeded { requested, max } => {
-                write!(f, "{requested} places were asked for, a hold may have {max}")
+                write!(f, "quantity {requested} exceeds the limit of {max} per hold")
             }
-            Self::BuyerRequired => f.write_str("the trip limits places by buyer: name the buyer"),
+            Self::BuyerRequired => f.write_str("the trip's per-buyer limit requires a buyer id"),
             Self::MaxPerBuyerExceeded { has, requested, max } => {
-                write!(f, "the buyer has {has} places and asks for {requested}, {max} are allowed")
+                write!(f, "buyer limit exceeded: has {has}, requested {requested}, limit {max}")
             }
             _ => self.fmt_about_hold(f),
         }
@@ -57,35 +62,35 @@ impl Refusal {
     /// Formats refusals about holds and availability.
     fn fmt_about_hold(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::UnknownHold => f.write_str("there is no such hold, or it is forgotten"),
+            Self::UnknownHold => f.write_str("the hold does not exist or is no longer retained"),
             Self::UnknownBlock => f.write_str("there is no such block, or it was lifted"),
             Self::HoldConfirmed { fence } => write!(f, "the hold is a booking, fence {fence}"),
             Self::HoldReleased => f.write_str("the hold was released"),
             Self::HoldCancelled => f.write_str("the booking was cancelled"),
-            Self::HoldFenced { fence } => write!(f, "the hold has another fence: {fence}"),
+            Self::HoldFenced { fence } => write!(f, "stale fence; the current one is {fence}"),
             Self::HoldExpired { expired_at, winners } => {
                 write!(f, "the hold expired at {expired_at}")?;
                 write_winners(f, winners)
             }
             Self::HoldLost { expired_at, winners } => {
-                write!(f, "the hold expired at {expired_at} and its places are gone")?;
+                write!(f, "the hold expired at {expired_at} and its places were taken")?;
                 write_winners(f, winners)
             }
             Self::HoldNotConfirmed => f.write_str("the hold is not a booking"),
             Self::NotInHold { seat: Some(seat) } => {
-                write!(f, "seat number {seat} is not one of the hold's")
+                write!(f, "seat number {seat} is not part of the hold")
             }
             Self::NotInHold { seat: None } => f.write_str("the hold has no places of that kind"),
             Self::HoldCapReached { until } => {
-                write!(f, "the hold has lived as long as allowed, until {until}")
+                write!(f, "the hold cannot be extended beyond {until}")
             }
             Self::SeatsTaken(taken) => taken.fmt(f),
             Self::InsufficientStock { requested, available, .. } => {
-                write!(f, "{requested} places were asked for, at most {available} are free")
+                write!(f, "not enough places: {requested} requested, at most {available} available")
             }
             Self::NotAdjacent { requested, longest } => write!(
                 f,
-                "{requested} seats side by side were asked for, at most {longest} are free so"
+                "not enough adjacent seats: {requested} requested, at most {longest} available"
             ),
             other => f.write_str(other.code()),
         }
@@ -97,7 +102,7 @@ fn write_winners(
     winners: &InlineVec<proto::ids::Fence, 3>,
 ) -> fmt::Result {
     for (at, fence) in winners.iter().enumerate() {
-        write!(f, "{}{fence}", if at == 0 { "; who has them now: fence " } else { ", " })?;
+        write!(f, "{}{fence}", if at == 0 { "; now owned by fence " } else { ", " })?;
     }
     Ok(())
 }

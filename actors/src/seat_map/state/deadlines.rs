@@ -97,7 +97,7 @@ impl Deadlines {
             self.earliest = at;
         }
         // A new maximum needs no comparison with its parent.
-        let place = if at >= self.latest { place } else { self.rise(place, at) };
+        let place = if at >= self.latest { place } else { self.sift_up(place, at) };
         self.latest = self.latest.max(at);
         self.set(place, at, slot);
     }
@@ -113,8 +113,8 @@ impl Deadlines {
         self.len -= 1;
         if place < self.len {
             let last = self.rows[self.len];
-            let place = self.rise(place, last.at);
-            let place = self.sink(place, last.at);
+            let place = self.sift_up(place, last.at);
+            let place = self.sift_down(place, last.at);
             self.set(place, last.at, last.slot);
         }
         match self.heap().first() {
@@ -137,7 +137,7 @@ impl Deadlines {
     }
 
     /// Checks the heap order, position index and cached bounds.
-    pub(crate) fn is_sound(&self) -> bool {
+    pub(crate) fn is_consistent(&self) -> bool {
         let heap = self.heap();
         let ordered =
             (1..heap.len()).all(|place| heap[(place - 1) / CHILDREN].at <= heap[place].at);
@@ -161,7 +161,7 @@ impl Deadlines {
     }
 
     /// Moves a gap up until its parent is not later than `at`. Returns its final position.
-    fn rise(&mut self, mut gap: usize, at: Timestamp) -> usize {
+    fn sift_up(&mut self, mut gap: usize, at: Timestamp) -> usize {
         while gap > 0 && self.rows[(gap - 1) / CHILDREN].at > at {
             gap = self.fill(gap, (gap - 1) / CHILDREN);
         }
@@ -169,7 +169,7 @@ impl Deadlines {
     }
 
     /// Moves a gap down until no child is earlier than `at`. Returns its final position.
-    fn sink(&mut self, mut gap: usize, at: Timestamp) -> usize {
+    fn sift_down(&mut self, mut gap: usize, at: Timestamp) -> usize {
         loop {
             let children = (gap * CHILDREN + 1..self.len).take(CHILDREN);
             match children.min_by_key(|&child| self.rows[child].at) {
@@ -223,7 +223,7 @@ mod tests {
             }
             let earliest = model.iter().map(|&(at, _)| Timestamp::from_unix_ms(at)).min();
             assert_eq!(deadlines.earliest(), earliest);
-            assert!(step % 100 != 0 || deadlines.is_sound());
+            assert!(step % 100 != 0 || deadlines.is_consistent());
         }
     }
 }

@@ -61,7 +61,7 @@ pub(crate) struct Page {
     /// Offset of the first retained entry.
     begin: usize,
     /// Bitmap of retained entries.
-    there: u64,
+    retained: u64,
     /// Number of entries written to `content`.
     written: u32,
     /// Number of retained entries.
@@ -74,7 +74,7 @@ pub(crate) struct Page {
 
 const _: () = assert!(PAGE_ENTRIES == u64::BITS as usize, "a page has a bit for each entry");
 const _: () =
-    assert!(MAX_PAGES < 1 << (Place::BITS - PAGE_ENTRIES.ilog2()), "a place tells pages apart");
+    assert!(MAX_PAGES < 1 << (Place::BITS - PAGE_ENTRIES.ilog2()), "page locations must be unique");
 
 impl Default for IdempotencyLog {
     fn default() -> Self {
@@ -104,7 +104,7 @@ impl IdempotencyLog {
     pub(crate) fn entry(&self, place: Place) -> Entry<'_> {
         let page = &self.pages[self.page_at(place)];
         let found = page.entries().find(|(at, _)| *at == place.in_page());
-        found.expect("who knows a place knows what is there").1
+        found.expect("the id index points to a retained entry").1
     }
 
     /// When the oldest entry finished, if there is one.
@@ -195,7 +195,7 @@ impl IdempotencyLog {
     pub(crate) fn forget_first(
         &mut self,
         mut is_over: impl FnMut(Timestamp) -> bool,
-        mut tell: impl FnMut(CommandId, Place),
+        mut on_evict: impl FnMut(CommandId, Place),
     ) {
         let number = self.first_page;
         let Some(page) = self.pages.front_mut() else { return };
@@ -203,7 +203,7 @@ impl IdempotencyLog {
             let (finished, id) = finished::name(entry.0);
             let over = is_over(finished);
             if over {
-                tell(id, Place::new(number, at));
+                on_evict(id, Place::new(number, at));
             }
             over
         });
@@ -218,7 +218,7 @@ impl IdempotencyLog {
 
     /// Sets the first page number during a restore.
     pub(crate) fn begin_at(&mut self, first_page: u64) {
-        debug_assert!(self.pages.is_empty(), "it is done before anything is remembered");
+        debug_assert!(self.pages.is_empty(), "restore requires an empty log");
         self.first_page = first_page;
     }
 
@@ -243,7 +243,7 @@ impl IdempotencyLog {
     }
 
     /// Checks counts and digests against the entries.
-    pub(crate) fn is_sound(&self) -> bool {
+    pub(crate) fn is_consistent(&self) -> bool {
         let filled = self.pages.len() <= 1 || self.pages.front().is_some_and(|page| page.left > 0);
         let left: usize = self.pages.iter().map(|page| page.left as usize).sum();
         let bytes: usize = self.iter().map(|(_, entry)| entry.0.len()).sum();
@@ -251,7 +251,7 @@ impl IdempotencyLog {
             && bytes == self.bytes
             && left == self.len
             && self.pages.len() <= MAX_PAGES
-            && self.pages.iter().all(Page::is_sound)
+            && self.pages.iter().all(Page::is_consistent)
     }
 
     /// Index into `pages` for a location.
@@ -335,9 +335,9 @@ impl Page {
             rest = behind;
             Some((begin, Entry(entry)))
         });
-        let first = self.there.trailing_zeros();
+        let first = self.retained.trailing_zeros();
         let placed = (first..).zip(entries).map(|(at, (begin, entry))| (at, begin, entry));
-        placed.filter(|(at, ..)| self.there >> at & 1 == 1)
+        placed.filter(|(at, ..)| self.retained >> at & 1 == 1)
     }
 
     /// Appends an entry and returns its index and length.
@@ -347,10 +347,10 @@ impl Page {
         let (begin, at) = (self.content.len(), self.written);
         let entry = finished::put_entry(&mut self.content, write);
         self.digest = self.digest.wrapping_add(finished::digest(&self.content[entry..]));
-        if self.there == 0 {
+        if self.retained == 0 {
             self.begin = begin;
         }
-        self.there |= 1 << at;
+        self.retained |= 1 << at;
         self.written += 1;
         self.left += 1;
         self.filled += 1;
@@ -359,12 +359,13 @@ impl Page {
 
     /// Removes an entry and returns its length.
     fn take_out(&mut self, at: u32) -> usize {
-        let (_, _, entry) = self.walk().find(|(place, ..)| *place == at).expect("it is there");
+        let (_, _, entry) =
+            self.walk().find(|(place, ..)| *place == at).expect("the entry is retained");
         let (digest, bytes) = (finished::digest(entry.0), entry.0.len());
         let first = self.walk().find(|(place, ..)| *place != at).map(|(_, begin, _)| begin);
         self.digest = self.digest.wrapping_sub(digest);
         self.begin = first.unwrap_or(self.content.len());
-        self.there &= !(1 << at);
+        self.retained &= !(1 << at);
         self.left -= 1;
         self.make_room();
         bytes
@@ -372,24 +373,25 @@ impl Page {
 
     /// Evicts leading entries while `is_over` is true. Returns their count and total size.
     fn forget_first(&mut self, mut is_over: impl FnMut(u32, Entry<'_>) -> bool) -> (usize, usize) {
-        let (mut there, mut count, mut bytes, mut begin) = (self.there, 0, 0, self.content.len());
+        let (mut retained, mut count, mut bytes, mut begin) =
+            (self.retained, 0, 0, self.content.len());
         for (at, entry_begin, entry) in self.walk() {
             if !is_over(at, entry) {
                 begin = entry_begin;
                 break;
             }
-            there &= !(1 << at);
+            retained &= !(1 << at);
             count += 1;
             bytes += entry.0.len();
         }
         // Usually the page is now empty, so nothing needs rehashing.
-        self.digest = match there {
+        self.digest = match retained {
             0 => 0,
             _ => self.walk().take(count).fold(self.digest, |left, (.., entry)| {
                 left.wrapping_sub(finished::digest(entry.0))
             }),
         };
-        (self.there, self.begin) = (there, begin);
+        (self.retained, self.begin) = (retained, begin);
         self.left -= count as u32;
         self.make_room();
         (count, bytes)
@@ -412,10 +414,10 @@ impl Page {
     }
 
     /// Checks counts and digests against the entries.
-    fn is_sound(&self) -> bool {
+    fn is_consistent(&self) -> bool {
         let digests = self.entries().map(|(_, entry)| finished::digest(entry.0));
         self.digest == digests.fold(0, u64::wrapping_add)
-            && self.left == self.there.count_ones()
+            && self.left == self.retained.count_ones()
             && self.left <= self.written
             && self.written <= self.filled
             && self.filled as usize <= PAGE_ENTRIES

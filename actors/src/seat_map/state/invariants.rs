@@ -69,19 +69,19 @@ impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::DoubleOwner { seat, legs, hold } => {
-                write!(f, "seat {seat} on {legs} belongs to {hold} and to another")
+                write!(f, "seat {seat} on {legs} belongs to {hold} and another owner")
             }
-            Self::Bits { seat } => write!(f, "the bits of seat {seat} are not its owners'"),
-            Self::Claims { seat } => write!(f, "the claims on seat {seat} are not its owners'"),
+            Self::Bits { seat } => write!(f, "occupancy of seat {seat} does not match its owners"),
+            Self::Claims { seat } => write!(f, "claims on seat {seat} do not match its owners"),
             Self::Counters => f.write_str("counters are not the sum of holds, bookings and blocks"),
             Self::Oversold { zone, leg } => write!(f, "zone {zone} is oversold on leg {leg}"),
-            Self::Deadlines => f.write_str("the deadline index does not hold the live holds"),
+            Self::Deadlines => f.write_str("the deadline index does not match the live holds"),
             Self::Buyers => f.write_str("a buyer's counter is not the sum of the buyer's places"),
-            Self::Ids => f.write_str("the table of ids does not hold what is known"),
-            Self::Memory => f.write_str("the memory is out of order or beyond its limit"),
-            Self::Record { hold } => write!(f, "the record of {hold} contradicts itself"),
-            Self::Changes => f.write_str("the kept changes do not lead to the version"),
-            Self::Terms => f.write_str("the terms of sale are not the trip's"),
+            Self::Ids => f.write_str("the id index does not match the stored records"),
+            Self::Memory => f.write_str("the idempotency log is inconsistent or too large"),
+            Self::Record { hold } => write!(f, "the record of {hold} is inconsistent"),
+            Self::Changes => f.write_str("the journal does not match the trip version"),
+            Self::Terms => f.write_str("the cached sale terms do not match the trip"),
         }
     }
 }
@@ -96,13 +96,13 @@ pub fn check(map: &SeatMap) -> Result<(), Violation> {
     check_deadlines(map)?;
     check_buyers(map)?;
     check_ids(map)?;
-    check_memory(map)?;
+    check_idempotency(map)?;
     check_changes(map)?;
     if map.terms == Terms::of(&map.open) { Ok(()) } else { Err(Violation::Terms) }
 }
 
 fn check_records(map: &SeatMap) -> Result<(), Violation> {
-    let finished = map.registry.memory().iter().filter_map(|(_, entry)| match entry.read() {
+    let finished = map.registry.idempotency().iter().filter_map(|(_, entry)| match entry.read() {
         Finished::Record(record) => Some((false, Cow::Owned(record))),
         Finished::Command { .. } => None,
     });
@@ -197,7 +197,7 @@ fn check_deadlines(map: &SeatMap) -> Result<(), Violation> {
         map.deadlines.get(slot) == deadline
     };
     let can_expire = map.registry.records().filter(|(_, record)| record.state.can_expire()).count();
-    let sound = map.deadlines.is_sound()
+    let sound = map.deadlines.is_consistent()
         && can_expire == map.deadlines.len()
         && map.registry.records().all(expected);
     if sound { Ok(()) } else { Err(Violation::Deadlines) }
@@ -220,20 +220,20 @@ fn check_ids(map: &SeatMap) -> Result<(), Violation> {
         registry.find(record.id.into(), map.clock) == Some(Known::Live(slot))
     };
     let finished = |(place, entry): (_, Entry<'_>)| registry.resolves_to(entry.id(), place);
-    let sound = registry.id_count() == registry.record_count() + registry.memory().len()
+    let sound = registry.id_count() == registry.record_count() + registry.idempotency().len()
         && registry.records().all(live)
-        && registry.memory().iter().all(finished);
+        && registry.idempotency().iter().all(finished);
     if sound { Ok(()) } else { Err(Violation::Ids) }
 }
 
-fn check_memory(map: &SeatMap) -> Result<(), Violation> {
-    let memory = map.registry.memory();
-    let ends = || memory.iter().map(|(_, entry)| entry.at());
+fn check_idempotency(map: &SeatMap) -> Result<(), Violation> {
+    let idempotency = map.registry.idempotency();
+    let ends = || idempotency.iter().map(|(_, entry)| entry.at());
     let sound = ends().is_sorted()
-        && memory.since() == ends().next()
+        && idempotency.since() == ends().next()
         && ends().all(|at| at <= map.clock)
-        && memory.len() <= MAX_REMEMBERED
-        && memory.is_sound();
+        && idempotency.len() <= MAX_REMEMBERED
+        && idempotency.is_consistent();
     if sound { Ok(()) } else { Err(Violation::Memory) }
 }
 

@@ -10,7 +10,7 @@ use crate::seat_map::model::{
 };
 
 /// A hold or block to create.
-pub(in crate::seat_map) struct New<'a> {
+pub(in crate::seat_map) struct NewRecord<'a> {
     pub(in crate::seat_map) id: HoldId,
     pub(in crate::seat_map) buyer: &'a BuyerId,
     pub(in crate::seat_map) places: &'a Places,
@@ -26,30 +26,30 @@ impl SeatMap {
     #[inline]
     pub(in crate::seat_map) fn admit(
         &mut self,
-        turn: ApplyContext,
-        new: New<'_>,
+        ctx: ApplyContext,
+        new: NewRecord<'_>,
         kind: ChangeKind,
     ) -> u32 {
-        let New { id, buyer, places, legs, state, ttl_ms, extra } = new;
-        let deadline = turn.at.plus_ms(ttl_ms.into());
+        let NewRecord { id, buyer, places, legs, state, ttl_ms, extra } = new;
+        let deadline = ctx.at.plus_ms(ttl_ms.into());
         let slot = self.registry.insert(Record {
             id,
             buyer: buyer.clone(),
             places: places.clone(),
             legs,
             state,
-            fence: turn.pos.into(),
-            granted_at: turn.at,
+            fence: ctx.pos.into(),
+            granted_at: ctx.at,
             ttl_ms,
             deadline,
-            fingerprint: turn.fingerprint,
+            fingerprint: ctx.fingerprint,
             extra,
         });
         self.take_places(slot, places);
         if state.can_expire() {
             self.deadlines.insert(slot, deadline);
         }
-        self.note(turn.at, turn.pos, kind, slot, places.clone());
+        self.record_change(ctx.at, ctx.pos, kind, slot, places.clone());
         slot
     }
 
@@ -67,7 +67,7 @@ impl SeatMap {
             self.deadlines.remove(slot);
         }
         self.registry.record_mut(slot).state = end;
-        self.note(at, pos, kind, slot, places);
+        self.record_change(at, pos, kind, slot, places);
         self.registry.finish(slot, at);
     }
 
@@ -151,7 +151,7 @@ impl SeatMap {
     }
 
     /// Writes a change record about a hold, booking or block.
-    pub(in crate::seat_map) fn note(
+    pub(in crate::seat_map) fn record_change(
         &mut self,
         at: Timestamp,
         pos: LogPosition,
@@ -169,7 +169,7 @@ impl SeatMap {
     }
 
     /// Writes a change record about the whole trip.
-    pub(in crate::seat_map) fn note_trip(
+    pub(in crate::seat_map) fn record_trip_change(
         &mut self,
         at: Timestamp,
         pos: LogPosition,

@@ -219,7 +219,7 @@ impl Occupancy {
                 let last = self.cell(last, NONE);
                 Claims::List(self.cell(first, last))
             }
-            Claims::List(first) => Claims::List(self.enlist(first, claim)),
+            Claims::List(first) => Claims::List(self.insert_claim(first, claim)),
         };
         self.set_claims(seat, claims);
     }
@@ -235,8 +235,8 @@ impl Occupancy {
         }
         let claims = match self.claims(seat) {
             Claims::One(one) if one == claim => Claims::None,
-            Claims::List(first) => self.strike(first, claim),
-            claims => panic!("seat {seat} is given back by {claim:?} and has {claims:?}"),
+            Claims::List(first) => self.remove_claim(first, claim),
+            claims => panic!("seat {seat} cannot be freed by {claim:?}: found {claims:?}"),
         };
         self.set_claims(seat, claims);
         let more = Legs::new(legs.from(), legs.to() + 1).ok();
@@ -273,7 +273,7 @@ impl Occupancy {
     }
 
     /// Inserts a claim in leg order and returns the list head.
-    fn enlist(&mut self, first: u32, claim: Claim) -> u32 {
+    fn insert_claim(&mut self, first: u32, claim: Claim) -> u32 {
         let (mut before, mut next) = (NONE, first);
         while next != NONE && self.lists[next as usize].claim.legs.from() < claim.legs.from() {
             (before, next) = (next, self.lists[next as usize].next);
@@ -287,7 +287,7 @@ impl Occupancy {
     }
 
     /// Removes a claim and returns the remaining ones.
-    fn strike(&mut self, first: u32, claim: Claim) -> Claims {
+    fn remove_claim(&mut self, first: u32, claim: Claim) -> Claims {
         let (mut before, mut at) = (NONE, first);
         while at != NONE && self.lists[at as usize].claim != claim {
             (before, at) = (at, self.lists[at as usize].next);
@@ -455,7 +455,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "is given back by")]
+    #[should_panic(expected = "cannot be freed by")]
     fn the_only_claim_is_not_given_back_by_another() {
         let mut occupancy = Occupancy::new(9, 1);
         occupancy.take(SeatNo::new(4), legs(0, 1), 7);
@@ -486,7 +486,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "is given back by")]
+    #[should_panic(expected = "cannot be freed by")]
     fn a_seat_is_given_back_by_its_owner_on_its_legs() {
         let mut occupancy = Occupancy::new(1, 70);
         occupancy.take(SeatNo::new(0), legs(3, 5), 1);

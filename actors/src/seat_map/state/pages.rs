@@ -13,19 +13,19 @@ const ID_BYTES: usize = 24;
 impl SeatMap {
     /// Finish time of the oldest idempotency entry.
     pub fn remembers_since(&self) -> Option<Timestamp> {
-        self.registry.memory().since()
+        self.registry.idempotency().since()
     }
 
     /// Approximate size of the idempotency log and its index, in bytes.
     pub fn remembered_bytes(&self) -> usize {
-        let memory = self.registry.memory();
-        memory.bytes() + ID_BYTES * memory.len()
+        let idempotency = self.registry.idempotency();
+        idempotency.bytes() + ID_BYTES * idempotency.len()
     }
 
     /// Numbers of the sealed idempotency pages; earlier pages were evicted. They rarely change and
     /// can be stored separately with [`crate::seat_map::codec::encode_page`].
     pub fn sealed_pages(&self) -> Range<u64> {
-        self.registry.memory().sealed()
+        self.registry.idempotency().sealed()
     }
 }
 
@@ -62,7 +62,7 @@ impl KeptPages {
         let (sealed, kept) = (map.sealed_pages(), self.kept.clone());
         let (kept, remove) = if self.apart { (0..0, kept) } else { (kept, 0..0) };
         let keep = kept.start.max(sealed.start)..kept.end;
-        let all_changed = map.registry.memory_mut().take_changed();
+        let all_changed = map.registry.idempotency_mut().take_changed();
         let changed = all_changed.iter().copied();
         let changed = changed.filter(|_| !planted(Mutant::KeepsPagesAsTheyWere));
         let changed = changed.filter(|page| keep.contains(page));
@@ -78,8 +78,8 @@ impl KeptPages {
         match self.writing.take() {
             Some((kept, _)) if committed => (self.kept, self.apart) = (kept, false),
             Some((_, changed)) => {
-                let memory = map.registry.memory_mut();
-                changed.into_iter().for_each(|page| memory.changes(page));
+                let idempotency = map.registry.idempotency_mut();
+                changed.into_iter().for_each(|page| idempotency.changes(page));
             }
             None => {}
         }

@@ -41,7 +41,7 @@ impl SeatMap {
         let ends_holds = target.is_some() || self.has_due(at);
         if ends_holds {
             self.deadlines.prefetch_first();
-            self.registry.prefetch_memory();
+            self.registry.prefetch_idempotency();
         }
         ends_holds || self.occupancy.has_lists()
     }

@@ -31,7 +31,7 @@ pub(crate) struct Registry {
     /// Live holds, bookings and blocks.
     records: Slab<Box<Record>>,
     /// Finished records and command outcomes.
-    memory: IdempotencyLog,
+    idempotency: IdempotencyLog,
 }
 
 /// The result of an id lookup.
@@ -65,13 +65,13 @@ impl Registry {
     }
 
     /// The idempotency log.
-    pub(crate) fn memory(&self) -> &IdempotencyLog {
-        &self.memory
+    pub(crate) fn idempotency(&self) -> &IdempotencyLog {
+        &self.idempotency
     }
 
     /// Mutable access to the idempotency log, for snapshots and restores.
-    pub(crate) fn memory_mut(&mut self) -> &mut IdempotencyLog {
-        &mut self.memory
+    pub(crate) fn idempotency_mut(&mut self) -> &mut IdempotencyLog {
+        &mut self.idempotency
     }
 
     /// Live records with their slots. The order is unspecified; sort before exposing it.
@@ -96,7 +96,7 @@ impl Registry {
         if tagged & IS_FINISHED == 0 {
             return Some(Known::Live(tagged));
         }
-        let entry = self.memory.entry(Place::from_number(tagged));
+        let entry = self.idempotency.entry(Place::from_number(tagged));
         (!is_forgotten(entry.at(), at)).then_some(Known::Finished(entry))
     }
 
@@ -140,15 +140,15 @@ impl Registry {
 
     /// Prefetches the header of the open idempotency page.
     #[inline]
-    pub(crate) fn prefetch_memory(&self) {
-        self.memory.prefetch();
+    pub(crate) fn prefetch_idempotency(&self) {
+        self.idempotency.prefetch();
     }
 
     /// Prefetches the index bucket and append position that finishing a hold writes.
     #[inline]
     pub(crate) fn prefetch_end_of(&self, id: HoldId) {
         self.ids.prefetch(hash(id.into()));
-        self.memory.prefetch_end();
+        self.idempotency.prefetch_end();
     }
 
     /// Adds a live hold, booking or block whose id is not known.
@@ -170,7 +170,7 @@ impl Registry {
         answer: StoredOutcome,
     ) {
         let what = Finished::Command { id, fingerprint, position, answer };
-        let place = self.memory.append(at, |out| finished::put(out, at, &what));
+        let place = self.idempotency.append(at, |out| finished::put(out, at, &what));
         self.ids.insert(hash(id), mark(place));
         self.forget_beyond_limit();
     }
@@ -180,14 +180,14 @@ impl Registry {
         let record = *self.records.remove(slot as usize);
         let id = record.id.into();
         let what = Finished::Record(record);
-        let place = self.memory.append(at, |out| finished::put(out, at, &what));
+        let place = self.idempotency.append(at, |out| finished::put(out, at, &what));
         self.ids.replace(hash(id), slot, mark(place));
         self.forget_beyond_limit();
     }
 
     /// Restores an encoded entry that has been validated.
     pub(crate) fn restore(&mut self, at: Timestamp, id: CommandId, bytes: &[u8]) {
-        let place = self.memory.append(at, |out| out.extend_from_slice(bytes));
+        let place = self.idempotency.append(at, |out| out.extend_from_slice(bytes));
         self.ids.insert(hash(id), mark(place));
         self.forget_beyond_limit();
     }
@@ -200,12 +200,12 @@ impl Registry {
         let hash = hash(hold.into());
         let found = self.ids.find(hash, |tagged| self.id_of(tagged) == hold.into());
         let tagged = found.filter(|tagged| tagged & IS_FINISHED != 0);
-        let tagged = tagged.expect("only what is finished comes back to life");
+        let tagged = tagged.expect("only finished holds can be revived");
         let place = Place::from_number(tagged);
-        let Finished::Record(record) = self.memory.entry(place).read() else {
-            panic!("only a hold comes back to life")
+        let Finished::Record(record) = self.idempotency.entry(place).read() else {
+            panic!("a command outcome cannot be revived")
         };
-        self.memory.take_out(place);
+        self.idempotency.take_out(place);
         let slot = self.records.insert(Box::new(record)) as u32;
         self.ids.replace(hash, tagged, slot);
         slot
@@ -214,7 +214,7 @@ impl Registry {
     /// Whether any entry is at least [`REMEMBER_MS`] old.
     #[inline]
     pub(crate) fn has_old(&self, now: Timestamp) -> bool {
-        self.memory.since().is_some_and(|finished| is_forgotten(finished, now))
+        self.idempotency.since().is_some_and(|finished| is_forgotten(finished, now))
     }
 
     /// Evicts entries that are at least [`REMEMBER_MS`] old.
@@ -233,13 +233,14 @@ impl Registry {
     pub(crate) fn heap_bytes(&self) -> usize {
         let slots = self.records.capacity() * size_of::<(usize, Box<Record>)>();
         let records = slots + self.records.len() * size_of::<Record>();
-        self.ids.heap_bytes() + records + self.memory.heap_bytes()
+        self.ids.heap_bytes() + records + self.idempotency.heap_bytes()
     }
 
     /// Enforces the size limits. Evicts whole pages so that index removals are batched.
     #[inline]
     fn forget_beyond_limit(&mut self) {
-        while self.memory.len() > MAX_REMEMBERED || self.memory.pages().len() > MAX_PAGES {
+        while self.idempotency.len() > MAX_REMEMBERED || self.idempotency.pages().len() > MAX_PAGES
+        {
             self.forget_page(|_| true);
         }
     }
@@ -247,7 +248,7 @@ impl Registry {
     /// Evicts the oldest entries while their finish time satisfies `is_over`.
     #[inline]
     fn forget_while(&mut self, is_over: impl Fn(Timestamp) -> bool) {
-        while self.memory.since().is_some_and(&is_over) {
+        while self.idempotency.since().is_some_and(&is_over) {
             self.forget_page(&is_over);
         }
     }
@@ -257,7 +258,7 @@ impl Registry {
     fn forget_page(&mut self, is_over: impl FnMut(Timestamp) -> bool) {
         let mut gone = [(0, 0); PAGE_ENTRIES];
         let mut count = 0;
-        self.memory.forget_first(is_over, |id, place| {
+        self.idempotency.forget_first(is_over, |id, place| {
             let hash = hash(id);
             self.ids.prefetch(hash);
             gone[count] = (hash, mark(place));
@@ -271,7 +272,7 @@ impl Registry {
         if tagged & IS_FINISHED == 0 {
             return self.record(tagged).id.into();
         }
-        self.memory.entry(Place::from_number(tagged)).id()
+        self.idempotency.entry(Place::from_number(tagged)).id()
     }
 }
 

@@ -29,13 +29,13 @@ pub enum Pages {
 
 /// Writes the idempotency log, with or without the content of sealed pages.
 pub(crate) fn put(out: &mut Vec<u8>, registry: &Registry, pages: Pages) {
-    let memory = registry.memory();
+    let idempotency = registry.idempotency();
     let forgotten = planted(Mutant::LosesAnswersInSnapshots);
-    let sealed = if forgotten { 0..0 } else { memory.sealed() };
+    let sealed = if forgotten { 0..0 } else { idempotency.sealed() };
     out.push(u8::from(pages == Pages::Inline));
     put_number(out, sealed.start);
     put_number(out, sealed.end - sealed.start);
-    for (number, page) in sealed.clone().zip(memory.pages()) {
+    for (number, page) in sealed.clone().zip(idempotency.pages()) {
         put_number(out, page.left.into());
         out.extend_from_slice(&page.digest.to_le_bytes());
         if pages == Pages::Inline {
@@ -44,7 +44,7 @@ pub(crate) fn put(out: &mut Vec<u8>, registry: &Registry, pages: Pages) {
             out.extend_from_slice(&content);
         }
     }
-    let open = memory.pages().last().filter(|_| !forgotten);
+    let open = idempotency.pages().last().filter(|_| !forgotten);
     put_number(out, open.map_or(0, |page| page.filled.into()));
     put_number(out, open.map_or(0, |page| page.left.into()));
     if !forgotten {
@@ -63,15 +63,15 @@ pub(crate) fn get(
     // The limit includes the open page.
     let sealed = reader.count(MAX_PAGES - 1, "number of pages")? as u64;
     let Some(end) = first.checked_add(sealed) else { return invalid("number of a page") };
-    map.registry.memory_mut().begin_at(first);
+    map.registry.idempotency_mut().begin_at(first);
     let mut earlier = Timestamp::default();
     for number in first..end {
         let left: u32 = reader.small("entries of a page")?;
         let digest = u64::from_le_bytes(reader.take(8)?.try_into().expect("8 bytes were taken"));
         if number == first && left == 0 {
-            return invalid("first page: it has nothing");
+            return invalid("empty first page");
         }
-        map.registry.memory_mut().begin_page();
+        map.registry.idempotency_mut().begin_page();
         if inline {
             let length = reader.count(usize::MAX, "length of a page")?;
             restore_page(reader.take(length)?, map, left, &mut earlier)?;
@@ -79,7 +79,7 @@ pub(crate) fn get(
             let content = pages(number).ok_or(DecodeError::MissingPage(number))?;
             restore_page(&content, map, left, &mut earlier)?;
         }
-        if map.registry.memory().pages().last().map(|page| page.digest) != Some(digest) {
+        if map.registry.idempotency().pages().last().map(|page| page.digest) != Some(digest) {
             return invalid("digest of a page");
         }
     }
@@ -89,13 +89,13 @@ pub(crate) fn get(
         return invalid("entries of a page");
     }
     if filled > 0 {
-        map.registry.memory_mut().begin_page();
+        map.registry.idempotency_mut().begin_page();
     }
     for _ in 0..left {
         let entry = get_entry(reader, map)?;
         restore(map, entry, &mut earlier)?;
     }
-    map.registry.memory_mut().filled(filled);
+    map.registry.idempotency_mut().filled(filled);
     Ok(())
 }
 
@@ -108,14 +108,14 @@ pub(crate) fn encode_page(registry: &Registry, number: u64) -> Vec<u8> {
 
 /// Writes a page's retained entries.
 fn put_entries(out: &mut Vec<u8>, registry: &Registry, page: u64) {
-    for (_, entry) in registry.memory().page(page) {
+    for (_, entry) in registry.idempotency().page(page) {
         put_number(out, entry.0.len() as u64);
         out.extend_from_slice(entry.0);
     }
 }
 
 /// An entry that has been validated against the trip.
-struct Fitting<'a> {
+struct ValidatedEntry<'a> {
     at: Timestamp,
     id: CommandId,
     bytes: &'a [u8],
@@ -144,7 +144,10 @@ fn restore_page(
 }
 
 /// Reads and validates a length-prefixed entry.
-fn get_entry<'a>(reader: &mut Reader<'a>, map: &SeatMap) -> Result<Fitting<'a>, DecodeError> {
+fn get_entry<'a>(
+    reader: &mut Reader<'a>,
+    map: &SeatMap,
+) -> Result<ValidatedEntry<'a>, DecodeError> {
     let length = reader.count(usize::MAX, "length of an entry")?;
     let bytes = reader.take(length)?;
     let mut reader = Reader::new(bytes);
@@ -166,19 +169,19 @@ fn get_entry<'a>(reader: &mut Reader<'a>, map: &SeatMap) -> Result<Fitting<'a>, 
         }
         Finished::Command { id, .. } => id,
     };
-    Ok(Fitting { at, id, bytes })
+    Ok(ValidatedEntry { at, id, bytes })
 }
 
 /// Appends a restored entry to the idempotency log.
 fn restore(
     map: &mut SeatMap,
-    Fitting { at, id, bytes }: Fitting<'_>,
+    ValidatedEntry { at, id, bytes }: ValidatedEntry<'_>,
     earlier: &mut Timestamp,
 ) -> Result<(), DecodeError> {
     if at < *earlier {
         return invalid("time of an entry");
     }
-    if map.registry.memory().len() >= MAX_REMEMBERED {
+    if map.registry.idempotency().len() >= MAX_REMEMBERED {
         return invalid("number of entries");
     }
     *earlier = at;

@@ -22,7 +22,7 @@ use crate::seat_map::state::SeatMap;
 
 /// Estimated encoded size without sealed pages. A hold takes about 60 bytes.
 pub(crate) fn about_bytes(map: &SeatMap) -> usize {
-    256 + 64 * (map.registry.id_count() - map.registry.memory().sealed_entries())
+    256 + 64 * (map.registry.id_count() - map.registry.idempotency().sealed_entries())
 }
 
 /// Writes a state. The layout's digest comes first.

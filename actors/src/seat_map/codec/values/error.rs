@@ -27,12 +27,12 @@ pub enum DecodeError {
 impl fmt::Display for DecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Truncated => f.write_str("the bytes end too early"),
-            Self::Trailing => f.write_str("bytes are left over"),
-            Self::Version(version) => write!(f, "version {version} is not known"),
+            Self::Truncated => f.write_str("unexpected end of input"),
+            Self::Trailing => f.write_str("unexpected trailing bytes"),
+            Self::Version(version) => write!(f, "unsupported format version {version}"),
             Self::Invalid { what } => write!(f, "the {what} is not valid"),
-            Self::MissingPage(number) => write!(f, "page {number} of its answers is not there"),
-            Self::UnknownLayout(digest) => write!(f, "the layout {digest} is not known here"),
+            Self::MissingPage(number) => write!(f, "idempotency page {number} is missing"),
+            Self::UnknownLayout(digest) => write!(f, "unknown layout {digest}"),
         }
     }
 }

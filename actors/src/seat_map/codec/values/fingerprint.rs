@@ -19,74 +19,74 @@ use crate::seat_map::model::{
 
 /// The fingerprint of a body, best taken over its canonical form.
 pub(crate) fn of(body: &CommandBody) -> u64 {
-    let mut print = Print(0x5ea7);
+    let mut hasher = Fingerprinter(0x5ea7);
     match body {
         CommandBody::Open(open) => {
-            print.word(1);
+            hasher.word(1);
             let mut bytes = Vec::new();
             open::put(&mut bytes, open, Layouts::ByDigest);
-            print.word(xxh3_64(&bytes));
+            hasher.word(xxh3_64(&bytes));
         }
         CommandBody::Hold(Hold { buyer, seats, legs, ttl_ms }) => {
-            print.word(2);
-            print.text(buyer.as_str());
-            print.seats(seats);
-            print.span(*legs);
-            print.word(*ttl_ms);
+            hasher.word(2);
+            hasher.text(buyer.as_str());
+            hasher.seats(seats);
+            hasher.span(*legs);
+            hasher.word(*ttl_ms);
         }
-        CommandBody::HoldBest(best) => print.best(best),
+        CommandBody::HoldBest(best) => hasher.best(best),
         CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms }) => {
-            print.word(4);
-            print.text(buyer.as_str());
-            print.zone(zone);
-            print.word(u64::from(*quantity));
-            print.span(*legs);
-            print.word(*ttl_ms);
+            hasher.word(4);
+            hasher.text(buyer.as_str());
+            hasher.zone(zone);
+            hasher.word(u64::from(*quantity));
+            hasher.span(*legs);
+            hasher.word(*ttl_ms);
         }
-        CommandBody::Extend(Extend { hold, ttl_ms }) => print.about(5, hold.as_u128(), *ttl_ms),
+        CommandBody::Extend(Extend { hold, ttl_ms }) => hasher.about(5, hold.as_u128(), *ttl_ms),
         CommandBody::BeginPayment(BeginPayment { hold, window_ms }) => {
-            print.about(6, hold.as_u128(), *window_ms)
+            hasher.about(6, hold.as_u128(), *window_ms)
         }
         CommandBody::Confirm(Confirm { hold, fence, late }) => {
-            print.about(7, hold.as_u128(), late_tag(*late));
-            print.fence(*fence);
+            hasher.about(7, hold.as_u128(), late_tag(*late));
+            hasher.fence(*fence);
         }
-        CommandBody::Release(Release { hold }) => print.about(8, hold.as_u128(), 0),
+        CommandBody::Release(Release { hold }) => hasher.about(8, hold.as_u128(), 0),
         CommandBody::Cancel(Cancel { hold, part }) => {
-            print.about(9, hold.as_u128(), 0);
-            print.part(part);
+            hasher.about(9, hold.as_u128(), 0);
+            hasher.part(part);
         }
         CommandBody::Swap(Swap { hold, fence, give, take }) => {
-            print.about(10, hold.as_u128(), 0);
-            print.fence(*fence);
-            print.seats(give);
-            print.seats(take);
+            hasher.about(10, hold.as_u128(), 0);
+            hasher.fence(*fence);
+            hasher.seats(give);
+            hasher.seats(take);
         }
-        CommandBody::Block(block) => print.block(block),
+        CommandBody::Block(block) => hasher.block(block),
         CommandBody::Unblock(Unblock { block, part }) => {
-            print.about(12, block.as_u128(), 0);
-            print.part(part);
+            hasher.about(12, block.as_u128(), 0);
+            hasher.part(part);
         }
-        CommandBody::Freeze => print.word(13),
-        CommandBody::Thaw => print.word(14),
-        CommandBody::CloseSales => print.word(15),
-        CommandBody::Expire => print.word(16),
-        CommandBody::Forget { before } => print.about(20, before.as_unix_ms().into(), 0),
+        CommandBody::Freeze => hasher.word(13),
+        CommandBody::Thaw => hasher.word(14),
+        CommandBody::CloseSales => hasher.word(15),
+        CommandBody::Expire => hasher.word(16),
+        CommandBody::Forget { before } => hasher.about(20, before.as_unix_ms().into(), 0),
         CommandBody::ExpireNow(ExpireNow { hold }) => {
-            print.about(19, hold.map_or(0, HoldId::as_u128), 0);
+            hasher.about(19, hold.map_or(0, HoldId::as_u128), 0);
         }
         CommandBody::WithOptions(with) => {
             let WithOptions { base, options } = &**with;
-            print.about(21, of(base).into(), xxh3_64(&options.encode_to_vec()));
+            hasher.about(21, of(base).into(), xxh3_64(&options.encode_to_vec()));
         }
         CommandBody::Batch(commands) => {
-            print.word(17);
+            hasher.word(17);
             for Command { id, body } in commands {
-                print.about(18, id.as_u128(), of(body));
+                hasher.about(18, id.as_u128(), of(body));
             }
         }
     }
-    print.0
+    hasher.0
 }
 
 fn late_tag(late: Option<LatePolicy>) -> u64 {
@@ -98,9 +98,9 @@ fn late_tag(late: Option<LatePolicy>) -> u64 {
 }
 
 /// Absorbs words, one folded multiplication each.
-struct Print(u64);
+struct Fingerprinter(u64);
 
-impl Print {
+impl Fingerprinter {
     #[inline]
     fn word(&mut self, word: u64) {
         let product = u128::from(self.0 ^ word ^ 0xa076_1d64_78bd_642f)

@@ -14,7 +14,7 @@ use crate::seat_map::model::Record;
 const MAX_OUTCOME_BYTES: usize = 1 << 24;
 
 /// Panic message for decoding an in-memory entry.
-const CHECKED: &str = "it was written or checked here";
+const CHECKED: &str = "entries are validated before they are stored";
 
 /// A finished record or command outcome.
 pub(crate) enum Finished {

@@ -170,7 +170,7 @@ fn put_refusal(out: &mut Vec<u8>, refusal: &Refusal) {
             put_refusal(out, refusal);
         }
         Refusal::TripNotFound | Refusal::InvalidLayout(_) | Refusal::InvalidTrip(_) => {
-            unreachable!("a trip that is on sale does not refuse so")
+            unreachable!("an open trip never returns this refusal")
         }
         Refusal::TripExists => out.push(4),
         Refusal::UnknownSeat(SeatRef::Number(seat)) => put_numbers(out, 5, [seat.get().into()]),

@@ -66,7 +66,7 @@ impl StoredOutcome {
             Self::Thawed => Reply::Thawed,
             Self::SalesClosed => Reply::SalesClosed,
             Self::Other(bytes) => {
-                return outcome::decode(bytes).expect("it was encoded or checked here");
+                return outcome::decode(bytes).expect("stored outcomes are validated");
             }
         })
     }

@@ -20,7 +20,7 @@ pub(crate) fn put_text(out: &mut Vec<u8>, text: &str) {
     out.extend_from_slice(text.as_bytes());
 }
 
-/// Writes an optional timestamp: 0 for `None`, otherwise its milliseconds plus one.
+/// Writes an optional timestamp: a presence byte, then its milliseconds if present.
 pub(crate) fn put_moment(out: &mut Vec<u8>, moment: Option<Timestamp>) {
     match moment {
         None => out.push(0),
