@@ -1,8 +1,9 @@
-//! What a hold costs a shard that has far more trips than fit a cache: nanoseconds of one core and
-//! bytes of memory for each hold, on a leader (pre-check, sequencer, apply) and on a follower (apply).
+//! CPU time and memory per hold on a shard whose trips do not fit in the cache, measured on a
+//! leader (pre-check, sequencer, apply) and on a follower (apply).
 //!
-//! The log commits at once and costs nothing: see the benchmarks of `raft` for what it costs. One pass,
-//! because the second hold of a seat is a refusal: `cargo bench -p seatgrid-actors --bench shard`.
+//! The log commits instantly; the `raft` benchmarks measure its cost. There is only one pass,
+//! because a second hold of a seat is refused. Run with `cargo bench -p seatgrid-actors --bench
+//! shard`.
 
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
@@ -29,7 +30,7 @@ use seatgrid_actors::shard::{ShardHandle, ShardSettings};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Trips of the shard: those of `seatgrid bench`.
+/// Number of trips, as in `seatgrid bench`.
 const TRIPS: u32 = 10_000;
 
 /// Seats of a trip.
@@ -38,18 +39,18 @@ const SEATS: u32 = 50;
 /// Legs of a trip.
 const LEGS: usize = 1;
 
-/// Holds on a trip before the bench ends; fewer under a profiler: `-- --short`.
+/// Holds per trip. Pass `-- --short` for fewer when profiling.
 const HOLDS_PER_TRIP: u32 = SEATS;
 const HOLDS_PER_TRIP_SHORT: u32 = 10;
 
-/// Memory that is taken before anything is measured, as a node does at its start.
+/// Blocks to pre-fault before measuring, as a node does at startup.
 const RESERVED_BLOCKS: usize = 24_000;
 const BLOCK_BYTES: usize = 64 << 10;
 
-/// Commands handed over at once, and so in one entry.
+/// Commands per batch, and therefore per entry.
 const BATCHES: [usize; 2] = [40, 400];
 
-/// Keeps what is proposed instead of sending it anywhere.
+/// A log that only records proposals.
 #[derive(Default)]
 struct Tape {
     entries: Mutex<Vec<Bytes>>,
@@ -87,7 +88,7 @@ impl ShardLog for Tape {
     }
 }
 
-/// Goes as clocks do, so that what gathers goes into the log; nothing expires within a minute.
+/// A real clock, so that batching delays elapse. Holds do not expire for a minute.
 struct Running(Instant);
 
 impl Clock for Running {
@@ -159,7 +160,7 @@ impl Replica {
 
     /// Commits what was proposed.
     async fn commit(&mut self) -> Vec<Bytes> {
-        // A turn behind the commands: when it is over they have been proposed.
+        // Mailbox barrier: returns after the earlier commands have been handled.
         let _ = self.handle.audit(0).await;
         let entries = std::mem::take(&mut *self.tape.entries.lock());
         for payload in &entries {
@@ -282,7 +283,7 @@ async fn run(batch: usize, per_trip: u32) {
 }
 
 fn main() {
-    // What is dropped here is what the trips get.
+    // The allocator reuses this memory for the trips.
     drop((0..RESERVED_BLOCKS).map(|_| vec![1_u8; BLOCK_BYTES]).collect::<Vec<_>>());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     if std::env::args().any(|argument| argument == "--short") {

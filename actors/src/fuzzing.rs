@@ -1,4 +1,4 @@
-//! Doors to this crate's private decoders. They are there for the fuzz targets alone.
+//! Exposes private decoders to the fuzz targets.
 
 use crate::ids::{Timestamp, TripId};
 use crate::log::entry::{BadEntry, EntryReader, EntryWriter, Kind, audit_mark};
@@ -26,13 +26,13 @@ pub fn fenced(trip: &TripId, why: &str) -> Record {
     (record::trip_key(trip), record::encode_fenced(why))
 }
 
-/// What a record says.
+/// A decoded record.
 pub enum Read<'a> {
     /// A trip and whether its record agrees with its seat map.
     Trip {
         /// The seat map.
         map: Box<SeatMap>,
-        /// What the record says before the seat map is what the seat map says.
+        /// Whether the record header matches the seat map.
         agrees: bool,
     },
     /// Why a trip is fenced.
@@ -43,10 +43,10 @@ pub enum Read<'a> {
     Shard(Timestamp),
 }
 
-/// Reads a record as its key says.
+/// Decodes a record of the type given by its key.
 ///
 /// # Errors
-/// Why it cannot be read.
+/// Fails if the record is malformed.
 pub fn read_record<'a>(
     key: &[u8],
     value: &'a [u8],
@@ -70,7 +70,7 @@ pub fn read_record<'a>(
     }
 }
 
-/// Writes a record again from what was read.
+/// Re-encodes a decoded record.
 #[must_use]
 pub fn write_record(read: &Read<'_>) -> Vec<u8> {
     match read {
@@ -97,13 +97,13 @@ pub fn audit_entry(at: Timestamp, proposal: u64) -> Vec<u8> {
     audit_mark(at, proposal, ClusterVersion::V1).into()
 }
 
-/// The commands of an entry as they stand in it.
+/// The trip ids and encoded commands of an entry.
 pub type Commands<'a> = Vec<(&'a str, &'a [u8])>;
 
 /// Reads an entry to its end: its kind, log time, proposal and commands.
 ///
 /// # Errors
-/// Why it cannot be read.
+/// Fails if the entry is malformed.
 pub fn read_entry(bytes: &[u8]) -> Result<(Kind, Timestamp, u64, Commands<'_>), &'static str> {
     let why = |bad: BadEntry| bad.0;
     let mut reader = EntryReader::new(bytes).map_err(why)?;

@@ -1,9 +1,9 @@
-//! What decides: the seat map of every trip, and the actors around it.
+//! The replicated state machine: seat maps and the actors that host them.
 //!
-//! [`seat_map`] is the pure core: one trip's state and every rule about seats, synchronous and
-//! deterministic. Around it stands a thin shell on ractor: a [`trip::Trip`] is the virtual actor that
-//! owns one seat map while the trip is active; a [`shard`] is the ractor actor that hosts the trips of
-//! one Raft group, packs their commands into log entries and applies what the log brings back.
+//! [`seat_map`] is the synchronous, deterministic core, with one trip's state and all sale rules. A
+//! [`trip::Trip`] is the virtual actor that owns an active seat map. A [`shard`] is the ractor
+//! actor that hosts the trips of one Raft group, batches their commands into log entries and
+//! applies committed entries.
 
 #![warn(missing_docs)]
 

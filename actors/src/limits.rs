@@ -1,168 +1,161 @@
-//! Limits of the shell around the seat maps. Limits of a seat map itself are in
-//! [`crate::seat_map::limits`].
+//! Shard limits. Seat map limits are in [`crate::seat_map::limits`].
 
 use crate::ids::MAX_COMMANDS_PER_ENTRY;
 
-/// Commands packed into one log entry, at most: what an entry costs three replicas whatever it holds is little for each of
-/// so many, and nobody is delayed by more than some milliseconds while it is applied.
+/// Maximum commands per log entry: enough to amortize its fixed cost, few enough to apply in a few
+/// milliseconds.
 pub const MAX_ENTRY_COMMANDS: usize = 4_096;
 
-/// Bytes of commands packed into one log entry, at most. One larger command still makes an entry alone.
+/// Size at which a log entry takes no more commands. A single command may be larger.
 pub const MAX_ENTRY_BYTES: usize = 1 << 20;
 
 /// Largest single command, in bytes: opening a trip with the largest layout.
 pub const MAX_COMMAND_BYTES: usize = 16 << 20;
 
-/// Entries of a shard under way in the log at once: while one is applied, others are on the network and on
-/// the disks.
+/// Maximum in-flight entries per shard. Pipelining overlaps apply with network and disk I/O.
 pub const MAX_ENTRIES_IN_FLIGHT: usize = 4;
 
-/// Batches of committed entries that a shard has not applied yet, at most; with one more the log waits. With several,
-/// clients' commands would wait behind all of them, and the next entry with those.
+/// Maximum committed batches queued for apply before the log blocks. More would delay client
+/// commands and the next entry.
 pub(crate) const MAX_BATCHES_TO_APPLY: usize = 1;
 
-/// Commands that make an entry worth sending while another is under way. A smaller one gathers more
-/// meanwhile: what an entry costs three replicas outweighs the wait.
+/// Minimum commands for proposing an entry while another is in flight. Below this, the fixed cost
+/// of an entry outweighs the wait.
 pub const MIN_FOLLOWING_COMMANDS: usize = 64;
 
-/// With so many commands an entry is as good as a larger one: it is not waited for more.
+/// Entry size beyond which waiting for more commands gains nothing.
 pub const LARGE_ENTRY_COMMANDS: usize = 512;
 
-/// Commands of an entry that shows that the shard is busy: the next one gathers for [`PACE_MICROS`].
+/// Entry size that marks the shard as busy and delays the next entry by [`PACE_MICROS`].
 pub const BUSY_COMMANDS: usize = 16;
 
-/// Behind an entry with [`BUSY_COMMANDS`] the next is begun so much later, in microseconds, unless as many wait as went with
-/// that, and [`MIN_FOLLOWING_COMMANDS`]: fewer and larger entries leave processors free, and with them all wait less.
+/// Batching delay after an entry with [`BUSY_COMMANDS`]. It ends early once the queue reaches both
+/// that entry's size and [`MIN_FOLLOWING_COMMANDS`]. Larger entries save CPU, which lowers latency.
 pub const PACE_MICROS: u64 = 1_000;
 
 /// Has no effect.
 #[deprecated(note = "every hold is checked before it is proposed")]
 pub const DOUBTS_AFTER_A_NO: u8 = 16;
 
-/// Commands that may wait in a shard for their entry; one more is answered `OVERLOADED`.
+/// Maximum commands queued for proposal per shard; further ones get `OVERLOADED`.
 pub const MAX_WAITING_COMMANDS: usize = 65_536;
 
-/// Answers that leave a shard together, at most: they fit the first-level cache. The first waits until the others are
-/// decided, or until the turn ends.
+/// Maximum replies per batch, sized to fit in L1. A batch is sent when it is full or the current
+/// actor message has been handled.
 pub(crate) const MAX_OUTBOX_ANSWERS: usize = 64;
 
-/// Bytes of commands that may wait in a shard for their entry.
+/// Maximum bytes queued for proposal per shard.
 pub const MAX_WAITING_BYTES: usize = 64 << 20;
 
-/// Commands that may wait in a shard's mailbox; one more is answered `OVERLOADED`.
+/// Maximum commands in a shard's mailbox; further ones get `OVERLOADED`.
 pub const MAX_MAILBOX_COMMANDS: usize = 65_536;
 
-/// A shard whose oldest command has waited for so long, in milliseconds, takes no more until it has been
-/// carried out: `OVERLOADED`. What waits for longer than callers do is work for nothing.
+/// Queueing delay of the oldest command at which new ones get `OVERLOADED`. This avoids work for
+/// clients that have already timed out.
 pub const MAX_WAIT_MS: u64 = 250;
 
-/// The same for a command that has been sent before, whose caller does not know what became of it: an overload that
-/// others are sent away from leaves room to tell them.
+/// [`MAX_WAIT_MS`] for retries. It is higher so that clients can resolve unknown outcomes during
+/// overload.
 pub const MAX_WAIT_AGAIN_MS: u64 = 2 * MAX_WAIT_MS;
 
-/// Reads, lists and new watches that may wait for a shard; one more is answered `OVERLOADED`. They have places of their
-/// own, so that they take none from commands, and more than one connection brings in while a large entry is applied.
+/// Maximum queued reads, lists and new watches per shard; further ones get `OVERLOADED`. Separate
+/// from the command limits, and more than one connection delivers while a large entry is applied.
 pub const MAX_WAITING_READS: usize = 4_096;
 
-/// How long reads are answered in one turn of their shard, in microseconds. One more read may be on top, and the seats of
-/// a stadium take it some milliseconds.
+/// Time slice for reads. The last read may overrun it, by a few milliseconds for a stadium.
 pub const READ_STEP_MICROS: u64 = 500;
 
-/// After commands that took long, reads have a longer turn: the time of those, divided by this. So they go on in a rush
-/// of holds, too.
+/// The read slice grows to the time spent on other work divided by this, so that writes cannot
+/// starve reads.
 pub const READ_SHARE: u64 = 8;
 
-/// The longest turn of reads, in microseconds. Whoever was paused does not make up for it at once.
+/// Maximum time slice for reads, even after a long stall.
 pub const MAX_READ_STEP_MICROS: u64 = 20_000;
 
-/// How long commands wait for a leader while the leadership moves, in milliseconds. A hand-over takes some
-/// milliseconds, an election after the candidates have begun not much more.
+/// How long commands wait during a leader change. A transfer takes a few milliseconds, and an
+/// election little more once it has started.
 pub const MAX_VACANCY_MS: u64 = 100;
 
-/// How long it is until a leader that no quorum has confirmed of late puts into the log again what that has not taken,
-/// in milliseconds.
+/// Delay before retrying a proposal that was rejected because the leader's lease had expired.
 pub const LAPSE_PAUSE_MS: u64 = 5;
 
-/// What a caller is told to wait when a shard is overloaded, in milliseconds.
+/// Retry delay suggested to clients of an overloaded shard.
 pub const OVERLOAD_RETRY_MS: u64 = 25;
 
-/// How often a shard looks for what is due: expiry, watchers that fell behind, idle trips.
+/// Interval of periodic work: expiry, lagging watchers and passivation.
 pub const TICK_MS: u64 = 50;
 
-/// A leader puts an empty entry into its log when no other has been there for so long: followers keep
-/// step with its time.
+/// Idle time after which the leader appends an empty entry to keep followers' log time in sync.
 pub const TIME_MARK_MS: u64 = 10_000;
 
-/// How long after its time a hold may go on to show, in milliseconds, where nobody asks its trip for anything: the
-/// leader has it expire then. Any command for the trip does so before, and holds that end shortly after each other
-/// go together.
+/// Delay after a hold's deadline before the leader proposes its expiry, so that close deadlines
+/// share a command. Any other command on the trip expires the hold earlier.
 pub const EXPIRY_GRACE_MS: u64 = 250;
 
-/// Expire commands proposed in one turn, at most: so many ride along with holds, and hold none of them up for
-/// long.
+/// Maximum expire commands proposed per step, which bounds the latency they add to holds.
 pub const EXPIRY_STEP: usize = 1_024;
 
-/// How long it is from one turn to the next while anything is due, in milliseconds. Shorter ones make more entries,
-/// longer ones larger heaps of expiries before a hold.
+/// Interval between expiry steps while holds are due. Shorter means more entries; longer means
+/// larger bursts.
 pub const EXPIRY_PAUSE_MS: u64 = 10;
 
-/// How long an expiry that was proposed may take before it is proposed again.
+/// Timeout after which an expiry is proposed again.
 pub const EXPIRY_RETRY_MS: u64 = 2_000;
 
-/// How long a follower keeps a deadline that has passed, in milliseconds of log time. So it looks at a busy trip once a minute, and
-/// as a new leader has no more than a minute's deadlines to go through.
+/// How long a follower keeps past deadlines, in log time. It visits a busy trip once a minute and
+/// has at most a minute of backlog when elected.
 pub const FOLLOWER_EXPIRY_LAG_MS: u64 = 60_000;
 
-/// Trips that are looked at in one tick for what they have to forget.
+/// Maximum trips scanned for eviction per tick.
 pub const FORGET_STEP_TRIPS: usize = 4_096;
 
-/// Commands to forget proposed at one tick, at most.
+/// Maximum `Forget` commands proposed per tick.
 pub const FORGET_STEP_COMMANDS: usize = 1_024;
 
-/// Bytes that trips remember which are told to forget some of it at one tick; one more trip may be on top. It is
-/// about a quarter that goes, and holds up the commands behind it for some milliseconds.
+/// Total idempotency bytes of the trips selected for eviction per tick; the last trip may exceed
+/// it. About a quarter is evicted, which takes a few milliseconds.
 pub const FORGET_STEP_BYTES: usize = 8 << 20;
 
-/// How long it is from one round of forgetting to the next, in milliseconds: the log takes it in meanwhile.
+/// Pause between eviction rounds, so that their commands can commit.
 pub const FORGET_PAUSE_MS: u64 = 1_000;
 
-/// Trips looked at for passivation at one tick: a pass over all trips goes on over many ticks.
+/// Trips scanned for passivation per tick.
 pub const PASSIVATION_STEP: usize = 512;
 
-/// Snapshot records taken from a shard in one turn.
+/// Records per snapshot step.
 pub const SNAPSHOT_STEP_RECORDS: usize = 32;
 
-/// Bytes of snapshot records after which a turn of a shard ends: they take it about a millisecond. One more
-/// trip may be on top, and one that remembers 65,536 answers takes some 4 MiB.
+/// Bytes per snapshot step, about a millisecond of work. The last trip may exceed it: 65,536 stored
+/// outcomes take about 4 MiB.
 pub const SNAPSHOT_STEP_BYTES: usize = 256 << 10;
 
-/// How long a snapshot pauses for each MiB of records, in milliseconds, while the shard has other things to do:
-/// some four times as long as these take it and the store.
+/// Snapshot pause per MiB written while the shard is busy: about four times the cost of encoding
+/// and storing it.
 pub const SNAPSHOT_PAUSE_MS_PER_MIB: u64 = 70;
 
-/// Bytes of entries that come during a snapshot before it pauses no more: the log is kept until it is written.
+/// Log growth during a snapshot at which throttling stops, since the log cannot be purged until the
+/// snapshot completes.
 pub const SNAPSHOT_PATIENCE_BYTES: usize = 128 << 20;
 
-/// Trips that are looked at for records in one turn, changed or not.
+/// Maximum trips scanned per snapshot step, changed or not.
 pub const SNAPSHOT_STEP_TRIPS: usize = 2_048;
 
-/// Changes that may wait for one watcher before it is left behind and later sent a snapshot.
+/// Queue capacity per watcher. A watcher that falls too far behind gets a snapshot.
 pub const WATCH_QUEUE: usize = 256;
 
-/// Changes that a shard keeps, of all its trips together: a watcher that lacks one that has gone is sent
-/// a snapshot. They take about 2 MiB.
+/// Changes retained per shard, about 2 MiB. A watcher that needs an older one gets a snapshot.
 pub const MAX_JOURNAL_CHANGES: usize = 16_384;
 
-/// Watchers of one trip on one replica, at most.
+/// Maximum watchers per trip and replica.
 pub const MAX_WATCHERS_PER_TRIP: usize = 10_000;
 
-/// How long an audit looks at trips in one turn of its shard, in microseconds. One more trip may be on top.
+/// Time slice of an audit step. The last trip may overrun it.
 pub const AUDIT_STEP_MICROS: u64 = 500;
 
-/// Audit results that a replica remembers.
+/// Audit results retained per replica.
 pub const AUDITS_KEPT: usize = 8;
 
-/// Violations listed by one audit, at most.
+/// Maximum violations reported per audit.
 pub const MAX_VIOLATIONS: usize = 100;
 
 const _: () = {

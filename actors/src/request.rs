@@ -1,4 +1,4 @@
-//! What reaches a shard, and how its answers leave.
+//! Requests to a shard and their replies.
 
 use std::sync::Arc;
 
@@ -6,38 +6,38 @@ use crate::ids::{LogPosition, TripId};
 use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS};
 use crate::seat_map::{ClusterVersion, Command, Layout, Outcome, Refusal};
 
-/// A command on its way to its trip.
+/// A command addressed to a trip.
 pub struct CommandRequest {
     /// The trip.
     pub trip: TripId,
-    /// What to do.
+    /// The command.
     pub command: Command,
-    /// Who waits for the answer.
+    /// The recipient of the reply.
     pub waiter: Waiter,
-    /// The caller may have sent it before, and a copy may still be on its way: what it is answered is
-    /// remembered, also a refusal.
+    /// Whether this may be a retry. A duplicate could still be in flight, so the outcome is stored
+    /// even if it is a refusal.
     pub resent: bool,
-    /// When nobody waits any more, in milliseconds of [`Clock::monotonic_ms`](crate::log::clock::Clock);
-    /// [`NEVER`] is never.
+    /// The client's deadline in [`Clock::monotonic_ms`](crate::log::clock::Clock) time, or
+    /// [`NEVER`].
     pub wanted_until_ms: u64,
 }
 
 impl CommandRequest {
-    /// For how long those before it may have waited, in milliseconds.
+    /// Queueing delay at which this request is shed.
     pub(crate) fn max_wait_ms(&self) -> u64 {
         if self.resent { MAX_WAIT_AGAIN_MS } else { MAX_WAIT_MS }
     }
 }
 
-/// An answer is wanted however late it comes.
+/// No deadline.
 pub const NEVER: u64 = u64::MAX;
 
-/// Who waits for an answer: a sink, and the tag under which the sink knows the question.
+/// The recipient of a reply.
 #[derive(Clone)]
 pub struct Waiter {
-    /// Where the answer goes.
+    /// Receives the reply.
     pub sink: Arc<dyn AnswerSink>,
-    /// The sink's name for the question.
+    /// Identifies the request to the sink.
     pub tag: u32,
 }
 
@@ -47,35 +47,35 @@ impl Waiter {
     }
 }
 
-/// Takes answers. Called on the shard's turn: it must not block.
+/// Receives replies. Runs on the shard actor and must not block.
 pub trait AnswerSink: Send + Sync + 'static {
-    /// Takes the answer to the question `tag`.
+    /// Delivers the reply to request `tag`.
     fn answer(&self, tag: u32, answer: Answer);
 
-    /// Takes all of these answers, each with the tag of its question.
+    /// Delivers a batch of tagged replies. Must consume the whole iterator.
     fn answer_all(&self, answers: &mut dyn Iterator<Item = (u32, Answer)>) {
         answers.for_each(|(tag, answer)| self.answer(tag, answer));
     }
 }
 
-/// What became of a command.
+/// The result of a command.
 #[derive(Clone, Debug)]
 pub enum Answer {
     /// The seat map decided.
     Decided {
-        /// Yes or no.
+        /// The reply or refusal.
         outcome: Outcome,
-        /// Where the trip stands in the log.
+        /// The log position of the outcome.
         position: LogPosition,
-        /// The trip's layout, where the answer names seats.
+        /// The trip's layout, if needed to resolve seat names.
         layout: Option<Arc<Layout>>,
     },
-    /// The system could not.
+    /// No outcome is available.
     Failed(Failure),
 }
 
 impl Answer {
-    /// Its code: `OK`, that of the refusal, or that of the failure.
+    /// `OK`, or the refusal or failure code.
     #[must_use]
     pub fn code(&self) -> &'static str {
         match self {
@@ -85,25 +85,25 @@ impl Answer {
     }
 }
 
-/// Why a shard could not carry out a command.
+/// Why a shard returned no outcome for a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failure {
-    /// Another replica leads. Nothing happened.
+    /// This replica is not the leader. The command was not executed.
     NotLeader {
-        /// The leader, where known.
+        /// The leader, if known.
         leader: Option<u64>,
     },
-    /// A limit is reached. Nothing happened.
+    /// A queue limit was reached. The command was not executed.
     Overloaded,
-    /// The command is larger than allowed. Nothing happened.
+    /// The command exceeds the size limit and was not executed.
     TooLarge,
-    /// Leadership was lost while the command was in the log: it may or may not happen.
+    /// Leadership was lost after the proposal. The command may still commit.
     Unknown,
-    /// A defect was found while deciding about this trip; it takes no commands any more.
+    /// The trip was disabled after a panic.
     Fenced,
     /// The replica has stopped.
     Stopped,
-    /// Nobody waited any more when the command had its turn. Nothing happened.
+    /// The deadline passed before admission. The command was not executed.
     Late,
     /// The command needs a cluster version that is not active yet. It was not executed.
     VersionInactive {
@@ -131,13 +131,13 @@ impl Failure {
         all
     };
 
-    /// Its code: stable, one word, upper case.
+    /// The stable, upper-case error code.
     #[must_use]
     pub fn code(self) -> &'static str {
         Self::ALL_CODES[self.number()]
     }
 
-    /// The place of its code in [`Failure::ALL_CODES`]: only for counting.
+    /// Index into [`Failure::ALL_CODES`], for metrics.
     pub(crate) fn number(self) -> usize {
         match self {
             Self::NotLeader { .. } => 0,

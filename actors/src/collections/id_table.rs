@@ -1,37 +1,35 @@
-//! Where ids lead: a table in one piece of memory, probed from place to place.
+//! An open-addressing hash table with linear probing.
 //!
-//! Where a lookup begins follows from the hash alone, so the line that it reads can be fetched ahead. Cells
-//! hold a hash and a number: whether it is the right one says whoever knows what the number stands for.
-//! What is taken out is closed up (Knuth, *The Art of Computer Programming* 3, 6.4, algorithm R), so that
-//! nothing is left over from it.
+//! The first probe depends only on the hash, so it can be prefetched. A cell stores a hash and an
+//! index; the caller compares keys. Removal shifts cells back and leaves no tombstones (Knuth, *The
+//! Art of Computer Programming* 3, 6.4, algorithm R).
 
 use crate::collections::prefetch::fetch_item;
 
-/// The number of a free cell.
+/// Marks an empty cell.
 const NONE: u32 = u32::MAX;
 
-/// Cells of the first table: a cache line.
+/// Initial capacity: one cache line.
 const FIRST_CELLS: usize = 8;
 
-/// A table of fewer cells grows fourfold: most trips sell some dozen seats, and each new table is a wait for
-/// memory.
+/// Smaller tables grow fourfold: most trips sell a few dozen seats, and each resize misses the
+/// cache.
 const SMALL_CELLS: usize = 128;
 
-/// Cells that nearly every lookup gets by with.
+/// Probe length that covers nearly all lookups.
 const USUAL_PROBE: usize = 4;
 
-/// How many growths are expected between half and five eighths of the cells: 95 in 100 tables grow in between.
+/// Expected resize triggers between load factors 1/2 and 5/8; 95% of tables grow in that range.
 const GROWTHS: usize = 3;
 
-/// Numbers by the hashes of their ids. Half of the cells are used, or a little more: a probe seldom leaves its
-/// line.
+/// Maps id hashes to indexes. At a load factor near 1/2, probes rarely leave their cache line.
 ///
-/// A table grows somewhere between half and five eighths of its cells, by chance: trips that sell alike would all
-/// double theirs in the same second otherwise, and ten thousand of them hold everybody up. A small one grows at half,
-/// in the same turn and to the same size as its trip's other tables, so that the allocator puts them side by side.
+/// Resizing is jittered between load factors 1/2 and 5/8. Otherwise thousands of trips selling at
+/// the same rate would resize together and stall the shard. Small tables grow at exactly 1/2, in
+/// step with the trip's other tables, so that they are allocated next to each other.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct IdTable {
-    /// Their count is a power of two, or zero.
+    /// The length is zero or a power of two.
     cells: Box<[Cell]>,
     len: usize,
 }
@@ -46,12 +44,12 @@ struct Cell {
 const FREE: Cell = Cell { hash: 0, number: NONE };
 
 impl IdTable {
-    /// How many numbers there are.
+    /// Number of entries.
     pub(crate) fn len(&self) -> usize {
         self.len
     }
 
-    /// Asks for the lines in which a lookup begins and usually ends.
+    /// Prefetches the cache lines of a typical lookup.
     #[inline]
     pub(crate) fn prefetch(&self, hash: u32) {
         let home = self.home(hash);
@@ -59,13 +57,13 @@ impl IdTable {
         fetch_item(&self.cells, home + USUAL_PROBE - 1);
     }
 
-    /// The number under a hash that is the right one.
+    /// Returns the index with this hash that satisfies the predicate.
     #[inline]
     pub(crate) fn find(&self, hash: u32, is_it: impl Fn(u32) -> bool) -> Option<u32> {
         self.place(hash, is_it).map(|place| self.cells[place].number)
     }
 
-    /// Enters a number, which is not [`NONE`].
+    /// Inserts an index, which must not be [`NONE`].
     #[inline]
     pub(crate) fn insert(&mut self, hash: u32, number: u32) {
         debug_assert!(number != NONE, "the number of a free cell");
@@ -76,7 +74,7 @@ impl IdTable {
         self.len += 1;
     }
 
-    /// Enters another number in place of one that is there, under the same hash.
+    /// Replaces an existing index, keeping its hash.
     #[inline]
     pub(crate) fn replace(&mut self, hash: u32, number: u32, by: u32) {
         debug_assert!(by != NONE, "the number of a free cell");
@@ -84,7 +82,7 @@ impl IdTable {
         self.cells[place].number = by;
     }
 
-    /// Takes out a number that is there.
+    /// Removes an existing index.
     pub(crate) fn remove(&mut self, hash: u32, number: u32) {
         let mut gap = self.place(hash, |at| at == number).expect("what is taken out is there");
         self.len -= 1;
@@ -95,7 +93,7 @@ impl IdTable {
             if cell.number == NONE {
                 break;
             }
-            // A cell may move back as far as the place where its probe begins.
+            // A cell must not move before its home position.
             let (from_home, from_gap) =
                 (self.distance(self.home(cell.hash), at), self.distance(gap, at));
             if from_home >= from_gap {
@@ -135,11 +133,11 @@ impl IdTable {
         self.cells[at] = cell;
     }
 
-    /// Whether a table that is more than half full grows before it takes a number.
+    /// Whether a table that is more than half full should grow before this insert.
     #[cold]
     fn grows_with(&self, hash: u32) -> bool {
         let cells = self.cells.len();
-        // The high bits: the low ones say where the number will be.
+        // Use the high bits, because the low bits select the cell.
         let drawn = (hash >> 16) as usize * cells < (8 * GROWTHS) << 16;
         cells < SMALL_CELLS || drawn || (self.len + 1) * 8 > cells * 5
     }
@@ -163,7 +161,7 @@ impl IdTable {
         (at + 1) & (self.cells.len() - 1)
     }
 
-    /// Steps of a probe from one place to another.
+    /// Probe distance between two cells.
     #[inline]
     fn distance(&self, from: usize, to: usize) -> usize {
         to.wrapping_sub(from) & (self.cells.len() - 1)
@@ -176,8 +174,8 @@ mod tests {
 
     use super::*;
 
-    /// Compared with a map under a fixed, irregular order of insertions and removals, with few hashes: most
-    /// probes go on for several cells, and around the end of the table.
+    /// Compares pseudo-random inserts and removals against a map. Few distinct hashes force long
+    /// probes and wraparound.
     #[test]
     fn it_finds_what_is_there_and_nothing_else() {
         for hashes in [3, 40, 5_000] {
@@ -186,7 +184,7 @@ mod tests {
             for number in 0..4_000_u32 {
                 state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
                 let random = (state >> 33) as u32;
-                // From the end of the table on.
+                // Start at the end of the table to force wraparound.
                 let hash = (random % hashes).wrapping_sub(2);
                 if !random.is_multiple_of(3) && model.len() < 200 {
                     table.insert(hash, number);

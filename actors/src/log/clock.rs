@@ -1,4 +1,4 @@
-//! Time for the shell: a seam, and the log time made from it.
+//! The clock interface and the log time derived from it.
 
 use std::sync::Arc;
 
@@ -6,12 +6,12 @@ use mutants::{Mutant, planted};
 
 use crate::ids::Timestamp;
 
-/// Where time comes from. The node reads the system's clocks, a simulator its own.
+/// A time source: system clocks in a node, virtual time in the simulator.
 pub trait Clock: Send + Sync + 'static {
     /// Wall-clock time in Unix milliseconds. May jump.
     fn wall_ms(&self) -> u64;
 
-    /// Milliseconds of a clock that never jumps, from any origin.
+    /// Monotonic time in milliseconds, from an arbitrary origin.
     fn monotonic_ms(&self) -> u64;
 
     /// The same clock in microseconds, for measuring.
@@ -20,23 +20,21 @@ pub trait Clock: Send + Sync + 'static {
     }
 }
 
-/// The log time of one shard: what a leader stamps into entries.
+/// A shard's log time, which the leader writes into each entry.
 ///
-/// Every node starts from its wall clock, once, and from then on goes by the monotonic clock, so that a
-/// jump of the wall clock changes nothing. A replica that follows compares the stamps of its leader with
-/// its own time; when it becomes leader it goes on in its leader's time, however wrong its own is. So a
-/// failover to a node whose wall clock is ahead expires nothing early. Stamps of an entry arrive late,
-/// never early: the smallest difference seen is the nearest to the truth. Nor is it ever earlier than a
-/// stamp that was applied: who finds its own time behind the newest stamp goes on from there. A new leader
-/// looks at the newest stamp in its log first: it may not have applied it.
+/// A node reads the wall clock once and then follows the monotonic clock, so wall-clock jumps have
+/// no effect. A follower tracks its offset from the leader's timestamps and keeps it when elected,
+/// so failover to a node with a fast clock expires nothing early. Entries can only arrive late,
+/// which makes the smallest offset the best estimate. Log time never falls behind an applied
+/// timestamp, and a new leader also observes the last entry in its log, applied or not.
 pub(crate) struct LogClock {
     clock: Arc<dyn Clock>,
-    /// Wall-clock time when the monotonic clock stood at `started_monotonic`.
+    /// Wall-clock time at `started_monotonic`.
     started_wall: u64,
     started_monotonic: u64,
-    /// How far the own time is ahead of the leaders', the smallest value seen.
+    /// Smallest observed offset of local time from a leader's time.
     ahead_ms: Option<i64>,
-    /// The newest stamp applied or given out.
+    /// The latest timestamp applied or issued.
     newest: Timestamp,
 }
 
@@ -52,8 +50,8 @@ impl LogClock {
         }
     }
 
-    /// Takes notice of the stamp of an applied entry. `live`: another leader stamped it lately; false
-    /// during a replay and for own entries.
+    /// Records an entry's timestamp. `live` means that another leader issued it recently; it is
+    /// false during replay and for local proposals.
     pub(crate) fn observe(&mut self, stamp: Timestamp, live: bool) {
         self.newest = self.newest.max(stamp);
         let ahead = self.own_ms().cast_signed() - stamp.as_unix_ms().cast_signed();
@@ -69,13 +67,13 @@ impl LogClock {
         Timestamp::from_unix_ms(now).max(self.newest)
     }
 
-    /// The stamp for an entry: now, remembered so that the next one is not earlier.
+    /// Issues a timestamp for an entry. Timestamps never decrease.
     pub(crate) fn stamp(&mut self) -> Timestamp {
         self.newest = self.now();
         self.newest
     }
 
-    /// The newest stamp that was applied or given out.
+    /// The latest timestamp applied or issued.
     pub(crate) fn newest(&self) -> Timestamp {
         self.newest
     }
@@ -85,7 +83,7 @@ impl LogClock {
         self.clock.monotonic_ms()
     }
 
-    /// Microseconds of a clock that never jumps: for measuring, never for deciding.
+    /// Monotonic microseconds. Must not affect replicated state.
     pub(crate) fn micros(&self) -> u64 {
         self.clock.monotonic_micros()
     }
@@ -140,15 +138,14 @@ mod tests {
         let hands = Arc::new(Hands::default());
         hands.wall.store(3_600_000, Relaxed);
         let mut clock = LogClock::new(hands.clone());
-        // A catch-up brings an entry that is old, then fresh ones come.
+        // An old entry arrives during catch-up, followed by a recent one.
         clock.observe(at(1_000), true);
         clock.observe(at(5_000), true);
         hands.monotonic.store(250, Relaxed);
         assert_eq!(clock.stamp(), at(5_250), "an hour ahead would expire every hold");
     }
 
-    /// Else nothing would expire until the own time has caught up with the log: for an hour, if this
-    /// node's wall clock is an hour slow.
+    /// Otherwise a wall clock that is an hour slow would stop expiry for an hour.
     #[test]
     fn log_time_goes_on_where_the_own_clock_is_behind_it() {
         let hands = Arc::new(Hands::default());

@@ -1,4 +1,4 @@
-//! How a shard's log entries look.
+//! The log entry format.
 //!
 //! | bytes | what |
 //! |---|---|
@@ -42,14 +42,14 @@ pub(crate) struct EntryWriter {
 }
 
 impl EntryWriter {
-    /// One that does not move until it has so many bytes.
+    /// Creates a writer with `bytes` preallocated.
     pub(crate) fn with_capacity(bytes: usize) -> Self {
         let mut bytes = Vec::with_capacity(bytes);
         bytes.resize(HEADER_BYTES, 0);
         Self { bytes, commands: 0 }
     }
 
-    /// Goes on with an entry that was sealed, if it is one of commands.
+    /// Reopens a sealed entry. Returns `None` unless it is a command entry.
     pub(crate) fn reopen(sealed: &[u8]) -> Option<Self> {
         let reader =
             EntryReader::new(sealed).ok().filter(|reader| reader.kind == Kind::Commands)?;
@@ -59,7 +59,7 @@ impl EntryWriter {
         })
     }
 
-    /// Adds a command; gives the bytes that it takes. A layout goes along as `layouts` says.
+    /// Appends a command and returns its encoded size. `layouts` selects how a layout is encoded.
     pub(crate) fn push(&mut self, trip: &TripId, command: &Command, layouts: Layouts) -> usize {
         fetch_to_write(&self.bytes);
         let before = self.bytes.len();
@@ -111,24 +111,24 @@ impl EntryWriter {
     }
 }
 
-/// An audit mark: every replica checks itself where it applies this.
+/// Encodes an audit mark. Every replica audits its state at this entry.
 pub(crate) fn audit_mark(at: Timestamp, proposal: u64, version: ClusterVersion) -> Bytes {
     EntryWriter::with_capacity(HEADER_BYTES).finish(AUDIT, at, proposal, version)
 }
 
-/// What an entry asks for.
+/// The type of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Carry out commands.
+    /// Commands to apply.
     Commands,
-    /// Every replica checks itself where it applies this.
+    /// Every replica audits its state at this entry.
     Audit,
 }
 
 /// An entry being read.
 #[derive(Debug)]
 pub struct EntryReader<'a> {
-    /// What it asks for.
+    /// The entry type.
     pub kind: Kind,
     /// The log time.
     pub at: Timestamp,
@@ -139,7 +139,7 @@ pub struct EntryReader<'a> {
     rest: &'a [u8],
 }
 
-/// An entry that no version of this program has written.
+/// A malformed or unsupported entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadEntry(pub(crate) &'static str);
 
@@ -158,7 +158,7 @@ impl<'a> EntryReader<'a> {
     /// Reads the header.
     ///
     /// # Errors
-    /// When no version of this program has written these bytes.
+    /// Fails if the entry is malformed or was written by a newer release.
     pub fn new(bytes: &'a [u8]) -> Result<Self, BadEntry> {
         let (header, rest) =
             bytes.split_first_chunk::<HEADER_BYTES>().ok_or(BadEntry("its header is cut off"))?;
@@ -195,7 +195,7 @@ impl<'a> EntryReader<'a> {
     /// The next command: its trip's id, and the command's bytes.
     ///
     /// # Errors
-    /// When no version of this program has written these bytes.
+    /// Fails if the entry is malformed.
     #[expect(clippy::should_implement_trait, reason = "an iterator could go on after an error")]
     pub fn next(&mut self) -> Result<Option<(&'a str, &'a [u8])>, BadEntry> {
         if self.left == 0 {

@@ -1,4 +1,4 @@
-//! The door through which the log reaches a shard's actor.
+//! Adapts the shard actor to Raft's state machine interface.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,16 +18,16 @@ use crate::trips::trip::Trip;
 /// A [`Machine`] whose state is a shard's actor.
 pub struct ShardMachine {
     actor: ActorRef<ShardMessage>,
-    /// For batches of entries that the actor has not applied yet.
+    /// Bounds the batches queued for apply.
     room: Arc<Semaphore>,
 }
 
-/// What a shard starts from.
+/// Shard state decoded from a snapshot.
 #[derive(Default)]
 pub(crate) struct Restored {
     pub(crate) newest: Timestamp,
     pub(crate) version: ClusterVersion,
-    /// The index of the newest command in any trip: records may be newer than the snapshot says.
+    /// The highest log index in any trip. Records may be newer than the snapshot's manifest.
     pub(crate) upto: u64,
     pub(crate) layouts: Vec<Arc<Layout>>,
     pub(crate) trips: Vec<(TripId, RestoredTrip)>,
@@ -39,13 +39,13 @@ impl Restored {
     }
 }
 
-/// A trip as its record has it.
+/// A trip decoded from a snapshot.
 pub(crate) enum RestoredTrip {
-    /// It stays passive.
+    /// An idle trip, which is not loaded.
     Passive(Passive),
-    /// It has live holds: their expiry must be looked after.
+    /// A trip with live holds, loaded so that they can expire.
     Active(Box<Trip>),
-    /// It is fenced.
+    /// A fenced trip, with the reason.
     Fenced(Box<str>),
 }
 
@@ -71,8 +71,8 @@ fn gone() -> MachineFailed {
 }
 
 impl Machine for ShardMachine {
-    /// Nobody waits for the actor here: to wake the log's thread for every entry costs more than many a hold. An
-    /// entry that cannot be applied ends the actor, and with it the node.
+    /// Returns without waiting for the actor: waking the log thread for each entry costs more than
+    /// many holds do. If apply fails, the actor stops, and so does the node.
     async fn apply(&self, entries: Vec<Committed>) -> Result<(), MachineFailed> {
         let place = Arc::clone(&self.room).acquire_owned().await.map_err(|_| gone())?;
         self.actor.cast(ShardMessage::Apply(entries, place)).map_err(|_| gone())
@@ -106,7 +106,7 @@ impl Machine for ShardMachine {
     }
 
     fn snapshot_done(&self, committed: bool) {
-        // When the actor has gone there is nothing to tell.
+        // The actor may have stopped.
         let _ = self.actor.cast(ShardMessage::SnapshotDone { committed });
     }
 
@@ -117,11 +117,11 @@ impl Machine for ShardMachine {
     }
 }
 
-/// A trip with live holds, as its record has it.
+/// The encoded state of a trip with live holds.
 struct Busy {
     map: Vec<u8>,
     pages: Parts,
-    /// Pages that are records of their own.
+    /// Pages stored as separate records (legacy format).
     earlier: Parts,
 }
 
@@ -161,7 +161,7 @@ fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
             Some((b'm', name)) => {
                 let name = record::split_page_key(name);
                 let (id, page) = name.ok_or_else(|| failed("a page has no trip".into()))?;
-                // It comes after its trip; the pages of one that stays passive are read when they are needed.
+                // A page follows its trip. Pages of passive trips are loaded on demand.
                 if let Some(trip) = TripId::new(id).ok().and_then(|id| busy.get_mut(&id)) {
                     trip.earlier.insert(page, value);
                 }

@@ -1,4 +1,4 @@
-//! Group commit: commands gather while the entries before theirs are on the way to the disks.
+//! Group commit: commands are batched while earlier entries are being replicated.
 
 use std::collections::VecDeque;
 
@@ -16,25 +16,25 @@ use crate::request::{Failure, Waiter};
 use crate::seat_map::codec::Layouts;
 use crate::seat_map::{ClusterVersion, Command};
 
-/// Who waits for the commands of one entry, in their order; `None` where nobody does.
+/// The waiter of each command in an entry; `None` for internal commands.
 pub(crate) type Waiters = Vec<Option<Waiter>>;
 
-/// Entries of one shard: those being filled, and those in the log.
+/// A shard's pending and in-flight entries.
 pub(crate) struct Sequencer {
     filling: VecDeque<Filling>,
-    /// Audit marks that wait, by their proposals.
+    /// Proposal ids of pending audit marks.
     marks: VecDeque<u64>,
     in_flight: VecDeque<InFlight>,
     next_proposal: u64,
     /// The cluster version of new entries.
     version: ClusterVersion,
-    /// Entries begun so far.
+    /// Number of entries created.
     begun: u64,
     waiting: usize,
     waiting_bytes: usize,
-    /// Until when the next entry gathers, in microseconds of the clock.
+    /// End of the batching delay, in monotonic microseconds.
     gathers_until: u64,
-    /// Commands and bytes of the last entry: the next one will probably be like it.
+    /// Size of the previous entry, used as an estimate for the next.
     last_commands: usize,
     last_bytes: usize,
 }
@@ -45,11 +45,11 @@ struct Filling {
     begun: Begun,
 }
 
-/// Where an entry stands in the order in which commands came.
+/// An entry's position in arrival order.
 #[derive(Clone, Copy, Default)]
 struct Begun {
     number: u64,
-    /// When it was begun, in milliseconds of the clock.
+    /// Creation time, in monotonic milliseconds.
     since_ms: u64,
 }
 
@@ -59,21 +59,21 @@ struct InFlight {
     landed: Landed,
 }
 
-/// An own entry that has left the log.
+/// Local state of an entry that this replica proposed.
 #[derive(Default)]
 pub(crate) struct Landed {
-    /// Who waits for its commands.
+    /// The waiter of each command.
     pub(crate) waiters: Waiters,
-    /// When it was handed to the log, in microseconds of the clock.
+    /// Proposal time, in monotonic microseconds.
     pub(crate) proposed_at_micros: u64,
 }
 
-/// What an entry is sealed with: the log time, and the microseconds of the clock.
+/// Log time and monotonic microseconds at which an entry is sealed.
 pub(crate) type Stamp = (Timestamp, u64);
 
 impl Sequencer {
-    /// `first_proposal` differs from one start of any replica to the next, so that an entry of an
-    /// earlier life is not taken for an own one.
+    /// `first_proposal` must be unique per replica start, so that entries from another process are
+    /// not mistaken for local proposals.
     pub(crate) fn new(first_proposal: u64) -> Self {
         Self {
             filling: VecDeque::new(),
@@ -90,11 +90,12 @@ impl Sequencer {
         }
     }
 
-    /// Adds a command to the entry being filled, at a millisecond of the clock.
+    /// Appends a command to the pending entry. `now_ms` is monotonic time.
     ///
     /// # Errors
-    /// The waiter and why, when a limit is reached, or the oldest command that waits has done so for `max_wait_ms`.
-    /// That is no limit for a command that nobody waits for.
+    /// Returns the waiter and the failure if the command needs a newer cluster version, a limit is
+    /// reached, or the oldest command has waited `max_wait_ms`. That delay limit does not apply to
+    /// internal commands.
     pub(crate) fn push(
         &mut self,
         (now_ms, max_wait_ms): (u64, u64),
@@ -150,7 +151,7 @@ impl Sequencer {
         self.filling.push_back(Filling { entry, waiters, begun });
     }
 
-    /// The next entry for the log at a microsecond of the clock, if one is waiting and there is room.
+    /// Seals the next entry, if one is ready and the in-flight limit allows it.
     pub(crate) fn next(
         &mut self,
         now_micros: u64,
@@ -179,10 +180,10 @@ impl Sequencer {
         Some((proposal, entry.seal(at, proposal, self.version)))
     }
 
-    /// Whether what waits goes into the log now. An entry costs the same whatever it holds, so that a shard that is busy makes
-    /// few and large ones. Behind others it has to be as much as is in all of them. And it gathers until as much waits as went
-    /// with the last one: where buyers ask again when they are answered, all of them are back then, and where others come all
-    /// the time, it would be a small one.
+    /// Whether to propose now. Entries have a fixed cost, so a busy shard prefers large ones. While
+    /// entries are in flight or the batching delay runs, the queue must match both the in-flight
+    /// total and the previous entry. By then all closed-loop clients have sent their next command,
+    /// and open-loop load does not produce small entries.
     fn is_worth_an_entry(&self, now_micros: u64) -> bool {
         let under_way: usize = self.in_flight.iter().map(|entry| entry.landed.waiters.len()).sum();
         let last = self.last_commands.min(LARGE_ENTRY_COMMANDS);
@@ -191,18 +192,18 @@ impl Sequencer {
         self.in_flight.is_empty() && gathered || self.waiting >= enough
     }
 
-    /// How long what waits still gathers, in microseconds, where nothing else will call for it.
+    /// Remaining batching delay in microseconds, if a timer is needed to end it.
     pub(crate) fn gathers_for(&self, now_micros: u64) -> Option<u64> {
         let rest = self.gathers_until.saturating_sub(now_micros);
         (self.has_something() && self.in_flight.is_empty() && rest > 0).then_some(rest)
     }
 
-    /// That time has passed: what waits goes into the log.
+    /// Ends the batching delay.
     pub(crate) fn gathered(&mut self) {
         self.gathers_until = 0;
     }
 
-    /// Lines up an audit mark behind the commands that wait; gives the proposal that it will have.
+    /// Queues an audit mark after the pending commands and returns its proposal id.
     pub(crate) fn audit(&mut self) -> u64 {
         let proposal = self.next_proposal;
         self.next_proposal = self.next_proposal.wrapping_add(1);
@@ -210,7 +211,7 @@ impl Sequencer {
         proposal
     }
 
-    /// Lines up an entry without commands, unless one is on its way.
+    /// Queues an empty entry, unless an entry is pending or in flight.
     pub(crate) fn mark_time(&mut self, now_ms: u64) {
         if self.filling.is_empty() && self.in_flight.is_empty() {
             self.begin(now_ms);
@@ -224,13 +225,13 @@ impl Sequencer {
         proposal
     }
 
-    /// An entry that left the log, applied or failed; `None` when it is not ours.
+    /// Removes an applied or failed proposal. Returns `None` if it is not a local one.
     pub(crate) fn landed(&mut self, proposal: u64) -> Option<Landed> {
         let at = self.in_flight.iter().position(|entry| entry.proposal == proposal)?;
         self.in_flight.remove(at).map(|entry| entry.landed)
     }
 
-    /// An own entry that the log has not taken waits again, before those that were begun after it.
+    /// Requeues a rejected entry in its original order.
     pub(crate) fn take_back(&mut self, proposal: u64, entry: EntryWriter) {
         let Some(at) = self.in_flight.iter().position(|entry| entry.proposal == proposal) else {
             return;
@@ -242,7 +243,7 @@ impl Sequencer {
         self.filling.insert(at, Filling { entry, waiters: landed.waiters, begun });
     }
 
-    /// Every command that has not entered the log: leadership is gone, nothing happened to them.
+    /// Drops all unproposed commands after a loss of leadership and returns their waiters.
     pub(crate) fn give_up(&mut self) -> Vec<Waiters> {
         self.marks.clear();
         self.waiting = 0;
@@ -250,7 +251,7 @@ impl Sequencer {
         self.filling.drain(..).map(|filling| filling.waiters).collect()
     }
 
-    /// Whether anything waits for an entry.
+    /// Whether an entry or audit mark is pending.
     pub(crate) fn has_something(&self) -> bool {
         !self.filling.is_empty() || !self.marks.is_empty()
     }
@@ -259,7 +260,7 @@ impl Sequencer {
         self.waiting
     }
 
-    /// Entries under way in the log.
+    /// Number of in-flight entries.
     pub(crate) fn in_flight(&self) -> usize {
         self.in_flight.len()
     }
@@ -373,7 +374,7 @@ mod tests {
             sealed.push(next(&mut sequencer).expect("it is worth an entry"));
         }
         push(&mut sequencer, 6, true).expect("there is room");
-        // The second comes back before the first.
+        // The second entry is rejected before the first.
         for at in [1, 0, 2] {
             let (proposal, payload) = &sealed[at];
             sequencer.take_back(*proposal, EntryWriter::reopen(payload).expect("it has commands"));

@@ -1,4 +1,4 @@
-//! Commands of clients: answered at once, or put into the log.
+//! Admission: each client command is answered immediately or proposed.
 
 use mutants::{Mutant, planted};
 
@@ -14,21 +14,21 @@ use crate::telemetry::metrics::{UNKNOWN, kind};
 use crate::telemetry::spans;
 use crate::trips::trip::Admission;
 
-/// What becomes of a command before the log.
+/// The result of the pre-check.
 enum Way {
     Answer(Answer),
     Propose,
 }
 
-/// What all commands of a batch are admitted with.
+/// Values shared by all commands of a batch.
 struct AdmitContext {
     /// The log time.
     now: Timestamp,
-    /// The clock by which callers stop waiting.
+    /// The time against which client deadlines are checked.
     monotonic_ms: u64,
     /// Whether the leader may answer without the log.
     may_answer: bool,
-    /// Whether somebody follows holds.
+    /// Whether hold tracing is enabled.
     followed: bool,
 }
 
@@ -110,7 +110,7 @@ impl Shard {
         }
     }
 
-    /// A planted defect: what a hold will probably come to.
+    /// Planted bug: replies with a hold's predicted outcome before it commits.
     fn answer_early(&self, now: Timestamp, trip: &TripId, command: &Command) -> Option<Answer> {
         if !planted(Mutant::AnswersBeforeTheLog) || !matches!(command.body, CommandBody::Hold(_)) {
             return None;
@@ -122,15 +122,15 @@ impl Shard {
         Some(decided(&map, position, command, outcome))
     }
 
-    /// Counts an answer. It leaves by the end of the turn.
+    /// Counts and buffers a reply. It is sent before the next actor message.
     #[inline]
     pub(super) fn answer(&mut self, kind: usize, waiter: Waiter, answer: Answer) {
         self.measures.answered(kind, &answer);
         self.outbox.put(waiter, answer);
     }
 
-    /// The pre-check can only refuse, or repeat an answer. It speaks only while `may_answer`: a leader
-    /// that might have been deposed leaves the decision to the log.
+    /// The pre-check can only refuse or replay a stored outcome. It relies on trip state only while
+    /// `may_answer`: a leader that may have been deposed must go through the log.
     fn way(&mut self, turn: &AdmitContext, ask: &mut CommandRequest, number: Option<u32>) -> Way {
         let (now, may_answer) = (turn.now, turn.may_answer);
         let Some(number) = number else {
@@ -148,7 +148,7 @@ impl Shard {
         let trip = match self.directory.activate(number) {
             Ok(Some(trip)) => trip,
             Ok(None) => return Way::Answer(Answer::Failed(Failure::Fenced)),
-            // The log decides: applying finds the same damage and stops the replica with the reason.
+            // Apply will hit the same corruption and stop the replica with the reason.
             Err(_) => return unless_unreadable(&ask.command),
         };
         trip.touched_at_tick = tick;
@@ -157,8 +157,8 @@ impl Shard {
             Ok(Admission::Known(position, outcome)) if may_answer => {
                 Way::Answer(decided(trip.map(), position, &ask.command, outcome))
             }
-            // Nothing remembers this refusal: a copy that comes later may be granted. Whoever has
-            // sent copies gets his answer from the log.
+            // This refusal is not stored, so a delayed duplicate could still succeed. Retries
+            // therefore go through the log.
             Ok(Admission::Refuse(refusal)) if may_answer && !is_remembered(ask) => {
                 let position = trip.map().position();
                 Way::Answer(decided(trip.map(), position, &ask.command, Err(refusal)))
@@ -169,7 +169,7 @@ impl Shard {
         }
     }
 
-    /// A layout that is applied here will be known wherever the entry is applied.
+    /// Sends an already applied layout by digest, since every replica will have it.
     fn layouts_for(&self, command: &Command) -> Layouts {
         match &command.body {
             CommandBody::Open(open) if !self.directory.layouts.knows(open.layout.digest()) => {
@@ -179,7 +179,7 @@ impl Shard {
         }
     }
 
-    /// An entry will not be applied by this leader.
+    /// Handles a failed proposal.
     pub(super) fn failed(&mut self, proposal: u64, error: raft::ProposeError) {
         let failure = match error {
             raft::ProposeError::Lapsed(payload) => match self.take_back(proposal, &payload) {
@@ -192,7 +192,7 @@ impl Shard {
         let landed = self.sequencer.landed(proposal).unwrap_or_default();
         self.tell(landed.waiters, failure);
         self.audits.answer(proposal, Err(failure));
-        // What has not entered the log goes where the leader is now.
+        // Redirect unproposed commands to the new leader.
         if let Failure::NotLeader { leader } = failure {
             for waiters in self.sequencer.give_up() {
                 self.tell(waiters, Failure::NotLeader { leader });
@@ -207,13 +207,13 @@ impl Shard {
     }
 }
 
-/// Whether what a caller is answered has to be remembered, also a refusal.
+/// Whether the outcome must be stored even if it is a refusal.
 fn is_remembered(ask: &CommandRequest) -> bool {
     ask.resent && !planted(Mutant::RefusesCopiesUnremembered)
 }
 
-/// Leaves the decision about a command that no trip has found good to the log. No replica gets past an
-/// entry that does not decode: what cannot be read back is refused here, as every trip would refuse it.
+/// Proposes a command that has not passed a trip's checks, provided it can be decoded. An
+/// undecodable entry would stop every replica, and any trip would refuse such a command.
 fn unless_unreadable(command: &Command) -> Way {
     match command.check_readable() {
         Ok(()) => Way::Propose,
@@ -225,8 +225,7 @@ fn refused(position: LogPosition, refusal: Refusal) -> Way {
     Way::Answer(Answer::Decided { outcome: Err(refusal), position, layout: None })
 }
 
-/// The answer of a trip, with its layout where the answer has to name seats: those that the caller did
-/// not name, and those in its way.
+/// Builds the answer, attaching the layout if it has to name assigned or conflicting seats.
 pub(super) fn decided(
     map: &SeatMap,
     position: LogPosition,

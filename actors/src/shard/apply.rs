@@ -1,4 +1,4 @@
-//! Committed entries: every command to its trip, in log order, on every replica.
+//! Applies committed entries to trips, in log order, on every replica.
 
 use std::sync::Arc;
 
@@ -19,14 +19,14 @@ use crate::telemetry::spans::{self, hold_of};
 use crate::trips::directory::{Load, Slot};
 use crate::trips::trip::{Recorded, Trip, guarded};
 
-/// What the commands of one entry are applied with.
+/// Values shared by all commands of an entry.
 #[derive(Clone, Copy)]
 struct EntryContext {
     /// The entry's log time.
     at: Timestamp,
     /// This replica has proposed the entry.
     own: bool,
-    /// Somebody follows holds.
+    /// Whether hold tracing is enabled.
     followed: bool,
 }
 
@@ -88,7 +88,7 @@ impl Shard {
             spans::shard_apply(self.id, position, trip, hold, turn.own);
         }
         let wanted = waiter.is_some() || hold.is_some();
-        // One that was not there yet may have been opened in this very entry.
+        // The trip may have been opened by this entry, after the lookahead missed it.
         let answer = match number.or_else(|| self.directory.find(trip)) {
             Some(number) => self.apply_to_trip(turn, position, number, command, wanted)?,
             None => self.apply_to_nobody(turn.at, position, trip, command)?,
@@ -103,7 +103,7 @@ impl Shard {
         Ok(())
     }
 
-    /// Gives the answer where it is wanted.
+    /// Applies a command to an existing trip. Returns the outcome only if `wanted`.
     fn apply_to_trip(
         &mut self,
         turn: EntryContext,
@@ -146,7 +146,7 @@ impl Shard {
         }
     }
 
-    /// A command for a trip that does not exist: it opens it, or is refused.
+    /// Opens the trip for an `Open` command and refuses any other.
     fn apply_to_nobody(
         &mut self,
         at: Timestamp,

@@ -1,8 +1,7 @@
-//! Audits: every replica checks all trips as they are at one mark in the log, and takes a digest there.
+//! Audits: every replica checks and digests all trips at the same log index.
 //!
-//! A shard may have hundreds of thousands of trips, so an audit goes on in steps between other turns.
-//! A trip that a command is about to change is looked at before: whatever the order, every trip is seen
-//! as it was at the mark.
+//! A shard can have hundreds of thousands of trips, so audits run incrementally. A trip is visited
+//! before any command changes it, so each is seen in its state at the audit mark.
 
 use std::collections::VecDeque;
 
@@ -18,44 +17,44 @@ use crate::trips::directory::{Cell, Slot};
 /// The audits of a shard.
 #[derive(Default)]
 pub(super) struct Audits {
-    /// The newest first.
+    /// Completed audits, newest first.
     done: VecDeque<Audit>,
     running: Option<Running>,
-    /// A snapshot's records may be newer than it says: from this index on, all trips are of one time again.
+    /// First index at which all trips are consistent. Restored records may be newer than their
+    /// manifest.
     from: u64,
-    /// Who waits for a mark to be applied, by its proposal.
+    /// Callers waiting for a mark to be applied, by proposal id.
     waiting: Vec<(u64, oneshot::Sender<Result<u64, Failure>>)>,
 }
 
-/// An audit that has not seen every trip yet.
+/// An audit in progress.
 struct Running {
     audit: Audit,
     /// How many trips there were at the mark.
     trips: usize,
-    /// The walk over all trips goes on here.
+    /// The next trip to scan.
     next: usize,
-    /// A bit for every trip that has been seen.
+    /// Bitmap of visited trips.
     seen: Vec<u64>,
-    /// Holds of active trips, as the directory counted them at the mark, and as they are found.
+    /// The directory's live hold count at the mark, to compare with `holds_found`.
     holds_counted: usize,
     holds_found: usize,
 }
 
 impl Audits {
-    /// What was found at a mark; `None` until every trip has been seen, and for ever at one that came too
-    /// soon after a snapshot was restored.
+    /// The result for a mark. `None` if the audit is unfinished or was skipped after a restore.
     pub(super) fn get(&self, index: u64) -> Option<Audit> {
         self.done.iter().find(|audit| audit.index == index).cloned()
     }
 
-    /// Tells who waits for a mark what has become of it.
+    /// Replies to the caller that requested a mark.
     pub(super) fn answer(&mut self, proposal: u64, outcome: Result<u64, Failure>) {
         if let Some(at) = self.waiting.iter().position(|(p, _)| *p == proposal) {
             let _ = self.waiting.swap_remove(at).1.send(outcome);
         }
     }
 
-    /// Gives up an audit of trips that are no longer there, and begins none at a mark before `from`.
+    /// Cancels the running audit and skips marks before `from`.
     pub(super) fn restart(&mut self, from: u64) {
         (self.running, self.from) = (None, from);
     }
@@ -72,7 +71,7 @@ impl Audits {
 }
 
 impl Running {
-    /// Looks at a trip, once.
+    /// Checks a trip unless it was already visited.
     fn see(&mut self, number: usize, cell: &Cell) {
         let (word, bit) = (number / 64, 1 << (number % 64));
         if self.seen[word] & bit != 0 {
@@ -111,7 +110,7 @@ fn note(violations: &mut Vec<String>, violation: impl FnOnce() -> String) {
 }
 
 impl Shard {
-    /// Puts a mark into the log.
+    /// Proposes an audit mark.
     pub(super) fn start_audit(&mut self, reply: oneshot::Sender<Result<u64, Failure>>) {
         let leadership = self.leadership();
         if !leadership.leads {
@@ -122,7 +121,7 @@ impl Shard {
         self.audits.waiting.push((proposal, reply));
     }
 
-    /// A mark is applied: the audit begins. One that has not come to its end ends now.
+    /// Starts the audit for an applied mark, after completing any running audit.
     pub(super) fn audit_mark(&mut self, index: u64, proposal: u64) {
         while self.audits.running.is_some() {
             self.audit_step();
@@ -143,7 +142,7 @@ impl Shard {
         self.audit_goes_on();
     }
 
-    /// Looks at trips for [`AUDIT_STEP_MICROS`].
+    /// Checks trips for [`AUDIT_STEP_MICROS`].
     pub(super) fn audit_step(&mut self) {
         let Some(mut running) = self.audits.running.take() else { return };
         let until = self.clock.micros() + AUDIT_STEP_MICROS;
@@ -160,7 +159,7 @@ impl Shard {
         self.audits.running = Some(running);
     }
 
-    /// A trip is about to change: an audit that runs sees it before.
+    /// Lets a running audit visit a trip before it changes.
     pub(super) fn audit_before_change(&mut self, number: u32) {
         let number = number as usize;
         if let Some(running) = &mut self.audits.running
@@ -170,10 +169,10 @@ impl Shard {
         }
     }
 
-    /// Takes another turn for the audit, behind what is waiting.
+    /// Queues the next audit step at the back of the mailbox.
     pub(super) fn audit_goes_on(&mut self) {
         if self.audits.running.is_some() {
-            // When the actor has gone, so has everybody who wants to know.
+            // The actor may be stopping.
             let _ = self.myself.cast(ShardMessage::AuditStep);
         }
     }

@@ -1,7 +1,7 @@
-//! Commands that come while the leadership moves: they wait for the new leader, a short time.
+//! Briefly buffers commands during a leader change.
 //!
-//! Without it a caller who is sent away by a replica that knows no leader, or from the old leader to one
-//! that has not been elected yet, tries again after a pause that is longer than the election.
+//! Otherwise a client that gets no leader hint, or a premature one, would back off for longer than
+//! the election takes.
 
 use std::time::Duration;
 
@@ -14,22 +14,22 @@ use crate::request::CommandRequest;
 /// Whether a shard waits for a leader.
 #[derive(Default)]
 pub(super) enum AwaitingLeader {
-    /// It has one, or has not been asked anything since it lost it.
+    /// A leader is known, or no command has arrived since it was lost.
     #[default]
     None,
-    /// Commands wait. They count as commands in the mailbox, which bounds them.
+    /// Commands are buffered. They count towards the mailbox limit.
     Waiting {
-        /// The batches as they came, each with the time at which it came.
+        /// Batches and their arrival times, in order.
         batches: Vec<(Vec<CommandRequest>, u64)>,
-        /// Looks out for a leader.
+        /// The task that watches for leader changes.
         lookout: AbortHandle,
     },
-    /// It has gone on for too long: commands are sent away.
+    /// The wait timed out; commands are no longer buffered.
     Over,
 }
 
 impl Shard {
-    /// Takes commands in, or lets them wait for a leader.
+    /// Admits commands, or buffers them until a leader is known.
     pub(super) fn receive(&mut self, asks: Vec<CommandRequest>, since_ms: u64) {
         if self.leadership().is_settled() {
             self.end_vacancy(AwaitingLeader::None);
@@ -46,14 +46,14 @@ impl Shard {
         }
     }
 
-    /// The leadership may have moved.
+    /// Ends the wait if leadership has settled.
     pub(super) fn look_for_leader(&mut self) {
         if self.leadership().is_settled() {
             self.end_vacancy(AwaitingLeader::None);
         }
     }
 
-    /// Commands have waited for as long as they may.
+    /// Handles the timeout of the wait.
     pub(super) fn stop_waiting(&mut self) {
         if matches!(self.vacancy, AwaitingLeader::Waiting { .. }) {
             self.end_vacancy(AwaitingLeader::Over);
@@ -70,12 +70,12 @@ impl Shard {
         }
     }
 
-    /// Tells this shard when its leadership may have moved, and when it has waited for long enough.
+    /// Spawns a task that notifies the shard of leader changes and of the timeout.
     fn look_out(&self) -> Option<AbortHandle> {
         let (log, actor) = (self.log.clone()?, self.myself.clone());
         let watch = async move {
             loop {
-                // A change between the look and the wait is not missed.
+                // Subscribe before checking, so that no change is missed.
                 let moved = log.leadership_moves();
                 if actor.cast(ShardMessage::LookForLeader).is_err() {
                     return;
@@ -87,7 +87,7 @@ impl Shard {
         let lookout = tokio::spawn(async move {
             let longest = Duration::from_millis(MAX_VACANCY_MS);
             if tokio::time::timeout(longest, watch).await.is_err() {
-                // A shard that has stopped waits for nothing.
+                // The actor may have stopped.
                 let _ = actor.cast(ShardMessage::StopWaiting);
             }
         });

@@ -1,6 +1,5 @@
-//! What has ended is remembered for a day, or for less where it takes more memory than it may. The leader then puts
-//! into the log, trip by trip, what is to be forgotten: so every replica forgets the same, and what ended first in
-//! the shard goes first.
+//! Evicts idempotency records before their one-day retention ends if they exceed the memory limit.
+//! The leader proposes `Forget` per trip, so all replicas evict the same records, oldest first.
 
 use mutants::{Mutant, planted};
 
@@ -11,19 +10,19 @@ use crate::seat_map::CommandBody;
 use crate::seat_map::limits::MIN_REMEMBER_MS;
 use crate::trips::directory::Slot;
 
-/// Forgetting goes in rounds over all trips. Each finds out since when the shard remembers, and the next forgets
-/// the first quarter of that time.
+/// Eviction scans all trips in rounds. Each round finds the oldest record, and the next evicts the
+/// oldest quarter of the retained time span.
 #[derive(Debug)]
 pub(super) struct Forgetting {
-    /// So many bytes may be remembered.
+    /// Memory limit in bytes.
     limit: usize,
-    /// What ended before is forgotten in this round.
+    /// This round evicts records older than this.
     before: Timestamp,
-    /// Since when the trips remember that this round has seen.
+    /// The oldest retained time seen in this round.
     since: Option<Timestamp>,
-    /// The trip with which the round goes on.
+    /// The next trip to scan.
     next: usize,
-    /// The next round begins no earlier: what this one forgets has to go through the log.
+    /// Earliest start of the next round, which gives this round's commands time to commit.
     pause_until: Timestamp,
 }
 
@@ -33,23 +32,23 @@ impl Forgetting {
         Self { limit, before, since: None, next: 0, pause_until }
     }
 
-    /// What ended before may have been forgotten although it is not a day old.
+    /// Records older than this may have been evicted early.
     pub(super) fn before(&self) -> Timestamp {
         self.before
     }
 
-    /// Something is forgotten, perhaps because another leader has asked for it.
+    /// Advances the cutoff, possibly to one that another leader proposed.
     pub(super) fn heed(&mut self, before: Timestamp) {
         self.before = self.before.max(before);
     }
 
-    /// The round has seen all trips.
+    /// Computes the next cutoff after a full scan.
     fn end_round(&mut self, now: Timestamp) {
         if let Some(since) = self.since.take() {
             let all = now.ms_since(since);
             let kept = if planted(Mutant::ForgetsTooSoon) { 0 } else { MIN_REMEMBER_MS };
             let may = all.saturating_sub(kept);
-            // Many commands that forget little each would be much work for nothing.
+            // Skip rounds that would cost many commands and free little.
             if may >= all / 8 {
                 self.heed(since.plus_ms(may.min(all / 4)));
             }
@@ -59,7 +58,7 @@ impl Forgetting {
 }
 
 impl Shard {
-    /// Goes on with forgetting, while too much is remembered.
+    /// Runs one eviction step if the memory limit is exceeded.
     pub(super) fn forget(&mut self) {
         let now = self.now();
         if self.directory.load().remembered_bytes <= self.forgetting.limit
@@ -85,7 +84,8 @@ impl Shard {
         }
     }
 
-    /// Has a trip forget what this round forgets. If there is any, says how many bytes the trip remembers until then.
+    /// Proposes `Forget` if the trip has records before the cutoff, and then returns the current
+    /// size of all its records.
     fn forget_of(&mut self, number: usize) -> Option<usize> {
         let Slot::Active(trip) = &self.directory.cells()[number].slot else { return None };
         let since = trip.map().remembers_since()?;

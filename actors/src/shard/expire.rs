@@ -1,4 +1,4 @@
-//! Holds whose time has come: the leader proposes their end, some at a time.
+//! Hold expiry, which the leader proposes in bounded steps.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::seat_map::CommandBody;
 use crate::trips::directory::Slot;
 
 impl Shard {
-    /// Goes on with what is due, if this replica still leads.
+    /// Runs the next expiry step if this replica is still the leader.
     pub(super) fn go_on_expiring(&mut self) {
         self.expiring = false;
         if self.leadership().leads {
@@ -20,7 +20,7 @@ impl Shard {
         }
     }
 
-    /// Proposes to expire some of what is due. Where anything was, more soon will be: it has another turn then.
+    /// Proposes one step of expiries, and schedules another if any deadline was due.
     pub(super) fn expire(&mut self) {
         if self.expiring {
             return;
@@ -33,14 +33,14 @@ impl Shard {
         }
     }
 
-    /// What a follower does instead: it proposes nothing, but must not keep every deadline that has passed. It goes by the log's
-    /// time, not by its own clock, so that nothing is put off for which it could come to lead.
+    /// Prunes past deadlines on a follower. Uses applied log time, not the local clock, so that no
+    /// expiry is postponed if this replica is elected.
     pub(super) fn drop_old_deadlines(&mut self) {
         self.look_at_deadlines(before(self.clock.newest(), FOLLOWER_EXPIRY_LAG_MS), |_, _| {});
     }
 
-    /// Looks at up to [`EXPIRY_STEP`] trips that are registered for `until` or earlier, and tells the numbers of those in which
-    /// something has been due since then. Says whether it has looked at any.
+    /// Visits up to [`EXPIRY_STEP`] trips registered at or before `until` and calls `on_due` for
+    /// those that are due. Returns whether any trip was visited.
     fn look_at_deadlines(&mut self, until: Timestamp, tell: impl Fn(&mut Self, usize)) -> bool {
         let mut left = EXPIRY_STEP;
         while let Some((registered_for, mut trips)) = self.expiry.due(until, left) {
@@ -58,8 +58,8 @@ impl Shard {
         left < EXPIRY_STEP
     }
 
-    /// Registers a trip whose turn has come for its next deadline. Says whether something of it has been due since `until`: then it
-    /// comes up again soon, in case a proposal is lost.
+    /// Registers a trip's next deadline and returns whether it was due by `until`. A due trip is
+    /// scheduled for a retry in case the proposal is lost.
     fn register_anew(&mut self, until: Timestamp, registered_for: Timestamp, number: u32) -> bool {
         let Slot::Active(trip) = &mut self.directory.cell_mut(number).slot else { return false };
         if trip.registered != Some(registered_for) {

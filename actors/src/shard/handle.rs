@@ -1,4 +1,4 @@
-//! How the node talks to a shard.
+//! The node's interface to a shard.
 
 use std::fmt;
 use std::sync::Arc;
@@ -21,48 +21,48 @@ use crate::telemetry::metrics::ShardMetrics;
 use crate::trips::audit::Audit;
 use crate::trips::watch::WatchEvent;
 
-/// Why a trip could not be looked at.
+/// Why a read failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReadFailure {
-    /// The replica may not answer from memory: it follows, or its lease is not confirmed.
+    /// The replica is a follower or has no valid lease.
     NotLeader {
-        /// The leader, where known.
+        /// The leader, if known.
         leader: Option<u64>,
-        /// This replica leads, but must not answer just now.
+        /// This replica is the leader but cannot serve reads at the moment.
         leads: bool,
     },
     /// There is no such trip.
     NotFound,
-    /// A defect was found in the trip.
+    /// The trip was disabled after a panic.
     Fenced,
-    /// Its record is damaged.
+    /// The trip's snapshot record is corrupt.
     Damaged(String),
-    /// The trip has as many watchers as are allowed.
+    /// The trip's watcher limit was reached.
     TooManyWatchers,
-    /// As many reads wait for the shard as may.
+    /// The read queue is full.
     Overloaded,
     /// The replica has stopped.
     Stopped,
 }
 
-/// What a shard is started with.
+/// Shard configuration.
 pub struct ShardSettings {
-    /// Its number.
+    /// The shard id.
     pub shard: ShardId,
-    /// Where time comes from.
+    /// The time source.
     pub clock: Arc<dyn Clock>,
     /// The records of passive trips.
     pub snapshots: ShardSnapshots,
-    /// A number that no other start of a replica of this shard has.
+    /// The first proposal id. Must be unique across replicas and restarts.
     pub first_proposal: u64,
-    /// A trip that has no turn for so long leaves the memory.
+    /// Idle time after which a trip is unloaded.
     pub passivate_after: Duration,
-    /// What has ended may take so many bytes of memory; beyond that the oldest is forgotten before its day is over,
-    /// but nothing of the last [`MIN_REMEMBER_MS`](crate::seat_map::limits::MIN_REMEMBER_MS).
+    /// Memory limit for idempotency records. Above it the oldest are evicted early, except those of
+    /// the last [`MIN_REMEMBER_MS`](crate::seat_map::limits::MIN_REMEMBER_MS).
     pub remember_bytes: usize,
 }
 
-/// A shard's actor, seen from outside. Clones are cheap.
+/// A handle to a shard actor. Cheap to clone.
 #[derive(Clone)]
 pub struct ShardHandle {
     shard: ShardId,
@@ -107,7 +107,7 @@ impl ShardHandle {
         self.shard
     }
 
-    /// The machine that its replica drives.
+    /// The state machine for the shard's Raft replica.
     #[must_use]
     pub fn machine(&self) -> ShardMachine {
         ShardMachine::new(self.actor.clone())
@@ -118,7 +118,7 @@ impl ShardHandle {
         self.tell(ShardMessage::Attach(log));
     }
 
-    /// Hands commands over. Every one of them is answered, here or later.
+    /// Submits commands. Each gets a reply, immediately or later.
     pub fn admit(&self, mut asks: Vec<CommandRequest>) {
         if !self.mailbox.enter(asks.len(), MAX_WAIT_MS) {
             let (again, new) = asks.into_iter().partition(|ask| ask.resent);
@@ -141,7 +141,8 @@ impl ShardHandle {
         }
     }
 
-    /// Looks at a trip. `stale`: as this replica has it, however old; else as the leader has it now.
+    /// Reads a trip. With `stale` any replica serves its local state; otherwise only the leader
+    /// does.
     ///
     /// # Errors
     /// See [`ReadFailure`].
@@ -182,7 +183,7 @@ impl ShardHandle {
         Ok(events)
     }
 
-    /// Puts an audit mark into the log; gives its index once it is applied here.
+    /// Proposes an audit mark and returns its index once it is applied locally.
     ///
     /// # Errors
     /// When this replica does not lead or loses leadership.
@@ -190,23 +191,23 @@ impl ShardHandle {
         self.ask(ShardMessage::StartAudit).await.unwrap_or(Err(Failure::Stopped))
     }
 
-    /// What this replica found at a mark; `None` when it is not there yet or forgotten.
+    /// This replica's audit result for a mark; `None` if unfinished or no longer retained.
     pub async fn audit(&self, index: u64) -> Option<Audit> {
         self.ask(|reply| ShardMessage::GetAudit(index, reply)).await.flatten()
     }
 
-    /// Makes the next command on a trip panic on this replica, as a defect in our code would: a fault for
-    /// tests. False when the trip is not active here.
+    /// Fault injection: makes the trip's next command panic on this replica. Returns false if the
+    /// trip is not active.
     pub async fn inject_panic(&self, trip: TripId) -> bool {
         self.ask(|reply| ShardMessage::InjectPanic(trip, reply)).await.unwrap_or(false)
     }
 
-    /// Numbers about the shard.
+    /// Current shard statistics.
     pub async fn count(&self) -> Counts {
         self.ask(ShardMessage::Count).await.unwrap_or_default()
     }
 
-    /// Numbers about the shard, and what it has counted; `None` when it has stopped.
+    /// Statistics and metrics; `None` if the shard has stopped.
     pub async fn measure(&self) -> Option<(Counts, Box<ShardMetrics>)> {
         self.ask(ShardMessage::Measure).await
     }
@@ -216,7 +217,7 @@ impl ShardHandle {
         refuse(asks, Failure::Overloaded);
     }
 
-    /// Waits for something to be seen, if not too many do.
+    /// Queues a read and awaits its result. Fails if the queue is full.
     async fn see<T>(
         &self,
         read: impl FnOnce(oneshot::Sender<T>) -> Read,

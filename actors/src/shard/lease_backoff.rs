@@ -1,6 +1,7 @@
-//! A leader that no quorum has confirmed of late: its log takes nothing. Mostly its machine, or another, stalls for a
-//! moment, and the next heartbeat mends it. What the log has not taken is put there again then, for a short time: its
-//! callers would come back with all of it at once.
+//! Retries proposals that were rejected because the leader's lease expired.
+//!
+//! The usual cause is a short stall, and the next heartbeat renews the lease. Retrying here for a
+//! short time keeps all clients from retrying at once.
 
 use std::time::Duration;
 
@@ -8,25 +9,25 @@ use super::{Shard, ShardMessage};
 use crate::limits::{LAPSE_PAUSE_MS, MAX_VACANCY_MS};
 use crate::log::entry::EntryWriter;
 
-/// Whether the log takes what this leader has.
+/// Retry state for rejected proposals.
 #[derive(Debug, Default)]
 pub(super) struct LeaseBackoff {
-    /// Since when it has taken nothing, in milliseconds of the clock.
+    /// Time of the first rejection, in monotonic milliseconds.
     since_ms: Option<u64>,
-    /// It is not asked at the moment.
+    /// Whether proposals are paused until the retry timer fires.
     pub(super) pauses: bool,
 }
 
 impl LeaseBackoff {
-    /// It has taken something.
+    /// Resets the timeout after a successful proposal.
     pub(super) fn end(&mut self) {
         self.since_ms = None;
     }
 }
 
 impl Shard {
-    /// Keeps an entry that the log has not taken, and has it asked again in a moment. `false` when it has taken
-    /// nothing for so long that callers should look for another leader.
+    /// Requeues a rejected entry and schedules a retry. Returns false once clients should try
+    /// another node.
     pub(super) fn take_back(&mut self, proposal: u64, payload: &[u8]) -> bool {
         let now = self.clock.monotonic_ms();
         let since = *self.lapse.since_ms.get_or_insert(now);

@@ -1,9 +1,9 @@
-//! The commands of an entry, read ahead of their turns, so that what they touch is in the cache by then.
+//! Decodes an entry's commands ahead of apply and prefetches their state.
 //!
-//! A command's memory is a chain: its trip leads to its tables, those to a
-//! record. Every other turn a command that waits here follows one more link. So memory works while the processor
-//! decides, and is never asked for more at once than it can have on its way: software-pipelined prefetching (Chen et al.,
-//! "Improving Hash Join Performance through Prefetching", ICDE 2004).
+//! A command follows a pointer chain from trip to tables to record. Every second step, each
+//! buffered command prefetches one more link. This overlaps cache misses with computation and
+//! bounds the outstanding requests: software-pipelined prefetching (Chen et al., "Improving Hash
+//! Join Performance through Prefetching", ICDE 2004).
 
 use crate::ids::Timestamp;
 use crate::log::entry::EntryReader;
@@ -12,36 +12,36 @@ use crate::seat_map::{Command, Link, SeatMap};
 use crate::trips::directory::Directory;
 use crate::trips::trip::guarded;
 
-/// Steps from one link to the next: memory can take longer than one turn does.
+/// Steps between links. A cache miss can take longer than applying one command.
 const STEPS_A_LINK: usize = 2;
 
-/// Links from when a command is read to its turn.
+/// Pipeline depth from decode to apply, in links.
 const LINKS: usize = 5;
 
-/// The same in steps.
+/// Pipeline depth in steps.
 const LEAD_STEPS: usize = LINKS * STEPS_A_LINK;
 
-/// Places of the ring.
+/// Ring buffer capacity.
 const PLACES: usize = (LEAD_STEPS + 1).next_power_of_two();
 
-/// Gives the commands of an entry in their order.
+/// Yields an entry's commands in order.
 pub(super) struct Lookahead<'a> {
     reader: EntryReader<'a>,
     /// The log time at which they are applied.
     at: Timestamp,
-    /// What was read in each of the last steps; nothing before the entry's beginning and behind its end.
+    /// The commands decoded in recent steps; `None` outside the entry.
     ring: [Option<Upcoming<'a>>; PLACES],
     /// Steps so far.
     steps: usize,
 }
 
-/// A command that was read.
+/// A decoded command.
 pub(super) struct Upcoming<'a> {
-    /// The name of its trip.
+    /// The trip id.
     pub(super) trip: &'a str,
-    /// The number of its trip. Where there is none, one of the commands just before it may have opened the trip.
+    /// The trip's index. If `None`, a preceding command may still open the trip.
     pub(super) number: Option<u32>,
-    /// It touches more than its trip's tables.
+    /// Whether there is more to prefetch than the trip's tables.
     has_links: bool,
     pub(super) command: Command,
 }
@@ -51,15 +51,16 @@ impl<'a> Lookahead<'a> {
         Self { reader, at, ring: [const { None }; PLACES], steps: 0 }
     }
 
-    /// The command whose turn it is; none at the end of the entry.
+    /// The next command to apply; `None` at the end of the entry.
     ///
     /// # Errors
-    /// Why this command, or one shortly behind it, cannot be read.
+    /// Fails if any command in the lookahead window is malformed.
     #[inline]
     pub(super) fn next(&mut self, directory: &Directory) -> Result<Option<&Upcoming<'a>>, String> {
         loop {
             self.steps += 1;
-            // A defect in a trip shows in its own turn, not here, where it would take all trips along.
+            // A panic here would stop the whole shard. Leave it to apply, which fences only the
+            // trip.
             let _ = guarded(|| self.fetch_state(directory));
             self.read(directory)?;
             if self.steps > LEAD_STEPS {
@@ -68,13 +69,13 @@ impl<'a> Lookahead<'a> {
         }
     }
 
-    /// The place of what was read so many links ago.
+    /// Ring index of the command decoded `age` links ago.
     #[inline]
     fn place(&self, age: usize) -> usize {
         self.steps.wrapping_sub(age * STEPS_A_LINK) % PLACES
     }
 
-    /// Reads one more command, and asks for its trip.
+    /// Decodes one more command and prefetches its trip.
     #[inline]
     fn read(&mut self, directory: &Directory) -> Result<(), String> {
         let place = &mut self.ring[self.place(0)];
@@ -90,7 +91,7 @@ impl<'a> Lookahead<'a> {
         Ok(())
     }
 
-    /// From a trip to what the command touches there, and to what expires before it.
+    /// Prefetches the state that buffered commands access, including holds that expire first.
     #[inline]
     fn fetch_state(&mut self, directory: &Directory) {
         self.follow(4, Link::End, directory);
@@ -103,7 +104,7 @@ impl<'a> Lookahead<'a> {
         }
     }
 
-    /// Follows a link for what was read so many links ago.
+    /// Prefetches a link for the command decoded `age` links ago.
     #[inline]
     fn follow(&self, age: usize, link: Link, directory: &Directory) {
         if let Some(one @ Upcoming { has_links: true, .. }) = &self.ring[self.place(age)]

@@ -4,18 +4,19 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use crate::limits::MAX_MAILBOX_COMMANDS;
 
-/// The commands in a shard's mailbox, as its handles count them.
+/// Mailbox occupancy, shared between the actor and its handles.
 #[derive(Default)]
 pub(crate) struct Mailbox {
     pub(super) commands: AtomicUsize,
-    /// How long those waited that were taken out last, in milliseconds.
+    /// Queueing delay of the last dequeued batch.
     waited_ms: AtomicU64,
-    /// Commands that found it full.
+    /// Number of rejected commands.
     pub(super) refused: AtomicU64,
 }
 
 impl Mailbox {
-    /// Commands want to go in: false when there is no room for them, or those before them wait for `max_wait_ms`.
+    /// Reserves capacity. Returns false if the mailbox is full or its delay has reached
+    /// `max_wait_ms`.
     pub(super) fn enter(&self, commands: usize, max_wait_ms: u64) -> bool {
         let before = self.commands.fetch_add(commands, Ordering::Relaxed);
         let late = before > 0 && self.waited_ms.load(Ordering::Relaxed) >= max_wait_ms;
@@ -26,17 +27,17 @@ impl Mailbox {
         enters
     }
 
-    /// Commands were sent away.
+    /// Counts rejected commands.
     pub(super) fn refused(&self, commands: usize) {
         self.refused.fetch_add(commands as u64, Ordering::Relaxed);
     }
 
-    /// Commands have not gone in after all.
+    /// Releases reserved capacity.
     pub(super) fn leave(&self, commands: usize) {
         self.commands.fetch_sub(commands, Ordering::Relaxed);
     }
 
-    /// Commands were taken out that had waited for so long, in milliseconds.
+    /// Records a dequeued batch and its queueing delay.
     pub(super) fn took(&self, commands: usize, waited_ms: u64) {
         self.waited_ms.store(waited_ms, Ordering::Relaxed);
         self.leave(commands);

@@ -1,10 +1,9 @@
 //! A shard's actor: hosts the trips of one Raft group on one node.
 //!
-//! Everything reaches it through its mailbox, in batches: commands from clients ([`admit`], or
-//! [`awaiting_leader`] while the leadership moves), committed entries from the log ([`apply`]), ticks for what is
-//! due ([`tick`]), steps of a snapshot ([`snapshot`]), reads ([`read_queue`]). The node's supervisor restarts
-//! nothing behind a shard's back: when the actor dies the replica stops, for its state is only right
-//! together with the log.
+//! All work arrives through the mailbox: client commands ([`admit`], or [`awaiting_leader`] during
+//! a leader change), committed entries ([`apply`]), timers ([`tick`]), snapshot steps
+//! ([`snapshot`]) and reads ([`read_queue`]). The actor is never restarted on its own, because its
+//! state must match the log. If it dies, the replica stops.
 
 mod admit;
 mod apply;
@@ -61,68 +60,68 @@ use crate::trips::audit::Audit;
 use crate::trips::directory::Directory;
 use crate::trips::expiry::Expiry;
 
-/// What a shard's actor is told.
+/// Messages to the shard actor.
 pub(crate) enum ShardMessage {
-    /// The replica runs: this is its log.
+    /// Provides the log once the replica is running.
     Attach(Arc<dyn ShardLog>),
-    /// Commands of clients, and since when they wait in the mailbox, in milliseconds of the clock.
+    /// Client commands and their enqueue time in monotonic milliseconds.
     Admit(Vec<CommandRequest>, u64),
-    /// Committed entries, and the place that they take until they are applied.
+    /// Committed entries and a permit that is held until they are applied.
     Apply(Vec<Committed>, OwnedSemaphorePermit),
-    /// Answer: what came before is applied.
+    /// Barrier: replies once all earlier entries are applied.
     Settle(oneshot::Sender<()>),
     /// An entry will not be applied by this leader.
     ProposalFailed {
-        /// Which entry.
+        /// The proposal id.
         proposal: u64,
-        /// Why.
+        /// The cause.
         error: ProposeError,
     },
-    /// The log may take again what it has not taken.
+    /// The lease backoff has elapsed.
     AskLogAgain,
-    /// The leadership may have moved.
+    /// The leader may have changed.
     LookForLeader,
-    /// Commands have waited for a leader for as long as they may.
+    /// The wait for a leader has timed out.
     StopWaiting,
-    /// Time has passed.
+    /// Runs periodic work.
     Tick,
-    /// What waits for its entry has gathered.
+    /// The batching delay has elapsed.
     Gathered,
-    /// More is due than one turn has expired.
+    /// Runs the next expiry step.
     GoOnExpiring,
-    /// Somebody wants to see something, and has a place among those who do.
+    /// A read and its queue permit.
     Read(Read, Place),
-    /// Go on with reads.
+    /// Serves queued reads.
     ReadStep,
-    /// Put an audit mark into the log; answer with its index.
+    /// Proposes an audit mark and replies with its index.
     StartAudit(oneshot::Sender<Result<u64, Failure>>),
-    /// What was found at a mark.
+    /// Requests the audit result for a mark.
     GetAudit(u64, oneshot::Sender<Option<Audit>>),
-    /// Go on with the audit.
+    /// Runs the next audit step.
     AuditStep,
-    /// Numbers for people.
+    /// Requests statistics.
     Count(oneshot::Sender<Counts>),
-    /// Numbers for metrics.
+    /// Requests statistics and metrics.
     Measure(oneshot::Sender<(Counts, Box<ShardMetrics>)>),
-    /// Give the next changed records to a snapshot: `from` is where the step before ended.
+    /// Requests the next changed records for a snapshot.
     TakeRecords {
-        /// The first trip to look at.
+        /// The first trip to scan.
         from: u32,
-        /// Where the records go.
+        /// Receives the records.
         reply: oneshot::Sender<RecordStep>,
     },
-    /// A snapshot is committed or lost.
+    /// A snapshot was committed or aborted.
     SnapshotDone {
-        /// Whether it counts.
+        /// Whether it was committed.
         committed: bool,
     },
-    /// Make the next turn of a trip panic; answer whether the trip is active.
+    /// Makes a trip's next command panic. Replies whether the trip is active.
     InjectPanic(TripId, oneshot::Sender<bool>),
-    /// Start from these records.
+    /// Replaces the state with a snapshot.
     Restore(Box<Restored>, oneshot::Sender<()>),
 }
 
-/// Numbers about a shard.
+/// Shard statistics.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Counts {
     /// Trips, active or not.
@@ -131,47 +130,47 @@ pub struct Counts {
     pub active: usize,
     /// Holds that have not ended, of active trips.
     pub live_holds: usize,
-    /// Deadlines under which trips will be looked at, also outdated ones.
+    /// Entries in the expiry queue, including stale ones.
     pub deadlines: usize,
-    /// Bytes of memory of what has ended, of active trips.
+    /// Memory used by the idempotency records of active trips.
     pub remembered_bytes: usize,
-    /// How long it is remembered now, in milliseconds: a day, or less where it takes more memory than it may.
+    /// The current idempotency window: one day, or less under memory pressure.
     pub remember_ms: u64,
     /// Trips that are fenced.
     pub fenced: usize,
-    /// Commands that wait for their entry.
+    /// Commands queued for proposal.
     pub waiting: usize,
-    /// Entries under way in the log.
+    /// In-flight log entries.
     pub in_flight: usize,
     /// Watchers of trips.
     pub watchers: usize,
     /// Commands in the mailbox.
     pub mailbox: usize,
-    /// Commands that found the mailbox full, since the start.
+    /// Commands rejected by the mailbox since startup.
     pub mailbox_refused: u64,
-    /// Reads, lists and new watches that wait for their turn.
+    /// Queued reads, lists and new watches.
     pub waiting_reads: usize,
-    /// Those that found too many waiting, since the start.
+    /// Reads rejected by a full queue since startup.
     pub refused_reads: u64,
 }
 
-/// What a shard's actor starts with.
+/// Startup arguments of the shard actor.
 pub(crate) struct ShardArgs {
-    /// Its number.
+    /// The shard id.
     pub(crate) shard: ShardId,
-    /// Where time comes from.
+    /// The time source.
     pub(crate) clock: Arc<dyn Clock>,
     /// The records of passive trips.
     pub(crate) snapshots: ShardSnapshots,
-    /// A number that no other start of a replica of this shard has: it tells own entries from others.
+    /// Unique across replicas and restarts, so that local proposals can be recognized.
     pub(crate) first_proposal: u64,
-    /// Passivate a trip after so many ticks without a turn.
+    /// Idle ticks after which a trip is passivated.
     pub(crate) passivate_after_ticks: u64,
-    /// What has ended may take so much memory.
+    /// Memory limit for idempotency records.
     pub(crate) remember_bytes: usize,
     /// Commands in the mailbox, shared with the handles.
     pub(crate) mailbox: Arc<Mailbox>,
-    /// Reads that wait, shared with the handles.
+    /// Read queue occupancy, shared with the handles.
     pub(crate) readers: Arc<Readers>,
 }
 
@@ -183,17 +182,17 @@ pub(crate) struct Shard {
     clock: LogClock,
     /// The active cluster version.
     version: ClusterVersion,
-    /// The term in which this replica's clock goes by the stamps of the leaders before.
+    /// The last term in which the clock was synchronized with the end of the log.
     stamps_known_in: u64,
     directory: Directory,
     sequencer: Sequencer,
-    /// Empty between turns.
+    /// Empty between actor messages.
     outbox: ReplyBatch,
-    /// It will be told when what waits has gathered.
+    /// Whether the batching timer is running.
     gathering: bool,
     lapse: LeaseBackoff,
     expiry: Expiry,
-    /// What is due has another turn soon.
+    /// Whether an expiry step is scheduled.
     expiring: bool,
     forgetting: Forgetting,
     /// The last changes of all trips.
@@ -201,12 +200,12 @@ pub(crate) struct Shard {
     audits: Audits,
     /// Ticks since the start.
     tick: u64,
-    /// Where the walk for idle trips goes on.
+    /// The next trip to scan for passivation.
     passivation_from: usize,
     passivate_after_ticks: u64,
-    /// Since the last snapshot began.
+    /// Reset at the start of each snapshot.
     meanwhile: Meanwhile,
-    /// Trips whose records a snapshot has that is being written.
+    /// Trips in the snapshot being written.
     writing: Vec<u32>,
     /// Trips with watchers.
     watched: Vec<u32>,
@@ -279,7 +278,7 @@ impl Actor for ShardActor {
 }
 
 impl Shard {
-    /// `Err`: a committed entry cannot be applied. The actor ends.
+    /// Fails, stopping the actor, if a committed entry cannot be applied.
     fn turn(&mut self, message: ShardMessage) -> Result<(), MachineFailed> {
         match message {
             ShardMessage::Attach(log) => self.log = Some(log),
@@ -323,14 +322,14 @@ impl Shard {
         Ok(())
     }
 
-    /// Hands full and waiting entries to the log as long as it has room for them.
+    /// Proposes ready entries up to the in-flight limit.
     async fn propose(&mut self) {
         if self.lapse.pauses || !self.sequencer.has_something() {
             return;
         }
         let Some(log) = self.log.clone() else { return };
         let leadership = log.leadership();
-        // A candidate does, too: it may lead when the log takes what it proposes.
+        // Candidates synchronize too: they may be elected before the log receives the proposal.
         if leadership.term != self.stamps_known_in {
             let Ok(newest) = log.newest_payload() else { return };
             self.heed_stamp(newest);
@@ -344,7 +343,7 @@ impl Shard {
             }
             let actor = self.myself.clone();
             let failed = move |error| {
-                // When the actor has gone, so has everybody who waited.
+                // The actor may have stopped.
                 let _ = actor.cast(ShardMessage::ProposalFailed { proposal, error });
             };
             if log.propose(leadership.term, payload, Box::new(failed)).await.is_err() {
@@ -355,17 +354,17 @@ impl Shard {
         self.gather();
     }
 
-    /// What a new leader has not applied yet may have later stamps than its clock would give.
+    /// Adopts the time and version of the last log entry, which a new leader may not have applied.
     fn heed_stamp(&mut self, newest: Option<Bytes>) {
         let newest = newest.filter(|_| !planted(Mutant::IgnoresOldStamps));
-        // One that cannot be read is told of when it is applied.
+        // A malformed entry is reported when it is applied.
         if let Some(Ok(entry)) = newest.as_deref().map(EntryReader::new) {
             self.clock.observe(entry.at, false);
             self.sequencer.raise_version(entry.version);
         }
     }
 
-    /// Sees to it that what waits goes into the log when it has gathered, also when nothing else happens.
+    /// Starts the batching timer, so that pending commands are proposed even if no message arrives.
     fn gather(&mut self) {
         if let Some(micros) = self.sequencer.gathers_for(self.clock.micros())
             && !self.gathering

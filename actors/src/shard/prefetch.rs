@@ -1,6 +1,7 @@
-//! Bringing trips into the cache before the first of them is looked at: those of a batch of commands, and those that are due.
+//! Batched prefetching of trips for admission and expiry.
 //!
-//! See [`crate::seat_map::SeatMap::prefetch_tables`] for why, and `lookahead.rs` for the same after the log.
+//! See [`crate::seat_map::SeatMap::prefetch_tables`] for the rationale and `lookahead.rs` for
+//! prefetching during apply.
 
 use super::Shard;
 use crate::collections::prefetch::fetch;
@@ -9,14 +10,14 @@ use crate::seat_map::{Command, Link};
 use crate::trips::directory::Directory;
 use crate::trips::trip::{Trip, guarded};
 
-/// Commands that are prefetched together, at most: enough for their waits to overlap, few enough that
-/// what they brought is still there when their turns come.
+/// Commands prefetched together: enough to overlap cache misses, few enough that the data stays
+/// cached until it is used.
 pub(super) const PREFETCH_WINDOW: usize = 32;
 
-/// The numbers of the trips of a window's commands; none for those that were not there yet.
+/// The trip index of each command in a window; `None` for unknown trips.
 pub(super) type Numbers = [Option<u32>; PREFETCH_WINDOW];
 
-/// Finds the trips of these names.
+/// Looks up trips by id.
 pub(super) fn find_trips<'a>(
     directory: &Directory,
     names: impl Iterator<Item = &'a str> + Clone,
@@ -35,27 +36,27 @@ pub(super) fn find_trips<'a>(
 }
 
 impl Shard {
-    /// Prefetches what says when something of these trips is due.
+    /// Prefetches the deadlines of these trips.
     pub(super) fn fetch_deadlines(&self, numbers: &[u32]) {
         numbers.iter().for_each(|&number| fetch(&self.directory.cells()[number as usize]));
         let trips = numbers.iter().filter_map(|&number| self.directory.active_trip(number));
         trips.for_each(Trip::prefetch_deadline);
     }
 
-    /// Prefetches what the check of commands looks at, where their trips are active. A defect in a trip shows in its own
-    /// turn, not here, where it would take all trips along.
+    /// Prefetches the state that the pre-check reads from active trips. Panics are ignored here so
+    /// that one faulty trip cannot stop the shard.
     pub(super) fn fetch_trips<'a>(
         &self,
         commands: impl Iterator<Item = &'a Command> + Clone,
         numbers: &Numbers,
     ) {
         let trips = numbers.map(|number| self.directory.active_trip(number?));
-        // The first lines right behind each other, so that their pages are looked for together.
+        // Request the first lines back to back to overlap their TLB misses.
         trips.into_iter().flatten().for_each(fetch);
         trips.into_iter().flatten().for_each(Trip::prefetch);
         let all = trips.iter().zip(commands);
         let active = all.filter_map(|(trip, command)| Some(((*trip)?.map(), command)));
-        // A check lets nothing expire.
+        // The pre-check does not expire holds.
         let at = Timestamp::default();
         let _ = guarded(|| {
             if active

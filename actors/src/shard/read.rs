@@ -1,4 +1,4 @@
-//! Looking at trips.
+//! Reads, watches, trip listing and statistics.
 
 use std::sync::atomic::Ordering;
 
@@ -61,7 +61,7 @@ impl Shard {
         Ok(())
     }
 
-    /// A page of trips. It looks at every id: listing is for people, not for the hot path.
+    /// Returns a page of trips. Scans all ids, so it is not meant for the hot path.
     pub(super) fn list(&self, after: &str, prefix: &str, limit: usize) -> Page {
         let cells = self.directory.cells().iter();
         let mut found: Vec<_> = cells

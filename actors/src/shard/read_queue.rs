@@ -1,5 +1,4 @@
-//! Who wants to see something waits in a line of their own. However many they are, they get a small part of the shard's
-//! time, and commands have their turn in between.
+//! A separate queue for reads, served in time slices so that reads cannot starve commands.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -13,26 +12,26 @@ use crate::limits::{MAX_READ_STEP_MICROS, MAX_WAITING_READS, READ_SHARE, READ_ST
 use crate::seat_map::SeatMap;
 use crate::trips::watch::WatchEvent;
 
-/// What somebody wants to see.
+/// A read request.
 pub(crate) enum Read {
-    /// Look at a trip.
+    /// Read a trip.
     Trip {
         /// The trip.
         trip: TripId,
-        /// Whether the answer may be old.
+        /// Whether a stale result is acceptable.
         stale: bool,
-        /// What to do with it.
+        /// Runs on the trip's seat map.
         look: Box<dyn Look>,
     },
     /// List trips.
     List {
         /// Only ids greater than this one.
         after: String,
-        /// Only ids that begin so.
+        /// Only ids with this prefix.
         prefix: String,
-        /// At most so many.
+        /// Maximum number of trips.
         limit: usize,
-        /// Where the page goes.
+        /// Receives the page.
         reply: oneshot::Sender<Page>,
     },
     /// Watch a trip.
@@ -41,7 +40,7 @@ pub(crate) enum Read {
         trip: TripId,
         /// The version that the watcher has.
         has: Option<u64>,
-        /// Where events go.
+        /// Receives the events.
         queue: mpsc::Sender<WatchEvent>,
         /// Whether the trip can be watched.
         reply: oneshot::Sender<Result<(), ReadFailure>>,
@@ -58,16 +57,16 @@ impl Read {
     }
 }
 
-/// A look at a seat map.
+/// A type-erased query on a seat map.
 pub(crate) trait Look: Send {
-    /// Whether somebody waits for it.
+    /// Whether the caller is still waiting.
     fn is_wanted(&self) -> bool;
 
-    /// Looks, or learns why it cannot. Runs on the shard's turn: it must be quick.
+    /// Runs the query or reports the failure. Blocks the shard actor, so it must be fast.
     fn look(self: Box<Self>, map: Result<&SeatMap, ReadFailure>);
 }
 
-/// A look whose result somebody waits for.
+/// A query closure and its reply channel.
 pub(super) struct Awaited<T, F> {
     pub(super) look: F,
     pub(super) reply: oneshot::Sender<Result<T, ReadFailure>>,
@@ -83,16 +82,16 @@ impl<T: Send, F: FnOnce(&SeatMap) -> T + Send> Look for Awaited<T, F> {
     }
 }
 
-/// The reads that wait for a shard, as its handles count them.
+/// Bounds the queued reads of a shard. Shared with its handles.
 #[derive(Default)]
 pub(crate) struct Readers {
     waiting: AtomicUsize,
-    /// Reads that found as many waiting as may.
+    /// Number of rejected reads.
     refused: AtomicU64,
 }
 
 impl Readers {
-    /// A place for one more; `None` when as many wait as may.
+    /// Acquires a permit; `None` if the queue is full.
     pub(super) fn enter(self: &Arc<Self>) -> Option<Place> {
         let before = self.waiting.fetch_add(1, Ordering::Relaxed);
         let place = Place(Arc::clone(self));
@@ -112,7 +111,7 @@ impl Readers {
     }
 }
 
-/// A place among those who wait; free again when it is dropped, also by an actor that stops.
+/// A slot in the read queue. Released on drop, including when the actor stops.
 pub(crate) struct Place(Arc<Readers>);
 
 impl Drop for Place {
@@ -121,11 +120,11 @@ impl Drop for Place {
     }
 }
 
-/// Those who have reached the actor. While there are any, a message to go on with them is under way.
+/// Reads that the actor has received. While there are any, a `ReadStep` message is pending.
 #[derive(Default)]
 pub(super) struct Line {
     reads: VecDeque<(Read, Place)>,
-    /// When that message was sent, in microseconds of the clock.
+    /// When that message was sent, in monotonic microseconds.
     since: u64,
 }
 
@@ -137,7 +136,7 @@ impl Shard {
         }
     }
 
-    /// Answers reads for [`READ_STEP_MICROS`], or longer after others had long turns.
+    /// Serves reads for [`READ_STEP_MICROS`], or longer if other work delayed them.
     pub(super) fn read_step(&mut self) {
         let now = self.clock.micros();
         let others = now.saturating_sub(self.line.since);
@@ -168,10 +167,10 @@ impl Shard {
         }
     }
 
-    /// Takes another turn for reads, behind what is waiting.
+    /// Queues the next read step at the back of the mailbox.
     fn reading_goes_on(&mut self) {
         self.line.since = self.clock.micros();
-        // When the actor has gone, so has everybody who waits here.
+        // The actor may be stopping.
         let _ = self.myself.cast(ShardMessage::ReadStep);
     }
 }

@@ -1,14 +1,15 @@
-//! Answers leave a shard together.
+//! Reply batching.
 //!
-//! To hand one over takes a lock and lets go of a shared sink. Before each of these a processor waits until all that it has
-//! written is in the cache: after a hold, that is a dozen lines of which some are far away. In between nothing waits for them.
+//! Delivering a reply takes a lock and drops an `Arc`. Both wait for the CPU's store buffer to
+//! drain, which after a hold covers a dozen cache lines, some of them misses. Batching avoids that
+//! stall between commands.
 
 use std::sync::Arc;
 
 use crate::limits::MAX_OUTBOX_ANSWERS;
 use crate::request::{Answer, Waiter};
 
-/// Answers that have not left yet, in their order.
+/// Unsent replies, in order.
 #[derive(Default)]
 pub(crate) struct ReplyBatch {
     waiters: Vec<Waiter>,
@@ -17,7 +18,7 @@ pub(crate) struct ReplyBatch {
 }
 
 impl ReplyBatch {
-    /// Takes an answer. It leaves with the next [`ReplyBatch::send`], or when there are [`MAX_OUTBOX_ANSWERS`].
+    /// Buffers a reply until [`ReplyBatch::send`] or until there are [`MAX_OUTBOX_ANSWERS`].
     #[inline]
     pub(crate) fn put(&mut self, waiter: Waiter, answer: Answer) {
         self.waiters.push(waiter);
@@ -27,7 +28,7 @@ impl ReplyBatch {
         }
     }
 
-    /// Lets all answers go: those that follow each other to one sink in one call.
+    /// Sends all replies, with one call for each run of replies to the same sink.
     pub(crate) fn send(&mut self) {
         let mut answers = self.answers.drain(..);
         for alike in self.waiters.chunk_by(|a, b| Arc::ptr_eq(&a.sink, &b.sink)) {
@@ -45,7 +46,7 @@ mod tests {
     use super::*;
     use crate::request::{AnswerSink, Failure};
 
-    /// Keeps the tags of each call. An answer names its tag as the leader.
+    /// Records the tags of each call. Each answer carries its tag as the leader id.
     #[derive(Default)]
     struct Calls(Mutex<Vec<Vec<u32>>>);
 

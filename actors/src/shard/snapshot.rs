@@ -1,4 +1,4 @@
-//! Snapshots from the shard's side: giving changed records away in steps, and starting from records.
+//! Incremental snapshots of a shard, and restoring from them.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -25,9 +25,9 @@ const _: () = assert!(MAX_PAGES <= MAX_PARTS, "a record can have all pages of it
 #[derive(Default)]
 pub(crate) struct Changed {
     key: Vec<u8>,
-    /// None where it is to be removed.
+    /// `None` deletes the record.
     value: Option<Vec<u8>>,
-    /// Pages that it keeps as they were written.
+    /// Pages reused from the previous snapshot.
     kept: Range<u64>,
     /// Pages that are new, or have changed.
     pages: Vec<(u64, Vec<u8>)>,
@@ -50,25 +50,25 @@ impl Changed {
     }
 }
 
-/// Some changed records, and where to go on.
+/// A batch of changed records and the cursor for the next step.
 pub(crate) struct RecordStep {
     pub(crate) records: Vec<Changed>,
     pub(crate) next: Option<u32>,
-    /// How long others have their turns before it.
+    /// Delay before the next step.
     pub(crate) pause: Duration,
 }
 
-/// What else a shard did while a snapshot was written.
+/// Slows a snapshot down while the shard is applying entries.
 #[derive(Default)]
 pub(super) struct Meanwhile {
-    /// Bytes of entries that were applied since it began.
+    /// Entry bytes applied since the snapshot started.
     pub(super) bytes: usize,
-    /// The same until its last step.
+    /// The value of `bytes` at the previous step.
     seen: usize,
 }
 
 impl Meanwhile {
-    /// How long a snapshot pauses after a step of so many bytes.
+    /// The pause after a step that wrote `step_bytes`.
     fn pause(&mut self, step_bytes: usize) -> Duration {
         let idle = std::mem::replace(&mut self.seen, self.bytes) == self.bytes;
         if idle || self.bytes > SNAPSHOT_PATIENCE_BYTES {
@@ -81,8 +81,8 @@ impl Meanwhile {
 const MIB: f64 = 1_048_576.0;
 
 impl Shard {
-    /// The next records that changed since the snapshot before. The shard goes on in between: a record
-    /// that changes again after it was given away is given to the next snapshot, too.
+    /// Returns the next records that changed since the previous snapshot. Apply continues between
+    /// steps; a record that changes again is also written to the next snapshot.
     pub(super) fn take_records(&mut self, from: u32) -> RecordStep {
         let mut records = Vec::new();
         if from == 0 {
@@ -106,7 +106,7 @@ impl Shard {
             let pause = self.meanwhile.pause(bytes);
             return RecordStep { records, next: Some(next), pause };
         }
-        // Layouts last: every trip given away above has its layout here by now.
+        // Write layouts last, so that they cover every trip written above.
         for (layout, recorded) in self.directory.layouts.iter_mut() {
             if *recorded != Recorded::Yes {
                 *recorded = Recorded::Writing;
@@ -117,7 +117,7 @@ impl Shard {
         RecordStep { records, next: None, pause: Duration::ZERO }
     }
 
-    /// The record of a trip that has changed since the snapshot before, with new pages of what it remembers.
+    /// Collects a changed trip's record and its new idempotency pages.
     fn take_trip(&mut self, number: u32, records: &mut Vec<Changed>) {
         let Cell { id, slot, .. } = self.directory.cell_mut(number);
         match slot {
@@ -160,7 +160,7 @@ impl Shard {
         self.directory.layouts.iter_mut().for_each(|(_, recorded)| settle(recorded));
     }
 
-    /// Replaces everything by what a snapshot has.
+    /// Replaces the shard's state with a snapshot.
     pub(super) fn restore(&mut self, restored: Restored) {
         self.directory = Directory::new(self.directory.snapshots().clone());
         self.expiry = Default::default();

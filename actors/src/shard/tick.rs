@@ -1,4 +1,4 @@
-//! What happens by itself: expiry (`expire.rs`), forgetting (`forget.rs`), time marks, watchers that fell behind, passivation.
+//! Periodic work: upgrades, expiry, eviction, time marks, lagging watchers and passivation.
 
 use super::Shard;
 use crate::ids::CommandId;
@@ -24,7 +24,7 @@ impl Shard {
         self.passivate_idle_trips();
     }
 
-    /// Counts leaders that came after one that was known.
+    /// Counts leader changes, excluding the first leader.
     fn notice_leader(&mut self, leader: Option<u64>) {
         if leader.is_some() && leader != self.leader {
             self.measures.leader_changes += u64::from(self.leader.is_some());
@@ -32,14 +32,15 @@ impl Shard {
         }
     }
 
-    /// Proposes what a trip has to do by itself. It is not missed when the shard is full: the trip comes up again.
+    /// Proposes an internal command. A full queue drops it, which is safe because the trip is
+    /// revisited.
     pub(super) fn propose_upkeep(&mut self, number: usize, body: CommandBody) {
         let command = Command { id: upkeep_id(), body };
         let (trip, now_ms) = (&self.directory.cells()[number].id, self.clock.monotonic_ms());
         let _ = self.sequencer.push((now_ms, 0), trip, &command, Layouts::ByDigest, None);
     }
 
-    /// Keeps followers in step with the leader's time while nothing else happens.
+    /// Keeps followers' log time in sync while the shard is idle.
     fn mark_time(&mut self) {
         if self.now().ms_since(self.clock.newest()) >= TIME_MARK_MS {
             self.sequencer.mark_time(self.clock.monotonic_ms());
@@ -57,7 +58,7 @@ impl Shard {
         });
     }
 
-    /// Goes on with the walk over all trips: those that are idle leave the memory.
+    /// Scans the next range of trips and unloads idle ones.
     fn passivate_idle_trips(&mut self) {
         let trips = self.directory.cells().len();
         let end = trips.min(self.passivation_from + PASSIVATION_STEP);
@@ -73,7 +74,7 @@ impl Shard {
     }
 }
 
-/// Upkeep has no caller, and its id is not remembered: any will do.
+/// Internal commands are not deduplicated, so any id works.
 fn upkeep_id() -> CommandId {
     CommandId::from_u128(1).expect("one is not zero")
 }

@@ -1,4 +1,4 @@
-//! What a shard tells of the holds that pass it, when somebody follows them.
+//! Emits trace spans for the admission and proposal of holds.
 
 use super::Shard;
 use crate::log::entry::EntryReader;
@@ -7,7 +7,7 @@ use crate::seat_map::codec;
 use crate::telemetry::spans::{self, hold_of};
 
 impl Shard {
-    /// A trip has answered a command, or the log will.
+    /// Traces the result of the pre-check.
     #[cold]
     pub(super) fn trace_admit(&self, ask: &CommandRequest, outcome: &str) {
         if let Some(hold) = hold_of(&ask.command) {
@@ -15,7 +15,7 @@ impl Shard {
         }
     }
 
-    /// An entry is handed to the log. Its commands are read back from it: they are kept nowhere else.
+    /// Traces a proposal. Decodes the entry, since its commands are stored nowhere else.
     #[cold]
     pub(super) fn trace_proposal(&self, entry: &[u8]) {
         let Ok(mut reader) = EntryReader::new(entry) else { return };

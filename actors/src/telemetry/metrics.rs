@@ -1,4 +1,4 @@
-//! What a shard counts on its turns: plain integers, given away as a copy when somebody asks.
+//! Shard metrics: plain integers that the actor owns and copies on request.
 
 use crate::request::{Answer, Failure};
 use crate::seat_map::{CODES, ClusterVersion, CommandBody};
@@ -37,7 +37,7 @@ pub fn name(body: &CommandBody) -> &'static str {
     COMMANDS[kind(body)]
 }
 
-/// A command of an entry that the shard gave up: only who waited for it is still known.
+/// The kind reported for commands of a failed entry, of which only the waiters remain.
 pub(crate) const UNKNOWN: usize = KINDS - 1;
 
 /// The number of a command's kind.
@@ -66,7 +66,7 @@ pub(crate) fn kind(body: &CommandBody) -> usize {
     }
 }
 
-/// Outcomes: yes, every refusal, every failure.
+/// Number of outcome codes: success, refusals and failures.
 const OUTCOMES: usize = 1 + CODES.len() + Failure::ALL_CODES.len();
 
 fn outcome(answer: &Answer) -> usize {
@@ -82,10 +82,10 @@ fn outcome_code(number: usize) -> &'static str {
     codes.into_iter().nth(number).expect("outcomes are numbered below OUTCOMES")
 }
 
-/// A histogram: step `n` counts values of at most `2^n`, the last one the rest.
+/// A histogram whose bucket `n` has the upper bound `2^n`. The last bucket is unbounded.
 #[derive(Clone, Copy, Debug)]
 pub struct Histogram<const N: usize> {
-    /// How many values fell into each step.
+    /// Number of values per bucket.
     pub counts: [u64; N],
     /// The sum of all values.
     pub sum: u64,
@@ -98,7 +98,7 @@ impl<const N: usize> Default for Histogram<N> {
 }
 
 impl<const N: usize> Histogram<N> {
-    /// The step of a value.
+    /// The bucket of a value.
     #[must_use]
     pub fn of(value: u64) -> usize {
         let bits = u64::BITS - value.saturating_sub(1).leading_zeros();
@@ -111,36 +111,37 @@ impl<const N: usize> Histogram<N> {
         self.sum += value;
     }
 
-    /// Adds what another histogram has counted.
+    /// Merges another histogram into this one.
     pub fn add_all(&mut self, other: &Self) {
         self.counts.iter_mut().zip(other.counts).for_each(|(mine, theirs)| *mine += theirs);
         self.sum += other.sum;
     }
 }
 
-/// Steps of a histogram of times in microseconds: the last whole one is eight seconds.
+/// Buckets of a latency histogram in microseconds. The largest finite bound is about eight seconds.
 pub const MICROS_STEPS: usize = 25;
 
-/// Steps of the histogram of entry sizes: [`crate::limits::MAX_ENTRY_COMMANDS`] fit into a whole one.
+/// Buckets of the entry size histogram. The finite ones cover
+/// [`crate::limits::MAX_ENTRY_COMMANDS`].
 pub const ENTRY_STEPS: usize = 14;
 
 const _: () = assert!(1 << (ENTRY_STEPS - 2) >= crate::limits::MAX_ENTRY_COMMANDS);
 
-/// What a shard has counted since its start.
+/// A shard's metrics since startup.
 #[derive(Clone, Debug)]
 pub struct ShardMetrics {
     answers: [[u64; OUTCOMES]; KINDS],
     /// Commands that the trip's committed state answered, without the log.
     pub before_log: u64,
-    /// Commands that were answered where their entry was applied.
+    /// Commands answered after apply.
     pub through_log: u64,
-    /// Commands of each own entry; entries without commands are not counted.
+    /// Commands per non-empty entry proposed by this replica.
     pub entry_commands: Histogram<ENTRY_STEPS>,
-    /// Microseconds from handing an entry to the log to applying it, of own entries.
+    /// Latency from proposal to apply.
     pub commit_micros: Histogram<MICROS_STEPS>,
-    /// Holds that expired in own entries.
+    /// Holds expired by entries that this replica proposed.
     pub expired_holds: u64,
-    /// How often the replica saw another leader than before.
+    /// Leader changes observed.
     pub leader_changes: u64,
     /// The highest cluster version of an applied entry.
     pub cluster_version: ClusterVersion,
@@ -162,13 +163,13 @@ impl Default for ShardMetrics {
 }
 
 impl ShardMetrics {
-    /// An answer leaves.
+    /// Counts a reply.
     #[inline]
     pub(crate) fn answered(&mut self, kind: usize, answer: &Answer) {
         self.answers[kind][outcome(answer)] += 1;
     }
 
-    /// An own entry is about to be applied, so long after it was handed to the log.
+    /// Records the size and commit latency of a local proposal.
     pub(crate) fn committed(&mut self, commands: usize, micros: u64) {
         if commands > 0 {
             self.entry_commands.add(commands as u64);
@@ -176,7 +177,7 @@ impl ShardMetrics {
         self.commit_micros.add(micros);
     }
 
-    /// Answers by the kind of the command and the code of the answer, where there were any.
+    /// Non-zero reply counts by command and outcome code.
     pub fn answers(&self) -> impl Iterator<Item = (&'static str, &'static str, u64)> {
         let rows = COMMANDS.iter().zip(&self.answers);
         rows.flat_map(|(&command, row)| {
@@ -185,7 +186,7 @@ impl ShardMetrics {
         })
     }
 
-    /// Adds what another shard has counted.
+    /// Merges another shard's metrics into these.
     pub fn add_all(&mut self, other: &Self) {
         for (mine, theirs) in self.answers.iter_mut().zip(&other.answers) {
             mine.iter_mut().zip(theirs).for_each(|(mine, theirs)| *mine += theirs);

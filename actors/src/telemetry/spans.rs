@@ -1,7 +1,6 @@
-//! The stations of a shard on the line of a hold: see [`proto::spans`].
+//! The spans that a shard emits for a hold; see [`proto::spans`].
 //!
-//! Asking whether anybody looks costs one atomic load; it is done once for a batch or an entry, and
-//! everything else here only when somebody does.
+//! With tracing disabled, the only cost is one atomic load per batch or entry.
 
 use proto::spans::{LOG_PROPOSE, SEAT_MAP_HOLD, SHARD_APPLY, TARGET, TRIP_ADMIT};
 use tracing::{Level, span_enabled, trace_span};
@@ -9,14 +8,14 @@ use tracing::{Level, span_enabled, trace_span};
 use crate::ids::{HoldId, LogPosition, ShardId};
 use crate::seat_map::{Command, CommandBody};
 
-/// Whether somebody follows holds.
+/// Whether hold tracing is enabled.
 #[inline]
 #[must_use]
 pub fn is_followed() -> bool {
     span_enabled!(target: TARGET, Level::TRACE)
 }
 
-/// The id of the hold that a command asks for. Holds inside of a batch are not followed.
+/// The id of the hold that a command creates. Holds inside a batch are not traced.
 #[must_use]
 pub fn hold_of(command: &Command) -> Option<HoldId> {
     match command.body.base() {
@@ -46,7 +45,7 @@ pub(crate) fn shard_apply(shard: ShardId, at: LogPosition, trip: &str, hold: Hol
     let _ = trace_span!(target: TARGET, SHARD_APPLY, %hold, %trip, shard, index, slot, own);
 }
 
-/// The decision, as [`shard_apply`] before it.
+/// Records the outcome. Follows [`shard_apply`].
 #[cold]
 pub(crate) fn seat_map_hold(shard: ShardId, hold: HoldId, own: bool, outcome: &str) {
     let _ = trace_span!(target: TARGET, SEAT_MAP_HOLD, %hold, shard = shard.get(), own, %outcome);

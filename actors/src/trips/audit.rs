@@ -1,4 +1,4 @@
-//! What a replica finds when it checks itself at a mark in the log.
+//! Audit results.
 
 use bytes::{Buf, BufMut};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -9,15 +9,15 @@ use crate::seat_map::SeatMap;
 /// Places of a trip, or of many, counted once per leg.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
-    /// All there are.
+    /// Total places.
     pub capacity: u64,
-    /// Nobody has them.
+    /// Available places.
     pub free: u64,
     /// In holds, paying or not.
     pub held: u64,
     /// In bookings.
     pub sold: u64,
-    /// Out of sale.
+    /// Withdrawn from sale.
     pub blocked: u64,
 }
 
@@ -65,7 +65,7 @@ impl Tally {
     }
 }
 
-/// What one replica found at one mark.
+/// One replica's result for one audit mark.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Audit {
     /// Index of the mark.
@@ -78,7 +78,7 @@ pub struct Audit {
     pub fenced: u64,
     /// Places of all trips.
     pub tally: Tally,
-    /// Invariants that do not hold, for people.
+    /// Descriptions of violated invariants.
     pub violations: Vec<String>,
 }
 

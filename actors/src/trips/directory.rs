@@ -1,4 +1,4 @@
-//! The trips of a shard: which there are, which are active, and how a passive one comes back.
+//! The index of a shard's trips, with activation and passivation.
 
 use std::sync::Arc;
 
@@ -30,11 +30,11 @@ pub(crate) enum Slot {
     Active(Box<Trip>),
     /// In its snapshot record.
     Passive(Box<Passive>),
-    /// A defect was found in it: it takes no part any more. Whether a snapshot knows.
+    /// Disabled after a panic. Holds the reason and the snapshot status.
     Fenced(Box<str>, Recorded),
 }
 
-/// The trips of a shard. A trip's number is its place here; trips are not removed.
+/// The trips of a shard. A trip's number is its index; trips are never removed.
 pub(crate) struct Directory {
     cells: Vec<Cell>,
     by_id: IdTable,
@@ -42,28 +42,28 @@ pub(crate) struct Directory {
     snapshots: ShardSnapshots,
     active: usize,
     fenced: usize,
-    /// What the active trips have.
+    /// Total over all active trips.
     load: Load,
 }
 
-/// What trips have in memory.
+/// Memory usage of one or more trips.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Load {
     /// Holds that have not ended. Passive trips have none.
     pub(crate) live_holds: usize,
-    /// Bytes of what is remembered of those that have.
+    /// Bytes of idempotency records.
     pub(crate) remembered_bytes: usize,
 }
 
 impl Load {
-    /// That of one trip.
+    /// The usage of one trip.
     #[inline]
     pub(crate) fn of(map: &SeatMap) -> Self {
         let remembered_bytes = map.remembered_bytes();
         Self { live_holds: map.view().live_holds(), remembered_bytes }
     }
 
-    /// Adds what a trip has now, and takes away what it had.
+    /// Replaces a trip's previous contribution with its current one.
     #[inline]
     pub(crate) fn change(&mut self, had: Self, has: Self) {
         self.live_holds = self.live_holds + has.live_holds - had.live_holds;
@@ -92,22 +92,22 @@ impl Directory {
         self.by_id.find(hash(id), |number| self.cells[number as usize].id.as_str() == id)
     }
 
-    /// Asks for where a name is looked up; gives its hash.
+    /// Prefetches the table cell for an id and returns its hash.
     pub(crate) fn prefetch(&self, id: &str) -> u32 {
         let hash = hash(id);
         self.by_id.prefetch(hash);
         hash
     }
 
-    /// The first trip that may be the one whose name has this hash, without a look at it: see
-    /// [`Directory::find_at`], for which it is fetched.
+    /// Returns the first trip with this hash, without comparing ids, and prefetches it for
+    /// [`Directory::find_at`].
     pub(crate) fn candidate(&self, hash: u32) -> Option<u32> {
         let number = self.by_id.find(hash, |_| true)?;
         fetch_whole(&self.cells[number as usize]);
         Some(number)
     }
 
-    /// As [`Directory::find`], where a trip may be this candidate.
+    /// Like [`Directory::find`], but tries `candidate` first.
     pub(crate) fn find_at(&self, candidate: u32, id: &str) -> Option<u32> {
         match self.cells[candidate as usize].id.as_str() == id {
             true => Some(candidate),
@@ -141,12 +141,12 @@ impl Directory {
         self.fenced
     }
 
-    /// What the active trips have in memory.
+    /// Memory usage of all active trips.
     pub(crate) fn load(&self) -> Load {
         self.load
     }
 
-    /// A turn of an active trip has changed what it has.
+    /// Updates the total after an active trip has changed.
     #[inline]
     pub(crate) fn load_changed(&mut self, had: Load, has: Load) {
         self.load.change(had, has);
@@ -209,7 +209,7 @@ impl Directory {
         Ok(())
     }
 
-    /// Makes the next turn of a trip panic, if it is active.
+    /// Makes the trip's next command panic, if the trip is active.
     pub(crate) fn make_faulty(&mut self, id: &str) -> bool {
         let slot = self.find(id).map(|number| &mut self.cells[number as usize].slot);
         let Some(Slot::Active(trip)) = slot else { return false };
@@ -217,7 +217,7 @@ impl Directory {
         true
     }
 
-    /// Passivates a trip whose state is in its record, if nobody watches it and nothing is due.
+    /// Passivates a trip if it is idle, has no watchers and its snapshot record is current.
     pub(crate) fn passivate(&mut self, number: u32) -> bool {
         let cell = &mut self.cells[number as usize];
         let Slot::Active(trip) = &cell.slot else { return false };
@@ -231,7 +231,7 @@ impl Directory {
         may
     }
 
-    /// Fences a trip of which nothing is counted any more.
+    /// Fences a trip. The caller must already have subtracted its load.
     pub(crate) fn fence(&mut self, number: u32, why: &str) {
         let cell = &mut self.cells[number as usize];
         self.active -= usize::from(matches!(cell.slot, Slot::Active(_)));
@@ -244,7 +244,7 @@ fn hash(id: &str) -> u32 {
     xxh3_64(id.as_bytes()) as u32
 }
 
-/// The layouts of a shard, each once, however many trips have it.
+/// A shard's layouts, deduplicated by digest.
 #[derive(Default)]
 pub(crate) struct Layouts(HashMap<LayoutDigest, (Arc<Layout>, Recorded), FixedState>);
 

@@ -1,4 +1,4 @@
-//! Which trips have something due, and when.
+//! The queue of trip deadlines.
 
 use std::collections::BTreeMap;
 
@@ -11,11 +11,11 @@ pub(crate) type Trips = SmallVec<[u32; 4]>;
 
 /// Trips by the deadline under which they are registered, the earliest first.
 ///
-/// A trip stands here once for the deadline that it is registered under. When an earlier one comes it is
-/// registered again, and the later registration is found to be outdated when its turn comes.
+/// A trip is registered again when it gets an earlier deadline. The stale entry is skipped when it
+/// becomes due.
 ///
-/// Those of one millisecond stand together, as in a bucket of a timing wheel (Varghese and Lauck, SOSP 1987): in a rush
-/// there are dozens, and they are taken out at once.
+/// Trips due in the same millisecond share a bucket, as in a timing wheel (Varghese and Lauck, SOSP
+/// 1987). Under load a bucket holds dozens, which are removed together.
 #[derive(Debug, Default)]
 pub(crate) struct Expiry {
     by_deadline: BTreeMap<Timestamp, Trips>,
@@ -28,7 +28,7 @@ impl Expiry {
         self.len
     }
 
-    /// Registers a trip, unless it is registered for then or earlier.
+    /// Registers a trip, unless it already has the same or an earlier deadline.
     #[inline]
     pub(crate) fn register(
         &mut self,
@@ -47,7 +47,7 @@ impl Expiry {
         self.len += 1;
     }
 
-    /// Takes out up to `at_most` registrations of the earliest deadline, if that has come.
+    /// Removes up to `at_most` trips from the earliest bucket, if it is due.
     pub(crate) fn due(&mut self, now: Timestamp, at_most: usize) -> Option<(Timestamp, Trips)> {
         let mut first =
             self.by_deadline.first_entry().filter(|first| *first.key() <= now && at_most > 0)?;

@@ -1,9 +1,9 @@
 //! Snapshot records of a shard: trips, layouts, and the shard itself.
 //!
-//! Keys are one letter and a name: `t` and the trip id, `l` and the layout's digest, `s` alone. A trip's record begins
-//! with what a passive trip is known by, so that a restart reads it without building the seat map. Its parts are the pages
-//! of what the trip remembers. Earlier versions wrote them as records of their own: `m`, the trip id and the number of the
-//! page. Shorter keys come first: a trip before such pages.
+//! Keys are `t` plus a trip id, `l` plus a layout digest, or `s` for the shard. A trip record
+//! starts with a summary, so startup need not decode passive trips. Its parts are the trip's
+//! idempotency pages. The legacy format stored pages as separate records under `m`, the trip id and
+//! the page number. Shorter keys sort first, so a trip precedes those pages.
 
 use bytes::{Buf as _, BufMut as _};
 use prost::Message as _;
@@ -21,7 +21,7 @@ const FENCED: u8 = 2;
 /// Key of the shard's own record.
 pub(crate) const SHARD_KEY: &[u8] = b"s";
 
-/// What is known of a trip without its seat map.
+/// The summary kept in memory for a passive trip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Passive {
     /// The last command applied.
@@ -46,8 +46,7 @@ pub(crate) enum TripRecord<'a> {
     Fenced(&'a str),
 }
 
-/// A record that does not decode although its checksum is right: written by another version, or a
-/// defect.
+/// A record with a valid checksum that cannot be decoded, due to a version mismatch or a bug.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct BadRecord(pub(crate) String);
 
@@ -55,12 +54,12 @@ pub(crate) fn trip_key(trip: &TripId) -> Vec<u8> {
     [b"t", trip.as_str().as_bytes()].concat()
 }
 
-/// Of a page that an earlier version wrote.
+/// The key of a page in the legacy format.
 pub(crate) fn page_key(trip: &TripId, page: u64) -> Vec<u8> {
     [b"m", trip.as_str().as_bytes(), &page.to_be_bytes()].concat()
 }
 
-/// The trip and the number in the key of a page, without its letter.
+/// Splits a page key, without its prefix, into trip id and page number.
 pub(crate) fn split_page_key(name: &[u8]) -> Option<(&str, u64)> {
     let (trip, page) = name.split_last_chunk()?;
     Some((std::str::from_utf8(trip).ok()?, u64::from_be_bytes(*page)))
@@ -81,7 +80,7 @@ pub(crate) fn encode_trip(map: &SeatMap) -> Vec<u8> {
     Tally::of(map).encode(&mut out);
     let state = out.len();
     codec::put_state(&mut out, map, codec::Pages::Apart);
-    // A large trip takes milliseconds to encode: its digest is taken of these bytes, not of its own.
+    // Digest these bytes instead of encoding again, which takes milliseconds for a large trip.
     let of_state = codec::digest_of_state(&out[state..]);
     (&mut out[digest..]).put_u64_le(of_state);
     out

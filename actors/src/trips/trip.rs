@@ -1,11 +1,10 @@
 //! A trip as a virtual actor: the owner of one seat map while the trip is active.
 //!
-//! It is virtual as grains are: it has a name, a state that nobody else touches, and turns that run one
-//! after the other, but no task and no mailbox of its own. Its shard hosts it, gives it its turns, and
-//! passivates it when nothing has happened for a while. `docs/adr/0001-virtual-trips.md` says why.
+//! Like an Orleans grain, a trip has an identity, private state and serial execution, but no task
+//! or mailbox. Its shard runs it and passivates it when idle. See `docs/adr/0001-virtual-trips.md`.
 //!
-//! A panic in a turn is a defect of ours. It fences this trip and no other: a fenced trip answers nothing
-//! any more, and every replica fences it at the same entry.
+//! A panic during apply fences only that trip, at the same entry on every replica. A fenced trip
+//! rejects all requests.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -23,42 +22,42 @@ use crate::trips::watch::Watchers;
 /// Whether the newest state of a trip is in the snapshot store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Recorded {
-    /// It is.
+    /// Stored in a committed snapshot.
     Yes,
-    /// It is in a snapshot that is being written.
+    /// Included in the snapshot being written.
     Writing,
-    /// It is not.
+    /// Changed since the last snapshot.
     No,
 }
 
-/// An active trip. What every turn touches stands together, before what it seldom touches.
+/// An active trip. Hot fields come first.
 #[repr(C, align(64))]
 pub(crate) struct Trip {
-    /// The shard's tick at which the trip last had a turn.
+    /// The shard tick of the last access.
     pub(crate) touched_at_tick: u64,
-    /// The deadline under which the shard will look at the trip again.
+    /// The trip's current deadline in the expiry queue.
     pub(crate) registered: Option<Timestamp>,
     pub(crate) watchers: Watchers,
     pub(crate) recorded: Recorded,
-    /// The next turn panics: a fault that was injected.
+    /// Fault injection: the next apply panics.
     pub(crate) faulty: bool,
     map: SeatMap,
-    /// Which pages of what it remembers are in the snapshot store.
+    /// Tracks which idempotency pages are in the snapshot store.
     pages: KeptPages,
 }
 
-/// A trip that panicked in its turn.
+/// The message of a caught panic.
 #[derive(Debug)]
 pub(crate) struct Panicked(pub(crate) String);
 
-/// What a trip says of a command before the log.
+/// The result of a trip's pre-check.
 #[derive(Debug)]
 pub(crate) enum Admission {
-    /// The answer to its id, and where that was decided.
+    /// The stored outcome for this command id, and its log position.
     Known(LogPosition, Outcome),
-    /// No, as the trip stands.
+    /// Refused by the committed state.
     Refuse(Refusal),
-    /// Put it into the log.
+    /// The command must go through the log.
     Propose,
 }
 
@@ -68,8 +67,8 @@ impl Trip {
         Self::with(map, Recorded::No, KeptPages::default())
     }
 
-    /// A trip as its snapshot record has it. `earlier` gives a page of what it remembers that is not behind the record, but
-    /// a record of its own, as earlier versions wrote them.
+    /// Decodes a trip from its snapshot record. `earlier` loads pages stored as separate records
+    /// (legacy format).
     pub(crate) fn restored(
         map: &[u8],
         layouts: codec::Resolver<'_>,
@@ -100,13 +99,13 @@ impl Trip {
         }
     }
 
-    /// Asks for what every turn touches.
+    /// Prefetches the hot fields.
     #[inline]
     pub(crate) fn prefetch(&self) {
         fetch_first(self, std::mem::offset_of!(Self, map) + SeatMap::HOT_BYTES);
     }
 
-    /// Asks for the deadline that it is registered under, and for the one that it has.
+    /// Prefetches the registered and the actual deadline.
     #[inline]
     pub(crate) fn prefetch_deadline(&self) {
         fetch(&self.registered);
@@ -118,8 +117,8 @@ impl Trip {
         &self.map
     }
 
-    /// Brings a command into canonical form and answers it without the log if the committed state can:
-    /// an id that is known, or a refusal. Correctness rests on [`Trip::apply`] alone.
+    /// Canonicalizes a command and checks committed state for a stored outcome or a refusal.
+    /// Correctness depends only on [`Trip::apply`].
     pub(crate) fn admit(
         &self,
         now: Timestamp,
@@ -136,7 +135,7 @@ impl Trip {
         })
     }
 
-    /// Applies a command of the log. `None`: the state has it already, through its snapshot record.
+    /// Applies a committed command. Returns `None` if the restored state already includes it.
     pub(crate) fn apply(
         &mut self,
         at: Timestamp,
@@ -157,17 +156,17 @@ impl Trip {
         })
     }
 
-    /// Looks at the seat map together with its last changes.
+    /// Runs a query on the seat map with the change journal attached.
     pub(crate) fn look<T>(&mut self, journal: &mut Journal, look: impl FnOnce(&SeatMap) -> T) -> T {
         self.map.with_journal(journal, |map| look(&*map))
     }
 
-    /// A snapshot takes the pages of what the trip remembers.
+    /// Returns the idempotency pages for the next snapshot.
     pub(crate) fn take_pages(&mut self) -> PagesToWrite {
         self.pages.take(&mut self.map)
     }
 
-    /// The snapshot that was being written counts, or is lost.
+    /// Records that the current snapshot was committed or aborted.
     pub(crate) fn snapshot_done(&mut self, committed: bool) {
         if self.recorded == Recorded::Writing {
             self.recorded = if committed { Recorded::Yes } else { Recorded::No };
@@ -175,15 +174,15 @@ impl Trip {
         self.pages.settle(&mut self.map, committed);
     }
 
-    /// Sends watchers what they do not have.
+    /// Sends pending changes to watchers.
     pub(crate) fn send_to_watchers(&mut self, journal: &mut Journal) {
         self.map.with_journal(journal, |map| self.watchers.send(map));
     }
 }
 
-/// Runs a turn; a panic in it is told instead of spread.
+/// Runs a closure and converts a panic into an error.
 pub(crate) fn guarded<T>(turn: impl FnOnce() -> T) -> Result<T, Panicked> {
-    // A state that a panic has left half-changed is never used again: the trip is fenced.
+    // Unwind safety: a partially updated trip is fenced and never used again.
     catch_unwind(AssertUnwindSafe(turn)).map_err(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied());

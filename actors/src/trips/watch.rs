@@ -1,4 +1,4 @@
-//! Who watches a trip, and what they are sent.
+//! Trip watchers and their events.
 
 use std::sync::Arc;
 
@@ -8,20 +8,20 @@ use tokio::sync::mpsc::error::TrySendError;
 use crate::limits::MAX_WATCHERS_PER_TRIP;
 use crate::seat_map::{Change, Layout, SeatMap};
 
-/// What a watcher is sent.
+/// An event sent to a watcher.
 #[derive(Clone, Debug)]
 pub enum WatchEvent {
-    /// The whole trip as it stands.
+    /// The trip's full current state.
     Snapshot(Box<SeatMap>),
-    /// One change after what was sent before, and the layout that names its seats.
+    /// The next change, with the layout for resolving seat names.
     Change(Change, Arc<Layout>),
 }
 
-/// One watcher: its queue, and the version up to which it has everything.
+/// A watcher's queue and the last version sent to it.
 #[derive(Debug)]
 struct Watcher {
     queue: mpsc::Sender<WatchEvent>,
-    /// `None`: it has nothing yet.
+    /// `None` before the first snapshot.
     has: Option<u64>,
 }
 
@@ -34,7 +34,7 @@ impl Watchers {
         self.0.is_empty()
     }
 
-    /// How many there are, those who have gone since the last event included.
+    /// Number of watchers, including any that disconnected since the last event.
     pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
@@ -48,15 +48,15 @@ impl Watchers {
         true
     }
 
-    /// Sends every watcher what it does not have, as far as its queue takes it. A watcher whose queue
-    /// is full stays behind; when the changes that it lacks are gone it is sent a snapshot.
+    /// Sends each watcher its missing changes until its queue is full. A watcher gets a snapshot if
+    /// those changes have left the journal.
     pub(crate) fn send(&mut self, map: &SeatMap) {
         self.0.retain_mut(|watcher| watcher.send(map));
     }
 }
 
 impl Watcher {
-    /// False when nobody listens any more.
+    /// Returns false if the receiver is closed.
     fn send(&mut self, map: &SeatMap) -> bool {
         if self.has == Some(map.version()) {
             return !self.queue.is_closed();
@@ -78,7 +78,7 @@ impl Watcher {
         true
     }
 
-    /// `None` when the queue is full, else whether somebody listens.
+    /// Returns `None` if the queue is full, otherwise whether the receiver is open.
     fn try_send(&mut self, event: WatchEvent, version: u64) -> Option<bool> {
         match self.queue.try_send(event) {
             Ok(()) => {

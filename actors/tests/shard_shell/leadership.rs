@@ -1,4 +1,4 @@
-//! What a shard does while others lead, or nobody.
+//! Shard behaviour on followers and during leader changes.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -44,7 +44,7 @@ async fn a_follower_drops_deadlines_that_are_over_and_keeps_those_that_it_may_ha
     rig.wait_for("the hold expires", async |rig| rig.handle.count().await.live_holds == 0).await;
 }
 
-/// A shard that has lost its leader a moment ago, and somebody who asks it for a seat.
+/// Sends a hold to a shard that has just lost its leader.
 async fn asked_without_a_leader() -> (Arc<Rig>, tokio::task::JoinHandle<Answer>) {
     let rig = Arc::new(Rig::new(DEADLINE).await);
     rig.log.leads.store(false, Ordering::SeqCst);
@@ -64,7 +64,7 @@ async fn commands_wait_for_a_leader_and_are_carried_out_where_it_is_this_one() {
     assert_eq!(rig.handle.count().await.mailbox, 0);
 }
 
-/// Else log time would go back, by as much as the old leader's clock is ahead of this one's.
+/// Otherwise log time would go back by the clock offset between the two leaders.
 #[tokio::test(start_paused = true)]
 async fn a_new_leader_goes_on_from_stamps_that_it_has_not_applied() {
     let (rig, asked) = asked_without_a_leader().await;
@@ -78,14 +78,14 @@ async fn a_new_leader_goes_on_from_stamps_that_it_has_not_applied() {
     assert_eq!(expiry(&asked.await.unwrap()), late);
 }
 
-/// What a leader had not yet proposed when it was deposed may still reach the log, if it wins the next election.
+/// A deposed leader's pending commands can still reach the log if it wins the next election.
 #[tokio::test]
 async fn a_candidate_goes_on_from_them_too() {
     let (rig, old) = (Rig::new(DEADLINE).await, Rig::new(DEADLINE).await);
     old.hands.0.store(167, Ordering::SeqCst);
     let late = expiry(&old.hold(2, "1B").await);
     rig.log.newest.lock().clone_from(&old.log.newest.lock());
-    // It leads at both looks before the command is admitted, and no more at that before it is proposed.
+    // Leader for the two checks during admission, candidate at the check before the proposal.
     rig.log.looks.store(3, Ordering::SeqCst);
     assert_eq!(expiry(&rig.hold(1, "1A").await), late);
     assert!(!rig.log.leads.load(Ordering::SeqCst));
@@ -100,7 +100,7 @@ async fn commands_that_waited_are_sent_to_a_leader_elsewhere() {
     assert!(matches!(answer, Answer::Failed(Failure::NotLeader { leader: Some(9) })), "{answer:?}");
 }
 
-/// Who is cut off must say so: its callers try another.
+/// A partitioned replica must fail fast so that clients try another.
 #[tokio::test(start_paused = true)]
 async fn commands_wait_for_a_leader_only_for_a_while_and_those_after_them_not_at_all() {
     let (rig, asked) = asked_without_a_leader().await;
@@ -131,7 +131,7 @@ async fn a_leader_that_hands_over_keeps_commands_until_the_other_leads() {
     assert_eq!(rig.entries(), before, "the log was not asked");
 }
 
-/// A leader that no quorum has confirmed of late, and somebody who asks it for a seat.
+/// Sends a hold to a leader whose lease has expired.
 async fn asked_while_lapsed() -> (Arc<Rig>, tokio::task::JoinHandle<Answer>) {
     let rig = Arc::new(Rig::new(DEADLINE).await);
     rig.log.lapsed.store(true, Ordering::SeqCst);

@@ -1,4 +1,4 @@
-//! The shell around the seat maps: when a shard answers by itself, when it asks the log, what it lets go.
+//! Shard actor tests: admission, expiry, passivation, eviction and audits.
 
 #![allow(clippy::unwrap_used)]
 
@@ -55,7 +55,7 @@ async fn a_taken_seat_is_refused_without_a_log_entry() {
     assert_eq!(audit.violations, Vec::<String>::new());
 }
 
-/// Commands are read, and their trips looked for, some turns before their own.
+/// The lookahead resolves trips before the preceding commands are applied.
 #[tokio::test]
 async fn an_entry_of_any_length_is_applied_in_order_also_where_it_opens_its_trip() {
     let rig = Rig::new(DEADLINE).await;
@@ -139,7 +139,7 @@ async fn live_holds_are_counted_as_they_come_and_go() {
     let hold = CommandId::from_u128(2).unwrap().into();
     rig.ask(12, CommandBody::Release(Release { hold })).await;
     assert_eq!(live().await, 1);
-    // One command finds a hold that is due, and makes another.
+    // This command expires one hold and creates another.
     rig.hands.0.store(60_001, Ordering::SeqCst);
     assert!(is_held(&rig.hold(4, "1C").await));
     assert_eq!(live().await, 1);
@@ -168,7 +168,7 @@ async fn an_idle_trip_leaves_the_memory_and_comes_back_as_it_was() {
     assert_eq!((audit.tally.sold, audit.tally.held, audit.violations), (1, 1, Vec::new()));
 }
 
-/// Writes what a trip remembers as earlier versions did: each page as a record of its own.
+/// Rewrites idempotency pages in the legacy format, as separate records.
 async fn write_as_earlier(rig: &Rig) -> SnapshotView {
     let mut writer = rig.snapshots.begin().await.unwrap();
     let mut pages = Vec::new();
@@ -218,7 +218,7 @@ async fn what_a_trip_remembers_comes_back_as_earlier_versions_wrote_it_too() {
             let Answer::Decided { outcome, .. } = answer(&rig, id).await else { panic!("{id}") };
             assert_eq!(outcome.unwrap_err(), Refusal::HoldReleased, "{id}");
         }
-        // The next snapshot of the trip has all pages with it.
+        // The next snapshot stores all pages as parts of the trip's record.
         assert!(is_held(&rig.hold(302, "1C").await));
         rig.snapshot().await;
         assert_eq!(page_keys(&rig), 0);
@@ -237,7 +237,7 @@ async fn what_ended_first_is_forgotten_first_where_it_takes_more_memory_than_it_
         rig.hold(id, "1A").await;
         rig.ask(1_000 + id, CommandBody::Release(Release { hold: hold(id) })).await
     };
-    // Some 200 bytes each, one a second.
+    // One hold per second, about 200 bytes each.
     for id in 101..=200 {
         rig.hands.0.fetch_add(1_000, Ordering::SeqCst);
         let ended = end(id).await;
@@ -261,12 +261,12 @@ async fn what_ended_first_is_forgotten_first_where_it_takes_more_memory_than_it_
     assert!((60_000..150_000).contains(&counts.remember_ms), "{counts:?}");
 }
 
-/// A thousand trips beside the first, each with a hold.
+/// A shard with 1,000 extra trips, each with a hold.
 async fn rig_of_many_trips() -> Rig {
     rig_of_trips(1_000).await
 }
 
-/// So many.
+/// A shard with `count` extra trips, each with a hold.
 async fn rig_of_trips(count: u128) -> Rig {
     let rig = Rig::new(Duration::from_secs(60)).await;
     for number in 0..count {

@@ -1,4 +1,4 @@
-//! Reads in a rush: how many wait, what they cost those who hold seats, and what is done for those who have left.
+//! Reads under load: queue limit, fairness to commands and cancellation.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use super::rig::{DEADLINE, Rig, is_held};
 /// A read that a caller waits for.
 type Reading<'a> = Pin<Box<dyn Future<Output = Result<(), ReadFailure>> + Send + 'a>>;
 
-/// Asks for so many reads, before the shard has its turn: nothing here lets it run. Each counts when it looks.
+/// Queues reads without yielding to the shard. Each increments the counter when it runs.
 fn rush<'a>(rig: &'a Rig, reads: usize, looks: &Arc<AtomicUsize>) -> Vec<Reading<'a>> {
     let read = |_| {
         let looks = Arc::clone(looks);
@@ -72,7 +72,7 @@ async fn a_hold_does_not_wait_for_all_reads_that_came_before_it() {
     let reads = rush(&rig, MAX_WAITING_READS, &looks);
     assert!(is_held(&rig.hold(1, "1A").await));
     let before = looks.load(Ordering::SeqCst);
-    // The runtime lets an actor take some hundred turns before the log, which is another task here.
+    // The runtime lets the actor handle a few hundred messages before the log task runs.
     assert!(before < MAX_WAITING_READS / 4, "{before} reads came first");
     assert!(join_all(reads).await.iter().all(Result::is_ok));
 }

@@ -21,7 +21,7 @@ use seatgrid_actors::seat_map::{
 use seatgrid_actors::shard::{ShardHandle, ShardSettings};
 use tokio::sync::{Notify, oneshot};
 
-/// Everything that a test waits for comes about within this time, or the test fails.
+/// Timeout for every wait in a test.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(20);
 
 /// A log that commits at once.
@@ -30,14 +30,15 @@ pub(crate) struct InstantLog {
     pub(crate) entries: AtomicU64,
     pub(crate) term: AtomicU64,
     pub(crate) leads: AtomicBool,
-    /// Looks at the leadership after which it leads no more, and is a candidate in the next term; 0 is never.
+    /// Calls to `leadership` until the replica becomes a candidate in the next term; 0 disables
+    /// this.
     pub(crate) looks: AtomicU64,
     pub(crate) may_answer: AtomicBool,
-    /// The other that leads where this one does not; 0 is nobody.
+    /// The leader's id while this replica follows; 0 for none.
     pub(crate) other: AtomicU64,
-    /// This one leads, and has asked the other to.
+    /// Whether a leadership transfer is in progress.
     pub(crate) handing_over: AtomicBool,
-    /// No quorum has confirmed it of late: it takes nothing.
+    /// Whether the lease has expired, so that proposals are rejected.
     pub(crate) lapsed: AtomicBool,
     pub(crate) moved: Arc<Notify>,
     pub(crate) newest: parking_lot::Mutex<Bytes>,
@@ -92,7 +93,7 @@ impl ShardLog for InstantLog {
     }
 }
 
-/// Milliseconds that have passed, microseconds that a look at the clock takes, and those looked away.
+/// Elapsed milliseconds, the increment per `monotonic_micros` call, and elapsed microseconds.
 #[derive(Default)]
 pub(crate) struct Hands(pub(crate) AtomicU64, pub(crate) AtomicU64, AtomicU64);
 
