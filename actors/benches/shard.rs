@@ -52,11 +52,11 @@ const BATCHES: [usize; 2] = [40, 400];
 
 /// A log that only records proposals.
 #[derive(Default)]
-struct Tape {
+struct RecordingLog {
     entries: Mutex<Vec<Bytes>>,
 }
 
-impl ShardLog for Tape {
+impl ShardLog for RecordingLog {
     fn propose(
         &self,
         _term: u64,
@@ -134,7 +134,7 @@ impl AnswerSink for Granted {
 
 struct Replica {
     handle: ShardHandle,
-    tape: Arc<Tape>,
+    tape: Arc<RecordingLog>,
     applied: u64,
     _dir: tempfile::TempDir,
 }
@@ -153,7 +153,7 @@ impl Replica {
             remember_bytes: usize::MAX,
         };
         let handle = ShardHandle::spawn(settings, root.get_cell()).await.unwrap();
-        let tape = Arc::new(Tape::default());
+        let tape = Arc::new(RecordingLog::default());
         handle.attach(tape.clone());
         Self { handle, tape, applied: 0, _dir: dir }
     }
@@ -259,10 +259,10 @@ async fn run(batch: usize, per_trip: u32) {
     let mut holds = holds.into_iter().map(ask);
     let mut time = Duration::ZERO;
     loop {
-        let asks: Vec<CommandRequest> = holds.by_ref().take(batch).collect();
+        let requests: Vec<CommandRequest> = holds.by_ref().take(batch).collect();
         let begun = Instant::now();
-        if !asks.is_empty() {
-            leader.handle.admit(asks);
+        if !requests.is_empty() {
+            leader.handle.admit(requests);
         } else if granted.0.load(Ordering::Relaxed) == u64::from(TRIPS) + count as u64 {
             break;
         }

@@ -42,7 +42,7 @@ pub const MAX_WAITING_COMMANDS: usize = 65_536;
 
 /// Maximum replies per batch, sized to fit in L1. A batch is sent when it is full or the current
 /// actor message has been handled.
-pub(crate) const MAX_OUTBOX_ANSWERS: usize = 64;
+pub(crate) const MAX_BATCHED_REPLIES: usize = 64;
 
 /// Maximum bytes queued for proposal per shard.
 pub const MAX_WAITING_BYTES: usize = 64 << 20;

@@ -59,14 +59,14 @@ impl IdTable {
 
     /// Returns the index with this hash that satisfies the predicate.
     #[inline]
-    pub(crate) fn find(&self, hash: u32, is_it: impl Fn(u32) -> bool) -> Option<u32> {
-        self.place(hash, is_it).map(|place| self.cells[place].number)
+    pub(crate) fn find(&self, hash: u32, matches: impl Fn(u32) -> bool) -> Option<u32> {
+        self.place(hash, matches).map(|place| self.cells[place].number)
     }
 
     /// Inserts an index, which must not be [`NONE`].
     #[inline]
     pub(crate) fn insert(&mut self, hash: u32, number: u32) {
-        debug_assert!(number != NONE, "the number of a free cell");
+        debug_assert!(number != NONE, "NONE is reserved for empty cells");
         if (self.len + 1) * 2 > self.cells.len() && self.grows_with(hash) {
             self.grow();
         }
@@ -77,14 +77,14 @@ impl IdTable {
     /// Replaces an existing index, keeping its hash.
     #[inline]
     pub(crate) fn replace(&mut self, hash: u32, number: u32, by: u32) {
-        debug_assert!(by != NONE, "the number of a free cell");
-        let place = self.place(hash, |at| at == number).expect("what is replaced is there");
+        debug_assert!(by != NONE, "NONE is reserved for empty cells");
+        let place = self.place(hash, |at| at == number).expect("the entry exists");
         self.cells[place].number = by;
     }
 
     /// Removes an existing index.
     pub(crate) fn remove(&mut self, hash: u32, number: u32) {
-        let mut gap = self.place(hash, |at| at == number).expect("what is taken out is there");
+        let mut gap = self.place(hash, |at| at == number).expect("the entry exists");
         self.len -= 1;
         let mut at = gap;
         loop {
@@ -110,14 +110,14 @@ impl IdTable {
     }
 
     #[inline]
-    fn place(&self, hash: u32, is_it: impl Fn(u32) -> bool) -> Option<usize> {
+    fn place(&self, hash: u32, matches: impl Fn(u32) -> bool) -> Option<usize> {
         let mut at = self.home(hash);
         loop {
             let cell = self.cells.get(at)?;
             if cell.number == NONE {
                 return None;
             }
-            if cell.hash == hash && is_it(cell.number) {
+            if cell.hash == hash && matches(cell.number) {
                 return Some(at);
             }
             at = self.after(at);

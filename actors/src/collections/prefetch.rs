@@ -68,7 +68,7 @@ pub(crate) const LINE_BYTES: usize = 64;
 
 #[cfg(target_arch = "x86_64")]
 #[inline]
-#[expect(unsafe_code, reason = "an instruction that takes an address")]
+#[expect(unsafe_code, reason = "prefetch intrinsic")]
 fn fetch_at(place: *const u8) {
     use std::arch::x86_64::{_MM_HINT_T1, _mm_prefetch};
     // SAFETY: prefetching has no observable effect and accepts any address.

@@ -100,12 +100,12 @@ mod tests {
     use super::*;
 
     #[derive(Default)]
-    struct Hands {
+    struct ManualClock {
         wall: AtomicU64,
         monotonic: AtomicU64,
     }
 
-    impl Clock for Hands {
+    impl Clock for ManualClock {
         fn wall_ms(&self) -> u64 {
             self.wall.load(Relaxed)
         }
@@ -121,47 +121,47 @@ mod tests {
 
     #[test]
     fn a_jump_of_the_wall_clock_changes_nothing() {
-        let hands = Arc::new(Hands::default());
-        hands.wall.store(1_000_000, Relaxed);
-        let mut clock = LogClock::new(hands.clone());
+        let time = Arc::new(ManualClock::default());
+        time.wall.store(1_000_000, Relaxed);
+        let mut clock = LogClock::new(time.clone());
         assert_eq!(clock.stamp(), at(1_000_000));
-        hands.wall.store(4_600_000, Relaxed);
-        hands.monotonic.store(10, Relaxed);
+        time.wall.store(4_600_000, Relaxed);
+        time.monotonic.store(10, Relaxed);
         assert_eq!(clock.stamp(), at(1_000_010));
-        hands.wall.store(0, Relaxed);
+        time.wall.store(0, Relaxed);
         assert_eq!(clock.stamp(), at(1_000_010));
     }
 
     #[test]
     fn a_new_leader_goes_on_from_the_stamps_it_followed() {
         // This node's wall clock is an hour ahead of the old leader's.
-        let hands = Arc::new(Hands::default());
-        hands.wall.store(3_600_000, Relaxed);
-        let mut clock = LogClock::new(hands.clone());
+        let time = Arc::new(ManualClock::default());
+        time.wall.store(3_600_000, Relaxed);
+        let mut clock = LogClock::new(time.clone());
         // An old entry arrives during catch-up, followed by a recent one.
         clock.observe(at(1_000), true);
         clock.observe(at(5_000), true);
-        hands.monotonic.store(250, Relaxed);
+        time.monotonic.store(250, Relaxed);
         assert_eq!(clock.stamp(), at(5_250), "an hour ahead would expire every hold");
     }
 
     /// Otherwise a wall clock that is an hour slow would stop expiry for an hour.
     #[test]
     fn log_time_goes_on_where_the_own_clock_is_behind_it() {
-        let hands = Arc::new(Hands::default());
-        hands.wall.store(1_000, Relaxed);
-        let mut clock = LogClock::new(hands.clone());
+        let time = Arc::new(ManualClock::default());
+        time.wall.store(1_000, Relaxed);
+        let mut clock = LogClock::new(time.clone());
         clock.observe(at(3_600_000), false);
         assert_eq!(clock.stamp(), at(3_600_000));
-        hands.monotonic.store(250, Relaxed);
+        time.monotonic.store(250, Relaxed);
         assert_eq!(clock.stamp(), at(3_600_250));
     }
 
     #[test]
     fn log_time_never_runs_backwards() {
-        let hands = Arc::new(Hands::default());
-        hands.wall.store(1_000, Relaxed);
-        let mut clock = LogClock::new(hands);
+        let time = Arc::new(ManualClock::default());
+        time.wall.store(1_000, Relaxed);
+        let mut clock = LogClock::new(time);
         clock.observe(at(9_000), false);
         assert_eq!(clock.stamp(), at(9_000), "replayed stamps bound it from below");
     }

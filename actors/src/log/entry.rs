@@ -1,17 +1,17 @@
 //! The log entry format.
 //!
-//! | bytes | what |
+//! | bytes | field |
 //! |---|---|
 //! | 1 | version of this format |
 //! | 1 | kind: commands, or an audit mark |
 //! | 8 | log time, Unix milliseconds, little endian |
-//! | 8 | proposal: tells the leader its own entries |
+//! | 8 | proposal id, by which the leader recognizes its entries |
 //! | 4 | number of commands |
 //! | per command | 2 bytes length and the trip id, 4 bytes length and the encoded command |
 //! | format 2 only | [`Trailer`] as protobuf, then 2 bytes with its length |
 //!
-//! Format 1 implies cluster version 1. Every entry states its own version, so replay does not depend
-//! on the snapshot that it starts from.
+//! Format 1 implies cluster version 1. Every entry states its own version, so replay does not
+//! depend on the snapshot that it starts from.
 
 use bytes::{BufMut as _, Bytes};
 use prost::Message as _;
@@ -161,7 +161,7 @@ impl<'a> EntryReader<'a> {
     /// Fails if the entry is malformed or was written by a newer release.
     pub fn new(bytes: &'a [u8]) -> Result<Self, BadEntry> {
         let (header, rest) =
-            bytes.split_first_chunk::<HEADER_BYTES>().ok_or(BadEntry("its header is cut off"))?;
+            bytes.split_first_chunk::<HEADER_BYTES>().ok_or(BadEntry("the header is truncated"))?;
         let (rest, version) = match header[0] {
             FORMAT_V1 => (rest, ClusterVersion::V1),
             FORMAT_V2 => split_trailer(rest)?,
@@ -170,7 +170,7 @@ impl<'a> EntryReader<'a> {
         let kind = match header[1] {
             COMMANDS => Kind::Commands,
             AUDIT => Kind::Audit,
-            _ => return Err(BadEntry("its kind is not known")),
+            _ => return Err(BadEntry("unknown entry kind")),
         };
         let u64_at = |at: usize| {
             let field: [u8; 8] = header[at..at + 8].try_into().expect("eight bytes of the header");
@@ -202,12 +202,12 @@ impl<'a> EntryReader<'a> {
             return if self.rest.is_empty() {
                 Ok(None)
             } else {
-                Err(BadEntry("bytes are left over"))
+                Err(BadEntry("trailing bytes after the last command"))
             };
         }
         self.left -= 1;
         fetch_to_read(self.rest);
-        let cut = || BadEntry("a command is cut off");
+        let cut = || BadEntry("a command is truncated");
         let (length, rest) = self.rest.split_first_chunk::<2>().ok_or_else(cut)?;
         let (trip, rest) =
             rest.split_at_checked(usize::from(u16::from_le_bytes(*length))).ok_or_else(cut)?;

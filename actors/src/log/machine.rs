@@ -19,7 +19,7 @@ use crate::trips::trip::Trip;
 pub struct ShardMachine {
     actor: ActorRef<ShardMessage>,
     /// Bounds the batches queued for apply.
-    room: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
 /// Shard state decoded from a snapshot.
@@ -52,7 +52,7 @@ pub(crate) enum RestoredTrip {
 impl ShardMachine {
     /// The machine of a shard's actor.
     pub(crate) fn new(actor: ActorRef<ShardMessage>) -> Self {
-        Self { actor, room: Arc::new(Semaphore::new(MAX_BATCHES_TO_APPLY)) }
+        Self { actor, permits: Arc::new(Semaphore::new(MAX_BATCHES_TO_APPLY)) }
     }
 
     /// Sends the actor a message and waits for its answer.
@@ -74,8 +74,8 @@ impl Machine for ShardMachine {
     /// Returns without waiting for the actor: waking the log thread for each entry costs more than
     /// many holds do. If apply fails, the actor stops, and so does the node.
     async fn apply(&self, entries: Vec<Committed>) -> Result<(), MachineFailed> {
-        let place = Arc::clone(&self.room).acquire_owned().await.map_err(|_| gone())?;
-        self.actor.cast(ShardMessage::Apply(entries, place)).map_err(|_| gone())
+        let permit = Arc::clone(&self.permits).acquire_owned().await.map_err(|_| gone())?;
+        self.actor.cast(ShardMessage::Apply(entries, permit)).map_err(|_| gone())
     }
 
     async fn settle(&self) -> Result<(), MachineFailed> {
@@ -118,7 +118,7 @@ impl Machine for ShardMachine {
 }
 
 /// The encoded state of a trip with live holds.
-struct Busy {
+struct ActiveRecord {
     map: Vec<u8>,
     pages: Parts,
     /// Pages stored as separate records (legacy format).
@@ -127,9 +127,9 @@ struct Busy {
 
 /// Reads every record of a snapshot.
 fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
-    let failed = |why: String| MachineFailed(format!("a snapshot cannot be used: {why}"));
+    let failed = |why: String| MachineFailed(format!("cannot restore snapshot: {why}"));
     let mut restored = Restored::default();
-    let mut busy: BTreeMap<TripId, Busy> = BTreeMap::new();
+    let mut busy: BTreeMap<TripId, ActiveRecord> = BTreeMap::new();
     let mut pages = Parts::new();
     for item in view.records() {
         let (key, value) = match item.map_err(|e| failed(e.to_string()))? {
@@ -154,13 +154,13 @@ fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
                     }
                     TripRecord::Map { map, .. } => {
                         let (map, earlier) = (map.to_vec(), Parts::new());
-                        busy.insert(id, Busy { map, pages, earlier });
+                        busy.insert(id, ActiveRecord { map, pages, earlier });
                     }
                 }
             }
             Some((b'm', name)) => {
                 let name = record::split_page_key(name);
-                let (id, page) = name.ok_or_else(|| failed("a page has no trip".into()))?;
+                let (id, page) = name.ok_or_else(|| failed("invalid page key".into()))?;
                 // A page follows its trip. Pages of passive trips are loaded on demand.
                 if let Some(trip) = TripId::new(id).ok().and_then(|id| busy.get_mut(&id)) {
                     trip.earlier.insert(page, value);
@@ -176,7 +176,7 @@ fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
             }
         }
     }
-    for (id, Busy { map, pages, mut earlier }) in busy {
+    for (id, ActiveRecord { map, pages, mut earlier }) in busy {
         let layout = |digest| restored.layouts.iter().find(|l| l.digest() == digest).cloned();
         let trip = Trip::restored(&map, &layout, pages, |page| earlier.remove(&page));
         let trip = trip.map_err(|e| failed(e.0))?;

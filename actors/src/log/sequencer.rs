@@ -21,7 +21,7 @@ pub(crate) type Waiters = Vec<Option<Waiter>>;
 
 /// A shard's pending and in-flight entries.
 pub(crate) struct Sequencer {
-    filling: VecDeque<Filling>,
+    pending: VecDeque<PendingEntry>,
     /// Proposal ids of pending audit marks.
     marks: VecDeque<u64>,
     in_flight: VecDeque<InFlight>,
@@ -29,25 +29,25 @@ pub(crate) struct Sequencer {
     /// The cluster version of new entries.
     version: ClusterVersion,
     /// Number of entries created.
-    begun: u64,
+    entries_created: u64,
     waiting: usize,
     waiting_bytes: usize,
     /// End of the batching delay, in monotonic microseconds.
-    gathers_until: u64,
+    batch_deadline: u64,
     /// Size of the previous entry, used as an estimate for the next.
     last_commands: usize,
     last_bytes: usize,
 }
 
-struct Filling {
+struct PendingEntry {
     entry: EntryWriter,
     waiters: Waiters,
-    begun: Begun,
+    arrival: Arrival,
 }
 
 /// An entry's position in arrival order.
 #[derive(Clone, Copy, Default)]
-struct Begun {
+struct Arrival {
     number: u64,
     /// Creation time, in monotonic milliseconds.
     since_ms: u64,
@@ -55,13 +55,13 @@ struct Begun {
 
 struct InFlight {
     proposal: u64,
-    begun: Begun,
-    landed: Landed,
+    arrival: Arrival,
+    proposed: Proposed,
 }
 
 /// Local state of an entry that this replica proposed.
 #[derive(Default)]
-pub(crate) struct Landed {
+pub(crate) struct Proposed {
     /// The waiter of each command.
     pub(crate) waiters: Waiters,
     /// Proposal time, in monotonic microseconds.
@@ -76,15 +76,15 @@ impl Sequencer {
     /// not mistaken for local proposals.
     pub(crate) fn new(first_proposal: u64) -> Self {
         Self {
-            filling: VecDeque::new(),
+            pending: VecDeque::new(),
             marks: VecDeque::new(),
             in_flight: VecDeque::new(),
             next_proposal: first_proposal,
             version: ClusterVersion::V1,
-            begun: 0,
+            entries_created: 0,
             waiting: 0,
             waiting_bytes: 0,
-            gathers_until: 0,
+            batch_deadline: 0,
             last_commands: 0,
             last_bytes: 0,
         }
@@ -108,21 +108,21 @@ impl Sequencer {
         if required > self.version {
             return Err((waiter, Failure::VersionInactive { required }));
         }
-        let late = |oldest: &Filling| oldest.begun.since_ms + max_wait_ms <= now_ms;
+        let late = |oldest: &PendingEntry| oldest.arrival.since_ms + max_wait_ms <= now_ms;
         if self.waiting >= MAX_WAITING_COMMANDS
             || self.waiting_bytes >= MAX_WAITING_BYTES
-            || waiter.is_some() && self.filling.front().is_some_and(late)
+            || waiter.is_some() && self.pending.front().is_some_and(late)
         {
             return Err((waiter, Failure::Overloaded));
         }
-        let filling = self.room(now_ms);
-        let bytes = filling.entry.push(trip, command, layouts);
+        let pending = self.open_entry(now_ms);
+        let bytes = pending.entry.push(trip, command, layouts);
         if bytes > MAX_COMMAND_BYTES {
-            filling.entry.pop(bytes);
+            pending.entry.pop(bytes);
             return Err((waiter, Failure::TooLarge));
         }
-        filling.waiters.push(waiter);
-        fetch_to_write(&filling.waiters);
+        pending.waiters.push(waiter);
+        fetch_to_write(&pending.waiters);
         self.waiting += 1;
         self.waiting_bytes += bytes;
         Ok(())
@@ -133,22 +133,22 @@ impl Sequencer {
         self.version = self.version.max(version);
     }
 
-    fn room(&mut self, now_ms: u64) -> &mut Filling {
-        let full = self.filling.back().is_none_or(|last| {
+    fn open_entry(&mut self, now_ms: u64) -> &mut PendingEntry {
+        let full = self.pending.back().is_none_or(|last| {
             last.entry.commands() >= MAX_ENTRY_COMMANDS || last.entry.bytes() >= MAX_ENTRY_BYTES
         });
         if full {
             self.begin(now_ms);
         }
-        self.filling.back_mut().expect("one was pushed if there was none")
+        self.pending.back_mut().expect("one was pushed if there was none")
     }
 
     fn begin(&mut self, since_ms: u64) {
-        let begun = Begun { number: self.begun, since_ms };
-        self.begun += 1;
+        let arrival = Arrival { number: self.entries_created, since_ms };
+        self.entries_created += 1;
         let entry = EntryWriter::with_capacity(self.last_bytes.next_power_of_two());
         let waiters = Vec::with_capacity(self.last_commands.next_power_of_two());
-        self.filling.push_back(Filling { entry, waiters, begun });
+        self.pending.push_back(PendingEntry { entry, waiters, arrival });
     }
 
     /// Seals the next entry, if one is ready and the in-flight limit allows it.
@@ -157,26 +157,26 @@ impl Sequencer {
         now_micros: u64,
         stamp: impl FnOnce() -> Stamp,
     ) -> Option<(u64, Bytes)> {
-        if self.in_flight.len() >= MAX_ENTRIES_IN_FLIGHT || !self.is_worth_an_entry(now_micros) {
+        if self.in_flight.len() >= MAX_ENTRIES_IN_FLIGHT || !self.should_propose(now_micros) {
             return None;
         }
-        let Some(Filling { entry, waiters, begun }) = self.filling.pop_front() else {
+        let Some(PendingEntry { entry, waiters, arrival }) = self.pending.pop_front() else {
             let proposal = self.marks.pop_front()?;
             let (at, proposed_at_micros) = stamp();
-            let landed = Landed { waiters: Vec::new(), proposed_at_micros };
-            self.in_flight.push_back(InFlight { proposal, begun: Begun::default(), landed });
+            let proposed = Proposed { waiters: Vec::new(), proposed_at_micros };
+            self.in_flight.push_back(InFlight { proposal, arrival: Arrival::default(), proposed });
             return Some((proposal, entry::audit_mark(at, proposal, self.version)));
         };
         self.waiting -= entry.commands();
-        self.waiting_bytes = match self.filling.is_empty() {
+        self.waiting_bytes = match self.pending.is_empty() {
             true => 0,
             false => self.waiting_bytes.saturating_sub(entry.bytes()),
         };
         let (at, proposed_at_micros) = stamp();
         let busy = entry.commands() >= BUSY_COMMANDS;
-        self.gathers_until = if busy { proposed_at_micros + PACE_MICROS } else { 0 };
+        self.batch_deadline = if busy { proposed_at_micros + PACE_MICROS } else { 0 };
         (self.last_commands, self.last_bytes) = (entry.commands(), entry.bytes());
-        let proposal = self.launch(begun, Landed { waiters, proposed_at_micros });
+        let proposal = self.track(arrival, Proposed { waiters, proposed_at_micros });
         Some((proposal, entry.seal(at, proposal, self.version)))
     }
 
@@ -184,23 +184,24 @@ impl Sequencer {
     /// entries are in flight or the batching delay runs, the queue must match both the in-flight
     /// total and the previous entry. By then all closed-loop clients have sent their next command,
     /// and open-loop load does not produce small entries.
-    fn is_worth_an_entry(&self, now_micros: u64) -> bool {
-        let under_way: usize = self.in_flight.iter().map(|entry| entry.landed.waiters.len()).sum();
+    fn should_propose(&self, now_micros: u64) -> bool {
+        let in_flight: usize =
+            self.in_flight.iter().map(|entry| entry.proposed.waiters.len()).sum();
         let last = self.last_commands.min(LARGE_ENTRY_COMMANDS);
-        let enough = under_way.max(last).clamp(MIN_FOLLOWING_COMMANDS, MAX_ENTRY_COMMANDS);
-        let gathered = now_micros >= self.gathers_until;
-        self.in_flight.is_empty() && gathered || self.waiting >= enough
+        let enough = in_flight.max(last).clamp(MIN_FOLLOWING_COMMANDS, MAX_ENTRY_COMMANDS);
+        let delay_elapsed = now_micros >= self.batch_deadline;
+        self.in_flight.is_empty() && delay_elapsed || self.waiting >= enough
     }
 
     /// Remaining batching delay in microseconds, if a timer is needed to end it.
-    pub(crate) fn gathers_for(&self, now_micros: u64) -> Option<u64> {
-        let rest = self.gathers_until.saturating_sub(now_micros);
-        (self.has_something() && self.in_flight.is_empty() && rest > 0).then_some(rest)
+    pub(crate) fn batch_delay(&self, now_micros: u64) -> Option<u64> {
+        let rest = self.batch_deadline.saturating_sub(now_micros);
+        (self.has_pending() && self.in_flight.is_empty() && rest > 0).then_some(rest)
     }
 
     /// Ends the batching delay.
-    pub(crate) fn gathered(&mut self) {
-        self.gathers_until = 0;
+    pub(crate) fn end_batch_delay(&mut self) {
+        self.batch_deadline = 0;
     }
 
     /// Queues an audit mark after the pending commands and returns its proposal id.
@@ -213,47 +214,48 @@ impl Sequencer {
 
     /// Queues an empty entry, unless an entry is pending or in flight.
     pub(crate) fn mark_time(&mut self, now_ms: u64) {
-        if self.filling.is_empty() && self.in_flight.is_empty() {
+        if self.pending.is_empty() && self.in_flight.is_empty() {
             self.begin(now_ms);
         }
     }
 
-    fn launch(&mut self, begun: Begun, landed: Landed) -> u64 {
+    fn track(&mut self, arrival: Arrival, proposed: Proposed) -> u64 {
         let proposal = self.next_proposal;
         self.next_proposal = self.next_proposal.wrapping_add(1);
-        self.in_flight.push_back(InFlight { proposal, begun, landed });
+        self.in_flight.push_back(InFlight { proposal, arrival, proposed });
         proposal
     }
 
     /// Removes an applied or failed proposal. Returns `None` if it is not a local one.
-    pub(crate) fn landed(&mut self, proposal: u64) -> Option<Landed> {
+    pub(crate) fn complete(&mut self, proposal: u64) -> Option<Proposed> {
         let at = self.in_flight.iter().position(|entry| entry.proposal == proposal)?;
-        self.in_flight.remove(at).map(|entry| entry.landed)
+        self.in_flight.remove(at).map(|entry| entry.proposed)
     }
 
     /// Requeues a rejected entry in its original order.
-    pub(crate) fn take_back(&mut self, proposal: u64, entry: EntryWriter) {
+    pub(crate) fn requeue(&mut self, proposal: u64, entry: EntryWriter) {
         let Some(at) = self.in_flight.iter().position(|entry| entry.proposal == proposal) else {
             return;
         };
-        let InFlight { begun, landed, .. } = self.in_flight.remove(at).expect("it was found there");
+        let InFlight { arrival, proposed, .. } =
+            self.in_flight.remove(at).expect("it was found there");
         self.waiting += entry.commands();
         self.waiting_bytes += entry.bytes();
-        let at = self.filling.partition_point(|later| later.begun.number < begun.number);
-        self.filling.insert(at, Filling { entry, waiters: landed.waiters, begun });
+        let at = self.pending.partition_point(|later| later.arrival.number < arrival.number);
+        self.pending.insert(at, PendingEntry { entry, waiters: proposed.waiters, arrival });
     }
 
     /// Drops all unproposed commands after a loss of leadership and returns their waiters.
-    pub(crate) fn give_up(&mut self) -> Vec<Waiters> {
+    pub(crate) fn drain_pending(&mut self) -> Vec<Waiters> {
         self.marks.clear();
         self.waiting = 0;
         self.waiting_bytes = 0;
-        self.filling.drain(..).map(|filling| filling.waiters).collect()
+        self.pending.drain(..).map(|pending| pending.waiters).collect()
     }
 
     /// Whether an entry or audit mark is pending.
-    pub(crate) fn has_something(&self) -> bool {
-        !self.filling.is_empty() || !self.marks.is_empty()
+    pub(crate) fn has_pending(&self) -> bool {
+        !self.pending.is_empty() || !self.marks.is_empty()
     }
 
     pub(crate) fn waiting(&self) -> usize {
@@ -276,25 +278,25 @@ mod tests {
     use crate::request::{Answer, AnswerSink};
     use crate::seat_map::CommandBody;
 
-    struct Nobody;
+    struct NullSink;
 
-    impl AnswerSink for Nobody {
+    impl AnswerSink for NullSink {
         fn answer(&self, _tag: u32, _answer: Answer) {}
     }
 
-    fn push(sequencer: &mut Sequencer, now_ms: u64, somebody: bool) -> Result<(), Failure> {
-        push_within(sequencer, (now_ms, MAX_WAIT_MS), somebody)
+    fn push(sequencer: &mut Sequencer, now_ms: u64, has_waiter: bool) -> Result<(), Failure> {
+        push_within(sequencer, (now_ms, MAX_WAIT_MS), has_waiter)
     }
 
     fn push_within(
         sequencer: &mut Sequencer,
         times: (u64, u64),
-        somebody: bool,
+        has_waiter: bool,
     ) -> Result<(), Failure> {
         let id = CommandId::from_u128(1).expect("one is not zero");
         let command = Command { id, body: CommandBody::Expire };
         let trip = TripId::new("trip").expect("a word is a trip id");
-        let waiter = somebody.then(|| Waiter { sink: Arc::new(Nobody), tag: 0 });
+        let waiter = has_waiter.then(|| Waiter { sink: Arc::new(NullSink), tag: 0 });
         let pushed = sequencer.push(times, &trip, &command, Layouts::ByDigest, waiter);
         pushed.map_err(|(_, failure)| failure)
     }
@@ -307,18 +309,18 @@ mod tests {
         };
         let send = |sequencer: &mut Sequencer, now| {
             let (proposal, _) = sequencer.next(now, || (Timestamp::default(), now))?;
-            sequencer.landed(proposal)
+            sequencer.complete(proposal)
         };
         fill(&mut sequencer, 1);
         assert!(send(&mut sequencer, 10).is_some());
         fill(&mut sequencer, BUSY_COMMANDS);
-        assert!(send(&mut sequencer, 11).is_some(), "a small one makes nobody wait");
+        assert!(send(&mut sequencer, 11).is_some(), "no delay after a small entry");
         fill(&mut sequencer, 1);
         assert!(send(&mut sequencer, 12).is_none());
-        assert_eq!(sequencer.gathers_for(12), Some(PACE_MICROS - 1));
+        assert_eq!(sequencer.batch_delay(12), Some(PACE_MICROS - 1));
         fill(&mut sequencer, MIN_FOLLOWING_COMMANDS - 1);
         assert!(send(&mut sequencer, 13).is_some(), "it is large enough");
-        assert_eq!(sequencer.gathers_for(13), None, "nothing waits");
+        assert_eq!(sequencer.batch_delay(13), None, "nothing waits");
         fill(&mut sequencer, 1);
         assert!(send(&mut sequencer, 12 + PACE_MICROS).is_none());
         assert!(send(&mut sequencer, 13 + PACE_MICROS).is_some());
@@ -326,7 +328,7 @@ mod tests {
         assert!(send(&mut sequencer, 20_000).is_some());
         fill(&mut sequencer, 1);
         assert!(send(&mut sequencer, 20_000).is_none());
-        sequencer.gathered();
+        sequencer.end_batch_delay();
         assert!(send(&mut sequencer, 20_000).is_some(), "whatever the clock says");
     }
 
@@ -336,7 +338,7 @@ mod tests {
         let mut begins_with = |commands, now| {
             (0..commands).for_each(|_| push(&mut sequencer, 0, true).expect("there is room"));
             let (proposal, _) = sequencer.next(now, || (Timestamp::default(), now))?;
-            sequencer.landed(proposal).map(|landed| landed.waiters.len())
+            sequencer.complete(proposal).map(|proposed| proposed.waiters.len())
         };
         assert_eq!(begins_with(200, 0), Some(200));
         assert_eq!(begins_with(199, 1), None);
@@ -351,16 +353,16 @@ mod tests {
     #[test]
     fn a_shard_whose_oldest_command_waits_for_long_takes_no_more() {
         let mut sequencer = Sequencer::new(7);
-        push(&mut sequencer, 1_000, true).expect("nobody waits");
+        push(&mut sequencer, 1_000, true).expect("the queue is empty");
         push(&mut sequencer, 999 + MAX_WAIT_MS, true).expect("the first has not waited for long");
         let refused = push(&mut sequencer, 1_000 + MAX_WAIT_MS, true);
         assert_eq!(refused, Err(Failure::Overloaded));
-        push(&mut sequencer, 1_000 + MAX_WAIT_MS, false).expect("an expiry has nobody who waits");
+        push(&mut sequencer, 1_000 + MAX_WAIT_MS, false).expect("internal commands are exempt");
         let mut again = |now_ms| push_within(&mut sequencer, (now_ms, MAX_WAIT_AGAIN_MS), true);
-        again(1_000 + MAX_WAIT_MS).expect("who asks again is waited for longer");
+        again(1_000 + MAX_WAIT_MS).expect("retries have a higher limit");
         assert_eq!(again(1_000 + MAX_WAIT_AGAIN_MS), Err(Failure::Overloaded));
         sequencer.next(0, Default::default).expect("an entry");
-        push(&mut sequencer, 1_000 + MAX_WAIT_MS, true).expect("nobody waits any more");
+        push(&mut sequencer, 1_000 + MAX_WAIT_MS, true).expect("the queue is empty again");
     }
 
     #[test]
@@ -377,7 +379,7 @@ mod tests {
         // The second entry is rejected before the first.
         for at in [1, 0, 2] {
             let (proposal, payload) = &sealed[at];
-            sequencer.take_back(*proposal, EntryWriter::reopen(payload).expect("it has commands"));
+            sequencer.requeue(*proposal, EntryWriter::reopen(payload).expect("it has commands"));
         }
         assert_eq!(
             (sequencer.in_flight(), sequencer.waiting()),
@@ -385,9 +387,9 @@ mod tests {
         );
         let mut counts = Vec::new();
         while let Some((proposal, payload)) = next(&mut sequencer) {
-            let landed = sequencer.landed(proposal).expect("it is under way");
+            let proposed = sequencer.complete(proposal).expect("it is under way");
             let reader = crate::log::entry::EntryReader::new(&payload).expect("it was sealed here");
-            assert_eq!((reader.left(), reader.proposal), (landed.waiters.len(), proposal));
+            assert_eq!((reader.left(), reader.proposal), (proposed.waiters.len(), proposal));
             counts.push(reader.left());
         }
         assert_eq!(counts, [1, MIN_FOLLOWING_COMMANDS, 2 * MIN_FOLLOWING_COMMANDS, 1]);

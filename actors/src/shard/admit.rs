@@ -15,7 +15,7 @@ use crate::telemetry::spans;
 use crate::trips::trip::Admission;
 
 /// The result of the pre-check.
-enum Way {
+enum Decision {
     Answer(Answer),
     Propose,
 }
@@ -29,10 +29,10 @@ struct AdmitContext {
     /// Whether the leader may answer without the log.
     may_answer: bool,
     /// Whether hold tracing is enabled.
-    followed: bool,
+    traced: bool,
 }
 
-impl Way {
+impl Decision {
     fn code(&self) -> &'static str {
         match self {
             Self::Answer(answer) => answer.code(),
@@ -42,60 +42,66 @@ impl Way {
 }
 
 impl Shard {
-    pub(super) fn admit(&mut self, asks: Vec<CommandRequest>, since_ms: u64) {
+    pub(super) fn admit(&mut self, requests: Vec<CommandRequest>, since_ms: u64) {
         let monotonic_ms = self.clock.monotonic_ms();
-        self.mailbox.took(asks.len(), monotonic_ms.saturating_sub(since_ms));
+        self.mailbox.dequeued(requests.len(), monotonic_ms.saturating_sub(since_ms));
         let leadership = self.leadership();
         if !leadership.leads {
             let failure = Failure::NotLeader { leader: leadership.leader };
             if spans::is_followed() {
-                asks.iter().for_each(|ask| self.trace_admit(ask, failure.code()));
+                requests.iter().for_each(|request| self.trace_admit(request, failure.code()));
             }
-            asks.into_iter().for_each(|ask| {
-                self.answer(kind(&ask.command.body), ask.waiter, Answer::Failed(failure));
+            requests.into_iter().for_each(|request| {
+                self.answer(kind(&request.command.body), request.waiter, Answer::Failed(failure));
             });
             return;
         }
-        let turn = AdmitContext {
+        let context = AdmitContext {
             now: self.now(),
             monotonic_ms,
             may_answer: leadership.may_answer,
-            followed: spans::is_followed(),
+            traced: spans::is_followed(),
         };
-        let mut asks = asks.into_iter();
-        while !asks.as_slice().is_empty() {
-            let window = asks.as_slice().iter().take(PREFETCH_WINDOW);
-            let numbers = find_trips(&self.directory, window.clone().map(|ask| ask.trip.as_str()));
-            self.fetch_trips(window.map(|ask| &ask.command), &numbers);
+        let mut requests = requests.into_iter();
+        while !requests.as_slice().is_empty() {
+            let window = requests.as_slice().iter().take(PREFETCH_WINDOW);
+            let numbers =
+                find_trips(&self.directory, window.clone().map(|request| request.trip.as_str()));
+            self.fetch_trips(window.map(|request| &request.command), &numbers);
             for number in numbers {
-                if let Some(ask) = asks.as_slice().get(PREFETCH_WINDOW) {
-                    fetch_whole(ask);
+                if let Some(request) = requests.as_slice().get(PREFETCH_WINDOW) {
+                    fetch_whole(request);
                 }
-                let Some(ask) = asks.next() else { break };
-                self.admit_one(&turn, ask, number);
+                let Some(request) = requests.next() else { break };
+                self.admit_one(&context, request, number);
             }
         }
     }
 
-    fn admit_one(&mut self, turn: &AdmitContext, mut ask: CommandRequest, number: Option<u32>) {
-        let way = if ask.wanted_until_ms <= turn.monotonic_ms {
-            Way::Answer(Answer::Failed(Failure::Late))
+    fn admit_one(
+        &mut self,
+        context: &AdmitContext,
+        mut request: CommandRequest,
+        number: Option<u32>,
+    ) {
+        let decision = if request.wanted_until_ms <= context.monotonic_ms {
+            Decision::Answer(Answer::Failed(Failure::Late))
         } else {
-            self.way(turn, &mut ask, number)
+            self.precheck(context, &mut request, number)
         };
-        if turn.followed {
-            self.trace_admit(&ask, way.code());
+        if context.traced {
+            self.trace_admit(&request, decision.code());
         }
-        match way {
-            Way::Answer(answer) => {
-                self.measures.before_log += 1;
-                self.answer(kind(&ask.command.body), ask.waiter, answer);
+        match decision {
+            Decision::Answer(answer) => {
+                self.metrics.before_log += 1;
+                self.answer(kind(&request.command.body), request.waiter, answer);
             }
-            Way::Propose => {
-                let times = (turn.monotonic_ms, ask.max_wait_ms());
-                let CommandRequest { ref trip, ref command, waiter, .. } = ask;
+            Decision::Propose => {
+                let times = (context.monotonic_ms, request.max_wait_ms());
+                let CommandRequest { ref trip, ref command, waiter, .. } = request;
                 let layouts = self.layouts_for(command);
-                let waiter = match self.answer_early(turn.now, trip, command) {
+                let waiter = match self.answer_early(context.now, trip, command) {
                     Some(answer) => {
                         waiter.answer(answer);
                         None
@@ -125,47 +131,54 @@ impl Shard {
     /// Counts and buffers a reply. It is sent before the next actor message.
     #[inline]
     pub(super) fn answer(&mut self, kind: usize, waiter: Waiter, answer: Answer) {
-        self.measures.answered(kind, &answer);
-        self.outbox.put(waiter, answer);
+        self.metrics.answered(kind, &answer);
+        self.replies.put(waiter, answer);
     }
 
     /// The pre-check can only refuse or replay a stored outcome. It relies on trip state only while
     /// `may_answer`: a leader that may have been deposed must go through the log.
-    fn way(&mut self, turn: &AdmitContext, ask: &mut CommandRequest, number: Option<u32>) -> Way {
-        let (now, may_answer) = (turn.now, turn.may_answer);
+    fn precheck(
+        &mut self,
+        context: &AdmitContext,
+        request: &mut CommandRequest,
+        number: Option<u32>,
+    ) -> Decision {
+        let (now, may_answer) = (context.now, context.may_answer);
         let Some(number) = number else {
-            return match &ask.command.body {
+            return match &request.command.body {
                 CommandBody::Open(open) => match open.check() {
                     Err(fault) => refused(LogPosition::default(), fault.into()),
-                    Ok(()) => Way::Propose,
+                    Ok(()) => Decision::Propose,
                 },
                 _ if may_answer => refused(LogPosition::default(), Refusal::TripNotFound),
-                _ => unless_unreadable(&ask.command),
+                _ => propose_if_decodable(&request.command),
             };
         };
 
         let tick = self.tick;
         let trip = match self.directory.activate(number) {
             Ok(Some(trip)) => trip,
-            Ok(None) => return Way::Answer(Answer::Failed(Failure::Fenced)),
+            Ok(None) => return Decision::Answer(Answer::Failed(Failure::Fenced)),
             // Apply will hit the same corruption and stop the replica with the reason.
-            Err(_) => return unless_unreadable(&ask.command),
+            Err(_) => return propose_if_decodable(&request.command),
         };
         trip.touched_at_tick = tick;
         let may_answer = may_answer || planted(Mutant::IgnoresTheLease);
-        match trip.admit(now, &mut ask.command) {
+        match trip.admit(now, &mut request.command) {
             Ok(Admission::Known(position, outcome)) if may_answer => {
-                Way::Answer(decided(trip.map(), position, &ask.command, outcome))
+                Decision::Answer(decided(trip.map(), position, &request.command, outcome))
             }
             // This refusal is not stored, so a delayed duplicate could still succeed. Retries
             // therefore go through the log.
-            Ok(Admission::Refuse(refusal)) if may_answer && !is_remembered(ask) => {
+            Ok(Admission::Refuse(refusal)) if may_answer && !must_store_outcome(request) => {
                 let position = trip.map().position();
-                Way::Answer(decided(trip.map(), position, &ask.command, Err(refusal)))
+                Decision::Answer(decided(trip.map(), position, &request.command, Err(refusal)))
             }
-            Ok(Admission::Known(..) | Admission::Refuse(_)) => unless_unreadable(&ask.command),
-            Ok(Admission::Propose) => Way::Propose,
-            Err(_) => Way::Answer(Answer::Failed(Failure::Fenced)),
+            Ok(Admission::Known(..) | Admission::Refuse(_)) => {
+                propose_if_decodable(&request.command)
+            }
+            Ok(Admission::Propose) => Decision::Propose,
+            Err(_) => Decision::Answer(Answer::Failed(Failure::Fenced)),
         }
     }
 
@@ -182,25 +195,25 @@ impl Shard {
     /// Handles a failed proposal.
     pub(super) fn failed(&mut self, proposal: u64, error: raft::ProposeError) {
         let failure = match error {
-            raft::ProposeError::Lapsed(payload) => match self.take_back(proposal, &payload) {
+            raft::ProposeError::Lapsed(payload) => match self.requeue(proposal, &payload) {
                 true => return,
                 false => Failure::NotLeader { leader: None },
             },
             raft::ProposeError::NotLeader(leader) => Failure::NotLeader { leader },
             raft::ProposeError::Unknown => Failure::Unknown,
         };
-        let landed = self.sequencer.landed(proposal).unwrap_or_default();
-        self.tell(landed.waiters, failure);
+        let proposed = self.sequencer.complete(proposal).unwrap_or_default();
+        self.fail_waiters(proposed.waiters, failure);
         self.audits.answer(proposal, Err(failure));
         // Redirect unproposed commands to the new leader.
         if let Failure::NotLeader { leader } = failure {
-            for waiters in self.sequencer.give_up() {
-                self.tell(waiters, Failure::NotLeader { leader });
+            for waiters in self.sequencer.drain_pending() {
+                self.fail_waiters(waiters, Failure::NotLeader { leader });
             }
         }
     }
 
-    fn tell(&mut self, waiters: Waiters, failure: Failure) {
+    fn fail_waiters(&mut self, waiters: Waiters, failure: Failure) {
         for waiter in waiters.into_iter().flatten() {
             self.answer(UNKNOWN, waiter, Answer::Failed(failure));
         }
@@ -208,21 +221,21 @@ impl Shard {
 }
 
 /// Whether the outcome must be stored even if it is a refusal.
-fn is_remembered(ask: &CommandRequest) -> bool {
-    ask.resent && !planted(Mutant::RefusesCopiesUnremembered)
+fn must_store_outcome(request: &CommandRequest) -> bool {
+    request.resent && !planted(Mutant::RefusesCopiesUnremembered)
 }
 
 /// Proposes a command that has not passed a trip's checks, provided it can be decoded. An
 /// undecodable entry would stop every replica, and any trip would refuse such a command.
-fn unless_unreadable(command: &Command) -> Way {
+fn propose_if_decodable(command: &Command) -> Decision {
     match command.check_readable() {
-        Ok(()) => Way::Propose,
+        Ok(()) => Decision::Propose,
         Err(refusal) => refused(LogPosition::default(), refusal),
     }
 }
 
-fn refused(position: LogPosition, refusal: Refusal) -> Way {
-    Way::Answer(Answer::Decided { outcome: Err(refusal), position, layout: None })
+fn refused(position: LogPosition, refusal: Refusal) -> Decision {
+    Decision::Answer(Answer::Decided { outcome: Err(refusal), position, layout: None })
 }
 
 /// Builds the answer, attaching the layout if it has to name assigned or conflicting seats.

@@ -27,7 +27,7 @@ struct EntryContext {
     /// This replica has proposed the entry.
     own: bool,
     /// Whether hold tracing is enabled.
-    followed: bool,
+    traced: bool,
 }
 
 impl Shard {
@@ -35,7 +35,7 @@ impl Shard {
         for entry in entries {
             self.apply_entry(entry).map_err(|why| {
                 let why = format!("shard {}, entry {}: {why}", self.id, entry.index);
-                error!(why, "an entry cannot be applied");
+                error!(why, "failed to apply log entry");
                 MachineFailed(why)
             })?;
         }
@@ -43,24 +43,24 @@ impl Shard {
     }
 
     fn apply_entry(&mut self, entry: &Committed) -> Result<(), String> {
-        self.meanwhile.bytes += entry.payload.len();
+        self.snapshot_throttle.bytes += entry.payload.len();
         let reader = EntryReader::new(&entry.payload).map_err(|bad| bad.0.to_owned())?;
-        let landed = self.sequencer.landed(reader.proposal);
+        let proposed = self.sequencer.complete(reader.proposal);
         self.activate_version(reader.version);
-        let own = landed.is_some();
+        let own = proposed.is_some();
         self.clock.observe(reader.at, self.log.is_some() && !own);
         if reader.kind == Kind::Audit {
             self.audit_mark(entry.index, reader.proposal);
             return Ok(());
         }
-        if let Some(landed) = &landed {
-            self.lapse.end();
-            let micros = self.clock.micros().saturating_sub(landed.proposed_at_micros);
-            self.measures.committed(reader.left(), micros);
+        if let Some(proposed) = &proposed {
+            self.lease_backoff.end();
+            let micros = self.clock.micros().saturating_sub(proposed.proposed_at_micros);
+            self.metrics.committed(reader.left(), micros);
         }
         let at = if planted(Mutant::ExpiresByItsOwnClock) { self.now() } else { reader.at };
-        let turn = EntryContext { at, own, followed: spans::is_followed() };
-        let mut waiters = landed.unwrap_or_default().waiters.into_iter();
+        let context = EntryContext { at, own, traced: spans::is_followed() };
+        let mut waiters = proposed.unwrap_or_default().waiters.into_iter();
         let mut slot = 0;
         let mut commands = Lookahead::new(reader, at);
         while let Some(Upcoming { trip, number, command, .. }) = commands.next(&self.directory)? {
@@ -69,35 +69,35 @@ impl Shard {
             let waiter = waiters.next().flatten();
             fetch_to_read(waiters.as_slice());
 
-            self.apply_command(turn, position, (trip, *number), command, waiter)?;
+            self.apply_command(context, position, (trip, *number), command, waiter)?;
         }
         Ok(())
     }
 
     fn apply_command(
         &mut self,
-        turn: EntryContext,
+        context: EntryContext,
         position: LogPosition,
         (trip, number): (&str, Option<u32>),
         command: &Command,
         waiter: Option<Waiter>,
     ) -> Result<(), String> {
         let kind = kind(&command.body);
-        let hold = if turn.followed { hold_of(command) } else { None };
+        let hold = if context.traced { hold_of(command) } else { None };
         if let Some(hold) = hold {
-            spans::shard_apply(self.id, position, trip, hold, turn.own);
+            spans::shard_apply(self.id, position, trip, hold, context.own);
         }
         let wanted = waiter.is_some() || hold.is_some();
         // The trip may have been opened by this entry, after the lookahead missed it.
         let answer = match number.or_else(|| self.directory.find(trip)) {
-            Some(number) => self.apply_to_trip(turn, position, number, command, wanted)?,
-            None => self.apply_to_nobody(turn.at, position, trip, command)?,
+            Some(number) => self.apply_to_trip(context, position, number, command, wanted)?,
+            None => self.apply_to_missing_trip(context.at, position, trip, command)?,
         };
         if let (Some(hold), Some(answer @ Answer::Decided { .. })) = (hold, &answer) {
-            spans::seat_map_hold(self.id, hold, turn.own, answer.code());
+            spans::seat_map_hold(self.id, hold, context.own, answer.code());
         }
         if let (Some(waiter), Some(answer)) = (waiter, answer) {
-            self.measures.through_log += 1;
+            self.metrics.through_log += 1;
             self.answer(kind, waiter, answer);
         }
         Ok(())
@@ -106,7 +106,7 @@ impl Shard {
     /// Applies a command to an existing trip. Returns the outcome only if `wanted`.
     fn apply_to_trip(
         &mut self,
-        turn: EntryContext,
+        context: EntryContext,
         position: LogPosition,
         number: u32,
         command: &Command,
@@ -119,11 +119,11 @@ impl Shard {
         };
         trip.touched_at_tick = tick;
         let had = Load::of(trip.map());
-        match trip.apply(turn.at, position, command, &mut self.journal) {
+        match trip.apply(context.at, position, command, &mut self.journal) {
             Ok(None) => Ok(None),
             Ok(Some(outcome)) => {
                 if let CommandBody::Forget { before } = command.body {
-                    self.forgetting.heed(before);
+                    self.eviction.advance_cutoff(before);
                 }
                 if let Some(deadline) = trip.map().next_deadline() {
                     self.expiry.register(number, &mut trip.registered, deadline);
@@ -131,7 +131,8 @@ impl Shard {
                 if !trip.watchers.is_empty() {
                     trip.send_to_watchers(&mut self.journal);
                 }
-                self.measures.expired_holds += u64::from(trip.map().swept()) * u64::from(turn.own);
+                self.metrics.expired_holds +=
+                    u64::from(trip.map().swept()) * u64::from(context.own);
                 let has = Load::of(trip.map());
                 let decided_at = trip.map().decided_at();
                 let answer = wanted.then(|| decided(trip.map(), decided_at, command, outcome));
@@ -147,7 +148,7 @@ impl Shard {
     }
 
     /// Opens the trip for an `Open` command and refuses any other.
-    fn apply_to_nobody(
+    fn apply_to_missing_trip(
         &mut self,
         at: Timestamp,
         position: LogPosition,
@@ -186,7 +187,7 @@ impl Shard {
 
     fn fence(&mut self, number: u32, why: &str) {
         let trip = &self.directory.cells()[number as usize].id;
-        error!(shard = %self.id, %trip, why, "a trip is fenced after a panic in its turn");
+        error!(shard = %self.id, %trip, why, "trip is fenced after a panic");
         self.directory.fence(number, why);
     }
 }

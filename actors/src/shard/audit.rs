@@ -62,7 +62,7 @@ impl Audits {
     fn finish(&mut self, running: Running) {
         let Running { mut audit, holds_counted, holds_found, .. } = running;
         if holds_counted != holds_found {
-            let what = format!("{holds_found} holds live, {holds_counted} are counted");
+            let what = format!("found {holds_found} live holds, expected {holds_counted}");
             note(&mut audit.violations, || what);
         }
         self.done.truncate(AUDITS_KEPT - 1);
@@ -72,7 +72,7 @@ impl Audits {
 
 impl Running {
     /// Checks a trip unless it was already visited.
-    fn see(&mut self, number: usize, cell: &Cell) {
+    fn visit(&mut self, number: usize, cell: &Cell) {
         let (word, bit) = (number / 64, 1 << (number % 64));
         if self.seen[word] & bit != 0 {
             return;
@@ -139,7 +139,7 @@ impl Shard {
             holds_found: 0,
         });
         self.audits.answer(proposal, Ok(index));
-        self.audit_goes_on();
+        self.schedule_audit_step();
     }
 
     /// Checks trips for [`AUDIT_STEP_MICROS`].
@@ -147,7 +147,7 @@ impl Shard {
         let Some(mut running) = self.audits.running.take() else { return };
         let until = self.clock.micros() + AUDIT_STEP_MICROS;
         while running.next < running.trips {
-            running.see(running.next, &self.directory.cells()[running.next]);
+            running.visit(running.next, &self.directory.cells()[running.next]);
             running.next += 1;
             if self.clock.micros() >= until {
                 break;
@@ -165,12 +165,12 @@ impl Shard {
         if let Some(running) = &mut self.audits.running
             && number < running.trips
         {
-            running.see(number, &self.directory.cells()[number]);
+            running.visit(number, &self.directory.cells()[number]);
         }
     }
 
     /// Queues the next audit step at the back of the mailbox.
-    pub(super) fn audit_goes_on(&mut self) {
+    pub(super) fn schedule_audit_step(&mut self) {
         if self.audits.running.is_some() {
             // The actor may be stopping.
             let _ = self.myself.cast(ShardMessage::AuditStep);

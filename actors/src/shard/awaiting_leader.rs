@@ -22,75 +22,75 @@ pub(super) enum AwaitingLeader {
         /// Batches and their arrival times, in order.
         batches: Vec<(Vec<CommandRequest>, u64)>,
         /// The task that watches for leader changes.
-        lookout: AbortHandle,
+        watch_task: AbortHandle,
     },
     /// The wait timed out; commands are no longer buffered.
-    Over,
+    TimedOut,
 }
 
 impl Shard {
     /// Admits commands, or buffers them until a leader is known.
-    pub(super) fn receive(&mut self, asks: Vec<CommandRequest>, since_ms: u64) {
+    pub(super) fn receive(&mut self, requests: Vec<CommandRequest>, since_ms: u64) {
         if self.leadership().is_settled() {
-            self.end_vacancy(AwaitingLeader::None);
-            return self.admit(asks, since_ms);
+            self.end_leader_wait(AwaitingLeader::None);
+            return self.admit(requests, since_ms);
         }
-        if matches!(self.vacancy, AwaitingLeader::None)
-            && let Some(lookout) = self.look_out()
+        if matches!(self.awaiting_leader, AwaitingLeader::None)
+            && let Some(watch_task) = self.spawn_leader_watch()
         {
-            self.vacancy = AwaitingLeader::Waiting { batches: Vec::new(), lookout };
+            self.awaiting_leader = AwaitingLeader::Waiting { batches: Vec::new(), watch_task };
         }
-        match &mut self.vacancy {
-            AwaitingLeader::Waiting { batches, .. } => batches.push((asks, since_ms)),
-            AwaitingLeader::None | AwaitingLeader::Over => self.admit(asks, since_ms),
+        match &mut self.awaiting_leader {
+            AwaitingLeader::Waiting { batches, .. } => batches.push((requests, since_ms)),
+            AwaitingLeader::None | AwaitingLeader::TimedOut => self.admit(requests, since_ms),
         }
     }
 
     /// Ends the wait if leadership has settled.
-    pub(super) fn look_for_leader(&mut self) {
+    pub(super) fn check_leader(&mut self) {
         if self.leadership().is_settled() {
-            self.end_vacancy(AwaitingLeader::None);
+            self.end_leader_wait(AwaitingLeader::None);
         }
     }
 
     /// Handles the timeout of the wait.
     pub(super) fn stop_waiting(&mut self) {
-        if matches!(self.vacancy, AwaitingLeader::Waiting { .. }) {
-            self.end_vacancy(AwaitingLeader::Over);
+        if matches!(self.awaiting_leader, AwaitingLeader::Waiting { .. }) {
+            self.end_leader_wait(AwaitingLeader::TimedOut);
         }
     }
 
-    fn end_vacancy(&mut self, next: AwaitingLeader) {
-        let ended = std::mem::replace(&mut self.vacancy, next);
-        if let AwaitingLeader::Waiting { batches, lookout } = ended {
-            lookout.abort();
-            for (asks, since_ms) in batches {
-                self.admit(asks, since_ms);
+    fn end_leader_wait(&mut self, next: AwaitingLeader) {
+        let ended = std::mem::replace(&mut self.awaiting_leader, next);
+        if let AwaitingLeader::Waiting { batches, watch_task } = ended {
+            watch_task.abort();
+            for (requests, since_ms) in batches {
+                self.admit(requests, since_ms);
             }
         }
     }
 
     /// Spawns a task that notifies the shard of leader changes and of the timeout.
-    fn look_out(&self) -> Option<AbortHandle> {
+    fn spawn_leader_watch(&self) -> Option<AbortHandle> {
         let (log, actor) = (self.log.clone()?, self.myself.clone());
         let watch = async move {
             loop {
                 // Subscribe before checking, so that no change is missed.
                 let moved = log.leadership_moves();
-                if actor.cast(ShardMessage::LookForLeader).is_err() {
+                if actor.cast(ShardMessage::CheckLeader).is_err() {
                     return;
                 }
                 moved.await;
             }
         };
         let actor = self.myself.clone();
-        let lookout = tokio::spawn(async move {
+        let watch_task = tokio::spawn(async move {
             let longest = Duration::from_millis(MAX_VACANCY_MS);
             if tokio::time::timeout(longest, watch).await.is_err() {
                 // The actor may have stopped.
                 let _ = actor.cast(ShardMessage::StopWaiting);
             }
         });
-        Some(lookout.abort_handle())
+        Some(watch_task.abort_handle())
     }
 }

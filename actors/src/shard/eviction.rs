@@ -13,7 +13,7 @@ use crate::trips::directory::Slot;
 /// Eviction scans all trips in rounds. Each round finds the oldest record, and the next evicts the
 /// oldest quarter of the retained time span.
 #[derive(Debug)]
-pub(super) struct Forgetting {
+pub(super) struct Eviction {
     /// Memory limit in bytes.
     limit: usize,
     /// This round evicts records older than this.
@@ -26,7 +26,7 @@ pub(super) struct Forgetting {
     pause_until: Timestamp,
 }
 
-impl Forgetting {
+impl Eviction {
     pub(super) fn new(limit: usize) -> Self {
         let (before, pause_until) = (Timestamp::default(), Timestamp::default());
         Self { limit, before, since: None, next: 0, pause_until }
@@ -38,7 +38,7 @@ impl Forgetting {
     }
 
     /// Advances the cutoff, possibly to one that another leader proposed.
-    pub(super) fn heed(&mut self, before: Timestamp) {
+    pub(super) fn advance_cutoff(&mut self, before: Timestamp) {
         self.before = self.before.max(before);
     }
 
@@ -50,7 +50,7 @@ impl Forgetting {
             let may = all.saturating_sub(kept);
             // Skip rounds that would cost many commands and free little.
             if may >= all / 8 {
-                self.heed(since.plus_ms(may.min(all / 4)));
+                self.advance_cutoff(since.plus_ms(may.min(all / 4)));
             }
         }
         (self.next, self.pause_until) = (0, now.plus_ms(FORGET_PAUSE_MS));
@@ -59,19 +59,19 @@ impl Forgetting {
 
 impl Shard {
     /// Runs one eviction step if the memory limit is exceeded.
-    pub(super) fn forget(&mut self) {
+    pub(super) fn evict(&mut self) {
         let now = self.now();
-        if self.directory.load().remembered_bytes <= self.forgetting.limit
-            || now < self.forgetting.pause_until
+        if self.directory.load().remembered_bytes <= self.eviction.limit
+            || now < self.eviction.pause_until
         {
             return;
         }
-        let first = self.forgetting.next;
+        let first = self.eviction.next;
         let trips = self.directory.cells().len();
         let (mut commands, mut bytes) = (0, 0);
         for number in first..trips.min(first + FORGET_STEP_TRIPS) {
-            self.forgetting.next = number + 1;
-            if let Some(remembered) = self.forget_of(number) {
+            self.eviction.next = number + 1;
+            if let Some(remembered) = self.evict_from(number) {
                 commands += 1;
                 bytes += remembered;
             }
@@ -79,18 +79,18 @@ impl Shard {
                 break;
             }
         }
-        if self.forgetting.next >= trips {
-            self.forgetting.end_round(now);
+        if self.eviction.next >= trips {
+            self.eviction.end_round(now);
         }
     }
 
     /// Proposes `Forget` if the trip has records before the cutoff, and then returns the current
     /// size of all its records.
-    fn forget_of(&mut self, number: usize) -> Option<usize> {
+    fn evict_from(&mut self, number: usize) -> Option<usize> {
         let Slot::Active(trip) = &self.directory.cells()[number].slot else { return None };
         let since = trip.map().remembers_since()?;
         let bytes = trip.map().remembered_bytes();
-        let Forgetting { before, since: earliest, .. } = &mut self.forgetting;
+        let Eviction { before, since: earliest, .. } = &mut self.eviction;
         let left = since.max(*before);
         *earliest = Some(earliest.map_or(left, |earliest| earliest.min(left)));
         let before = *before;

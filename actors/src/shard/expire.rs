@@ -13,7 +13,7 @@ use crate::trips::directory::Slot;
 
 impl Shard {
     /// Runs the next expiry step if this replica is still the leader.
-    pub(super) fn go_on_expiring(&mut self) {
+    pub(super) fn expiry_step(&mut self) {
         self.expiring = false;
         if self.leadership().leads {
             self.expire();
@@ -26,22 +26,22 @@ impl Shard {
             return;
         }
         let propose = |shard: &mut Self, trip| shard.propose_upkeep(trip, CommandBody::Expire);
-        self.expiring = self.look_at_deadlines(before(self.now(), EXPIRY_GRACE_MS), propose);
+        self.expiring = self.scan_deadlines(before(self.now(), EXPIRY_GRACE_MS), propose);
         if self.expiring {
             let pause = Duration::from_millis(EXPIRY_PAUSE_MS);
-            self.myself.send_after(pause, || ShardMessage::GoOnExpiring);
+            self.myself.send_after(pause, || ShardMessage::ExpiryStep);
         }
     }
 
     /// Prunes past deadlines on a follower. Uses applied log time, not the local clock, so that no
     /// expiry is postponed if this replica is elected.
     pub(super) fn drop_old_deadlines(&mut self) {
-        self.look_at_deadlines(before(self.clock.newest(), FOLLOWER_EXPIRY_LAG_MS), |_, _| {});
+        self.scan_deadlines(before(self.clock.newest(), FOLLOWER_EXPIRY_LAG_MS), |_, _| {});
     }
 
     /// Visits up to [`EXPIRY_STEP`] trips registered at or before `until` and calls `on_due` for
     /// those that are due. Returns whether any trip was visited.
-    fn look_at_deadlines(&mut self, until: Timestamp, tell: impl Fn(&mut Self, usize)) -> bool {
+    fn scan_deadlines(&mut self, until: Timestamp, on_due: impl Fn(&mut Self, usize)) -> bool {
         let mut left = EXPIRY_STEP;
         while let Some((registered_for, mut trips)) = self.expiry.due(until, left) {
             left -= trips.len();
@@ -49,8 +49,8 @@ impl Shard {
             for window in trips.chunks(PREFETCH_WINDOW) {
                 self.fetch_deadlines(window);
                 for &number in window {
-                    if self.register_anew(until, registered_for, number) {
-                        tell(self, number as usize);
+                    if self.reschedule(until, registered_for, number) {
+                        on_due(self, number as usize);
                     }
                 }
             }
@@ -60,7 +60,7 @@ impl Shard {
 
     /// Registers a trip's next deadline and returns whether it was due by `until`. A due trip is
     /// scheduled for a retry in case the proposal is lost.
-    fn register_anew(&mut self, until: Timestamp, registered_for: Timestamp, number: u32) -> bool {
+    fn reschedule(&mut self, until: Timestamp, registered_for: Timestamp, number: u32) -> bool {
         let Slot::Active(trip) = &mut self.directory.cell_mut(number).slot else { return false };
         if trip.registered != Some(registered_for) {
             return false;

@@ -9,7 +9,7 @@ use raft::ShardLog;
 use raft::snapshot::ShardSnapshots;
 use tokio::sync::{mpsc, oneshot};
 
-use super::read_queue::{Awaited, Read, Readers};
+use super::read_queue::{PendingQuery, Read, ReadLimiter};
 use super::{Counts, Mailbox, Page, ShardActor, ShardArgs, ShardMessage};
 use crate::ids::{ShardId, TripId};
 use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS, TICK_MS, WATCH_QUEUE};
@@ -68,7 +68,7 @@ pub struct ShardHandle {
     shard: ShardId,
     actor: ActorRef<ShardMessage>,
     mailbox: Arc<Mailbox>,
-    readers: Arc<Readers>,
+    read_limiter: Arc<ReadLimiter>,
     clock: Arc<dyn Clock>,
 }
 
@@ -84,7 +84,8 @@ impl ShardHandle {
     /// # Errors
     /// When the supervisor has stopped.
     pub async fn spawn(settings: ShardSettings, supervisor: ActorCell) -> Result<Self, SpawnErr> {
-        let (mailbox, readers) = (Arc::new(Mailbox::default()), Arc::new(Readers::default()));
+        let (mailbox, read_limiter) =
+            (Arc::new(Mailbox::default()), Arc::new(ReadLimiter::default()));
         let ticks = settings.passivate_after.as_millis() / u128::from(TICK_MS);
         let args = ShardArgs {
             shard: settings.shard,
@@ -94,11 +95,11 @@ impl ShardHandle {
             passivate_after_ticks: u64::try_from(ticks).unwrap_or(u64::MAX),
             remember_bytes: settings.remember_bytes,
             mailbox: Arc::clone(&mailbox),
-            readers: Arc::clone(&readers),
+            read_limiter: Arc::clone(&read_limiter),
         };
         let (actor, _) = ShardActor::spawn_linked(None, ShardActor, args, supervisor).await?;
         actor.send_interval(Duration::from_millis(TICK_MS), || ShardMessage::Tick);
-        Ok(Self { shard: settings.shard, actor, mailbox, readers, clock: settings.clock })
+        Ok(Self { shard: settings.shard, actor, mailbox, read_limiter, clock: settings.clock })
     }
 
     /// The shard's number.
@@ -119,24 +120,24 @@ impl ShardHandle {
     }
 
     /// Submits commands. Each gets a reply, immediately or later.
-    pub fn admit(&self, mut asks: Vec<CommandRequest>) {
-        if !self.mailbox.enter(asks.len(), MAX_WAIT_MS) {
-            let (again, new) = asks.into_iter().partition(|ask| ask.resent);
-            self.turn_away(new);
-            asks = again;
-            if !self.mailbox.enter(asks.len(), MAX_WAIT_AGAIN_MS) {
-                return self.turn_away(asks);
+    pub fn admit(&self, mut requests: Vec<CommandRequest>) {
+        if !self.mailbox.enter(requests.len(), MAX_WAIT_MS) {
+            let (again, new) = requests.into_iter().partition(|request| request.resent);
+            self.reject_overloaded(new);
+            requests = again;
+            if !self.mailbox.enter(requests.len(), MAX_WAIT_AGAIN_MS) {
+                return self.reject_overloaded(requests);
             }
         }
-        let count = asks.len();
+        let count = requests.len();
         if count == 0 {
             return;
         }
-        let message = ShardMessage::Admit(asks, self.clock.monotonic_ms());
+        let message = ShardMessage::Admit(requests, self.clock.monotonic_ms());
         if let Err(stopped) = self.actor.cast(message) {
             self.mailbox.leave(count);
-            if let ractor::MessagingErr::SendErr(ShardMessage::Admit(asks, _)) = stopped {
-                refuse(asks, Failure::Stopped);
+            if let ractor::MessagingErr::SendErr(ShardMessage::Admit(requests, _)) = stopped {
+                refuse(requests, Failure::Stopped);
             }
         }
     }
@@ -150,10 +151,11 @@ impl ShardHandle {
         &self,
         trip: TripId,
         stale: bool,
-        look: impl FnOnce(&SeatMap) -> T + Send + 'static,
+        query: impl FnOnce(&SeatMap) -> T + Send + 'static,
     ) -> Result<T, ReadFailure> {
-        let read = |reply| Read::Trip { trip, stale, look: Box::new(Awaited { look, reply }) };
-        self.see(read).await?
+        let read =
+            |reply| Read::Trip { trip, stale, query: Box::new(PendingQuery { query, reply }) };
+        self.submit_read(read).await?
     }
 
     /// Trips after an id, in order.
@@ -166,7 +168,7 @@ impl ShardHandle {
         prefix: String,
         limit: usize,
     ) -> Result<Page, ReadFailure> {
-        self.see(|reply| Read::List { after, prefix, limit, reply }).await
+        self.submit_read(|reply| Read::List { after, prefix, limit, reply }).await
     }
 
     /// Watches a trip on this replica from the version that the watcher has.
@@ -179,7 +181,7 @@ impl ShardHandle {
         has: Option<u64>,
     ) -> Result<mpsc::Receiver<WatchEvent>, ReadFailure> {
         let (queue, events) = mpsc::channel(WATCH_QUEUE);
-        self.see(|reply| Read::Watch { trip, has, queue, reply }).await??;
+        self.submit_read(|reply| Read::Watch { trip, has, queue, reply }).await??;
         Ok(events)
     }
 
@@ -188,42 +190,42 @@ impl ShardHandle {
     /// # Errors
     /// When this replica does not lead or loses leadership.
     pub async fn start_audit(&self) -> Result<u64, Failure> {
-        self.ask(ShardMessage::StartAudit).await.unwrap_or(Err(Failure::Stopped))
+        self.request(ShardMessage::StartAudit).await.unwrap_or(Err(Failure::Stopped))
     }
 
     /// This replica's audit result for a mark; `None` if unfinished or no longer retained.
     pub async fn audit(&self, index: u64) -> Option<Audit> {
-        self.ask(|reply| ShardMessage::GetAudit(index, reply)).await.flatten()
+        self.request(|reply| ShardMessage::GetAudit(index, reply)).await.flatten()
     }
 
     /// Fault injection: makes the trip's next command panic on this replica. Returns false if the
     /// trip is not active.
     pub async fn inject_panic(&self, trip: TripId) -> bool {
-        self.ask(|reply| ShardMessage::InjectPanic(trip, reply)).await.unwrap_or(false)
+        self.request(|reply| ShardMessage::InjectPanic(trip, reply)).await.unwrap_or(false)
     }
 
     /// Current shard statistics.
     pub async fn count(&self) -> Counts {
-        self.ask(ShardMessage::Count).await.unwrap_or_default()
+        self.request(ShardMessage::Count).await.unwrap_or_default()
     }
 
     /// Statistics and metrics; `None` if the shard has stopped.
     pub async fn measure(&self) -> Option<(Counts, Box<ShardMetrics>)> {
-        self.ask(ShardMessage::Measure).await
+        self.request(ShardMessage::Measure).await
     }
 
-    fn turn_away(&self, asks: Vec<CommandRequest>) {
-        self.mailbox.refused(asks.len());
-        refuse(asks, Failure::Overloaded);
+    fn reject_overloaded(&self, requests: Vec<CommandRequest>) {
+        self.mailbox.refused(requests.len());
+        refuse(requests, Failure::Overloaded);
     }
 
     /// Queues a read and awaits its result. Fails if the queue is full.
-    async fn see<T>(
+    async fn submit_read<T>(
         &self,
         read: impl FnOnce(oneshot::Sender<T>) -> Read,
     ) -> Result<T, ReadFailure> {
-        let place = self.readers.enter().ok_or(ReadFailure::Overloaded)?;
-        let seen = self.ask(|reply| ShardMessage::Read(read(reply), place)).await;
+        let permit = self.read_limiter.enter().ok_or(ReadFailure::Overloaded)?;
+        let seen = self.request(|reply| ShardMessage::Read(read(reply), permit)).await;
         seen.ok_or(ReadFailure::Stopped)
     }
 
@@ -232,13 +234,16 @@ impl ShardHandle {
         let _ = self.actor.cast(message);
     }
 
-    async fn ask<T>(&self, message: impl FnOnce(oneshot::Sender<T>) -> ShardMessage) -> Option<T> {
+    async fn request<T>(
+        &self,
+        message: impl FnOnce(oneshot::Sender<T>) -> ShardMessage,
+    ) -> Option<T> {
         let (reply, answer) = oneshot::channel();
         self.tell(message(reply));
         answer.await.ok()
     }
 }
 
-fn refuse(asks: Vec<CommandRequest>, failure: Failure) {
-    asks.into_iter().for_each(|ask| ask.waiter.answer(Answer::Failed(failure)));
+fn refuse(requests: Vec<CommandRequest>, failure: Failure) {
+    requests.into_iter().for_each(|request| request.waiter.answer(Answer::Failed(failure)));
 }

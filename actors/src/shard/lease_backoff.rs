@@ -15,7 +15,7 @@ pub(super) struct LeaseBackoff {
     /// Time of the first rejection, in monotonic milliseconds.
     since_ms: Option<u64>,
     /// Whether proposals are paused until the retry timer fires.
-    pub(super) pauses: bool,
+    pub(super) paused: bool,
 }
 
 impl LeaseBackoff {
@@ -28,18 +28,18 @@ impl LeaseBackoff {
 impl Shard {
     /// Requeues a rejected entry and schedules a retry. Returns false once clients should try
     /// another node.
-    pub(super) fn take_back(&mut self, proposal: u64, payload: &[u8]) -> bool {
+    pub(super) fn requeue(&mut self, proposal: u64, payload: &[u8]) -> bool {
         let now = self.clock.monotonic_ms();
-        let since = *self.lapse.since_ms.get_or_insert(now);
+        let since = *self.lease_backoff.since_ms.get_or_insert(now);
         if now.saturating_sub(since) >= MAX_VACANCY_MS {
             return false;
         }
         let Some(entry) = EntryWriter::reopen(payload) else { return false };
-        self.sequencer.take_back(proposal, entry);
-        if !self.lapse.pauses {
-            self.lapse.pauses = true;
+        self.sequencer.requeue(proposal, entry);
+        if !self.lease_backoff.paused {
+            self.lease_backoff.paused = true;
             let pause = Duration::from_millis(LAPSE_PAUSE_MS);
-            self.myself.send_after(pause, || ShardMessage::AskLogAgain);
+            self.myself.send_after(pause, || ShardMessage::RetryProposals);
         }
         true
     }

@@ -13,16 +13,16 @@ use crate::trips::directory::Directory;
 use crate::trips::trip::guarded;
 
 /// Steps between links. A cache miss can take longer than applying one command.
-const STEPS_A_LINK: usize = 2;
+const STEPS_PER_LINK: usize = 2;
 
 /// Pipeline depth from decode to apply, in links.
 const LINKS: usize = 5;
 
 /// Pipeline depth in steps.
-const LEAD_STEPS: usize = LINKS * STEPS_A_LINK;
+const LEAD_STEPS: usize = LINKS * STEPS_PER_LINK;
 
 /// Ring buffer capacity.
-const PLACES: usize = (LEAD_STEPS + 1).next_power_of_two();
+const RING_SLOTS: usize = (LEAD_STEPS + 1).next_power_of_two();
 
 /// Yields an entry's commands in order.
 pub(super) struct Lookahead<'a> {
@@ -30,7 +30,7 @@ pub(super) struct Lookahead<'a> {
     /// The log time at which they are applied.
     at: Timestamp,
     /// The commands decoded in recent steps; `None` outside the entry.
-    ring: [Option<Upcoming<'a>>; PLACES],
+    ring: [Option<Upcoming<'a>>; RING_SLOTS],
     /// Steps so far.
     steps: usize,
 }
@@ -48,7 +48,7 @@ pub(super) struct Upcoming<'a> {
 
 impl<'a> Lookahead<'a> {
     pub(super) fn new(reader: EntryReader<'a>, at: Timestamp) -> Self {
-        Self { reader, at, ring: [const { None }; PLACES], steps: 0 }
+        Self { reader, at, ring: [const { None }; RING_SLOTS], steps: 0 }
     }
 
     /// The next command to apply; `None` at the end of the entry.
@@ -72,7 +72,7 @@ impl<'a> Lookahead<'a> {
     /// Ring index of the command decoded `age` links ago.
     #[inline]
     fn place(&self, age: usize) -> usize {
-        self.steps.wrapping_sub(age * STEPS_A_LINK) % PLACES
+        self.steps.wrapping_sub(age * STEPS_PER_LINK) % RING_SLOTS
     }
 
     /// Decodes one more command and prefetches its trip.

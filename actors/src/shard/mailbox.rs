@@ -38,7 +38,7 @@ impl Mailbox {
     }
 
     /// Records a dequeued batch and its queueing delay.
-    pub(super) fn took(&self, commands: usize, waited_ms: u64) {
+    pub(super) fn dequeued(&self, commands: usize, waited_ms: u64) {
         self.waited_ms.store(waited_ms, Ordering::Relaxed);
         self.leave(commands);
     }
@@ -54,12 +54,12 @@ mod tests {
         let mailbox = Mailbox::default();
         let enter = |commands| mailbox.enter(commands, MAX_WAIT_MS);
         assert!(enter(10) && enter(10));
-        mailbox.took(10, MAX_WAIT_MS);
+        mailbox.dequeued(10, MAX_WAIT_MS);
         assert!(!enter(1), "ten wait as long as those before them");
         assert!(mailbox.enter(1, MAX_WAIT_AGAIN_MS), "it has been sent before");
-        mailbox.took(11, MAX_WAIT_AGAIN_MS);
-        assert!(enter(1), "nobody waits");
-        mailbox.took(1, 0);
+        mailbox.dequeued(11, MAX_WAIT_AGAIN_MS);
+        assert!(enter(1), "the queue is empty");
+        mailbox.dequeued(1, 0);
         assert!(enter(MAX_MAILBOX_COMMANDS));
         assert!(!enter(1) && !mailbox.enter(1, MAX_WAIT_AGAIN_MS));
     }

@@ -40,11 +40,11 @@ pub(crate) use snapshot::RecordStep;
 
 use self::audit::Audits;
 use self::awaiting_leader::AwaitingLeader;
-use self::eviction::Forgetting;
+use self::eviction::Eviction;
 use self::lease_backoff::LeaseBackoff;
 use self::mailbox::Mailbox;
-use self::read_queue::{Line, Place, Read, Readers};
-use self::snapshot::Meanwhile;
+use self::read_queue::{Read, ReadLimiter, ReadPermit, ReadQueue};
+use self::snapshot::SnapshotThrottle;
 use crate::ids::{ShardId, Timestamp, TripId};
 use crate::limits::MAX_JOURNAL_CHANGES;
 use crate::log::clock::{Clock, LogClock};
@@ -78,19 +78,19 @@ pub(crate) enum ShardMessage {
         error: ProposeError,
     },
     /// The lease backoff has elapsed.
-    AskLogAgain,
+    RetryProposals,
     /// The leader may have changed.
-    LookForLeader,
+    CheckLeader,
     /// The wait for a leader has timed out.
     StopWaiting,
     /// Runs periodic work.
     Tick,
     /// The batching delay has elapsed.
-    Gathered,
+    BatchTimeout,
     /// Runs the next expiry step.
-    GoOnExpiring,
+    ExpiryStep,
     /// A read and its queue permit.
-    Read(Read, Place),
+    Read(Read, ReadPermit),
     /// Serves queued reads.
     ReadStep,
     /// Proposes an audit mark and replies with its index.
@@ -171,7 +171,7 @@ pub(crate) struct ShardArgs {
     /// Commands in the mailbox, shared with the handles.
     pub(crate) mailbox: Arc<Mailbox>,
     /// Read queue occupancy, shared with the handles.
-    pub(crate) readers: Arc<Readers>,
+    pub(crate) read_limiter: Arc<ReadLimiter>,
 }
 
 /// The state of a shard's actor.
@@ -183,18 +183,18 @@ pub(crate) struct Shard {
     /// The active cluster version.
     version: ClusterVersion,
     /// The last term in which the clock was synchronized with the end of the log.
-    stamps_known_in: u64,
+    clock_synced_term: u64,
     directory: Directory,
     sequencer: Sequencer,
     /// Empty between actor messages.
-    outbox: ReplyBatch,
+    replies: ReplyBatch,
     /// Whether the batching timer is running.
-    gathering: bool,
-    lapse: LeaseBackoff,
+    batch_timer_set: bool,
+    lease_backoff: LeaseBackoff,
     expiry: Expiry,
     /// Whether an expiry step is scheduled.
     expiring: bool,
-    forgetting: Forgetting,
+    eviction: Eviction,
     /// The last changes of all trips.
     journal: Journal,
     audits: Audits,
@@ -204,18 +204,18 @@ pub(crate) struct Shard {
     passivation_from: usize,
     passivate_after_ticks: u64,
     /// Reset at the start of each snapshot.
-    meanwhile: Meanwhile,
+    snapshot_throttle: SnapshotThrottle,
     /// Trips in the snapshot being written.
     writing: Vec<u32>,
     /// Trips with watchers.
     watched: Vec<u32>,
     mailbox: Arc<Mailbox>,
-    readers: Arc<Readers>,
-    line: Line,
-    measures: Box<ShardMetrics>,
+    read_limiter: Arc<ReadLimiter>,
+    read_queue: ReadQueue,
+    metrics: Box<ShardMetrics>,
     /// The last leader that was known.
     leader: Option<u64>,
-    vacancy: AwaitingLeader,
+    awaiting_leader: AwaitingLeader,
 }
 
 /// The ractor actor of a shard.
@@ -237,29 +237,29 @@ impl Actor for ShardActor {
             log: None,
             clock: LogClock::new(args.clock),
             version: ClusterVersion::V1,
-            stamps_known_in: 0,
+            clock_synced_term: 0,
             directory: Directory::new(args.snapshots),
             sequencer: Sequencer::new(args.first_proposal),
-            outbox: ReplyBatch::default(),
-            gathering: false,
-            lapse: LeaseBackoff::default(),
+            replies: ReplyBatch::default(),
+            batch_timer_set: false,
+            lease_backoff: LeaseBackoff::default(),
             expiry: Expiry::default(),
             expiring: false,
-            forgetting: Forgetting::new(args.remember_bytes),
+            eviction: Eviction::new(args.remember_bytes),
             journal: Journal::new(MAX_JOURNAL_CHANGES),
             audits: Audits::default(),
             tick: 0,
             passivation_from: 0,
             passivate_after_ticks: args.passivate_after_ticks,
-            meanwhile: Meanwhile::default(),
+            snapshot_throttle: SnapshotThrottle::default(),
             writing: Vec::new(),
             watched: Vec::new(),
             mailbox: args.mailbox,
-            readers: args.readers,
-            line: Line::default(),
-            measures: Box::default(),
+            read_limiter: args.read_limiter,
+            read_queue: ReadQueue::default(),
+            metrics: Box::default(),
             leader: None,
-            vacancy: AwaitingLeader::None,
+            awaiting_leader: AwaitingLeader::None,
         })
     }
 
@@ -269,8 +269,8 @@ impl Actor for ShardActor {
         message: ShardMessage,
         shard: &mut Shard,
     ) -> Result<(), ActorProcessingErr> {
-        let done = shard.turn(message);
-        shard.outbox.send();
+        let done = shard.dispatch(message);
+        shard.replies.send();
         done?;
         shard.propose().await;
         Ok(())
@@ -279,23 +279,23 @@ impl Actor for ShardActor {
 
 impl Shard {
     /// Fails, stopping the actor, if a committed entry cannot be applied.
-    fn turn(&mut self, message: ShardMessage) -> Result<(), MachineFailed> {
+    fn dispatch(&mut self, message: ShardMessage) -> Result<(), MachineFailed> {
         match message {
             ShardMessage::Attach(log) => self.log = Some(log),
-            ShardMessage::Admit(asks, since_ms) => self.receive(asks, since_ms),
-            ShardMessage::Apply(entries, _place) => self.apply(&entries)?,
+            ShardMessage::Admit(requests, since_ms) => self.receive(requests, since_ms),
+            ShardMessage::Apply(entries, _permit) => self.apply(&entries)?,
             ShardMessage::Settle(reply) => drop(reply.send(())),
             ShardMessage::ProposalFailed { proposal, error } => self.failed(proposal, error),
-            ShardMessage::AskLogAgain => self.lapse.pauses = false,
-            ShardMessage::LookForLeader => self.look_for_leader(),
+            ShardMessage::RetryProposals => self.lease_backoff.paused = false,
+            ShardMessage::CheckLeader => self.check_leader(),
             ShardMessage::StopWaiting => self.stop_waiting(),
             ShardMessage::Tick => self.tick(),
-            ShardMessage::Gathered => {
-                self.gathering = false;
-                self.sequencer.gathered();
+            ShardMessage::BatchTimeout => {
+                self.batch_timer_set = false;
+                self.sequencer.end_batch_delay();
             }
-            ShardMessage::GoOnExpiring => self.go_on_expiring(),
-            ShardMessage::Read(read, place) => self.line_up(read, place),
+            ShardMessage::ExpiryStep => self.expiry_step(),
+            ShardMessage::Read(read, permit) => self.enqueue_read(read, permit),
             ShardMessage::ReadStep => self.read_step(),
             ShardMessage::StartAudit(reply) => self.start_audit(reply),
             ShardMessage::GetAudit(index, reply) => {
@@ -303,11 +303,11 @@ impl Shard {
             }
             ShardMessage::AuditStep => {
                 self.audit_step();
-                self.audit_goes_on();
+                self.schedule_audit_step();
             }
             ShardMessage::Count(reply) => drop(reply.send(self.count())),
             ShardMessage::Measure(reply) => {
-                drop(reply.send((self.count(), self.measures.clone())));
+                drop(reply.send((self.count(), self.metrics.clone())));
             }
             ShardMessage::TakeRecords { from, reply } => drop(reply.send(self.take_records(from))),
             ShardMessage::SnapshotDone { committed } => self.snapshot_done(committed),
@@ -324,16 +324,16 @@ impl Shard {
 
     /// Proposes ready entries up to the in-flight limit.
     async fn propose(&mut self) {
-        if self.lapse.pauses || !self.sequencer.has_something() {
+        if self.lease_backoff.paused || !self.sequencer.has_pending() {
             return;
         }
         let Some(log) = self.log.clone() else { return };
         let leadership = log.leadership();
         // Candidates synchronize too: they may be elected before the log receives the proposal.
-        if leadership.term != self.stamps_known_in {
+        if leadership.term != self.clock_synced_term {
             let Ok(newest) = log.newest_payload() else { return };
-            self.heed_stamp(newest);
-            self.stamps_known_in = leadership.term;
+            self.observe_last_entry(newest);
+            self.clock_synced_term = leadership.term;
         }
         while let Some((proposal, payload)) =
             self.sequencer.next(self.clock.micros(), || (self.clock.stamp(), self.clock.micros()))
@@ -348,14 +348,14 @@ impl Shard {
             };
             if log.propose(leadership.term, payload, Box::new(failed)).await.is_err() {
                 self.failed(proposal, ProposeError::Unknown);
-                self.outbox.send();
+                self.replies.send();
             }
         }
-        self.gather();
+        self.start_batch_timer();
     }
 
     /// Adopts the time and version of the last log entry, which a new leader may not have applied.
-    fn heed_stamp(&mut self, newest: Option<Bytes>) {
+    fn observe_last_entry(&mut self, newest: Option<Bytes>) {
         let newest = newest.filter(|_| !planted(Mutant::IgnoresOldStamps));
         // A malformed entry is reported when it is applied.
         if let Some(Ok(entry)) = newest.as_deref().map(EntryReader::new) {
@@ -365,12 +365,12 @@ impl Shard {
     }
 
     /// Starts the batching timer, so that pending commands are proposed even if no message arrives.
-    fn gather(&mut self) {
-        if let Some(micros) = self.sequencer.gathers_for(self.clock.micros())
-            && !self.gathering
+    fn start_batch_timer(&mut self) {
+        if let Some(micros) = self.sequencer.batch_delay(self.clock.micros())
+            && !self.batch_timer_set
         {
-            self.gathering = true;
-            self.myself.send_after(Duration::from_micros(micros), || ShardMessage::Gathered);
+            self.batch_timer_set = true;
+            self.myself.send_after(Duration::from_micros(micros), || ShardMessage::BatchTimeout);
         }
     }
 

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use tokio::sync::mpsc;
 
-use super::read_queue::Look;
+use super::read_queue::Query;
 use super::{Counts, ReadFailure, Shard};
 use crate::ids::TripId;
 use crate::seat_map::limits::REMEMBER_MS;
@@ -19,25 +19,25 @@ pub struct Page {
 }
 
 impl Shard {
-    pub(super) fn read(&mut self, trip: &TripId, stale: bool, look: Box<dyn Look>) {
+    pub(super) fn read(&mut self, trip: &TripId, stale: bool, query: Box<dyn Query>) {
         let leadership = self.leadership();
         if !stale && !leadership.may_answer {
-            return look.look(Err(ReadFailure::NotLeader {
+            return query.run(Err(ReadFailure::NotLeader {
                 leader: leadership.leader,
                 leads: leadership.leads,
             }));
         }
         let Some(number) = self.directory.find(trip.as_str()) else {
-            return look.look(Err(ReadFailure::NotFound));
+            return query.run(Err(ReadFailure::NotFound));
         };
         let tick = self.tick;
         match self.directory.activate(number) {
             Ok(Some(trip)) => {
                 trip.touched_at_tick = tick;
-                trip.look(&mut self.journal, |map| look.look(Ok(map)));
+                trip.query(&mut self.journal, |map| query.run(Ok(map)));
             }
-            Ok(None) => look.look(Err(ReadFailure::Fenced)),
-            Err(bad) => look.look(Err(ReadFailure::Damaged(bad.0))),
+            Ok(None) => query.run(Err(ReadFailure::Fenced)),
+            Err(bad) => query.run(Err(ReadFailure::Damaged(bad.0))),
         }
     }
 
@@ -85,15 +85,15 @@ impl Shard {
             live_holds: self.directory.load().live_holds,
             deadlines: self.expiry.len(),
             remembered_bytes: self.directory.load().remembered_bytes,
-            remember_ms: REMEMBER_MS.min(self.now().ms_since(self.forgetting.before())),
+            remember_ms: REMEMBER_MS.min(self.now().ms_since(self.eviction.before())),
             fenced: self.directory.fenced(),
             waiting: self.sequencer.waiting(),
             in_flight: self.sequencer.in_flight(),
             watchers: self.watchers(),
             mailbox: self.mailbox.commands.load(Ordering::Relaxed),
             mailbox_refused: self.mailbox.refused.load(Ordering::Relaxed),
-            waiting_reads: self.readers.waiting(),
-            refused_reads: self.readers.refused(),
+            waiting_reads: self.read_limiter.waiting(),
+            refused_reads: self.read_limiter.refused(),
         }
     }
 

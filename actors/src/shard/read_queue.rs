@@ -21,7 +21,7 @@ pub(crate) enum Read {
         /// Whether a stale result is acceptable.
         stale: bool,
         /// Runs on the trip's seat map.
-        look: Box<dyn Look>,
+        query: Box<dyn Query>,
     },
     /// List trips.
     List {
@@ -50,7 +50,7 @@ pub(crate) enum Read {
 impl Read {
     fn is_wanted(&self) -> bool {
         match self {
-            Self::Trip { look, .. } => look.is_wanted(),
+            Self::Trip { query, .. } => query.is_wanted(),
             Self::List { reply, .. } => !reply.is_closed(),
             Self::Watch { reply, .. } => !reply.is_closed(),
         }
@@ -58,45 +58,45 @@ impl Read {
 }
 
 /// A type-erased query on a seat map.
-pub(crate) trait Look: Send {
+pub(crate) trait Query: Send {
     /// Whether the caller is still waiting.
     fn is_wanted(&self) -> bool;
 
     /// Runs the query or reports the failure. Blocks the shard actor, so it must be fast.
-    fn look(self: Box<Self>, map: Result<&SeatMap, ReadFailure>);
+    fn run(self: Box<Self>, map: Result<&SeatMap, ReadFailure>);
 }
 
 /// A query closure and its reply channel.
-pub(super) struct Awaited<T, F> {
-    pub(super) look: F,
+pub(super) struct PendingQuery<T, F> {
+    pub(super) query: F,
     pub(super) reply: oneshot::Sender<Result<T, ReadFailure>>,
 }
 
-impl<T: Send, F: FnOnce(&SeatMap) -> T + Send> Look for Awaited<T, F> {
+impl<T: Send, F: FnOnce(&SeatMap) -> T + Send> Query for PendingQuery<T, F> {
     fn is_wanted(&self) -> bool {
         !self.reply.is_closed()
     }
 
-    fn look(self: Box<Self>, map: Result<&SeatMap, ReadFailure>) {
-        drop(self.reply.send(map.map(self.look)));
+    fn run(self: Box<Self>, map: Result<&SeatMap, ReadFailure>) {
+        drop(self.reply.send(map.map(self.query)));
     }
 }
 
 /// Bounds the queued reads of a shard. Shared with its handles.
 #[derive(Default)]
-pub(crate) struct Readers {
+pub(crate) struct ReadLimiter {
     waiting: AtomicUsize,
     /// Number of rejected reads.
     refused: AtomicU64,
 }
 
-impl Readers {
+impl ReadLimiter {
     /// Acquires a permit; `None` if the queue is full.
-    pub(super) fn enter(self: &Arc<Self>) -> Option<Place> {
+    pub(super) fn enter(self: &Arc<Self>) -> Option<ReadPermit> {
         let before = self.waiting.fetch_add(1, Ordering::Relaxed);
-        let place = Place(Arc::clone(self));
+        let permit = ReadPermit(Arc::clone(self));
         if before < MAX_WAITING_READS {
-            return Some(place);
+            return Some(permit);
         }
         self.refused.fetch_add(1, Ordering::Relaxed);
         None
@@ -112,9 +112,9 @@ impl Readers {
 }
 
 /// A slot in the read queue. Released on drop, including when the actor stops.
-pub(crate) struct Place(Arc<Readers>);
+pub(crate) struct ReadPermit(Arc<ReadLimiter>);
 
-impl Drop for Place {
+impl Drop for ReadPermit {
     fn drop(&mut self) {
         self.0.waiting.fetch_sub(1, Ordering::Relaxed);
     }
@@ -122,27 +122,27 @@ impl Drop for Place {
 
 /// Reads that the actor has received. While there are any, a `ReadStep` message is pending.
 #[derive(Default)]
-pub(super) struct Line {
-    reads: VecDeque<(Read, Place)>,
+pub(super) struct ReadQueue {
+    reads: VecDeque<(Read, ReadPermit)>,
     /// When that message was sent, in monotonic microseconds.
     since: u64,
 }
 
 impl Shard {
-    pub(super) fn line_up(&mut self, read: Read, place: Place) {
-        self.line.reads.push_back((read, place));
-        if self.line.reads.len() == 1 {
-            self.reading_goes_on();
+    pub(super) fn enqueue_read(&mut self, read: Read, permit: ReadPermit) {
+        self.read_queue.reads.push_back((read, permit));
+        if self.read_queue.reads.len() == 1 {
+            self.schedule_read_step();
         }
     }
 
     /// Serves reads for [`READ_STEP_MICROS`], or longer if other work delayed them.
     pub(super) fn read_step(&mut self) {
         let now = self.clock.micros();
-        let others = now.saturating_sub(self.line.since);
+        let others = now.saturating_sub(self.read_queue.since);
         let until = now + (others / READ_SHARE).clamp(READ_STEP_MICROS, MAX_READ_STEP_MICROS);
-        while let Some((read, place)) = self.line.reads.pop_front() {
-            drop(place);
+        while let Some((read, permit)) = self.read_queue.reads.pop_front() {
+            drop(permit);
             if read.is_wanted() {
                 self.answer_read(read);
             }
@@ -150,14 +150,14 @@ impl Shard {
                 break;
             }
         }
-        if !self.line.reads.is_empty() {
-            self.reading_goes_on();
+        if !self.read_queue.reads.is_empty() {
+            self.schedule_read_step();
         }
     }
 
     fn answer_read(&mut self, read: Read) {
         match read {
-            Read::Trip { trip, stale, look } => self.read(&trip, stale, look),
+            Read::Trip { trip, stale, query } => self.read(&trip, stale, query),
             Read::List { after, prefix, limit, reply } => {
                 drop(reply.send(self.list(&after, &prefix, limit)));
             }
@@ -168,8 +168,8 @@ impl Shard {
     }
 
     /// Queues the next read step at the back of the mailbox.
-    fn reading_goes_on(&mut self) {
-        self.line.since = self.clock.micros();
+    fn schedule_read_step(&mut self) {
+        self.read_queue.since = self.clock.micros();
         // The actor may be stopping.
         let _ = self.myself.cast(ShardMessage::ReadStep);
     }

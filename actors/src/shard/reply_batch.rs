@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use crate::limits::MAX_OUTBOX_ANSWERS;
+use crate::limits::MAX_BATCHED_REPLIES;
 use crate::request::{Answer, Waiter};
 
 /// Unsent replies, in order.
@@ -18,12 +18,12 @@ pub(crate) struct ReplyBatch {
 }
 
 impl ReplyBatch {
-    /// Buffers a reply until [`ReplyBatch::send`] or until there are [`MAX_OUTBOX_ANSWERS`].
+    /// Buffers a reply until [`ReplyBatch::send`] or until there are [`MAX_BATCHED_REPLIES`].
     #[inline]
     pub(crate) fn put(&mut self, waiter: Waiter, answer: Answer) {
         self.waiters.push(waiter);
         self.answers.push(answer);
-        if self.waiters.len() == MAX_OUTBOX_ANSWERS {
+        if self.waiters.len() == MAX_BATCHED_REPLIES {
             self.send();
         }
     }
@@ -71,27 +71,27 @@ mod tests {
         Failure::NotLeader { leader: Some(tag.into()) }
     }
 
-    fn put(outbox: &mut ReplyBatch, sink: &Arc<Calls>, tag: u32) {
-        outbox.put(Waiter { sink: sink.clone(), tag }, Answer::Failed(of(tag)));
+    fn put(replies: &mut ReplyBatch, sink: &Arc<Calls>, tag: u32) {
+        replies.put(Waiter { sink: sink.clone(), tag }, Answer::Failed(of(tag)));
     }
 
     #[test]
     fn each_sink_gets_its_own_answers_in_their_order_and_once() {
-        let (mut outbox, [a, b]) =
+        let (mut replies, [a, b]) =
             (ReplyBatch::default(), [(); 2].map(|()| Arc::<Calls>::default()));
-        (0..).zip([&a, &a, &b, &a, &b, &b]).for_each(|(tag, sink)| put(&mut outbox, sink, tag));
-        outbox.send();
-        outbox.send();
+        (0..).zip([&a, &a, &b, &a, &b, &b]).for_each(|(tag, sink)| put(&mut replies, sink, tag));
+        replies.send();
+        replies.send();
         assert_eq!(*a.0.lock(), [vec![0, 1], vec![3]]);
         assert_eq!(*b.0.lock(), [vec![2], vec![4, 5]]);
-        assert_eq!(Arc::strong_count(&a), 1, "a sink that has its answers is let go");
+        assert_eq!(Arc::strong_count(&a), 1, "the sink is released");
     }
 
     #[test]
-    fn a_full_outbox_sends_by_itself() {
-        let (mut outbox, sink) = (ReplyBatch::default(), Arc::<Calls>::default());
-        let tags: Vec<u32> = (0..).take(MAX_OUTBOX_ANSWERS + 1).collect();
-        tags.iter().for_each(|&tag| put(&mut outbox, &sink, tag));
-        assert_eq!(*sink.0.lock(), [&tags[..MAX_OUTBOX_ANSWERS]]);
+    fn a_full_batch_is_sent_automatically() {
+        let (mut replies, sink) = (ReplyBatch::default(), Arc::<Calls>::default());
+        let tags: Vec<u32> = (0..).take(MAX_BATCHED_REPLIES + 1).collect();
+        tags.iter().for_each(|&tag| put(&mut replies, &sink, tag));
+        assert_eq!(*sink.0.lock(), [&tags[..MAX_BATCHED_REPLIES]]);
     }
 }

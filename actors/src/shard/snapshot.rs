@@ -60,14 +60,14 @@ pub(crate) struct RecordStep {
 
 /// Slows a snapshot down while the shard is applying entries.
 #[derive(Default)]
-pub(super) struct Meanwhile {
+pub(super) struct SnapshotThrottle {
     /// Entry bytes applied since the snapshot started.
     pub(super) bytes: usize,
     /// The value of `bytes` at the previous step.
     seen: usize,
 }
 
-impl Meanwhile {
+impl SnapshotThrottle {
     /// The pause after a step that wrote `step_bytes`.
     fn pause(&mut self, step_bytes: usize) -> Duration {
         let idle = std::mem::replace(&mut self.seen, self.bytes) == self.bytes;
@@ -86,7 +86,7 @@ impl Shard {
     pub(super) fn take_records(&mut self, from: u32) -> RecordStep {
         let mut records = Vec::new();
         if from == 0 {
-            self.meanwhile = Meanwhile::default();
+            self.snapshot_throttle = SnapshotThrottle::default();
             let shard = record::encode_shard(self.clock.newest(), self.version);
             records.push(Changed::new(record::SHARD_KEY.to_vec(), shard));
         }
@@ -103,7 +103,7 @@ impl Shard {
         }
         if number < trips {
             let next = u32::try_from(number).expect("a directory has fewer than 2^32 trips");
-            let pause = self.meanwhile.pause(bytes);
+            let pause = self.snapshot_throttle.pause(bytes);
             return RecordStep { records, next: Some(next), pause };
         }
         // Write layouts last, so that they cover every trip written above.
@@ -201,14 +201,14 @@ mod tests {
 
     #[test]
     fn a_snapshot_pauses_while_others_have_something_to_do_and_not_for_ever() {
-        let mut meanwhile = Meanwhile::default();
+        let mut snapshot_throttle = SnapshotThrottle::default();
         let step = SNAPSHOT_STEP_BYTES;
-        assert_eq!(meanwhile.pause(step), Duration::ZERO, "nobody else is there");
-        meanwhile.bytes += 1;
+        assert_eq!(snapshot_throttle.pause(step), Duration::ZERO, "the shard is idle");
+        snapshot_throttle.bytes += 1;
         let quarter = Duration::from_micros(SNAPSHOT_PAUSE_MS_PER_MIB * 1_000 / 4);
-        assert_eq!(meanwhile.pause(step), quarter);
-        assert_eq!(meanwhile.pause(step), Duration::ZERO, "nothing came since");
-        meanwhile.bytes += SNAPSHOT_PATIENCE_BYTES;
-        assert_eq!(meanwhile.pause(step), Duration::ZERO, "enough has come since it began");
+        assert_eq!(snapshot_throttle.pause(step), quarter);
+        assert_eq!(snapshot_throttle.pause(step), Duration::ZERO, "nothing came since");
+        snapshot_throttle.bytes += SNAPSHOT_PATIENCE_BYTES;
+        assert_eq!(snapshot_throttle.pause(step), Duration::ZERO, "enough has come since it began");
     }
 }

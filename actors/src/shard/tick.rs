@@ -15,7 +15,7 @@ impl Shard {
         if leadership.leads {
             self.propose_upgrade();
             self.expire();
-            self.forget();
+            self.evict();
             self.mark_time();
         } else {
             self.drop_old_deadlines();
@@ -27,7 +27,7 @@ impl Shard {
     /// Counts leader changes, excluding the first leader.
     fn notice_leader(&mut self, leader: Option<u64>) {
         if leader.is_some() && leader != self.leader {
-            self.measures.leader_changes += u64::from(self.leader.is_some());
+            self.metrics.leader_changes += u64::from(self.leader.is_some());
             self.leader = leader;
         }
     }

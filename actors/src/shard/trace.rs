@@ -9,9 +9,9 @@ use crate::telemetry::spans::{self, hold_of};
 impl Shard {
     /// Traces the result of the pre-check.
     #[cold]
-    pub(super) fn trace_admit(&self, ask: &CommandRequest, outcome: &str) {
-        if let Some(hold) = hold_of(&ask.command) {
-            spans::trip_admit(self.id, ask.trip.as_str(), hold, outcome);
+    pub(super) fn trace_admit(&self, request: &CommandRequest, outcome: &str) {
+        if let Some(hold) = hold_of(&request.command) {
+            spans::trip_admit(self.id, request.trip.as_str(), hold, outcome);
         }
     }
 

@@ -1,8 +1,8 @@
 //! Activation of cluster versions.
 //!
 //! The leader writes entries at the highest version that every replica has reported. A version is
-//! active once such an entry is applied. It never decreases: a new leader continues with the version
-//! of the last entry in its log, even while a replica is unreachable.
+//! active once such an entry is applied. It never decreases: a new leader continues with the
+//! version of the last entry in its log, even while a replica is unreachable.
 
 use tracing::info;
 
@@ -28,7 +28,7 @@ impl Shard {
         if version > self.version {
             info!(shard = %self.id, %version, "cluster version is active");
             self.version = version;
-            self.measures.cluster_version = version;
+            self.metrics.cluster_version = version;
             self.sequencer.raise_version(version);
         }
     }

@@ -218,9 +218,9 @@ mod tests {
             Answer::Failed(Failure::Stopped),
         ];
         for answer in answers {
-            let mut measures = ShardMetrics::default();
-            measures.answered(kind(&CommandBody::Batch(Vec::new())), &answer);
-            let counted: Vec<_> = measures.answers().collect();
+            let mut metrics = ShardMetrics::default();
+            metrics.answered(kind(&CommandBody::Batch(Vec::new())), &answer);
+            let counted: Vec<_> = metrics.answers().collect();
             assert_eq!(counted, [("batch", answer.code(), 1)]);
         }
     }

@@ -22,7 +22,7 @@ pub(crate) struct Cell {
     pub(crate) slot: Slot,
 }
 
-const _: () = assert!(size_of::<Cell>() == LINE_BYTES, "a trip is found with one wait for memory");
+const _: () = assert!(size_of::<Cell>() == LINE_BYTES, "a cell must fill exactly one cache line");
 
 /// Where a trip's state is.
 pub(crate) enum Slot {
@@ -169,7 +169,7 @@ impl Directory {
         number
     }
 
-    /// The trip's actor, activated from its record when it is passive; `Ok(None)` when it is fenced.
+    /// Returns the trip, loading it first if it is passive; `Ok(None)` if it is fenced.
     #[inline]
     pub(crate) fn activate(&mut self, number: u32) -> Result<Option<&mut Trip>, BadRecord> {
         if let Slot::Passive(_) = self.cells[number as usize].slot {
@@ -190,10 +190,10 @@ impl Directory {
             |why: String| BadRecord(format!("trip {} cannot be activated: {why}", cell.id));
         let stored = self.snapshots.get(&record::trip_key(&cell.id));
         let stored = stored.map_err(|e| failed(e.to_string()))?;
-        let (bytes, pages) = stored.ok_or_else(|| failed("its record is gone".into()))?;
+        let (bytes, pages) = stored.ok_or_else(|| failed("snapshot record is missing".into()))?;
         let record = record::decode_trip(&bytes).map_err(|e| failed(e.0))?;
         let record::TripRecord::Map { map, .. } = record else {
-            return Err(failed("its record says that it is fenced".into()));
+            return Err(failed("snapshot record is marked as fenced".into()));
         };
         let mut broken = None;
         let earlier = |number| {

@@ -95,14 +95,14 @@ pub(crate) fn encode_fenced(why: &str) -> Vec<u8> {
 pub(crate) fn decode_trip(bytes: &[u8]) -> Result<TripRecord<'_>, BadRecord> {
     let bad = |why: &str| BadRecord(format!("a trip record {why}"));
     let (&[version, kind], mut rest) =
-        bytes.split_first_chunk::<2>().ok_or_else(|| bad("is cut off"))?;
+        bytes.split_first_chunk::<2>().ok_or_else(|| bad("is truncated"))?;
     if version != VERSION {
         return Err(bad("has an unknown version"));
     }
     match kind {
         FENCED => std::str::from_utf8(rest)
             .map(TripRecord::Fenced)
-            .map_err(|_| bad("gives no reason for its fence")),
+            .map_err(|_| bad("has a fence reason that is not UTF-8")),
         MAP if rest.len() >= 17 + Tally::BYTES => {
             let idle = rest.get_u8() == 1;
             let position = LogPosition::from_packed(rest.get_u64_le());
@@ -111,7 +111,7 @@ pub(crate) fn decode_trip(bytes: &[u8]) -> Result<TripRecord<'_>, BadRecord> {
             let passive = Passive { position, digest, tally };
             Ok(TripRecord::Map { passive, idle, map: rest })
         }
-        _ => Err(bad("is cut off or of an unknown kind")),
+        _ => Err(bad("is truncated or has an unknown kind")),
     }
 }
 
@@ -121,7 +121,7 @@ pub(crate) fn decode_map(
     pages: codec::PageStore<'_>,
 ) -> Result<SeatMap, BadRecord> {
     let map = codec::decode_state_with(bytes, layouts, pages);
-    map.map_err(|e| BadRecord(format!("a seat map: {e}")))
+    map.map_err(|e| BadRecord(format!("cannot decode seat map: {e}")))
 }
 
 pub(crate) fn encode_layout(layout: &Layout) -> Vec<u8> {
@@ -136,7 +136,7 @@ pub(crate) fn decode_layout(bytes: &[u8]) -> Result<Layout, BadRecord> {
     if version != VERSION {
         return Err(BadRecord("a layout record has an unknown version".into()));
     }
-    codec::decode_layout(rest).map_err(|e| BadRecord(format!("a layout: {e}")))
+    codec::decode_layout(rest).map_err(|e| BadRecord(format!("cannot decode layout: {e}")))
 }
 
 #[derive(prost::Message)]

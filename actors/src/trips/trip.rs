@@ -157,8 +157,12 @@ impl Trip {
     }
 
     /// Runs a query on the seat map with the change journal attached.
-    pub(crate) fn look<T>(&mut self, journal: &mut Journal, look: impl FnOnce(&SeatMap) -> T) -> T {
-        self.map.with_journal(journal, |map| look(&*map))
+    pub(crate) fn query<T>(
+        &mut self,
+        journal: &mut Journal,
+        query: impl FnOnce(&SeatMap) -> T,
+    ) -> T {
+        self.map.with_journal(journal, |map| query(&*map))
     }
 
     /// Returns the idempotency pages for the next snapshot.
@@ -181,9 +185,9 @@ impl Trip {
 }
 
 /// Runs a closure and converts a panic into an error.
-pub(crate) fn guarded<T>(turn: impl FnOnce() -> T) -> Result<T, Panicked> {
+pub(crate) fn guarded<T>(run: impl FnOnce() -> T) -> Result<T, Panicked> {
     // Unwind safety: a partially updated trip is fenced and never used again.
-    catch_unwind(AssertUnwindSafe(turn)).map_err(|panic| {
+    catch_unwind(AssertUnwindSafe(run)).map_err(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
         Panicked(text.unwrap_or("a panic without a message").to_owned())

@@ -29,17 +29,17 @@ async fn a_follower_drops_deadlines_that_are_over_and_keeps_those_that_it_may_ha
     assert!(is_held(&rig.hold(1, "1A").await));
     let hold = CommandId::from_u128(1).unwrap().into();
     rig.ask(2, CommandBody::Release(Release { hold })).await;
-    rig.hands.0.store(60_000 + FOLLOWER_EXPIRY_LAG_MS, Ordering::SeqCst);
+    rig.time.0.store(60_000 + FOLLOWER_EXPIRY_LAG_MS, Ordering::SeqCst);
     open("much-later").await;
     // Its clock runs ahead while it follows.
     rig.log.leads.store(false, Ordering::SeqCst);
-    rig.hands.0.fetch_add(10 * FOLLOWER_EXPIRY_LAG_MS, Ordering::SeqCst);
+    rig.time.0.fetch_add(10 * FOLLOWER_EXPIRY_LAG_MS, Ordering::SeqCst);
     let entries = rig.entries();
     assert_eq!(rig.handle.count().await.deadlines, 2);
     rig.wait_for("one is dropped", async |rig| rig.handle.count().await.deadlines == 1).await;
     assert_eq!((rig.handle.count().await.live_holds, rig.entries()), (1, entries));
 
-    rig.hands.0.fetch_sub(10 * FOLLOWER_EXPIRY_LAG_MS, Ordering::SeqCst);
+    rig.time.0.fetch_sub(10 * FOLLOWER_EXPIRY_LAG_MS, Ordering::SeqCst);
     rig.log.leads.store(true, Ordering::SeqCst);
     rig.wait_for("the hold expires", async |rig| rig.handle.count().await.live_holds == 0).await;
 }
@@ -69,7 +69,7 @@ async fn commands_wait_for_a_leader_and_are_carried_out_where_it_is_this_one() {
 async fn a_new_leader_goes_on_from_stamps_that_it_has_not_applied() {
     let (rig, asked) = asked_without_a_leader().await;
     let old = Rig::new(DEADLINE).await;
-    old.hands.0.store(rig.hands.monotonic_ms() + 167, Ordering::SeqCst);
+    old.time.0.store(rig.time.monotonic_ms() + 167, Ordering::SeqCst);
     let late = expiry(&old.hold(2, "1B").await);
     rig.log.newest.lock().clone_from(&old.log.newest.lock());
     rig.log.term.store(2, Ordering::SeqCst);
@@ -82,7 +82,7 @@ async fn a_new_leader_goes_on_from_stamps_that_it_has_not_applied() {
 #[tokio::test]
 async fn a_candidate_goes_on_from_them_too() {
     let (rig, old) = (Rig::new(DEADLINE).await, Rig::new(DEADLINE).await);
-    old.hands.0.store(167, Ordering::SeqCst);
+    old.time.0.store(167, Ordering::SeqCst);
     let late = expiry(&old.hold(2, "1B").await);
     rig.log.newest.lock().clone_from(&old.log.newest.lock());
     // Leader for the two checks during admission, candidate at the check before the proposal.
@@ -104,13 +104,13 @@ async fn commands_that_waited_are_sent_to_a_leader_elsewhere() {
 #[tokio::test(start_paused = true)]
 async fn commands_wait_for_a_leader_only_for_a_while_and_those_after_them_not_at_all() {
     let (rig, asked) = asked_without_a_leader().await;
-    let nobody =
+    let no_leader =
         |answer: &Answer| matches!(answer, Answer::Failed(Failure::NotLeader { leader: None }));
     let began = tokio::time::Instant::now();
-    assert!(nobody(&asked.await.unwrap()));
+    assert!(no_leader(&asked.await.unwrap()));
     assert!(began.elapsed() <= Duration::from_millis(MAX_VACANCY_MS));
     let began = tokio::time::Instant::now();
-    assert!(nobody(&rig.hold(2, "1A").await));
+    assert!(no_leader(&rig.hold(2, "1A").await));
     assert_eq!(began.elapsed(), Duration::ZERO);
     rig.log.leads.store(true, Ordering::SeqCst);
     assert!(is_held(&rig.hold(3, "1A").await), "a leader is found without being looked for");
@@ -154,7 +154,7 @@ async fn what_the_log_has_not_taken_is_put_there_again_when_a_quorum_is_heard() 
 #[tokio::test(start_paused = true)]
 async fn a_leader_that_hears_no_quorum_for_long_sends_its_callers_away() {
     let (rig, asked) = asked_while_lapsed().await;
-    rig.hands.0.fetch_add(MAX_VACANCY_MS, Ordering::SeqCst);
+    rig.time.0.fetch_add(MAX_VACANCY_MS, Ordering::SeqCst);
     let answer = asked.await.unwrap();
     assert!(matches!(answer, Answer::Failed(Failure::NotLeader { leader: None })), "{answer:?}");
     let answer = rig.hold(2, "1A").await;

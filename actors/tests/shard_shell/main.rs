@@ -29,14 +29,10 @@ async fn a_refusal_needs_the_log_only_while_the_lease_is_not_confirmed() {
     rig.log.may_answer.store(false, Ordering::SeqCst);
     assert!(is_taken(&rig.hold(3, "1A").await));
     assert_eq!(rig.entries(), before + 1, "a leader that might be deposed asks the log");
-    let (_, measures) = rig.handle.measure().await.unwrap();
-    assert_eq!(
-        (measures.before_log, measures.through_log),
-        (2, 3),
-        "opening the trip is the third"
-    );
-    assert_eq!((measures.entry_commands.sum, measures.entry_commands.counts[0]), (3, 3));
-    let counted: Vec<_> = measures.answers().collect();
+    let (_, metrics) = rig.handle.measure().await.unwrap();
+    assert_eq!((metrics.before_log, metrics.through_log), (2, 3), "opening the trip is the third");
+    assert_eq!((metrics.entry_commands.sum, metrics.entry_commands.counts[0]), (3, 3));
+    let counted: Vec<_> = metrics.answers().collect();
     assert_eq!(counted, [("open", "OK", 1), ("hold", "OK", 2), ("hold", "SEAT_TAKEN", 2)]);
 }
 
@@ -101,7 +97,7 @@ async fn what_cannot_be_read_back_never_enters_the_log_however_little_the_leader
 #[tokio::test]
 async fn a_command_that_nobody_waits_for_any_more_is_not_carried_out() {
     let rig = Rig::new(DEADLINE).await;
-    rig.hands.0.store(500, Ordering::SeqCst);
+    rig.time.0.store(500, Ordering::SeqCst);
     let entries = rig.entries();
     let late = rig.ask_until(500, 1, hold_of("1A")).await;
     assert!(matches!(late, Answer::Failed(Failure::Late)), "{late:?}");
@@ -114,9 +110,9 @@ async fn a_command_that_nobody_waits_for_any_more_is_not_carried_out() {
 async fn the_leader_expires_what_is_due_by_itself() {
     let rig = Rig::new(DEADLINE).await;
     assert!(is_held(&rig.hold(1, "1A").await));
-    rig.hands.0.store(59_000, Ordering::SeqCst);
+    rig.time.0.store(59_000, Ordering::SeqCst);
     assert!(is_taken(&rig.hold(2, "1A").await), "a second before its time it is held");
-    rig.hands.0.store(60_000 + EXPIRY_GRACE_MS, Ordering::SeqCst);
+    rig.time.0.store(60_000 + EXPIRY_GRACE_MS, Ordering::SeqCst);
     rig.wait_for("the hold expires without a command", async |rig| {
         rig.handle.count().await.live_holds == 0
     })
@@ -140,7 +136,7 @@ async fn live_holds_are_counted_as_they_come_and_go() {
     rig.ask(12, CommandBody::Release(Release { hold })).await;
     assert_eq!(live().await, 1);
     // This command expires one hold and creates another.
-    rig.hands.0.store(60_001, Ordering::SeqCst);
+    rig.time.0.store(60_001, Ordering::SeqCst);
     assert!(is_held(&rig.hold(4, "1C").await));
     assert_eq!(live().await, 1);
     let audit = rig.audit().await;
@@ -239,13 +235,13 @@ async fn what_ended_first_is_forgotten_first_where_it_takes_more_memory_than_it_
     };
     // One hold per second, about 200 bytes each.
     for id in 101..=200 {
-        rig.hands.0.fetch_add(1_000, Ordering::SeqCst);
+        rig.time.0.fetch_add(1_000, Ordering::SeqCst);
         let ended = end(id).await;
         assert!(matches!(ended, Answer::Decided { outcome: Ok(_), .. }), "{id}: {ended:?}");
     }
     assert!(rig.handle.count().await.remembered_bytes > 2 * limit, "the last minute is kept");
     rig.wait_for("nothing but the last minute is remembered", async |rig| {
-        rig.hands.0.fetch_add(250, Ordering::SeqCst);
+        rig.time.0.fetch_add(250, Ordering::SeqCst);
         rig.handle.count().await.remembered_bytes <= limit
     })
     .await;
@@ -283,7 +279,7 @@ async fn what_is_due_at_once_expires_in_several_turns() {
     let holds = 2 * EXPIRY_STEP as u64 + 1;
     let rig = rig_of_trips(holds.into()).await;
     let entries = rig.entries();
-    rig.hands.0.store(60_000 + EXPIRY_GRACE_MS, Ordering::SeqCst);
+    rig.time.0.store(60_000 + EXPIRY_GRACE_MS, Ordering::SeqCst);
     rig.wait_for("every hold expires", async |rig| rig.handle.count().await.live_holds == 0).await;
     assert_eq!(rig.handle.measure().await.unwrap().1.expired_holds, holds);
     assert!(rig.entries() >= entries + 3, "{} after {entries}", rig.entries());
@@ -296,7 +292,7 @@ async fn an_audit_sees_every_trip_as_it_was_at_the_mark_whatever_happens_meanwhi
 
     let rig = rig_of_many_trips().await;
     // Every step ends after one trip.
-    rig.hands.1.store(1_000, Ordering::SeqCst);
+    rig.time.1.store(1_000, Ordering::SeqCst);
     let mark = rig.handle.start_audit().await.unwrap();
     let names: Vec<String> = (0..1_000).map(|number| format!("trip-{number}")).collect();
     let holds = names.iter().rev().zip(30_000..);

@@ -53,7 +53,7 @@ async fn a_read_that_finds_too_many_waiting_is_told_so_at_once_and_holds_go_on()
 }
 
 #[tokio::test]
-async fn nobody_looks_for_a_caller_who_has_left() {
+async fn cancelled_reads_are_skipped() {
     let rig = Rig::new(DEADLINE).await;
     let looks = Arc::default();
     drop(rush(&rig, MAX_WAITING_READS, &looks));
@@ -67,7 +67,7 @@ async fn nobody_looks_for_a_caller_who_has_left() {
 async fn a_hold_does_not_wait_for_all_reads_that_came_before_it() {
     let rig = Rig::new(DEADLINE).await;
     // As if every read took a whole step.
-    rig.hands.1.store(READ_STEP_MICROS, Ordering::SeqCst);
+    rig.time.1.store(READ_STEP_MICROS, Ordering::SeqCst);
     let looks = Arc::default();
     let reads = rush(&rig, MAX_WAITING_READS, &looks);
     assert!(is_held(&rig.hold(1, "1A").await));

@@ -95,9 +95,9 @@ impl ShardLog for InstantLog {
 
 /// Elapsed milliseconds, the increment per `monotonic_micros` call, and elapsed microseconds.
 #[derive(Default)]
-pub(crate) struct Hands(pub(crate) AtomicU64, pub(crate) AtomicU64, AtomicU64);
+pub(crate) struct ManualClock(pub(crate) AtomicU64, pub(crate) AtomicU64, AtomicU64);
 
-impl Clock for Hands {
+impl Clock for ManualClock {
     fn wall_ms(&self) -> u64 {
         1_000_000
     }
@@ -135,7 +135,7 @@ impl AnswerSink for One {
 pub(crate) struct Rig {
     pub(crate) handle: ShardHandle,
     pub(crate) log: Arc<InstantLog>,
-    pub(crate) hands: Arc<Hands>,
+    pub(crate) time: Arc<ManualClock>,
     pub(crate) snapshots: raft::snapshot::ShardSnapshots,
     _dir: tempfile::TempDir,
 }
@@ -150,10 +150,10 @@ impl Rig {
         let (store, _) = SnapshotStore::open(dir.path()).unwrap();
         let snapshots = store.shard(0, |_| true).unwrap();
         let (root, _) = Root::spawn(None, Root, ()).await.unwrap();
-        let hands = Arc::new(Hands::default());
+        let time = Arc::new(ManualClock::default());
         let settings = ShardSettings {
             shard: ShardId::new(0),
-            clock: hands.clone(),
+            clock: time.clone(),
             snapshots: snapshots.clone(),
             first_proposal: 1,
             passivate_after,
@@ -174,7 +174,7 @@ impl Rig {
             newest: parking_lot::Mutex::default(),
         });
         handle.attach(log.clone());
-        let rig = Self { handle, log, hands, snapshots, _dir: dir };
+        let rig = Self { handle, log, time, snapshots, _dir: dir };
         let open = rig.ask(99, CommandBody::Open(Arc::new(trip()))).await;
         assert!(matches!(
             open,
@@ -220,8 +220,8 @@ impl Rig {
             let (trip, waiter) = (TripId::new(trip).unwrap(), Waiter { sink, tag: 0 });
             (CommandRequest { trip, command, waiter, resent: false, wanted_until_ms }, answer)
         };
-        let (asks, answers): (_, Vec<_>) = commands.into_iter().map(ask).unzip();
-        self.handle.admit(asks);
+        let (requests, answers): (_, Vec<_>) = commands.into_iter().map(ask).unzip();
+        self.handle.admit(requests);
         let answers = futures::future::try_join_all(answers);
         tokio::time::timeout(DEADLINE, answers).await.unwrap().unwrap()
     }
@@ -257,7 +257,7 @@ impl Rig {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        assert!(tokio::time::timeout(DEADLINE, until_it_holds).await.is_ok(), "never: {what}");
+        assert!(tokio::time::timeout(DEADLINE, until_it_holds).await.is_ok(), "timed out: {what}");
     }
 }
 
