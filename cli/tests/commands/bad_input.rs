@@ -126,7 +126,7 @@ fn ids_and_names() -> Vec<Case> {
             USAGE,
             &["token", "cannot be sent"],
         ),
-        case("no shard", "cluster transfer-leader 99", USAGE, &["shard 99", "has 3"]),
+        case("no shard", "cluster transfer-leader 99", USAGE, &["shard 99", "count is 3"]),
     ]
 }
 

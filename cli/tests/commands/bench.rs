@@ -26,7 +26,7 @@ fn every_client_mode_is_measured_and_reported() {
     let how = ["--loads", "2x32", "--rounds", "2", "--duration", "1s", "-o", "json"];
     let systems = ["--systems", "seatgrid,seatgrid-batch,seatgrid-unary,null,null-unary"];
     let results = json(&seatgrid(&[&work[..], &how, &systems, &kept].concat()));
-    assert_eq!(results["no trial may fail"], serde_json::json!([]), "nobody's turn failed");
+    assert_eq!(results["absent"], serde_json::json!([]), "no trial may fail");
     let rows = results["rows"].as_array().unwrap();
     let callers: Vec<&str> = rows.iter().map(|row| row["caller"].as_str().unwrap()).collect();
     assert_eq!(callers, ["pipeline", "batch", "unary", "pipeline", "unary"]);
