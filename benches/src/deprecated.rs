@@ -66,13 +66,13 @@ pub type Metronome = crate::pace::Ticker;
 #[deprecated(note = "use `cost::CpuTicks`")]
 pub type Processors = crate::cost::CpuTicks;
 
-/// Former name of [`crate::systems::postgres::SqlStrategy`].
-#[deprecated(note = "use `systems::postgres::SqlStrategy`")]
-pub type Way = crate::systems::postgres::SqlStrategy;
+/// Former name of [`crate::systems::postgres::SqlStrategy`] (deprecated).
+// Re-exported because variants cannot be imported through a type alias.
+pub use crate::systems::postgres::SqlStrategy as Way;
 
-/// Former name of [`crate::systems::redis::RedisStrategy`].
-#[deprecated(note = "use `systems::redis::RedisStrategy`")]
-pub type Asking = crate::systems::redis::RedisStrategy;
+/// Former name of [`crate::systems::redis::RedisStrategy`] (deprecated).
+// Re-exported because variants cannot be imported through a type alias.
+pub use crate::systems::redis::RedisStrategy as Asking;
 
 impl Target {
     /// Former name of [`Target::run_trial`].

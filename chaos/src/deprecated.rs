@@ -40,9 +40,9 @@ pub type Life = crate::sim::network::Incarnation;
 #[deprecated(note = "renamed to `Endpoint`")]
 pub type Shown = crate::sim::node::Endpoint;
 
-/// Former name of [`crate::sim::RunMode`].
-#[deprecated(note = "renamed to `RunMode`")]
-pub type Manner = crate::sim::RunMode;
+/// Former name of [`crate::sim::RunMode`] (deprecated).
+// Re-exported because variants cannot be imported through a type alias.
+pub use crate::sim::RunMode as Manner;
 
 /// Former name of [`crate::sim::fault::ALL_FAULTS`].
 #[deprecated(note = "renamed to `ALL_FAULTS`")]

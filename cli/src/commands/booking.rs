@@ -138,11 +138,11 @@ impl Show for Outcome {
         let reacquired = self.reacquired == Some(true);
         let done = if reacquired { "confirmed (seats reacquired)" } else { self.done };
         pairs(&[
-            ("result", done.to_owned()),
+            ("done", done.to_owned()),
             ("id", self.id.clone().unwrap_or_default()),
             ("until", self.until_ms.map(unix_ms_text).unwrap_or_default()),
             ("fence", self.fence.map(|fence| fence.to_string()).unwrap_or_default()),
-            ("remaining", self.left.map(|left| left.to_string()).unwrap_or_default()),
+            ("left", self.left.map(|left| left.to_string()).unwrap_or_default()),
         ])
     }
 }
