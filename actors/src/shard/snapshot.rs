@@ -87,8 +87,6 @@ impl Shard {
         let mut records = Vec::new();
         if from == 0 {
             self.snapshot_throttle = SnapshotThrottle::default();
-            let shard = record::encode_shard(self.clock.newest(), self.version);
-            records.push(Changed::new(record::SHARD_KEY.to_vec(), shard));
         }
         let trips = self.directory.cells().len();
         let mut number = from as usize;
@@ -106,7 +104,9 @@ impl Shard {
             let pause = self.snapshot_throttle.pause(bytes);
             return RecordStep { records, next: Some(next), pause };
         }
-        // Write layouts last, so that they cover every trip written above.
+        // The cluster version and the layouts come last, so that they cover every trip above.
+        let shard = record::encode_shard(self.clock.newest(), self.version);
+        records.push(Changed::new(record::SHARD_KEY.to_vec(), shard));
         for (layout, recorded) in self.directory.layouts.iter_mut() {
             if *recorded != Recorded::Yes {
                 *recorded = Recorded::Writing;

@@ -1,7 +1,7 @@
 //! Optional fields of a hold, stored as protobuf.
 //!
 //! A field added to [`HoldOptions`] is logged, fingerprinted and snapshotted without further code.
-//! Tags are never reused.
+//! Tags are never reused, and each release that adds fields needs a new [`ClusterVersion`].
 
 use std::fmt;
 
