@@ -16,6 +16,12 @@ pub const DOMAIN: &str = "seatgrid.dev";
 /// Metadata key of a unary error that carries the encoded [`Problem`] itself.
 pub const PROBLEM_KEY: &str = "seatgrid-problem-bin";
 
+// gRPC's C core rejects trailers above 8 KiB, and messages can quote any amount of the request.
+const MAX_MESSAGE_BYTES: usize = 1_024;
+const MAX_FIELD_BYTES: usize = 128;
+/// The status message is sent three times, once percent-encoded at up to triple its size.
+const MAX_STATUS_MESSAGE_BYTES: usize = 256;
+
 impl Problem {
     /// Creates a problem with a human-readable message.
     #[must_use]
@@ -40,24 +46,27 @@ impl Problem {
     }
 
     /// Converts to a gRPC status with `ErrorInfo`, other applicable `google.rpc` details, and the
-    /// encoded problem under [`PROBLEM_KEY`].
+    /// encoded problem under [`PROBLEM_KEY`]. Long text is truncated to fit in 8 KiB of trailers.
     #[must_use]
-    pub fn into_status(self) -> Status {
+    pub fn into_status(mut self) -> Status {
+        self.message = truncate(self.message, MAX_MESSAGE_BYTES);
+        self.field = truncate(self.field, MAX_FIELD_BYTES);
+        let message = truncate(self.sentence(), MAX_STATUS_MESSAGE_BYTES);
         let row = meaning(self.code());
         let mut details = ErrorDetails::new();
         details.set_error_info(row.name, DOMAIN, self.metadata());
         if !self.field.is_empty() {
-            details.add_bad_request_violation(self.field.clone(), self.sentence());
+            details.add_bad_request_violation(self.field.clone(), &message);
         }
         if row.actor == Actor::Buyer {
             for seat in &self.blocking {
-                details.add_precondition_failure_violation(row.name, &seat.seat, self.sentence());
+                details.add_precondition_failure_violation(row.name, &seat.seat, "not free");
             }
         }
         if self.retry_after_ms > 0 {
             details.set_retry_info(Some(Duration::from_millis(self.retry_after_ms)));
         }
-        let mut status = Status::with_error_details(row.grpc, self.sentence(), details);
+        let mut status = Status::with_error_details(row.grpc, message, details);
         let encoded = tonic::metadata::MetadataValue::from_bytes(&self.encode_to_vec());
         status.metadata_mut().insert_bin(PROBLEM_KEY, encoded);
         status
@@ -99,6 +108,14 @@ impl Problem {
     }
 }
 
+fn truncate(mut text: String, max_bytes: usize) -> String {
+    if text.len() > max_bytes {
+        text.truncate(text.floor_char_boundary(max_bytes - '…'.len_utf8()));
+        text.push('…');
+    }
+    text
+}
+
 fn nearest_code(status: &Status) -> Code {
     match status.code() {
         // tonic reports its own timeout as CANCELLED.
@@ -115,7 +132,7 @@ fn nearest_code(status: &Status) -> Code {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::pb::{BlockingSeat, LeaderHint};
+    use crate::pb::{BlockingSeat, LeaderHint, Legs, Position};
 
     #[test]
     fn a_problem_survives_the_way_through_a_status() {
@@ -145,5 +162,32 @@ mod tests {
     fn the_transports_own_timer_is_a_deadline() {
         let status = Status::cancelled("Timeout expired");
         assert_eq!(Problem::from_status(&status).code(), Code::DeadlineExceeded);
+    }
+
+    #[test]
+    fn the_largest_error_fits_in_8_kib_of_trailers() {
+        let (name, long) = ("é".repeat(16), "é".repeat(10_000));
+        let legs = Some(Legs { from: 1_023, to: 1_024 });
+        let endpoint = "http://[ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff]:65535".into();
+        let problem = Problem {
+            field: long.clone(),
+            blocking: vec![BlockingSeat { seat: name.clone(), legs, state: 5 }; 16],
+            alternatives: vec![name; 4],
+            leader: Some(LeaderHint { shard: u32::MAX, node_id: u64::MAX, endpoint }),
+            position: Some(Position { shard: u32::MAX, index: u64::MAX }),
+            retry_at_ms: u64::MAX,
+            retry_after_ms: u64::MAX,
+            fence: u64::MAX,
+            requested: u64::MAX,
+            available: u64::MAX,
+            ..Problem::new(Code::SeatTaken, long)
+        };
+        let status = problem.clone().into_status();
+        assert_eq!(Problem::from_status(&status).blocking, problem.blocking);
+        let response = status.into_http::<()>();
+        // HTTP/2 counts 32 bytes per field. The margin is for `:status`, `date` and proxies.
+        let fields = response.headers().iter();
+        let bytes: usize = fields.map(|(key, value)| key.as_str().len() + value.len() + 32).sum();
+        assert!(bytes <= 8_192 - 512, "{bytes} bytes");
     }
 }
