@@ -4,6 +4,7 @@
 //! - [`ids`] and [`limits`]: validated newtypes and protocol limits.
 //! - [`ring`]: consistent hashing of trips to shards and shards to nodes.
 //! - [`code`] and [`problem`]: error codes and their gRPC and HTTP representations.
+//! - [`metadata`]: request metadata of unary calls.
 //! - [`codec`]: server-side decoding with a memory limit.
 //! - [`pipeline`]: incremental encoding and decoding for the `Pipeline` RPC.
 //! - [`spans`]: names of the tracing spans along a hold's path.
@@ -15,6 +16,7 @@ pub mod codec;
 mod deprecated;
 pub mod ids;
 pub mod limits;
+pub mod metadata;
 pub mod pb;
 pub mod pipeline;
 pub mod problem;

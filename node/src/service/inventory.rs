@@ -9,6 +9,7 @@ use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use proto::limits::MAX_PAGE_SIZE;
+use proto::metadata::is_resent;
 use proto::pb::inventory_server::Inventory;
 use proto::pb::pipeline_command::Command as Wire;
 use proto::pb::pipeline_reply::Reply;
@@ -42,7 +43,7 @@ impl InventoryService {
         let arrived_at = Instant::now();
         let open = OpenCall::of(&mut request);
         debug_assert!(open.is_some(), "every call arrives over a `Connection`");
-        let (resent, wire) = (is_resent(&request), request.into_inner());
+        let (resent, wire) = (is_resent(request.metadata()), request.into_inner());
         let routed = wire::route(wire).map_err(Problem::into_status)?;
         let hold = if is_followed() { spans::arrived(&routed) } else { None };
         let injection = self.node.faults.evaluate(&routed);
@@ -90,14 +91,6 @@ impl InventoryService {
             .map(Response::new)
             .map_err(Problem::into_status)
     }
-}
-
-/// Metadata that gRPC libraries set on automatic retries: the number of earlier attempts.
-const ATTEMPTS_KEY: &str = "grpc-previous-rpc-attempts";
-
-/// Whether the call is a retry.
-fn is_resent<T>(request: &Request<T>) -> bool {
-    request.metadata().get(ATTEMPTS_KEY).is_some_and(|attempts| attempts != "0")
 }
 
 /// The internal error for a reply of the wrong type.

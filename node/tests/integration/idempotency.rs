@@ -33,10 +33,10 @@ fn told<T: Message>(answer: Result<Response<T>, Status>) -> Result<Told, Code> {
     }
 }
 
-/// A request that carries its number of previous attempts.
+/// A request that is marked as a retry.
 fn again<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
-    request.metadata_mut().insert("grpc-previous-rpc-attempts", "1".parse().unwrap());
+    request.metadata_mut().insert("seatgrid-resent", "1".parse().unwrap());
     request
 }
 
