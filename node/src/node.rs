@@ -1,5 +1,6 @@
 //! Node startup and shutdown.
 
+use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,9 +25,15 @@ use tokio::net::{TcpListener, TcpSocket};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
+use tonic::body::Body;
+use tonic::codec::CompressionEncoding::Gzip;
+use tonic::codegen::http::{Request, Response};
+use tonic::service::Routes;
 use tonic::transport::server::TcpIncoming;
 use tonic::transport::{Server, server::Router};
 use tonic_health::pb::health_server::HealthServer;
+use tower::layer::util::{Identity as NoLayer, Stack};
+use tower::{Layer, Service};
 use tracing::{info, warn};
 
 use crate::clock::SystemClock;
@@ -40,7 +47,7 @@ use crate::net::dial_overrides::DialOverrides;
 use crate::replication::snapshots;
 use crate::replication::threads::ReplicationThreads;
 use crate::service::{
-    ChangesService, ClusterService, FaultsService, HealthService, inventory_server,
+    CallLimitsLayer, ChangesService, ClusterService, FaultsService, HealthService, inventory_server,
 };
 use crate::shards::{Shard, Shards};
 use crate::state::{NodeState, closed};
@@ -373,27 +380,32 @@ fn stop_when_the_log_fails(raft: &RaftNode<ShardMachine>, failed: mpsc::Sender<S
     });
 }
 
-fn client_services(state: &NodeState) -> Result<Router, StartError> {
+fn client_services(
+    state: &NodeState,
+) -> Result<Router<Stack<CallLimitsLayer, NoLayer>>, StartError> {
     let reflection = || {
         tonic_reflection::server::Builder::configure()
             .register_encoded_file_descriptor_set(pb::DESCRIPTORS)
             .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
     };
     let failed = |e: tonic_reflection::server::Error| StartError::Service(e.to_string());
-    let changes = ChangesService::new(state.clone());
+    let changes = pb::changes_server::ChangesServer::new(ChangesService::new(state.clone()));
+    let cluster = pb::cluster_server::ClusterServer::new(ClusterService::new(state.clone()));
+    let faults = pb::faults_server::FaultsServer::new(FaultsService::new(state.clone()));
     Ok(Server::builder()
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
         .max_frame_size(FRAME_BYTES)
         .max_concurrent_streams(Some(MAX_STREAMS_PER_CONNECTION))
         .http2_keepalive_interval(Some(Duration::from_secs(10)))
-        .add_service(inventory_server(state.clone()))
-        .add_service(pb::changes_server::ChangesServer::new(changes))
-        .add_service(pb::cluster_server::ClusterServer::new(ClusterService::new(state.clone())))
-        .add_service(pb::faults_server::FaultsServer::new(FaultsService::new(state.clone())))
-        .add_service(HealthServer::new(HealthService::new(state.clone())))
-        .add_service(reflection().build_v1().map_err(failed)?)
-        .add_service(reflection().build_v1alpha().map_err(failed)?))
+        .layer(CallLimitsLayer)
+        .add_service(inventory_server(state.clone()).accept_compressed(Gzip))
+        .add_service(changes.accept_compressed(Gzip))
+        .add_service(cluster.accept_compressed(Gzip))
+        .add_service(faults.accept_compressed(Gzip))
+        .add_service(HealthServer::new(HealthService::new(state.clone())).accept_compressed(Gzip))
+        .add_service(reflection().build_v1().map_err(failed)?.accept_compressed(Gzip))
+        .add_service(reflection().build_v1alpha().map_err(failed)?.accept_compressed(Gzip)))
 }
 
 /// A bound socket that does not listen yet. Until it does, connections are refused and another
@@ -424,13 +436,21 @@ impl Address {
 }
 
 /// Starts a gRPC server on the runtime `on`.
-fn serve(
+fn serve<L>(
     tasks: &mut JoinSet<()>,
     on: &Handle,
-    services: Router,
+    services: Router<L>,
     at: Address,
     closing: watch::Receiver<bool>,
-) -> Result<(), StartError> {
+) -> Result<(), StartError>
+where
+    L: Layer<Routes> + Send + 'static,
+    L::Service: Service<Request<Body>, Response = Response<Body>, Error = Infallible>
+        + Clone
+        + Send
+        + 'static,
+    <L::Service as Service<Request<Body>>>::Future: Send,
+{
     let address = at.address;
     let _entered = on.enter();
     // `Server::tcp_nodelay` does not apply to a custom incoming stream.

@@ -1,5 +1,6 @@
 //! The gRPC services. Handlers decode, route, call a shard and encode; they contain no seat rules.
 
+mod call_limits;
 mod changes;
 mod cluster;
 mod faults;
@@ -9,6 +10,7 @@ mod pipeline;
 mod reply_sinks;
 mod spans;
 
+pub(crate) use call_limits::CallLimitsLayer;
 pub(crate) use changes::ChangesService;
 pub(crate) use cluster::ClusterService;
 pub(crate) use faults::FaultsService;

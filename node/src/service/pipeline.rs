@@ -21,6 +21,7 @@ use tokio::sync::mpsc;
 use tonic::{Status, Streaming};
 use tracing::debug;
 
+use super::call_limits::decoding_problem;
 use super::reply_sinks::{Queue, StreamSink, put, tagged};
 use super::spans;
 use crate::faults::{Faults, Injection, Late, overloaded};
@@ -139,7 +140,8 @@ impl Admission {
 impl Reader {
     async fn run(self, mut requests: Inbound) {
         while let Some(request) = requests.next().await {
-            let refused = request.and_then(|commands| self.admit(commands));
+            let typed = |status| decoding_problem(&status).map_or(status, Problem::into_status);
+            let refused = request.map_err(typed).and_then(|commands| self.admit(commands));
             if let Err(status) = &refused {
                 debug!(%status, "pipeline stream failed");
             }

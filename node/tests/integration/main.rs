@@ -7,6 +7,7 @@
 mod support;
 
 mod bad_input;
+mod call_limits;
 mod cluster;
 mod corruption;
 mod decode_limits;

@@ -1,0 +1,64 @@
+//! Deadlines, compression and message sizes, as a third-party client sees them.
+
+use proto::limits::MAX_REQUEST_BYTES;
+use proto::pb::pipeline_command::Command as Wire;
+use proto::pb::{self, Code, Problem};
+use tokio::net::TcpStream;
+use tonic::Status;
+use tonic::codec::CompressionEncoding::Gzip;
+use tonic::codegen::http::Request;
+
+use crate::support::{Cluster, hold_request};
+
+/// Starts a `Hold` over plain HTTP/2, which has no client-side timer, and waits for its error.
+async fn raw_hold(cluster: &Cluster, header: (&str, &str), body: &'static [u8]) -> Status {
+    let socket = TcpStream::connect(cluster.config.member(1).unwrap().client.get_ref()).await;
+    let (client, connection) = h2::client::handshake(socket.unwrap()).await.unwrap();
+    tokio::spawn(connection);
+    let request = Request::post(format!("{}/seatgrid.v1.Inventory/Hold", cluster.endpoint(1)))
+        .header("content-type", "application/grpc")
+        .header(header.0, header.1)
+        .body(());
+    let mut client = client.ready().await.unwrap();
+    let (response, mut stream) = client.send_request(request.unwrap(), false).unwrap();
+    // The deadline may already have ended the stream.
+    let _ = stream.send_data(body.into(), false);
+    Status::from_header_map(response.await.unwrap().headers()).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_expired_deadline_and_corrupt_gzip_are_typed_errors() {
+    let cluster = Cluster::start().await;
+    // The message stays incomplete, so only the deadline can end the call.
+    let expired = raw_hold(&cluster, ("grpc-timeout", "50m"), b"\0").await;
+    assert_eq!(expired.code(), tonic::Code::DeadlineExceeded, "{expired:?}");
+    let corrupt = raw_hold(&cluster, ("grpc-encoding", "gzip"), b"\x01\0\0\0\x03bad").await;
+    assert_eq!(corrupt.code(), tonic::Code::InvalidArgument, "{corrupt:?}");
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn gzip_is_accepted_within_the_size_limit() {
+    let cluster = Cluster::start().await;
+    cluster.open("trip", 4).await;
+    let held = cluster.call(|client| async move {
+        client.send_compressed(Gzip).hold(hold_request("trip", 1, "1A")).await
+    });
+    held.await.unwrap();
+
+    let hold = hold_request("trip", 2, &"x".repeat(MAX_REQUEST_BYTES));
+    let command =
+        pb::PipelineCommand { command: Some(Wire::Hold(hold.clone())), ..Default::default() };
+    let plain = cluster.inventory(1).await;
+    for mut client in [plain.clone(), plain.send_compressed(Gzip)] {
+        let unary = client.hold(hold.clone()).await.unwrap_err();
+        let request = pb::PipelineRequest { commands: vec![command.clone()] };
+        let replies = client.pipeline(futures::stream::iter([request])).await.unwrap();
+        let streamed = replies.into_inner().message().await.unwrap_err();
+        for status in [unary, streamed] {
+            assert_eq!(status.code(), tonic::Code::InvalidArgument, "{status:?}");
+            assert_eq!(Problem::from_status(&status).code(), Code::TooLarge);
+        }
+    }
+    cluster.stop().await;
+}
