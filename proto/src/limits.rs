@@ -26,6 +26,9 @@ pub const MAX_BATCH_COMMANDS: usize = 64;
 /// Maximum trips per page of `ListTrips`.
 pub const MAX_PAGE_SIZE: u32 = 1_000;
 
+/// Maximum seats per page of `GetTrip`. A seat takes under 150 bytes, so a page fits in 4 MiB.
+pub const MAX_SEAT_PAGE_SIZE: u32 = 20_000;
+
 /// HTTP/2 stream window, large enough that a pipeline does not stall on window updates.
 pub const STREAM_WINDOW_BYTES: u32 = 4 << 20;
 

@@ -43,6 +43,7 @@ impl Client {
             mode: read_mode(view.stale).into(),
             seats: view.seats,
             legs: view.legs.map(legs),
+            ..Default::default()
         };
         let call = |node: Arc<Node>, left| {
             let request = request.clone();

@@ -51,7 +51,7 @@ impl Changes for ChangesService {
 fn encode(event: WatchEvent, trip: &TripId, shard: ShardId) -> Result<pb::WatchResponse, Status> {
     let event = match event {
         WatchEvent::Snapshot(map) => {
-            let view = wire::trip_view(&map, trip, shard, Span::Whole, true);
+            let view = wire::trip_view(&map, trip, shard, Span::Whole, 0..u32::MAX);
             Event::Snapshot(view.map_err(Problem::into_status)?)
         }
         WatchEvent::Change(change, layout) => Event::Change(wire::change(&change, shard, &layout)),

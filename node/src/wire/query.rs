@@ -1,8 +1,11 @@
 //! Validates read requests and turns them into queries on a seat map.
 
+use std::ops::Range;
+
 use actors::ids::TripId;
 use actors::seat_map::SeatMap;
 use proto::ids::ShardId;
+use proto::limits::MAX_SEAT_PAGE_SIZE;
 use proto::pb::{self, Problem, ReadMode};
 
 use super::{explain, hold_id, hold_view, legs, trip_id, trip_view};
@@ -31,9 +34,24 @@ pub(crate) fn get_trip(
     request: pb::GetTripRequest,
 ) -> Result<Query<impl ReadFn<pb::GetTripResponse>>, Problem> {
     let (trip, span) = (trip_id(&request.trip_id)?, legs(request.legs)?);
+    let page = seat_page(&request)?;
     let (id, stale) = (trip.clone(), request.mode() == ReadMode::Stale);
-    let read = move |map: &SeatMap, shard| trip_view(map, &id, shard, span, request.seats);
+    let read = move |map: &SeatMap, shard| trip_view(map, &id, shard, span, page);
     Ok(Query { trip, stale, read })
+}
+
+/// The seat numbers to list. A page token is the number of the page's first seat.
+fn seat_page(request: &pb::GetTripRequest) -> Result<Range<u32>, Problem> {
+    let invalid = |_| Problem::invalid("page_token", "must be a response's next_page_token");
+    let start: u32 = match request.page_token.as_str() {
+        "" => 0,
+        token => token.parse().map_err(invalid)?,
+    };
+    Ok(match (request.seats, request.page_size) {
+        (false, _) => 0..0,
+        (true, 0) => start..u32::MAX,
+        (true, size) => start..start.saturating_add(size.min(MAX_SEAT_PAGE_SIZE)),
+    })
 }
 
 /// Queries a hold or booking.

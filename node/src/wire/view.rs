@@ -1,5 +1,7 @@
 //! Converts seat map state to protobuf for reads and watches.
 
+use std::ops::Range;
+
 use actors::ids::{HoldId, Legs, LogPosition, SeatNo};
 use actors::seat_map::{
     Change, ChangeKind, Class, Counts, HoldState, HoldView, LatePolicy, Layout, Places, SeatMap,
@@ -32,13 +34,13 @@ fn resolve(map: &SeatMap, span: Span) -> Result<Legs, Problem> {
     }
 }
 
-/// A trip with its totals, and its seats on request.
+/// A trip with its totals, and the seats whose numbers are in `page`.
 pub(crate) fn trip_view(
     map: &SeatMap,
     trip: &TripId,
     shard: ShardId,
     span: Span,
-    with_seats: bool,
+    page: Range<u32>,
 ) -> Result<pb::GetTripResponse, Problem> {
     let legs = resolve(map, span)?;
     let (view, open) = (map.view(), map.trip());
@@ -51,6 +53,7 @@ pub(crate) fn trip_view(
         })
         .collect();
     let sum = zones.iter().filter_map(|zone| zone.totals).fold(pb::Totals::default(), add);
+    let has_more = !page.is_empty() && (page.end as usize) < open.layout.seats().len();
     Ok(pb::GetTripResponse {
         trip_id: trip.to_string(),
         title: open.title.to_string(),
@@ -62,7 +65,8 @@ pub(crate) fn trip_view(
         closed: view.is_closed(),
         totals: Some(sum),
         zones,
-        seats: if with_seats { seats(map, legs) } else { Vec::new() },
+        next_page_token: if has_more { page.end.to_string() } else { String::new() },
+        seats: seats(map, legs, page),
         live_holds: u32::try_from(view.live_holds()).unwrap_or(u32::MAX),
     })
 }
@@ -150,12 +154,14 @@ fn state(class: Option<Class>) -> pb::SeatState {
     }
 }
 
-fn seats(map: &SeatMap, legs: Legs) -> Vec<pb::SeatInfo> {
+fn seats(map: &SeatMap, legs: Legs, page: Range<u32>) -> Vec<pb::SeatInfo> {
     let layout = &map.trip().layout;
     let zone_name = |zone| layout.zone(zone).map_or_else(String::new, |z| z.name.to_string());
     let states = layout.seats().iter().zip(map.view().seats(legs));
     (0..)
         .zip(states)
+        .skip(page.start as usize)
+        .take(page.len())
         .map(|(number, (seat, class))| {
             let place = layout.place(SeatNo::new(number));
             pb::SeatInfo {

@@ -62,3 +62,32 @@ async fn gzip_is_accepted_within_the_size_limit() {
     }
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn seats_are_listed_in_pages() {
+    let cluster = Cluster::start().await;
+    cluster.open("trip", 8).await;
+    cluster.hold("trip", 1, "2B").await.unwrap();
+    let page = async |page_size, token: &str| {
+        let request = &pb::GetTripRequest {
+            trip_id: "trip".into(),
+            seats: true,
+            page_size,
+            page_token: token.into(),
+            ..Default::default()
+        };
+        cluster.call(|mut client| async move { client.get_trip(request.clone()).await }).await
+    };
+    let all = cluster.trip("trip").await.seats;
+    for size in [1, 3, 4, 8, u32::MAX] {
+        let mut token = String::new();
+        for expected in all.chunks(size as usize) {
+            let found = page(size, &token).await.unwrap();
+            assert_eq!(found.seats, expected);
+            token = found.next_page_token;
+        }
+        assert_eq!(token, "", "pages of {size}");
+    }
+    assert_eq!(page(4, "x").await.unwrap_err().field, "page_token");
+    cluster.stop().await;
+}
