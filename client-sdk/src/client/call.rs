@@ -96,10 +96,12 @@ async fn send(
     Err(failure)
 }
 
-/// Wraps a message in a request with a `grpc-timeout` header.
+/// Wraps a message in a request with a `grpc-timeout` header. Forwarding is disabled, because the
+/// client learns leaders from `NOT_LEADER` replies.
 pub(crate) fn timed<T>(message: T, timeout: Duration) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     request.set_timeout(timeout);
+    proto::metadata::disable_forwarding(request.metadata_mut());
     request
 }
 
@@ -123,4 +125,14 @@ async fn bounded<T>(
         node.health.failure(Instant::now().into_std());
     }
     Err(failure)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unary_calls_opt_out_of_forwarding() {
+        assert!(!proto::metadata::allows_forwarding(timed((), Duration::ZERO).metadata()));
+    }
 }

@@ -102,7 +102,7 @@ impl Service for FaultsService {
             }
             answer => match encode(&self.node.shards, shard.handle.shard(), answer, true) {
                 Wire::Problem(problem) => Err((*problem).into_status()),
-                _ => Err(super::inventory::reply_mismatch()),
+                _ => Err(super::inventory::reply_mismatch().into_status()),
             },
         }
     }
@@ -128,7 +128,7 @@ async fn change_leaders(node: NodeState, fault: u64) {
 }
 
 /// Simulates a lost reply by stalling the call for `longest`.
-pub(super) async fn stall(longest: Duration) -> Status {
+pub(super) async fn stall(longest: Duration) -> Problem {
     tokio::time::sleep(longest).await;
-    Problem::new(Code::UnknownOutcome, "injected fault: the reply was dropped").into_status()
+    Problem::new(Code::UnknownOutcome, "injected fault: the reply was dropped")
 }

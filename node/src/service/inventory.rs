@@ -17,6 +17,7 @@ use proto::pb::{self, Code, Problem};
 use proto::pipeline::{Commands, Replies};
 use tonic::{Request, Response, Status, Streaming};
 
+use super::forward::{CallKind, Client, Forwarder};
 use super::reply_sinks::{UnarySink, encode};
 use super::{pipeline, spans};
 use crate::faults::{self, Injection, LOST_REPLY_TIMEOUT};
@@ -31,24 +32,22 @@ const DEFAULT_PAGE_SIZE: u32 = 100;
 /// Serves `seatgrid.v1.Inventory`.
 pub(crate) struct InventoryService {
     node: NodeState,
+    forwarder: Forwarder,
 }
 
 impl InventoryService {
     pub(crate) fn new(node: NodeState) -> Self {
-        Self { node }
+        Self { forwarder: Forwarder::new(node.clone()), node }
     }
 
-    /// Sends a command to its shard and waits for the reply.
-    async fn execute(&self, mut request: Request<Wire>) -> Result<Reply, Status> {
+    /// Sends a command to its local shard and waits for the reply.
+    async fn execute(&self, wire: Wire, resent: bool) -> Result<Reply, Problem> {
         let arrived_at = Instant::now();
-        let open = OpenCall::of(&mut request);
-        debug_assert!(open.is_some(), "every call arrives over a `Connection`");
-        let (resent, wire) = (is_resent(request.metadata()), request.into_inner());
-        let routed = wire::route(wire).map_err(Problem::into_status)?;
+        let routed = wire::route(wire)?;
         let hold = if is_followed() { spans::arrived(&routed) } else { None };
         let injection = self.node.faults.evaluate(&routed);
         if injection == Some(Injection::Overloaded) {
-            return Err(faults::overloaded().into_status());
+            return Err(faults::overloaded());
         }
         let shard = self.node.shards.of(&routed.trip);
         if let Some(hold) = hold {
@@ -60,8 +59,8 @@ impl InventoryService {
         // The gRPC deadline is enforced by dropping this future.
         let wanted_until_ms = NEVER;
         shard.handle.admit(vec![CommandRequest { trip, command, waiter, resent, wanted_until_ms }]);
-        let stopped = || Problem::new(Code::ShuttingDown, "the node is stopping").into_status();
-        let answer = answer.await.map_err(|_| stopped())?;
+        let why = "the node stopped while the command was in flight; retry with the same id";
+        let answer = answer.await.map_err(|_| Problem::new(Code::UnknownOutcome, why))?;
         match injection {
             Some(Injection::Late(by)) => tokio::time::sleep(by).await,
             Some(Injection::Lost) => return Err(super::faults::stall(LOST_REPLY_TIMEOUT).await),
@@ -72,7 +71,7 @@ impl InventoryService {
             spans::replied(hold, answer.code());
         }
         match encode(&self.node.shards, shard.handle.shard(), answer, true) {
-            Reply::Problem(problem) => Err((*problem).into_status()),
+            Reply::Problem(problem) => Err(*problem),
             reply => Ok(reply),
         }
     }
@@ -81,40 +80,57 @@ impl InventoryService {
     async fn run_query<T: Send + 'static>(
         &self,
         query: Result<Query<impl ReadFn<T>>, Problem>,
-    ) -> Result<Response<T>, Status> {
-        let Query { trip, stale, read } = query.map_err(Problem::into_status)?;
+    ) -> Result<T, Problem> {
+        let Query { trip, stale, read } = query?;
         let handle = &self.node.shards.of(&trip).handle;
         let shard = handle.shard();
         let seen = handle.read(trip, stale, move |map| read(map, shard)).await;
         let hint = |leader| self.node.shards.hint(shard, leader);
         seen.unwrap_or_else(|failure| Err(wire::read_problem(failure, hint)))
-            .map(Response::new)
-            .map_err(Problem::into_status)
     }
 }
 
 /// The internal error for a reply of the wrong type.
-pub(super) fn reply_mismatch() -> Status {
-    Problem::new(Code::Internal, "the reply type does not match the command").into_status()
+pub(super) fn reply_mismatch() -> Problem {
+    Problem::new(Code::Internal, "the reply type does not match the command")
 }
 
-/// Generates the unary handlers. `async_trait` expands before this macro, so the signatures are
-/// written in their desugared form.
+fn respond<T>(result: Result<T, Problem>) -> Result<Response<T>, Status> {
+    result.map(Response::new).map_err(Problem::into_status)
+}
+
+fn read_kind(mode: pb::ReadMode) -> CallKind {
+    if mode == pb::ReadMode::Stale { CallKind::StaleRead } else { CallKind::Read }
+}
+
+/// Generates the command handlers. `{ field }` names the response field that wraps the reply.
+/// `async_trait` expands before this macro, so the signatures are written in their desugared form.
 macro_rules! unary {
-    ($($method:ident $request:ident $wire:ident => $reply:ident $response:ident;)*) => {$(
+    ($(
+        $method:ident $request:ident $wire:ident
+            => $reply:ident $response:ident $({ $field:ident })?;
+    )*) => {$(
         fn $method<'life0, 'async_trait>(
             &'life0 self,
-            request: Request<pb::$request>,
+            mut request: Request<pb::$request>,
         ) -> BoxFuture<'async_trait, Result<Response<pb::$response>, Status>>
         where
             'life0: 'async_trait,
             Self: 'async_trait,
         {
             Box::pin(async move {
-                match self.execute(request.map(|body| Wire::$wire(body.into()))).await? {
-                    Reply::$reply(response) => Ok(Response::new(response)),
-                    _ => Err(reply_mismatch()),
-                }
+                let open = OpenCall::of(&mut request);
+                debug_assert!(open.is_some(), "every call arrives over a `Connection`");
+                let trip = &request.get_ref().trip_id;
+                let call = self.forwarder.call(CallKind::Command, trip, &request)?;
+                let local = |body: pb::$request| async move {
+                    let reply = self.execute(Wire::$wire(body.into()), call.resent).await?;
+                    let Reply::$reply(response) = reply else { return Err(reply_mismatch()) };
+                    $(let response = pb::$response { $field: Some(response) };)?
+                    Ok(response)
+                };
+                let remote = |mut to: Client, request| async move { to.$method(request).await };
+                respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
             })
         }
     )*};
@@ -127,6 +143,8 @@ impl Inventory for InventoryService {
     unary! {
         open_trip OpenTripRequest OpenTrip => Opened OpenTripResponse;
         hold HoldRequest Hold => Held HoldResponse;
+        hold_best HoldBestRequest HoldBest => Held HoldBestResponse { held };
+        hold_quantity HoldQuantityRequest HoldQuantity => Held HoldQuantityResponse { held };
         extend ExtendRequest Extend => Extended ExtendResponse;
         begin_payment BeginPaymentRequest BeginPayment => PaymentBegun BeginPaymentResponse;
         confirm ConfirmRequest Confirm => Confirmed ConfirmResponse;
@@ -139,38 +157,16 @@ impl Inventory for InventoryService {
         batch BatchRequest Batch => Batch BatchResponse;
     }
 
-    async fn hold_best(
-        &self,
-        request: Request<pb::HoldBestRequest>,
-    ) -> Result<Response<pb::HoldBestResponse>, Status> {
-        match self.execute(request.map(Wire::HoldBest)).await? {
-            Reply::Held(held) => Ok(Response::new(pb::HoldBestResponse { held: Some(held) })),
-            _ => Err(reply_mismatch()),
-        }
-    }
-
-    async fn hold_quantity(
-        &self,
-        request: Request<pb::HoldQuantityRequest>,
-    ) -> Result<Response<pb::HoldQuantityResponse>, Status> {
-        match self.execute(request.map(Wire::HoldQuantity)).await? {
-            Reply::Held(held) => Ok(Response::new(pb::HoldQuantityResponse { held: Some(held) })),
-            _ => Err(reply_mismatch()),
-        }
-    }
-
     async fn open_trip_stream(
         &self,
         request: Request<Streaming<pb::OpenTripStreamRequest>>,
     ) -> Result<Response<pb::OpenTripStreamResponse>, Status> {
-        let (metadata, extensions, parts) = request.into_parts();
-        let trip = Wire::OpenTrip(gather_trip(parts).await?.into());
-        match self.execute(Request::from_parts(metadata, extensions, trip)).await? {
-            Reply::Opened(opened) => {
-                Ok(Response::new(pb::OpenTripStreamResponse { opened: Some(opened) }))
-            }
+        let resent = is_resent(request.metadata());
+        let trip = Wire::OpenTrip(gather_trip(request.into_inner()).await?.into());
+        respond(self.execute(trip, resent).await.and_then(|reply| match reply {
+            Reply::Opened(opened) => Ok(pb::OpenTripStreamResponse { opened: Some(opened) }),
             _ => Err(reply_mismatch()),
-        }
+        }))
     }
 
     async fn pipeline(
@@ -184,14 +180,22 @@ impl Inventory for InventoryService {
         &self,
         request: Request<pb::GetTripRequest>,
     ) -> Result<Response<pb::GetTripResponse>, Status> {
-        self.run_query(query::get_trip(request.into_inner())).await
+        let body = request.get_ref();
+        let call = self.forwarder.call(read_kind(body.mode()), &body.trip_id, &request)?;
+        let local = |body| self.run_query(query::get_trip(body));
+        let remote = |mut to: Client, request| async move { to.get_trip(request).await };
+        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }
 
     async fn get_hold(
         &self,
         request: Request<pb::GetHoldRequest>,
     ) -> Result<Response<pb::GetHoldResponse>, Status> {
-        self.run_query(query::get_hold(request.get_ref())).await
+        let body = request.get_ref();
+        let call = self.forwarder.call(read_kind(body.mode()), &body.trip_id, &request)?;
+        let local = |body| self.run_query(query::get_hold(&body));
+        let remote = |mut to: Client, request| async move { to.get_hold(request).await };
+        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }
 
     async fn list_trips(
@@ -228,7 +232,11 @@ impl Inventory for InventoryService {
         &self,
         request: Request<pb::ExplainSeatRequest>,
     ) -> Result<Response<pb::ExplainSeatResponse>, Status> {
-        self.run_query(query::explain_seat(request.into_inner())).await
+        let body = request.get_ref();
+        let call = self.forwarder.call(CallKind::Read, &body.trip_id, &request)?;
+        let local = |body| self.run_query(query::explain_seat(body));
+        let remote = |mut to: Client, request| async move { to.explain_seat(request).await };
+        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }
 }
 

@@ -4,6 +4,7 @@ mod call_limits;
 mod changes;
 mod cluster;
 mod faults;
+mod forward;
 mod health;
 mod inventory;
 mod pipeline;

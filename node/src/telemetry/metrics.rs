@@ -50,6 +50,7 @@ impl Reading {
         gauge!("seatgrid_resident_bytes").set(self.status.resident_bytes as f64);
         gauge!("seatgrid_ready").set(f64::from(u8::from(self.ready)));
         gauge!("seatgrid_faults_ordered").set(self.faults as f64);
+        counter!("seatgrid_forwarded_calls_total").absolute(traffic.forwarded_calls());
         gauge!("seatgrid_pipelines_open").set(traffic.pipelines() as f64);
         counter!("seatgrid_snapshots_written_total").absolute(self.snapshots);
     }
@@ -156,6 +157,7 @@ pub(crate) fn describe() {
     describe_gauge!("seatgrid_build_info", "Seatgrid version.");
     describe_gauge!("seatgrid_resident_bytes", "Resident memory of the process.");
     describe_gauge!("seatgrid_ready", "1 if the node is ready to serve.");
+    describe_counter!("seatgrid_forwarded_calls_total", "Attempts to forward a unary call.");
     describe_gauge!("seatgrid_faults_ordered", "Active injected faults.");
     describe_gauge!("seatgrid_pipelines_open", "Open pipeline streams.");
     describe_counter!("seatgrid_commands_total", "Commands by type and outcome.");

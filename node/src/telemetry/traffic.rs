@@ -12,6 +12,7 @@ use actors::telemetry::metrics::{Histogram, MICROS_STEPS};
 pub(crate) struct Traffic {
     pipelines: AtomicU64,
     window_refusals: AtomicU64,
+    forwarded_calls: AtomicU64,
     answer_counts: [AtomicU64; MICROS_STEPS],
     answer_micros: AtomicU64,
 }
@@ -26,6 +27,16 @@ impl Traffic {
     /// Counts a command rejected by a full pipeline window.
     pub(crate) fn window_refused(&self) {
         self.window_refusals.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Counts an attempt to forward a call.
+    pub(crate) fn forwarded(&self) {
+        self.forwarded_calls.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Attempts to forward a call.
+    pub(crate) fn forwarded_calls(&self) -> u64 {
+        self.forwarded_calls.load(Ordering::Relaxed)
     }
 
     /// Records the latency of a command that arrived at `since`.

@@ -158,7 +158,7 @@ fn part(tag: u32, hold: u128, seat: &str) -> pb::PipelineCommand {
     pb::PipelineCommand { tag, command, ..Default::default() }
 }
 
-/// Sends all requests to one node, which must be the trip's leader.
+/// Sends all requests to one node.
 async fn ask_all(cluster: &Cluster, node: u64) -> Vec<Told> {
     let mut answers = Vec::new();
     for ask in asks() {
@@ -213,6 +213,7 @@ async fn every_request_has_one_answer_from_every_node_whatever_fails() {
     let no = answers.iter().filter(|told| matches!(told, Told::No(_))).count();
     assert!(no >= 8 && answers.len() - no >= KINDS - 1, "{no} of {} refused", answers.len());
     assert_same(&answers, &ask_all(&cluster, first).await, "the same node");
+    assert_same(&answers, &ask_all(&cluster, first % 3 + 1).await, "through a follower");
     cluster.stop_node(first).await;
     cluster.wait_until_led().await;
     let second = cluster.leader_of(TRIP).await;

@@ -14,6 +14,7 @@ mod decode_limits;
 mod examples;
 mod failover;
 mod faults;
+mod forwarding;
 mod health;
 mod idempotency;
 mod malformed;

@@ -199,7 +199,7 @@ impl Cluster {
         topology.shards.iter().find(|found| found.shard == shard).unwrap().leader
     }
 
-    /// Calls the leader of a trip's shard, with retries.
+    /// Tries the running nodes in turn until one gives a final answer.
     pub(crate) async fn call<T, F>(
         &self,
         call: impl Fn(InventoryClient<Channel>) -> F,
@@ -207,9 +207,21 @@ impl Cluster {
     where
         F: Future<Output = Result<tonic::Response<T>, Status>>,
     {
+        self.call_at(&self.running(), call).await
+    }
+
+    /// Like [`Self::call`], but only tries `nodes`.
+    pub(crate) async fn call_at<T, F>(
+        &self,
+        nodes: &[u64],
+        call: impl Fn(InventoryClient<Channel>) -> F,
+    ) -> Result<T, Problem>
+    where
+        F: Future<Output = Result<tonic::Response<T>, Status>>,
+    {
         let deadline = Instant::now() + DEADLINE;
         loop {
-            for id in self.running() {
+            for &id in nodes {
                 match call(self.inventory(id).await).await {
                     Ok(answer) => return Ok(answer.into_inner()),
                     Err(status) => {

@@ -1,0 +1,296 @@
+//! Forwards unary calls to the shard's leader.
+//!
+//! A forwarded call disables further forwarding, so it takes one hop at most. An attempt is
+//! repeated only after `NOT_LEADER`, which always means that nothing was executed.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::time::Duration;
+
+use actors::limits::OVERLOAD_RETRY_MS;
+use prost::Message;
+use proto::ids::ShardId;
+use proto::limits::{CONNECTION_WINDOW_BYTES, MAX_RESPONSE_BYTES, STREAM_WINDOW_BYTES};
+use proto::metadata::{allows_forwarding, disable_forwarding, is_resent, mark_resent};
+use proto::pb::inventory_client::InventoryClient;
+use proto::pb::{Code, LeaderHint, Problem};
+use proto::problem::PROBLEM_KEY;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::{Instant, sleep, timeout_at};
+use tonic::transport::{Channel, Endpoint};
+use tonic::{ConnectError, Request, Response, Status};
+
+use super::call_limits::{Deadline, deadline_exceeded};
+use crate::state::NodeState;
+use crate::wire;
+
+/// Maximum time that a call waits for a reachable leader.
+const LEADER_WAIT: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_millis(25);
+
+/// Timeout of a forwarded call that has no deadline.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Interval and timeout of the pings that detect a dead connection while calls are open.
+const KEEPALIVE: Duration = Duration::from_secs(5);
+
+/// Total size of the calls that are being forwarded or are waiting for a leader.
+const MAX_PENDING_BYTES: usize = 64 << 20;
+
+/// The least that a call counts towards [`MAX_PENDING_BYTES`], which allows 8,192 calls.
+const MIN_CALL_BYTES: usize = 8 << 10;
+
+/// Older leaders send errors above hyper's default limit of 16 KiB.
+const MAX_TRAILER_BYTES: u32 = 64 << 10;
+
+pub(super) type Client = InventoryClient<Channel>;
+
+/// What a call does, which decides where it may run and whether it may be repeated.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum CallKind {
+    Command,
+    Read,
+    StaleRead,
+}
+
+/// The routing parameters of one call.
+#[derive(Clone, Copy)]
+pub(super) struct Call {
+    kind: CallKind,
+    shard: ShardId,
+    deadline: Instant,
+    may_forward: bool,
+    pub(super) resent: bool,
+}
+
+/// Runs calls on the local shard or on its leader.
+pub(super) struct Forwarder {
+    node: NodeState,
+    /// Lazily connected clients by node id.
+    clients: BTreeMap<u64, Client>,
+    pending_bytes: Semaphore,
+}
+
+impl Forwarder {
+    pub(super) fn new(node: NodeState) -> Self {
+        let others = node.shards.endpoints().iter().filter(|(id, _)| **id != node.id);
+        let clients = others.filter_map(|(&id, endpoint)| Some((id, connect(endpoint)?))).collect();
+        Self { node, clients, pending_bytes: Semaphore::new(MAX_PENDING_BYTES) }
+    }
+
+    /// Reads the routing parameters of a request for `trip`.
+    pub(super) fn call<M>(
+        &self,
+        kind: CallKind,
+        trip: &str,
+        request: &Request<M>,
+    ) -> Result<Call, Status> {
+        let trip = wire::trip_id(trip).map_err(Problem::into_status)?;
+        let deadline = request.extensions().get::<Deadline>();
+        Ok(Call {
+            kind,
+            shard: self.node.shards.of(&trip).handle.shard(),
+            deadline: deadline.map_or_else(|| Instant::now() + DEFAULT_TIMEOUT, |at| at.0),
+            may_forward: kind != CallKind::StaleRead && allows_forwarding(request.metadata()),
+            resent: is_resent(request.metadata()),
+        })
+    }
+
+    /// Passes `message` to `remote` if another node leads the shard, and otherwise to `local`.
+    pub(super) async fn run<M, T, L, R>(
+        &self,
+        call: Call,
+        message: M,
+        local: impl Fn(M) -> L,
+        remote: impl Fn(Client, Request<M>) -> R,
+    ) -> Result<T, Problem>
+    where
+        M: Message + Clone,
+        L: Future<Output = Result<T, Problem>>,
+        R: Future<Output = Result<Response<T>, Status>>,
+    {
+        if !call.may_forward {
+            return local(message).await;
+        }
+        // Stop well before the deadline: `NOT_LEADER` is a definite outcome and a timeout is not.
+        let retry_until = Instant::now() + LEADER_WAIT.min(call.remaining() / 2);
+        loop {
+            let result = match self.remote_leader(call.shard) {
+                None => local(message.clone()).await,
+                Some((leader, client)) => {
+                    let _permit = self.reserve(message.encoded_len())?;
+                    self.node.traffic.forwarded();
+                    // Boxed to keep the future of a local call small.
+                    let response = Box::pin(remote(client, call.request(message.clone())));
+                    call.outcome(leader, response).await
+                }
+            };
+            let problem = match result {
+                Err(problem) if problem.code() == Code::NotLeader => problem,
+                result => return result,
+            };
+            if Instant::now() + RETRY_INTERVAL > retry_until || *self.node.closing.borrow() {
+                return Err(problem);
+            }
+            let _permit = self.reserve(message.encoded_len())?;
+            sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    fn remote_leader(&self, shard: ShardId) -> Option<(LeaderHint, Client)> {
+        let leader = self.node.shards.hint(shard, None)?;
+        let client = self.clients.get(&leader.node_id)?;
+        self.has_live_leader(shard).then(|| (leader, client.clone()))
+    }
+
+    /// A follower remembers its leader's id long after that leader has failed.
+    fn has_live_leader(&self, shard: ShardId) -> bool {
+        self.node.shards.get(shard.get()).is_some_and(|shard| shard.replica.has_live_leader())
+    }
+
+    fn reserve(&self, bytes: usize) -> Result<SemaphorePermit<'_>, Problem> {
+        let bytes = u32::try_from(bytes.max(MIN_CALL_BYTES)).expect("the message size is bounded");
+        self.pending_bytes.try_acquire_many(bytes).map_err(|_| Problem {
+            retry_after_ms: OVERLOAD_RETRY_MS,
+            ..Problem::new(Code::Overloaded, "too many calls are waiting for the leader")
+        })
+    }
+}
+
+impl Call {
+    fn remaining(self) -> Duration {
+        self.deadline.saturating_duration_since(Instant::now())
+    }
+
+    /// Builds the request to the leader.
+    fn request<M>(self, message: M) -> Request<M> {
+        let mut request = Request::new(message);
+        request.set_timeout(self.remaining());
+        disable_forwarding(request.metadata_mut());
+        if self.resent {
+            mark_resent(request.metadata_mut());
+        }
+        request
+    }
+
+    /// Waits for the leader's response. A command that may have reached the leader has an unknown
+    /// outcome unless the leader says otherwise.
+    async fn outcome<T>(
+        self,
+        leader: LeaderHint,
+        response: impl Future<Output = Result<Response<T>, Status>>,
+    ) -> Result<T, Problem> {
+        let status = match timeout_at(self.deadline, response).await {
+            Ok(Ok(response)) => return Ok(response.into_inner()),
+            Ok(Err(status)) => status,
+            Err(_) => return Err(deadline_exceeded()),
+        };
+        let (problem, node) = (Problem::from_status(&status), leader.node_id);
+        Err(match problem.code() {
+            Code::DeadlineExceeded => deadline_exceeded(),
+            // Older leaders also reply `SHUTTING_DOWN` to commands that they have proposed.
+            code if code != Code::ShuttingDown && status.metadata().contains_key(PROBLEM_KEY) => {
+                problem
+            }
+            _ if self.kind != CallKind::Command || is_connect_error(&status) => {
+                let message = format!("cannot reach node {node}, which leads the trip's shard");
+                Problem { leader: Some(leader), ..Problem::new(Code::NotLeader, message) }
+            }
+            _ => {
+                let message =
+                    format!("no reply from the leader, node {node}; retry with the same id");
+                Problem::new(Code::UnknownOutcome, message)
+            }
+        })
+    }
+}
+
+/// Whether the call failed before any of it was sent.
+fn is_connect_error(status: &Status) -> bool {
+    std::iter::successors(status.source(), |&error| error.source())
+        .any(|error| error.is::<ConnectError>())
+}
+
+/// Returns `None` if the endpoint is not a valid URI.
+fn connect(endpoint: &str) -> Option<Client> {
+    let channel = Endpoint::from_shared(endpoint.to_owned())
+        .ok()?
+        .connect_timeout(CONNECT_TIMEOUT)
+        .http2_keep_alive_interval(KEEPALIVE)
+        .keep_alive_timeout(KEEPALIVE)
+        .http2_max_header_list_size(MAX_TRAILER_BYTES)
+        .initial_stream_window_size(STREAM_WINDOW_BYTES)
+        .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+        .connect_lazy();
+    Some(InventoryClient::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::SocketAddr;
+
+    use proto::pb::HoldRequest;
+    use tokio::net::{TcpListener, TcpSocket};
+
+    use super::*;
+
+    fn call(kind: CallKind) -> Call {
+        let deadline = Instant::now() + DEFAULT_TIMEOUT;
+        Call { kind, shard: ShardId::new(0), deadline, may_forward: true, resent: true }
+    }
+
+    async fn forward_hold(address: SocketAddr) -> Code {
+        let mut client = connect(&format!("http://{address}")).unwrap();
+        let call = call(CallKind::Command);
+        let response = client.hold(call.request(HoldRequest::default()));
+        call.outcome(LeaderHint::default(), response).await.unwrap_err().code()
+    }
+
+    #[test]
+    fn a_forwarded_request_keeps_deadline_and_marker_and_takes_no_second_hop() {
+        let expired = Call { deadline: Instant::now(), ..call(CallKind::Command) };
+        let request = expired.request(());
+        assert_eq!(request.metadata().get("grpc-timeout").unwrap(), "0n");
+        assert_eq!(request.metadata().get("grpc-previous-rpc-attempts").unwrap(), "1");
+        assert!(!allows_forwarding(request.metadata()));
+        assert!(!is_resent(Call { resent: false, ..expired }.request(()).metadata()));
+    }
+
+    #[tokio::test]
+    async fn a_refused_connection_means_not_executed() {
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        assert_eq!(forward_hold(socket.local_addr().unwrap()).await, Code::NotLeader);
+    }
+
+    #[tokio::test]
+    async fn a_disconnect_after_the_request_leaves_the_outcome_unknown() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        tokio::spawn(async move {
+            let (socket, _) = listener.accept().await.unwrap();
+            let mut connection = h2::server::handshake(socket).await.unwrap();
+            connection.accept().await.unwrap().unwrap();
+        });
+        assert_eq!(forward_hold(address).await, Code::UnknownOutcome);
+    }
+
+    #[tokio::test]
+    async fn only_the_leaders_own_errors_are_definite() {
+        use CallKind::{Command, Read};
+        let typed = |code| Problem::new(code, "").into_status();
+        for (kind, status, expected) in [
+            (Command, typed(Code::SeatTaken), Code::SeatTaken),
+            (Command, typed(Code::Overloaded), Code::Overloaded),
+            (Command, typed(Code::ShuttingDown), Code::UnknownOutcome),
+            (Command, Status::unavailable("proxy"), Code::UnknownOutcome),
+            (Command, Status::resource_exhausted("proxy"), Code::UnknownOutcome),
+            (Command, Status::cancelled("Timeout expired"), Code::DeadlineExceeded),
+            (Read, Status::unavailable("proxy"), Code::NotLeader),
+        ] {
+            let outcome = call(kind).outcome::<()>(LeaderHint::default(), async { Err(status) });
+            assert_eq!(outcome.await.unwrap_err().code(), expected);
+        }
+    }
+}
