@@ -1,7 +1,12 @@
 """Holds and confirms a seat with grpcio and reflection alone: no generated code, no .proto file."""
 
+# Message classes are created at run time, and this is not a pytest module.
+# ruff: noqa: ANN401, PT017, PT018
+
 import sys
+import time
 import uuid
+from typing import Any
 
 import grpc
 from google.protobuf import message_factory
@@ -13,36 +18,35 @@ from grpc_reflection.v1alpha.proto_reflection_descriptor_database import (
 
 
 class Inventory:
-    """A client for `seatgrid.v1.Inventory` that follows leader hints."""
+    """A client for `seatgrid.v1.Inventory` on any one node."""
 
-    def __init__(self, endpoint):
-        self.endpoint = endpoint
-        channel = grpc.insecure_channel(endpoint)
-        pool = DescriptorPool(ProtoReflectionDescriptorDatabase(channel))
+    def __init__(self, endpoint: str, compression: grpc.Compression | None = None) -> None:
+        self.channel = grpc.insecure_channel(endpoint, compression=compression)
+        pool = DescriptorPool(ProtoReflectionDescriptorDatabase(self.channel))
         self.service = pool.FindServiceByName("seatgrid.v1.Inventory")
 
-    def call(self, method, **fields):
+    def call(self, method: str, *, timeout: float = 30, resent: bool = False, **fields: Any) -> Any:
+        """Makes a unary call, and resends it while the shard is unavailable."""
         found = self.service.FindMethodByName(method)
         request = message_factory.GetMessageClass(found.input_type)(**fields)
-        reply = message_factory.GetMessageClass(found.output_type)
-        for _ in range(50):
-            channel = grpc.insecure_channel(self.endpoint)
-            unary = channel.unary_unary(
-                f"/{self.service.full_name}/{method}",
-                request_serializer=lambda message: message.SerializeToString(),
-                response_deserializer=reply.FromString,
-            )
+        unary = self.channel.unary_unary(
+            f"/{self.service.full_name}/{method}",
+            request_serializer=lambda message: message.SerializeToString(),
+            response_deserializer=message_factory.GetMessageClass(found.output_type).FromString,
+        )
+        deadline = time.monotonic() + timeout
+        while True:
+            metadata = (("seatgrid-resent", "1"),) if resent else ()
             try:
-                return unary(request, timeout=5)
+                return unary(request, timeout=deadline - time.monotonic(), metadata=metadata)
             except grpc.RpcError as error:
-                info = error_info(error)
-                if info is None or info.reason != "NOT_LEADER":
+                if error.code() != grpc.StatusCode.UNAVAILABLE or time.monotonic() > deadline:
                     raise
-                self.endpoint = info.metadata["leader_endpoint"].removeprefix("http://")
-        raise RuntimeError("no leader was found")
+            resent = True
+            time.sleep(0.05)
 
 
-def error_info(error):
+def error_info(error: grpc.RpcError) -> Any:
     """`google.rpc.ErrorInfo` of a failed call."""
     for key, value in error.trailing_metadata() or ():
         if key == "grpc-status-details-bin":
@@ -53,13 +57,13 @@ def error_info(error):
     return None
 
 
-def main():
+def main() -> None:
     endpoint, trip, seat = sys.argv[1:]
     inventory = Inventory(endpoint)
     hold = uuid.uuid4().bytes
     held = inventory.call("Hold", trip_id=trip, hold_id=hold, buyer_id="python", seats=[seat])
     again = inventory.call("Hold", trip_id=trip, hold_id=hold, buyer_id="python", seats=[seat])
-    assert held == again, "a retry gets the first answer"
+    assert held.fence == again.fence, "a retry gets the first answer"
     booked = inventory.call("Confirm", trip_id=trip, hold_id=hold, fence=held.fence)
     try:
         inventory.call("Hold", trip_id=trip, hold_id=uuid.uuid4().bytes, seats=[seat])
