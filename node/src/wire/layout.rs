@@ -13,6 +13,7 @@ use proto::pb::{self, Code, Problem};
 
 use super::problem::refusal_problem;
 use super::request::late_policy;
+use super::text::{check_name, check_text};
 
 const _: () = {
     let rows = MAX_ROWS * size_of::<pb::Row>() + MAX_PLACES * size_of::<pb::Place>();
@@ -24,6 +25,10 @@ const _: () = {
 
 /// Validates the request and builds the command body.
 pub(super) fn open(r: pb::OpenTripRequest) -> Result<Open, Problem> {
+    check_text(&r.title, || "title".into())?;
+    for (number, stop) in r.stops.iter().enumerate() {
+        check_text(&stop.name, || format!("stops[{number}].name"))?;
+    }
     let wire = r.layout.ok_or_else(|| Problem::invalid("layout", "a layout is required"))?;
     let layout = Layout::new(spec(wire)?).map_err(layout_problem)?;
     Ok(Open {
@@ -45,6 +50,9 @@ fn layout_problem(fault: LayoutFault) -> Problem {
 
 /// Numbers the seats in row order.
 fn spec(wire: pb::Layout) -> Result<LayoutSpec, Problem> {
+    for (number, zone) in wire.zones.iter().enumerate() {
+        check_name(&zone.name, || format!("layout.zones[{number}].name"))?;
+    }
     let zones = wire.zones.into_iter().map(|zone| ZoneSpec {
         name: zone.name.into(),
         kind: match zone.general_admission_capacity {
@@ -65,6 +73,9 @@ fn spec(wire: pb::Layout) -> Result<LayoutSpec, Problem> {
                 places.push(None);
                 continue;
             }
+            check_name(&place.seat, || {
+                format!("layout.rows[{number}].places[{}].seat", places.len())
+            })?;
             let zone = u16::try_from(place.zone);
             let zone = zone.map_err(|_| invalid("places.zone", place.zone, 1_023))?;
             let seat = u32::try_from(spec.seats.len()).expect("the message size is bounded");

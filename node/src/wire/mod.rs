@@ -6,6 +6,7 @@ mod problem;
 pub(crate) mod query;
 mod reply;
 mod request;
+mod text;
 mod trip_parts;
 mod view;
 

@@ -16,6 +16,7 @@ use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use super::layout;
 use super::problem::invalid_id;
+use super::text::check_text;
 
 const _: () = {
     let command = size_of::<pb::PipelineCommand>() + MAX_SEATS_PER_COMMAND * size_of::<String>();
@@ -188,6 +189,7 @@ fn swap(r: pb::SwapRequest) -> Result<Command, Problem> {
 }
 
 fn block(r: pb::BlockRequest) -> Result<Command, Problem> {
+    check_text(&r.reason, || "reason".into())?;
     let stock = match (r.seats.is_empty(), r.zone.is_empty()) {
         (false, true) => Stock::Seats(names(r.seats)),
         (true, false) => Stock::Quantity { zone: ZoneRef::Name(r.zone.into()), count: r.quantity },

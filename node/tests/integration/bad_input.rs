@@ -94,6 +94,29 @@ fn shapes() -> Vec<Case> {
     ]
 }
 
+fn texts() -> Vec<Case> {
+    use Code::{InvalidArgument as Argument, InvalidLayout as Layout};
+    const SEAT: &str = "layout.rows[0].places[1].seat";
+    let seat = |name: &str| open(|r| places(r)[1].seat = name.into());
+    let zone = |name: &str| open(|r| r.layout.as_mut().unwrap().zones[0].name = name.into());
+    let block = pb::BlockRequest {
+        trip_id: "trip".into(),
+        command_id: vec![8; 16].into(),
+        seats: vec!["2A".into()],
+        reason: "a\u{9b}2J".into(),
+        ..Default::default()
+    };
+    vec![
+        ("escape in a title", open(|r| r.title = "\x1b[2J".into()), Argument, "title"),
+        ("line feed in a stop", open(|r| r.stops[1].name.push('\n')), Argument, "stops[1].name"),
+        ("control character in a reason", Wire::Block(block), Argument, "reason"),
+        ("space before a seat", seat(" 1A"), Layout, SEAT),
+        ("no-break space after a seat", seat("1A\u{a0}"), Layout, SEAT),
+        ("escape in a seat", seat("1\x1bB"), Layout, SEAT),
+        ("space after a zone", zone("first "), Layout, "layout.zones[0].name"),
+    ]
+}
+
 fn places(r: &mut pb::OpenTripRequest) -> &mut Vec<pb::Place> {
     &mut r.layout.as_mut().unwrap().rows[0].places
 }
@@ -136,7 +159,7 @@ async fn bad_requests_get_typed_answers_that_name_the_field() {
     cluster.open("trip", 8).await;
     let first = u128::from_be_bytes([5; 16]);
     cluster.hold("trip", first, "1A").await.unwrap();
-    for (what, command, code, field) in shapes() {
+    for (what, command, code, field) in shapes().into_iter().chain(texts()) {
         let problem = pipelined(&cluster, &command).await;
         assert_eq!(problem.code(), code, "{what}: {problem:?}");
         assert_eq!(problem.field, field, "{what}: {problem:?}");
