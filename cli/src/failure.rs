@@ -9,6 +9,7 @@ use client_sdk::{Error, Refusal};
 use proto::code::meaning;
 use serde_json::{Value, json};
 
+use crate::escape;
 use crate::gtfs::error::GtfsError;
 use crate::output::{Output, unix_ms_text};
 use crate::value::legs_text;
@@ -77,13 +78,13 @@ impl Failure {
             return;
         }
         match output {
-            Output::Json => eprintln!("{}", self.as_json()),
-            Output::Table => eprint!("{}", self.as_text()),
+            Output::Json => eprintln!("{}", escape::json(&self.as_json().to_string())),
+            Output::Table => eprint!("{}", escape::lines(&self.as_text())),
         }
     }
 
     fn as_text(&self) -> String {
-        let hint = self.hint.as_ref().map(|hint| format!("hint: {hint}\n"));
+        let hint = self.hint.as_ref().map(|hint| format!("hint: {}\n", escape::inline(hint)));
         format!("error: {}\n{}", self.message, hint.unwrap_or_default())
     }
 
@@ -133,7 +134,7 @@ impl From<Error> for Failure {
             }
             _ => {}
         }
-        Self { hint, detail, ..Self::with_exit(exit, message) }
+        Self { hint, detail, ..Self::with_exit(exit, escape::inline(&message)) }
     }
 }
 
@@ -225,7 +226,7 @@ impl From<edge::Error> for Failure {
             503 | 504 => Exit::Unavailable,
             _ => Exit::Failed,
         };
-        Self::with_exit(exit, error.to_string())
+        Self::with_exit(exit, escape::inline(&error.to_string()))
     }
 }
 
@@ -281,5 +282,13 @@ mod tests {
         assert_eq!(error["code"], "SEAT_TAKEN");
         assert_eq!(error["exit"], 4);
         assert_eq!(error["alternatives"], json!(["14B"]));
+    }
+
+    #[test]
+    fn stored_seat_names_cannot_add_lines_to_an_error() {
+        let problem = Problem::new(Code::SeatTaken, "not free: 1\nA");
+        let error = Error::from(Problem { alternatives: vec!["1\nB".into()], ..problem });
+        let text = Failure::from(error).as_text();
+        assert_eq!(text, "error: not free: 1\\nA\nhint: available seats: 1\\nB\n");
     }
 }

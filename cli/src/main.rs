@@ -5,6 +5,7 @@ mod check;
 mod commands;
 mod context;
 mod cpu_idle;
+mod escape;
 mod failure;
 mod gtfs;
 mod load;

@@ -4,10 +4,11 @@ use std::io::{IsTerminal as _, Write as _};
 use std::time::Duration;
 
 use clap::ValueEnum;
-use comfy_table::{Table, presets};
+use comfy_table::presets;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
 
+use crate::escape;
 use crate::failure::Failure;
 
 /// Output format.
@@ -21,7 +22,8 @@ pub(crate) enum Output {
 
 /// A result with a human-readable form.
 pub(crate) trait Show {
-    /// Renders the result without a trailing newline.
+    /// Renders the result without a trailing newline. Stored text must pass through [`table`],
+    /// [`pairs`] or [`escape::inline`].
     fn text(&self) -> String;
 }
 
@@ -29,8 +31,9 @@ impl Output {
     /// Writes a result to standard output.
     pub(crate) fn print<T: Show + Serialize>(self, result: &T) -> Result<(), Failure> {
         let text = match self {
-            Self::Table => result.text(),
+            Self::Table => escape::lines(&result.text()),
             Self::Json => serde_json::to_string(result)
+                .map(|json| escape::json(&json))
                 .map_err(|error| Failure::new(format!("cannot encode the result: {error}")))?,
         };
         line(&text)
@@ -39,7 +42,7 @@ impl Output {
     /// Writes a status message to standard error, except in JSON mode.
     pub(crate) fn status(self, message: &str) {
         if self == Self::Table {
-            eprintln!("{message}");
+            eprintln!("{}", escape::inline(message));
         }
     }
 }
@@ -52,16 +55,31 @@ pub(crate) fn line(text: &str) -> Result<(), Failure> {
     }
 }
 
+/// A table that escapes its cells.
+pub(crate) struct Table(comfy_table::Table);
+
+impl Table {
+    pub(crate) fn add_row(&mut self, cells: impl IntoIterator<Item: AsRef<str>>) -> &mut Self {
+        self.0.add_row(cells.into_iter().map(|cell| escape::inline(cell.as_ref())));
+        self
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
 /// Creates a borderless table, suitable for `cut` and `sort`.
 pub(crate) fn table<const N: usize>(header: [&str; N]) -> Table {
-    let mut table = Table::new();
+    let mut table = comfy_table::Table::new();
     table.load_style(presets::NOTHING).set_header(header);
-    table
+    Table(table)
 }
 
 /// Renders a table without trailing whitespace.
 pub(crate) fn table_text(table: &Table) -> String {
     let lines: Vec<String> = table
+        .0
         .lines()
         .map(|line| line.strip_prefix(' ').unwrap_or(&line).trim_end().to_owned())
         .collect();
@@ -72,7 +90,8 @@ pub(crate) fn table_text(table: &Table) -> String {
 pub(crate) fn pairs(pairs: &[(&str, String)]) -> String {
     let shown = pairs.iter().filter(|(_, value)| !value.is_empty());
     let width = shown.clone().map(|(name, _)| name.len()).max().unwrap_or(0);
-    let lines: Vec<String> = shown.map(|(name, value)| format!("{name:width$}  {value}")).collect();
+    let lines: Vec<String> =
+        shown.map(|(name, value)| escape::inline(&format!("{name:width$}  {value}"))).collect();
     lines.join("\n")
 }
 

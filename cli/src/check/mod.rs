@@ -13,6 +13,7 @@ use self::audit::ShardAudit;
 use self::ledger::Ledger;
 use self::verify::LedgerAudit;
 use crate::context::Context;
+use crate::escape;
 use crate::failure::{Exit, Failure};
 use crate::output::{Show, table, table_text};
 use crate::value;
@@ -84,7 +85,8 @@ impl Show for Verdict {
         let mut text = table_text(&shards);
         for shard in &self.shards {
             for violation in &shard.violations {
-                text += &format!("\nviolation: shard {}: {violation}", shard.shard);
+                text +=
+                    &format!("\nviolation: shard {}: {}", shard.shard, escape::inline(violation));
             }
             for missing in &shard.unchecked {
                 text += &format!("\nnot checked: shard {}: {missing}", shard.shard);

@@ -9,6 +9,7 @@ use serde::Serialize;
 use tokio::task::JoinSet;
 
 use super::ledger::{Entry, LastState, Ledger, MAX_SHOWN};
+use crate::escape;
 use crate::failure::Failure;
 use crate::output::pairs;
 
@@ -54,7 +55,7 @@ impl LedgerAudit {
             ("violations", self.violation_count.to_string()),
         ]);
         for violation in &self.violations {
-            text += &format!("\nviolation: {violation}");
+            text += &format!("\nviolation: {}", escape::inline(violation));
         }
         for missing in &self.unchecked {
             text += &format!("\nnot checked: {missing}");

@@ -17,6 +17,7 @@ use serde::Serialize;
 
 use super::rules::Rules;
 use crate::context::Context;
+use crate::escape;
 use crate::failure::{Exit, Failure};
 use crate::gtfs::{self, Shift, TripInstance};
 use crate::output::{Show, pairs, progress, table, table_text};
@@ -97,7 +98,7 @@ impl Show for Summary {
             text = format!("{text}\n\n{}", table_text(&table));
         }
         for (trip, why) in &self.examples {
-            text = format!("{text}\n{trip}: {why}");
+            text = format!("{text}\n{trip}: {}", escape::inline(why));
         }
         text
     }

@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use super::edge::ConfigArg;
 use crate::context::Context;
+use crate::escape;
 use crate::failure::{Exit, Failure};
 use crate::output::{Show, table, table_text};
 
@@ -106,6 +107,6 @@ impl Show for Reconciliation {
         let mut lines = vec![format!("checked     {} payments", self.checked)];
         lines.extend(self.repaired.iter().map(|finding| format!("repaired    {finding}")));
         lines.extend(self.unresolved.iter().map(|finding| format!("unresolved  {finding}")));
-        lines.join("\n")
+        Vec::from_iter(lines.iter().map(|line| escape::inline(line))).join("\n")
     }
 }

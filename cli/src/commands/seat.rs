@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use super::watch::ChangeView;
 use crate::context::Context;
+use crate::escape;
 use crate::failure::Failure;
 use crate::output::{Show, table, table_text, unix_ms_text};
 use crate::value::{id_text, legs_text, word};
@@ -90,7 +91,7 @@ impl Show for Explained {
                 change.buyer.clone(),
             ]);
         }
-        let title = format!("seat {} ({})", self.seat, self.zone);
+        let title = escape::inline(&format!("seat {} ({})", self.seat, self.zone));
         let forgotten = if self.story_from_version > 1 {
             format!("\n(changes before version {} are no longer retained)", self.story_from_version)
         } else {
@@ -115,4 +116,18 @@ pub(crate) async fn run(context: &Context, command: SeatCommand) -> Result<(), F
         story: reply.story.into_iter().map(ChangeView::from).collect(),
         story_from_version: reply.story_from_version,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stored_control_characters_are_escaped() {
+        let stored = || "\x1b[2J\n".to_owned();
+        let owners = vec![pb::SeatOwner { reason: stored(), ..Default::default() }.into()];
+        let (seat, zone) = (stored(), stored());
+        let text = Explained { seat, zone, owners, story: vec![], story_from_version: 0 }.text();
+        assert_eq!(text.matches(r"\u{1b}[2J\n").count(), 3, "{text}");
+    }
 }

@@ -5,9 +5,12 @@ use std::fmt::Write as _;
 
 use client_sdk::pb::{SeatInfo, SeatState};
 
+use crate::escape;
+
 /// Draws seats by deck, row and place; seats without a row come last.
 pub(crate) fn draw(seats: &[SeatInfo]) -> String {
-    let width = seats.iter().map(|seat| seat.name.chars().count()).max().unwrap_or(1);
+    let width =
+        seats.iter().map(|seat| escape::inline(&seat.name).chars().count()).max().unwrap_or(1);
     let mut decks: BTreeMap<u32, BTreeMap<u32, Vec<&SeatInfo>>> = BTreeMap::new();
     let mut loose = Vec::new();
     for seat in seats {
@@ -56,7 +59,7 @@ fn sign(seat: &SeatInfo, width: usize) -> String {
         SeatState::Paying => "p",
         SeatState::Sold => "#",
         SeatState::Blocked => "x",
-        SeatState::Free | SeatState::Unspecified => &seat.name,
+        SeatState::Free | SeatState::Unspecified => &escape::inline(&seat.name),
     };
     format!("{sign:<width$}")
 }

@@ -280,4 +280,18 @@ mod tests {
         assert!(text.contains("First  50        47    1     0       2     0"), "{text}");
         assert!(text.starts_with("trip        t1\nsale        open\nversion     9"), "{text}");
     }
+
+    #[test]
+    fn stored_control_characters_are_escaped() {
+        let stored = || "\x1b[2J\n".to_owned();
+        let trip = pb::GetTripResponse {
+            title: stored(),
+            stops: vec![pb::Stop { name: stored(), ..Default::default() }],
+            zones: vec![pb::ZoneTotals { zone: stored(), ..Default::default() }],
+            seats: vec![pb::SeatInfo { name: stored(), ..Default::default() }],
+            ..Default::default()
+        };
+        let text = TripDetails::from(trip).text();
+        assert_eq!(text.matches(r"\u{1b}[2J\n").count(), 4, "{text}");
+    }
 }

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::trip::TripDetails;
 use crate::context::Context;
+use crate::escape;
 use crate::failure::Failure;
 use crate::output::{Show, unix_ms_text};
 use crate::value::{id_text, legs_text, word};
@@ -71,7 +72,7 @@ impl Show for NamedChange {
             "{version:>6}  {}  {kind:<13} {what}  {legs}  {hold}  {buyer}",
             unix_ms_text(*at_ms)
         );
-        line.trim_end().to_owned()
+        escape::inline(line.trim_end())
     }
 }
 
