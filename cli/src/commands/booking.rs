@@ -206,7 +206,7 @@ pub(crate) async fn swap(context: &Context, args: SwapArgs) -> Result<(), Failur
 }
 
 /// Output of `lookup`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 struct HoldView {
     hold: String,
     state: String,
@@ -233,7 +233,11 @@ impl Show for HoldView {
             ("quantity", positive(self.quantity.into(), self.quantity.to_string())),
             ("legs", self.legs.clone().unwrap_or_default()),
             ("fence", positive(self.fence, self.fence.to_string())),
-            ("expires", positive(self.expires_at_ms, unix_ms_text(self.expires_at_ms))),
+            match self.state.as_str() {
+                "held" | "paying" => ("expires", unix_ms_text(self.expires_at_ms)),
+                "expired" => ("expired", unix_ms_text(self.expires_at_ms)),
+                _ => ("expires", String::new()),
+            },
         ])
     }
 }
@@ -253,4 +257,22 @@ pub(crate) async fn lookup(context: &Context, args: LookupArgs) -> Result<(), Fa
         fence: found.fence,
         expires_at_ms: found.expires_at_ms,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_live_and_expired_holds_show_a_deadline() {
+        let text = |state: &str| {
+            HoldView { state: state.into(), expires_at_ms: 1_000, ..HoldView::default() }.text()
+        };
+        for (state, label) in [("held", "expires"), ("paying", "expires"), ("expired", "expired")] {
+            assert!(text(state).ends_with(&format!("{label}  1970-01-01T00:00:01Z")), "{state}");
+        }
+        for state in ["confirmed", "released", "cancelled"] {
+            assert_eq!(text(state), format!("state  {state}"));
+        }
+    }
 }

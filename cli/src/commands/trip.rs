@@ -12,7 +12,7 @@ use super::rules::Rules;
 use super::seat_drawing::draw;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::{Show, pairs, table, table_text};
+use crate::output::{Show, pairs, table, table_text, unix_ms_text};
 use crate::value::{self, word};
 
 #[derive(Debug, clap::Args)]
@@ -155,7 +155,8 @@ pub(crate) struct TripDetails {
     trip: String,
     title: String,
     version: u64,
-    sale: &'static str,
+    #[serde(flatten)]
+    sale: Sale,
     live_holds: u32,
     stops: Vec<String>,
     totals: Counts,
@@ -164,6 +165,46 @@ pub(crate) struct TripDetails {
     seats: Vec<Seat>,
     #[serde(skip)]
     drawing: Option<String>,
+}
+
+/// Whether a hold would be accepted, and the sale's window.
+#[derive(Debug, Serialize)]
+struct Sale {
+    sale: &'static str,
+    sale_opens_at_ms: Option<u64>,
+    sale_closes_at_ms: Option<u64>,
+}
+
+impl Sale {
+    /// Applies the checks of a hold, in the same order.
+    fn at(trip: &pb::GetTripResponse, now_ms: u64) -> Self {
+        let rules = trip.rules.unwrap_or_default();
+        let [opens, closes] =
+            [rules.sale_opens_at_ms, rules.sale_closes_at_ms].map(|ms| (ms > 0).then_some(ms));
+        let sale = if trip.closed || closes.is_some_and(|at| at <= now_ms) {
+            "closed"
+        } else if opens.is_some_and(|at| at > now_ms) {
+            "not open"
+        } else if trip.frozen {
+            "frozen"
+        } else {
+            "open"
+        };
+        Self { sale, sale_opens_at_ms: opens, sale_closes_at_ms: closes }
+    }
+}
+
+impl Show for Sale {
+    fn text(&self) -> String {
+        let window =
+            match [self.sale_opens_at_ms, self.sale_closes_at_ms].map(|at| at.map(unix_ms_text)) {
+                [None, None] => return self.sale.to_owned(),
+                [Some(opens), None] => format!("from {opens}"),
+                [None, Some(closes)] => format!("until {closes}"),
+                [Some(opens), Some(closes)] => format!("{opens} to {closes}"),
+            };
+        format!("{} (window: {window})", self.sale)
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -201,6 +242,8 @@ impl From<Option<pb::Totals>> for Counts {
 
 impl From<pb::GetTripResponse> for TripDetails {
     fn from(trip: pb::GetTripResponse) -> Self {
+        let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0);
+        let sale = Sale::at(&trip, now_ms);
         let drawing = (!trip.seats.is_empty()).then(|| draw(&trip.seats));
         let zones = trip.zones.into_iter().map(|zone| Zone {
             zone: zone.zone,
@@ -214,11 +257,7 @@ impl From<pb::GetTripResponse> for TripDetails {
             zone: seat.zone,
         });
         Self {
-            sale: match (trip.closed, trip.frozen) {
-                (true, _) => "closed",
-                (false, true) => "frozen",
-                (false, false) => "open",
-            },
+            sale,
             trip: trip.trip_id,
             title: trip.title,
             version: trip.version,
@@ -237,7 +276,7 @@ impl Show for TripDetails {
         let head = pairs(&[
             ("trip", self.trip.clone()),
             ("title", self.title.clone()),
-            ("sale", self.sale.to_owned()),
+            ("sale", self.sale.text()),
             ("version", self.version.to_string()),
             ("live holds", self.live_holds.to_string()),
             ("stops", self.stops.join(" → ")),
@@ -293,5 +332,25 @@ mod tests {
         };
         let text = TripDetails::from(trip).text();
         assert_eq!(text.matches(r"\u{1b}[2J\n").count(), 4, "{text}");
+    }
+
+    #[test]
+    fn the_sale_state_follows_its_window() {
+        let rules = Some(pb::SaleRules {
+            sale_opens_at_ms: 1_000,
+            sale_closes_at_ms: 2_000,
+            ..Default::default()
+        });
+        for (frozen, closed, expected) in [
+            (false, false, ["not open", "open", "open", "closed"]),
+            (true, false, ["not open", "frozen", "frozen", "closed"]),
+            (true, true, ["closed"; 4]),
+        ] {
+            let trip = pb::GetTripResponse { rules, frozen, closed, ..Default::default() };
+            assert_eq!([999, 1_000, 1_999, 2_000].map(|ms| Sale::at(&trip, ms).sale), expected);
+            let text = TripDetails::from(trip).text();
+            let line = "closed (window: 1970-01-01T00:00:01Z to 1970-01-01T00:00:02Z)";
+            assert!(text.contains(line), "{text}");
+        }
     }
 }
