@@ -90,8 +90,8 @@ fn start(cli: Cli) -> Result<(), Failure> {
     let finished = runtime.block_on(async {
         match cli.command {
             // These commands handle shutdown signals themselves.
-            Command::Dev(args) => commands::dev::run(args).await,
-            Command::Node(args) => commands::node::run(args).await,
+            Command::Dev(args) => commands::dev::run(&context, args).await,
+            Command::Node(args) => commands::node::run(&context, args).await,
             Command::Edge(args) => commands::edge::run(&context, args).await,
             Command::Load(args) => load::run(&context, args).await,
             command => tokio::select! {

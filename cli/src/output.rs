@@ -39,6 +39,12 @@ impl Output {
         line(&text)
     }
 
+    /// Reports a completed action: `message` as a status, or `json` on standard output.
+    pub(crate) fn done(self, message: &str, json: &serde_json::Value) -> Result<(), Failure> {
+        self.status(message);
+        if self == Self::Json { line(&escape::json(&json.to_string())) } else { Ok(()) }
+    }
+
     /// Writes a status message to standard error, except in JSON mode.
     pub(crate) fn status(self, message: &str) {
         if self == Self::Table {

@@ -7,6 +7,7 @@ use clap::Subcommand;
 use client_sdk::ids::{NodeId, ShardId};
 use client_sdk::{Client, Error, pb};
 use serde::Serialize;
+use serde_json::json;
 use tokio::task::JoinSet;
 
 use crate::context::Context;
@@ -46,13 +47,13 @@ pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<()
         ClusterCommand::Shards => context.print(&Shards::read(&client).await?),
         ClusterCommand::TransferLeader { shard, to } => {
             client.transfer_leader(ShardId::new(shard), to.map(NodeId::new)).await?;
-            context.output.status(&format!("transferred leadership of shard {shard}"));
-            Ok(())
+            let message = format!("transferred leadership of shard {shard}");
+            context.output.done(&message, &json!({ "shard": shard, "to": to }))
         }
         ClusterCommand::Snapshot => {
             let replicas = snapshot(&client).await?;
-            context.output.status(&format!("snapshots of {replicas} replicas are up to date"));
-            Ok(())
+            let message = format!("snapshots of {replicas} replicas are up to date");
+            context.output.done(&message, &json!({ "replicas": replicas }))
         }
     }
 }

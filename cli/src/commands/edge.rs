@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use client_sdk::Client;
 use edge::{Config, Database, Operator, Server};
+use serde_json::json;
 
 use super::node::raise_open_file_limit;
 use crate::context::Context;
@@ -66,7 +67,8 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         .map_err(|failure| failure.hint("choose another address with --listen"))?;
     let client = connect(context, &config).await?;
     let server = Server::new(config, client, listener).await?;
-    eprintln!("edge is listening on {}; press Ctrl-C to stop it", server.url());
+    let message = format!("edge is listening on {}; press Ctrl-C to stop it", server.url());
+    context.output.done(&message, &json!({ "url": server.url() }))?;
     server.run(node::shutdown_signal(false)).await;
     Ok(())
 }

@@ -8,6 +8,7 @@ use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::order_fault_request::Effect;
 use client_sdk::{Client, Faults, pb};
 use serde::Serialize;
+use serde_json::json;
 
 use crate::context::Context;
 use crate::failure::Failure;
@@ -145,13 +146,13 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
             for node in nodes(&client, node).await? {
                 ended += faults.end(&node, fault).await?;
             }
-            context.output.status(&format!("faults ended: {ended}"));
-            Ok(())
+            let message = format!("faults ended: {ended}");
+            context.output.done(&message, &json!({ "ended": ended }))
         }
         FaultCommand::Expire { trip, hold } => {
             let expired = faults.expire_now(&trip, hold).await?;
-            context.output.status(&format!("holds expired: {expired}"));
-            Ok(())
+            let message = format!("holds expired: {expired}");
+            context.output.done(&message, &json!({ "expired": expired }))
         }
     }
 }

@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 
 use node::{Config, Node, StartOptions};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use serde_json::json;
 
+use crate::context::Context;
 use crate::cpu_idle::disable_idle_states;
 use crate::failure::{Exit, Failure};
 use crate::memory;
@@ -49,7 +51,7 @@ pub(super) fn raise_open_file_limit() {
     let _ = setrlimit(files, Rlimit { current: limit.maximum, ..limit });
 }
 
-pub(crate) async fn run(args: Args) -> Result<(), Failure> {
+pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let config = read_config(&args.config)?;
     raise_open_file_limit();
     node::telemetry::start_logging(&config.telemetry);
@@ -74,7 +76,8 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
             None => failure,
         }
     })?;
-    eprintln!("node {} is up; press Ctrl-C to stop it", args.id);
+    let message = format!("node {} is up; press Ctrl-C to stop it", args.id);
+    context.output.done(&message, &json!({ "node": args.id }))?;
     tokio::select! {
         why = running.failed() => {
             let failure = Failure::with_exit(Exit::Failed, why);

@@ -14,6 +14,8 @@ mod bad_input;
 mod bench;
 mod dev_process;
 mod exit_codes;
+mod json_output;
 mod load_and_check;
 mod load_inventory;
+mod scratch;
 mod shop;

@@ -16,7 +16,7 @@ use benches::system::System;
 use crate::context::Context;
 use crate::cpu_idle::disable_idle_states;
 use crate::failure::{Exit, Failure};
-use crate::output::progress;
+use crate::output::{Output, progress};
 pub(crate) use args::Args;
 use args::Case;
 use table::Table;
@@ -42,6 +42,9 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     }
     if let Some(path) = &args.markdown {
         std::fs::write(path, report::markdown(&all))?;
+    }
+    if args.only_report && context.output == Output::Json {
+        context.print(&Table(all))?;
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! `seatgrid dev`: a cluster of three nodes on this machine, with a shop and sample trips.
 
+mod banner;
 mod samples;
 mod shop;
 
@@ -16,6 +17,8 @@ use tokio::net::TcpListener;
 use tokio::process::{Child, Command};
 use tokio::task::JoinSet;
 
+use self::banner::{Banner, NodeInfo};
+use crate::context::Context;
 use crate::failure::{Exit, Failure};
 
 /// Timeout for the initial leader elections.
@@ -65,7 +68,7 @@ pub(crate) struct Args {
     no_restart: bool,
 }
 
-pub(crate) async fn run(args: Args) -> Result<(), Failure> {
+pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let listener = (!args.no_edge).then(|| shop::listen(args.http_port)).transpose()?;
     let config = write_config(&args)?;
     let mut nodes = JoinSet::new();
@@ -79,10 +82,10 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
         nodes.spawn(runner.keep_running(!args.no_restart, stopped.clone()));
     }
     let finished = tokio::select! {
-        served = serve(&args, listener) => served,
+        served = serve(context, &args, listener) => served,
         () = node::shutdown_signal(false) => Ok(()),
     };
-    eprintln!("stopping");
+    context.output.status("stopping");
     // Sending fails only if every runner has already finished.
     let _ = stop.send(true);
     while nodes.join_next().await.is_some() {}
@@ -90,7 +93,11 @@ pub(crate) async fn run(args: Args) -> Result<(), Failure> {
 }
 
 /// Waits for leaders, opens the samples, prints the banner and serves until cancelled.
-async fn serve(args: &Args, listener: Option<TcpListener>) -> Result<(), Failure> {
+async fn serve(
+    context: &Context,
+    args: &Args,
+    listener: Option<TcpListener>,
+) -> Result<(), Failure> {
     let endpoints: Vec<String> =
         (0..args.nodes).map(|n| format!("http://127.0.0.1:{}", args.port + n)).collect();
     let options = Options::default().deadline(READY_TIMEOUT);
@@ -100,26 +107,20 @@ async fn serve(args: &Args, listener: Option<TcpListener>) -> Result<(), Failure
         Some(listener) => Some(shop::start(&args.dir, &endpoints, listener, &trips).await?),
         None => None,
     };
-    println!("A cluster of {} nodes is up. Its data is in {}.\n", args.nodes, args.dir.display());
-    for (id, endpoint) in (1..).zip(&endpoints) {
-        let log = log_path(&args.dir, id);
-        let admin = args.port + 199 + id;
-        println!(
-            "  node {id}  {endpoint}  metrics http://127.0.0.1:{admin}/metrics  {}",
-            log.display()
-        );
-    }
-    if !args.no_samples {
-        println!("\n  trips    {}", Vec::from_iter(trips.iter().map(TripId::as_str)).join("  "));
-    }
-    if let Some((_, summary)) = &shop {
-        println!("\n{summary}");
-    }
-    println!("\nTry it in another terminal:\n");
-    println!("  seatgrid trip show coach-101");
-    println!("  seatgrid hold coach-101 1A 1B --buyer alice");
-    println!("\nCtrl-C stops the nodes and keeps the data.");
-    if let Some((server, _)) = shop {
+    let (server, shop) = shop.unzip();
+    let nodes = (1..).zip(endpoints).map(|(node, endpoint)| NodeInfo {
+        node,
+        endpoint,
+        metrics: format!("http://127.0.0.1:{}/metrics", args.port + 199 + node),
+        log: log_path(&args.dir, node).display().to_string(),
+    });
+    context.print(&Banner {
+        dir: args.dir.display().to_string(),
+        nodes: nodes.collect(),
+        trips: trips.iter().map(TripId::to_string).collect(),
+        shop,
+    })?;
+    if let Some(server) = server {
         server.run(std::future::pending()).await;
     }
     std::future::pending().await

@@ -12,6 +12,7 @@ use proto::ids::TripId;
 use tokio::net::TcpListener;
 use tracing_subscriber::EnvFilter;
 
+use super::banner::ShopInfo;
 use super::samples;
 use crate::commands::edge::{bind, read_config};
 use crate::commands::user::generate_password;
@@ -29,13 +30,13 @@ pub(super) fn listen(port: Option<u16>) -> Result<TcpListener, Failure> {
     }
 }
 
-/// Sets the shop up, and returns its server with the lines that describe it.
+/// Sets the shop up, and returns its server and its part of the banner.
 pub(super) async fn start(
     dir: &Path,
     endpoints: &[String],
     listener: TcpListener,
     trips: &[TripId],
-) -> Result<(Server, String), Failure> {
+) -> Result<(Server, ShopInfo), Failure> {
     start_logging(&dir.join("edge.log"))?;
     let file = dir.join("edge.toml");
     fs::write(&file, config_text(&fs::canonicalize(dir)?, endpoints))?;
@@ -46,17 +47,15 @@ pub(super) async fn start(
     let Credentials { admin, password, api_key } =
         credentials(&operator.database(), &file, &url).await?;
     samples::publish(&operator, &admin, trips).await?;
-    let summary = [
-        format!("  shop     {url}  (sandbox payments; e-mails in {})", dir.join("mail").display()),
-        format!("  API      {url}/swagger"),
-        format!(
-            "  admin    {ADMIN_EMAIL}  password {}",
-            password.as_deref().unwrap_or("unchanged")
-        ),
-        format!("  API key  {api_key}"),
-        format!("           saved in {}", file.display()),
-    ];
-    Ok((server, summary.join("\n")))
+    let info = ShopInfo {
+        url,
+        mail_dir: dir.join("mail").display().to_string(),
+        admin_email: ADMIN_EMAIL,
+        admin_password: password,
+        api_key,
+        credentials_file: file.display().to_string(),
+    };
+    Ok((server, info))
 }
 
 fn start_logging(path: &Path) -> Result<(), Failure> {

@@ -1,0 +1,69 @@
+//! What `seatgrid dev` prints once it is ready.
+
+use serde::Serialize;
+
+use crate::output::Show;
+
+const FOOTER: &str = "
+Try it in another terminal:
+
+  seatgrid trip show coach-101
+  seatgrid hold coach-101 1A 1B --buyer alice
+
+Ctrl-C stops the nodes and keeps the data.";
+
+#[derive(Serialize)]
+pub(super) struct Banner {
+    pub(super) dir: String,
+    pub(super) nodes: Vec<NodeInfo>,
+    pub(super) trips: Vec<String>,
+    pub(super) shop: Option<ShopInfo>,
+}
+
+#[derive(Serialize)]
+pub(super) struct NodeInfo {
+    pub(super) node: u16,
+    pub(super) endpoint: String,
+    pub(super) metrics: String,
+    pub(super) log: String,
+}
+
+#[derive(Serialize)]
+pub(super) struct ShopInfo {
+    pub(super) url: String,
+    pub(super) mail_dir: String,
+    pub(super) admin_email: &'static str,
+    /// `None` if the credentials file was deleted.
+    pub(super) admin_password: Option<String>,
+    pub(super) api_key: String,
+    pub(super) credentials_file: String,
+}
+
+impl Show for Banner {
+    fn text(&self) -> String {
+        let Self { dir, nodes, trips, shop } = self;
+        let mut lines =
+            vec![format!("A cluster of {} nodes is up. Its data is in {dir}.\n", nodes.len())];
+        for NodeInfo { node, endpoint, metrics, log } in nodes {
+            lines.push(format!("  node {node}  {endpoint}  metrics {metrics}  {log}"));
+        }
+        if !trips.is_empty() {
+            lines.push(format!("\n  trips    {}", trips.join("  ")));
+        }
+        if let Some(shop) = shop {
+            let password = shop.admin_password.as_deref().unwrap_or("unchanged");
+            lines.extend([
+                format!(
+                    "\n  shop     {}  (sandbox payments; e-mails in {})",
+                    shop.url, shop.mail_dir
+                ),
+                format!("  API      {}/swagger", shop.url),
+                format!("  admin    {}  password {password}", shop.admin_email),
+                format!("  API key  {}", shop.api_key),
+                format!("           saved in {}", shop.credentials_file),
+            ]);
+        }
+        lines.push(FOOTER.to_owned());
+        lines.join("\n")
+    }
+}

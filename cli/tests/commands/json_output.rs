@@ -1,0 +1,88 @@
+//! Every command honours `-o json`.
+
+use crate::scratch::Scratch;
+
+/// Commands in a valid order. `ID` stands for the hold or block that was created last.
+const SCRIPT: &str = "\
+layout show samples/layouts/coach-50.json
+layout lint samples/layouts/coach-50.json
+trip open t --layout samples/layouts/coach-50.json
+trip import gtfs samples/gtfs --layout samples/layouts/minibus.txt --from 2030-01-07 --days 1
+trip publish t --currency EUR --price 10 --config seatgrid-data/edge.toml
+trip list
+trip show t --seats
+hold t 1A
+extend t ID --ttl 20m
+swap t ID --give 1A --take 1B
+pay t ID
+confirm t ID
+lookup t ID
+cancel t ID
+hold t 3A
+release t ID
+block t 4A --reason broken
+unblock t ID
+seat explain t 1A
+load --trips t --duration 1s --warmup 0s --buyers 2
+sale freeze t
+sale thaw t
+sale close t
+fault order --overloaded --trip other
+fault list
+fault end
+fault expire t
+user create ann@example.com --config seatgrid-data/edge.toml
+api-key create gateway --config seatgrid-data/edge.toml
+saga list --config seatgrid-data/edge.toml
+saga retry --all --config seatgrid-data/edge.toml
+saga reconcile --config seatgrid-data/edge.toml
+check
+cluster status
+cluster shards
+cluster snapshot
+cluster transfer-leader 0
+completions bash
+bench --systems null --loads 1x1 --rounds 1 --duration 50ms --trips 3 --trip-seats 40 --save r.json
+bench --save r.json --only-report --markdown r.md";
+
+const STREAMS: [&str; 2] =
+    ["trip watch t", "edge --config seatgrid-data/edge.toml --listen 127.0.0.1:0"];
+
+/// The runnable commands under `parent` according to its help, each with a trailing space.
+fn commands(scratch: &Scratch, parent: &str) -> Vec<String> {
+    let help = scratch.command(parent).arg("-h").output().unwrap().stdout;
+    let help = String::from_utf8(help).unwrap();
+    let Some((_, list)) = help.split_once("Commands:\n") else { return vec![parent.to_owned()] };
+    list.lines()
+        .take_while(|line| !line.is_empty())
+        .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
+        .filter(|name| !name.is_empty())
+        .flat_map(|name| commands(scratch, &format!("{parent}{name} ")))
+        .collect()
+}
+
+#[test]
+fn every_command_prints_json() {
+    let scratch = Scratch::new();
+    // `capacity` is slow, and its test in `bench.rs` already reads its JSON.
+    let covered = Vec::from_iter(SCRIPT.lines().chain(STREAMS).chain(["node", "dev", "capacity"]));
+    for command in commands(&scratch, "") {
+        let is_covered = covered.iter().any(|line| format!("{line} ").starts_with(&command));
+        assert!(is_covered && !command.is_empty(), "add `{command}` to the script");
+    }
+
+    drop(scratch.start_node(1, 1));
+    let port = scratch.ports.first;
+    let _dev =
+        scratch.start(&format!("dev --port {port} --http-port 0 --shards 1 --faults --no-samples"));
+    let mut id = String::new();
+    for line in SCRIPT.lines() {
+        let result = scratch.json(&line.replace("ID", &id), 0);
+        if let Some(created) = result["hold"].as_str().or(result["id"].as_str()) {
+            id = created.to_owned();
+        }
+    }
+    for line in STREAMS {
+        drop(scratch.start(line));
+    }
+}
