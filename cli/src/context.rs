@@ -1,5 +1,6 @@
 //! State shared by all commands.
 
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use client_sdk::{Client, Options};
@@ -7,7 +8,11 @@ use serde::Serialize;
 
 use crate::args::Global;
 use crate::failure::Failure;
+use crate::health::Health;
 use crate::output::{Output, Show};
+
+/// Time limit for each of the two steps of diagnosing a failed command: topology and status.
+const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Connection and output settings.
 #[derive(Clone, Debug)]
@@ -17,6 +22,8 @@ pub(crate) struct Context {
     pub(crate) endpoints_given: bool,
     pub(crate) output: Output,
     pub(crate) timeout: Duration,
+    /// The first client that connected, kept for [`Self::diagnose`].
+    pub(crate) connected: Arc<OnceLock<Client>>,
 }
 
 impl From<Global> for Context {
@@ -25,7 +32,7 @@ impl From<Global> for Context {
         if !endpoints_given {
             endpoints.extend((7001..=7003).map(|port| format!("http://127.0.0.1:{port}")));
         }
-        Self { endpoints, endpoints_given, output, timeout }
+        Self { endpoints, endpoints_given, output, timeout, connected: Arc::default() }
     }
 }
 
@@ -38,10 +45,26 @@ impl Context {
     /// Connects with `options`, overriding the deadline with `--timeout`.
     pub(crate) async fn client_with(&self, options: Options) -> Result<Client, Failure> {
         let client = Client::connect(&self.endpoints, options.deadline(self.timeout)).await;
+        if let Ok(client) = &client {
+            self.connected.get_or_init(|| client.clone());
+        }
         client.map_err(|error| {
             let tried = format!("tried {}", self.endpoints.join(", "));
             Failure::from(error).hint(format!("{tried}; is a cluster running? see --endpoints"))
         })
+    }
+
+    /// If the cluster was unavailable, adds the shards without a leader to the hint. The error
+    /// alone may show only a timeout or a lost connection.
+    pub(crate) async fn diagnose(&self, failure: Failure) -> Failure {
+        let Some(client) = self.connected.get().filter(|_| failure.reports_outage()) else {
+            return failure;
+        };
+        let health = Health::read(client, DIAGNOSIS_TIMEOUT);
+        let Ok(Ok(health)) = tokio::time::timeout(2 * DIAGNOSIS_TIMEOUT, health).await else {
+            return failure;
+        };
+        health.warnings(Health::missing_leader).into_iter().fold(failure, Failure::prepend_hint)
     }
 
     /// Writes a result to standard output.

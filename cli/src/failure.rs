@@ -68,6 +68,19 @@ impl Failure {
         self
     }
 
+    /// Adds a step to take before the one already suggested.
+    pub(crate) fn prepend_hint(mut self, first: String) -> Self {
+        match self.hint.take() {
+            Some(next) => self.hint(format!("{first}; {next}")),
+            None => self.hint(first),
+        }
+    }
+
+    /// Whether the failure prints that the cluster is unavailable or timed out.
+    pub(crate) fn reports_outage(&self) -> bool {
+        self.exit == Exit::Unavailable && !self.quiet
+    }
+
     pub(crate) fn exit_code(&self) -> ExitCode {
         ExitCode::from(self.exit as u8)
     }

@@ -8,6 +8,7 @@ mod cpu_idle;
 mod escape;
 mod failure;
 mod gtfs;
+mod health;
 mod load;
 mod memory;
 mod output;
@@ -102,6 +103,7 @@ fn start(cli: Cli) -> Result<(), Failure> {
             },
         }
     });
+    let finished = finished.map_err(|failure| runtime.block_on(context.diagnose(failure)));
     // Background tasks, such as reconnects, must not delay exit.
     runtime.shutdown_timeout(std::time::Duration::from_millis(100));
     finished

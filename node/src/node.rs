@@ -44,8 +44,8 @@ use crate::lifecycle::identity::{self, Identity};
 use crate::lifecycle::supervisor::Supervisor;
 use crate::net::connection::Connection;
 use crate::net::dial_overrides::DialOverrides;
-use crate::replication::snapshots;
 use crate::replication::threads::ReplicationThreads;
+use crate::replication::{membership, snapshots};
 use crate::service::{
     CallLimitsLayer, ChangesService, ClusterService, FaultsService, HealthService, inventory_server,
 };
@@ -256,6 +256,7 @@ impl Node {
             rank: nodes.range(..id).count() as u64,
             nodes: nodes.len() as u64,
         };
+        tasks.spawn(membership::warn_about_non_members(id, shards.clone()));
         tasks.spawn(snapshots::run(shards, raft.wal().clone(), after, schedule));
         stop_when_the_log_fails(&raft, failed);
         let _threads = threads;

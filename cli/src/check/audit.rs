@@ -7,6 +7,8 @@ use client_sdk::ids::ShardId;
 use client_sdk::{Client, Error, pb};
 use serde::Serialize;
 
+use crate::health::Health;
+
 /// Polling interval while a replica catches up to the audit entry.
 const POLL: Duration = Duration::from_millis(50);
 
@@ -52,12 +54,17 @@ impl From<&pb::GetAuditResponse> for Counts {
 
 /// Audits all shards sequentially.
 pub(crate) async fn audit(client: &Client, wait: Duration) -> Result<Vec<ShardAudit>, Error> {
-    let topology = client.topology().await?;
+    let health = Health::read(client, client.options().deadline).await?;
     let endpoints: HashMap<u64, String> =
-        topology.nodes.into_iter().map(|node| (node.node_id, node.endpoint)).collect();
+        health.topology.nodes.iter().map(|node| (node.node_id, node.endpoint.clone())).collect();
     let mut audits = Vec::new();
-    for shard in topology.shards {
-        audits.push(audit_shard(client, &shard, &endpoints, wait).await);
+    for shard in &health.topology.shards {
+        let mut audit = audit_shard(client, shard, &endpoints, wait).await;
+        audit.violations.extend(health.under_replication(shard));
+        if audit.replicas == 0 {
+            audit.unchecked.extend(health.missing_leader(shard));
+        }
+        audits.push(audit);
     }
     Ok(audits)
 }
@@ -78,6 +85,9 @@ async fn audit_shard(
     };
     let deadline = Instant::now() + wait;
     let (mut answers, mut unchecked) = (Vec::new(), Vec::new());
+    if shard.voters.is_empty() {
+        unchecked.push("the members were not known yet; run the check again".to_owned());
+    }
     for &node in &shard.voters {
         let Some(endpoint) = endpoints.get(&node) else {
             unchecked.push(format!("node {node} has no address"));

@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
+use crate::health::Health;
 use crate::output::{Show, progress, table, table_text};
 
 /// Polling interval for snapshot progress.
@@ -39,12 +40,18 @@ pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<()
     let client = context.client().await?;
     match command {
         ClusterCommand::Status => {
-            let status = Status::read(&client).await?;
+            let status = Status::new(&Health::read(&client, context.timeout).await?);
             let down = status.nodes.iter().filter(|node| node.error.is_some()).count();
             context.print(&status)?;
-            if down > 0 { Err(Failure::silent(Exit::Unavailable)) } else { Ok(()) }
+            if down > 0 || !status.leaderless_shards.is_empty() {
+                Err(Failure::silent(Exit::Unavailable))
+            } else {
+                Ok(())
+            }
         }
-        ClusterCommand::Shards => context.print(&Shards::read(&client).await?),
+        ClusterCommand::Shards => {
+            context.print(&Shards::new(Health::read(&client, context.timeout).await?))
+        }
         ClusterCommand::TransferLeader { shard, to } => {
             client.transfer_leader(ShardId::new(shard), to.map(NodeId::new)).await?;
             let message = format!("transferred leadership of shard {shard}");
@@ -105,6 +112,8 @@ struct Status {
     cluster: String,
     shards: u32,
     nodes: Vec<NodeStatus>,
+    leaderless_shards: Vec<u32>,
+    warnings: Vec<String>,
 }
 
 #[derive(Debug, Default, Serialize)]
@@ -116,6 +125,8 @@ struct NodeStatus {
     version: String,
     uptime_ms: u64,
     draining: bool,
+    /// False if the node is configured but is a voter of no shard.
+    member: bool,
     replicas: usize,
     leads: usize,
     trips: u64,
@@ -128,14 +139,25 @@ struct NodeStatus {
 }
 
 impl Status {
-    async fn read(client: &Client) -> Result<Self, Error> {
-        let topology = client.topology().await?;
-        let mut nodes = Vec::new();
-        for pb::NodeInfo { node_id, endpoint } in topology.nodes {
-            let status = client.status(&endpoint).await;
-            nodes.push(NodeStatus::new(node_id, endpoint, status));
+    fn new(health: &Health) -> Self {
+        let pb::GetTopologyResponse { cluster_id, shard_count, nodes, shards } = &health.topology;
+        let node = |pb::NodeInfo { node_id, endpoint }| {
+            let status = NodeStatus::new(node_id, endpoint, health.statuses[&node_id].clone());
+            let member = shards.iter().any(|shard| !health.non_members(shard).contains(&node_id));
+            NodeStatus { member, replicas: if member { status.replicas } else { 0 }, ..status }
+        };
+        let leaderless = shards.iter().filter(|shard| shard.leader == 0);
+        Self {
+            cluster: cluster_id.clone(),
+            shards: *shard_count,
+            nodes: nodes.iter().cloned().map(node).collect(),
+            leaderless_shards: leaderless.map(|shard| shard.shard).collect(),
+            warnings: [
+                health.warnings(Health::missing_leader),
+                health.warnings(Health::under_replication),
+            ]
+            .concat(),
         }
-        Ok(Self { cluster: topology.cluster_id, shards: topology.shard_count, nodes })
     }
 }
 
@@ -153,10 +175,17 @@ impl NodeStatus {
             node,
             endpoint,
             error: None,
+            member: true,
             uptime_ms: status.uptime_ms,
             draining: status.draining,
             replicas: status.replicas.len(),
-            leads: status.replicas.iter().filter(|replica| replica.role == "leader").count(),
+            leads: status
+                .replicas
+                .iter()
+                .filter(|replica| {
+                    replica.role == "leader" && replica.has_live_leader != Some(false)
+                })
+                .count(),
             trips: sum(|replica| replica.trips),
             active_trips: sum(|replica| replica.active_trips),
             live_holds: sum(|replica| replica.live_holds),
@@ -172,6 +201,7 @@ impl NodeStatus {
         match &self.error {
             Some(error) => format!("down: {error}"),
             None if self.draining => "draining".to_owned(),
+            None if !self.member => "up, not a member".to_owned(),
             None if self.fenced_trips > 0 => format!("up, {} trips fenced", self.fenced_trips),
             None => "up".to_owned(),
         }
@@ -199,7 +229,9 @@ impl Show for Status {
             ]);
         }
         let title = format!("cluster {}, {} shards", self.cluster, self.shards);
-        format!("{title}\n\n{}", table_text(&table))
+        let mut blocks = vec![title, table_text(&table)];
+        blocks.extend(self.warnings.iter().map(|warning| format!("warning: {warning}")));
+        blocks.join("\n\n")
     }
 }
 
@@ -230,18 +262,17 @@ struct Replica {
 }
 
 impl Shards {
-    async fn read(client: &Client) -> Result<Self, Error> {
-        let topology = client.topology().await?;
+    fn new(Health { topology, statuses }: Health) -> Self {
         let mut shards: Vec<Shard> = topology.shards.into_iter().map(Shard::new).collect();
-        for pb::NodeInfo { node_id, endpoint } in topology.nodes {
-            let Ok(status) = client.status(&endpoint).await else { continue };
+        for (node_id, status) in statuses {
+            let Ok(status) = status else { continue };
             for replica in status.replicas {
                 if let Some(shard) = shards.iter_mut().find(|shard| shard.shard == replica.shard) {
                     shard.add(node_id, replica);
                 }
             }
         }
-        Ok(Self { shards })
+        Self { shards }
     }
 }
 

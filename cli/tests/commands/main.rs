@@ -12,6 +12,7 @@ mod support;
 
 mod bad_input;
 mod bench;
+mod cluster_health;
 mod dev_process;
 mod exit_codes;
 mod json_output;

@@ -56,11 +56,8 @@ impl Cluster for ClusterService {
         let shard = self.shard(request.shard)?;
         let status = shard.replica.status();
         if !status.leadership.leads {
-            let problem = Problem {
-                leader: self.node.shards.leader(shard.handle.shard(), status.leadership.leader),
-                ..Problem::new(Code::NotLeader, "another node leads the shard")
-            };
-            return Err(problem.into_status());
+            let leader = self.node.shards.hint(shard.handle.shard(), status.leadership.leader);
+            return Err(wire::not_leader(leader).into_status());
         }
         let others = || status.voters.keys().copied().filter(|&id| id != self.node.id);
         let to = match request.to_node {

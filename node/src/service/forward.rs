@@ -131,7 +131,8 @@ impl Forwarder {
                 result => return result,
             };
             if Instant::now() + RETRY_INTERVAL > retry_until || *self.node.closing.borrow() {
-                return Err(problem);
+                let has_leader = self.has_live_leader(call.shard);
+                return Err(if has_leader { problem } else { wire::not_leader(None) });
             }
             let _permit = self.reserve(message.encoded_len())?;
             sleep(RETRY_INTERVAL).await;

@@ -88,6 +88,8 @@ impl NodeState {
                 live_holds: counts.live_holds as u64,
                 fenced_trips: counts.fenced as u64,
                 cluster_version: metrics.cluster_version.get(),
+                has_live_leader: Some(shard.replica.has_live_leader()),
+                voters: status.voters.into_keys().collect(),
             });
         }
         pb::GetStatusResponse {

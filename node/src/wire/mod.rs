@@ -12,7 +12,7 @@ mod view;
 
 pub(crate) use incoming::Incoming;
 pub use problem::{failure_problem, read_problem};
-pub(crate) use problem::{put_taken, refusal_problem};
+pub(crate) use problem::{not_leader, put_taken, refusal_problem};
 pub(crate) use reply::{Origin, reply};
 pub(crate) use request::{Routed, buyer_id, hold_id, legs, new_command_id, route, trip_id};
 pub(crate) use trip_parts::TripParts;

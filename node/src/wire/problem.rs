@@ -13,6 +13,9 @@ use proto::pipeline::replies::{ReplyWriter, SeatsTaken};
 
 use super::reply::Origin;
 
+const NO_LEADER: &str = "the shard has no leader: an election is in progress, or this node cannot \
+                         reach a majority; if this persists, run `seatgrid cluster status`";
+
 /// Converts an id validation error.
 pub(crate) fn invalid_id(error: &InvalidId) -> Problem {
     Problem::invalid(error.field, error.to_string())
@@ -156,16 +159,22 @@ pub(crate) fn put_taken(
     replies.seats_taken(tag, SeatsTaken { blocking, retry_at_ms, alternatives, position });
 }
 
+/// The error of a node that does not lead the shard.
+pub(crate) fn not_leader(leader: Option<LeaderHint>) -> Problem {
+    let message = match &leader {
+        Some(leader) => format!("the shard's last known leader is node {}", leader.node_id),
+        None => NO_LEADER.to_owned(),
+    };
+    Problem { leader, ..Problem::new(Code::NotLeader, message) }
+}
+
 /// Converts a shard failure. `hint` resolves the leader's address.
 pub fn failure_problem(
     failure: Failure,
     hint: impl FnOnce(Option<u64>) -> Option<LeaderHint>,
 ) -> Problem {
     match failure {
-        Failure::NotLeader { leader } => Problem {
-            leader: hint(leader),
-            ..Problem::new(Code::NotLeader, "another node leads the trip's shard")
-        },
+        Failure::NotLeader { leader } => not_leader(hint(leader)),
         Failure::Overloaded => Problem {
             retry_after_ms: OVERLOAD_RETRY_MS,
             ..Problem::new(Code::Overloaded, "too many commands are waiting")
@@ -199,7 +208,7 @@ pub fn read_problem(
     match failure {
         ReadFailure::NotLeader { leads: true, .. } => Problem {
             retry_after_ms: OVERLOAD_RETRY_MS,
-            ..Problem::new(Code::Unavailable, "the leader's lease is not confirmed; retry shortly")
+            ..Problem::new(Code::Unavailable, "the leader cannot confirm its majority; retry soon")
         },
         ReadFailure::NotLeader { leader, .. } => {
             failure_problem(Failure::NotLeader { leader }, hint)
@@ -219,5 +228,19 @@ pub fn read_problem(
             ..Problem::new(Code::Overloaded, "too many reads are waiting")
         },
         ReadFailure::Stopped => failure_problem(Failure::Stopped, hint),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn not_leader_says_whether_the_shard_has_a_leader() {
+        let message =
+            |hint| failure_problem(Failure::NotLeader { leader: Some(2) }, |_| hint).message;
+        assert!(message(None).starts_with("the shard has no leader"));
+        let hint = LeaderHint { node_id: 2, ..LeaderHint::default() };
+        assert_eq!(message(Some(hint)), "the shard's last known leader is node 2");
     }
 }

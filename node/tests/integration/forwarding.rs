@@ -91,3 +91,22 @@ async fn a_client_that_opts_out_gets_a_leader_hint() {
     }
     cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_without_a_majority_says_so_and_serves_only_stale_reads() {
+    let mut cluster = Cluster::start().await;
+    cluster.open("trip", 4).await;
+    cluster.audit().await;
+    cluster.stop_node(3).await;
+    cluster.stop_node(2).await;
+    let mut client = cluster.inventory(1).await;
+    client.get_trip(get_trip(pb::ReadMode::Stale)).await.unwrap();
+    // After a restart, node 1 has no lease, even if it was the leader.
+    cluster.stop_node(1).await;
+    cluster.start_node(1).await;
+    let mut client = cluster.inventory(1).await;
+    let status = client.get_trip(get_trip(pb::ReadMode::Linearizable)).await.unwrap_err();
+    assert_eq!(status.code(), tonic::Code::Unavailable);
+    assert!(status.message().contains("majority"), "{status:?}");
+    cluster.stop().await;
+}
