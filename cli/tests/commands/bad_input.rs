@@ -137,12 +137,12 @@ fn numbers_legs_and_times() -> Vec<Case> {
     let legs = |legs: &str| format!("hold trip 1B --legs {legs}");
     let ttl = |ttl: &str| format!("hold trip 1B --ttl {ttl}");
     vec![
-        case("no seats", &best("0"), USAGE, &["quantity: 0", "1 to 100"]),
-        case("a billion seats", &best(many), USAGE, &["quantity: 1000000000", "1 to 100"]),
+        case("no seats", &best("0"), USAGE, &["quantity 0", "1 to 100"]),
+        case("a billion seats", &best(many), USAGE, &["quantity 1000000000", "1 to 100"]),
         case("beyond 32 bits", &best("5000000000"), USAGE, &["--best", "4294967295"]),
         case("no number", &best("many"), USAGE, &["--best", "many"]),
-        case("no places", &standing("0"), USAGE, &["quantity: 0", "1 to 1000"]),
-        case("a billion places", &standing(many), USAGE, &["quantity: 1000000000", "1 to 1000"]),
+        case("no places", &standing("0"), USAGE, &["quantity 0", "1 to 1000"]),
+        case("a billion places", &standing(many), USAGE, &["quantity 1000000000", "1 to 1000"]),
         case("a billion buyers", "load --buyers 1000000000", USAGE, &["--buyers", "at most"]),
         case("legs reversed", &legs("2..1"), USAGE, &["--legs", "smaller"]),
         case("legs of no length", &legs("1..1"), USAGE, &["--legs", "smaller"]),
