@@ -1,6 +1,5 @@
 //! Node startup and shutdown.
 
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,7 +9,6 @@ use actors::clock::Clock;
 use actors::machine::ShardMachine;
 use actors::seat_map::ClusterVersion;
 use actors::shard::{ShardHandle, ShardSettings};
-use futures::TryStreamExt as _;
 use futures::future::BoxFuture;
 use proto::ids::{NodeId, ShardId, TripId};
 use proto::limits::{CONNECTION_WINDOW_BYTES, FRAME_BYTES, STREAM_WINDOW_BYTES};
@@ -21,19 +19,13 @@ use raft::network::grpc::{GrpcTransport, PeerService};
 use raft::wal::DEFAULT_SPARE_SEGMENTS;
 use raft::{OpenError, RaftConfig, RaftNode};
 use thiserror::Error;
-use tokio::net::{TcpListener, TcpSocket};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
-use tonic::body::Body;
 use tonic::codec::CompressionEncoding::Gzip;
-use tonic::codegen::http::{Request, Response};
-use tonic::service::Routes;
-use tonic::transport::server::TcpIncoming;
 use tonic::transport::{Server, server::Router};
 use tonic_health::pb::health_server::HealthServer;
 use tower::layer::util::{Identity as NoLayer, Stack};
-use tower::{Layer, Service};
 use tracing::{info, warn};
 
 use crate::clock::SystemClock;
@@ -42,22 +34,18 @@ use crate::faults::{Faults, Token};
 use crate::lifecycle::drain;
 use crate::lifecycle::identity::{self, Identity};
 use crate::lifecycle::supervisor::Supervisor;
-use crate::net::connection::Connection;
 use crate::net::dial_overrides::DialOverrides;
+use crate::net::listener::{Address, serve, serve_admin};
 use crate::replication::threads::ReplicationThreads;
 use crate::replication::{membership, snapshots};
 use crate::service::{
     CallLimitsLayer, ChangesService, ClusterService, FaultsService, HealthService, inventory_server,
 };
 use crate::shards::{Shard, Shards};
-use crate::state::{NodeState, closed};
-use crate::telemetry::admin;
+use crate::state::NodeState;
 
 /// HTTP/2 stream limit. Each pipeline and each unary call uses one stream.
 const MAX_STREAMS_PER_CONNECTION: u32 = 16_384;
-
-/// TCP listen backlog.
-const BACKLOG: u32 = 1_024;
 
 /// Grace period for in-flight calls after draining.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -407,81 +395,6 @@ fn client_services(
         .add_service(HealthServer::new(HealthService::new(state.clone())).accept_compressed(Gzip))
         .add_service(reflection().build_v1().map_err(failed)?.accept_compressed(Gzip))
         .add_service(reflection().build_v1alpha().map_err(failed)?.accept_compressed(Gzip)))
-}
-
-/// A bound socket that does not listen yet. Until it does, connections are refused and another
-/// process can still take the address.
-struct Address {
-    address: SocketAddr,
-    socket: TcpSocket,
-}
-
-impl Address {
-    fn reserve(address: SocketAddr) -> Result<Self, StartError> {
-        let reserve = || {
-            let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-            // Otherwise the previous process's TIME_WAIT sockets block the port for a minute.
-            socket.set_reuseaddr(true)?;
-            socket.bind(address)?;
-            Ok(socket)
-        };
-        let socket = reserve().map_err(|source| StartError::Listen { address, source })?;
-        Ok(Self { address, socket })
-    }
-
-    /// Starts listening on the current runtime.
-    fn listen(self) -> Result<TcpListener, StartError> {
-        let address = self.address;
-        self.socket.listen(BACKLOG).map_err(|source| StartError::Listen { address, source })
-    }
-}
-
-/// Starts a gRPC server on the runtime `on`.
-fn serve<L>(
-    tasks: &mut JoinSet<()>,
-    on: &Handle,
-    services: Router<L>,
-    at: Address,
-    closing: watch::Receiver<bool>,
-) -> Result<(), StartError>
-where
-    L: Layer<Routes> + Send + 'static,
-    L::Service: Service<Request<Body>, Response = Response<Body>, Error = Infallible>
-        + Clone
-        + Send
-        + 'static,
-    <L::Service as Service<Request<Body>>>::Future: Send,
-{
-    let address = at.address;
-    let _entered = on.enter();
-    // `Server::tcp_nodelay` does not apply to a custom incoming stream.
-    let incoming = TcpIncoming::from(at.listen()?).with_nodelay(Some(true)).map_ok(Connection::new);
-    let served = async move {
-        let served = services.serve_with_incoming_shutdown(incoming, closed(closing)).await;
-        if let Err(error) = served {
-            warn!(%address, %error, "gRPC listener failed");
-        }
-    };
-    tasks.spawn_on(served, on);
-    Ok(())
-}
-
-fn serve_admin(
-    tasks: &mut JoinSet<()>,
-    state: NodeState,
-    at: Address,
-    closing: watch::Receiver<bool>,
-) -> Result<(), StartError> {
-    let address = at.address;
-    let listener = at.listen()?;
-    let router = admin::router(state);
-    tasks.spawn(async move {
-        let served = axum::serve(listener, router).with_graceful_shutdown(closed(closing)).await;
-        if let Err(error) = served {
-            warn!(%address, %error, "admin listener failed");
-        }
-    });
-    Ok(())
 }
 
 #[cfg(test)]

@@ -2,4 +2,5 @@
 
 pub(crate) mod connection;
 pub(crate) mod dial_overrides;
+pub(crate) mod listener;
 pub mod ports;
