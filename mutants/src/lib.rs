@@ -128,6 +128,10 @@ mutants! {
     ForgetsTooSoon = "forgets-too-soon",
     /// A replica that lost its storage follows a deposed leader.
     ListensToADeposedLeader = "listens-to-a-deposed-leader",
+    /// A leader derives its lease from its own election timeout instead of its followers'.
+    IgnoresFollowerTimeouts = "ignores-follower-timeouts",
+    /// A replica restarted with a shorter election timeout votes during a lease that it granted.
+    ShortensLeaseOnRestart = "shortens-lease-on-restart",
 }
 
 /// Whether a defect is planted on this thread.

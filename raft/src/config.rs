@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::election::lease::lease_for;
 use crate::mutant::{Mutant, planted};
 
 /// Maximum entries per AppendEntries request.
@@ -38,27 +39,26 @@ pub struct RaftConfig {
 }
 
 impl RaftConfig {
-    /// How long a leader may serve local reads after a quorum acknowledged it. Shorter than the
-    /// period in which followers refuse to vote, which tolerates 10% clock drift.
+    /// The longest time that a leader serves local reads after a quorum acknowledged it: 90% of
+    /// the maximum election timeout. Followers with a shorter timeout grant a shorter lease.
     #[must_use]
     pub fn lease(&self) -> Duration {
-        (self.election_timeout_max * 9 / 10) - self.ack_reuse_window()
+        lease_for(self.election_timeout_max)
     }
 
     /// How long a follower's acknowledgement may be reused for later requests. openraft treats each
-    /// reuse as fresh contact, so the lease is shortened by this amount. Long enough for a match
-    /// index search on a stalling machine, but short relative to the lease.
+    /// reuse as fresh contact; the read lease does not. Long enough for a match index search on a
+    /// stalling machine, but short relative to the election timeout.
     pub(crate) fn ack_reuse_window(&self) -> Duration {
         (self.election_timeout_max / 5).min(Duration::from_millis(25))
     }
 
     pub(crate) fn openraft(&self, group: u32, may_elect: bool) -> openraft::Config {
-        let ms = |d: Duration| u64::try_from(d.as_millis()).unwrap_or(u64::MAX);
         openraft::Config {
             cluster_name: crate::types::group_name(group),
-            heartbeat_interval: ms(self.heartbeat),
-            election_timeout_min: ms(self.election_timeout_min),
-            election_timeout_max: ms(self.election_timeout_max),
+            heartbeat_interval: millis(self.heartbeat),
+            election_timeout_min: millis(self.election_timeout_min),
+            election_timeout_max: millis(self.election_timeout_max),
             max_payload_entries: MAX_REQUEST_ENTRIES,
             snapshot_policy: openraft::SnapshotPolicy::Never,
             max_in_snapshot_log_to_keep: u64::MAX,
@@ -74,6 +74,10 @@ impl RaftConfig {
             ..openraft::Config::default()
         }
     }
+}
+
+pub(crate) fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]
@@ -114,10 +118,8 @@ pub(crate) mod tests {
     fn a_lease_ends_before_followers_vote_whatever_the_timeouts() {
         for ms in [10, 60, 124, 125, 126, 300, 1_000, 60_000] {
             let config = config(Duration::from_millis(ms));
-            // A follower refuses votes for the maximum election timeout. Its acknowledgement may be
-            // stale by the reuse window, and its clock may run 10% fast.
-            let heard = config.election_timeout_max - config.ack_reuse_window();
-            assert!(config.lease() + config.election_timeout_max / 10 <= heard, "{ms} ms");
+            // A follower refuses votes for the maximum election timeout, on a clock up to 10% fast.
+            assert!(config.lease() * 11 / 10 <= config.election_timeout_max, "{ms} ms");
             assert!(config.lease() >= config.election_timeout_max / 2, "{ms} ms: hardly a lease");
             assert!(config.ack_reuse_window() > Duration::ZERO, "{ms} ms");
         }

@@ -36,7 +36,7 @@ pub(crate) struct Disconnect {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FailoverTiming {
     /// How long a follower refuses votes after contact with its leader.
-    lease: Duration,
+    pub(crate) lease: Duration,
     /// Delay between successive candidates. Most elections finish sooner; a slower one is
     /// superseded.
     pub(crate) step: Duration,

@@ -9,11 +9,14 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::Instant;
 
 use crate::group::Replica;
 use crate::group::shard_log::ShardLog as _;
 use crate::machine::Machine;
+
+/// A leader shortens its interval to send this many heartbeats per election timeout of a follower.
+const MIN_HEARTBEATS_PER_TIMEOUT: u32 = 3;
 
 /// Heartbeat state of one replica.
 #[derive(Debug)]
@@ -60,15 +63,15 @@ pub(crate) async fn tick_heartbeats<M: Machine>(
     heartbeat: Duration,
     started_at: Instant,
 ) {
-    let since_last = started_at.elapsed().as_nanos() % heartbeat.as_nanos();
-    let next = heartbeat - Duration::from_nanos(since_last as u64);
-    let mut ticks = tokio::time::interval_at(Instant::now() + next, heartbeat);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+    let mut interval = heartbeat;
     let mut timers_paused = false;
     while !replica.has_stopped() {
-        ticks.tick().await;
+        let since_last = started_at.elapsed().as_nanos() % interval.as_nanos();
+        tokio::time::sleep(interval - Duration::from_nanos(since_last as u64)).await;
         let (leadership, heartbeats) = (replica.leadership(), replica.heartbeats());
         let sends = leadership.leads && heartbeats.sending.load(Ordering::Relaxed);
+        let shortest = replica.grants().shortest_timeout(leadership.term).filter(|_| sends);
+        interval = shortest.map_or(heartbeat, |it| heartbeat.min(it / MIN_HEARTBEATS_PER_TIMEOUT));
         // Allow half an interval of jitter.
         let is_fine =
             sends || !leadership.leads && heartbeats.leader_seen_within(heartbeat * 3 / 2);

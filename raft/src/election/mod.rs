@@ -3,5 +3,8 @@
 pub(crate) mod check_quorum;
 pub(crate) mod fast_failover;
 pub(crate) mod heartbeat_ticker;
+pub(crate) mod lease;
 pub(crate) mod startup_lease;
 pub(crate) mod successor;
+#[cfg(test)]
+mod tests;

@@ -4,26 +4,40 @@
 //! leader serves local reads. openraft does not persist this. A quickly restarted node could help
 //! elect a second leader, and the first would serve stale reads. A replica that has ever voted
 //! therefore neither votes nor campaigns for one lease period. It accepts replication immediately.
-
-use std::time::Duration;
+//!
+//! The period is stored in the WAL, because the node may restart with a shorter election timeout.
 
 use tokio::time::Instant;
 
 use crate::config::RaftConfig;
-use crate::election::fast_failover::campaign_rank;
+use crate::election::fast_failover::{FailoverTiming, campaign_rank};
 use crate::group::Replica;
 use crate::log::store::LogStore;
 use crate::machine::Machine;
+use crate::mutant::{Mutant, planted};
+use crate::wal::FlushFailed;
 
 /// The latest expiry of a lease granted before the restart.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StartupLease(Option<Instant>);
 
 impl StartupLease {
-    /// The lease that the replica may have granted before `started_at`.
-    pub(crate) fn of(log: &LogStore, config: &RaftConfig, started_at: Instant) -> Self {
-        let is_bound = log.has_voted() && !config.peers.is_empty();
-        Self(is_bound.then(|| started_at + config.election_timeout_max))
+    /// Returns the lease that the replica may have granted before `started_at`, and stores the
+    /// timeout that it grants from now on.
+    pub(crate) fn open(
+        log: &LogStore,
+        config: &RaftConfig,
+        started_at: Instant,
+    ) -> Result<Self, FlushFailed> {
+        if config.peers.is_empty() {
+            return Ok(Self(None));
+        }
+        log.raise_granted_timeout(config.election_timeout_max)?;
+        let timeout = match planted(Mutant::ShortensLeaseOnRestart) {
+            true => config.election_timeout_max,
+            false => log.granted_timeout(),
+        };
+        Ok(Self(log.has_voted().then(|| started_at + timeout)))
     }
 
     /// Whether the lease may still be in force.
@@ -33,9 +47,10 @@ impl StartupLease {
 }
 
 /// Enables elections once the lease expires, staggered in case all nodes started together.
-pub(crate) async fn release<M: Machine>(replica: Replica<M>, step: Duration) {
+pub(crate) async fn release<M: Machine>(replica: Replica<M>, timing: FailoverTiming) {
     let Some(until) = replica.startup_lease().0 else { return };
     tokio::time::sleep_until(until).await;
-    tokio::time::sleep(step * campaign_rank(&replica, None).unwrap_or(0)).await;
+    replica.log().lower_granted_timeout(timing.lease);
+    tokio::time::sleep(timing.step * campaign_rank(&replica, None).unwrap_or(0)).await;
     replica.enable_elections();
 }

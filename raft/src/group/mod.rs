@@ -18,6 +18,7 @@ use openraft::{BasicNode, Raft, RaftMetrics, ServerState};
 
 use crate::config::RaftConfig;
 use crate::election::heartbeat_ticker::HeartbeatState;
+use crate::election::lease::LeaseGrants;
 use crate::election::startup_lease::StartupLease;
 use crate::election::successor::{self, Candidate};
 use crate::group::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};
@@ -70,6 +71,9 @@ struct Inner<M: Machine> {
     snapshots: ShardSnapshots,
     snapshots_written: AtomicU64,
     lease: Duration,
+    grants: Arc<LeaseGrants>,
+    /// The longest election timeout that a leader reported while this replica was recovering.
+    leader_timeout_ms: AtomicU64,
     /// The term in which a leadership transfer began. Lease reads are disabled in that term.
     handing_over: AtomicU64,
     may_vote: AtomicBool,
@@ -83,10 +87,11 @@ struct Inner<M: Machine> {
     supported_version: u32,
 }
 
-/// The node-wide inputs to a new replica.
+/// What a new replica shares with its node and its peer clients.
 pub(crate) struct NodeContext<'a> {
     pub(crate) config: &'a RaftConfig,
     pub(crate) links: &'a Arc<Links>,
+    pub(crate) grants: Arc<LeaseGrants>,
     pub(crate) supported_version: u32,
 }
 
@@ -129,6 +134,8 @@ impl<M: Machine> Replica<M> {
                 snapshots,
                 snapshots_written: AtomicU64::new(0),
                 lease,
+                grants: node.grants,
+                leader_timeout_ms: AtomicU64::new(0),
                 handing_over,
                 may_vote,
                 min_leader_term,
@@ -152,6 +159,14 @@ impl<M: Machine> Replica<M> {
 
     pub(crate) fn raft(&self) -> &Group<M> {
         &self.inner.raft
+    }
+
+    pub(crate) fn log(&self) -> &LogStore {
+        &self.inner.log
+    }
+
+    pub(crate) fn grants(&self) -> &LeaseGrants {
+        &self.inner.grants
     }
 
     /// The replica's snapshots.
@@ -180,6 +195,17 @@ impl<M: Machine> Replica<M> {
     /// Accepts leaders of `term` and later.
     pub(crate) fn accept_terms_from(&self, term: u64) {
         self.inner.min_leader_term.store(term, Ordering::Release);
+    }
+
+    /// Records a leader's election timeout for [`recovery`].
+    pub(crate) fn note_leader_timeout(&self, ms: u64) {
+        if !self.may_vote() {
+            self.inner.leader_timeout_ms.fetch_max(ms, Ordering::AcqRel);
+        }
+    }
+
+    pub(crate) fn leader_timeout(&self) -> Duration {
+        Duration::from_millis(self.inner.leader_timeout_ms.load(Ordering::Acquire))
     }
 
     /// The current term and the last log index.
@@ -452,12 +478,14 @@ impl<M: Machine> ShardLog for Replica<M> {
         let caught_up =
             metrics.last_applied.is_some_and(|id| id.leader_id == metrics.vote.leader_id);
         let handing_over = leads && self.inner.handing_over.load(Ordering::Acquire) == term;
+        let membership = metrics.membership_config.membership();
+        let has_lease = leads && confirmed && self.grants().has_quorum(metrics.vote, membership);
         Leadership {
             leader: metrics.current_leader,
             term,
             leads,
             confirmed: leads && confirmed,
-            may_answer: leads && confirmed && caught_up && !handing_over,
+            may_answer: has_lease && caught_up && !handing_over,
             handing_over,
         }
     }

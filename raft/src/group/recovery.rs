@@ -15,6 +15,9 @@
 //!   leader's term, and so has every committed entry it ever acknowledged; or
 //! * every peer reports an empty shard. A new cluster therefore needs all nodes up once.
 //!
+//! The replica has also lost the record of the lease that it granted. That lease is no longer than
+//! the leader's election timeout, so recovery lasts at least that long if its own is shorter.
+//!
 //! A new replica starts in recovery because it cannot tell a new disk from a wiped one. A replica
 //! that found a damaged log or snapshot never reports itself empty, which prevents the shard from
 //! being initialized again. With three nodes, one recovering and one down, the shard is
@@ -27,6 +30,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::join_all;
 use proto::pb::RecallResponse;
+use tokio::time::Instant;
 use tracing::info;
 
 use crate::group::Replica;
@@ -95,7 +99,9 @@ impl RecoveryMarker {
         replica: Replica<M>,
         links: Arc<Links>,
         peers: BTreeMap<u64, String>,
+        own_timeout: Duration,
     ) {
+        let started_at = Instant::now();
         // The highest log index that the peers reported.
         let mut upto = 0;
         loop {
@@ -120,7 +126,10 @@ impl RecoveryMarker {
                     );
                 }
             }
-            if !replica.rejects_all_leaders() && replica.has_caught_up(upto) {
+            if !replica.rejects_all_leaders()
+                && replica.has_caught_up(upto)
+                && replica.leader_timeout() <= own_timeout.max(started_at.elapsed())
+            {
                 break;
             }
         }

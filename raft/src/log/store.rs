@@ -4,12 +4,14 @@ use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
+use crate::config::millis;
 use crate::group::recovery::RecoveryMarker;
 use crate::log::codec;
 use crate::mutant::{Mutant, planted};
@@ -26,6 +28,9 @@ pub(crate) mod slot {
     pub(crate) const PURGED: u8 = 2;
     /// The recovery marker; see [`crate::group::recovery`].
     pub(crate) const RECOVERY: u8 = 3;
+    /// The longest election timeout that a leader may rely on: milliseconds, as a little-endian
+    /// `u64`. See [`crate::election::startup_lease`].
+    pub(crate) const GRANTED_TIMEOUT: u8 = 4;
 }
 
 /// Maximum bytes read for one replication request.
@@ -51,6 +56,27 @@ impl LogStore {
     /// Whether a vote was ever saved, including by following a leader.
     pub(crate) fn has_voted(&self) -> bool {
         self.wal.meta(self.group, slot::VOTE).is_some()
+    }
+
+    /// The value of [`slot::GRANTED_TIMEOUT`], or zero.
+    pub(crate) fn granted_timeout(&self) -> Duration {
+        let bytes = self.wal.meta(self.group, slot::GRANTED_TIMEOUT).unwrap_or_default();
+        Duration::from_millis(bytes[..].try_into().map_or(0, u64::from_le_bytes))
+    }
+
+    /// Raises the stored timeout to `timeout`, and blocks until that is durable.
+    pub(crate) fn raise_granted_timeout(&self, timeout: Duration) -> Result<(), FlushFailed> {
+        if timeout <= self.granted_timeout() {
+            return Ok(());
+        }
+        self.wal.submit_wait(self.group, vec![granted_timeout_op(timeout)])
+    }
+
+    /// Lowers the stored timeout to `timeout`. Losing the write only delays voting after a restart.
+    pub(crate) fn lower_granted_timeout(&self, timeout: Duration) {
+        if timeout < self.granted_timeout() {
+            self.queue(vec![granted_timeout_op(timeout)]);
+        }
     }
 
     /// Whether the replica is known to have lost data.
@@ -130,6 +156,11 @@ impl LogStore {
         let decode = |(index, bytes)| codec::decode_entry(index, &bytes);
         entries.into_iter().map(decode).collect::<Result<_, _>>().map_err(io::Error::other)
     }
+}
+
+fn granted_timeout_op(timeout: Duration) -> Op {
+    let data = Bytes::copy_from_slice(&millis(timeout).to_le_bytes());
+    Op::Meta { slot: slot::GRANTED_TIMEOUT, data }
 }
 
 impl RaftLogReader<TypeConfig> for LogStore {

@@ -1,6 +1,6 @@
 //! The sending side of peer RPCs: implements openraft's network traits.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,11 +29,13 @@ use super::commit_piggyback::CommitPiggyback;
 use super::lazy_timer::LazyTimer;
 use super::link::{Link, Session};
 use super::match_probe::MatchProbe;
+use super::settings::PeerSettings;
 use super::snapshot_sender::send_snapshot;
 use super::thrifty_replication::ThriftyQuorum;
 use super::version::{BASE_VERSION, PROTOCOL};
 use super::{LinkError, Transport};
 use crate::election::fast_failover::{DISCONNECT_QUEUE_LEN, Disconnect};
+use crate::election::lease::LeaseGrants;
 use crate::log::codec;
 use crate::log::store::LogStore;
 use crate::machine::OpenSnapshot;
@@ -57,6 +59,7 @@ type RpcError = RPCError<TypeConfig>;
 pub struct Links {
     cluster_id: String,
     node_id: u64,
+    settings: PeerSettings,
     transport: Arc<dyn Transport>,
     links: Mutex<BTreeMap<u64, Arc<Link>>>,
     /// Broadcasts disconnects.
@@ -66,8 +69,17 @@ pub struct Links {
 impl Links {
     /// Creates an empty set. Each link connects on first use.
     pub fn new(cluster_id: String, node_id: u64, transport: Arc<dyn Transport>) -> Arc<Self> {
+        Self::with_settings(cluster_id, node_id, transport, PeerSettings::default())
+    }
+
+    pub(crate) fn with_settings(
+        cluster_id: String,
+        node_id: u64,
+        transport: Arc<dyn Transport>,
+        settings: PeerSettings,
+    ) -> Arc<Self> {
         let (links, disconnects) = (Mutex::default(), broadcast::Sender::new(DISCONNECT_QUEUE_LEN));
-        Arc::new(Self { cluster_id, node_id, transport, links, disconnects })
+        Arc::new(Self { cluster_id, node_id, settings, transport, links, disconnects })
     }
 
     /// Subscribes to disconnects.
@@ -83,7 +95,8 @@ impl Links {
         addr: &str,
     ) -> Option<pb::RecallResponse> {
         let envelope = Some(self.envelope(peer, group));
-        let asked = self.transport.recall(addr, pb::RecallRequest { envelope });
+        let nodes = self.settings.nodes.clone();
+        let asked = self.transport.recall(addr, pb::RecallRequest { envelope, nodes });
         tokio::time::timeout(VOTE_TIMEOUT, asked).await.ok()?.ok()
     }
 
@@ -101,7 +114,16 @@ impl Links {
 
     fn envelope(&self, to: u64, group: GroupId) -> pb::Envelope {
         let (cluster_id, from) = (self.cluster_id.clone(), self.node_id);
-        pb::Envelope { cluster_id, from, to, group, protocol: Some(PROTOCOL) }
+        let PeerSettings { shards, election_timeout_ms, .. } = self.settings;
+        pb::Envelope {
+            cluster_id,
+            from,
+            to,
+            group,
+            protocol: Some(PROTOCOL),
+            shards,
+            election_timeout_ms,
+        }
     }
 
     fn link(&self, peer: u64, addr: &str) -> Arc<Link> {
@@ -131,6 +153,7 @@ pub struct GroupNetwork {
     pub(crate) ack_reuse_window: Duration,
     /// The followers that receive entries without delay.
     pub(crate) quorum: Arc<ThriftyQuorum>,
+    pub(crate) grants: Arc<LeaseGrants>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
@@ -149,6 +172,7 @@ impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
             refusal: None,
             timer: LazyTimer::default(),
             quorum: Arc::clone(&self.quorum),
+            grants: Arc::clone(&self.grants),
             delay_timer: LazyTimer::default(),
         }
     }
@@ -171,6 +195,7 @@ pub struct PeerClient {
     quorum: Arc<ThriftyQuorum>,
     /// Ends a thrifty replication delay.
     delay_timer: LazyTimer,
+    grants: Arc<LeaseGrants>,
 }
 
 fn unreachable(error: &LinkError) -> RpcError {
@@ -182,16 +207,18 @@ fn broken() -> RpcError {
 }
 
 impl PeerClient {
-    /// Decodes a response. A rejection is logged only once, as retries are frequent.
+    /// Decodes a response and records the lease that it grants. `sent` is the term and send time of
+    /// the request. A rejection is logged only once, as retries are frequent.
     fn handle_response(
         &mut self,
         answer: Option<pb::ReplicateResponse>,
+        sent: Option<(u64, Instant)>,
     ) -> Result<AppendResult, RpcError> {
-        let refusal = match &answer {
-            Some(pb::ReplicateResponse { result: Some(Answer::Error(why)), .. }) => Some(why),
-            Some(_) => None,
-            // The link logs the disconnect.
-            None => return Err(broken()),
+        // The link logs the disconnect.
+        let answer = answer.ok_or_else(broken)?;
+        let refusal = match &answer.result {
+            Some(Answer::Error(why)) => Some(why),
+            _ => None,
         };
         if self.refusal.as_ref() != refusal {
             if let Some(why) = refusal {
@@ -204,7 +231,12 @@ impl PeerClient {
             }
             self.refusal = refusal.cloned();
         }
-        answer.map_or_else(|| Err(broken()), read_answer)
+        let timeout_ms = answer.election_timeout_ms;
+        let result = read_answer(answer);
+        if let (Ok(Ok(_)), Some((term, sent_at))) = (&result, sent) {
+            self.grants.record(self.target, term, sent_at, timeout_ms);
+        }
+        result
     }
 
     fn frame(&self, request: AppendRequest) -> pb::ReplicateRequest {
@@ -228,8 +260,8 @@ struct AppendStream<'s, S> {
     piggyback: CommitPiggyback,
     /// `input` is not polled before this time; see [`ThriftyQuorum`].
     delayed_until: Option<Instant>,
-    /// Requests in flight.
-    waiting: usize,
+    /// The term and send time of each request in flight, oldest first.
+    waiting: VecDeque<(u64, Instant)>,
     /// No more requests follow.
     drained: bool,
     failed: bool,
@@ -249,15 +281,14 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
             {
                 return Some(result);
             }
-            if self.drained && self.waiting == 0 {
+            if self.drained && self.waiting.is_empty() {
                 return None;
             }
             let (held_until, delayed) = (self.piggyback.until(), self.delayed_until.is_some());
             tokio::select! {
                 biased;
                 answer = self.session.answer() => {
-                    let result = self.client.handle_response(answer);
-                    self.waiting = self.waiting.saturating_sub(1);
+                    let result = self.client.handle_response(answer, self.waiting.pop_front());
                     self.failed = !matches!(result, Ok(Ok(_)));
                     if !self.failed {
                         self.client.quorum.answered(self.client.target);
@@ -276,7 +307,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
                             self.failed = true;
                             return Some(result);
                         }
-                        if self.waiting == 0
+                        if self.waiting.is_empty()
                             && let Some(has) = self.client.probe.answer(&request)
                         {
                             return Some(Ok(Ok(Some(has))));
@@ -302,7 +333,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
     async fn send(&mut self, request: AppendRequest) -> Result<(), Result<AppendResult, RpcError>> {
         let last = request.entries.last().filter(|_| planted(Mutant::TakesSentForStored));
         let stored = last.map(|last| last.log_id);
-        self.waiting += 1;
+        self.waiting.push_back((request.vote.leader_id.term, Instant::now()));
         if self.session.send(self.client.frame(request)).await {
             return stored.map_or(Ok(()), |last| Err(Ok(Ok(Some(last)))));
         }
@@ -318,7 +349,7 @@ impl<S> AppendStream<'_, S> {
         &mut self,
         request: &AppendRequest,
     ) -> Result<(), Result<AppendResult, RpcError>> {
-        if self.waiting > 0 {
+        if !self.waiting.is_empty() {
             return Ok(());
         }
         let PeerClient { probe, log, .. } = &mut *self.client;
@@ -334,7 +365,7 @@ impl<S> AppendStream<'_, S> {
             return Err(Err(broken()));
         }
         let answer = self.session.answer().await;
-        match self.client.handle_response(answer) {
+        match self.client.handle_response(answer, Some((request.vote.leader_id.term, asked))) {
             Ok(Ok(_)) => self.client.probe.has(last, asked),
             // Fall back to openraft's search. A conflict ends the session, so open a new one.
             Ok(Err(StreamAppendError::Conflict(_))) => {
@@ -402,7 +433,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                 return Err(unreachable(&LinkError(format!("{} is not connected", self.addr))));
             };
             let (piggyback, delayed_until, waiting) =
-                (CommitPiggyback::new(self.ack_reuse_window), None, 0);
+                (CommitPiggyback::new(self.ack_reuse_window), None, VecDeque::new());
             let (client, input) = (self, futures::stream::iter(first).chain(input));
             let failed = false;
             let running = AppendStream {

@@ -18,6 +18,7 @@ use super::client::{CONNECT_WAIT, GroupNetwork, Links, PeerClient};
 use super::thrifty_replication::{BATCH_DELAY, ThriftyQuorum};
 use super::{Inbound, LinkError, Transport};
 use crate::disk::MemDisk;
+use crate::election::lease::LeaseGrants;
 use crate::log::store::LogStore;
 use crate::types::{AppendRequest, Entry, EntryPayload, Vote, log_id};
 use crate::wal::{Options, Wal};
@@ -49,6 +50,7 @@ impl Transport for OfflineTransport {
                 let result = Some(pb::replicate_response::Result::MatchedNothing(true));
                 Some((
                     Ok(pb::ReplicateResponse {
+                        election_timeout_ms: 0,
                         session,
                         result,
                         protocol,
@@ -117,8 +119,9 @@ async fn client_of(
     );
     let opened = Wal::open(Arc::new(MemDisk::new()), Path::new("wal"), Options::default());
     let log = LogStore::new(opened.expect("a new log opens").0, 0);
+    let grants = Arc::new(LeaseGrants::new(Duration::from_secs(1)));
     let mut network =
-        GroupNetwork { links, group: 0, log, ack_reuse_window: Duration::ZERO, quorum };
+        GroupNetwork { links, group: 0, log, ack_reuse_window: Duration::ZERO, quorum, grants };
     network.new_client(peer, &BasicNode::new("nowhere")).await
 }
 

@@ -6,7 +6,7 @@
 //! wakes fewer threads, and no client waits for a follower to apply.
 //!
 //! openraft may credit a response to an earlier request to the held one. The delay is therefore
-//! capped at [`crate::RaftConfig::ack_reuse_window`], by which the lease is shortened.
+//! capped at [`crate::RaftConfig::ack_reuse_window`].
 
 use std::time::Duration;
 

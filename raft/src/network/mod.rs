@@ -16,6 +16,7 @@ pub(crate) mod match_probe;
 pub mod peer;
 #[cfg(test)]
 mod peer_tests;
+pub(crate) mod settings;
 mod snapshot_sender;
 pub(crate) mod thrifty_replication;
 pub(crate) mod version;

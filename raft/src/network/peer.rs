@@ -17,6 +17,7 @@ use tokio::time::Instant;
 use tokio_stream::wrappers::{ReceiverStream, UnboundedReceiverStream};
 use tracing::error;
 
+use super::settings::PeerSettings;
 use super::version::{self, BASE_VERSION, PROTOCOL};
 use super::{Inbound, LINK_QUEUE_FRAMES, LinkError};
 use crate::group::Replica;
@@ -35,6 +36,7 @@ const INCOMPATIBLE_LOG_INTERVAL: Duration = Duration::from_secs(10);
 pub struct PeerHandler<M: Machine> {
     cluster_id: String,
     node_id: u64,
+    settings: PeerSettings,
     groups: RwLock<BTreeMap<GroupId, Replica<M>>>,
     closing: watch::Sender<bool>,
     /// The highest cluster version that this node supports.
@@ -46,10 +48,19 @@ pub struct PeerHandler<M: Machine> {
 impl<M: Machine> PeerHandler<M> {
     /// Creates a handler with no groups.
     pub fn new(cluster_id: String, node_id: u64) -> Arc<Self> {
+        Self::with_settings(cluster_id, node_id, PeerSettings::default())
+    }
+
+    pub(crate) fn with_settings(
+        cluster_id: String,
+        node_id: u64,
+        settings: PeerSettings,
+    ) -> Arc<Self> {
         let (groups, closing) = (RwLock::default(), watch::Sender::new(false));
         Arc::new(Self {
             cluster_id,
             node_id,
+            settings,
             groups,
             closing,
             supported_version: AtomicU32::new(BASE_VERSION),
@@ -85,7 +96,9 @@ impl<M: Machine> PeerHandler<M> {
                 envelope.to, envelope.cluster_id, self.node_id, self.cluster_id
             )));
         }
-        self.check_protocol(envelope)?;
+        version::check((self.node_id, PROTOCOL), (envelope.from, envelope.protocol))
+            .and_then(|()| self.settings.check_shards(envelope))
+            .inspect_err(|error| self.log_incompatible(envelope.from, error))?;
         let groups = self.groups.read();
         let replica = groups.get(&envelope.group).cloned();
         replica.ok_or_else(|| {
@@ -93,15 +106,12 @@ impl<M: Machine> PeerHandler<M> {
         })
     }
 
-    fn check_protocol(&self, envelope: &pb::Envelope) -> Result<(), LinkError> {
-        let peer = envelope.from;
-        version::check((self.node_id, PROTOCOL), (peer, envelope.protocol)).inspect_err(|error| {
-            let mut logged_at = self.incompatible_logged_at.lock();
-            if logged_at.is_none_or(|at| at.elapsed() >= INCOMPATIBLE_LOG_INTERVAL) {
-                *logged_at = Some(Instant::now());
-                error!(peer, %error, "rejecting requests from an incompatible peer");
-            }
-        })
+    fn log_incompatible(&self, peer: u64, error: &LinkError) {
+        let mut logged_at = self.incompatible_logged_at.lock();
+        if logged_at.is_none_or(|at| at.elapsed() >= INCOMPATIBLE_LOG_INTERVAL) {
+            *logged_at = Some(Instant::now());
+            error!(peer, %error, "rejecting requests from an incompatible peer");
+        }
     }
 
     /// Serves one peer's replication stream until it ends.
@@ -112,12 +122,13 @@ impl<M: Machine> PeerHandler<M> {
         let (answers, out) = mpsc::channel(LINK_QUEUE_FRAMES);
         tokio::spawn(Arc::clone(self).serve(inbound, answers));
         let handler = Arc::clone(self);
-        let add_versions = move |response| pb::ReplicateResponse {
+        let add_node_info = move |response| pb::ReplicateResponse {
             protocol: Some(PROTOCOL),
             supported_cluster_version: handler.supported_version(),
+            election_timeout_ms: handler.settings.election_timeout_ms,
             ..response
         };
-        ReceiverStream::new(out).map(add_versions).boxed()
+        ReceiverStream::new(out).map(add_node_info).boxed()
     }
 
     async fn serve(
@@ -144,6 +155,8 @@ impl<M: Machine> PeerHandler<M> {
                 Entry::Occupied(open) => open.into_mut(),
                 Entry::Vacant(new) => match self.route(frame.envelope.as_ref()) {
                     Ok(replica) => {
+                        let sender = frame.envelope.as_ref();
+                        replica.note_leader_timeout(sender.map_or(0, |it| it.election_timeout_ms));
                         let requests = start_session(replica.clone(), session, answers.clone());
                         new.insert(InboundSession { replica, requests })
                     }
@@ -225,9 +238,13 @@ impl<M: Machine> PeerHandler<M> {
     /// Reports the local replica's log state to a recovering peer.
     ///
     /// # Errors
-    /// When the message is not for this node.
+    /// When the message is not for this node, or the sender lists different nodes.
     pub fn recall(&self, request: &pb::RecallRequest) -> Result<pb::RecallResponse, LinkError> {
         let replica = self.route(request.envelope.as_ref())?;
+        let peer = request.envelope.as_ref().map_or(0, |envelope| envelope.from);
+        self.settings
+            .check_nodes(&request.nodes)
+            .inspect_err(|e| self.log_incompatible(peer, e))?;
         let (term, last_index) = replica.term_and_last_index();
         let (blank, whole) = (replica.is_blank(), replica.may_vote());
         Ok(pb::RecallResponse { blank, whole, term, last_index })

@@ -12,6 +12,7 @@ use crate::disk::Disk;
 use crate::election::check_quorum::check_quorum;
 use crate::election::fast_failover::{FailoverTiming, campaign_on_disconnect};
 use crate::election::heartbeat_ticker::tick_heartbeats;
+use crate::election::lease::LeaseGrants;
 use crate::election::startup_lease::{self, StartupLease};
 use crate::group::recovery::RecoveryMarker;
 use crate::group::{NodeContext, Replica};
@@ -22,6 +23,7 @@ use crate::mutant::{Mutant, planted};
 use crate::network::Transport;
 use crate::network::client::{GroupNetwork, Links};
 use crate::network::peer::PeerHandler;
+use crate::network::settings::PeerSettings;
 use crate::network::thrifty_replication::ThriftyQuorum;
 use crate::snapshot::{MemSnapshots, REBUILDING, ShardSnapshots, SnapshotError, SnapshotStore};
 use crate::wal::{Drive, FlushFailed, GroupId, Options, QUARANTINED, Recovery, Wal, WalError};
@@ -180,8 +182,10 @@ impl<M: Machine> RaftNode<M> {
             let shards = 0..config.shards;
             shards.map(|group| store.shard(group, |last| reaches(&wal, group, last))).collect()
         })?;
-        let links = Links::new(config.cluster_id.clone(), config.node_id, transport);
-        let handler = PeerHandler::new(config.cluster_id.clone(), config.node_id);
+        let (cluster_id, settings) = (&config.cluster_id, PeerSettings::of(&config));
+        let links =
+            Links::with_settings(cluster_id.clone(), config.node_id, transport, settings.clone());
+        let handler = PeerHandler::with_settings(cluster_id.clone(), config.node_id, settings);
         Ok((Self { config, wal, snapshots, links, handler, started_at }, recovery))
     }
 
@@ -241,14 +245,23 @@ impl<M: Machine> RaftNode<M> {
         let may_vote = marker.is_intact() || planted(Mutant::VotesWithoutMemory);
         let failed = |why: String| OpenError::Group { group, why };
         let log = LogStore::new(self.wal.clone(), group);
-        let startup_lease = StartupLease::of(&log, &self.config, self.started_at);
+        let startup_lease = StartupLease::open(&log, &self.config, self.started_at)?;
         let config = self.config.openraft(group, may_vote && !startup_lease.is_active()).validate();
         let config = config.map_err(|e| failed(e.to_string()))?;
         self.links.connect(&self.config.peers);
         let (links, ack_reuse_window) = (Arc::clone(&self.links), self.config.ack_reuse_window());
         let peers: Vec<u64> = self.config.peers.keys().copied().collect();
         let quorum = Arc::new(ThriftyQuorum::of(group, &peers));
-        let network = GroupNetwork { links, group, log: log.clone(), ack_reuse_window, quorum };
+        let timeout = self.config.election_timeout_max;
+        let grants = Arc::new(LeaseGrants::new(timeout));
+        let network = GroupNetwork {
+            links,
+            group,
+            log: log.clone(),
+            ack_reuse_window,
+            quorum,
+            grants: Arc::clone(&grants),
+        };
         if let Some(last) = snapshots.current().and_then(|view| view.manifest().last) {
             let agreed = log.reconcile_with_snapshot(codec::log_id_from_wire(last)).await;
             agreed.map_err(|e| failed(e.to_string()))?;
@@ -261,14 +274,14 @@ impl<M: Machine> RaftNode<M> {
                 .map_err(|e| failed(e.to_string()))?;
         let timing = FailoverTiming::of(&self.config);
         let supported_version = self.handler.supported_version();
-        let node = NodeContext { config: &self.config, links: &self.links, supported_version };
+        let node =
+            NodeContext { config: &self.config, links: &self.links, grants, supported_version };
         let replica = Replica::new(group, raft, log, snapshots, node, may_vote, startup_lease);
-        tokio::spawn(startup_lease::release(replica.clone(), timing.step));
+        tokio::spawn(startup_lease::release(replica.clone(), timing));
         if !may_vote {
             let (links, peers) = (Arc::clone(&self.links), self.config.peers.clone());
-            tokio::spawn(marker.recover(replica.clone(), links, peers));
+            tokio::spawn(marker.recover(replica.clone(), links, peers, timeout));
         }
-        let timeout = self.config.election_timeout_max;
         tokio::spawn(check_quorum(replica.clone(), timeout));
         tokio::spawn(tick_heartbeats(replica.clone(), self.config.heartbeat, self.started_at));
         tokio::spawn(campaign_on_disconnect(replica.clone(), self.links.disconnects(), timing));

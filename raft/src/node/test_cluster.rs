@@ -86,10 +86,22 @@ impl Transport for MemTransport {
     }
 }
 
-pub(crate) async fn start(network: &MemTransport, node_id: u64, version: u32) -> Member {
+pub(crate) fn config(node_id: u64) -> RaftConfig {
     let peers = (1..=3).filter(|&id| id != node_id).map(|id| (id, id.to_string())).collect();
-    let config = RaftConfig { node_id, peers, ..alone(Path::new("/node")) };
-    let (disk, network) = (Arc::new(MemDisk::new()), network.clone());
+    RaftConfig { node_id, peers, ..alone(Path::new("/node")) }
+}
+
+pub(crate) async fn start(network: &MemTransport, node_id: u64, version: u32) -> Member {
+    start_on(network, config(node_id), &MemDisk::new(), version).await
+}
+
+pub(crate) async fn start_on(
+    network: &MemTransport,
+    config: RaftConfig,
+    disk: &MemDisk,
+    version: u32,
+) -> Member {
+    let (node_id, disk) = (config.node_id, Arc::new(disk.clone()));
     let opened =
         RaftNode::open_simulated(config, disk, Arc::new(network.clone()), MemSnapshots::new());
     let node = opened.expect("a new node opens").0.with_supported_version(version);
@@ -129,10 +141,15 @@ pub(crate) async fn start_all(
     for (id, version) in (1..).zip(versions) {
         nodes.push(start(network, id, version).await);
     }
+    initialize(&nodes, voters).await;
+    nodes
+}
+
+/// Initializes the group on node 1, with the first `voters` nodes.
+pub(crate) async fn initialize(nodes: &[Member], voters: u64) {
     wait_for(|| nodes.iter().all(|(_, replica)| replica.may_vote()).then_some(())).await;
     let voters = (1..=voters).map(|id| (id, id.to_string())).collect();
     nodes[0].1.initialize(voters).await.expect("the group is initialized");
-    nodes
 }
 
 pub(crate) async fn stop(network: &MemTransport, (node, replica): Member) {
@@ -143,5 +160,5 @@ pub(crate) async fn stop(network: &MemTransport, (node, replica): Member) {
 
 /// An envelope from node 2 to node 1, as sent by a release without the version exchange.
 pub(crate) fn envelope() -> pb::Envelope {
-    pb::Envelope { cluster_id: "cluster".into(), from: 2, to: 1, group: 0, protocol: None }
+    pb::Envelope { cluster_id: "cluster".into(), from: 2, to: 1, ..Default::default() }
 }

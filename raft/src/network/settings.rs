@@ -1,0 +1,71 @@
+//! Settings that peers compare.
+//!
+//! * A different shard count maps trips to different groups, so every request is rejected.
+//! * The node list determines the initial membership and the recovery quorum. Only `Recall`, which
+//!   precedes both, is rejected.
+//! * Election timeouts may differ; see [`crate::election::lease`].
+
+use proto::pb;
+
+use super::LinkError;
+use crate::config::{RaftConfig, millis};
+
+/// One node's settings. Zero or empty means unknown, and matches any value.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PeerSettings {
+    pub(super) shards: u32,
+    /// All configured node ids, ascending.
+    pub(super) nodes: Vec<u64>,
+    /// The maximum election timeout.
+    pub(super) election_timeout_ms: u64,
+}
+
+impl PeerSettings {
+    pub(crate) fn of(config: &RaftConfig) -> Self {
+        let mut nodes: Vec<u64> = config.peers.keys().copied().chain([config.node_id]).collect();
+        nodes.sort_unstable();
+        let election_timeout_ms = millis(config.election_timeout_max);
+        Self { shards: config.shards, nodes, election_timeout_ms }
+    }
+
+    pub(super) fn check_shards(&self, envelope: &pb::Envelope) -> Result<(), LinkError> {
+        let (pb::Envelope { from, to, shards, .. }, ours) = (envelope, self.shards);
+        if *shards == 0 || ours == 0 || *shards == ours {
+            return Ok(());
+        }
+        Err(LinkError(format!(
+            "cluster.shards must be the same on all nodes, but is {shards} on node {from} and \
+             {ours} on node {to}"
+        )))
+    }
+
+    pub(super) fn check_nodes(&self, theirs: &[u64]) -> Result<(), LinkError> {
+        if theirs.is_empty() || self.nodes.is_empty() || theirs == self.nodes {
+            return Ok(());
+        }
+        Err(LinkError(format!(
+            "cluster.nodes must list the same ids on all nodes, but has {theirs:?} on the sender \
+             and {:?} on the receiver",
+            self.nodes
+        )))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::test_cluster::{MemTransport, envelope, start};
+
+    #[tokio::test(start_paused = true)]
+    async fn a_different_shard_count_or_node_list_is_rejected() {
+        let (node, _replica) = start(&MemTransport::default(), 1, 1).await;
+        let recall = |shards, nodes: &[u64]| {
+            let envelope = Some(pb::Envelope { shards, ..envelope() });
+            node.peers().recall(&pb::RecallRequest { envelope, nodes: nodes.to_vec() })
+        };
+        recall(1, &[1, 2, 3]).expect("the settings are equal");
+        recall(0, &[]).expect("an older release reports none");
+        assert!(recall(8, &[1, 2, 3]).unwrap_err().0.contains("is 8 on node 2 and 1 on node 1"));
+        assert!(recall(1, &[1, 2]).unwrap_err().0.starts_with("cluster.nodes"));
+    }
+}
