@@ -132,6 +132,14 @@ mutants! {
     IgnoresFollowerTimeouts = "ignores-follower-timeouts",
     /// A replica restarted with a shorter election timeout votes during a lease that it granted.
     ShortensLeaseOnRestart = "shortens-lease-on-restart",
+    /// A vote request times out after the minimum election timeout.
+    DropsSlowVotes = "drops-slow-votes",
+    /// A new election starts while the votes of the previous one are being synced.
+    InterruptsSlowElections = "interrupts-slow-elections",
+    /// A heartbeat times out after one heartbeat interval.
+    DropsSlowHeartbeats = "drops-slow-heartbeats",
+    /// A follower acknowledges a heartbeat only after syncing its log.
+    SyncsBeforeHeartbeatAck = "syncs-before-heartbeat-ack",
 }
 
 /// Whether a defect is planted on this thread.

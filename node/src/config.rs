@@ -192,8 +192,18 @@ impl Default for Raft {
     fn default() -> Self {
         Self {
             heartbeat_ms: plain(25),
-            election_timeout_min_ms: plain(75),
-            election_timeout_max_ms: plain(125),
+            election_timeout_min_ms: plain(150),
+            election_timeout_max_ms: plain(300),
+        }
+    }
+}
+
+impl Raft {
+    /// Lowers an unset minimum election timeout if the file sets a maximum at or below it.
+    fn fit_default_minimum(&mut self) {
+        let (min, max) = (&mut self.election_timeout_min_ms, &self.election_timeout_max_ms);
+        if min.span().is_empty() && min.get_ref() >= max.get_ref() {
+            *min = plain(self.heartbeat_ms.get_ref().saturating_mul(3));
         }
     }
 }
@@ -223,7 +233,7 @@ impl Default for Trips {
 }
 
 /// Silences openraft's warnings about missed heartbeats and rejected AppendEntries. They repeat
-/// many times per second, and the node logs the cause of a rejection once.
+/// many times per second, and the node itself reports rejections and slow round trips.
 const DEFAULT_LOG_FILTER: &str = concat!(
     "info,openraft=warn,openraft::core::heartbeat=error,openraft::replication=error,",
     "openraft::engine::handler::replication_handler=error,ractor=warn"
@@ -264,13 +274,14 @@ impl Config {
             let line = span.map_or(0, |span| line_of(text, span.start));
             ConfigError { path: path.to_owned(), line, reason }
         };
-        let config = toml::de::DeTable::parse(text)
+        let mut config = toml::de::DeTable::parse(text)
             .and_then(|mut table| {
                 // `seatgrid edge` reads and validates its own section.
                 table.get_mut().remove("edge");
                 Self::deserialize(toml::de::Deserializer::from(table))
             })
             .map_err(|e| error(e.span(), e.message().to_owned()))?;
+        config.raft.fit_default_minimum();
         let checked = config.check().map_err(|(span, reason)| error(Some(span), reason));
         checked.map(|()| config)
     }
@@ -445,6 +456,12 @@ mod tests {
         let plain = parse(&format!("[cluster]\nid = \"a\"\n{NODE}")).unwrap();
         assert_eq!(plain.endpoints()[&1], "http://127.0.0.1:1");
         assert!(plain.dial_overrides().is_empty());
+    }
+
+    #[test]
+    fn a_low_maximum_election_timeout_needs_no_minimum() {
+        let text = format!("[raft]\nelection_timeout_max_ms = 125\n[cluster]\nid = \"a\"\n{NODE}");
+        assert_eq!(*parse(&text).unwrap().raft.election_timeout_min_ms.get_ref(), 75);
     }
 
     #[test]

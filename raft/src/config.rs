@@ -53,10 +53,25 @@ impl RaftConfig {
         (self.election_timeout_max / 5).min(Duration::from_millis(25))
     }
 
+    /// How long a leader waits for a heartbeat's response: the most that openraft accepts.
+    fn heartbeat_timeout(&self) -> Duration {
+        if planted(Mutant::DropsSlowHeartbeats) {
+            return self.heartbeat;
+        }
+        self.election_timeout_min.saturating_sub(Duration::from_millis(1)).max(self.heartbeat)
+    }
+
+    /// The longest round trip at which a leader keeps its lease. One heartbeat per follower is in
+    /// flight at a time, so the lease must cover two round trips and an interval.
+    pub(crate) fn max_round_trip(&self) -> Duration {
+        (self.lease().saturating_sub(self.heartbeat) / 2).min(self.heartbeat_timeout())
+    }
+
     pub(crate) fn openraft(&self, group: u32, may_elect: bool) -> openraft::Config {
         openraft::Config {
             cluster_name: crate::types::group_name(group),
-            heartbeat_interval: millis(self.heartbeat),
+            // openraft also uses this as the heartbeat timeout. `heartbeat_ticker` sets the pace.
+            heartbeat_interval: millis(self.heartbeat_timeout()),
             election_timeout_min: millis(self.election_timeout_min),
             election_timeout_max: millis(self.election_timeout_max),
             max_payload_entries: MAX_REQUEST_ENTRIES,

@@ -23,7 +23,9 @@ pub(crate) async fn check_quorum<M: Machine>(replica: Replica<M>, election_timeo
     let mut silent = false;
     while !replica.has_stopped() {
         let leadership = replica.leadership();
-        let unheard = leadership.leads && !leadership.confirmed;
+        // Followers do not respond until they have saved the new leader's vote.
+        let is_new = replica.log().election_backoff().is_active();
+        let unheard = leadership.leads && !leadership.confirmed && !is_new;
         unconfirmed_since = unheard.then(|| unconfirmed_since.unwrap_or_else(Instant::now));
         let too_long = |since: Instant| since.elapsed() >= election_timeout * QUORUM_LOSS_TIMEOUTS;
         let now_silent = unconfirmed_since.is_some_and(too_long);

@@ -1,7 +1,7 @@
 //! Drives heartbeats and pauses openraft's timers while a replica is healthy.
 //!
-//! openraft ticks every replica about five times per heartbeat, and each tick runs its core loop,
-//! which would dominate CPU use on a node with many shards. This task ticks once per heartbeat
+//! openraft ticks every replica on a timer of its own, and each tick runs its core loop, which
+//! would dominate CPU use on a node with many shards. This task ticks once per heartbeat
 //! instead: a leader sends its heartbeat, and a follower with recent contact does nothing.
 //! openraft's timers resume as soon as a heartbeat is overdue, well before the election timeout, so
 //! election timing is unaffected.

@@ -1,5 +1,6 @@
 //! Election and heartbeat policies layered on top of openraft.
 
+pub(crate) mod backoff;
 pub(crate) mod check_quorum;
 pub(crate) mod fast_failover;
 pub(crate) mod heartbeat_ticker;

@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use crate::config::millis;
+use crate::election::backoff::ElectionBackoff;
 use crate::group::recovery::RecoveryMarker;
 use crate::log::codec;
 use crate::mutant::{Mutant, planted};
@@ -46,11 +47,17 @@ pub(crate) struct LogStore {
     group: GroupId,
     /// Written with the next append. Losing it only postpones replay.
     committed: Arc<Mutex<Option<LogId>>>,
+    backoff: Arc<ElectionBackoff>,
 }
 
 impl LogStore {
     pub(crate) fn new(wal: Wal, group: GroupId) -> Self {
-        Self { wal, group, committed: Arc::default() }
+        Self { wal, group, committed: Arc::default(), backoff: Arc::default() }
+    }
+
+    /// The backoff that follows each saved vote.
+    pub(crate) fn election_backoff(&self) -> &ElectionBackoff {
+        &self.backoff
     }
 
     /// Whether a vote was ever saved, including by following a leader.
@@ -216,7 +223,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             return Ok(());
         }
         let data = codec::encode_vote(vote);
-        self.durable(vec![Op::Meta { slot: slot::VOTE, data }]).await
+        self.backoff.measure(self.durable(vec![Op::Meta { slot: slot::VOTE, data }])).await
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {

@@ -40,6 +40,7 @@ use crate::log::codec;
 use crate::log::store::LogStore;
 use crate::machine::OpenSnapshot;
 use crate::mutant::{Mutant, planted};
+use crate::runtime::override_timeout;
 use crate::types::{AppendRequest, AppendResult, TypeConfig, Vote};
 use crate::wal::GroupId;
 
@@ -49,8 +50,11 @@ pub(super) const CONNECT_WAIT: Duration = Duration::from_millis(50);
 /// Backoff after a peer rejects a request, for example while its shards are starting.
 const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 
-/// Timeout of a vote or recall RPC.
-const VOTE_TIMEOUT: Duration = Duration::from_millis(500);
+/// Timeout of a vote RPC, which includes the voter's fsync and any queued before it.
+const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Timeout of a recall RPC.
+const RECALL_TIMEOUT: Duration = Duration::from_millis(500);
 
 type RpcError = RPCError<TypeConfig>;
 
@@ -97,7 +101,7 @@ impl Links {
         let envelope = Some(self.envelope(peer, group));
         let nodes = self.settings.nodes.clone();
         let asked = self.transport.recall(addr, pb::RecallRequest { envelope, nodes });
-        tokio::time::timeout(VOTE_TIMEOUT, asked).await.ok()?.ok()
+        tokio::time::timeout(RECALL_TIMEOUT, asked).await.ok()?.ok()
     }
 
     /// Connects eagerly, so that a new leader can replicate immediately.
@@ -133,6 +137,7 @@ impl Links {
                 self.node_id,
                 peer,
                 addr,
+                self.settings.max_round_trip,
                 Arc::clone(&self.transport),
                 self.disconnects.clone(),
             )
@@ -174,7 +179,12 @@ impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
             quorum: Arc::clone(&self.quorum),
             grants: Arc::clone(&self.grants),
             delay_timer: LazyTimer::default(),
+            sends_heartbeats: false,
         }
+    }
+
+    async fn new_heartbeat_client(&mut self, target: u64, node: &BasicNode) -> PeerClient {
+        PeerClient { sends_heartbeats: true, ..self.new_client(target, node).await }
     }
 }
 
@@ -196,6 +206,8 @@ pub struct PeerClient {
     /// Ends a thrifty replication delay.
     delay_timer: LazyTimer,
     grants: Arc<LeaseGrants>,
+    /// Whether openraft uses this client for heartbeats only.
+    sends_heartbeats: bool,
 }
 
 fn unreachable(error: &LinkError) -> RpcError {
@@ -248,6 +260,7 @@ impl PeerClient {
             leader_commit: request.leader_commit.map(codec::log_id_to_wire),
             entries: request.entries.iter().map(codec::encode_entry).collect(),
             end: false,
+            heartbeat: self.sends_heartbeats,
         }
     }
 }
@@ -290,7 +303,8 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
                 answer = self.session.answer() => {
                     let result = self.client.handle_response(answer, self.waiting.pop_front());
                     self.failed = !matches!(result, Ok(Ok(_)));
-                    if !self.failed {
+                    // A follower with a stalled disk still acknowledges heartbeats.
+                    if !self.failed && !self.client.sends_heartbeats {
                         self.client.quorum.answered(self.client.target);
                     }
                     return Some(result);
@@ -366,7 +380,7 @@ impl<S> AppendStream<'_, S> {
         }
         let answer = self.session.answer().await;
         match self.client.handle_response(answer, Some((request.vote.leader_id.term, asked))) {
-            Ok(Ok(_)) => self.client.probe.has(last, asked),
+            Ok(Ok(_)) => self.client.probe.has(last, Instant::now()),
             // Fall back to openraft's search. A conflict ends the session, so open a new one.
             Ok(Err(StreamAppendError::Conflict(_))) => {
                 self.session = self.client.link.open().ok_or_else(|| Err(broken()))?;
@@ -466,6 +480,10 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
+        if self.log.election_backoff().is_active() {
+            // A rejection with the lowest vote has no effect, whereas an error would be logged.
+            return Ok(VoteResponse::new(Vote::new(0, 0), None, false));
+        }
         self.ask_for_vote(rpc, &option, true).await
     }
 
@@ -526,8 +544,9 @@ impl PeerClient {
             leadership_transfer: rpc.leadership_transfer,
             pre_vote,
         };
-        let timeout = option.hard_ttl().min(VOTE_TIMEOUT);
-        let call = tokio::time::timeout(timeout, self.transport.vote(&self.addr, request));
+        let timeout =
+            if planted(Mutant::DropsSlowVotes) { option.hard_ttl() } else { VOTE_TIMEOUT };
+        let call = override_timeout(timeout, self.transport.vote(&self.addr, request));
         let answer = call.await.map_err(|_| {
             RPCError::Timeout(Timeout {
                 action: RPCTypes::Vote,

@@ -15,8 +15,9 @@ use proto::pb;
 use proto::pb::replicate_response::Result as Answer;
 use tokio::sync::{Notify, broadcast, mpsc};
 use tokio::time::Instant;
-use tracing::{debug, info};
+use tracing::{debug, info, warn};
 
+use super::round_trip::RoundTripMonitor;
 use super::version::{self, BASE_VERSION, PROTOCOL};
 use super::{Inbound, LINK_QUEUE_FRAMES, Transport};
 use crate::election::fast_failover::Disconnect;
@@ -34,6 +35,8 @@ pub struct Link {
     node_id: u64,
     peer: u64,
     addr: String,
+    /// Longer round trips cause a warning.
+    max_round_trip: Option<Duration>,
     next_session: AtomicU64,
     connection: Mutex<Option<Connection>>,
     /// Notified on connect.
@@ -50,6 +53,7 @@ struct Connection {
     /// The peer's supported cluster version. Kept per connection, because the peer may be
     /// downgraded while it is disconnected.
     supported_version: u32,
+    round_trips: RoundTripMonitor,
 }
 
 /// An ordered exchange of requests and responses, multiplexed on a link.
@@ -66,6 +70,7 @@ impl Link {
         node_id: u64,
         peer: u64,
         addr: &str,
+        max_round_trip: Option<Duration>,
         transport: Arc<dyn Transport>,
         disconnects: broadcast::Sender<Disconnect>,
     ) -> Arc<Self> {
@@ -73,6 +78,7 @@ impl Link {
             node_id,
             peer,
             addr: addr.to_owned(),
+            max_round_trip,
             next_session: AtomicU64::new(1),
             connection: Mutex::new(None),
             came_up: Notify::new(),
@@ -113,8 +119,12 @@ impl Link {
 
     fn connected(&self, out: mpsc::Sender<pb::ReplicateRequest>) {
         info!(peer = self.peer, addr = self.addr, "connected to peer");
-        *self.connection.lock() =
-            Some(Connection { out, sessions: BTreeMap::new(), supported_version: BASE_VERSION });
+        *self.connection.lock() = Some(Connection {
+            out,
+            sessions: BTreeMap::new(),
+            supported_version: BASE_VERSION,
+            round_trips: RoundTripMonitor::default(),
+        });
         self.came_up.notify_waiters();
     }
 
@@ -125,6 +135,11 @@ impl Link {
         }
         let mut connection = self.connection.lock();
         let Some(connection) = connection.as_mut() else { return };
+        if let Some(limit) = self.max_round_trip
+            && let Some(warning) = connection.round_trips.received(response.session, limit)
+        {
+            warn!(peer = self.peer, "{warning}");
+        }
         // A rejection is not a report: it may come from another node at the peer's address.
         if !matches!(response.result, None | Some(Answer::Error(_))) {
             connection.supported_version = response.supported_cluster_version.max(BASE_VERSION);
@@ -181,6 +196,11 @@ impl Session {
     /// Sends one frame; false when the stream broke.
     pub async fn send(&self, mut frame: pb::ReplicateRequest) -> bool {
         frame.session = self.number;
+        if frame.heartbeat
+            && let Some(connection) = self.link.connection.lock().as_mut()
+        {
+            connection.round_trips.heartbeat_sent(self.number);
+        }
         self.out.send(frame).await.is_ok()
     }
 

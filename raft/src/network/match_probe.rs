@@ -25,7 +25,7 @@ pub(super) struct MatchProbe {
 #[derive(Clone, Copy, Debug)]
 struct Known {
     last: LogId,
-    asked: Instant,
+    confirmed_at: Instant,
 }
 
 impl MatchProbe {
@@ -46,13 +46,13 @@ impl MatchProbe {
     }
 
     /// Records that the follower's log matches up to `last`.
-    pub(super) fn has(&mut self, last: LogId, asked: Instant) {
-        self.known = Some(Known { last, asked });
+    pub(super) fn has(&mut self, last: LogId, confirmed_at: Instant) {
+        self.known = Some(Known { last, confirmed_at });
     }
 
     /// Answers `request` locally if the follower is known to have all its entries.
     pub(super) fn answer(&self, request: &AppendRequest) -> Option<LogId> {
-        let known = self.known.filter(|known| known.asked.elapsed() < self.valid_for)?;
+        let known = self.known.filter(|known| known.confirmed_at.elapsed() < self.valid_for)?;
         let last = request.entries.last()?.log_id;
         (self.vote == Some(request.vote) && last.index <= known.last.index).then_some(last)
     }

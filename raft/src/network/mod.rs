@@ -10,12 +10,14 @@ pub mod client;
 pub(crate) mod client_tests;
 mod commit_piggyback;
 pub mod grpc;
+mod heartbeat_ack;
 mod lazy_timer;
 pub mod link;
 pub(crate) mod match_probe;
 pub mod peer;
 #[cfg(test)]
 mod peer_tests;
+mod round_trip;
 pub(crate) mod settings;
 mod snapshot_sender;
 pub(crate) mod thrifty_replication;

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use openraft::raft::{StreamAppendError, TransferLeaderRequest, VoteRequest};
+use openraft::type_config::TypeConfigExt as _;
 use parking_lot::{Mutex, RwLock};
 use proto::pb;
 use tokio::sync::{mpsc, watch};
@@ -19,13 +20,13 @@ use tracing::error;
 
 use super::settings::PeerSettings;
 use super::version::{self, BASE_VERSION, PROTOCOL};
-use super::{Inbound, LINK_QUEUE_FRAMES, LinkError};
+use super::{Inbound, LINK_QUEUE_FRAMES, LinkError, heartbeat_ack};
 use crate::group::Replica;
 use crate::log::codec;
 use crate::machine::{Machine, open_view};
 use crate::mutant::{Mutant, planted};
 use crate::snapshot::{Manifest, SnapshotError, SnapshotView, SnapshotWriter};
-use crate::types::{AppendRequest, AppendResult};
+use crate::types::{AppendRequest, AppendResult, TypeConfig, Vote};
 use crate::wal::GroupId;
 
 /// Minimum interval between log messages about incompatible peers, which retry constantly.
@@ -157,7 +158,10 @@ impl<M: Machine> PeerHandler<M> {
                     Ok(replica) => {
                         let sender = frame.envelope.as_ref();
                         replica.note_leader_timeout(sender.map_or(0, |it| it.election_timeout_ms));
-                        let requests = start_session(replica.clone(), session, answers.clone());
+                        let heartbeat =
+                            frame.vote.filter(|_| frame.heartbeat).map(codec::vote_from_wire);
+                        let requests =
+                            start_session(replica.clone(), session, heartbeat, answers.clone());
                         new.insert(InboundSession { replica, requests })
                     }
                     Err(error) => {
@@ -199,6 +203,9 @@ impl<M: Machine> PeerHandler<M> {
         let raft = replica.raft();
         let answer = if request.pre_vote { raft.pre_vote(rpc).await } else { raft.vote(rpc).await };
         let mut answer = answer.map_err(|e| LinkError(e.to_string()))?;
+        if request.pre_vote && replica.log().election_backoff().is_active() {
+            answer.vote_granted = false;
+        }
         if planted(Mutant::VotesForEverybody) {
             (answer.vote, answer.vote_granted) = (codec::vote_from_wire(vote), true);
         }
@@ -347,18 +354,30 @@ async fn refuse(answers: &mpsc::Sender<pb::ReplicateResponse>, session: u64, err
     let _ = answers.send(pb::ReplicateResponse { session, result, ..Default::default() }).await;
 }
 
-/// Feeds a session's requests to openraft and sends its answers back.
+/// Feeds a session's requests to openraft and sends its answers back. `heartbeat` is the leader's
+/// vote if the session is a heartbeat.
 fn start_session<M: Machine>(
     replica: Replica<M>,
     session: u64,
+    heartbeat: Option<Vote>,
     answers: mpsc::Sender<pb::ReplicateResponse>,
 ) -> mpsc::UnboundedSender<AppendRequest> {
     // Unbounded, but the sender's openraft bounds the requests in flight.
     let (requests, stream) = mpsc::unbounded_channel();
     tokio::spawn(async move {
+        let received_at = TypeConfig::now();
         let results = replica.raft().stream_append(UnboundedReceiverStream::new(stream));
         let mut results = std::pin::pin!(results);
-        while let Some(result) = results.next().await {
+        loop {
+            let result = match heartbeat {
+                None => results.next().await,
+                Some(vote) => tokio::select! {
+                    biased;
+                    result = results.next() => result,
+                    () = heartbeat_ack::accepted(&replica, vote, received_at) => Some(Ok(Ok(None))),
+                },
+            };
+            let Some(result) = result else { return };
             if !matches!(result, Ok(Err(StreamAppendError::HigherVote(_))) | Err(_)) {
                 replica.heartbeats().record_leader_contact();
             }
@@ -368,7 +387,7 @@ fn start_session<M: Machine>(
             };
             let response =
                 pb::ReplicateResponse { session, result: Some(result), ..Default::default() };
-            if answers.send(response).await.is_err() {
+            if answers.send(response).await.is_err() || heartbeat.is_some() {
                 return;
             }
         }

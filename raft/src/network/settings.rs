@@ -5,6 +5,8 @@
 //!   precedes both, is rejected.
 //! * Election timeouts may differ; see [`crate::election::lease`].
 
+use std::time::Duration;
+
 use proto::pb;
 
 use super::LinkError;
@@ -18,6 +20,8 @@ pub(crate) struct PeerSettings {
     pub(super) nodes: Vec<u64>,
     /// The maximum election timeout.
     pub(super) election_timeout_ms: u64,
+    /// See [`RaftConfig::max_round_trip`]. Not sent to peers.
+    pub(super) max_round_trip: Option<Duration>,
 }
 
 impl PeerSettings {
@@ -25,7 +29,8 @@ impl PeerSettings {
         let mut nodes: Vec<u64> = config.peers.keys().copied().chain([config.node_id]).collect();
         nodes.sort_unstable();
         let election_timeout_ms = millis(config.election_timeout_max);
-        Self { shards: config.shards, nodes, election_timeout_ms }
+        let max_round_trip = Some(config.max_round_trip());
+        Self { shards: config.shards, nodes, election_timeout_ms, max_round_trip }
     }
 
     pub(super) fn check_shards(&self, envelope: &pb::Envelope) -> Result<(), LinkError> {

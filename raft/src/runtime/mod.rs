@@ -4,6 +4,7 @@
 //! blocking work inline, which makes it deterministic.
 
 mod gate;
+mod timeout;
 mod watch;
 
 use std::cell::RefCell;
@@ -19,6 +20,8 @@ use rand::{Rng as _, SeedableRng as _, TryRng};
 #[allow(deprecated)]
 pub use crate::deprecated::Chance;
 pub use gate::{Gate, Gated};
+use timeout::Timeout;
+pub(crate) use timeout::override_timeout;
 pub use watch::OrderedWatch;
 
 thread_local! {
@@ -111,7 +114,7 @@ impl AsyncRuntime for Runtime {
     type Sleep = tokio::time::Sleep;
     type Instant = <TokioRuntime as AsyncRuntime>::Instant;
     type TimeoutError = tokio::time::error::Elapsed;
-    type Timeout<R, T: Future<Output = R> + Send> = tokio::time::Timeout<T>;
+    type Timeout<R, T: Future<Output = R> + Send> = Timeout<T>;
     type ThreadLocalRng = RuntimeRng;
     type Mpsc = <TokioRuntime as AsyncRuntime>::Mpsc;
     type Watch = OrderedWatch;
@@ -141,14 +144,14 @@ impl AsyncRuntime for Runtime {
         duration: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        TokioRuntime::timeout(duration, future)
+        Timeout::new(TokioRuntime::timeout(duration, future))
     }
 
     fn timeout_at<R, F: Future<Output = R> + Send>(
         deadline: Self::Instant,
         future: F,
     ) -> Self::Timeout<R, F> {
-        TokioRuntime::timeout_at(deadline, future)
+        Timeout::new(TokioRuntime::timeout_at(deadline, future))
     }
 
     fn is_panic(join_error: &Self::JoinError) -> bool {
