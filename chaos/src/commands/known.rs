@@ -6,7 +6,7 @@ use raft::mutant::Mutant;
 const KNOWN: &[(Mutant, u64)] = &[
     (Mutant::LooksAtTheSeatFirst, 3),
     (Mutant::ForgetsTheFingerprint, 3),
-    (Mutant::TakesLostForUnsent, 10),
+    (Mutant::TakesLostForUnsent, 3),
     (Mutant::IgnoresTheFence, 3),
     (Mutant::TakesBackBlindly, 6),
     (Mutant::KeepsHalfABatch, 3),
@@ -20,7 +20,9 @@ const KNOWN: &[(Mutant, u64)] = &[
     (Mutant::VotesWithoutMemory, 2),
     (Mutant::AsksTooFew, 15),
     (Mutant::IgnoresOldStamps, 11),
-    (Mutant::ListensToADeposedLeader, 14),
+    (Mutant::ListensToADeposedLeader, 15),
+    (Mutant::IgnoresFollowerTimeouts, 2),
+    (Mutant::ShortensLeaseOnRestart, 3),
 ];
 
 /// The seed known to detect `mutant`.

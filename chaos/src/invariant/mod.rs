@@ -290,13 +290,18 @@ impl InvariantChecker {
         for invariant in &mut self.invariants {
             if let Err(what) = invariant.look(event) {
                 let invariant = invariant.name();
-                *self.counts.entry(invariant).or_default() += 1;
                 new.push(Violation { invariant, what, at_ms, command: event.command() });
             }
         }
-        let room = MAX_VIOLATIONS_KEPT.saturating_sub(self.found.len());
-        self.found.extend(new.iter().take(room).cloned());
+        new.iter().for_each(|violation| self.record(violation.clone()));
         new
+    }
+
+    pub(crate) fn record(&mut self, violation: Violation) {
+        *self.counts.entry(violation.invariant).or_default() += 1;
+        if self.found.len() < MAX_VIOLATIONS_KEPT {
+            self.found.push(violation);
+        }
     }
 
     /// The stored violations.

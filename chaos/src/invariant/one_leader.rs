@@ -1,5 +1,6 @@
 //! Election safety and leader completeness: a restarted node never resumes leadership in the same
-//! term, and the latest leader has every applied entry.
+//! term, and the latest leader has every applied entry. The simulator also reports a deposed leader
+//! that still holds its lease under this name.
 //!
 //! openraft identifies a leadership by (term, node). A term may therefore have successive leaders,
 //! each elected by a majority; the higher node id is the later one.

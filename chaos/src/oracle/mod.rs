@@ -314,6 +314,14 @@ impl Oracle {
         self.look(&mut self.shared.lock(), &Event::CameAbout);
     }
 
+    /// Records a violation of `invariant` that the simulator observed directly.
+    pub(crate) fn violation(&self, invariant: &'static str, what: String) {
+        self.trace.line(format_args!("VIOLATION {invariant}: {what}"));
+        let at_ms = self.trace.now_ms();
+        self.shared.lock().checker.record(Violation { invariant, what, at_ms, command: None });
+        self.violated.notify_one();
+    }
+
     /// Records a liveness violation.
     pub fn stuck(&self, what: &str) {
         self.look(&mut self.shared.lock(), &Event::Stuck(what));

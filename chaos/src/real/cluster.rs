@@ -138,6 +138,7 @@ impl Cluster {
             let workers = (cores / members.len()).max(1);
             let programs = (program.to_owned(), other.map(Path::to_owned));
             let mut process = Process::new(member.id, programs, config, machine, workers);
+            process.delay_fsyncs(plan.fsync_delay_ms)?;
             process.start()?;
             processes.insert(member.id, Mutex::new(process));
         }
@@ -167,6 +168,9 @@ impl Cluster {
                 "{fault} cannot be used with --attach; a staging cluster supports {}",
                 allowed.join(", ")
             )));
+        }
+        if plan.fsync_delay_ms > 0 {
+            return Err(io::Error::other("cluster.fsync_delay_ms cannot be used with --attach"));
         }
         let operator = connect(endpoints, SERVING_TIMEOUT).await?;
         let topology = operator.topology().await.map_err(io::Error::other)?;

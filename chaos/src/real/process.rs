@@ -29,6 +29,8 @@ pub struct Process {
     machine: Machine,
     log: PathBuf,
     workers: usize,
+    /// The command line that precedes `program`.
+    wrapper: Vec<String>,
     running: Option<(Child, ChildStdin)>,
     /// Copies standard error to the log file.
     listener: Option<JoinHandle<io::Result<u64>>>,
@@ -45,7 +47,18 @@ impl Process {
         workers: usize,
     ) -> Self {
         let log = config.with_extension("log");
-        Self { id, program, other, config, machine, log, workers, running: None, listener: None }
+        Self {
+            id,
+            program,
+            other,
+            config,
+            machine,
+            log,
+            workers,
+            wrapper: Vec::new(),
+            running: None,
+            listener: None,
+        }
     }
 
     /// The node's host resources.
@@ -60,6 +73,21 @@ impl Process {
         self.machine.data_dir()
     }
 
+    /// Delays every fdatasync by `ms`, from the next start on. Fails if strace is missing.
+    pub(super) fn delay_fsyncs(&mut self, ms: u64) -> io::Result<()> {
+        if ms == 0 {
+            return Ok(());
+        }
+        std::process::Command::new("strace").arg("-V").output().map_err(|error| {
+            io::Error::new(error.kind(), format!("fsync_delay_ms requires strace: {error}"))
+        })?;
+        // With `-D` the node remains the direct child, so signals reach it.
+        let strace = "strace -D -f -qq --seccomp-bpf -o /dev/null --trace=fdatasync";
+        let inject = format!("--inject=fdatasync:delay_enter={ms}ms");
+        self.wrapper = strace.split(' ').map(str::to_owned).chain([inject]).collect();
+        Ok(())
+    }
+
     /// Starts the process.
     ///
     /// # Errors
@@ -71,6 +99,7 @@ impl Process {
         // Ignore SIGXFSZ, so that the limit causes write errors, as a full disk would.
         let mut child = Command::new("sh")
             .args(["-c", "trap '' XFSZ; exec \"$0\" \"$@\""])
+            .args(&self.wrapper)
             .arg(&self.program)
             .args(["node", "--until-stdin-ends", "--workers", &self.workers.to_string()])
             .args(["--id", &self.id.to_string(), "--config"])

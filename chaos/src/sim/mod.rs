@@ -7,6 +7,7 @@
 pub mod clock;
 pub mod cluster;
 pub mod disk;
+pub mod failover;
 pub mod fault;
 pub mod nemesis;
 pub mod network;
@@ -18,6 +19,7 @@ pub mod report;
 pub mod rng;
 pub mod run;
 pub mod shrink;
+mod timing;
 pub mod trace;
 pub mod transport;
 

@@ -23,6 +23,7 @@ use super::disk::DiskLatency;
 use super::network::{Arrival, CLIENTS, Incarnation, KEEP_ALIVE};
 use super::plan::{Plan, Storage};
 use super::rng::SeededRng;
+use super::timing::Timing;
 use super::trace::Trace;
 use super::transport::{Network, SimTransport, address};
 use crate::oracle::{Oracle, Witness};
@@ -72,6 +73,7 @@ pub struct World {
     pub shards: u32,
     /// Storage settings.
     pub storage: Storage,
+    /// The initial timing of all nodes.
     timing: Timing,
     /// Fatal errors of processes: node, incarnation and reason.
     pub exits: mpsc::Sender<(u64, u64, String)>,
@@ -115,21 +117,6 @@ impl World {
     }
 }
 
-/// Heartbeat interval and election timeout range.
-#[derive(Clone, Copy)]
-struct Timing {
-    heartbeat: Duration,
-    election: (Duration, Duration),
-}
-
-impl Timing {
-    fn of(plan: &Plan) -> Self {
-        let (least, most) = plan.election_ms();
-        let election = (Duration::from_millis(least), Duration::from_millis(most));
-        Self { heartbeat: Duration::from_millis(plan.heartbeat_ms), election }
-    }
-}
-
 /// How a process ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
@@ -151,6 +138,8 @@ pub struct Hardware {
     pub spindle: Arc<DiskLatency>,
     /// Its clocks.
     pub clock: Arc<NodeClock>,
+    /// The Raft timing in the node's configuration file.
+    pub(super) timing: Timing,
     rng: SeededRng,
 }
 
@@ -164,6 +153,7 @@ impl Hardware {
             trees: MemSnapshots::new(),
             spindle: DiskLatency::new(rng.fork("spindle"), world.storage.snapshot_step_ms),
             clock: Arc::new(NodeClock::new(world.trace.clone())),
+            timing: world.timing,
             rng,
         }
     }
@@ -232,7 +222,7 @@ impl Process {
         let (life, gate) = (Incarnation::begin(), Gate::new());
         let transport = SimTransport::new(world, node, life.clone());
         let (raft, recovery) = RaftNode::open_simulated(
-            config(world, node),
+            config(world, node, hardware.timing.for_process(number)),
             Arc::new(hardware.disk.clone()),
             Arc::new(transport),
             hardware.trees.clone(),
@@ -356,16 +346,16 @@ impl Process {
     }
 }
 
-fn config(world: &World, node: u64) -> RaftConfig {
+fn config(world: &World, node: u64, timing: Timing) -> RaftConfig {
     RaftConfig {
         cluster_id: "simulation".to_owned(),
         node_id: node,
         peers: world.peers().into_iter().filter(|(peer, _)| *peer != node).collect(),
         shards: world.shards,
         data_dir: data_dir(),
-        heartbeat: world.timing.heartbeat,
-        election_timeout_min: world.timing.election.0,
-        election_timeout_max: world.timing.election.1,
+        heartbeat: Duration::from_millis(timing.heartbeat_ms),
+        election_timeout_min: Duration::from_millis(timing.election_ms.0),
+        election_timeout_max: Duration::from_millis(timing.election_ms.1),
         wal_segment_bytes: world.storage.segment_bytes,
         wal_cache_bytes: world.storage.cache_bytes,
         wal_spare_segments: DEFAULT_SPARE_SEGMENTS,

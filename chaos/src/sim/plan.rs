@@ -181,7 +181,7 @@ impl Plan {
         }
     }
 
-    /// Election timeout range in milliseconds, at the production ratio to the heartbeat interval.
+    /// Election timeout range in milliseconds: three to five heartbeat intervals.
     #[must_use]
     pub fn election_ms(&self) -> (u64, u64) {
         (3 * self.heartbeat_ms, 5 * self.heartbeat_ms)

@@ -2,7 +2,7 @@
 //! not affect the simulation.
 
 use actors::ids::ShardId;
-use raft::{Leadership, Replica};
+use raft::{Leadership, Replica, ShardLog as _};
 
 use super::node::World;
 use crate::invariant::ReplicaStatus;
@@ -28,12 +28,24 @@ impl World {
         });
     }
 
-    /// Reports the status of all running replicas of a shard.
+    /// Reports the status of all running replicas of a shard, and any lease that has outlived
+    /// its leadership.
     pub fn look_at_all(&self, shard: ShardId) {
+        let mut leaders = Vec::new();
         for node in 1..=self.nodes {
             if let Some((_, endpoint)) = self.network.at(node) {
-                self.look_at((node, endpoint.number), &endpoint.replicas[shard.get() as usize]);
+                let replica = &endpoint.replicas[shard.get() as usize];
+                self.look_at((node, endpoint.number), replica);
+                let Leadership { term, leads, may_answer, .. } = replica.leadership();
+                leaders.extend(leads.then_some((term, node, may_answer)));
             }
+        }
+        leaders.sort_unstable();
+        if let Some((_, latest, _)) = leaders.pop()
+            && let Some((_, stale, _)) = leaders.iter().find(|(_, _, may_answer)| *may_answer)
+        {
+            let what = format!("shard {shard}: node {stale} serves reads, but node {latest} leads");
+            self.oracle.violation("one_leader", what);
         }
     }
 }

@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::cluster::Cluster;
+use super::failover::Scenario;
 use super::nemesis::Nemesis;
 use super::network;
 use super::node::{End, World};
@@ -79,6 +80,20 @@ pub fn simulate(plan: &Plan, mode: RunMode) -> Report {
 /// If the thread cannot be spawned.
 #[must_use]
 pub fn simulate_recorded(plan: &Plan, mode: RunMode) -> (Report, Recording) {
+    let has_faults = !plan.events.is_empty();
+    simulate_with(plan, mode, Scenario::of(plan.seed).filter(|_| has_faults))
+}
+
+/// Like [`simulate`], with `scenario` instead of the one that the seed selects.
+///
+/// # Panics
+/// If the thread cannot be spawned.
+#[must_use]
+pub fn simulate_scenario(plan: &Plan, scenario: Scenario) -> Report {
+    simulate_with(plan, RunMode::Whole, Some(scenario)).0
+}
+
+fn simulate_with(plan: &Plan, mode: RunMode, scenario: Option<Scenario>) -> (Report, Recording) {
     let (seed, plan) = (plan.seed, plan.clone());
     let work = move || {
         raft::runtime::simulate(seed);
@@ -88,7 +103,7 @@ pub fn simulate_recorded(plan: &Plan, mode: RunMode) -> (Report, Recording) {
             .start_paused(true)
             .build()
             .expect("a runtime without I/O needs no OS resources");
-        let (report, recording, network) = runtime.block_on(run(plan, mode));
+        let (report, recording, network) = runtime.block_on(run(plan, mode, scenario));
         drop(runtime);
         debug_assert_eq!(network.strong_count(), 0, "seed {seed} leaked its nodes");
         (report, recording)
@@ -99,7 +114,11 @@ pub fn simulate_recorded(plan: &Plan, mode: RunMode) -> (Report, Recording) {
 }
 
 /// Runs the simulation. The weak network reference lets the caller detect leaks.
-async fn run(plan: Plan, mode: RunMode) -> (Report, Recording, Weak<Network>) {
+async fn run(
+    plan: Plan,
+    mode: RunMode,
+    scenario: Option<Scenario>,
+) -> (Report, Recording, Weak<Network>) {
     let seed = plan.seed;
     let mut rng = SeededRng::new(seed);
     let trace = Trace::begin(mode == RunMode::Printed);
@@ -111,6 +130,7 @@ async fn run(plan: Plan, mode: RunMode) -> (Report, Recording, Weak<Network>) {
     let nemesis = Nemesis::new(cluster, exits, rng.fork("nemesis"), plan.events.clone());
     let mut simulation = Simulation {
         plan,
+        scenario,
         world,
         nemesis,
         rng,
@@ -160,6 +180,7 @@ async fn run(plan: Plan, mode: RunMode) -> (Report, Recording, Weak<Network>) {
 /// A running simulation.
 struct Simulation {
     plan: Plan,
+    scenario: Option<Scenario>,
     world: World,
     nemesis: Nemesis,
     rng: SeededRng,
@@ -257,8 +278,14 @@ impl Simulation {
     /// Stops the faults and checks liveness. In some simulations a minority of nodes stays down.
     async fn heal(&mut self) {
         let spared = self.kill_minority();
+        let scenario = self.scenario.filter(|_| spared.is_empty());
         self.nemesis.rest(spared);
         if !self.wait_until("every shard has a leader again", LEADERS_WITHIN, Self::leads).await {
+            return;
+        }
+        if let Some(scenario) = scenario
+            && !self.run_scenario(scenario).await
+        {
             return;
         }
         let canary = self.client("canary", 0);
@@ -283,6 +310,20 @@ impl Simulation {
         if self.wait_until("every replica has caught up", CAUGHT_UP_WITHIN, even).await {
             self.check_final_state().await;
         }
+    }
+
+    /// Runs a failover scenario and heals the cluster. Returns false if it does not recover.
+    async fn run_scenario(&mut self, scenario: Scenario) -> bool {
+        let intact = |simulation: &mut Self| {
+            simulation.nemesis.cluster.notice_repairs();
+            simulation.nemesis.cluster.can_bear_damage()
+        };
+        if !self.wait_until("every replica may vote", CAUGHT_UP_WITHIN, intact).await {
+            return false;
+        }
+        scenario.run(&mut self.nemesis).await;
+        self.nemesis.rest(Vec::new());
+        self.wait_until("every shard has a leader again", LEADERS_WITHIN, Self::leads).await
     }
 
     /// Sometimes kills a minority of nodes permanently, if the rest form an intact quorum.

@@ -3,7 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use seatgrid_chaos::sim::failover::Scenario;
 use seatgrid_chaos::sim::fault::Fault;
+use seatgrid_chaos::sim::run::simulate_scenario;
 use seatgrid_chaos::sim::{Plan, Report, RunMode, simulate};
 
 use crate::sweep;
@@ -49,6 +51,22 @@ fn without_faults_every_call_is_answered() {
     let report = assert_passes(&Plan::lasting(11, SHORT_MS).without_faults());
     assert_eq!((report.buyers.unknown, report.buyers.unavailable), (0, 0));
     assert!(report.buyers.yes > 20, "{:?}", report.buyers);
+}
+
+fn assert_fails_over(scenario: Scenario) {
+    let plan = Plan { nodes: 3, shards: 1, ..Plan::lasting(11, 0) };
+    let violations = simulate_scenario(&plan, scenario).violations;
+    assert!(violations.is_empty(), "{violations:#?}");
+}
+
+#[test]
+fn default_settings_elect_and_keep_a_leader_on_slow_disks() {
+    assert_fails_over(Scenario::Slow { fsync_ms: 500, round_trip_ms: 0 });
+}
+
+#[test]
+fn default_settings_elect_and_keep_a_leader_on_slow_links() {
+    assert_fails_over(Scenario::Slow { fsync_ms: 1, round_trip_ms: 100 });
 }
 
 #[test]

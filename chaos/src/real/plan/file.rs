@@ -50,6 +50,7 @@ struct ClusterFile {
     shards: Option<Spanned<u64>>,
     snapshot_after_mib: Option<Spanned<u64>>,
     disk_mib: Option<Spanned<u64>>,
+    fsync_delay_ms: Option<Spanned<u64>>,
 }
 
 #[derive(Default, Deserialize)]
@@ -130,6 +131,12 @@ impl File {
             shards: within(cluster.shards.as_ref(), "cluster.shards", 3, 1..=64)?,
             snapshot_after_mib: within(snapshot_after, "cluster.snapshot_after_mib", 4, 1..=1_024)?,
             disk_mib: within(cluster.disk_mib.as_ref(), "cluster.disk_mib", 256, 64..=65_536)?,
+            fsync_delay_ms: within(
+                cluster.fsync_delay_ms.as_ref(),
+                "cluster.fsync_delay_ms",
+                0,
+                0..=1_000,
+            )?,
             trips: within(load.trips.as_ref(), "load.trips", 12, 1..=1_000)?,
             seats: within(load.seats.as_ref(), "load.seats", 120, 1..=2_000)?,
             legs: within(load.legs.as_ref(), "load.legs", 3, 1..=64)?,

@@ -58,6 +58,8 @@ pub struct Plan {
     pub snapshot_after_mib: u64,
     /// Size of each node's volume in MiB, if the plan needs volumes.
     pub disk_mib: u64,
+    /// Delay added to every fdatasync of every node, in milliseconds. Needs strace.
+    pub fsync_delay_ms: u64,
     /// Trips.
     pub trips: u64,
     /// Seats of a trip.
