@@ -42,7 +42,7 @@ pub fn seeds() -> Vec<Seed> {
     let id = |index| Some(pb::LogId { term: 3, node_id: 2, index });
     let vote = Some(pb::RaftVote { term: 3, node_id: 2, committed: true });
     let envelope =
-        Some(pb::Envelope { cluster_id: "a".into(), from: 2, to: 1, group: 0, protocol: None });
+        Some(pb::Envelope { cluster_id: "a".into(), from: 2, to: 1, ..Default::default() });
     let samples = fuzzing::samples();
     let recall = pb::RecallResponse { blank: false, whole: true, term: 3, last_index: 8 };
     let replicate = pb::ReplicateRequest {
@@ -53,6 +53,7 @@ pub fn seeds() -> Vec<Seed> {
         leader_commit: id(7),
         entries: samples[..3].to_vec(),
         end: false,
+        heartbeat: false,
     };
     let asked =
         pb::VoteRequest { envelope: envelope.clone(), vote, last: id(8), ..Default::default() };

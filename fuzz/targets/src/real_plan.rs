@@ -12,7 +12,7 @@ use crate::Seed;
 
 /// Keys that the file nests in tables.
 const TABLES: [(&str, &[&str]); 2] = [
-    ("cluster", &["nodes", "shards", "snapshot_after_mib", "disk_mib"]),
+    ("cluster", &["nodes", "shards", "snapshot_after_mib", "disk_mib", "fsync_delay_ms"]),
     ("load", &["trips", "seats", "legs", "blocked", "buyers", "arrivals_per_s", "min_holds_per_s"]),
 ];
 

@@ -12,7 +12,7 @@ use crate::shards::{Shard, Shards};
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time before a transfer is retried: twice the default maximum election timeout.
-const TRANSFER_TIMEOUT: Duration = Duration::from_millis(250);
+const TRANSFER_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// Transfers every shard that this node leads. On timeout, a shard falls back to an election.
 pub(crate) async fn transfer_leadership(shards: &Shards) {
