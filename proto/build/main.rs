@@ -7,10 +7,12 @@ use std::{env, fs, path::PathBuf};
 use prost::Message as _;
 use protox::prost_reflect::DescriptorPool;
 
-const FILES: [&str; 6] = [
+const FILES: [&str; 8] = [
     "seatgrid/v1/types.proto",
     "seatgrid/v1/inventory.proto",
     "seatgrid/v1/changes.proto",
+    "seatgrid/v1/management.proto",
+    "seatgrid/v1/feed.proto",
     "seatgrid/v1/cluster.proto",
     "seatgrid/v1/faults.proto",
     "seatgrid/v1/peer.proto",

@@ -102,6 +102,12 @@ table! {
     HoldCapReached       "HOLD_CAP_REACHED"        FailedPrecondition 409 Never  Buyer;
     NotInHold            "NOT_IN_HOLD"             InvalidArgument    400 Never  Caller;
     IdReused             "ID_REUSED"              AlreadyExists      422 Never  Caller;
+    NotEntitled          "NOT_ENTITLED"           FailedPrecondition 403 Never  Buyer;
+    WrongChannel         "WRONG_CHANNEL"          FailedPrecondition 409 Later  Buyer;
+    BookingsAffected     "BOOKINGS_AFFECTED"      FailedPrecondition 409 Never  Caller;
+    VersionMismatch      "VERSION_MISMATCH"       Aborted            409 Never  Caller;
+    CursorExpired        "CURSOR_EXPIRED"         OutOfRange         410 Never  Caller;
+    GroupFenced          "GROUP_FENCED"           Aborted            409 Later  Caller;
     InvalidArgument      "INVALID_ARGUMENT"       InvalidArgument    400 Never  Caller;
     InvalidLegs          "INVALID_LEGS"           InvalidArgument    400 Never  Caller;
     InvalidTtl           "INVALID_TTL"            InvalidArgument    400 Never  Caller;

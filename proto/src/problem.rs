@@ -104,6 +104,9 @@ impl Problem {
             put("requested", self.requested.to_string());
             put("available", self.available.to_string());
         }
+        if self.replayed {
+            put("replayed", "true".to_owned());
+        }
         pairs
     }
 }
@@ -180,6 +183,7 @@ mod tests {
             fence: u64::MAX,
             requested: u64::MAX,
             available: u64::MAX,
+            replayed: true,
             ..Problem::new(Code::SeatTaken, long)
         };
         let status = problem.clone().into_status();

@@ -24,18 +24,20 @@ check_fields! {
 
     // `SeatHold` and `HoldEnd`.
     HoldRequest { trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms }
-        prost_only { seats, reference };
+        prost_only { seats, reference, channel, entitlements };
     ConfirmRequest { trip_id, hold_id, command_id, fence, late };
     ReleaseRequest { trip_id, hold_id, command_id };
     Legs { from, to };
 
     // `ReplyWriter`.
     PipelineReply { tag, reply };
-    HoldResponse { fence, expires_at_ms, position } prost_only { seats };
-    ConfirmResponse { position, reacquired, fence };
-    ReleaseResponse { position };
-    Problem { code, blocking, retry_at_ms, alternatives, position }
-        prost_only { message, field, retry_after_ms, leader, fence, requested, available };
+    HoldResponse { fence, expires_at_ms, position, state }
+        prost_only { seats, replayed, superseded };
+    ConfirmResponse { position, reacquired, fence, state } prost_only { replayed, superseded };
+    ReleaseResponse { position, state } prost_only { replayed };
+    Problem { code, blocking, retry_at_ms, alternatives, position } prost_only {
+        message, field, retry_after_ms, leader, fence, requested, available, replayed
+    };
     BlockingSeat { seat, legs, state };
     Position { shard, index };
 }

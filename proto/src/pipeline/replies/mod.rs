@@ -1,5 +1,5 @@
 //! Encodes and decodes pipeline replies. Successful holds, confirms and releases, and `SEAT_TAKEN`
-//! refusals, have allocation-free fast paths.
+//! refusals, have allocation-free fast paths. Replayed replies use prost.
 
 mod answer;
 mod problem;
@@ -8,7 +8,7 @@ mod read;
 use prost::bytes::Bytes;
 use prost::encoding::message;
 
-use crate::pb::{Code, PipelineReply, SeatState};
+use crate::pb::{Code, HoldState, PipelineReply, SeatState};
 use crate::pipeline::fields::{ROOM_BYTES, Writer, append};
 use crate::pipeline::{FIELD_NUMBER, Replies, TYPICAL_ELEMENT_BYTES};
 
@@ -36,6 +36,9 @@ mod key {
     pub(super) const ENDED_POSITION: u64 = 1 << 3 | BYTES;
     pub(super) const REACQUIRED: u64 = 2 << 3 | VARINT;
     pub(super) const CONFIRMED_FENCE: u64 = 3 << 3 | VARINT;
+    pub(super) const HELD_STATE: u64 = 6 << 3 | VARINT;
+    pub(super) const CONFIRMED_STATE: u64 = 5 << 3 | VARINT;
+    pub(super) const RELEASED_STATE: u64 = 3 << 3 | VARINT;
     pub(super) const SEAT: u64 = 1 << 3 | BYTES;
     pub(super) const LEGS: u64 = 2 << 3 | BYTES;
     pub(super) const STATE: u64 = 3 << 3 | VARINT;
@@ -86,6 +89,7 @@ impl ReplyWriter {
             into.number(key::FENCE, fence);
             into.number(key::EXPIRES_AT_MS, expires_at_ms);
             into.pair(key::HELD_POSITION, (shard.into(), index));
+            into.number(key::HELD_STATE, HoldState::Held as u64);
         });
     }
 
@@ -101,13 +105,15 @@ impl ReplyWriter {
             into.pair(key::ENDED_POSITION, (shard.into(), index));
             into.number(key::REACQUIRED, reacquired.into());
             into.number(key::CONFIRMED_FENCE, fence);
+            into.number(key::CONFIRMED_STATE, HoldState::Confirmed as u64);
         });
     }
 
     /// Appends a `ReleaseResponse`.
     pub fn released(&mut self, tag: u32, (shard, index): (u32, u64)) {
         self.write(tag, key::RELEASED, move |into| {
-            into.pair(key::ENDED_POSITION, (shard.into(), index))
+            into.pair(key::ENDED_POSITION, (shard.into(), index));
+            into.number(key::RELEASED_STATE, HoldState::Released as u64);
         });
     }
 
@@ -235,8 +241,18 @@ mod tests {
             replies.confirmed(tag, fence, reacquired, (shard, index));
             replies.released(tag, (shard, index));
             let position = Some(Position { shard, index });
-            let confirmed = Reply::Confirmed(ConfirmResponse { position, reacquired, fence });
-            let released = Reply::Released(ReleaseResponse { position });
+            let confirmed = Reply::Confirmed(ConfirmResponse {
+                position,
+                reacquired,
+                fence,
+                state: HoldState::Confirmed.into(),
+                ..Default::default()
+            });
+            let released = Reply::Released(ReleaseResponse {
+                position,
+                state: HoldState::Released.into(),
+                replayed: false,
+            });
             all.extend(
                 [confirmed, released].map(|reply| PipelineReply { tag, reply: Some(reply) }),
             );
@@ -256,6 +272,7 @@ mod tests {
                 fence,
                 expires_at_ms,
                 position: Some(position),
+                state: HoldState::Held.into(),
                 ..Default::default()
             };
             all.push(PipelineReply { tag, reply: Some(Reply::Held(held)) });

@@ -60,7 +60,16 @@ fn held(reply: &[u8]) -> Option<HoldResponse> {
     let fence = fields.number(key::FENCE)?;
     let expires_at_ms = fields.number(key::EXPIRES_AT_MS)?;
     let position = fields.pair(key::HELD_POSITION)?.map(position);
-    fields.end().map(|()| HoldResponse { fence, expires_at_ms, seats: Vec::new(), position })
+    let state = fields.number(key::HELD_STATE)? as i32;
+    fields.end().map(|()| HoldResponse {
+        fence,
+        expires_at_ms,
+        seats: Vec::new(),
+        position,
+        state,
+        replayed: false,
+        superseded: false,
+    })
 }
 
 #[inline]
@@ -69,14 +78,23 @@ fn confirmed(reply: &[u8]) -> Option<ConfirmResponse> {
     let position = fields.pair(key::ENDED_POSITION)?.map(position);
     let reacquired = fields.number(key::REACQUIRED)? != 0;
     let fence = fields.number(key::CONFIRMED_FENCE)?;
-    fields.end().map(|()| ConfirmResponse { position, reacquired, fence })
+    let state = fields.number(key::CONFIRMED_STATE)? as i32;
+    fields.end().map(|()| ConfirmResponse {
+        position,
+        reacquired,
+        fence,
+        state,
+        replayed: false,
+        superseded: false,
+    })
 }
 
 #[inline]
 fn released(reply: &[u8]) -> Option<ReleaseResponse> {
     let mut fields = Fields::of(reply);
     let position = fields.pair(key::ENDED_POSITION)?.map(position);
-    fields.end().map(|()| ReleaseResponse { position })
+    let state = fields.number(key::RELEASED_STATE)? as i32;
+    fields.end().map(|()| ReleaseResponse { position, state, replayed: false })
 }
 
 #[cfg(test)]
@@ -84,7 +102,8 @@ mod tests {
     use super::super::answer::MAX_TAKEN_BYTES;
     use super::*;
     use crate::pb::{
-        BlockingSeat, CancelResponse, Code, LeaderHint, Legs, Position, Problem, SeatState,
+        BlockingSeat, CancelResponse, Code, HoldState, LeaderHint, Legs, Position, Problem,
+        SeatState,
     };
     use crate::pipeline::fields::with_unknown_field;
 
@@ -116,10 +135,21 @@ mod tests {
         let replies = replies.chain([0, 1_790_000_000_000].map(|at| Reply::Held(held(at))));
         let position = Some(Position { shard: 3, index: 12_345 << 16 });
         let replies = replies.chain([
-            Reply::Confirmed(ConfirmResponse { position, reacquired: true, fence: 7 << 20 }),
+            Reply::Confirmed(ConfirmResponse {
+                position,
+                reacquired: true,
+                fence: 7 << 20,
+                state: HoldState::Confirmed.into(),
+                ..Default::default()
+            }),
             Reply::Confirmed(ConfirmResponse::default()),
-            Reply::Released(ReleaseResponse { position }),
+            Reply::Released(ReleaseResponse {
+                position,
+                state: HoldState::Released.into(),
+                replayed: false,
+            }),
             Reply::Released(ReleaseResponse::default()),
+            Reply::Held(HoldResponse { state: HoldState::Held.into(), ..held(1) }),
         ]);
         (0..)
             .zip(replies)
@@ -164,6 +194,10 @@ mod tests {
         let others = [
             Some(Reply::Problem(Box::new(Problem { leader, ..taken(1, 1) }))),
             Some(Reply::Held(HoldResponse { seats: vec!["1A".into()], ..Default::default() })),
+            Some(Reply::Problem(Box::new(Problem { replayed: true, ..taken(1, 1) }))),
+            Some(Reply::Held(HoldResponse { replayed: true, ..Default::default() })),
+            Some(Reply::Confirmed(ConfirmResponse { replayed: true, ..Default::default() })),
+            Some(Reply::Released(ReleaseResponse { replayed: true, ..Default::default() })),
             Some(Reply::Cancelled(CancelResponse::default())),
             None,
         ];
