@@ -1,9 +1,11 @@
 //! Exposes private decoders to the fuzz targets.
 
-use crate::ids::{Timestamp, TripId};
+use crate::feed::Feed;
+use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::entry::{BadEntry, EntryReader, EntryWriter, Kind, audit_mark};
 use crate::seat_map::codec::{Layouts, PageStore, Resolver};
-use crate::seat_map::{ClusterVersion, Command, Layout, SeatMap};
+use crate::seat_map::{ClusterVersion, Command, EntrySettings, Journal, Layout, SeatMap};
+use crate::storage::page_log::PageRef;
 use crate::trips::record::{self, TripRecord};
 
 /// A snapshot record: its key and its value.
@@ -16,7 +18,10 @@ pub fn records(trip: &TripId, map: &SeatMap, newest: Timestamp) -> [Record; 3] {
     [
         (record::trip_key(trip), record::encode_trip(map)),
         (record::layout_key(layout.digest()), record::encode_layout(layout)),
-        (record::SHARD_KEY.to_vec(), record::encode_shard(newest, ClusterVersion::LATEST)),
+        (
+            record::SHARD_KEY.to_vec(),
+            record::encode_shard(&record::ShardRecord::new(newest, ClusterVersion::LATEST)),
+        ),
     ]
 }
 
@@ -66,7 +71,9 @@ pub fn read_record<'a>(
             record::decode_layout(value).map(Box::new).map(Read::Layout).map_err(|bad| bad.0)
         }
         Some(b'm') => Err("a page is read with its trip".to_owned()),
-        _ => record::decode_shard(value).map(|(at, _)| Read::Shard(at)).map_err(|bad| bad.0),
+        _ => record::decode_shard(value)
+            .map(|shard| Read::Shard(shard.log_time()))
+            .map_err(|bad| bad.0),
     }
 }
 
@@ -77,7 +84,9 @@ pub fn write_record(read: &Read<'_>) -> Vec<u8> {
         Read::Trip { map, .. } => record::encode_trip(map),
         Read::Fenced(why) => record::encode_fenced(why),
         Read::Layout(layout) => record::encode_layout(layout),
-        Read::Shard(newest) => record::encode_shard(*newest, ClusterVersion::LATEST),
+        Read::Shard(newest) => {
+            record::encode_shard(&record::ShardRecord::new(*newest, ClusterVersion::LATEST))
+        }
     }
 }
 
@@ -113,4 +122,34 @@ pub fn read_entry(bytes: &[u8]) -> Result<(Kind, Timestamp, u64, Commands<'_>), 
         commands.push(command);
     }
     Ok((kind, at, proposal, commands))
+}
+
+/// Decodes a page of the change feed.
+#[must_use]
+pub fn read_feed_page(page: &[u8]) -> Option<Vec<crate::feed::FeedChange>> {
+    crate::feed::decode_page(page, 0, None).map(|(_, changes)| changes)
+}
+
+/// Applies commands to a copy of a trip and returns the first feed page of their changes.
+#[must_use]
+pub fn feed_page(trip: &TripId, map: &SeatMap, commands: &[Command]) -> Vec<u8> {
+    let (mut map, mut journal, mut feed) = (map.clone(), Journal::with_feed(1), Feed::default());
+    for command in commands {
+        let position = LogPosition::from_packed(map.position().packed() + 1);
+        let _ = map.with_journal(&mut journal, |map| map.apply(map.clock(), position, command));
+        feed.append(trip.as_str(), journal.unsent().expect("the journal has a feed"), map.layout());
+    }
+    feed.take_records(&mut Vec::new());
+    match feed.pages.locate(0) {
+        PageRef::Memory(page) => page.into(),
+        PageRef::Stored(_) => unreachable!("no snapshot was committed"),
+    }
+}
+
+/// An entry with an outage total and an idempotency window.
+#[must_use]
+pub fn entry_with_settings(at: Timestamp) -> Vec<u8> {
+    let settings =
+        EntrySettings { version: ClusterVersion::V3, outage_ms: 7, idempotency_window_ms: 60_000 };
+    EntryWriter::with_capacity(0).seal(at, 7, settings).into()
 }

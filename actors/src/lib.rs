@@ -9,6 +9,7 @@
 
 mod collections;
 mod deprecated;
+pub mod feed;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
 pub mod fuzzing;
@@ -17,6 +18,7 @@ mod log;
 pub mod request;
 pub mod seat_map;
 pub mod shard;
+mod storage;
 pub mod telemetry;
 mod trips;
 

@@ -88,6 +88,12 @@ pub const TICK_MS: u64 = 50;
 /// Idle time after which the leader appends an empty entry to keep followers' log time in sync.
 pub const TIME_MARK_MS: u64 = 10_000;
 
+/// [`TIME_MARK_MS`] while there are live holds, so that a gap in the log means an outage.
+pub const BUSY_TIME_MARK_MS: u64 = 1_000;
+
+/// Gap between two entries of one leader beyond which it counts as an outage.
+pub const MIN_OUTAGE_MS: u64 = 2 * BUSY_TIME_MARK_MS;
+
 /// Delay after a hold's deadline before the leader proposes its expiry, so that close deadlines
 /// share a command. Any other command on the trip expires the hold earlier.
 pub const EXPIRY_GRACE_MS: u64 = 250;

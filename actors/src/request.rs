@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::ids::{LogPosition, TripId};
 use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS};
-use crate::seat_map::{ClusterVersion, Command, Layout, Outcome, Refusal};
+use crate::seat_map::{ClusterVersion, Command, Layout, Outcome, Refusal, ReplyStatus};
 
 /// A command addressed to a trip.
 pub struct CommandRequest {
@@ -51,6 +51,11 @@ impl Waiter {
 pub trait AnswerSink: Send + Sync + 'static {
     /// Delivers the reply to request `tag`.
     fn answer(&self, tag: u32, answer: Answer);
+
+    /// Delivers a reply that was replayed, or that does not imply the state of its hold.
+    fn answer_with_status(&self, tag: u32, answer: Answer, _status: Box<ReplyStatus>) {
+        self.answer(tag, answer);
+    }
 
     /// Delivers a batch of tagged replies. Must consume the whole iterator.
     fn answer_all(&self, answers: &mut dyn Iterator<Item = (u32, Answer)>) {

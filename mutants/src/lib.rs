@@ -124,7 +124,7 @@ mutants! {
     LeadsOnAfterARestart = "leads-on-after-a-restart",
     /// A new leader ignores the timestamps of unapplied entries.
     IgnoresOldStamps = "ignores-old-stamps",
-    /// Memory pressure evicts idempotency entries less than a minute old.
+    /// Idempotency entries that leave memory within their window are dropped.
     ForgetsTooSoon = "forgets-too-soon",
     /// A replica that lost its storage follows a deposed leader.
     ListensToADeposedLeader = "listens-to-a-deposed-leader",
@@ -140,6 +140,18 @@ mutants! {
     DropsSlowHeartbeats = "drops-slow-heartbeats",
     /// A follower acknowledges a heartbeat only after syncing its log.
     SyncsBeforeHeartbeatAck = "syncs-before-heartbeat-ack",
+    /// A booking does not keep the outcomes of its commands beyond the idempotency window.
+    DropsBookingOutcomes = "drops-booking-outcomes",
+    /// During replay a trip sees idempotency entries that it spilled later.
+    ReadsLaterSpills = "reads-later-spills",
+    /// The age of a delayed entry is taken for a clock offset.
+    TrustsDelayedEntries = "trusts-delayed-entries",
+    /// Outages are not added to live holds.
+    SkipsOutageCredit = "skips-outage-credit",
+    /// Replay appends changes that the restored feed already has.
+    RepeatsFeedOnReplay = "repeats-feed-on-replay",
+    /// A deleted trip stays in the snapshot store.
+    KeepsDeletedTrips = "keeps-deleted-trips",
 }
 
 /// Whether a defect is planted on this thread.

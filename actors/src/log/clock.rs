@@ -6,6 +6,15 @@ use mutants::{Mutant, planted};
 
 use crate::ids::Timestamp;
 
+/// Smaller offsets are ignored: they may be replication latency, which would add up over elections.
+const MIN_OFFSET_MS: i64 = 2_000;
+
+/// Offsets that differ by at most this agree.
+const JITTER_MS: i64 = 250;
+
+/// Time between the two entries that confirm an offset.
+const CONFIRM_AFTER_MS: u64 = 900;
+
 /// A time source: system clocks in a node, virtual time in the simulator.
 pub trait Clock: Send + Sync + 'static {
     /// Wall-clock time in Unix milliseconds. May jump.
@@ -23,17 +32,18 @@ pub trait Clock: Send + Sync + 'static {
 /// A shard's log time, which the leader writes into each entry.
 ///
 /// A node reads the wall clock once and then follows the monotonic clock, so wall-clock jumps have
-/// no effect. A follower tracks its offset from the leader's timestamps and keeps it when elected,
-/// so failover to a node with a fast clock expires nothing early. Entries can only arrive late,
-/// which makes the smallest offset the best estimate. Log time never falls behind an applied
-/// timestamp, and a new leader also observes the last entry in its log, applied or not.
+/// no effect. Log time never falls behind an observed timestamp. A follower whose clock is far ahead
+/// of its leader's keeps that offset when elected. A delayed entry looks just like a fast clock, so
+/// an offset counts only once entries that arrived at different times agree on it.
 pub(crate) struct LogClock {
     clock: Arc<dyn Clock>,
     /// Wall-clock time at `started_monotonic`.
     started_wall: u64,
     started_monotonic: u64,
-    /// Smallest observed offset of local time from a leader's time.
-    ahead_ms: Option<i64>,
+    /// Local time minus log time.
+    offset_ms: i64,
+    /// The smallest offset from a leader's timestamps, and the local time when it was first seen.
+    candidate: Option<(i64, u64)>,
     /// The latest timestamp applied or issued.
     newest: Timestamp,
 }
@@ -45,25 +55,41 @@ impl LogClock {
             clock,
             started_wall,
             started_monotonic,
-            ahead_ms: None,
+            offset_ms: 0,
+            candidate: None,
             newest: Timestamp::default(),
         }
     }
 
-    /// Records an entry's timestamp. `live` means that another leader issued it recently; it is
-    /// false during replay and for local proposals.
+    /// Records an entry's timestamp. `live` means that it came from the current, remote leader.
     pub(crate) fn observe(&mut self, stamp: Timestamp, live: bool) {
         self.newest = self.newest.max(stamp);
-        let ahead = self.own_ms().cast_signed() - stamp.as_unix_ms().cast_signed();
-        if live || ahead < self.ahead_ms.unwrap_or(0) {
-            self.ahead_ms = Some(self.ahead_ms.map_or(ahead, |least| least.min(ahead)));
+        let own_ms = self.own_ms();
+        let ahead = own_ms.cast_signed() - stamp.as_unix_ms().cast_signed();
+        self.offset_ms = self.offset_ms.min(ahead);
+        if live {
+            self.candidate.get_or_insert((ahead, own_ms));
         }
+        let Some((least, since_ms)) = &mut self.candidate else { return };
+        if ahead < *least - JITTER_MS {
+            *since_ms = own_ms;
+        }
+        *least = ahead.min(*least);
+        let agrees = live && ahead <= *least + JITTER_MS && own_ms - *since_ms >= CONFIRM_AFTER_MS;
+        if agrees && *least >= MIN_OFFSET_MS || planted(Mutant::TrustsDelayedEntries) {
+            self.offset_ms = *least;
+        }
+    }
+
+    /// How far [`LogClock::now`] may be ahead of the previous leader's time.
+    pub(crate) fn uncertainty_ms(&self) -> u64 {
+        self.candidate.map_or(0, |(least, _)| (least - self.offset_ms).max(0).cast_unsigned())
     }
 
     /// The log time now.
     pub(crate) fn now(&self) -> Timestamp {
-        let ahead_ms = self.ahead_ms.filter(|_| !planted(Mutant::StampsByItsOwnClock));
-        let now = self.own_ms().saturating_add_signed(-ahead_ms.unwrap_or(0));
+        let offset_ms = if planted(Mutant::StampsByItsOwnClock) { 0 } else { self.offset_ms };
+        let now = self.own_ms().saturating_add_signed(-offset_ms);
         Timestamp::from_unix_ms(now).max(self.newest)
     }
 
@@ -141,8 +167,23 @@ mod tests {
         // An old entry arrives during catch-up, followed by a recent one.
         clock.observe(at(1_000), true);
         clock.observe(at(5_000), true);
-        time.monotonic.store(250, Relaxed);
-        assert_eq!(clock.stamp(), at(5_250), "an hour ahead would expire every hold");
+        assert_eq!(clock.uncertainty_ms(), 3_595_000);
+        time.monotonic.store(1_000, Relaxed);
+        clock.observe(at(6_000), true);
+        time.monotonic.store(1_250, Relaxed);
+        assert_eq!((clock.stamp(), clock.uncertainty_ms()), (at(6_250), 0));
+    }
+
+    #[test]
+    fn entries_delayed_by_an_outage_do_not_set_the_clock_back() {
+        let time = Arc::new(ManualClock::default());
+        time.wall.store(20_000, Relaxed);
+        let mut clock = LogClock::new(time.clone());
+        for (elapsed, stamp) in [(0, 9_000), (1, 10_000), (2, 10_001), (3_000, 10_002)] {
+            time.monotonic.store(elapsed, Relaxed);
+            clock.observe(at(stamp), true);
+        }
+        assert_eq!(clock.stamp(), at(23_000));
     }
 
     /// Otherwise a wall clock that is an hour slow would stop expiry for an hour.

@@ -17,9 +17,10 @@ use bytes::{BufMut as _, Bytes};
 use prost::Message as _;
 
 use crate::collections::prefetch::{fetch_to_read, fetch_to_write};
+use crate::feed::GroupCommand;
 use crate::ids::{Timestamp, TripId, text_of};
 use crate::seat_map::codec::{self, Layouts};
-use crate::seat_map::{ClusterVersion, Command};
+use crate::seat_map::{ClusterVersion, Command, EntrySettings};
 
 const FORMAT_V1: u8 = 1;
 const FORMAT_V2: u8 = 2;
@@ -32,6 +33,12 @@ const HEADER_BYTES: usize = 22;
 struct Trailer {
     #[prost(uint32, tag = "1")]
     cluster_version: u32,
+    #[prost(uint64, tag = "2")]
+    outage_ms: u64,
+    #[prost(uint64, tag = "3")]
+    idempotency_window_ms: u64,
+    #[prost(message, repeated, tag = "4")]
+    group_commands: Vec<GroupCommand>,
 }
 
 /// An entry being filled. The header is completed when the entry is sealed.
@@ -39,6 +46,7 @@ struct Trailer {
 pub(crate) struct EntryWriter {
     bytes: Vec<u8>,
     commands: u32,
+    pub(super) group_commands: Vec<GroupCommand>,
 }
 
 impl EntryWriter {
@@ -46,7 +54,7 @@ impl EntryWriter {
     pub(crate) fn with_capacity(bytes: usize) -> Self {
         let mut bytes = Vec::with_capacity(bytes);
         bytes.resize(HEADER_BYTES, 0);
-        Self { bytes, commands: 0 }
+        Self { bytes, commands: 0, group_commands: Vec::new() }
     }
 
     /// Reopens a sealed entry. Returns `None` unless it is a command entry.
@@ -56,6 +64,7 @@ impl EntryWriter {
         Some(Self {
             bytes: sealed[..HEADER_BYTES + reader.rest.len()].to_vec(),
             commands: reader.left,
+            group_commands: reader.group_commands,
         })
     }
 
@@ -90,11 +99,17 @@ impl EntryWriter {
         self.commands -= 1;
     }
 
-    pub(crate) fn seal(self, at: Timestamp, proposal: u64, version: ClusterVersion) -> Bytes {
-        self.finish(COMMANDS, at, proposal, version)
+    pub(crate) fn seal(
+        self,
+        at: Timestamp,
+        proposal: u64,
+        settings: impl Into<EntrySettings>,
+    ) -> Bytes {
+        self.finish(COMMANDS, at, proposal, settings.into())
     }
 
-    fn finish(mut self, kind: u8, at: Timestamp, proposal: u64, version: ClusterVersion) -> Bytes {
+    fn finish(mut self, kind: u8, at: Timestamp, proposal: u64, settings: EntrySettings) -> Bytes {
+        let EntrySettings { version, outage_ms, idempotency_window_ms } = settings;
         let mut header = &mut self.bytes[..HEADER_BYTES];
         let has_trailer = version > ClusterVersion::V1;
         header.put_u8(if has_trailer { FORMAT_V2 } else { FORMAT_V1 });
@@ -103,17 +118,27 @@ impl EntryWriter {
         header.put_u64_le(proposal);
         header.put_u32_le(self.commands);
         if has_trailer {
-            let trailer = Trailer { cluster_version: version.get() }.encode_to_vec();
+            let trailer = Trailer {
+                cluster_version: version.get(),
+                outage_ms,
+                idempotency_window_ms,
+                group_commands: self.group_commands,
+            }
+            .encode_to_vec();
             self.bytes.put_slice(&trailer);
-            self.bytes.put_u16_le(u16::try_from(trailer.len()).expect("a trailer is a few bytes"));
+            self.bytes.put_u16_le(u16::try_from(trailer.len()).expect("a trailer is bounded"));
         }
         Bytes::from(self.bytes)
     }
 }
 
 /// Encodes an audit mark. Every replica audits its state at this entry.
-pub(crate) fn audit_mark(at: Timestamp, proposal: u64, version: ClusterVersion) -> Bytes {
-    EntryWriter::with_capacity(HEADER_BYTES).finish(AUDIT, at, proposal, version)
+pub(crate) fn audit_mark(
+    at: Timestamp,
+    proposal: u64,
+    settings: impl Into<EntrySettings>,
+) -> Bytes {
+    EntryWriter::with_capacity(HEADER_BYTES).finish(AUDIT, at, proposal, settings.into())
 }
 
 /// The type of an entry.
@@ -134,6 +159,10 @@ pub struct EntryReader<'a> {
     pub at: Timestamp,
     /// The cluster version under which the entry was proposed.
     pub version: ClusterVersion,
+    /// The settings under which its commands are applied.
+    pub settings: EntrySettings,
+    /// Consumer group commands, applied before the others.
+    pub group_commands: Vec<GroupCommand>,
     pub(crate) proposal: u64,
     left: u32,
     rest: &'a [u8],
@@ -145,13 +174,12 @@ pub struct BadEntry(pub(crate) &'static str);
 
 const TOO_NEW: BadEntry = BadEntry("written by a newer release; upgrade this node");
 
-/// Splits the bytes after the header into the commands and the cluster version.
-fn split_trailer(bytes: &[u8]) -> Result<(&[u8], ClusterVersion), BadEntry> {
+/// Splits the bytes after the header into the commands and the trailer.
+fn split_trailer(bytes: &[u8]) -> Result<(&[u8], Trailer), BadEntry> {
     let truncated = BadEntry("the trailer is truncated");
     let (bytes, length) = bytes.split_last_chunk().ok_or(truncated)?;
     let start = bytes.len().checked_sub(u16::from_le_bytes(*length).into()).ok_or(truncated)?;
-    let Trailer { cluster_version } = codec::decode_message(&bytes[start..]).or(Err(TOO_NEW))?;
-    Ok((&bytes[..start], ClusterVersion::new(cluster_version).ok_or(TOO_NEW)?))
+    Ok((&bytes[..start], codec::decode_message(&bytes[start..]).or(Err(TOO_NEW))?))
 }
 
 impl<'a> EntryReader<'a> {
@@ -162,11 +190,13 @@ impl<'a> EntryReader<'a> {
     pub fn new(bytes: &'a [u8]) -> Result<Self, BadEntry> {
         let (header, rest) =
             bytes.split_first_chunk::<HEADER_BYTES>().ok_or(BadEntry("the header is truncated"))?;
-        let (rest, version) = match header[0] {
-            FORMAT_V1 => (rest, ClusterVersion::V1),
+        let (rest, trailer) = match header[0] {
+            FORMAT_V1 => (rest, Trailer { cluster_version: 1, ..Trailer::default() }),
             FORMAT_V2 => split_trailer(rest)?,
             _ => return Err(TOO_NEW),
         };
+        let Trailer { cluster_version, outage_ms, idempotency_window_ms, group_commands } = trailer;
+        let version = ClusterVersion::new(cluster_version).ok_or(TOO_NEW)?;
         let kind = match header[1] {
             COMMANDS => Kind::Commands,
             AUDIT => Kind::Audit,
@@ -181,6 +211,8 @@ impl<'a> EntryReader<'a> {
             kind,
             at: Timestamp::from_unix_ms(u64_at(2)),
             version,
+            settings: EntrySettings { version, outage_ms, idempotency_window_ms },
+            group_commands,
             proposal: u64_at(10),
             left: u32::from_le_bytes(count),
             rest,

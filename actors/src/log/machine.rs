@@ -2,17 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use ractor::ActorRef;
 use raft::snapshot::{Item, Parts, SnapshotView, SnapshotWriter};
 use raft::{Committed, Machine, MachineFailed, runtime};
 use tokio::sync::{Semaphore, oneshot};
 
-use crate::ids::{LogPosition, Timestamp, TripId};
-use crate::limits::MAX_BATCHES_TO_APPLY;
-use crate::seat_map::{ClusterVersion, Layout};
+use crate::feed::{self, Feed};
+use crate::ids::{LogPosition, TripId};
+use crate::limits::{MAX_BATCHES_TO_APPLY, SNAPSHOT_STEP_RECORDS};
+use crate::seat_map::Layout;
 use crate::shard::{RecordStep, ShardMessage};
-use crate::trips::record::{self, Passive, TripRecord};
+use crate::storage::spill::{self, SpillLog};
+use crate::trips::record::{self, Passive, ShardRecord, TripRecord};
 use crate::trips::trip::Trip;
 
 /// A [`Machine`] whose state is a shard's actor.
@@ -20,13 +23,18 @@ pub struct ShardMachine {
     actor: ActorRef<ShardMessage>,
     /// Bounds the batches queued for apply.
     permits: Arc<Semaphore>,
+    /// Trip records per snapshot step.
+    step_records: usize,
+    /// The shortest pause between two snapshot steps.
+    step_pause: Duration,
 }
 
 /// Shard state decoded from a snapshot.
 #[derive(Default)]
 pub(crate) struct Restored {
-    pub(crate) newest: Timestamp,
-    pub(crate) version: ClusterVersion,
+    pub(crate) shard: ShardRecord,
+    pub(crate) feed: Feed,
+    pub(crate) spill: SpillLog,
     /// The highest log index in any trip. Records may be newer than the snapshot's manifest.
     pub(crate) upto: u64,
     pub(crate) layouts: Vec<Arc<Layout>>,
@@ -52,7 +60,19 @@ pub(crate) enum RestoredTrip {
 impl ShardMachine {
     /// The machine of a shard's actor.
     pub(crate) fn new(actor: ActorRef<ShardMessage>) -> Self {
-        Self { actor, permits: Arc::new(Semaphore::new(MAX_BATCHES_TO_APPLY)) }
+        Self {
+            actor,
+            permits: Arc::new(Semaphore::new(MAX_BATCHES_TO_APPLY)),
+            step_records: SNAPSHOT_STEP_RECORDS,
+            step_pause: Duration::ZERO,
+        }
+    }
+
+    /// For tests: pauses a snapshot after each trip, so that the records of a small shard differ in
+    /// age as those of a large one do.
+    #[must_use]
+    pub fn with_snapshot_pause(self, step_pause: Duration) -> Self {
+        Self { step_records: 1, step_pause, ..self }
     }
 
     /// Sends the actor a message and waits for its answer.
@@ -86,21 +106,21 @@ impl Machine for ShardMachine {
         &self,
         mut writer: SnapshotWriter,
     ) -> Result<SnapshotWriter, MachineFailed> {
-        let mut from = 0;
+        let (mut from, max_records) = (0, self.step_records);
         loop {
-            let step = self.call(|reply| ShardMessage::TakeRecords { from, reply }).await?;
+            let step =
+                self.call(|reply| ShardMessage::TakeRecords { from, max_records, reply }).await?;
             let RecordStep { records, next, pause } = step;
             let put = runtime::blocking(move || {
                 records.iter().try_for_each(|record| record.write(&mut writer)).map(|()| writer)
             });
             let put = put.await.map_err(|e| MachineFailed(e.to_string()))?;
             writer = put.map_err(|e| MachineFailed(e.to_string()))?;
+            let Some(next) = next else { return Ok(writer) };
+            from = next;
+            let pause = pause.max(self.step_pause);
             if !pause.is_zero() {
                 tokio::time::sleep(pause).await;
-            }
-            match next {
-                Some(next) => from = next,
-                None => return Ok(writer),
             }
         }
     }
@@ -170,10 +190,13 @@ fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
                 let layout = record::decode_layout(&value).map_err(|e| failed(e.0))?;
                 restored.layouts.push(Arc::new(layout));
             }
-            _ => {
-                (restored.newest, restored.version) =
-                    record::decode_shard(&value).map_err(|e| failed(e.0))?
+            Some((&feed::KEY_PREFIX, _)) => {
+                restored.feed.restore_page(&key, &value).map_err(failed)?
             }
+            Some((&spill::KEY_PREFIX, _)) => {
+                restored.spill.restore_page(&key, &value).map_err(failed)?
+            }
+            _ => restored.shard = record::decode_shard(&value).map_err(|e| failed(e.0))?,
         }
     }
     for (id, ActiveRecord { map, pages, mut earlier }) in busy {

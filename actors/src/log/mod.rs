@@ -3,4 +3,5 @@
 pub mod clock;
 pub mod entry;
 pub mod machine;
+pub(crate) mod outage;
 pub(crate) mod sequencer;

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 
 use crate::collections::prefetch::fetch_to_write;
+use crate::feed::GroupCommand;
 use crate::ids::{Timestamp, TripId};
 use crate::limits::{
     BUSY_COMMANDS, LARGE_ENTRY_COMMANDS, MAX_COMMAND_BYTES, MAX_ENTRIES_IN_FLIGHT, MAX_ENTRY_BYTES,
@@ -12,9 +13,13 @@ use crate::limits::{
     PACE_MICROS,
 };
 use crate::log::entry::{self, EntryWriter};
+use crate::log::outage::Outage;
 use crate::request::{Failure, Waiter};
 use crate::seat_map::codec::Layouts;
-use crate::seat_map::{ClusterVersion, Command};
+use crate::seat_map::{ClusterVersion, Command, EntrySettings};
+
+/// Consumer group commands per entry. At under 200 bytes each they fit its 64 KiB trailer.
+const MAX_GROUP_COMMANDS: usize = 256;
 
 /// The waiter of each command in an entry; `None` for internal commands.
 pub(crate) type Waiters = Vec<Option<Waiter>>;
@@ -28,6 +33,8 @@ pub(crate) struct Sequencer {
     next_proposal: u64,
     /// The cluster version of new entries.
     version: ClusterVersion,
+    pub(crate) outage: Outage,
+    pub(crate) idempotency_window_ms: u64,
     /// Number of entries created.
     entries_created: u64,
     waiting: usize,
@@ -81,6 +88,8 @@ impl Sequencer {
             in_flight: VecDeque::new(),
             next_proposal: first_proposal,
             version: ClusterVersion::V1,
+            outage: Outage::default(),
+            idempotency_window_ms: 0,
             entries_created: 0,
             waiting: 0,
             waiting_bytes: 0,
@@ -128,6 +137,41 @@ impl Sequencer {
         Ok(())
     }
 
+    /// Adds a consumer group command to the pending entry. Returns the token that identifies it.
+    pub(crate) fn push_group_command(
+        &mut self,
+        now_ms: u64,
+        mut command: GroupCommand,
+    ) -> Result<u64, Failure> {
+        if self.version < ClusterVersion::V3 {
+            return Err(Failure::VersionInactive { required: ClusterVersion::V3 });
+        }
+        let token = self.next_id();
+        command.token = token;
+        let commands = &mut self.open_entry(now_ms).entry.group_commands;
+        if commands.len() >= MAX_GROUP_COMMANDS {
+            return Err(Failure::Overloaded);
+        }
+        commands.push(command);
+        Ok(token)
+    }
+
+    fn settings(&mut self, at: Timestamp) -> EntrySettings {
+        if self.version < ClusterVersion::V3 {
+            return self.version.into();
+        }
+        EntrySettings {
+            version: self.version,
+            outage_ms: self.outage.total_at(at),
+            idempotency_window_ms: self.idempotency_window_ms,
+        }
+    }
+
+    /// The cluster version of new entries.
+    pub(crate) fn version(&self) -> ClusterVersion {
+        self.version
+    }
+
     /// Raises the cluster version of new entries. It never decreases.
     pub(crate) fn raise_version(&mut self, version: ClusterVersion) {
         self.version = self.version.max(version);
@@ -165,7 +209,7 @@ impl Sequencer {
             let (at, proposed_at_micros) = stamp();
             let proposed = Proposed { waiters: Vec::new(), proposed_at_micros };
             self.in_flight.push_back(InFlight { proposal, arrival: Arrival::default(), proposed });
-            return Some((proposal, entry::audit_mark(at, proposal, self.version)));
+            return Some((proposal, entry::audit_mark(at, proposal, self.settings(at))));
         };
         self.waiting -= entry.commands();
         self.waiting_bytes = match self.pending.is_empty() {
@@ -177,7 +221,7 @@ impl Sequencer {
         self.batch_deadline = if busy { proposed_at_micros + PACE_MICROS } else { 0 };
         (self.last_commands, self.last_bytes) = (entry.commands(), entry.bytes());
         let proposal = self.track(arrival, Proposed { waiters, proposed_at_micros });
-        Some((proposal, entry.seal(at, proposal, self.version)))
+        Some((proposal, entry.seal(at, proposal, self.settings(at))))
     }
 
     /// Whether to propose now. Entries have a fixed cost, so a busy shard prefers large ones. While
@@ -206,8 +250,7 @@ impl Sequencer {
 
     /// Queues an audit mark after the pending commands and returns its proposal id.
     pub(crate) fn audit(&mut self) -> u64 {
-        let proposal = self.next_proposal;
-        self.next_proposal = self.next_proposal.wrapping_add(1);
+        let proposal = self.next_id();
         self.marks.push_back(proposal);
         proposal
     }
@@ -219,9 +262,14 @@ impl Sequencer {
         }
     }
 
+    fn next_id(&mut self) -> u64 {
+        let id = self.next_proposal;
+        self.next_proposal = id.wrapping_add(1);
+        id
+    }
+
     fn track(&mut self, arrival: Arrival, proposed: Proposed) -> u64 {
-        let proposal = self.next_proposal;
-        self.next_proposal = self.next_proposal.wrapping_add(1);
+        let proposal = self.next_id();
         self.in_flight.push_back(InFlight { proposal, arrival, proposed });
         proposal
     }

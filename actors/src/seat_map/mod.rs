@@ -30,17 +30,22 @@ mod model;
 mod state;
 
 pub use crate::collections::InlineVec;
+pub use commands::{Move, UpdatePreview};
 #[expect(deprecated)]
 pub use deprecated::{Coming, Few, PlainHold};
+pub(crate) use model::ChangeDetail;
 pub use model::{
     Adjacent, Attributes, BatchFault, BeginPayment, Block, Blocking, CODES, Cancel, Change,
-    ChangeKind, Check, Class, ClusterVersion, Command, CommandBody, Confirm, ExpireNow, Extend,
-    Grant, Hold, HoldBest, HoldOptions, HoldQuantity, HoldState, InvalidOption, LatePolicy,
-    Lateness, Layout, LayoutDigest, LayoutFault, LayoutSpec, Note, Open, Outcome, Part, Place,
-    Places, Refusal, Release, Reply, Rules, SeatList, SeatRef, SeatSpec, Seats, Span, Stock, Stop,
-    Swap, Taken, TripFault, Unblock, Winners, WithOptions, ZoneKind, ZoneRef, ZoneSpec, limits,
+    ChangeKind, Channel, Check, Class, ClusterVersion, Command, CommandBody, Confirm,
+    EntrySettings, ExpireNow, Extend, Grant, Hold, HoldBest, HoldOptions, HoldQuantity, HoldState,
+    InvalidOption, LatePolicy, Lateness, Layout, LayoutDigest, LayoutFault, LayoutSpec, Manage,
+    Note, Open, Outcome, Part, Place, Places, Receipt, Refusal, Rejection, RejectionCode, Release,
+    Reply, ReplyStatus, Rules, SeatList, SeatRef, SeatSpec, Seats, Span, Stock, Stop, Swap, Taken,
+    Transfer, TripFault, TripPolicy, Unblock, Update, Winners, WithOptions, ZoneKind, ZoneRef,
+    ZoneSpec, derived_id, limits,
 };
+pub(crate) use state::Rewind;
 pub use state::{
-    Counts, HoldView, Journal, KeptPages, Link, Owner, PagesToWrite, SeatMap, SeatStory, View,
-    invariants,
+    Counts, HoldDetails, HoldFilter, HoldView, Journal, KeptPages, Link, Owner, PagesToWrite,
+    SeatMap, SeatStory, SpillStore, View, invariants,
 };

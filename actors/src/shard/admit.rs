@@ -3,21 +3,35 @@
 use mutants::{Mutant, planted};
 
 use super::Shard;
+use super::eviction::Shedding;
 use super::prefetch::{PREFETCH_WINDOW, find_trips};
 use crate::collections::prefetch::fetch_whole;
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::sequencer::Waiters;
 use crate::request::{Answer, CommandRequest, Failure, Waiter};
 use crate::seat_map::codec::Layouts;
-use crate::seat_map::{Command, CommandBody, Outcome, Refusal, Reply, SeatMap};
+use crate::seat_map::{
+    Check, Command, CommandBody, Manage, Outcome, Refusal, Reply, ReplyStatus, SeatMap,
+};
 use crate::telemetry::metrics::{UNKNOWN, kind};
 use crate::telemetry::spans;
-use crate::trips::trip::Admission;
 
 /// The result of the pre-check.
 enum Decision {
-    Answer(Answer),
+    Answer(Response),
     Propose,
+}
+
+/// An answer, with its status unless the answer implies it.
+pub(super) struct Response {
+    pub(super) answer: Answer,
+    pub(super) status: Option<Box<ReplyStatus>>,
+}
+
+impl From<Answer> for Response {
+    fn from(answer: Answer) -> Self {
+        Self { answer, status: None }
+    }
 }
 
 /// Values shared by all commands of a batch.
@@ -30,12 +44,13 @@ struct AdmitContext {
     may_answer: bool,
     /// Whether hold tracing is enabled.
     traced: bool,
+    shedding: Shedding,
 }
 
 impl Decision {
     fn code(&self) -> &'static str {
         match self {
-            Self::Answer(answer) => answer.code(),
+            Self::Answer(response) => response.answer.code(),
             Self::Propose => "PROPOSE",
         }
     }
@@ -56,7 +71,9 @@ impl Shard {
             });
             return;
         }
+        self.propose_upgrade();
         let context = AdmitContext {
+            shedding: self.shedding(),
             now: self.now(),
             monotonic_ms,
             may_answer: leadership.may_answer,
@@ -78,16 +95,11 @@ impl Shard {
         }
     }
 
-    fn admit_one(
-        &mut self,
-        context: &AdmitContext,
-        mut request: CommandRequest,
-        number: Option<u32>,
-    ) {
+    fn admit_one(&mut self, context: &AdmitContext, request: CommandRequest, number: Option<u32>) {
         let decision = if request.wanted_until_ms <= context.monotonic_ms {
-            Decision::Answer(Answer::Failed(Failure::Late))
+            Decision::Answer(Answer::Failed(Failure::Late).into())
         } else {
-            self.precheck(context, &mut request, number)
+            self.precheck(context, &request, number)
         };
         if context.traced {
             self.trace_admit(&request, decision.code());
@@ -125,14 +137,21 @@ impl Shard {
         let mut map = self.directory.active_trip(number)?.map().clone();
         let position = LogPosition::from_packed(map.position().packed() + (1 << 20));
         let outcome = map.apply(now, position, command);
-        Some(decided(&map, position, command, outcome))
+        Some(decided(&map, (position, false), command, outcome).answer)
     }
 
     /// Counts and buffers a reply. It is sent before the next actor message.
     #[inline]
-    pub(super) fn answer(&mut self, kind: usize, waiter: Waiter, answer: Answer) {
+    pub(super) fn answer(&mut self, kind: usize, waiter: Waiter, response: impl Into<Response>) {
+        let Response { answer, status } = response.into();
         self.metrics.answered(kind, &answer);
-        self.replies.put(waiter, answer);
+        match status {
+            None => self.replies.put(waiter, answer),
+            Some(status) => {
+                self.replies.send();
+                waiter.sink.answer_with_status(waiter.tag, answer, status);
+            }
+        }
     }
 
     /// The pre-check can only refuse or replay a stored outcome. It relies on trip state only while
@@ -140,52 +159,63 @@ impl Shard {
     fn precheck(
         &mut self,
         context: &AdmitContext,
-        request: &mut CommandRequest,
+        request: &CommandRequest,
         number: Option<u32>,
     ) -> Decision {
         let (now, may_answer) = (context.now, context.may_answer);
+        let command = &request.command;
+        // A deletion may have been recorded by the shard rather than the trip.
+        if let Some(Manage::Delete { .. }) = command.body.manage() {
+            return Decision::Propose;
+        }
         let Some(number) = number else {
-            return match &request.command.body {
-                CommandBody::Open(open) => match open.check() {
-                    Err(fault) => refused(LogPosition::default(), fault.into()),
-                    Ok(()) => Decision::Propose,
-                },
-                _ if may_answer => refused(LogPosition::default(), Refusal::TripNotFound),
-                _ => propose_if_decodable(&request.command),
-            };
+            if may_answer && command.body.opens().is_none() {
+                return refused(LogPosition::default(), Refusal::TripNotFound);
+            }
+            return propose_if_decodable(command);
         };
-
         let tick = self.tick;
         let trip = match self.directory.activate(number) {
             Ok(Some(trip)) => trip,
-            Ok(None) => return Decision::Answer(Answer::Failed(Failure::Fenced)),
+            Ok(None) => return Decision::Answer(Answer::Failed(Failure::Fenced).into()),
             // Apply will hit the same corruption and stop the replica with the reason.
             Err(_) => return propose_if_decodable(&request.command),
         };
         trip.touched_at_tick = tick;
-        let may_answer = may_answer || planted(Mutant::IgnoresTheLease);
-        match trip.admit(now, &mut request.command) {
-            Ok(Admission::Known(position, outcome)) if may_answer => {
-                Decision::Answer(decided(trip.map(), position, &request.command, outcome))
+        let Ok(check) = trip.admit(now, self.sequencer.version(), command) else {
+            return Decision::Answer(
+                Answer::Failed(
+                    self.directory.spill.check().map_or(Failure::Stopped, |()| Failure::Fenced),
+                )
+                .into(),
+            );
+        };
+        let map = trip.map();
+        // Only the log says whether an overdue hold has expired or is extended by an outage.
+        let is_settled = map.next_deadline().is_none_or(|deadline| now < deadline)
+            || matches!(check, Check::Refuse(Refusal::SeatsTaken(_)));
+        let may_answer = is_settled && (may_answer || planted(Mutant::IgnoresTheLease));
+        match check {
+            Check::Known(position, outcome) if may_answer => {
+                Decision::Answer(decided(map, (position, true), command, outcome))
             }
             // This refusal is not stored, so a delayed duplicate could still succeed. Retries
             // therefore go through the log.
-            Ok(Admission::Refuse(refusal)) if may_answer && !must_store_outcome(request) => {
-                let position = trip.map().position();
-                Decision::Answer(decided(trip.map(), position, &request.command, Err(refusal)))
+            Check::Refuse(refusal) if may_answer && !must_store_outcome(request) => {
+                Decision::Answer(decided(map, (map.position(), false), command, Err(refusal)))
             }
-            Ok(Admission::Known(..) | Admission::Refuse(_)) => {
-                propose_if_decodable(&request.command)
+            _ if context.shedding.rejects(&command.body, &check) => {
+                self.metrics.shed_commands += 1;
+                Decision::Answer(Answer::Failed(Failure::Overloaded).into())
             }
-            Ok(Admission::Propose) => Decision::Propose,
-            Err(_) => Decision::Answer(Answer::Failed(Failure::Fenced)),
+            _ => propose_if_decodable(command),
         }
     }
 
     /// Sends an already applied layout by digest, since every replica will have it.
     fn layouts_for(&self, command: &Command) -> Layouts {
-        match &command.body {
-            CommandBody::Open(open) if !self.directory.layouts.knows(open.layout.digest()) => {
+        match command.body.opens() {
+            Some((open, _)) if !self.directory.layouts.knows(open.layout.digest()) => {
                 Layouts::Inline
             }
             _ => Layouts::ByDigest,
@@ -194,6 +224,7 @@ impl Shard {
 
     /// Handles a failed proposal.
     pub(super) fn failed(&mut self, proposal: u64, error: raft::ProposeError) {
+        self.sequencer.outage.rejected();
         let failure = match error {
             raft::ProposeError::Lapsed(payload) => match self.requeue(proposal, &payload) {
                 true => return,
@@ -225,8 +256,7 @@ fn must_store_outcome(request: &CommandRequest) -> bool {
     request.resent && !planted(Mutant::RefusesCopiesUnremembered)
 }
 
-/// Proposes a command that has not passed a trip's checks, provided it can be decoded. An
-/// undecodable entry would stop every replica, and any trip would refuse such a command.
+/// Proposes a command, provided it can be decoded. An undecodable entry would stop every replica.
 fn propose_if_decodable(command: &Command) -> Decision {
     match command.check_readable() {
         Ok(()) => Decision::Propose,
@@ -235,22 +265,30 @@ fn propose_if_decodable(command: &Command) -> Decision {
 }
 
 fn refused(position: LogPosition, refusal: Refusal) -> Decision {
-    Decision::Answer(Answer::Decided { outcome: Err(refusal), position, layout: None })
+    Decision::Answer(Answer::Decided { outcome: Err(refusal), position, layout: None }.into())
 }
 
 /// Builds the answer, attaching the layout if it has to name assigned or conflicting seats.
 pub(super) fn decided(
     map: &SeatMap,
-    position: LogPosition,
+    (position, replayed): (LogPosition, bool),
     command: &Command,
     outcome: Outcome,
-) -> Answer {
+) -> Response {
     let names_seats = match &outcome {
         Ok(Reply::Held(_)) => !matches!(command.body.base(), CommandBody::Hold(_)),
         Ok(Reply::Batch(_)) => true,
         Ok(_) => false,
         Err(refusal) => !matches!(refusal, Refusal::UnknownHold | Refusal::IdReused),
     };
-    let layout = names_seats.then(|| map.trip().layout.clone());
-    Answer::Decided { outcome, position, layout }
+    let layout = names_seats
+        .then(|| if replayed { map.definition_at(position) } else { map.trip() }.layout.clone());
+    let needs_status = replayed
+        || matches!(
+            outcome,
+            Ok(Reply::Extended { .. } | Reply::Swapped(_) | Reply::Batch(_) | Reply::Managed(_))
+        );
+    let status =
+        needs_status.then(|| Box::new(map.status(command, &outcome, replayed.then_some(position))));
+    Response { answer: Answer::Decided { outcome, position, layout }, status }
 }

@@ -1,19 +1,19 @@
 //! Applies committed entries to trips, in log order, on every replica.
 
-use std::sync::Arc;
-
 use mutants::{Mutant, planted};
 use raft::{Committed, MachineFailed};
 use tracing::error;
 
-use super::Shard;
-use super::admit::decided;
+use super::admit::{Response, decided};
 use super::lookahead::{Lookahead, Upcoming};
+use super::{Applied, Shard};
 use crate::collections::prefetch::fetch_to_read;
 use crate::ids::{LogIndex, LogPosition, Timestamp, TripId};
 use crate::log::entry::{EntryReader, Kind};
 use crate::request::{Answer, Failure, Waiter};
-use crate::seat_map::{Command, CommandBody, Open, Refusal, SeatMap};
+use crate::seat_map::{
+    ClusterVersion, Command, CommandBody, EntrySettings, Refusal, Reply, SeatMap,
+};
 use crate::telemetry::metrics::kind;
 use crate::telemetry::spans::{self, hold_of};
 use crate::trips::directory::{Load, Slot};
@@ -24,6 +24,9 @@ use crate::trips::trip::{Recorded, Trip, guarded};
 struct EntryContext {
     /// The entry's log time.
     at: Timestamp,
+    settings: EntrySettings,
+    /// The restored snapshot covers the entry, except in trip records that are older.
+    is_covered: bool,
     /// This replica has proposed the entry.
     own: bool,
     /// Whether hold tracing is enabled.
@@ -32,23 +35,28 @@ struct EntryContext {
 
 impl Shard {
     pub(super) fn apply(&mut self, entries: &[Committed]) -> Result<(), MachineFailed> {
+        let leadership = self.leadership();
+        let follows = leadership.leader.is_some()
+            && (!leadership.leads || planted(Mutant::TrustsDelayedEntries));
         for entry in entries {
-            self.apply_entry(entry).map_err(|why| {
+            self.apply_entry(entry, follows).map_err(|why| {
                 let why = format!("shard {}, entry {}: {why}", self.id, entry.index);
                 error!(why, "failed to apply log entry");
                 MachineFailed(why)
             })?;
         }
+        self.publish_feed_end();
         Ok(())
     }
 
-    fn apply_entry(&mut self, entry: &Committed) -> Result<(), String> {
+    fn apply_entry(&mut self, entry: &Committed, follows: bool) -> Result<(), String> {
         self.snapshot_throttle.bytes += entry.payload.len();
         let reader = EntryReader::new(&entry.payload).map_err(|bad| bad.0.to_owned())?;
         let proposed = self.sequencer.complete(reader.proposal);
         self.activate_version(reader.version);
         let own = proposed.is_some();
-        self.clock.observe(reader.at, self.log.is_some() && !own);
+        self.clock.observe(reader.at, follows && !own);
+        let is_covered = self.advance(entry.index, &reader);
         if reader.kind == Kind::Audit {
             self.audit_mark(entry.index, reader.proposal);
             return Ok(());
@@ -59,9 +67,15 @@ impl Shard {
             self.metrics.committed(reader.left(), micros);
         }
         let at = if planted(Mutant::ExpiresByItsOwnClock) { self.now() } else { reader.at };
-        let context = EntryContext { at, own, traced: spans::is_followed() };
+        let context = EntryContext {
+            at,
+            settings: reader.settings,
+            is_covered,
+            own,
+            traced: spans::is_followed(),
+        };
         let mut waiters = proposed.unwrap_or_default().waiters.into_iter();
-        let mut slot = 0;
+        let (mut slot, removed) = (0, self.directory.removed.len());
         let mut commands = Lookahead::new(reader, at);
         while let Some(Upcoming { trip, number, command, .. }) = commands.next(&self.directory)? {
             let position = LogPosition::new(LogIndex::new(entry.index), slot);
@@ -69,9 +83,44 @@ impl Shard {
             let waiter = waiters.next().flatten();
             fetch_to_read(waiters.as_slice());
 
-            self.apply_command(context, position, (trip, *number), command, waiter)?;
+            // A deletion invalidates the numbers that the lookahead found.
+            let number = number.filter(|_| self.directory.removed.len() == removed);
+            self.apply_command(context, position, (trip, number), command, waiter)?;
         }
         Ok(())
+    }
+
+    /// Applies the parts of an entry that concern the shard. Returns whether a snapshot covers them.
+    fn advance(&mut self, index: u64, entry: &EntryReader<'_>) -> bool {
+        let is_covered = index <= self.applied.index;
+        if !is_covered {
+            self.applied = Applied { index, at: entry.at, outage_ms: entry.settings.outage_ms };
+            self.sequencer.outage.applied(entry.at, entry.settings.outage_ms);
+            self.apply_group_commands(index, entry);
+        }
+        let mut spill = self.directory.spill.lock();
+        (spill.now, spill.is_replaying) = (entry.at, is_covered);
+        is_covered
+    }
+
+    /// Moves the changes of the last command to the feed.
+    fn emit_changes(&mut self, context: EntryContext, number: u32) {
+        let Some(changes) = self.journal.unsent().filter(|changes| !changes.is_empty()) else {
+            return;
+        };
+        let cell = &self.directory.cells()[number as usize];
+        if let Slot::Active(trip) = &cell.slot
+            && (!context.is_covered || planted(Mutant::RepeatsFeedOnReplay))
+        {
+            if context.settings.version < ClusterVersion::V3 {
+                self.feed.skip_to(0, context.at);
+            } else if self.retention.feed_bytes == 0 {
+                self.feed.skip_to(self.feed.end_offset() + changes.len() as u64, context.at);
+            } else {
+                self.feed.append(cell.id.as_str(), changes, trip.map().layout());
+            }
+        }
+        changes.clear();
     }
 
     fn apply_command(
@@ -88,12 +137,20 @@ impl Shard {
             spans::shard_apply(self.id, position, trip, hold, context.own);
         }
         let wanted = waiter.is_some() || hold.is_some();
+        let repeated = self.replay_deletion((context.at, position), trip, command)?;
         // The trip may have been opened by this entry, after the lookahead missed it.
         let answer = match number.or_else(|| self.directory.find(trip)) {
+            _ if repeated.is_some() => repeated,
             Some(number) => self.apply_to_trip(context, position, number, command, wanted)?,
-            None => self.apply_to_missing_trip(context.at, position, trip, command)?,
+            // The snapshot has every trip that existed at its index, so this one was deleted by then.
+            None if context.is_covered => None,
+            None => {
+                self.apply_to_missing_trip(context, position, trip, command)?.map(Response::from)
+            }
         };
-        if let (Some(hold), Some(answer @ Answer::Decided { .. })) = (hold, &answer) {
+        if let (Some(hold), Some(Response { answer: answer @ Answer::Decided { .. }, .. })) =
+            (hold, &answer)
+        {
             spans::seat_map_hold(self.id, hold, context.own, answer.code());
         }
         if let (Some(waiter), Some(answer)) = (waiter, answer) {
@@ -111,15 +168,15 @@ impl Shard {
         number: u32,
         command: &Command,
         wanted: bool,
-    ) -> Result<Option<Answer>, String> {
+    ) -> Result<Option<Response>, String> {
         let tick = self.tick;
         self.audit_before_change(number);
         let Some(trip) = self.directory.activate(number).map_err(|bad| bad.0)? else {
-            return Ok(Some(Answer::Failed(Failure::Fenced)));
+            return Ok(Some(Answer::Failed(Failure::Fenced).into()));
         };
         trip.touched_at_tick = tick;
         let had = Load::of(trip.map());
-        match trip.apply(context.at, position, command, &mut self.journal) {
+        match trip.apply((context.at, context.settings), position, command, &mut self.journal) {
             Ok(None) => Ok(None),
             Ok(Some(outcome)) => {
                 if let CommandBody::Forget { before } = command.body {
@@ -134,15 +191,32 @@ impl Shard {
                 self.metrics.expired_holds +=
                     u64::from(trip.map().swept()) * u64::from(context.own);
                 let has = Load::of(trip.map());
-                let decided_at = trip.map().decided_at();
-                let answer = wanted.then(|| decided(trip.map(), decided_at, command, outcome));
+                let origin = (trip.map().decided_at(), trip.map().was_replayed());
+                let managed = if let Ok(Reply::Managed(receipt)) = outcome {
+                    Some((receipt, trip.map().is_removed()))
+                } else {
+                    None
+                };
+                let answer = wanted.then(|| decided(trip.map(), origin, command, outcome));
                 self.directory.load_changed(had, has);
+                self.emit_changes(context, number);
+                match managed {
+                    Some((receipt, true)) => {
+                        let until = context.at.plus_ms(context.settings.idempotency_window_ms);
+                        self.remove_trip(number, (position, until), command, receipt);
+                    }
+                    Some((_, false)) => self.directory.intern_layout(number),
+                    None => {}
+                }
                 Ok(answer)
             }
             Err(panicked) => {
+                // A local read error must not fence the trip, because other replicas go on.
+                self.directory.spill.check()?;
                 self.directory.load_changed(had, Load::default());
                 self.fence(number, &panicked.0);
-                Ok(Some(Answer::Failed(Failure::Fenced)))
+                self.emit_changes(context, number);
+                Ok(Some(Answer::Failed(Failure::Fenced).into()))
             }
         }
     }
@@ -150,30 +224,29 @@ impl Shard {
     /// Opens the trip for an `Open` command and refuses any other.
     fn apply_to_missing_trip(
         &mut self,
-        at: Timestamp,
+        context: EntryContext,
         position: LogPosition,
         trip: &str,
         command: &Command,
     ) -> Result<Option<Answer>, String> {
-        let CommandBody::Open(open) = &command.body else {
+        let Some((open, policy)) = command.body.opens() else {
             let outcome = Err(Refusal::TripNotFound);
             return Ok(Some(Answer::Decided { outcome, position, layout: None }));
         };
         let id = TripId::new(trip).map_err(|e| e.to_string())?;
         let layout = self.directory.layouts.intern(&open.layout);
-        let open = match Arc::ptr_eq(&layout, &open.layout) {
-            true => Arc::clone(open),
-            false => Arc::new(Open { layout, ..Open::clone(open) }),
-        };
-        let opened = guarded(|| SeatMap::open(at, position, command.id, &open));
+        self.audit_before_change(self.directory.next_number());
+        let opened = guarded(|| SeatMap::open_with(context.at, position, command.id, open, policy));
         Ok(Some(match opened {
             Ok(Ok(mut map)) => {
+                map.share_layout(layout);
                 map.hand_over_changes(&mut self.journal);
                 let outcome = Ok(map.opened());
                 let answer = Answer::Decided { outcome, position, layout: None };
                 let mut trip = Trip::new(map);
                 trip.touched_at_tick = self.tick;
-                self.directory.add(id, Slot::Active(Box::new(trip)));
+                let number = self.directory.add(id, Slot::Active(Box::new(trip)));
+                self.emit_changes(context, number);
                 answer
             }
             Ok(Err(refusal)) => Answer::Decided { outcome: Err(refusal), position, layout: None },

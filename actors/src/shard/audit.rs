@@ -79,8 +79,9 @@ impl Running {
         }
         self.seen[word] |= bit;
         let Audit { trips, fenced, violations, tally: sum, digest: digests, .. } = &mut self.audit;
-        *trips += 1;
+        *trips += u64::from(!matches!(cell.slot, Slot::Vacant));
         let (digest, tally) = match &cell.slot {
+            Slot::Vacant => return,
             Slot::Fenced(..) => {
                 *fenced += 1;
                 return;

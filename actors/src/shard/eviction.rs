@@ -1,14 +1,40 @@
-//! Evicts idempotency records before their one-day retention ends if they exceed the memory limit.
-//! The leader proposes `Forget` per trip, so all replicas evict the same records, oldest first.
-
-use mutants::{Mutant, planted};
+//! Keeps idempotency records within their memory limit.
+//!
+//! The leader proposes `Forget` per trip, so all replicas spill the same records, oldest first. A
+//! snapshot then moves them to disk, and only their index stays in memory. If the limit is reached
+//! all the same, new holds are shed. Before cluster version 3, `Forget` drops the records instead.
 
 use super::Shard;
 use crate::ids::Timestamp;
 use crate::limits::{FORGET_PAUSE_MS, FORGET_STEP_BYTES, FORGET_STEP_COMMANDS, FORGET_STEP_TRIPS};
-use crate::seat_map::CommandBody;
 use crate::seat_map::limits::MIN_REMEMBER_MS;
+use crate::seat_map::{Check, ClusterVersion, CommandBody};
+use crate::storage::spill::SpillUsage;
 use crate::trips::directory::Slot;
+
+/// The commands that get `OVERLOADED` for lack of memory. Retries of known commands never do.
+#[derive(Clone, Copy)]
+pub(super) enum Shedding {
+    Nothing,
+    /// At the limit.
+    Holds,
+    /// At 1.5 times the limit. Only commands that settle a hold or booking pass.
+    AllButCheckout,
+}
+
+impl Shedding {
+    #[inline]
+    pub(super) fn rejects(self, body: &CommandBody, check: &Check) -> bool {
+        use CommandBody::{Cancel, Confirm, Release};
+        match (self, check) {
+            (Self::Nothing, _) | (_, Check::Known(..)) => false,
+            (Self::Holds, _) => body.creates_hold(),
+            (Self::AllButCheckout, _) => {
+                !matches!((body, check), (Confirm(_) | Release(_) | Cancel(_), Check::Propose))
+            }
+        }
+    }
+}
 
 /// Eviction scans all trips in rounds. Each round finds the oldest record, and the next evicts the
 /// oldest quarter of the retained time span.
@@ -42,12 +68,16 @@ impl Eviction {
         self.before = self.before.max(before);
     }
 
+    /// Whether spilled pages take so much of the remaining memory that they should be written.
+    pub(super) fn needs_snapshot(&self, usage: &SpillUsage) -> bool {
+        usage.unstored_bytes > self.limit.saturating_sub(usage.index_bytes).max(self.limit / 8) / 8
+    }
+
     /// Computes the next cutoff after a full scan.
-    fn end_round(&mut self, now: Timestamp) {
+    fn end_round(&mut self, now: Timestamp, min_age_ms: u64) {
         if let Some(since) = self.since.take() {
             let all = now.ms_since(since);
-            let kept = if planted(Mutant::ForgetsTooSoon) { 0 } else { MIN_REMEMBER_MS };
-            let may = all.saturating_sub(kept);
+            let may = all.saturating_sub(min_age_ms);
             // Skip rounds that would cost many commands and free little.
             if may >= all / 8 {
                 self.advance_cutoff(since.plus_ms(may.min(all / 4)));
@@ -58,12 +88,32 @@ impl Eviction {
 }
 
 impl Shard {
-    /// Runs one eviction step if the memory limit is exceeded.
-    pub(super) fn evict(&mut self) {
-        let now = self.now();
-        if self.directory.load().remembered_bytes <= self.eviction.limit
-            || now < self.eviction.pause_until
+    /// Memory used by idempotency records.
+    pub(super) fn idempotency_bytes(&self) -> usize {
+        let usage = self.directory.spill.lock().usage();
+        self.directory.load().remembered_bytes + usage.index_bytes + usage.unstored_bytes
+    }
+
+    pub(super) fn shedding(&self) -> Shedding {
+        match self
+            .idempotency_bytes()
+            .checked_sub(self.eviction.limit)
+            .filter(|_| self.version >= ClusterVersion::V3)
         {
+            None => Shedding::Nothing,
+            Some(excess) if excess < self.eviction.limit / 2 => Shedding::Holds,
+            Some(_) => Shedding::AllButCheckout,
+        }
+    }
+
+    /// Runs one eviction step if the trips' records exceed their share of the limit.
+    pub(super) fn evict(&mut self) {
+        let (now, limit) = (self.now(), self.eviction.limit);
+        let (share, min_age_ms) = match self.version >= ClusterVersion::V3 {
+            true => (limit.saturating_sub(self.directory.spill.lock().usage().index_bytes) / 2, 0),
+            false => (limit, MIN_REMEMBER_MS),
+        };
+        if self.directory.load().remembered_bytes <= share || now < self.eviction.pause_until {
             return;
         }
         let first = self.eviction.next;
@@ -80,7 +130,7 @@ impl Shard {
             }
         }
         if self.eviction.next >= trips {
-            self.eviction.end_round(now);
+            self.eviction.end_round(now, min_age_ms);
         }
     }
 

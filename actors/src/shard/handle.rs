@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ractor::{Actor as _, ActorCell, ActorRef, SpawnErr};
@@ -10,7 +11,9 @@ use raft::snapshot::ShardSnapshots;
 use tokio::sync::{mpsc, oneshot};
 
 use super::read_queue::{PendingQuery, Read, ReadLimiter};
-use super::{Counts, Mailbox, Page, ShardActor, ShardArgs, ShardMessage};
+use super::{
+    Counts, Mailbox, Page, Retention, Shard, ShardActor, ShardArgs, ShardMessage, Signals,
+};
 use crate::ids::{ShardId, TripId};
 use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS, TICK_MS, WATCH_QUEUE};
 use crate::log::clock::Clock;
@@ -57,8 +60,7 @@ pub struct ShardSettings {
     pub first_proposal: u64,
     /// Idle time after which a trip is unloaded.
     pub passivate_after: Duration,
-    /// Memory limit for idempotency records. Above it the oldest are evicted early, except those of
-    /// the last [`MIN_REMEMBER_MS`](crate::seat_map::limits::MIN_REMEMBER_MS).
+    /// Memory limit for idempotency records. The oldest are spilled, and at the limit holds are shed.
     pub remember_bytes: usize,
 }
 
@@ -68,7 +70,8 @@ pub struct ShardHandle {
     shard: ShardId,
     actor: ActorRef<ShardMessage>,
     mailbox: Arc<Mailbox>,
-    read_limiter: Arc<ReadLimiter>,
+    pub(super) read_limiter: Arc<ReadLimiter>,
+    pub(super) signals: Arc<Signals>,
     clock: Arc<dyn Clock>,
 }
 
@@ -84,6 +87,16 @@ impl ShardHandle {
     /// # Errors
     /// When the supervisor has stopped.
     pub async fn spawn(settings: ShardSettings, supervisor: ActorCell) -> Result<Self, SpawnErr> {
+        Self::spawn_with(settings, Retention::default(), supervisor).await
+    }
+
+    /// Like [`ShardHandle::spawn`], with retention settings.
+    pub async fn spawn_with(
+        settings: ShardSettings,
+        retention: Retention,
+        supervisor: ActorCell,
+    ) -> Result<Self, SpawnErr> {
+        let signals = Arc::<Signals>::default();
         let (mailbox, read_limiter) =
             (Arc::new(Mailbox::default()), Arc::new(ReadLimiter::default()));
         let ticks = settings.passivate_after.as_millis() / u128::from(TICK_MS);
@@ -94,12 +107,21 @@ impl ShardHandle {
             first_proposal: settings.first_proposal,
             passivate_after_ticks: u64::try_from(ticks).unwrap_or(u64::MAX),
             remember_bytes: settings.remember_bytes,
+            retention,
+            signals: Arc::clone(&signals),
             mailbox: Arc::clone(&mailbox),
             read_limiter: Arc::clone(&read_limiter),
         };
         let (actor, _) = ShardActor::spawn_linked(None, ShardActor, args, supervisor).await?;
         actor.send_interval(Duration::from_millis(TICK_MS), || ShardMessage::Tick);
-        Ok(Self { shard: settings.shard, actor, mailbox, read_limiter, clock: settings.clock })
+        Ok(Self {
+            shard: settings.shard,
+            actor,
+            mailbox,
+            read_limiter,
+            signals,
+            clock: settings.clock,
+        })
     }
 
     /// The shard's number.
@@ -168,7 +190,34 @@ impl ShardHandle {
         prefix: String,
         limit: usize,
     ) -> Result<Page, ReadFailure> {
-        self.submit_read(|reply| Read::List { after, prefix, limit, reply }).await
+        self.inspect(move |shard| shard.list(&after, &prefix, limit)).await
+    }
+
+    /// Whether a trip has held or booked places, or is in memory. This does not load it.
+    pub async fn may_have_holds(&self, trip: TripId) -> Result<bool, ReadFailure> {
+        self.inspect(move |shard| shard.may_have_holds(&trip)).await
+    }
+
+    /// Whether the replica should write a snapshot soon. Spilled records and feed pages stay in memory
+    /// until it does.
+    #[must_use]
+    pub fn wants_snapshot(&self) -> bool {
+        self.signals.wants_snapshot.load(Ordering::Relaxed)
+    }
+
+    /// Runs a function on the actor, as a read.
+    pub(super) async fn inspect<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Shard) -> T + Send + 'static,
+    ) -> Result<T, ReadFailure> {
+        self.submit_read(|reply| {
+            Read::Shard(Box::new(|shard| {
+                if !reply.is_closed() {
+                    drop(reply.send(read(shard)));
+                }
+            }))
+        })
+        .await
     }
 
     /// Watches a trip on this replica from the version that the watcher has.
@@ -234,7 +283,7 @@ impl ShardHandle {
         let _ = self.actor.cast(message);
     }
 
-    async fn request<T>(
+    pub(super) async fn request<T>(
         &self,
         message: impl FnOnce(oneshot::Sender<T>) -> ShardMessage,
     ) -> Option<T> {

@@ -9,8 +9,10 @@ mod admit;
 mod apply;
 mod audit;
 mod awaiting_leader;
+mod deletion;
 mod eviction;
 mod expire;
+mod feed;
 mod handle;
 mod lease_backoff;
 mod lookahead;
@@ -19,11 +21,13 @@ mod prefetch;
 mod read;
 mod read_queue;
 mod reply_batch;
+mod retention;
 mod snapshot;
 mod tick;
 mod trace;
 mod upgrade;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,15 +40,19 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 pub use handle::{ReadFailure, ShardHandle, ShardSettings};
 pub use read::Page;
-pub(crate) use snapshot::RecordStep;
+pub use retention::Retention;
+pub(crate) use snapshot::{Changed, RecordStep};
 
 use self::audit::Audits;
 use self::awaiting_leader::AwaitingLeader;
 use self::eviction::Eviction;
+use self::feed::GroupReply;
 use self::lease_backoff::LeaseBackoff;
 use self::mailbox::Mailbox;
 use self::read_queue::{Read, ReadLimiter, ReadPermit, ReadQueue};
+use self::retention::Signals;
 use self::snapshot::SnapshotThrottle;
+use crate::feed::{Feed, GroupCommand, Groups};
 use crate::ids::{ShardId, Timestamp, TripId};
 use crate::limits::MAX_JOURNAL_CHANGES;
 use crate::log::clock::{Clock, LogClock};
@@ -52,6 +60,7 @@ use crate::log::entry::EntryReader;
 use crate::log::machine::Restored;
 use crate::log::sequencer::Sequencer;
 use crate::request::{CommandRequest, Failure};
+use crate::seat_map::limits::REMEMBER_MS;
 use crate::seat_map::{ClusterVersion, Journal};
 use crate::shard::reply_batch::ReplyBatch;
 use crate::telemetry::metrics::ShardMetrics;
@@ -93,6 +102,8 @@ pub(crate) enum ShardMessage {
     Read(Read, ReadPermit),
     /// Serves queued reads.
     ReadStep,
+    /// Proposes a consumer group command.
+    Group(GroupCommand, GroupReply),
     /// Proposes an audit mark and replies with its index.
     StartAudit(oneshot::Sender<Result<u64, Failure>>),
     /// Requests the audit result for a mark.
@@ -107,6 +118,8 @@ pub(crate) enum ShardMessage {
     TakeRecords {
         /// The first trip to scan.
         from: u32,
+        /// The step ends after this many trip records.
+        max_records: usize,
         /// Receives the records.
         reply: oneshot::Sender<RecordStep>,
     },
@@ -132,9 +145,9 @@ pub struct Counts {
     pub live_holds: usize,
     /// Entries in the expiry queue, including stale ones.
     pub deadlines: usize,
-    /// Memory used by the idempotency records of active trips.
+    /// Memory used by the idempotency records, including the index of spilled ones.
     pub remembered_bytes: usize,
-    /// The current idempotency window: one day, or less under memory pressure.
+    /// The guaranteed idempotency window. Before cluster version 3, the current one.
     pub remember_ms: u64,
     /// Trips that are fenced.
     pub fenced: usize,
@@ -168,6 +181,8 @@ pub(crate) struct ShardArgs {
     pub(crate) passivate_after_ticks: u64,
     /// Memory limit for idempotency records.
     pub(crate) remember_bytes: usize,
+    pub(crate) retention: Retention,
+    pub(crate) signals: Arc<Signals>,
     /// Commands in the mailbox, shared with the handles.
     pub(crate) mailbox: Arc<Mailbox>,
     /// Read queue occupancy, shared with the handles.
@@ -197,6 +212,17 @@ pub(crate) struct Shard {
     eviction: Eviction,
     /// The last changes of all trips.
     journal: Journal,
+    feed: Feed,
+    groups: Groups,
+    /// Callers of proposed group commands, by token.
+    group_replies: BTreeMap<u64, GroupReply>,
+    retention: Retention,
+    signals: Arc<Signals>,
+    /// The newest entry that the state includes. After a restore, older ones are replayed, because
+    /// trip records can be older than the rest of their snapshot.
+    applied: Applied,
+    /// Removed trips that the snapshot being written has deleted.
+    removals_written: usize,
     audits: Audits,
     /// Ticks since the start.
     tick: u64,
@@ -218,6 +244,13 @@ pub(crate) struct Shard {
     awaiting_leader: AwaitingLeader,
 }
 
+#[derive(Clone, Copy, Default)]
+struct Applied {
+    index: u64,
+    at: Timestamp,
+    outage_ms: u64,
+}
+
 /// The ractor actor of a shard.
 pub(crate) struct ShardActor;
 
@@ -231,6 +264,9 @@ impl Actor for ShardActor {
         myself: ActorRef<ShardMessage>,
         args: ShardArgs,
     ) -> Result<Shard, ActorProcessingErr> {
+        let mut sequencer = Sequencer::new(args.first_proposal);
+        sequencer.idempotency_window_ms = args.retention.idempotency_window_ms.min(REMEMBER_MS);
+        sequencer.outage.cap_ms = args.retention.max_outage_credit_ms;
         Ok(Shard {
             id: args.shard,
             myself,
@@ -238,15 +274,22 @@ impl Actor for ShardActor {
             clock: LogClock::new(args.clock),
             version: ClusterVersion::V1,
             clock_synced_term: 0,
-            directory: Directory::new(args.snapshots),
-            sequencer: Sequencer::new(args.first_proposal),
+            directory: Directory::new(args.snapshots, Default::default()),
+            sequencer,
+            feed: Feed::default(),
+            groups: Groups::default(),
+            group_replies: BTreeMap::new(),
+            retention: args.retention,
+            signals: args.signals,
+            applied: Applied::default(),
+            removals_written: 0,
             replies: ReplyBatch::default(),
             batch_timer_set: false,
             lease_backoff: LeaseBackoff::default(),
             expiry: Expiry::default(),
             expiring: false,
             eviction: Eviction::new(args.remember_bytes),
-            journal: Journal::new(MAX_JOURNAL_CHANGES),
+            journal: Journal::with_feed(MAX_JOURNAL_CHANGES),
             audits: Audits::default(),
             tick: 0,
             passivation_from: 0,
@@ -272,6 +315,7 @@ impl Actor for ShardActor {
         let done = shard.dispatch(message);
         shard.replies.send();
         done?;
+        shard.directory.spill.check()?;
         shard.propose().await;
         Ok(())
     }
@@ -297,6 +341,7 @@ impl Shard {
             ShardMessage::ExpiryStep => self.expiry_step(),
             ShardMessage::Read(read, permit) => self.enqueue_read(read, permit),
             ShardMessage::ReadStep => self.read_step(),
+            ShardMessage::Group(command, reply) => self.propose_group_command(command, reply),
             ShardMessage::StartAudit(reply) => self.start_audit(reply),
             ShardMessage::GetAudit(index, reply) => {
                 drop(reply.send(self.audits.get(index)));
@@ -307,9 +352,13 @@ impl Shard {
             }
             ShardMessage::Count(reply) => drop(reply.send(self.count())),
             ShardMessage::Measure(reply) => {
+                self.metrics.feed = self.feed_info();
+                self.metrics.spilled_bytes = self.directory.spill.lock().usage().page_bytes;
                 drop(reply.send((self.count(), self.metrics.clone())));
             }
-            ShardMessage::TakeRecords { from, reply } => drop(reply.send(self.take_records(from))),
+            ShardMessage::TakeRecords { from, max_records, reply } => {
+                drop(reply.send(self.take_records(from, max_records)))
+            }
             ShardMessage::SnapshotDone { committed } => self.snapshot_done(committed),
             ShardMessage::InjectPanic(trip, reply) => {
                 let _ = reply.send(self.directory.make_faulty(trip.as_str()));
@@ -357,11 +406,14 @@ impl Shard {
     /// Adopts the time and version of the last log entry, which a new leader may not have applied.
     fn observe_last_entry(&mut self, newest: Option<Bytes>) {
         let newest = newest.filter(|_| !planted(Mutant::IgnoresOldStamps));
+        let mut last = (self.applied.at, self.applied.outage_ms);
         // A malformed entry is reported when it is applied.
         if let Some(Ok(entry)) = newest.as_deref().map(EntryReader::new) {
             self.clock.observe(entry.at, false);
             self.sequencer.raise_version(entry.version);
+            last = (entry.at, entry.settings.outage_ms);
         }
+        self.sequencer.outage.begin_term(last, self.clock.uncertainty_ms());
     }
 
     /// Starts the batching timer, so that pending commands are proposed even if no message arrives.

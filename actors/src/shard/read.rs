@@ -1,5 +1,6 @@
 //! Reads, watches, trip listing and statistics.
 
+use std::ops::Bound;
 use std::sync::atomic::Ordering;
 
 use tokio::sync::mpsc;
@@ -7,8 +8,10 @@ use tokio::sync::mpsc;
 use super::read_queue::Query;
 use super::{Counts, ReadFailure, Shard};
 use crate::ids::TripId;
+use crate::seat_map::ClusterVersion;
 use crate::seat_map::limits::REMEMBER_MS;
 use crate::trips::directory::Slot;
+use crate::trips::trip::guarded;
 use crate::trips::watch::WatchEvent;
 
 /// Trips of a shard in the order of their ids.
@@ -34,7 +37,9 @@ impl Shard {
         match self.directory.activate(number) {
             Ok(Some(trip)) => {
                 trip.touched_at_tick = tick;
-                trip.query(&mut self.journal, |map| query.run(Ok(map)));
+                // A panic drops the reply channel, so the caller sees a stopped replica.
+                let _ = trip.query(&mut self.journal, |map| guarded(|| query.run(Ok(map))));
+                self.directory.spill.clear_failure();
             }
             Ok(None) => query.run(Err(ReadFailure::Fenced)),
             Err(bad) => query.run(Err(ReadFailure::Damaged(bad.0))),
@@ -61,31 +66,43 @@ impl Shard {
         Ok(())
     }
 
-    /// Returns a page of trips. Scans all ids, so it is not meant for the hot path.
     pub(super) fn list(&self, after: &str, prefix: &str, limit: usize) -> Page {
-        let cells = self.directory.cells().iter();
-        let mut found: Vec<_> = cells
-            .filter(|cell| cell.id.as_str() > after && cell.id.as_str().starts_with(prefix))
-            .collect();
-        if found.len() > limit {
-            found.select_nth_unstable_by(limit, |a, b| a.id.cmp(&b.id));
-            found.truncate(limit);
+        let first = if after < prefix { Bound::Included(prefix) } else { Bound::Excluded(after) };
+        let cells = self
+            .directory
+            .in_order(first)
+            .take_while(|cell| cell.id.as_str().starts_with(prefix))
+            .take(limit);
+        Page {
+            trips: cells
+                .map(|cell| (cell.id.clone(), matches!(cell.slot, Slot::Active(_))))
+                .collect(),
         }
-        found.sort_unstable_by(|a, b| a.id.cmp(&b.id));
-        let trip = |cell: &&crate::trips::directory::Cell| {
-            (cell.id.clone(), matches!(cell.slot, Slot::Active(_)))
-        };
-        Page { trips: found.iter().map(trip).collect() }
+    }
+
+    pub(super) fn may_have_holds(&self, trip: &TripId) -> bool {
+        match self
+            .directory
+            .find(trip.as_str())
+            .map(|number| &self.directory.cells()[number as usize].slot)
+        {
+            Some(Slot::Passive(passive)) => passive.tally.sold > 0,
+            slot => slot.is_some(),
+        }
     }
 
     pub(super) fn count(&self) -> Counts {
         Counts {
-            trips: self.directory.cells().len(),
+            trips: self.directory.len(),
             active: self.directory.active(),
             live_holds: self.directory.load().live_holds,
             deadlines: self.expiry.len(),
-            remembered_bytes: self.directory.load().remembered_bytes,
-            remember_ms: REMEMBER_MS.min(self.now().ms_since(self.eviction.before())),
+            remembered_bytes: self.idempotency_bytes(),
+            remember_ms: if self.version >= ClusterVersion::V3 {
+                self.sequencer.idempotency_window_ms
+            } else {
+                REMEMBER_MS.min(self.now().ms_since(self.eviction.before()))
+            },
             fenced: self.directory.fenced(),
             waiting: self.sequencer.waiting(),
             in_flight: self.sequencer.in_flight(),
@@ -100,7 +117,7 @@ impl Shard {
     fn watchers(&self) -> usize {
         let watchers = |&number: &u32| match &self.directory.cells()[number as usize].slot {
             Slot::Active(trip) => trip.watchers.len(),
-            Slot::Passive(_) | Slot::Fenced(..) => 0,
+            Slot::Passive(_) | Slot::Fenced(..) | Slot::Vacant => 0,
         };
         self.watched.iter().map(watchers).sum()
     }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use tokio::sync::{mpsc, oneshot};
 
-use super::{Page, ReadFailure, Shard, ShardMessage};
+use super::{ReadFailure, Shard, ShardMessage};
 use crate::ids::TripId;
 use crate::limits::{MAX_READ_STEP_MICROS, MAX_WAITING_READS, READ_SHARE, READ_STEP_MICROS};
 use crate::seat_map::SeatMap;
@@ -23,17 +23,8 @@ pub(crate) enum Read {
         /// Runs on the trip's seat map.
         query: Box<dyn Query>,
     },
-    /// List trips.
-    List {
-        /// Only ids greater than this one.
-        after: String,
-        /// Only ids with this prefix.
-        prefix: String,
-        /// Maximum number of trips.
-        limit: usize,
-        /// Receives the page.
-        reply: oneshot::Sender<Page>,
-    },
+    /// Read the directory or the feed.
+    Shard(Box<dyn FnOnce(&Shard) + Send>),
     /// Watch a trip.
     Watch {
         /// The trip.
@@ -51,7 +42,7 @@ impl Read {
     fn is_wanted(&self) -> bool {
         match self {
             Self::Trip { query, .. } => query.is_wanted(),
-            Self::List { reply, .. } => !reply.is_closed(),
+            Self::Shard(_) => true,
             Self::Watch { reply, .. } => !reply.is_closed(),
         }
     }
@@ -158,9 +149,7 @@ impl Shard {
     fn answer_read(&mut self, read: Read) {
         match read {
             Read::Trip { trip, stale, query } => self.read(&trip, stale, query),
-            Read::List { after, prefix, limit, reply } => {
-                drop(reply.send(self.list(&after, &prefix, limit)));
-            }
+            Read::Shard(read) => read(self),
             Read::Watch { trip, has, queue, reply } => {
                 drop(reply.send(self.watch(&trip, has, queue)));
             }

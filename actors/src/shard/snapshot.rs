@@ -4,19 +4,21 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use mutants::{Mutant, planted};
 use raft::snapshot::{MAX_PARTS, SnapshotError, SnapshotWriter};
 
-use super::Shard;
+use super::{Applied, Shard};
+use crate::feed::Groups;
+use crate::ids::Timestamp;
 use crate::limits::{
-    SNAPSHOT_PATIENCE_BYTES, SNAPSHOT_PAUSE_MS_PER_MIB, SNAPSHOT_STEP_BYTES, SNAPSHOT_STEP_RECORDS,
-    SNAPSHOT_STEP_TRIPS,
+    SNAPSHOT_PATIENCE_BYTES, SNAPSHOT_PAUSE_MS_PER_MIB, SNAPSHOT_STEP_BYTES, SNAPSHOT_STEP_TRIPS,
 };
 use crate::log::machine::{Restored, RestoredTrip};
 use crate::seat_map::limits::MAX_PAGES;
-use crate::seat_map::{PagesToWrite, codec};
+use crate::seat_map::{ClusterVersion, PagesToWrite, codec};
 use crate::trips::directory::{Cell, Directory, Slot};
-use crate::trips::record;
+use crate::trips::record::{self, ShardRecord};
 use crate::trips::trip::Recorded;
 
 const _: () = assert!(MAX_PAGES <= MAX_PARTS, "a record can have all pages of its trip");
@@ -26,7 +28,7 @@ const _: () = assert!(MAX_PAGES <= MAX_PARTS, "a record can have all pages of it
 pub(crate) struct Changed {
     key: Vec<u8>,
     /// `None` deletes the record.
-    value: Option<Vec<u8>>,
+    value: Option<Bytes>,
     /// Pages reused from the previous snapshot.
     kept: Range<u64>,
     /// Pages that are new, or have changed.
@@ -34,13 +36,16 @@ pub(crate) struct Changed {
 }
 
 impl Changed {
-    fn new(key: Vec<u8>, value: Vec<u8>) -> Self {
-        Self { key, value: Some(value), ..Self::default() }
+    pub(crate) fn new(key: Vec<u8>, value: impl Into<Bytes>) -> Self {
+        Self { key, value: Some(value.into()), ..Self::default() }
+    }
+
+    pub(crate) fn removal(key: Vec<u8>) -> Self {
+        Self { key, ..Self::default() }
     }
 
     fn bytes(&self) -> usize {
-        let values = self.pages.iter().map(|(_, page)| page).chain(&self.value);
-        values.map(Vec::len).sum()
+        self.pages.iter().map(|(_, page)| page.len()).chain(self.value.iter().map(Bytes::len)).sum()
     }
 
     pub(crate) fn write(&self, writer: &mut SnapshotWriter) -> Result<(), SnapshotError> {
@@ -83,30 +88,53 @@ const MIB: f64 = 1_048_576.0;
 impl Shard {
     /// Returns the next records that changed since the previous snapshot. Apply continues between
     /// steps; a record that changes again is also written to the next snapshot.
-    pub(super) fn take_records(&mut self, from: u32) -> RecordStep {
+    pub(super) fn take_records(&mut self, from: u32, max_records: usize) -> RecordStep {
         let mut records = Vec::new();
         if from == 0 {
             self.snapshot_throttle = SnapshotThrottle::default();
+            self.directory.is_snapshotting = true;
         }
+        // Removals come first, because their ids may have been opened again.
+        let removed = self.directory.removed[self.removals_written..]
+            .iter()
+            .filter(|_| !planted(Mutant::KeepsDeletedTrips));
+        let mut step: Vec<_> = removed.map(|id| Changed::removal(record::trip_key(id))).collect();
+        self.removals_written = self.directory.removed.len();
         let trips = self.directory.cells().len();
         let mut number = from as usize;
         let end = trips.min(number + SNAPSHOT_STEP_TRIPS);
         let mut bytes = 0;
-        while number < end && records.len() < SNAPSHOT_STEP_RECORDS && bytes < SNAPSHOT_STEP_BYTES {
+        while number < end && records.len() < max_records && bytes < SNAPSHOT_STEP_BYTES {
             let at = u32::try_from(number).expect("a directory has fewer than 2^32 trips");
             let before = records.len();
             self.take_trip(at, &mut records);
             bytes += records[before..].iter().map(Changed::bytes).sum::<usize>();
             number += 1;
         }
+        step.append(&mut records);
         if number < trips {
             let next = u32::try_from(number).expect("a directory has fewer than 2^32 trips");
             let pause = self.snapshot_throttle.pause(bytes);
-            return RecordStep { records, next: Some(next), pause };
+            return RecordStep { records: step, next: Some(next), pause };
         }
-        // The cluster version and the layouts come last, so that they cover every trip above.
-        let shard = record::encode_shard(self.clock.newest(), self.version);
-        records.push(Changed::new(record::SHARD_KEY.to_vec(), shard));
+        self.take_shard_records(&mut step);
+        RecordStep { records: step, next: None, pause: Duration::ZERO }
+    }
+
+    /// Collects everything but the trips. It comes last and in one step, so that it is at least as new
+    /// as every trip record.
+    fn take_shard_records(&mut self, records: &mut Vec<Changed>) {
+        let mut shard = ShardRecord::new(self.applied.at, self.version);
+        if self.version >= ClusterVersion::V3 {
+            shard.applied_index = self.applied.index;
+            shard.outage_ms = self.applied.outage_ms;
+            shard.feed_end_offset = self.feed.end_offset();
+            shard.feed_complete_after_ms = self.feed.complete_after.as_unix_ms();
+            shard.groups = self.groups.to_vec();
+        }
+        records.push(Changed::new(record::SHARD_KEY.to_vec(), record::encode_shard(&shard)));
+        self.feed.take_records(records);
+        self.directory.spill.lock().take_records(records);
         for (layout, recorded) in self.directory.layouts.iter_mut() {
             if *recorded != Recorded::Yes {
                 *recorded = Recorded::Writing;
@@ -114,7 +142,6 @@ impl Shard {
                 records.push(Changed::new(record::layout_key(layout.digest()), value));
             }
         }
-        RecordStep { records, next: None, pause: Duration::ZERO }
     }
 
     /// Collects a changed trip's record and its new idempotency pages.
@@ -128,11 +155,9 @@ impl Shard {
                     let page = |page| (page, codec::encode_page(trip.map(), page));
                     let pages = write.into_iter().map(page).collect();
                     let (key, value) = (record::trip_key(id), record::encode_trip(trip.map()));
-                    records.push(Changed { key, value: Some(value), kept, pages });
+                    records.push(Changed { key, value: Some(value.into()), kept, pages });
                 }
-                let removed =
-                    |page| Changed { key: record::page_key(id, page), ..Changed::default() };
-                records.extend(remove.map(removed));
+                records.extend(remove.map(|page| Changed::removal(record::page_key(id, page))));
             }
             Slot::Fenced(why, recorded) if *recorded != Recorded::Yes => {
                 *recorded = Recorded::Writing;
@@ -154,22 +179,47 @@ impl Shard {
             match &mut self.directory.cell_mut(number).slot {
                 Slot::Active(trip) => trip.snapshot_done(committed),
                 Slot::Fenced(_, recorded) => settle(recorded),
-                Slot::Passive(_) => {}
+                Slot::Passive(_) | Slot::Vacant => {}
             }
         }
         self.directory.layouts.iter_mut().for_each(|(_, recorded)| settle(recorded));
+        let written = std::mem::take(&mut self.removals_written);
+        if committed {
+            self.directory.removed.drain(..written);
+        }
+        self.directory.is_snapshotting = false;
+        self.feed.pages.snapshot_done(committed);
+        self.directory.spill.lock().snapshot_done(committed);
+        self.enforce_retention();
     }
 
     /// Replaces the shard's state with a snapshot.
     pub(super) fn restore(&mut self, restored: Restored) {
-        self.directory = Directory::new(self.directory.snapshots().clone());
+        self.directory = Directory::new(self.directory.snapshots().clone(), restored.spill);
         self.expiry = Default::default();
         self.watched.clear();
         self.passivation_from = 0;
         self.writing.clear();
-        self.audits.restart(restored.upto);
-        self.activate_version(restored.version);
-        self.clock.observe(restored.newest, false);
+        self.removals_written = 0;
+        let shard = restored.shard;
+        self.applied = Applied {
+            index: shard.applied_index,
+            at: shard.log_time(),
+            outage_ms: shard.outage_ms,
+        };
+        self.audits.restart(restored.upto.max(shard.applied_index));
+        let version = ClusterVersion::new(shard.cluster_version).unwrap_or_default();
+        self.activate_version(version);
+        self.clock.observe(shard.log_time(), false);
+        self.feed = restored.feed;
+        let complete_after = if version >= ClusterVersion::V3 {
+            shard.feed_complete_after_ms
+        } else {
+            shard.log_time_ms
+        };
+        self.feed.resume(shard.feed_end_offset, Timestamp::from_unix_ms(complete_after));
+        self.publish_feed_end();
+        self.groups = Groups::restored(shard.groups);
         for layout in restored.layouts {
             self.directory.layouts.restored(Arc::clone(&layout));
         }
@@ -183,8 +233,7 @@ impl Shard {
                 }
                 RestoredTrip::Active(mut trip) => {
                     let deadline = trip.map().next_deadline();
-                    let number = u32::try_from(self.directory.cells().len())
-                        .expect("a directory has fewer than 2^32 trips");
+                    let number = self.directory.next_number();
                     if let Some(deadline) = deadline {
                         self.expiry.register(number, &mut trip.registered, deadline);
                     }

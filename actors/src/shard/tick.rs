@@ -1,10 +1,10 @@
-//! Periodic work: upgrades, expiry, eviction, time marks, lagging watchers and passivation.
+//! Periodic work: upgrades, expiry, eviction, time marks, watchers, passivation and retention.
 
 use super::Shard;
 use crate::ids::CommandId;
-use crate::limits::{PASSIVATION_STEP, TIME_MARK_MS};
+use crate::limits::{BUSY_TIME_MARK_MS, MAX_ENTRY_COMMANDS, PASSIVATION_STEP, TIME_MARK_MS};
 use crate::seat_map::codec::Layouts;
-use crate::seat_map::{Command, CommandBody};
+use crate::seat_map::{ClusterVersion, Command, CommandBody, Manage};
 use crate::trips::directory::Slot;
 
 impl Shard {
@@ -21,7 +21,8 @@ impl Shard {
             self.drop_old_deadlines();
         }
         self.catch_watchers_up();
-        self.passivate_idle_trips();
+        self.scan_trips(leadership.leads);
+        self.enforce_retention();
     }
 
     /// Counts leader changes, excluding the first leader.
@@ -40,9 +41,11 @@ impl Shard {
         let _ = self.sequencer.push((now_ms, 0), trip, &command, Layouts::ByDigest, None);
     }
 
-    /// Keeps followers' log time in sync while the shard is idle.
+    /// Keeps followers' log time in sync while the shard is idle, and shows that it could answer.
     fn mark_time(&mut self) {
-        if self.now().ms_since(self.clock.newest()) >= TIME_MARK_MS {
+        let is_busy = self.version >= ClusterVersion::V3 && self.directory.load().live_holds > 0;
+        let interval_ms = if is_busy { BUSY_TIME_MARK_MS } else { TIME_MARK_MS };
+        if self.now().ms_since(self.clock.newest()) >= interval_ms {
             self.sequencer.mark_time(self.clock.monotonic_ms());
         }
     }
@@ -54,16 +57,26 @@ impl Shard {
                 trip.send_to_watchers(journal);
                 !trip.watchers.is_empty()
             }
-            Slot::Passive(_) | Slot::Fenced(..) => false,
+            Slot::Passive(_) | Slot::Fenced(..) | Slot::Vacant => false,
         });
     }
 
-    /// Scans the next range of trips and unloads idle ones.
-    fn passivate_idle_trips(&mut self) {
+    /// Scans the next range of trips and unloads idle ones. The leader archives those that are due.
+    fn scan_trips(&mut self, leads: bool) {
+        // A backlog may already hold the commands of the previous scan.
+        let archive_until =
+            (leads && self.sequencer.waiting() < MAX_ENTRY_COMMANDS).then(|| self.now());
         let trips = self.directory.cells().len();
         let end = trips.min(self.passivation_from + PASSIVATION_STEP);
         for number in self.passivation_from..end {
-            if let Slot::Active(trip) = &self.directory.cells()[number].slot
+            let archive_at = || match &self.directory.cells()[number].slot {
+                Slot::Active(trip) => trip.map().archive_at(),
+                Slot::Passive(passive) => passive.archive_at,
+                Slot::Fenced(..) | Slot::Vacant => None,
+            };
+            if archive_until.is_some_and(|now| archive_at().is_some_and(|at| at <= now)) {
+                self.propose_upkeep(number, Manage::ArchiveIfDue.into());
+            } else if let Slot::Active(trip) = &self.directory.cells()[number].slot
                 && self.tick - trip.touched_at_tick >= self.passivate_after_ticks
             {
                 let number = u32::try_from(number).expect("a directory has fewer than 2^32 trips");

@@ -1,7 +1,8 @@
 //! Shard metrics: plain integers that the actor owns and copies on request.
 
+use crate::feed::FeedInfo;
 use crate::request::{Answer, Failure};
-use crate::seat_map::{CODES, ClusterVersion, CommandBody};
+use crate::seat_map::{CODES, ClusterVersion, CommandBody, Manage};
 
 /// The kinds of commands, by [`kind`].
 const COMMANDS: [&str; KINDS] = [
@@ -24,11 +25,16 @@ const COMMANDS: [&str; KINDS] = [
     "expire",
     "expire_now",
     "forget",
+    "update_trip",
+    "cancel_trip",
+    "delete_trip",
+    "set_channel",
+    "transfer",
     "unknown",
 ];
-const KINDS: usize = 20;
+const KINDS: usize = 25;
 
-/// The names of the commands that a caller can send.
+/// The names of the `Inventory` commands.
 pub const NAMES: &[&str] = COMMANDS.split_at(16).0;
 
 /// The name of a command.
@@ -62,6 +68,14 @@ pub(crate) fn kind(body: &CommandBody) -> usize {
         CommandBody::Expire => 16,
         CommandBody::ExpireNow(_) => 17,
         CommandBody::Forget { .. } => 18,
+        CommandBody::Manage(manage) => match **manage {
+            Manage::Open(..) => 0,
+            Manage::Update(_) => 19,
+            Manage::CancelTrip => 20,
+            Manage::Delete { .. } | Manage::ArchiveIfDue => 21,
+            Manage::SetChannel(_) => 22,
+            Manage::Transfer(_) => 23,
+        },
         CommandBody::WithOptions(with) => kind(&with.base),
     }
 }
@@ -145,6 +159,12 @@ pub struct ShardMetrics {
     pub leader_changes: u64,
     /// The highest cluster version of an applied entry.
     pub cluster_version: ClusterVersion,
+    /// Commands rejected because idempotency records had reached their memory limit.
+    pub shed_commands: u64,
+    /// Current size of the idempotency records that have left their trips.
+    pub spilled_bytes: usize,
+    /// The current state of the change feed.
+    pub feed: FeedInfo,
 }
 
 impl Default for ShardMetrics {
@@ -157,6 +177,9 @@ impl Default for ShardMetrics {
             commit_micros: Histogram::default(),
             expired_holds: 0,
             leader_changes: 0,
+            shed_commands: 0,
+            spilled_bytes: 0,
+            feed: FeedInfo::default(),
             cluster_version: ClusterVersion::V1,
         }
     }

@@ -1,5 +1,8 @@
 //! The index of a shard's trips, with activation and passivation.
 
+use std::borrow::Borrow;
+use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use foldhash::fast::FixedState;
@@ -12,6 +15,7 @@ use crate::collections::id_table::IdTable;
 use crate::collections::prefetch::{LINE_BYTES, fetch_whole};
 use crate::ids::TripId;
 use crate::seat_map::{Layout, LayoutDigest, SeatMap};
+use crate::storage::spill::{SharedSpill, SpillLog};
 use crate::trips::record::{self, BadRecord, Passive};
 use crate::trips::trip::{Recorded, Trip};
 
@@ -32,12 +36,21 @@ pub(crate) enum Slot {
     Passive(Box<Passive>),
     /// Disabled after a panic. Holds the reason and the snapshot status.
     Fenced(Box<str>, Recorded),
+    /// The trip was removed.
+    Vacant,
 }
 
-/// The trips of a shard. A trip's number is its index; trips are never removed.
+/// The trips of a shard. A trip's number is its index, which is reused after its removal.
 pub(crate) struct Directory {
     cells: Vec<Cell>,
     by_id: IdTable,
+    ordered: BTreeMap<Key, u32>,
+    vacant: Vec<u32>,
+    /// Removed trips whose records the snapshot store may still have.
+    pub(crate) removed: Vec<TripId>,
+    /// While set, new trips go last, where a running snapshot still finds them.
+    pub(crate) is_snapshotting: bool,
+    pub(crate) spill: Arc<SharedSpill>,
     pub(crate) layouts: Layouts,
     snapshots: ShardSnapshots,
     active: usize,
@@ -72,10 +85,15 @@ impl Load {
 }
 
 impl Directory {
-    pub(crate) fn new(snapshots: ShardSnapshots) -> Self {
+    pub(crate) fn new(snapshots: ShardSnapshots, spill: SpillLog) -> Self {
         Self {
             cells: Vec::new(),
             by_id: IdTable::default(),
+            ordered: BTreeMap::new(),
+            vacant: Vec::new(),
+            removed: Vec::new(),
+            is_snapshotting: false,
+            spill: Arc::new(SharedSpill::new(spill, snapshots.clone())),
             layouts: Layouts::default(),
             snapshots,
             active: 0,
@@ -119,7 +137,7 @@ impl Directory {
     pub(crate) fn active_trip(&self, number: u32) -> Option<&Trip> {
         match &self.cells[number as usize].slot {
             Slot::Active(trip) => Some(trip),
-            Slot::Passive(_) | Slot::Fenced(..) => None,
+            Slot::Passive(_) | Slot::Fenced(..) | Slot::Vacant => None,
         }
     }
 
@@ -152,19 +170,66 @@ impl Directory {
         self.load.change(had, has);
     }
 
+    /// Number of trips.
+    pub(crate) fn len(&self) -> usize {
+        self.ordered.len()
+    }
+
+    /// The trips from `first` on, in id order.
+    pub(crate) fn in_order(&self, first: Bound<&str>) -> impl Iterator<Item = &Cell> {
+        self.ordered
+            .range::<str, _>((first, Bound::Unbounded))
+            .map(|(_, &number)| &self.cells[number as usize])
+    }
+
+    /// The number that the next trip gets.
+    pub(crate) fn next_number(&self) -> u32 {
+        let reused = self.vacant.last().filter(|_| !self.is_snapshotting);
+        reused.copied().unwrap_or_else(|| {
+            u32::try_from(self.cells.len()).expect("a shard has fewer than 2^32 trips")
+        })
+    }
+
+    /// Removes an active trip, which disconnects its watchers.
+    pub(crate) fn remove(&mut self, number: u32) {
+        let cell = &mut self.cells[number as usize];
+        let Slot::Active(trip) = std::mem::replace(&mut cell.slot, Slot::Vacant) else {
+            unreachable!("a trip is active when it is deleted")
+        };
+        self.active -= 1;
+        self.load.change(Load::of(trip.map()), Load::default());
+        self.by_id.remove(hash(cell.id.as_str()), number);
+        self.ordered.remove(cell.id.as_str());
+        self.vacant.push(number);
+        self.removed.push(cell.id.clone());
+    }
+
+    /// Registers the layout of an updated trip, since its snapshot record refers to it by digest.
+    pub(crate) fn intern_layout(&mut self, number: u32) {
+        if let Slot::Active(trip) = &mut self.cells[number as usize].slot {
+            let layout = self.layouts.intern(&trip.map().trip().layout);
+            trip.map_mut().share_layout(layout);
+        }
+    }
+
     /// Adds a trip that is not here yet.
-    pub(crate) fn add(&mut self, id: TripId, slot: Slot) -> u32 {
-        let number = u32::try_from(self.cells.len()).expect("a shard holds fewer than 2^32 trips");
-        match &slot {
+    pub(crate) fn add(&mut self, id: TripId, mut slot: Slot) -> u32 {
+        let number = self.next_number();
+        match &mut slot {
             Slot::Active(trip) => {
+                trip.map_mut().spill_to(self.spill.clone());
                 self.active += 1;
                 self.load.change(Load::default(), Load::of(trip.map()));
             }
             Slot::Fenced(..) => self.fenced += 1,
-            Slot::Passive(_) => {}
+            Slot::Passive(_) | Slot::Vacant => {}
         }
         let key = hash(id.as_str());
-        self.cells.push(Cell { id, slot });
+        self.ordered.insert(Key(id.clone()), number);
+        match self.vacant.pop_if(|vacant| *vacant == number) {
+            Some(_) => self.cells[number as usize] = Cell { id, slot },
+            None => self.cells.push(Cell { id, slot }),
+        }
         self.by_id.insert(key, number);
         number
     }
@@ -178,7 +243,7 @@ impl Directory {
         match &mut self.cells[number as usize].slot {
             Slot::Active(trip) => Ok(Some(trip)),
             Slot::Fenced(..) => Ok(None),
-            Slot::Passive(_) => unreachable!("a passive trip was activated above"),
+            Slot::Passive(_) | Slot::Vacant => unreachable!("the trip exists and was activated"),
         }
     }
 
@@ -202,7 +267,8 @@ impl Directory {
             page.ok().flatten().map(|(page, _)| page)
         };
         let trip = Trip::restored(map, &|digest| self.layouts.get(digest), pages, earlier);
-        let trip = trip.map_err(|e| failed(broken.unwrap_or(e.0)))?;
+        let mut trip = trip.map_err(|e| failed(broken.unwrap_or(e.0)))?;
+        trip.map_mut().spill_to(self.spill.clone());
         self.load.change(Load::default(), Load::of(trip.map()));
         cell.slot = Slot::Active(Box::new(trip));
         self.active += 1;
@@ -240,12 +306,22 @@ impl Directory {
     }
 }
 
+/// A trip id that can be compared with any text, such as a prefix.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Key(TripId);
+
+impl Borrow<str> for Key {
+    fn borrow(&self) -> &str {
+        self.0.as_str()
+    }
+}
+
 fn hash(id: &str) -> u32 {
     xxh3_64(id.as_bytes()) as u32
 }
 
 /// A shard's layouts, deduplicated by digest.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Layouts(HashMap<LayoutDigest, (Arc<Layout>, Recorded), FixedState>);
 
 impl Layouts {

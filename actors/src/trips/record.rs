@@ -3,11 +3,13 @@
 //! Keys are `t` plus a trip id, `l` plus a layout digest, or `s` for the shard. A trip record
 //! starts with a summary, so startup need not decode passive trips. Its parts are the trip's
 //! idempotency pages. The legacy format stored pages as separate records under `m`, the trip id and
-//! the page number. Shorter keys sort first, so a trip precedes those pages.
+//! the page number. Shorter keys sort first, so a trip precedes those pages. Feed pages start with
+//! `f`, and spilled idempotency entries with `i`.
 
 use bytes::{Buf as _, BufMut as _};
 use prost::Message as _;
 
+use crate::feed::Group;
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::seat_map::{ClusterVersion, Layout, LayoutDigest, SeatMap, codec};
 use crate::trips::audit::Tally;
@@ -17,6 +19,8 @@ const VERSION: u8 = 2;
 const TAGGED_SHARD_VERSION: u8 = 3;
 const MAP: u8 = 1;
 const FENCED: u8 = 2;
+/// A seat map whose summary begins with the time at which it is archived.
+const MAP_WITH_ARCHIVE_TIME: u8 = 3;
 
 /// Key of the shard's own record.
 pub(crate) const SHARD_KEY: &[u8] = b"s";
@@ -30,11 +34,18 @@ pub(crate) struct Passive {
     pub(crate) digest: u64,
     /// Its places by state.
     pub(crate) tally: Tally,
+    /// When its policy archives it.
+    pub(crate) archive_at: Option<Timestamp>,
 }
 
 impl Passive {
     pub(crate) fn of(map: &SeatMap) -> Self {
-        Self { position: map.position(), digest: map.digest(), tally: Tally::of(map) }
+        Self {
+            position: map.position(),
+            digest: map.digest(),
+            tally: Tally::of(map),
+            archive_at: map.archive_at(),
+        }
     }
 }
 
@@ -72,7 +83,13 @@ pub(crate) fn layout_key(digest: LayoutDigest) -> Vec<u8> {
 pub(crate) fn encode_trip(map: &SeatMap) -> Vec<u8> {
     let mut out = Vec::with_capacity(64 + codec::about_bytes(map));
     out.put_u8(VERSION);
-    out.put_u8(MAP);
+    match map.archive_at() {
+        None => out.put_u8(MAP),
+        Some(at) => {
+            out.put_u8(MAP_WITH_ARCHIVE_TIME);
+            out.put_u64_le(at.as_unix_ms());
+        }
+    }
     out.put_u8(u8::from(map.is_idle()));
     out.put_u64_le(map.position().packed());
     let digest = out.len();
@@ -99,16 +116,18 @@ pub(crate) fn decode_trip(bytes: &[u8]) -> Result<TripRecord<'_>, BadRecord> {
     if version != VERSION {
         return Err(bad("has an unknown version"));
     }
+    let archive_at = (kind == MAP_WITH_ARCHIVE_TIME && rest.len() >= 8)
+        .then(|| Timestamp::from_unix_ms(rest.get_u64_le()));
     match kind {
         FENCED => std::str::from_utf8(rest)
             .map(TripRecord::Fenced)
             .map_err(|_| bad("has a fence reason that is not UTF-8")),
-        MAP if rest.len() >= 17 + Tally::BYTES => {
+        MAP | MAP_WITH_ARCHIVE_TIME if rest.len() >= 17 + Tally::BYTES => {
             let idle = rest.get_u8() == 1;
             let position = LogPosition::from_packed(rest.get_u64_le());
             let digest = rest.get_u64_le();
             let tally = Tally::decode(&mut rest);
-            let passive = Passive { position, digest, tally };
+            let passive = Passive { position, digest, tally, archive_at };
             Ok(TripRecord::Map { passive, idle, map: rest })
         }
         _ => Err(bad("is truncated or has an unknown kind")),
@@ -140,33 +159,59 @@ pub(crate) fn decode_layout(bytes: &[u8]) -> Result<Layout, BadRecord> {
 }
 
 #[derive(prost::Message)]
-struct ShardRecord {
+pub(crate) struct ShardRecord {
+    /// The time of the last applied entry.
     #[prost(uint64, tag = "1")]
-    log_time_ms: u64,
+    pub(crate) log_time_ms: u64,
+    /// The fields below are set from version 3 on.
     #[prost(uint32, tag = "2")]
-    cluster_version: u32,
+    pub(crate) cluster_version: u32,
+    /// The set of trips, the feed, the groups and the spilled entries are exact at this index.
+    #[prost(uint64, tag = "3")]
+    pub(crate) applied_index: u64,
+    /// The outage total of that entry.
+    #[prost(uint64, tag = "4")]
+    pub(crate) outage_ms: u64,
+    /// The offset of the next change.
+    #[prost(uint64, tag = "5")]
+    pub(crate) feed_end_offset: u64,
+    /// Every later change is retained.
+    #[prost(uint64, tag = "6")]
+    pub(crate) feed_complete_after_ms: u64,
+    /// The consumer groups.
+    #[prost(message, repeated, tag = "7")]
+    pub(crate) groups: Vec<Group>,
 }
 
-/// Encodes the shard's log time and cluster version, in a format that all its replicas can read.
-pub(crate) fn encode_shard(newest: Timestamp, version: ClusterVersion) -> Vec<u8> {
-    let log_time_ms = newest.as_unix_ms();
-    if version == ClusterVersion::V1 {
-        return [&[VERSION][..], &log_time_ms.to_le_bytes()].concat();
+impl ShardRecord {
+    pub(crate) fn new(at: Timestamp, version: ClusterVersion) -> Self {
+        Self { log_time_ms: at.as_unix_ms(), cluster_version: version.get(), ..Self::default() }
     }
-    let record = ShardRecord { log_time_ms, cluster_version: version.get() };
+
+    pub(crate) fn log_time(&self) -> Timestamp {
+        Timestamp::from_unix_ms(self.log_time_ms)
+    }
+}
+
+/// Encodes the shard's record in a format that all its replicas can read.
+pub(crate) fn encode_shard(record: &ShardRecord) -> Vec<u8> {
+    if record.cluster_version == ClusterVersion::V1.get() {
+        return [&[VERSION][..], &record.log_time_ms.to_le_bytes()].concat();
+    }
     [vec![TAGGED_SHARD_VERSION], record.encode_to_vec()].concat()
 }
 
-pub(crate) fn decode_shard(bytes: &[u8]) -> Result<(Timestamp, ClusterVersion), BadRecord> {
+pub(crate) fn decode_shard(bytes: &[u8]) -> Result<ShardRecord, BadRecord> {
     let too_new = || BadRecord("written by a newer release; upgrade this node".into());
-    let ShardRecord { log_time_ms, cluster_version } = match bytes {
-        [VERSION, rest @ ..] if rest.len() == 8 => {
-            ShardRecord { log_time_ms: { rest }.get_u64_le(), cluster_version: 1 }
-        }
+    let record = match bytes {
+        [VERSION, rest @ ..] if rest.len() == 8 => ShardRecord {
+            log_time_ms: { rest }.get_u64_le(),
+            cluster_version: 1,
+            ..ShardRecord::default()
+        },
         [] | [VERSION, ..] => return Err(BadRecord("the shard record has a wrong length".into())),
         [TAGGED_SHARD_VERSION, rest @ ..] => codec::decode_message(rest).map_err(|_| too_new())?,
         _ => return Err(too_new()),
     };
-    let version = ClusterVersion::new(cluster_version).ok_or_else(too_new)?;
-    Ok((Timestamp::from_unix_ms(log_time_ms), version))
+    ClusterVersion::new(record.cluster_version).map(|_| record).ok_or_else(too_new)
 }

@@ -14,7 +14,8 @@ use raft::snapshot::Parts;
 use crate::collections::prefetch::{fetch, fetch_first};
 use crate::ids::{LogPosition, Timestamp};
 use crate::seat_map::{
-    Check, Command, Journal, KeptPages, Outcome, PagesToWrite, Refusal, SeatMap, codec,
+    Check, ClusterVersion, Command, EntrySettings, Journal, KeptPages, Outcome, PagesToWrite,
+    SeatMap, codec,
 };
 use crate::trips::record::{self, BadRecord};
 use crate::trips::watch::Watchers;
@@ -49,17 +50,6 @@ pub(crate) struct Trip {
 /// The message of a caught panic.
 #[derive(Debug)]
 pub(crate) struct Panicked(pub(crate) String);
-
-/// The result of a trip's pre-check.
-#[derive(Debug)]
-pub(crate) enum Admission {
-    /// The stored outcome for this command id, and its log position.
-    Known(LogPosition, Outcome),
-    /// Refused by the committed state.
-    Refuse(Refusal),
-    /// The command must go through the log.
-    Propose,
-}
 
 impl Trip {
     /// A trip that no snapshot has yet.
@@ -117,28 +107,27 @@ impl Trip {
         &self.map
     }
 
-    /// Canonicalizes a command and checks committed state for a stored outcome or a refusal.
-    /// Correctness depends only on [`Trip::apply`].
+    /// For setting up a loaded or updated trip.
+    pub(crate) fn map_mut(&mut self) -> &mut SeatMap {
+        &mut self.map
+    }
+
+    /// Checks committed state for a stored outcome or a refusal. The command is logged as it came,
+    /// because the trip may be updated before it is applied.
     pub(crate) fn admit(
-        &self,
+        &mut self,
         now: Timestamp,
-        command: &mut Command,
-    ) -> Result<Admission, Panicked> {
-        guarded(|| {
-            // A command that has no canonical form is refused by `check` with the reason.
-            let _ = self.map.canonical(command);
-            match self.map.check(now, command) {
-                Check::Known(position, outcome) => Admission::Known(position, outcome),
-                Check::Refuse(refusal) => Admission::Refuse(refusal),
-                Check::Propose => Admission::Propose,
-            }
-        })
+        version: ClusterVersion,
+        command: &Command,
+    ) -> Result<Check, Panicked> {
+        self.map.configure(version.into());
+        guarded(|| self.map.check(now, command))
     }
 
     /// Applies a committed command. Returns `None` if the restored state already includes it.
     pub(crate) fn apply(
         &mut self,
-        at: Timestamp,
+        (at, settings): (Timestamp, EntrySettings),
         position: LogPosition,
         command: &Command,
         journal: &mut Journal,
@@ -147,6 +136,7 @@ impl Trip {
             return Ok(None);
         }
         self.recorded = Recorded::No;
+        self.map.configure(settings);
         let faulty = self.faulty;
         self.map.with_journal(journal, |map| {
             guarded(|| {

@@ -3,13 +3,14 @@
 use proto::ids::SeatNo;
 use seatgrid_actors::seat_map::*;
 
+use crate::manage_commands::options_of;
 use crate::model::Model;
 use crate::rules::numbers;
 
 impl Model {
     /// The body with numbers for names and the trip's defaults.
     pub(crate) fn canonical(&self, body: &CommandBody) -> Result<CommandBody, Refusal> {
-        let mut body = body.clone();
+        let (options, mut body) = (options_of(body), body.base().clone());
         let rules = &self.open.rules;
         let default = |value: &mut u64, default| {
             if *value == 0 {
@@ -82,7 +83,7 @@ impl Model {
             }
             _ => {}
         }
-        Ok(body)
+        Ok(body.with_options(options).unwrap())
     }
 
     pub(crate) fn number(&self, seats: &mut Seats) -> Result<(), Refusal> {

@@ -6,8 +6,8 @@ use seatgrid_actors::seat_map::*;
 use crate::model::Model;
 
 /// The expected seats of a `HoldBest`. An adjacent party must get the best piece. A split party
-/// must get the fewest pieces, with the seats taken from `real`. A rolled-back batch does not
-/// reveal its seats, so it must not contain a split party.
+/// must get suitable seats of one zone, taken from `real`, and before version 3 the fewest pieces.
+/// A rolled-back batch does not reveal its seats, so it must not contain a split party.
 pub(crate) fn choose(
     model: &Model,
     best: &HoldBest,
@@ -17,18 +17,22 @@ pub(crate) fn choose(
 ) -> Result<Vec<SeatNo>, Refusal> {
     let layout = &model.open.layout;
     let numbered = |zone: &ZoneNo| layout.zone(*zone).unwrap().kind == ZoneKind::Numbered;
-    let zones: Vec<ZoneNo> = match zone {
+    let mut zones: Vec<ZoneNo> = match zone {
         Some(zone) => vec![zone],
         None => (0..layout.zones().len() as u16).map(ZoneNo::new).filter(numbered).collect(),
     };
     let quantity = best.quantity as usize;
-    for &zone in &zones {
+    zones.retain(|&zone| model.check_stock(zone, legs, best.quantity).is_ok());
+    let best_of_zone = |&zone| {
         let pieces = windows(model, best, zone, legs, quantity);
-        let scored = pieces.into_iter().map(|piece| (score(model, best, legs, &piece), piece));
-        if let Some((_, mut seats)) = scored.min() {
-            seats.sort();
-            return Ok(seats);
-        }
+        pieces.into_iter().map(|piece| (score(model, best, legs, &piece), piece)).min()
+    };
+    let adjacent = zones.iter().filter_map(best_of_zone);
+    if let Some((_, mut seats)) =
+        adjacent.min_by_key(|(score, _)| model.v3.then_some((score.0, score.1)))
+    {
+        seats.sort();
+        return Ok(seats);
     }
     let enough = zones.iter().find(|zone| suitable(model, best, **zone, legs).len() >= quantity);
     let Some(&zone_chosen) = enough else {
@@ -54,9 +58,13 @@ pub(crate) fn choose(
         Ok(Reply::Held(grant)) => grant.places.seats().to_vec(),
         _ => panic!("there are enough seats in zone {zone_chosen}"),
     };
+    let zone_chosen = if model.v3 { model.seat(seats[0]).zone } else { zone_chosen };
+    assert!(zones.contains(&zone_chosen));
     let suits = suitable(model, best, zone_chosen, legs);
     assert!(seats.len() == quantity && seats.iter().all(|seat| suits.contains(seat)));
-    assert_eq!(pieces_of(model, &seats), fewest(model, best, zone_chosen, legs, quantity));
+    if !model.v3 {
+        assert_eq!(pieces_of(model, &seats), fewest(model, best, zone_chosen, legs, quantity));
+    }
     Ok(seats)
 }
 
@@ -69,6 +77,8 @@ fn suitable(model: &Model, best: &HoldBest, zone: ZoneNo, legs: Legs) -> Vec<Sea
         let keeps_out =
             |kept: &Attributes| spec.attributes.contains(*kept) && !asked.contains(*kept);
         spec.zone == zone
+            && model.may_sell(*seat)
+            && model.is_entitled(spec.attributes)
             && model.is_free(*seat, legs)
             && spec.attributes.contains(best.required)
             && spec.attributes.shared_with(best.avoided).is_empty()
@@ -111,13 +121,13 @@ fn windows(
         .collect()
 }
 
-/// How good a piece is: wanted attributes missed, single seats left, legs left over, lowest number.
+/// Lower is better: wanted attributes missed, rank, single seats left, spare legs, lowest number.
 fn score(
     model: &Model,
     best: &HoldBest,
     legs: Legs,
     piece: &[SeatNo],
-) -> (u32, usize, u32, SeatNo) {
+) -> (u32, u32, usize, u32, SeatNo) {
     let layout = &model.open.layout;
     let missed = piece
         .iter()
@@ -136,7 +146,9 @@ fn score(
     let neighbours = [start.wrapping_sub(1), start + piece.len()];
     let single = |at: &&usize| free(**at) && !free(at.wrapping_sub(1)) && !free(**at + 1);
     let orphans = neighbours.iter().filter(single).count();
-    (missed.sum(), orphans, spare.sum(), *piece.iter().min().unwrap())
+    let ranks = piece.iter().filter_map(|seat| layout.ranks().get(seat.index()));
+    let rank = ranks.map(|&rank| if rank == 0 { 1 << 16 } else { u32::from(rank) }).sum();
+    (missed.sum(), rank, orphans, spare.sum(), *piece.iter().min().unwrap())
 }
 
 /// In how many pieces these seats are.

@@ -14,6 +14,7 @@ use proto::ids::{Timestamp, ZoneNo};
 use seatgrid_actors::seat_map::*;
 
 use crate::fit::fit;
+use crate::manage_commands::{all_options, manage};
 
 /// When the trip is opened, in log time.
 pub(crate) const START_MS: u64 = 1_000_000;
@@ -40,17 +41,28 @@ pub(crate) struct Step {
     luck: u32,
     /// The command as it was drawn.
     drawn: Command,
+    /// Whether the command goes without an id, where it may.
+    without_id: bool,
+    /// From version 3 on: a command to send instead.
+    instead: Option<CommandBody>,
+    /// From version 3 on: the options of holds.
+    options: HoldOptions,
+    /// From version 3 on: the outage before the command.
+    pub(crate) outage_ms: u64,
 }
 
 impl Step {
     /// The command to send: the drawn one made to fit, or one that was sent before.
-    pub(crate) fn command(&self, index: u64, map: &SeatMap, sent: &[Command]) -> Command {
+    pub(crate) fn command(&self, index: u64, map: &SeatMap, sent: &[Command], v3: bool) -> Command {
         let mut command = self.drawn.clone();
+        if let Some(body) = self.instead.clone().filter(|_| v3) {
+            command.body = body;
+        }
         let back = (self.luck >> 8) as usize % 8;
         if let Some(earlier) = sent.iter().rev().nth(back) {
             match self.luck % 16 {
                 // A retry, or an id that is used again for something else.
-                0 => return earlier.clone(),
+                0 | 4 => return earlier.clone(),
                 1 => {
                     fit(&mut command.body, self.luck, map, sent);
                     return Command { id: earlier.id, body: command.body };
@@ -65,12 +77,41 @@ impl Step {
                     command.id = command_id(u128::from(index) * 100 + place);
                 }
                 fit(&mut command.body, self.luck.rotate_left(place as u32), map, sent);
+                self.complete(command, map, v3);
+                if let Some(earlier) =
+                    sent.iter().rev().nth(back).filter(|earlier| can_be_part(earlier))
+                    && self.luck % 8 == 4 + place as u32
+                {
+                    *command = earlier.clone();
+                }
             }
         } else {
             fit(&mut command.body, self.luck, map, sent);
         }
+        self.complete(&mut command, map, v3);
         command
     }
+
+    /// Derives the id and adds the options. An unknown channel is usually left out.
+    fn complete(&self, command: &mut Command, map: &SeatMap, v3: bool) {
+        command.id =
+            derived_id::of(&command.body).filter(|_| self.without_id).unwrap_or(command.id);
+        let name = &self.options.channel;
+        let is_known = name.is_empty() || map.channels().any(|(channel, _)| channel.name == *name);
+        if v3
+            && (is_known || self.luck >> 28 == 0)
+            && let Ok(body) = command.body.clone().with_options(self.options.clone())
+        {
+            command.body = body;
+        }
+    }
+}
+
+fn can_be_part(command: &Command) -> bool {
+    !matches!(
+        command.body.base(),
+        CommandBody::Batch(_) | CommandBody::Manage(_) | CommandBody::HoldBest(_)
+    )
 }
 
 impl Setting {
@@ -164,8 +205,22 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
         12 => single(),
         1 => (id(), vec(single(), 0..4)).prop_map(|(id, commands)| batch(id, commands)),
     ];
-    (after_ms, prop::bool::weighted(0.1), any::<u32>(), command)
-        .prop_map(|(after_ms, restart, luck, drawn)| Step { after_ms, restart, luck, drawn })
+    let spill = Just(CommandBody::Forget { before: Timestamp::MAX });
+    let instead = option::weighted(0.25, prop_oneof![5 => manage().prop_map_into(), 1 => spill]);
+    let outage_ms = prop_oneof![9 => Just(0), 1 => 1..60_000_u64];
+    let v3 = (instead, select(all_options().to_vec()), outage_ms);
+    (after_ms, prop::bool::weighted(0.1), any::<(u32, bool)>(), command, v3).prop_map(
+        |(after_ms, restart, (luck, without_id), drawn, (instead, options, outage_ms))| Step {
+            after_ms,
+            restart,
+            luck,
+            drawn,
+            without_id,
+            instead,
+            options,
+            outage_ms,
+        },
+    )
 }
 
 /// A batch in which every party wants to sit side by side: only then there is one best choice.
@@ -183,7 +238,7 @@ pub(crate) fn command_id(number: u128) -> CommandId {
     HoldId::from_u128(number + 1).unwrap().into()
 }
 
-fn id() -> impl Strategy<Value = HoldId> {
+pub(crate) fn id() -> impl Strategy<Value = HoldId> {
     (1..=IDS).prop_map(|number| HoldId::from(command_id(number)))
 }
 
@@ -192,7 +247,7 @@ fn quantity(max: u32) -> impl Strategy<Value = u32> {
     prop_oneof![1 => Just(0), 15 => 1..=max]
 }
 
-fn buyer() -> impl Strategy<Value = BuyerId> {
+pub(crate) fn buyer() -> impl Strategy<Value = BuyerId> {
     select(vec!["", "ann", "ann", "bob"]).prop_map(|name| BuyerId::new(name).unwrap())
 }
 
@@ -264,7 +319,7 @@ fn part() -> impl Strategy<Value = Part> {
     ]
 }
 
-fn fence() -> impl Strategy<Value = Option<Fence>> {
+pub(crate) fn fence() -> impl Strategy<Value = Option<Fence>> {
     let fence = (2..20_u64).prop_map(|index| LogPosition::new(LogIndex::new(index), 3).into());
     option::weighted(0.3, fence)
 }

@@ -50,6 +50,12 @@ pub(crate) fn fit(body: &mut CommandBody, luck: u32, map: &SeatMap, sent: &[Comm
             find(&mut unblock.block, true);
             fit_part(&mut unblock.part, unblock.block, luck, map);
         }
+        CommandBody::Manage(manage) => {
+            if let Manage::Transfer(transfer) = &mut **manage {
+                find(&mut transfer.hold, false);
+                fit_fence(&mut transfer.fence, transfer.hold, luck, map);
+            }
+        }
         CommandBody::Swap(swap) => {
             find(&mut swap.hold, false);
             fit_fence(&mut swap.fence, swap.hold, luck, map);

@@ -3,38 +3,32 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod access;
 mod canonical;
 mod choice;
 mod commands;
+mod dedup;
 mod fit;
+mod manage;
+mod manage_commands;
 mod model;
 mod rules;
+#[path = "../seat_map_support/store.rs"]
+mod store;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use proptest::prelude::*;
-use proto::ids::{LogIndex, LogPosition, SeatNo, Timestamp};
+use proto::ids::{HoldId, LogIndex, LogPosition, SeatNo, Timestamp};
 use seatgrid_actors::seat_map::*;
 
 use commands::{Setting, Step, setting, step};
 use model::Model;
-
-/// The state as a replica that restarts from its snapshot would have it.
-fn restored(map: &SeatMap) -> SeatMap {
-    let layout = &map.trip().layout;
-    let bytes = codec::encode_state(map);
-    let find = |digest| (digest == layout.digest()).then(|| Arc::clone(layout));
-    let restored = codec::decode_state(&bytes, &find).unwrap();
-    assert_eq!(restored.digest(), map.digest());
-    assert_eq!(restored.position(), map.position());
-    assert_eq!(restored.next_deadline(), map.next_deadline());
-    restored
-}
+use store::Store;
 
 /// Applies a command as a replica does, after a round trip through the log encoding.
 fn replay(map: &mut SeatMap, at: Timestamp, pos: LogPosition, command: &Command) -> Outcome {
-    let mut canonical = command.clone();
-    let command = map.canonical(&mut canonical).map_or(command, |()| &canonical);
     if command.check_readable().is_err() {
         return map.apply(at, pos, command);
     }
@@ -54,6 +48,11 @@ fn comparable(outcome: &Outcome) -> Outcome {
             let inner = comparable(&Err((**refusal).clone())).unwrap_err();
             Err(Refusal::InBatch { place: *place, refusal: Box::new(inner) })
         }
+        Err(Refusal::Rejected(rejection)) => Err(access::rejected(rejection.code())),
+        &Ok(Reply::Managed(mut receipt)) => {
+            receipt.version = 0;
+            Ok(Reply::Managed(receipt))
+        }
         other => other.clone(),
     }
 }
@@ -64,8 +63,28 @@ fn check_owners(map: &SeatMap, model: &Model) {
             map.view().owners(seat).map(|o| (o.legs, o.hold.id, o.class)).collect();
         assert_eq!(owners, model.owners(seat), "owners of seat {seat}");
     }
-    let live = map.view().live();
-    assert_eq!(live.len(), model.live_count());
+    assert_eq!((map.trip(), map.policy()), (&model.open, model.policy));
+    assert_eq!(map.view().live().len(), model.live().count());
+    for item in model.live() {
+        let HoldDetails { hold, options, .. } = map.hold_details(item.id).unwrap();
+        assert_eq!((&hold.places, hold.legs, hold.state), (&item.places, item.legs, item.state));
+        assert_eq!((&hold.buyer, &options), (&item.buyer, &item.options));
+        assert_eq!((hold.fence, hold.expires_at), (item.fence, item.deadline));
+    }
+}
+
+/// The moves that a preview shows once due holds have expired.
+fn preview(
+    map: &SeatMap,
+    at: Timestamp,
+    pos: LogPosition,
+    update: &Update,
+) -> BTreeMap<HoldId, Option<Places>> {
+    let mut map = map.clone();
+    map.apply(at, pos, &Command { id: commands::command_id(0), body: CommandBody::Expire })
+        .unwrap();
+    let moves = map.preview(update).unwrap().moves;
+    moves.into_iter().map(|one| (one.from.hold.id, one.to.ok())).collect()
 }
 
 /// Asserts that the result of `check` is consistent with the applied outcome.
@@ -75,8 +94,10 @@ fn check_the_check(map_due: bool, command: &Command, checked: &Check, outcome: &
         (Check::Refuse(early), Err(late)) => assert_eq!(early.code(), late.code()),
         (Check::Refuse(early), Ok(_)) => panic!("refused early as {early:?}, then granted"),
         (Check::Propose, Err(late)) => {
-            let of_the_log =
-                matches!(command.body, CommandBody::Batch(_) | CommandBody::Confirm(_));
+            let of_the_log = matches!(
+                command.body,
+                CommandBody::Batch(_) | CommandBody::Confirm(_) | CommandBody::Manage(_)
+            );
             let only_the_log = of_the_log || command.body.is_upkeep();
             assert!(map_due || only_the_log, "{late:?} could have been told early");
         }
@@ -101,36 +122,63 @@ fn check_alternatives(map: &SeatMap, command: &Command, outcome: &Outcome) {
     }
 }
 
-fn run(setting: &Setting, steps: &[Step]) {
+/// Applies the first `v1_steps` under cluster version 1, and the rest under version 3.
+fn run(setting: &Setting, steps: &[Step], v1_steps: usize) {
     let open = Arc::new(setting.open());
     let first = LogPosition::new(LogIndex::new(1), 0);
     let opened_by = commands::command_id(0);
     let start = Timestamp::from_unix_ms(commands::START_MS);
     let mut map = SeatMap::open(start, first, opened_by, &open).unwrap();
-    let mut twin = restored(&map);
+    let (store, mut settings) = (Arc::<Store>::default(), EntrySettings::default());
+    map.spill_to(store.clone());
+    let mut twin = store.restored(&map);
     let mut model = Model::new(Arc::clone(&open));
     let mut at = start;
     let mut sent: Vec<Command> = Vec::new();
     for (index, step) in (2..).zip(steps) {
         at = at.plus_ms(step.after_ms);
         let pos = LogPosition::new(LogIndex::new(index), 3);
+        let restored = store.restored(&map);
         if step.restart {
-            twin = restored(&map);
+            twin = restored;
         }
-        let command = &step.command(index, &map, &sent);
+        model.v3 = sent.len() >= v1_steps;
+        if model.v3 {
+            settings.version = ClusterVersion::V3;
+            settings.idempotency_window_ms = limits::REMEMBER_MS;
+            settings.outage_ms += step.outage_ms;
+            model.credit_outage(step.outage_ms);
+        }
+        map.configure(settings);
+        twin.configure(settings);
+        let command = &step.command(index, &map, &sent, model.v3);
+        if let Some(Manage::Update(update)) = command.body.manage() {
+            model.preview = preview(&map, at, pos, update);
+        }
+        // Leaders of release 1e68afa log the canonical form.
+        let mut canonical = command.clone();
+        let logged =
+            if !model.v3 && map.canonical(&mut canonical).is_ok() { &canonical } else { command };
         let due = map.next_deadline().is_some_and(|deadline| deadline <= at);
         let checked = map.check(at, command);
         let outcome = map.apply(at, pos, command);
-        assert_eq!(replay(&mut twin, at, pos, command), outcome, "the restored replica differs");
+        assert_eq!(replay(&mut twin, at, pos, logged), outcome, "the restored replica differs");
         assert_eq!((twin.decided_at(), twin.swept()), (map.decided_at(), map.swept()));
         let expected = model.apply(at, pos, command, &outcome);
         assert_eq!(comparable(&outcome), comparable(&expected), "{:?}", command);
-        check_the_check(due, command, &checked, &outcome);
+        // Only the log knows of an outage, so the shard proposes when a hold is due.
+        if !model.v3 || !due && step.outage_ms == 0 {
+            check_the_check(due, command, &checked, &outcome);
+        }
         if !matches!(checked, Check::Known(..)) {
             check_alternatives(&map, command, &outcome);
         }
         if let Err(violation) = invariants::check(&map) {
             panic!("{violation} after {:?}", command);
+        }
+        assert_eq!(map.is_removed(), model.removed);
+        if model.removed {
+            break;
         }
         check_owners(&map, &model);
         sent.push(command.clone());
@@ -156,6 +204,15 @@ proptest! {
         setting in setting(),
         steps in prop::collection::vec(step(), 1..40),
     ) {
-        run(&setting, &steps);
+        run(&setting, &steps, usize::MAX);
+    }
+
+    #[test]
+    fn version_3_answers_like_the_model(
+        setting in setting(),
+        steps in prop::collection::vec(step(), 1..60),
+        v1_steps in prop_oneof![Just(0), 0..20_usize],
+    ) {
+        run(&setting, &steps, v1_steps);
     }
 }

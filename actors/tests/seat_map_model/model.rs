@@ -1,13 +1,17 @@
 //! The reference model: a linearly scanned list of holds, without indexes or caches so that it is
 //! easy to review.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, LogPosition, SeatNo, Timestamp};
 use seatgrid_actors::seat_map::limits::{MIN_REMEMBER_MS, MIN_TTL_MS, REMEMBER_MS};
 use seatgrid_actors::seat_map::*;
 
+use crate::access::require;
 use crate::choice;
+use crate::dedup::Answer;
+use crate::manage_commands::options_of;
 use crate::rules::{check_quantity, check_ttl, numbers, part_of, resolved};
 
 /// A hold, booking or block.
@@ -19,11 +23,21 @@ pub(crate) struct Item {
     pub(crate) legs: Legs,
     pub(crate) state: HoldState,
     pub(crate) fence: Fence,
-    granted_at: Timestamp,
+    /// The time of the grant, plus outages.
+    pub(crate) cap_from: Timestamp,
     pub(crate) deadline: Timestamp,
-    finished_at: Option<Timestamp>,
+    pub(crate) finished_at: Option<Timestamp>,
     /// The command that made it and its answer.
-    made_by: (CommandBody, Outcome),
+    pub(crate) made_by: Option<Answer>,
+    /// Answers to the commands that changed it.
+    pub(crate) answers: Vec<Answer>,
+    pub(crate) options: HoldOptions,
+    /// The layout that `places` refers to.
+    pub(crate) layout: Arc<Layout>,
+    /// False once an update has removed one of its stops.
+    pub(crate) has_stops: bool,
+    /// Whether its trip was cancelled.
+    pub(crate) lost: bool,
 }
 
 /// A naive seat map.
@@ -32,7 +46,15 @@ pub(crate) struct Model {
     pub(crate) open: Arc<Open>,
     pub(crate) items: Vec<Item>,
     /// Answers to commands that made no item.
-    answers: Vec<(CommandId, CommandBody, Outcome, Timestamp)>,
+    pub(crate) answers: Vec<Answer>,
+    pub(crate) v3: bool,
+    pub(crate) policy: TripPolicy,
+    pub(crate) channels: Vec<Channel>,
+    /// The options of the hold that is being decided.
+    pub(crate) options: HoldOptions,
+    /// The moves of the next update; `None` for an item that does not fit.
+    pub(crate) preview: BTreeMap<HoldId, Option<Places>>,
+    pub(crate) removed: bool,
     pub(crate) frozen: bool,
     pub(crate) closed: bool,
     pub(crate) at: Timestamp,
@@ -45,6 +67,12 @@ impl Model {
             open,
             items: Vec::new(),
             answers: Vec::new(),
+            v3: false,
+            policy: TripPolicy::default(),
+            channels: Vec::new(),
+            options: HoldOptions::default(),
+            preview: BTreeMap::new(),
+            removed: false,
             frozen: false,
             closed: false,
             at: Timestamp::default(),
@@ -61,8 +89,10 @@ impl Model {
         owners
     }
 
-    pub(crate) fn live_count(&self) -> usize {
-        self.live().count()
+    pub(crate) fn credit_outage(&mut self, ms: u64) {
+        for item in self.items.iter_mut().filter(|item| item.state.can_expire()) {
+            (item.deadline, item.cap_from) = (item.deadline.plus_ms(ms), item.cap_from.plus_ms(ms));
+        }
     }
 
     pub(crate) fn live(&self) -> impl Iterator<Item = &Item> {
@@ -87,7 +117,10 @@ impl Model {
                 expired += 1;
             }
         }
-        if let CommandBody::Forget { before } = command.body {
+        // From version 3 on it only spills, which no outcome reveals.
+        if let CommandBody::Forget { before } = command.body
+            && !self.v3
+        {
             self.remember(|finished| finished >= before || at.ms_since(finished) < MIN_REMEMBER_MS);
         }
         if command.body.is_upkeep() {
@@ -99,35 +132,17 @@ impl Model {
     /// Evicts finished entries whose finish time fails the predicate.
     fn remember(&mut self, remembered: impl Fn(Timestamp) -> bool) {
         self.items.retain(|item| item.finished_at.is_none_or(&remembered));
-        self.answers.retain(|(.., finished)| remembered(*finished));
+        self.answers.retain(|answer| remembered(answer.at));
     }
 
-    /// The first answer to the id, or a new one.
-    fn answer(&mut self, command: &Command, real: &Outcome) -> Outcome {
-        let canonical = self.canonical(&command.body);
-        let body = canonical.clone().unwrap_or(command.body.clone());
-        let id = HoldId::from(command.id);
-        if let Some(item) = self.items.iter().find(|item| item.id == id) {
-            let (made_by, answer) = &item.made_by;
-            return if *made_by == body { answer.clone() } else { Err(Refusal::IdReused) };
-        }
-        if let Some((_, asked, answer, _)) = self.answers.iter().find(|a| a.0 == command.id) {
-            return if *asked == body { answer.clone() } else { Err(Refusal::IdReused) };
-        }
-        let outcome = canonical.and_then(|body| self.decide(command.id, &body, real));
-        if !matches!(outcome, Ok(Reply::Held(_) | Reply::Blocked { .. })) {
-            self.answers.push((command.id, body, outcome.clone(), self.at));
-        }
-        outcome
-    }
-
-    fn decide(&mut self, id: CommandId, body: &CommandBody, real: &Outcome) -> Outcome {
-        match body {
-            CommandBody::WithOptions(_) => unreachable!("the generator sets no options"),
-            CommandBody::Hold(hold) => self.hold(id.into(), hold, body),
-            CommandBody::HoldBest(best) => self.hold_best(id.into(), best, body, real),
-            CommandBody::HoldQuantity(hold) => self.hold_quantity(id.into(), hold, body),
-            CommandBody::Block(block) => self.block(id.into(), block, body),
+    pub(crate) fn decide(&mut self, id: CommandId, body: &CommandBody, real: &Outcome) -> Outcome {
+        self.options = options_of(body);
+        match body.base() {
+            CommandBody::Manage(manage) => self.manage(manage),
+            CommandBody::Hold(hold) => self.hold(id.into(), hold),
+            CommandBody::HoldBest(best) => self.hold_best(id.into(), best, real),
+            CommandBody::HoldQuantity(hold) => self.hold_quantity(id.into(), hold),
+            CommandBody::Block(block) => self.block(id.into(), block),
             CommandBody::Extend(extend) => {
                 let rules = self.open.rules.clone();
                 check_ttl(extend.ttl_ms, rules.ttl_min_ms, rules.ttl_max_ms)?;
@@ -149,12 +164,7 @@ impl Model {
                 Ok(Reply::Released { hold: release.hold })
             }
             CommandBody::Cancel(cancel) => {
-                let at = self.known(cancel.hold)?;
-                match self.items[at].state {
-                    HoldState::Sold => {}
-                    HoldState::Expired => return Err(self.expired(at)),
-                    _ => return Err(Refusal::HoldNotConfirmed),
-                }
+                let at = self.booked(cancel.hold)?;
                 let left = self.shrink(at, &cancel.part, HoldState::Cancelled)?;
                 Ok(Reply::Cancelled { hold: cancel.hold, left })
             }
@@ -179,8 +189,11 @@ impl Model {
                 Ok(Reply::SalesClosed)
             }
             CommandBody::ExpireNow(expire) => self.expire_now(expire.hold),
-            CommandBody::Batch(commands) => self.batch(id, commands, real),
-            CommandBody::Open(_) | CommandBody::Expire | CommandBody::Forget { .. } => {
+            CommandBody::Batch(_)
+            | CommandBody::WithOptions(_)
+            | CommandBody::Open(_)
+            | CommandBody::Expire
+            | CommandBody::Forget { .. } => {
                 unreachable!("not generated, or done before")
             }
         }
@@ -199,7 +212,7 @@ impl Model {
         Ok(Reply::Expired { count: ends.len() as u32 })
     }
 
-    fn batch(&mut self, id: CommandId, commands: &[Command], real: &Outcome) -> Outcome {
+    pub(crate) fn batch(&mut self, id: CommandId, commands: &[Command], real: &Outcome) -> Outcome {
         if commands.is_empty() {
             return Err(Refusal::BatchInvalid(BatchFault::Size { commands: 0 }));
         }
@@ -235,34 +248,30 @@ impl Model {
         Ok(Reply::Batch(replies))
     }
 
-    fn hold(&mut self, id: HoldId, hold: &Hold, body: &CommandBody) -> Outcome {
+    fn hold(&mut self, id: HoldId, hold: &Hold) -> Outcome {
         let seats = numbers(&hold.seats);
         self.check_seats(&seats)?;
         check_quantity(seats.len() as u32, 1000)?;
         let legs = resolved(hold.legs);
         self.check_sale(&hold.buyer, seats.len() as u32, legs, hold.ttl_ms)?;
+        self.check_entitled(id, &hold.buyer, &seats, legs)?;
         self.check_free(&seats, legs)?;
+        self.check_channel(&seats, &[], legs)?;
         let places = Places::Seats(seats.as_slice().into());
-        Ok(self.grant(id, &hold.buyer, places, legs, hold.ttl_ms, body))
+        Ok(self.grant(id, &hold.buyer, places, legs, hold.ttl_ms))
     }
 
-    fn hold_quantity(&mut self, id: HoldId, hold: &HoldQuantity, body: &CommandBody) -> Outcome {
+    fn hold_quantity(&mut self, id: HoldId, hold: &HoldQuantity) -> Outcome {
         let zone = self.general_admission(&hold.zone)?;
         check_quantity(hold.quantity, 1000)?;
         let legs = resolved(hold.legs);
         self.check_sale(&hold.buyer, hold.quantity, legs, hold.ttl_ms)?;
         self.check_stock(zone, legs, hold.quantity)?;
         let places = Places::Quantity { zone, count: hold.quantity };
-        Ok(self.grant(id, &hold.buyer, places, legs, hold.ttl_ms, body))
+        Ok(self.grant(id, &hold.buyer, places, legs, hold.ttl_ms))
     }
 
-    fn hold_best(
-        &mut self,
-        id: HoldId,
-        best: &HoldBest,
-        body: &CommandBody,
-        real: &Outcome,
-    ) -> Outcome {
+    fn hold_best(&mut self, id: HoldId, best: &HoldBest, real: &Outcome) -> Outcome {
         let zone = best.zone.as_ref().map(|zone| self.zone_number(zone)).transpose()?;
         if let Some(zone) = zone
             && self.open.layout.zone(zone).unwrap().kind != ZoneKind::Numbered
@@ -272,12 +281,13 @@ impl Model {
         check_quantity(best.quantity, 100)?;
         let legs = resolved(best.legs);
         self.check_sale(&best.buyer, best.quantity, legs, best.ttl_ms)?;
+        require(self.is_entitled(best.required), RejectionCode::NotEntitled)?;
         let seats = choice::choose(self, best, zone, legs, real)?;
         let places = Places::Seats(seats.as_slice().into());
-        Ok(self.grant(id, &best.buyer, places, legs, best.ttl_ms, body))
+        Ok(self.grant(id, &best.buyer, places, legs, best.ttl_ms))
     }
 
-    fn block(&mut self, id: HoldId, block: &Block, body: &CommandBody) -> Outcome {
+    fn block(&mut self, id: HoldId, block: &Block) -> Outcome {
         let legs = resolved(block.legs);
         let places = match &block.stock {
             Stock::Seats(seats) => {
@@ -286,6 +296,7 @@ impl Model {
                 check_quantity(seats.len() as u32, 10_000)?;
                 self.check_legs(legs)?;
                 self.check_free(&seats, legs)?;
+                self.check_channel(&seats, &[], legs)?;
                 Places::Seats(seats.as_slice().into())
             }
             Stock::Quantity { zone, count } => {
@@ -297,18 +308,8 @@ impl Model {
             }
         };
         let reply = Reply::Blocked { block: id, count: places.count() };
-        self.items.push(Item {
-            id,
-            buyer: BuyerId::default(),
-            places,
-            legs,
-            state: HoldState::Blocked,
-            fence: self.pos.into(),
-            granted_at: self.at,
-            deadline: self.at,
-            finished_at: None,
-            made_by: (body.clone(), Ok(reply.clone())),
-        });
+        self.grant(id, &BuyerId::default(), places, legs, 0);
+        self.items.last_mut().unwrap().state = HoldState::Blocked;
         Ok(reply)
     }
 
@@ -325,19 +326,23 @@ impl Model {
             if confirm.late == Some(LatePolicy::Refuse) {
                 return Err(self.expired(at));
             }
+            let lost = Refusal::HoldLost { expired_at: item.deadline, winners: Winners::new() };
+            let item = self.renumbered(&item).filter(|item| !item.lost).ok_or(lost)?;
+            self.act_as(&item);
             if !item.buyer.is_anonymous() {
                 self.check_buyer(&item.buyer, item.places.count())?;
             }
             let winners = self.winners(item.places.seats(), item.legs);
             let stock = match item.places {
                 Places::Quantity { zone, count } => self.check_stock(zone, item.legs, count),
-                Places::Seats(_) => Ok(()),
+                Places::Seats(ref seats) => self
+                    .check_channel(seats, &[], item.legs)
+                    .and(self.check_entitled(item.id, &item.buyer, seats, item.legs)),
             };
-            if !winners.is_empty() || stock.is_err() {
+            if !winners.is_empty() || stock.and(self.check_stops(item.legs)).is_err() {
                 return Err(Refusal::HoldLost { expired_at: item.deadline, winners });
             }
-            self.items[at].fence = self.pos.into();
-            self.items[at].finished_at = None;
+            self.items[at] = Item { fence: self.pos.into(), finished_at: None, ..item };
             Lateness::Reacquired
         } else {
             Lateness::InTime
@@ -370,6 +375,9 @@ impl Model {
         let stay = item.places.seats().iter().filter(|seat| !give.contains(seat));
         let mut seats: Vec<_> = stay.chain(&take).copied().collect();
         seats.sort();
+        self.act_as(&item);
+        self.check_entitled(item.id, &item.buyer, &seats, item.legs)?;
+        self.check_channel(&take, &give, item.legs)?;
         let item = &mut self.items[at];
         item.places = Places::Seats(seats.as_slice().into());
         item.fence = self.pos.into();
@@ -383,22 +391,25 @@ impl Model {
         places: Places,
         legs: Legs,
         ttl_ms: u64,
-        body: &CommandBody,
     ) -> Reply {
-        let mut item = Item {
+        let item = Item {
             id,
             buyer: buyer.clone(),
             places,
             legs,
             state: HoldState::Held,
             fence: self.pos.into(),
-            granted_at: self.at,
+            cap_from: self.at,
             deadline: self.at.plus_ms(ttl_ms),
             finished_at: None,
-            made_by: (body.clone(), Err(Refusal::UnknownHold)),
+            made_by: None,
+            answers: Vec::new(),
+            options: self.options.clone(),
+            layout: Arc::clone(&self.open.layout),
+            has_stops: true,
+            lost: false,
         };
         let reply = Reply::Held(grant_of(&item));
-        item.made_by.1 = Ok(reply.clone());
         self.items.push(item);
         reply
     }
@@ -410,7 +421,7 @@ impl Model {
         state: Option<HoldState>,
     ) -> Result<Timestamp, Refusal> {
         let at = self.alive(hold)?;
-        let cap = self.items[at].granted_at.plus_ms(self.open.rules.hold_cap_ms);
+        let cap = self.items[at].cap_from.plus_ms(self.open.rules.hold_cap_ms);
         let wanted = self.at.plus_ms(ms);
         let item = &mut self.items[at];
         if item.deadline >= cap && wanted > cap {
@@ -440,7 +451,7 @@ impl Model {
         Ok(self.items[at].places.count())
     }
 
-    fn end(&mut self, at: usize, state: HoldState) {
+    pub(crate) fn end(&mut self, at: usize, state: HoldState) {
         self.items[at].state = state;
         self.items[at].finished_at = Some(self.at);
     }
@@ -456,6 +467,15 @@ impl Model {
         }
     }
 
+    pub(crate) fn booked(&self, hold: HoldId) -> Result<usize, Refusal> {
+        let at = self.known(hold)?;
+        match self.items[at].state {
+            HoldState::Sold => Ok(at),
+            HoldState::Expired => Err(self.expired(at)),
+            _ => Err(Refusal::HoldNotConfirmed),
+        }
+    }
+
     fn alive(&self, hold: HoldId) -> Result<usize, Refusal> {
         let at = self.known(hold)?;
         match self.items[at].state {
@@ -467,7 +487,10 @@ impl Model {
 
     fn expired(&self, at: usize) -> Refusal {
         let item = &self.items[at];
-        let winners = self.winners(item.places.seats(), item.legs);
+        let winners = self
+            .renumbered(item)
+            .map(|item| self.winners(item.places.seats(), item.legs))
+            .unwrap_or_default();
         Refusal::HoldExpired { expired_at: item.deadline, winners }
     }
 

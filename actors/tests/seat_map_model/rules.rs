@@ -33,27 +33,6 @@ impl Model {
         Err(Refusal::SeatsTaken(Taken { blocking, retry_at, alternatives: InlineVec::new() }))
     }
 
-    pub(crate) fn check_stock(
-        &self,
-        zone: ZoneNo,
-        legs: Legs,
-        requested: u32,
-    ) -> Result<(), Refusal> {
-        let taken = (legs.from()..legs.to()).map(|leg| {
-            let there = self.live().filter(|item| item.legs.contains(leg));
-            let counts = there.map(|item| match item.places {
-                Places::Quantity { zone: of, count } if of == zone => count,
-                _ => 0,
-            });
-            counts.sum::<u32>()
-        });
-        let available = self.open.layout.capacity(zone) - taken.max().unwrap();
-        if requested > available {
-            return Err(Refusal::InsufficientStock { zone: Some(zone), requested, available });
-        }
-        Ok(())
-    }
-
     pub(crate) fn check_seats(&self, seats: &[SeatNo]) -> Result<(), Refusal> {
         match seats.iter().find(|seat| self.open.layout.seat(**seat).is_none()) {
             Some(unknown) => Err(Refusal::UnknownSeat(SeatRef::Number(*unknown))),
@@ -75,14 +54,13 @@ impl Model {
     ) -> Result<(), Refusal> {
         let rules = &self.open.rules;
         self.check_legs(legs)?;
-        if !self.open.stops[usize::from(legs.from())].boarding {
-            return Err(Refusal::NoBoarding { stop: legs.from() });
-        }
-        if !self.open.stops[usize::from(legs.to())].alighting {
-            return Err(Refusal::NoAlighting { stop: legs.to() });
-        }
+        self.check_stops(legs)?;
+        let departed = self.open.stops[usize::from(legs.from())].departs_at <= Some(self.at);
         check_ttl(ttl_ms, rules.ttl_min_ms, rules.ttl_max_ms)?;
-        if self.closed || rules.sale_closes_at.is_some_and(|closes| self.at >= closes) {
+        if self.closed
+            || departed && self.policy.close_at_departure
+            || rules.sale_closes_at.is_some_and(|closes| self.at >= closes)
+        {
             return Err(Refusal::SaleClosed);
         }
         match rules.sale_opens_at {
@@ -96,7 +74,18 @@ impl Model {
         if quantity > max {
             return Err(Refusal::MaxPerHoldExceeded { requested: quantity, max });
         }
-        self.check_buyer(buyer, quantity)
+        self.check_buyer(buyer, quantity)?;
+        self.check_channel_exists()
+    }
+
+    pub(crate) fn check_stops(&self, legs: Legs) -> Result<(), Refusal> {
+        if !self.open.stops[usize::from(legs.from())].boarding {
+            return Err(Refusal::NoBoarding { stop: legs.from() });
+        }
+        if !self.open.stops[usize::from(legs.to())].alighting {
+            return Err(Refusal::NoAlighting { stop: legs.to() });
+        }
+        Ok(())
     }
 
     pub(crate) fn check_buyer(&self, buyer: &BuyerId, requested: u32) -> Result<(), Refusal> {

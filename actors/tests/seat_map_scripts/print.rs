@@ -93,6 +93,7 @@ impl Printer {
             Reply::Thawed => "thawed".into(),
             Reply::SalesClosed => "sales closed".into(),
             Reply::Expired { count } => format!("{count} holds expired"),
+            Reply::Managed(_) => unreachable!("scripts have no management commands"),
             Reply::Batch(_) => "a batch in a batch".into(),
         }
     }

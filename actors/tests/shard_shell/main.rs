@@ -257,6 +257,45 @@ async fn what_ended_first_is_forgotten_first_where_it_takes_more_memory_than_it_
     assert!((60_000..150_000).contains(&counts.remember_ms), "{counts:?}");
 }
 
+#[tokio::test]
+async fn at_the_memory_limit_holds_are_shed_and_no_record_is_lost() {
+    let rig = Rig::remembering(DEADLINE, 32 << 10).await;
+    rig.log.version.store(3, Ordering::SeqCst);
+    let release = async |id: u128| {
+        let hold = CommandId::from_u128(id).unwrap().into();
+        rig.ask(10_000 + id, CommandBody::Release(Release { hold })).await.code()
+    };
+    assert!(is_held(&rig.hold(1, "1B").await));
+    let mut next = 100;
+    while is_held(&rig.hold(next, "1A").await) {
+        assert_eq!(release(next).await, "OK");
+        next += 1;
+        assert!(next < 1_000, "nothing was shed");
+    }
+    assert_eq!(rig.hold(next, "1A").await.code(), "OVERLOADED");
+    assert!(is_held(&rig.hold(100, "1A").await), "a retry is answered");
+    assert_eq!(release(1).await, "OK", "a live hold can end");
+
+    rig.wait_for("a spill", async |rig| {
+        rig.time.0.fetch_add(100, Ordering::SeqCst);
+        rig.handle.wants_snapshot()
+    })
+    .await;
+    rig.snapshot().await;
+    assert!(rig.handle.count().await.remembered_bytes < 16 << 10);
+    assert!(is_held(&rig.hold(next, "1A").await));
+    for id in 100..next {
+        assert_eq!(release(id).await, "OK", "the first answer, from disk");
+    }
+
+    rig.time.0.fetch_add(600_000, Ordering::SeqCst);
+    rig.wait_for("the end of the window", async |rig| {
+        rig.handle.measure().await.unwrap().1.spilled_bytes == 0
+    })
+    .await;
+    assert_eq!(release(100).await, "UNKNOWN_HOLD");
+}
+
 /// A shard with 1,000 extra trips, each with a hold.
 async fn rig_of_many_trips() -> Rig {
     rig_of_trips(1_000).await

@@ -29,6 +29,7 @@ pub(crate) struct InstantLog {
     machine: Arc<ShardMachine>,
     pub(crate) entries: AtomicU64,
     pub(crate) term: AtomicU64,
+    pub(crate) version: AtomicU64,
     pub(crate) leads: AtomicBool,
     /// Calls to `leadership` until the replica becomes a candidate in the next term; 0 disables
     /// this.
@@ -85,6 +86,10 @@ impl ShardLog for InstantLog {
             may_answer,
             handing_over,
         }
+    }
+
+    fn supported_version(&self) -> u32 {
+        self.version.load(Ordering::SeqCst) as u32
     }
 
     fn leadership_moves(&self) -> BoxFuture<'static, ()> {
@@ -164,6 +169,7 @@ impl Rig {
             machine: Arc::new(handle.machine()),
             entries: AtomicU64::new(0),
             term: AtomicU64::new(1),
+            version: AtomicU64::new(1),
             leads: AtomicBool::new(true),
             looks: AtomicU64::new(0),
             may_answer: AtomicBool::new(true),

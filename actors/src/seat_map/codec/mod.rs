@@ -19,7 +19,8 @@ use values::{command, layout};
 pub use snapshot::idempotency::{PageStore, Pages};
 pub use values::error::DecodeError;
 pub use values::open::{Layouts, Resolver};
-pub(crate) use values::wire::decode_message;
+pub(crate) use values::open::{get_replaced, put_replaced};
+pub(crate) use values::wire::{decode_message, from_bytes};
 
 /// The version of commands in the log.
 const COMMAND_VERSION: u8 = 1;
@@ -55,7 +56,7 @@ pub fn decode_command(bytes: &[u8], resolver: Resolver<'_>) -> Result<Command, D
 /// Encodes a layout.
 pub fn encode_layout(layout: &Layout) -> Vec<u8> {
     let mut out = vec![LAYOUT_VERSION];
-    layout.spec().write_canonical(&mut out);
+    layout.write_canonical(&mut out);
     out
 }
 

@@ -2,30 +2,33 @@
 
 use proto::ids::{BuyerId, HoldId, Timestamp};
 
+use super::channel::Access;
 use super::{cancel, conflicts, grant, hold_quantity};
-use crate::seat_map::model::limits::{MAX_SEATS_PER_COMMAND, MAX_ZONE_CAPACITY};
+use crate::seat_map::model::limits::{MAX_HISTORY_BYTES, MAX_SEATS_PER_COMMAND, MAX_ZONE_CAPACITY};
 use crate::seat_map::model::{
-    Block, ChangeKind, Extra, HoldState, Outcome, Places, Refusal, Reply, Stock, Unblock,
+    Block, ChangeKind, Extra, HoldState, Outcome, Places, Refusal, RejectionCode, Reply, Stock,
+    Unblock,
 };
 use crate::seat_map::state::mutations::NewRecord;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Checks the places, quantity, legs and availability. The sale window and freezes do not apply.
 pub(super) fn check(map: &SeatMap, at: Timestamp, block: &Block) -> Result<(), Refusal> {
-    let legs = block.legs.legs();
+    let (legs, access) = (block.legs.legs(), Access::new(map, at, "")?);
     match &block.stock {
         Stock::Seats(seats) => {
             let seats = seats.numbers();
             conflicts::check_known(map, seats)?;
             check_quantity(seats.len(), MAX_SEATS_PER_COMMAND)?;
             grant::check_legs(map, legs)?;
-            conflicts::check_free(map, at, seats, legs)
+            conflicts::check_free(map, access, seats, legs)?;
+            access.check_seats(seats, &[], legs)
         }
         Stock::Quantity { zone, count } => {
             hold_quantity::check_kind(map, zone.number())?;
             check_quantity(*count as usize, MAX_ZONE_CAPACITY as usize)?;
             grant::check_legs(map, legs)?;
-            hold_quantity::check_stock(map, zone.number(), legs, *count)
+            access.check_quantity(zone.number(), legs, *count)
         }
     }
 }
@@ -61,7 +64,13 @@ pub(super) fn check_unblock(
     if found.record.state != HoldState::Blocked {
         return Err(Refusal::UnknownBlock);
     }
-    Ok((found.slot, cancel::part_of(&found.record, &unblock.part)?))
+    let freed = cancel::part_of(&found.record, &unblock.part)?;
+    if freed != found.record.places && found.record.ext.history.len() >= MAX_HISTORY_BYTES {
+        return Err(RejectionCode::InvalidArgument.because(
+            "the block has reached its limit of partial unblocks; replace it in a batch",
+        ));
+    }
+    Ok((found.slot, freed))
 }
 
 /// Puts the places back on sale; the rest stays blocked.

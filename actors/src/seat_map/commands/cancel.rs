@@ -58,7 +58,7 @@ pub(super) fn shrink(
     freed: Places,
     (end, kind): (HoldState, ChangeKind),
 ) -> u32 {
-    let left = without(&map.registry.record(slot).places, &freed);
+    let left = map.registry.record(slot).places.without(&freed);
     let count = left.count();
     if count == 0 {
         map.finish((ctx.at, ctx.pos), slot, end, kind);
@@ -70,18 +70,4 @@ pub(super) fn shrink(
     record.places = left;
     map.record_change(ctx.at, ctx.pos, kind, slot, freed);
     count
-}
-
-/// Returns `places` minus its subset `freed`.
-fn without(places: &Places, freed: &Places) -> Places {
-    match (places, freed) {
-        (Places::Seats(own), Places::Seats(freed)) => {
-            let left = own.iter().filter(|seat| freed.binary_search(seat).is_err());
-            Places::Seats(left.copied().collect())
-        }
-        (Places::Quantity { zone, count }, Places::Quantity { count: freed, .. }) => {
-            Places::Quantity { zone: *zone, count: count - freed }
-        }
-        _ => panic!("freed places must be of the record's kind"),
-    }
 }

@@ -1,14 +1,15 @@
 //! Canonicalization: resolves names and spans, fills in defaults and sorts seats. Fingerprints are
 //! computed over the canonical form.
 
-use proto::ids::{Legs, SeatNo, ZoneNo};
+use proto::ids::{Legs, LogPosition, SeatNo, ZoneNo};
 
 use crate::seat_map::model::bounds::{check_seat_count, unknown_seat, unknown_zone};
 use crate::seat_map::model::limits::MAX_SEATS_PER_COMMAND;
 use crate::seat_map::model::{
-    Command, CommandBody, Part, Refusal, SeatList, Seats, Span, Stock, ZoneRef,
+    Command, CommandBody, Layout, Open, Part, Refusal, Rules, SeatList, Seats, Span, Stock, ZoneRef,
 };
 use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::terms::Terms;
 
 impl SeatMap {
     /// The legs from the first stop to the last.
@@ -16,14 +17,50 @@ impl SeatMap {
         self.terms.whole()
     }
 
-    /// Turns a command into its canonical form. Call it before the command is checked and proposed:
-    /// a command that is refused here may be too long to be read back from the log.
+    /// Turns a command into its canonical form, which is valid until the trip is updated.
     pub fn canonical(&self, command: &mut Command) -> Result<(), Refusal> {
-        self.canonical_body(&mut command.body)
+        self.canonical_under(&self.terms, &self.open, &mut command.body)
     }
 
+    /// The canonical form under the definition that was current at `position`.
+    pub(super) fn canonical_at(
+        &self,
+        position: LogPosition,
+        body: &CommandBody,
+    ) -> Option<CommandBody> {
+        let (open, mut body) = (self.definition_at(position), body.clone());
+        self.canonical_under(&Terms::of(open), open, &mut body).ok().map(|()| body)
+    }
+
+    fn canonical_under(
+        &self,
+        terms: &Terms,
+        open: &Open,
+        body: &mut CommandBody,
+    ) -> Result<(), Refusal> {
+        Resolver { terms, rules: &open.rules, normalizes: self.is_v3() }.canonical_body(body)
+    }
+
+    /// Refuses a zone that the layout does not have.
+    pub(crate) fn check_zone(&self, zone: ZoneNo) -> Result<(), Refusal> {
+        match self.terms.layout.zone(zone) {
+            Some(_) => Ok(()),
+            None => Err(Refusal::UnknownZone { zone: zone.to_string().into() }),
+        }
+    }
+}
+
+/// Resolves commands against one definition of the trip.
+struct Resolver<'a> {
+    terms: &'a Terms,
+    rules: &'a Rules,
+    /// Whether canonically equivalent Unicode names match.
+    normalizes: bool,
+}
+
+impl Resolver<'_> {
     fn canonical_body(&self, body: &mut CommandBody) -> Result<(), Refusal> {
-        let (terms, rules) = (&self.terms, &self.open.rules);
+        let Self { terms, rules, .. } = self;
         match body {
             CommandBody::Hold(hold) => {
                 self.number_seats(&mut hold.seats)?;
@@ -75,6 +112,7 @@ impl SeatMap {
                 }
             }
             CommandBody::Open(_)
+            | CommandBody::Manage(_)
             | CommandBody::Release(_)
             | CommandBody::Freeze
             | CommandBody::Thaw
@@ -102,7 +140,8 @@ impl SeatMap {
             Seats::Numbers(numbers) => numbers.to_vec(),
             Seats::Names(names) => {
                 let number = |name: &str| {
-                    self.terms.layout.seat_named(name).ok_or_else(|| unknown_seat(name))
+                    let find = if self.normalizes { Layout::find_seat } else { Layout::seat_named };
+                    find(&self.terms.layout, name).ok_or_else(|| unknown_seat(name))
                 };
                 names.iter().map(|name| number(name)).collect::<Result<_, _>>()?
             }
@@ -117,7 +156,8 @@ impl SeatMap {
 
     fn number_zone(&self, zone: &mut ZoneRef) -> Result<(), Refusal> {
         let ZoneRef::Name(name) = zone else { return Ok(()) };
-        let number = self.terms.layout.zone_named(name).ok_or_else(|| unknown_zone(name))?;
+        let find = if self.normalizes { Layout::find_zone } else { Layout::zone_named };
+        let number = find(&self.terms.layout, name).ok_or_else(|| unknown_zone(name))?;
         *zone = ZoneRef::Number(number);
         Ok(())
     }
@@ -125,14 +165,6 @@ impl SeatMap {
     fn resolve(&self, span: &mut Span) {
         if *span == Span::Whole {
             *span = Span::Legs(self.terms.whole());
-        }
-    }
-
-    /// Refuses a zone that the layout does not have.
-    pub(crate) fn check_zone(&self, zone: ZoneNo) -> Result<(), Refusal> {
-        match self.terms.layout.zone(zone) {
-            Some(_) => Ok(()),
-            None => Err(Refusal::UnknownZone { zone: zone.to_string().into() }),
         }
     }
 }
@@ -170,6 +202,7 @@ pub(crate) fn is_canonical(body: &CommandBody) -> bool {
             matches!(command.body, CommandBody::Batch(_)) || is_canonical(&command.body)
         }),
         CommandBody::Open(_)
+        | CommandBody::Manage(_)
         | CommandBody::Release(_)
         | CommandBody::Freeze
         | CommandBody::Thaw

@@ -3,15 +3,17 @@
 //! Groups of adjacent seats are ranked by, in order:
 //!
 //! 1. Most preferred attributes.
-//! 2. Fewest isolated free seats left, since those are hard to sell.
-//! 3. Tightest fit of free legs, which keeps other seats available for long journeys.
-//! 4. Lowest seat number.
+//! 2. Best rank in the layout.
+//! 3. Fewest isolated free seats left, since those are hard to sell.
+//! 4. Tightest fit of free legs, which keeps other seats available for long journeys.
+//! 5. Lowest seat number.
 //!
-//! A party that cannot sit together is split into as few pieces as possible, ranked the same way.
+//! `together.rs` seats a party that cannot sit side by side.
 
 use proto::ids::{Legs, SeatNo, ZoneNo};
 
-use crate::seat_map::model::{Attributes, HoldBest, SeatList};
+use crate::seat_map::model::limits::MAX_ROWS;
+use crate::seat_map::model::{Attributes, HoldBest, Layout, SeatList};
 use crate::seat_map::state::SeatMap;
 
 /// Availability in a zone that cannot satisfy the request.
@@ -24,15 +26,11 @@ pub(super) struct Miss {
 }
 
 /// Rank of a candidate; lower is better.
-type Score = (u32, u32, u32, SeatNo);
+pub(super) type Score = (u32, u32, u32, u32, SeatNo);
 
 /// Chooses seats side by side in one zone.
-pub(super) fn side_by_side(map: &SeatMap, best: &HoldBest, zone: ZoneNo) -> Result<SeatList, Miss> {
-    let search = Search::new(map, best, zone);
-    if search.upper_bound() < best.quantity {
-        return Err(Miss { available: search.upper_bound(), longest: 0 });
-    }
-    let quantity = best.quantity as usize;
+pub(super) fn side_by_side(search: &Search<'_>) -> Result<(Score, SeatList), Miss> {
+    let quantity = search.best.quantity as usize;
     let mut found: Option<(Score, Piece)> = None;
     let mut miss = Miss { available: 0, longest: 0 };
     search.each_run(&mut |run| {
@@ -47,20 +45,21 @@ pub(super) fn side_by_side(map: &SeatMap, best: &HoldBest, zone: ZoneNo) -> Resu
         found.is_some_and(|(score, _)| search.is_perfect(&score))
     });
     match found {
-        Some((_, piece)) => Ok(search.seats_of(piece).collect::<Vec<_>>().into_sorted()),
+        Some((score, piece)) => {
+            Ok((score, search.seats_of(piece).collect::<Vec<_>>().into_sorted()))
+        }
         None => Err(miss),
     }
 }
 
-/// Chooses seats in as few pieces as possible in one zone; `None` if it has too few.
-pub(super) fn in_pieces(map: &SeatMap, best: &HoldBest, zone: ZoneNo) -> Option<SeatList> {
-    let mut search = Search::new(map, best, zone);
+/// The rule before cluster version 3: as few pieces as possible, however far apart.
+pub(super) fn in_pieces(mut search: Search<'_>) -> Option<SeatList> {
     let mut runs = Vec::new();
     search.each_run(&mut |run| {
         runs.push(Candidate { run, best: None });
         false
     });
-    let mut missing = best.quantity as usize;
+    let mut missing = search.best.quantity as usize;
     let mut scored_for = 0;
     while missing > 0 {
         let longest = runs.iter().map(|candidate| candidate.run.len).max()?;
@@ -93,10 +92,10 @@ struct Candidate {
 
 /// Places side by side: part of a row, or a single seat without a row.
 #[derive(Clone, Copy, Debug)]
-struct Piece {
+pub(super) struct Piece {
     row: Row,
-    start: usize,
-    len: usize,
+    pub(super) start: usize,
+    pub(super) len: usize,
 }
 
 /// The row of a piece.
@@ -109,15 +108,33 @@ enum Row {
 }
 
 impl Piece {
-    fn end(&self) -> usize {
+    /// The piece that consists of one seat.
+    pub(super) fn of(layout: &Layout, seat: SeatNo) -> Self {
+        let (row, start) = layout
+            .place(seat)
+            .map_or((Row::Alone(seat), 0), |at| (Row::At(at.row), at.place as usize));
+        Self { row, start, len: 1 }
+    }
+
+    /// The index of its row. Seats without one count as rows of their own, after all others.
+    pub(super) fn row(&self) -> usize {
+        match self.row {
+            Row::At(row) => row as usize,
+            Row::Alone(seat) => MAX_ROWS + seat.index(),
+        }
+    }
+
+    pub(super) fn end(&self) -> usize {
         self.start + self.len
     }
 }
 
 /// One search in one zone.
-struct Search<'a> {
-    map: &'a SeatMap,
-    best: &'a HoldBest,
+pub(super) struct Search<'a> {
+    pub(super) map: &'a SeatMap,
+    /// A further condition on seats.
+    allowed: &'a dyn Fn(SeatNo) -> bool,
+    pub(super) best: &'a HoldBest,
     zone: ZoneNo,
     legs: Legs,
     /// Attributes that disqualify a seat.
@@ -127,25 +144,24 @@ struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    fn new(map: &'a SeatMap, best: &'a HoldBest, zone: ZoneNo) -> Self {
+    pub(super) fn new(
+        map: &'a SeatMap,
+        best: &'a HoldBest,
+        zone: ZoneNo,
+        allowed: &'a dyn Fn(SeatNo) -> bool,
+    ) -> Self {
         let kept = Attributes::KEPT.without(best.required | best.wanted);
         let legs = best.legs.legs();
-        Self { map, best, zone, legs, barred: kept | best.avoided, chosen: Vec::new() }
-    }
-
-    /// Upper bound on the number of free seats.
-    fn upper_bound(&self) -> u32 {
-        let taken = self.map.counters.most_taken(self.zone, self.legs);
-        self.map.terms.layout.capacity(self.zone) - taken
+        Self { map, allowed, best, zone, legs, barred: kept | best.avoided, chosen: Vec::new() }
     }
 
     /// Whether the search can stop at this score. Requires seats to be visited in ascending order.
     fn is_perfect(&self, score: &Score) -> bool {
-        (score.0, score.1, score.2) == (0, 0, 0) && self.map.terms.layout.rows_ascend()
+        (score.0, score.1, score.2, score.3) == (0, 0, 0, 0) && self.map.terms.layout.rows_ascend()
     }
 
     /// Calls `stop` on each run of eligible seats until it returns true.
-    fn each_run(&self, stop: &mut dyn FnMut(Piece) -> bool) {
+    pub(super) fn each_run(&self, stop: &mut dyn FnMut(Piece) -> bool) {
         let layout = &self.map.terms.layout;
         for &row in layout.rows_of(self.zone) {
             let places = &layout.rows()[row as usize];
@@ -172,19 +188,23 @@ impl<'a> Search<'a> {
         pieces.map(|piece| (self.score(piece), piece)).min_by_key(|(score, _)| *score)
     }
 
-    fn score(&self, piece: Piece) -> Score {
+    pub(super) fn score(&self, piece: Piece) -> Score {
         let layout = &self.map.terms.layout;
         let mut unmet = 0;
+        let mut rank = 0;
         let mut slack = 0;
         let mut lowest = SeatNo::new(u32::MAX);
         for seat in self.seats_of(piece) {
             let attributes = layout.seats()[seat.index()].attributes;
             unmet += self.best.wanted.without(attributes).count();
+            // An unranked seat, which has rank 0, comes last.
+            rank +=
+                layout.ranks().get(seat.index()).map_or(0, |rank| u32::from(rank.wrapping_sub(1)));
             let run = self.map.occupancy.free_run(seat, self.legs);
             slack += u32::from(run - self.legs.count());
             lowest = lowest.min(seat);
         }
-        (unmet, self.orphans(piece), slack, lowest)
+        (unmet, rank, self.orphans(piece), slack, lowest)
     }
 
     /// How many single free seats the piece would leave at its ends.
@@ -214,9 +234,10 @@ impl<'a> Search<'a> {
         let spec = &layout.seats()[seat.index()];
         spec.attributes.contains(self.best.required)
             && spec.attributes.shared_with(self.barred).is_empty()
+            && (self.allowed)(seat)
     }
 
-    fn seats_of(&self, piece: Piece) -> impl Iterator<Item = SeatNo> {
+    pub(super) fn seats_of(&self, piece: Piece) -> impl Iterator<Item = SeatNo> {
         let row = match piece.row {
             Row::At(row) => &self.map.terms.layout.rows()[row as usize][piece.start..piece.end()],
             Row::Alone(_) => &[],
@@ -230,7 +251,7 @@ impl<'a> Search<'a> {
 }
 
 /// Seats in ascending order.
-trait IntoSorted {
+pub(super) trait IntoSorted {
     fn into_sorted(self) -> SeatList;
 }
 

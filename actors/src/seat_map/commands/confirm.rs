@@ -3,7 +3,8 @@
 use mutants::{Mutant, planted};
 use proto::ids::{Fence, HoldId, Timestamp};
 
-use super::{conflicts, grant, hold_quantity, lookup};
+use super::channel::Access;
+use super::{conflicts, entitlement, grant, lookup};
 use crate::seat_map::model::{
     ChangeKind, Confirm, HoldState, LatePolicy, Lateness, NONE, Outcome, Places, Record, Refusal,
     Reply, Winners,
@@ -44,7 +45,6 @@ pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, confirm: &Confirm) -> 
     let (slot, kind) = match late {
         Lateness::InTime => {
             map.deadlines.remove(slot);
-            map.reclass(slot, HoldState::Sold);
             (slot, ChangeKind::Confirmed)
         }
         Lateness::Reacquired => (reacquire(map, ctx, confirm.hold), ChangeKind::Reacquired),
@@ -52,6 +52,7 @@ pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, confirm: &Confirm) -> 
     let record = map.registry.record(slot);
     let (fence, places) = (record.fence, record.places.clone());
     map.record_change(ctx.at, ctx.pos, kind, slot, places);
+    map.reclass(slot, HoldState::Sold);
     Ok(Reply::Confirmed { hold: confirm.hold, fence, late })
 }
 
@@ -67,7 +68,12 @@ pub(super) fn check_fence(record: &Record, fence: Option<Fence>) -> Result<(), R
 
 /// Checks that an expired hold can reacquire its places.
 fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(), Refusal> {
-    let record = &found.record;
+    let Some(record) = &map.renumber(&found.record).filter(|_| !map.cancelled) else {
+        return Err(Refusal::HoldLost {
+            expired_at: found.record.deadline,
+            winners: Winners::new(),
+        });
+    };
     let swept = found.slot == NONE;
     if map.terms.max_seats_per_buyer != 0 && !record.buyer.is_anonymous() && swept {
         grant::check_buyer(map, &record.buyer, record.places.count())?;
@@ -76,18 +82,23 @@ fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(
         Places::Seats(seats) => conflicts::winners(map, at, seats, record.legs),
         Places::Quantity { .. } => Winners::new(),
     };
-    let lost = match &record.places {
-        Places::Seats(_) => !winners.is_empty(),
-        Places::Quantity { zone, count } => {
-            swept && hold_quantity::check_stock(map, *zone, record.legs, *count).is_err()
-        }
+
+    let is_allowed = || {
+        grant::check_stops(map, record.legs)?;
+        Access::of(map, at, record).check(&record.places, record.legs)?;
+        entitlement::check_record(map, record, record.places.seats())
     };
-    if lost { Err(Refusal::HoldLost { expired_at: record.deadline, winners }) } else { Ok(()) }
+    if !winners.is_empty() || swept && is_allowed().is_err() {
+        Err(Refusal::HoldLost { expired_at: record.deadline, winners })
+    } else {
+        Ok(())
+    }
 }
 
 /// Reacquires an expired hold's places under a new fence. Returns its slot.
 fn reacquire(map: &mut SeatMap, ctx: ApplyContext, hold: HoldId) -> u32 {
-    let slot = map.registry.revive(hold);
+    let found = map.registry.find_hold(hold, ctx.at).and_then(|found| map.renumber(&found.record));
+    let slot = map.registry.revive(found.expect("the hold was checked"));
     let record = map.registry.record_mut(slot);
     record.keep_first_grant();
     record.state = HoldState::Sold;

@@ -2,6 +2,7 @@
 
 use proto::ids::{Legs, SeatNo, Timestamp};
 
+use super::channel::Access;
 use crate::collections::InlineVec;
 use crate::seat_map::model::limits::{ALTERNATIVES, ALTERNATIVES_REACH, MAX_BLOCKING, MAX_WINNERS};
 use crate::seat_map::model::{Attributes, Blocking, Refusal, SeatRef, Taken, Winners};
@@ -24,20 +25,20 @@ pub(super) fn check_known(map: &SeatMap, seats: &[SeatNo]) -> Result<(), Refusal
 #[inline]
 pub(super) fn check_free(
     map: &SeatMap,
-    at: Timestamp,
+    access: Access<'_>,
     seats: &[SeatNo],
     legs: Legs,
 ) -> Result<(), Refusal> {
     match seats.iter().position(|&seat| !map.occupancy.is_free(seat, legs)) {
         None => Ok(()),
-        Some(first) => explain(map, at, seats, first, legs),
+        Some(first) => explain(map, access, seats, first, legs),
     }
 }
 
 /// Builds the refusal from the conflicting claims on `seats[first..]`, if there are any.
 fn explain(
     map: &SeatMap,
-    at: Timestamp,
+    access: Access<'_>,
     seats: &[SeatNo],
     first: usize,
     legs: Legs,
@@ -47,7 +48,7 @@ fn explain(
     for &seat in &seats[first..] {
         for claim in map.occupancy.claims_on(seat).filter(|claim| claim.legs.overlaps(legs)) {
             let record = map.registry.record(claim.owner);
-            if record.is_due(at) {
+            if record.is_due(access.at) {
                 continue;
             }
             if record.state.can_expire() {
@@ -60,12 +61,18 @@ fn explain(
         }
     }
     let Some(near) = blocking.first().map(|blocking| blocking.seat) else { return Ok(()) };
-    let alternatives = alternatives(map, seats, near, legs);
+    let alternatives = alternatives(map, access, seats, near, legs);
     Err(Refusal::SeatsTaken(Taken { blocking, retry_at, alternatives }))
 }
 
 /// Free seats in the zone of `near`, nearest first, excluding the requested ones.
-fn alternatives(map: &SeatMap, asked: &[SeatNo], near: SeatNo, legs: Legs) -> InlineVec<SeatNo, 5> {
+fn alternatives(
+    map: &SeatMap,
+    access: Access<'_>,
+    asked: &[SeatNo],
+    near: SeatNo,
+    legs: Legs,
+) -> InlineVec<SeatNo, 5> {
     let mut found = InlineVec::new();
     let layout = &map.terms.layout;
     let zone = layout.zone_of(near);
@@ -78,6 +85,7 @@ fn alternatives(map: &SeatMap, asked: &[SeatNo], near: SeatNo, legs: Legs) -> In
         let seat = SeatNo::new(number);
         map.occupancy.is_free(seat, legs)
             && layout.zone_of(seat) == zone
+            && access.allows(seat)
             && kept_like(seats[seat.index()].attributes, model.attributes)
             && asked.binary_search(&seat).is_err()
     };

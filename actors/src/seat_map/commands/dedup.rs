@@ -1,24 +1,31 @@
 //! Deduplication: a retry gets the outcome of the first command with its id.
 
-use mutants::{Mutant, planted};
-use proto::ids::{LogPosition, Timestamp};
+use std::sync::Arc;
 
+use mutants::{Mutant, planted};
+use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
+use smallvec::SmallVec;
+
+use super::canonical::is_canonical;
 use crate::seat_map::codec::values::fingerprint;
 use crate::seat_map::codec::values::finished::Finished;
+use crate::seat_map::codec::values::history::{self, Item};
 use crate::seat_map::codec::values::stored_outcome::StoredOutcome;
-use crate::seat_map::model::{Command, CommandBody, Outcome, Record, Refusal, Reply};
-use crate::seat_map::state::SeatMap;
-use crate::seat_map::state::registry::Known;
+use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
+use crate::seat_map::model::{
+    Command, CommandBody, Manage, Open, Outcome, Record, Refusal, Reply, TripPolicy, derived_id,
+    hold_of,
+};
+use crate::seat_map::state::registry::Stored;
+use crate::seat_map::state::{ApplyContext, SeatMap};
 
 impl SeatMap {
     /// Returns a recorded outcome and sets `decided_at` to its original position.
-    pub(in crate::seat_map) fn again(
-        &mut self,
-        (decided_at, outcome): (LogPosition, Outcome),
-    ) -> Outcome {
+    pub(super) fn again(&mut self, (decided_at, outcome): (LogPosition, Outcome)) -> Outcome {
         if !planted(Mutant::NamesTheLatestPosition) {
             self.decided_at = decided_at;
         }
+        self.replayed = true;
         outcome
     }
 
@@ -29,53 +36,161 @@ impl SeatMap {
         at: Timestamp,
         command: &Command,
     ) -> Option<(LogPosition, Outcome)> {
-        let Some(known) = self.registry.find(command.id, at) else {
-            let is_ours = command.id == self.opened_by;
-            return is_ours.then(|| self.opened_again(&command.body));
+        let known = self.known_as(at, command.id, &command.body);
+        match self.variant_id(command) {
+            // A success under the plain id was recorded before cluster version 3.
+            Some(id) if !matches!(known, Some((_, Ok(_)))) => self.known_as(at, id, &command.body),
+            _ => known,
+        }
+    }
+
+    /// The derived id of a cancel or payment depends only on the hold. Such commands are recorded
+    /// under an id that also covers their arguments.
+    #[inline]
+    pub(super) fn variant_id(&self, command: &Command) -> Option<CommandId> {
+        let has_variants =
+            matches!(command.body, CommandBody::Cancel(_) | CommandBody::BeginPayment(_));
+        (has_variants && self.is_v3() && derived_id::is_derived(command))
+            .then(|| derived_id::variant(command.id, fingerprint::of(&command.body)))
+    }
+
+    fn known_as(
+        &self,
+        at: Timestamp,
+        id: CommandId,
+        body: &CommandBody,
+    ) -> Option<(LogPosition, Outcome)> {
+        let Some(stored) = self.registry.lookup(id, at).or_else(|| self.pinned(id, body)) else {
+            return (id == self.opened_by).then(|| (self.opened_at, self.opened_again(body)));
         };
-        let incoming = fingerprint::of(&command.body);
-        let same = |fingerprint| fingerprint == incoming || planted(Mutant::ForgetsTheFingerprint);
-        let made = |record: &Record| {
-            let first = || Ok(record.first_reply());
-            let again = same(record.fingerprint);
-            (record.decided_at(), if again { first() } else { Err(Refusal::IdReused) })
+        let created = |record: &Record| {
+            let position = record.decided_at();
+            let same = self.has_fingerprint(body, position, record.fingerprint)
+                || planted(Mutant::ForgetsTheFingerprint);
+            (position, if same { Ok(record.first_reply()) } else { Err(Refusal::IdReused) })
         };
-        Some(match known {
-            Known::Live(slot) => made(self.registry.record(slot)),
-            Known::Finished(entry) => match entry.read() {
-                Finished::Record(record) => made(&record),
-                Finished::Command { fingerprint, position, answer, .. } => {
-                    let first = || answer.outcome(&command.body);
-                    (
-                        position,
-                        if fingerprint == incoming { first() } else { Err(Refusal::IdReused) },
-                    )
-                }
-            },
+        Some(match stored {
+            Stored::Live(slot) => created(self.registry.record(slot)),
+            Stored::Finished(Finished::Record(record)) => created(&record),
+            Stored::Finished(Finished::Command { fingerprint, position, answer, .. }) => {
+                let same = self.has_fingerprint(body, position, fingerprint);
+                (position, if same { answer.outcome(body) } else { Err(Refusal::IdReused) })
+            }
         })
     }
 
-    /// The outcome of a command that repeats the id of `Open`.
-    fn opened_again(&self, body: &CommandBody) -> (LogPosition, Outcome) {
-        match body {
-            CommandBody::Open(open) if **open == *self.open => (self.opened_at, Ok(self.opened())),
-            _ => (self.opened_at, Err(Refusal::IdReused)),
-        }
+    /// A command that had no canonical form was fingerprinted as it was sent.
+    fn has_fingerprint(&self, body: &CommandBody, position: LogPosition, expected: u64) -> bool {
+        let matches = |body: &CommandBody| fingerprint::of(body) == expected;
+        matches(body)
+            || !is_canonical(body)
+                && self.canonical_at(position, body).as_ref().is_some_and(matches)
+    }
+
+    /// Looks for the outcome in the histories of the live records that the command changes.
+    #[inline]
+    fn pinned(&self, wanted: CommandId, body: &CommandBody) -> Option<Stored> {
+        let slots = pin_targets(body).filter_map(|(_, hold)| self.registry.live_slot(hold));
+        slots.flat_map(|slot| history::items(&self.registry.record(slot).ext.history)).find_map(
+            |item| match item {
+                Item::Outcome(found @ Finished::Command { id, .. }) if id == wanted => {
+                    Some(Stored::Finished(found))
+                }
+                _ => None,
+            },
+        )
+    }
+
+    /// The outcome of a command that has the id of `Open`, with the first or current definition.
+    fn opened_again(&self, body: &CommandBody) -> Outcome {
+        let (open, policy) = body.opens().ok_or(Refusal::IdReused)?;
+        let given = definition_fingerprint(open, policy);
+        let same = given == definition_fingerprint(&self.open, self.policy)
+            || Some(given) == self.first_definition;
+        if same { Ok(opened(open)) } else { Err(Refusal::IdReused) }
     }
 
     /// Records an outcome, unless it can be derived from the hold or block that was created.
-    pub(in crate::seat_map) fn remember(
-        &mut self,
-        now: (Timestamp, LogPosition),
-        fingerprint: u64,
-        command: &Command,
-        outcome: &Outcome,
-    ) {
-        if planted(Mutant::ForgetsAnswers) {
+    pub(super) fn remember(&mut self, ctx: ApplyContext, command: &Command, outcome: &Outcome) {
+        let skip = match outcome {
+            Ok(reply) => matches!(reply, Reply::Held(_) | Reply::Blocked { .. }),
+            Err(refusal) => self.is_v3() && is_temporary(command, refusal),
+        };
+        if skip || planted(Mutant::ForgetsAnswers) {
             return;
         }
-        if !matches!(outcome, Ok(Reply::Held(_) | Reply::Blocked { .. })) {
-            self.registry.remember(now, command.id, fingerprint, StoredOutcome::of(outcome));
+        let id = self.variant_id(command).unwrap_or(command.id);
+        let finished = Finished::Command {
+            id,
+            fingerprint: ctx.fingerprint,
+            position: ctx.pos,
+            answer: StoredOutcome::of(outcome),
+        };
+        self.registry.remember(ctx.at, id, &finished);
+        if outcome.is_ok() && self.is_v3() && !planted(Mutant::DropsBookingOutcomes) {
+            self.pin(&command.body, &finished);
         }
+    }
+
+    /// Adds an outcome to the histories of the live records that the command changed.
+    fn pin(&mut self, body: &CommandBody, outcome: &Finished) {
+        let is_batch = matches!(body, CommandBody::Batch(_));
+        let mut slots: SmallVec<[u32; 4]> = pin_targets(body)
+            .filter(|(index, _)| {
+                !is_batch || self.replayed_parts.iter().all(|(part, _)| part != index)
+            })
+            .filter_map(|(_, hold)| self.registry.live_slot(hold))
+            .collect();
+        slots.sort_unstable();
+        slots.dedup();
+        for slot in slots {
+            let history = &mut self.registry.record_mut(slot).ext.history;
+            // The outcome of a batch can be large, and those of its parts are kept anyway.
+            if !is_batch || history.len() < MAX_HISTORY_BYTES {
+                history::put_outcome(history, outcome);
+            }
+        }
+    }
+}
+
+/// The records that keep a command's outcome for as long as they are live. Extensions and payments
+/// only move a deadline, and there can be any number of them. Each comes with the index of its
+/// command in the batch.
+fn pin_targets(body: &CommandBody) -> impl Iterator<Item = (usize, HoldId)> {
+    let target = |body: &CommandBody| match body {
+        CommandBody::Extend(_) | CommandBody::BeginPayment(_) | CommandBody::Release(_) => None,
+        _ => hold_of(body),
+    };
+    let parts = if let CommandBody::Batch(commands) = body { &commands[..] } else { &[] };
+    let in_batch = parts.iter().map(move |part| match part.body {
+        CommandBody::Block(_) => Some(part.id.into()),
+        _ => target(&part.body),
+    });
+    in_batch.chain([target(body)]).enumerate().filter_map(|(index, hold)| Some((index, hold?)))
+}
+
+/// A caller without its own id cannot retry under a new one, so its refusals are not recorded. The
+/// exception is a confirm that came too late: the caller refunds, so a copy must not succeed.
+fn is_temporary(command: &Command, refusal: &Refusal) -> bool {
+    let is_refunded = matches!(command.body, CommandBody::Confirm(_))
+        && matches!(
+            refusal,
+            Refusal::HoldExpired { .. }
+                | Refusal::HoldLost { .. }
+                | Refusal::MaxPerBuyerExceeded { .. }
+        );
+    !is_refunded && derived_id::is_derived(command)
+}
+
+pub(super) fn definition_fingerprint(open: &Arc<Open>, policy: TripPolicy) -> u64 {
+    fingerprint::of(&Manage::Open(Arc::clone(open), TripPolicy { source: 0, ..policy }).into())
+}
+
+/// The reply to opening a trip.
+pub(super) fn opened(open: &Open) -> Reply {
+    let zones = (0..).map(proto::ids::ZoneNo::new).take(open.layout.zones().len());
+    Reply::Opened {
+        places: zones.map(|zone| open.layout.capacity(zone)).sum(),
+        legs: open.leg_count(),
     }
 }

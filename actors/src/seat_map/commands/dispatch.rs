@@ -1,18 +1,20 @@
 //! Entry points: `check` before a command is proposed, and `apply` once it is committed.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use mutants::{Mutant, planted};
 use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
 
 use super::{
-    batch, block, cancel, canonical, confirm, expire, extend, hold, hold_best, hold_quantity,
-    payment, release, sales, swap,
+    batch, block, cancel, canonical, channel, confirm, dedup, expire, extend, hold, hold_best,
+    hold_quantity, lifecycle, payment, release, sales, swap, transfer, update,
 };
 use crate::seat_map::codec::values::fingerprint;
 use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::{
-    ChangeKind, Check, Command, CommandBody, Open, Outcome, Refusal, Reply,
+    ChangeKind, Check, Command, CommandBody, Manage, Open, Outcome, Receipt, Refusal, Reply,
+    TripPolicy,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -24,8 +26,20 @@ impl SeatMap {
         id: CommandId,
         open: &Arc<Open>,
     ) -> Result<Self, Refusal> {
-        open.check()?;
+        Self::open_with(at, pos, id, open, TripPolicy::default())
+    }
+
+    /// Like [`SeatMap::open`], with a policy.
+    pub fn open_with(
+        at: Timestamp,
+        pos: LogPosition,
+        id: CommandId,
+        open: &Arc<Open>,
+        policy: TripPolicy,
+    ) -> Result<Self, Refusal> {
+        open.check().and(policy.check())?;
         let mut map = Self::empty(Arc::clone(open), id);
+        map.policy = policy;
         map.clock = at;
         (map.position, map.opened_at, map.decided_at) = (pos, pos, pos);
         map.record_trip_change(at, pos, ChangeKind::Opened);
@@ -34,9 +48,7 @@ impl SeatMap {
 
     /// The reply to the `Open` command.
     pub fn opened(&self) -> Reply {
-        let zones = (0..).map(proto::ids::ZoneNo::new).take(self.open.layout.zones().len());
-        let places = zones.map(|zone| self.open.layout.capacity(zone)).sum();
-        Reply::Opened { places, legs: self.open.leg_count() }
+        dedup::opened(&self.open)
     }
 
     /// Checks, without mutation, whether a command is a duplicate, is refused or must be proposed.
@@ -45,17 +57,23 @@ impl SeatMap {
     /// state. A confirm that lost its seats is always proposed: its refusal leads to a refund, so
     /// it must be logged.
     pub fn check(&self, at: Timestamp, command: &Command) -> Check {
-        if canonical::is_canonical(&command.body) {
-            return self.check_canonical(at, command);
+        if command.body.is_upkeep() {
+            return Check::Propose;
         }
-        let mut canonical = command.clone();
-        match self.canonical(&mut canonical) {
-            Ok(()) => self.check_canonical(at, &canonical),
-            Err(refusal) => match self.known(at, command) {
-                Some((position, outcome)) => Check::Known(position, outcome),
-                None => Check::Refuse(refusal),
-            },
+        if let Some((position, outcome)) = self.known(at, command)
+            && !planted(Mutant::LooksAtTheSeatFirst)
+        {
+            return Check::Known(position, outcome);
         }
+        let checked = self
+            .to_canonical(command)
+            .and_then(|command| self.refuse(at, command.id, &command.body));
+        let Err(refusal) = checked else { return Check::Propose };
+        let counts = refusal.rests_on_counts();
+        let lost_money = matches!(command.body, CommandBody::Confirm(_))
+            && (counts || matches!(refusal, Refusal::HoldLost { .. }));
+        let due = self.deadlines.earliest().is_some_and(|deadline| deadline <= at);
+        if lost_money || due && counts { Check::Propose } else { Check::Refuse(refusal) }
     }
 
     /// Applies a committed command. A duplicate returns the original outcome.
@@ -69,54 +87,32 @@ impl SeatMap {
         let at = at.max(self.clock);
         self.clock = at;
         (self.position, self.decided_at) = (pos, pos);
+        self.replayed = false;
+        expire::credit_outage(self);
         self.swept = expire::sweep(self, at, pos);
-        if let CommandBody::Forget { before } = command.body {
-            self.registry.forget_before(before, at);
-        }
-        if command.body.is_upkeep() {
-            return Ok(Reply::Expired { count: self.swept });
-        }
-        if again {
-            return self.decide(
-                ApplyContext { at, pos, fingerprint: 0 },
-                command.id.into(),
-                &command.body,
-            );
-        }
-        if canonical::is_canonical(&command.body) {
-            return self.run(at, pos, command);
-        }
-        let mut canonical = command.clone();
-        match self.canonical(&mut canonical) {
-            Ok(()) => self.run(at, pos, &canonical),
-            Err(refusal) => match self.known(at, command) {
-                Some(known) => self.again(known),
-                None => {
-                    let outcome = Err(refusal);
-                    self.remember((at, pos), fingerprint::of(&command.body), command, &outcome);
-                    outcome
-                }
-            },
-        }
+        let ctx = ApplyContext { at, pos, fingerprint: 0 };
+        let outcome = if command.body.is_upkeep() {
+            self.decide(ctx, command.id.into(), &command.body)
+        } else if again {
+            self.to_canonical(command)
+                .and_then(|command| self.decide(ctx, command.id.into(), &command.body))
+        } else {
+            self.run(at, pos, command)
+        };
+        self.spill(Timestamp::default());
+        outcome
     }
 
-    pub(in crate::seat_map) fn check_canonical(&self, at: Timestamp, command: &Command) -> Check {
-        if command.body.is_upkeep() {
-            return Check::Propose;
+    #[inline]
+    pub(super) fn to_canonical<'a>(
+        &self,
+        command: &'a Command,
+    ) -> Result<Cow<'a, Command>, Refusal> {
+        let mut command = Cow::Borrowed(command);
+        if !canonical::is_canonical(&command.body) {
+            self.canonical(command.to_mut())?;
         }
-        if let Some((position, outcome)) = self.known(at, command)
-            && !planted(Mutant::LooksAtTheSeatFirst)
-        {
-            return Check::Known(position, outcome);
-        }
-        let Err(refusal) = self.refuse(at, command.id, &command.body) else {
-            return Check::Propose;
-        };
-        let counts = refusal.rests_on_counts();
-        let lost_money = matches!(command.body, CommandBody::Confirm(_))
-            && (counts || matches!(refusal, Refusal::HoldLost { .. }));
-        let due = self.deadlines.earliest().is_some_and(|deadline| deadline <= at);
-        if lost_money || due && counts { Check::Propose } else { Check::Refuse(refusal) }
+        Ok(command)
     }
 
     /// Runs a command's checks without applying it.
@@ -126,13 +122,16 @@ impl SeatMap {
         id: CommandId,
         body: &CommandBody,
     ) -> Result<(), Refusal> {
-        match body {
+        let options = body.options();
+        match body.base() {
             CommandBody::Open(_) => Err(Refusal::TripExists),
             CommandBody::Hold(hold) => {
-                hold::check(self, at, hold.seats.numbers(), &hold::request(hold))
+                hold::check(self, at, hold.seats.numbers(), &hold::request(hold, options))
             }
-            CommandBody::HoldBest(best) => hold_best::check(self, at, best).map(drop),
-            CommandBody::HoldQuantity(hold) => hold_quantity::check(self, at, hold).map(drop),
+            CommandBody::HoldBest(best) => hold_best::check(self, at, best, options).map(drop),
+            CommandBody::HoldQuantity(hold) => {
+                hold_quantity::check(self, at, hold, options).map(drop)
+            }
             CommandBody::Extend(extend) => extend::check(self, at, extend).map(drop),
             CommandBody::BeginPayment(payment) => payment::check(self, at, payment).map(drop),
             CommandBody::Confirm(confirm) => confirm::check(self, at, confirm).map(drop),
@@ -145,11 +144,13 @@ impl SeatMap {
             CommandBody::Expire | CommandBody::Forget { .. } => Ok(()),
             CommandBody::ExpireNow(expire) => expire::check(self, at, expire),
             CommandBody::Batch(commands) => check_batch_shape(id, commands),
-            CommandBody::WithOptions(with) => self.refuse(at, id, &with.base),
+            // These are rare and can be costly, so only apply checks them.
+            CommandBody::Manage(_) => Ok(()),
+            CommandBody::WithOptions(_) => unreachable!("options do not nest"),
         }
     }
 
-    /// Deduplicates and applies a canonical command, then records its outcome.
+    /// Deduplicates and applies a command, then records its outcome.
     pub(in crate::seat_map) fn run(
         &mut self,
         at: Timestamp,
@@ -159,19 +160,32 @@ impl SeatMap {
         if let Some(known) = self.known(at, command) {
             return self.again(known);
         }
-        let ctx = ApplyContext { at, pos, fingerprint: fingerprint::of(&command.body) };
-        let outcome = self.decide(ctx, command.id.into(), &command.body);
-        self.remember((at, pos), ctx.fingerprint, command, &outcome);
+        let canonical = self.to_canonical(command);
+        let ctx = ApplyContext {
+            at,
+            pos,
+            fingerprint: fingerprint::of(&canonical.as_deref().unwrap_or(command).body),
+        };
+        let outcome = canonical.and_then(|canonical| {
+            let is_batch = matches!(command.body, CommandBody::Batch(_));
+            self.decide(
+                ctx,
+                command.id.into(),
+                if is_batch { &command.body } else { &canonical.body },
+            )
+        });
+        self.remember(ctx, command, &outcome);
         outcome
     }
 
     /// Dispatches a new command to its handler.
     fn decide(&mut self, ctx: ApplyContext, id: HoldId, body: &CommandBody) -> Outcome {
-        match body {
+        let options = body.options();
+        match body.base() {
             CommandBody::Open(_) => Err(Refusal::TripExists),
-            CommandBody::Hold(hold) => hold::apply(self, ctx, id, hold),
-            CommandBody::HoldBest(best) => hold_best::apply(self, ctx, id, best),
-            CommandBody::HoldQuantity(hold) => hold_quantity::apply(self, ctx, id, hold),
+            CommandBody::Hold(hold) => hold::apply(self, ctx, id, hold, options),
+            CommandBody::HoldBest(best) => hold_best::apply(self, ctx, id, best, options),
+            CommandBody::HoldQuantity(hold) => hold_quantity::apply(self, ctx, id, hold, options),
             CommandBody::Extend(extend) => extend::apply(self, ctx, extend),
             CommandBody::BeginPayment(payment) => payment::apply(self, ctx, payment),
             CommandBody::Confirm(confirm) => confirm::apply(self, ctx, confirm),
@@ -183,14 +197,27 @@ impl SeatMap {
             CommandBody::Freeze => sales::freeze(self, ctx),
             CommandBody::Thaw => sales::thaw(self, ctx),
             CommandBody::CloseSales => sales::close(self, ctx),
-            CommandBody::Expire | CommandBody::Forget { .. } => Ok(Reply::Expired { count: 0 }),
+            CommandBody::Expire => Ok(Reply::Expired { count: self.swept }),
+            CommandBody::Forget { before } => expire::forget(self, *before),
             CommandBody::ExpireNow(expire) => expire::apply(self, ctx, expire),
             CommandBody::Batch(commands) => batch::apply(self, ctx, id.into(), commands),
-            CommandBody::WithOptions(with) => {
-                let reply = self.decide(ctx, id, &with.base)?;
-                self.set_options(id, &with.options);
-                Ok(reply)
+            CommandBody::Manage(manage) => {
+                let receipt = self.manage(ctx, manage)?;
+                Ok(Reply::Managed(Receipt { version: self.version, ..receipt }))
             }
+            CommandBody::WithOptions(_) => unreachable!("options do not nest"),
+        }
+    }
+
+    fn manage(&mut self, ctx: ApplyContext, manage: &Manage) -> Result<Receipt, Refusal> {
+        match manage {
+            Manage::Open(..) => Err(Refusal::TripExists),
+            Manage::Update(update) => update::apply(self, ctx, update),
+            Manage::CancelTrip => Ok(lifecycle::cancel(self, ctx)),
+            Manage::Delete { archive, force } => lifecycle::delete(self, ctx, *archive, *force),
+            Manage::ArchiveIfDue => lifecycle::archive_if_due(self, ctx),
+            Manage::SetChannel(spec) => channel::set(self, ctx, spec),
+            Manage::Transfer(transfer) => transfer::apply(self, ctx, transfer),
         }
     }
 }

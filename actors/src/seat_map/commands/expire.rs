@@ -53,3 +53,30 @@ pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, expire: &ExpireNow) ->
     }
     Ok(Reply::Expired { count: sweep(map, ctx.at, ctx.pos) })
 }
+
+/// Adds the outage time since the trip's previous command to its live holds.
+#[inline]
+pub(super) fn credit_outage(map: &mut SeatMap) {
+    let credit_ms = map.settings.outage_ms.saturating_sub(map.outage_ms);
+    if credit_ms == 0 {
+        return;
+    }
+    map.outage_ms += credit_ms;
+    for slot in map.deadlines.slots().collect::<Vec<_>>() {
+        let record = map.registry.record_mut(slot);
+        record.ext.outage_ms =
+            record.ext.outage_ms.saturating_add(credit_ms.try_into().unwrap_or(u32::MAX));
+        let deadline = record.deadline.plus_ms(credit_ms);
+        map.set_deadline(slot, deadline);
+    }
+}
+
+/// Moves idempotency entries out of memory. Before cluster version 3 they are dropped.
+pub(super) fn forget(map: &mut SeatMap, before: Timestamp) -> Outcome {
+    if map.is_v3() {
+        map.spill(before);
+    } else {
+        map.registry.forget_before(before, map.clock);
+    }
+    Ok(Reply::Expired { count: map.swept })
+}

@@ -4,7 +4,9 @@ use mutants::{Mutant, planted};
 use proto::ids::{BuyerId, HoldId, Legs, Timestamp};
 
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
-use crate::seat_map::model::{ChangeKind, Grant, HoldState, Outcome, Places, Refusal, Reply};
+use crate::seat_map::model::{
+    ChangeKind, Extra, Grant, HoldOptions, HoldState, Outcome, Places, Refusal, Reply,
+};
 use crate::seat_map::state::mutations::NewRecord;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -18,6 +20,8 @@ pub(super) struct GrantRequest<'a> {
     pub(super) legs: Legs,
     /// TTL in milliseconds.
     pub(super) ttl_ms: u64,
+    /// Reference, channel and entitlements.
+    pub(super) options: &'a HoldOptions,
 }
 
 /// Refuses a quantity that is out of range.
@@ -43,7 +47,10 @@ pub(super) fn check(
     }
     check_ttl(map, request.ttl_ms)?;
     let terms = &map.terms;
-    if map.closed || terms.sale_closes_at <= at {
+    if map.closed
+        || terms.sale_closes_at <= at
+        || map.policy.close_at_departure && has_departed(map, at, request.legs)
+    {
         return Err(Refusal::SaleClosed);
     }
     if terms.sale_opens_at > at {
@@ -59,8 +66,17 @@ pub(super) fn check(
     check_buyer(map, request.buyer, request.quantity)
 }
 
+/// A stop without a time counts as left at the next known one.
+fn has_departed(map: &SeatMap, at: Timestamp, legs: Legs) -> bool {
+    let mut stops = map.open.stops[usize::from(legs.from())..].iter();
+    let departure = stops.find_map(|stop| stop.departs_at.or(stop.arrives_at));
+    departure.is_some_and(|time| {
+        time.as_unix_ms().saturating_add_signed(map.policy.close_offset_ms) <= at.as_unix_ms()
+    })
+}
+
 /// Refuses to board or alight where that is not possible.
-fn check_stops(map: &SeatMap, legs: Legs) -> Result<(), Refusal> {
+pub(super) fn check_stops(map: &SeatMap, legs: Legs) -> Result<(), Refusal> {
     let stops = &map.open.stops;
     if !stops[usize::from(legs.from())].boarding {
         return Err(Refusal::NoBoarding { stop: legs.from() });
@@ -115,7 +131,9 @@ pub(super) fn hold(
 ) -> Outcome {
     let ttl_ms = u32::try_from(request.ttl_ms).expect("a TTL is at most one day");
     let (buyer, legs, state) = (request.buyer, request.legs, HoldState::Held);
-    let new = NewRecord { id, buyer, places: &places, legs, state, ttl_ms, extra: None };
+    let extra = (!request.options.is_empty())
+        .then(|| Box::new(Extra { options: request.options.clone(), ..Extra::default() }));
+    let new = NewRecord { id, buyer, places: &places, legs, state, ttl_ms, extra };
     map.admit(ctx, new, ChangeKind::Held);
     let expires_at = ctx.at.plus_ms(request.ttl_ms);
     Ok(Reply::Held(Grant { hold: id, fence: ctx.pos.into(), expires_at, legs, places }))

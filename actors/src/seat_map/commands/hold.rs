@@ -1,11 +1,12 @@
 //! Hold: atomically holds the specified seats.
 
-use proto::ids::{HoldId, SeatNo, Timestamp};
+use proto::ids::{HoldId, Timestamp};
 
+use super::channel::Access;
 use super::grant::GrantRequest;
-use super::{conflicts, grant};
+use super::{conflicts, entitlement, grant};
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
-use crate::seat_map::model::{Hold, Outcome, Places, Refusal};
+use crate::seat_map::model::{Hold, HoldOptions, Outcome, Places, Refusal, SeatList};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Checks the seats, quantity, common hold rules and availability.
@@ -13,25 +14,40 @@ use crate::seat_map::state::{ApplyContext, SeatMap};
 pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
-    seats: &[SeatNo],
+    seats: &SeatList,
     request: &GrantRequest<'_>,
 ) -> Result<(), Refusal> {
     conflicts::check_known(map, seats)?;
     grant::check_quantity(request.quantity, MAX_SEATS_PER_HOLD)?;
     grant::check(map, at, request)?;
-    conflicts::check_free(map, at, seats, request.legs)
+    let access = Access::new(map, at, &request.options.channel)?;
+    entitlement::check(map, request.into(), seats)?;
+    conflicts::check_free(map, access, seats, request.legs)?;
+    access.check_seats(seats, &[], request.legs)
 }
 
 /// Holds the seats.
-pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, id: HoldId, hold: &Hold) -> Outcome {
-    let request = request(hold);
+pub(super) fn apply(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    id: HoldId,
+    hold: &Hold,
+    options: &HoldOptions,
+) -> Outcome {
+    let request = request(hold, options);
     check(map, ctx.at, hold.seats.numbers(), &request)?;
     let places = Places::Seats(hold.seats.numbers().clone());
     grant::hold(map, ctx, id, &request, places)
 }
 
 #[inline]
-pub(super) fn request(hold: &Hold) -> GrantRequest<'_> {
+pub(super) fn request<'a>(hold: &'a Hold, options: &'a HoldOptions) -> GrantRequest<'a> {
     let quantity = u32::try_from(hold.seats.numbers().len()).unwrap_or(u32::MAX);
-    GrantRequest { buyer: &hold.buyer, quantity, legs: hold.legs.legs(), ttl_ms: hold.ttl_ms }
+    GrantRequest {
+        buyer: &hold.buyer,
+        quantity,
+        legs: hold.legs.legs(),
+        ttl_ms: hold.ttl_ms,
+        options,
+    }
 }

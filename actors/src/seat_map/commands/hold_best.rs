@@ -1,16 +1,24 @@
 //! HoldBest: atomically holds the best available seats.
 
-use proto::ids::{HoldId, Timestamp, ZoneNo};
+use proto::ids::{HoldId, SeatNo, Timestamp, ZoneNo};
 
-use super::choose::Miss;
+use super::channel::Access;
+use super::choose::{Miss, Search};
 use super::grant::GrantRequest;
-use super::{choose, grant};
+use super::{choose, entitlement, grant, together};
 use crate::seat_map::model::limits::MAX_BEST_QUANTITY;
-use crate::seat_map::model::{Adjacent, HoldBest, Outcome, Places, Refusal, SeatList, ZoneKind};
+use crate::seat_map::model::{
+    Adjacent, HoldBest, HoldOptions, Outcome, Places, Refusal, RejectionCode, SeatList, ZoneKind,
+};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Checks the zone, quantity and common hold rules. Returns the selected seats.
-pub(super) fn check(map: &SeatMap, at: Timestamp, best: &HoldBest) -> Result<SeatList, Refusal> {
+pub(super) fn check(
+    map: &SeatMap,
+    at: Timestamp,
+    best: &HoldBest,
+    options: &HoldOptions,
+) -> Result<SeatList, Refusal> {
     let zone = best.zone.as_ref().map(|zone| zone.number());
     if let Some(zone) = zone {
         map.check_zone(zone)?;
@@ -19,19 +27,42 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, best: &HoldBest) -> Result<Sea
         }
     }
     grant::check_quantity(best.quantity, MAX_BEST_QUANTITY)?;
-    grant::check(map, at, &request(best))?;
-    choose(map, best, zone)
+    let request = request(best, options);
+    grant::check(map, at, &request)?;
+    let (access, party) = (Access::new(map, at, &options.channel)?, (&request).into());
+    let missing = entitlement::missing(map, party);
+    if !best.required.shared_with(missing).is_empty() {
+        return Err(RejectionCode::NotEntitled.because("the required seats need an entitlement"));
+    }
+    let best = &HoldBest { avoided: best.avoided | missing, ..best.clone() };
+    let seats = choose(map, best, zone, access, &|seat| access.allows(seat))?;
+    let Err(refusal) = entitlement::check(map, party, &seats) else { return Ok(seats) };
+    let allowed =
+        |seat| access.allows(seat) && !entitlement::is_lone_companion(map, party, seat, &[]);
+    choose(map, best, zone, access, &allowed).or(Err(refusal))
 }
 
 /// Holds the seats chosen.
-pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, id: HoldId, best: &HoldBest) -> Outcome {
-    let seats = check(map, ctx.at, best)?;
-    grant::hold(map, ctx, id, &request(best), Places::Seats(seats))
+pub(super) fn apply(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    id: HoldId,
+    best: &HoldBest,
+    options: &HoldOptions,
+) -> Outcome {
+    let seats = check(map, ctx.at, best, options)?;
+    grant::hold(map, ctx, id, &request(best, options), Places::Seats(seats))
 }
 
-/// Searches the requested zone, or all numbered zones. Prefers the first with adjacent seats; if
-/// adjacency is optional, falls back to the first with enough seats.
-fn choose(map: &SeatMap, best: &HoldBest, zone: Option<ZoneNo>) -> Result<SeatList, Refusal> {
+/// Searches the requested zone, or all numbered zones. Adjacent seats come first, then preferences
+/// and ranks, then the order of zones. Before cluster version 3 the first zone that fits is taken.
+fn choose(
+    map: &SeatMap,
+    best: &HoldBest,
+    zone: Option<ZoneNo>,
+    access: Access<'_>,
+    allowed: &dyn Fn(SeatNo) -> bool,
+) -> Result<SeatList, Refusal> {
     let requested = best.quantity;
     let zones = map.terms.layout.zones();
     let numbered = (0..).map(ZoneNo::new).zip(zones).filter(|(_, z)| z.kind == ZoneKind::Numbered);
@@ -40,14 +71,29 @@ fn choose(map: &SeatMap, best: &HoldBest, zone: Option<ZoneNo>) -> Result<SeatLi
         None => numbered.map(|(zone, _)| zone).collect(),
     };
     let mut nearest = Miss { available: 0, longest: 0 };
-    for &zone in &candidates {
-        match choose::side_by_side(map, best, zone) {
-            Ok(seats) => return Ok(seats),
+    let (mut adjacent, mut roomy) = (Vec::new(), Vec::new());
+    for zone in candidates {
+        let (search, available) =
+            (Search::new(map, best, zone, allowed), access.available(zone, best.legs.legs()));
+        let found = if available < requested {
+            Err(Miss { available, longest: 0 })
+        } else {
+            choose::side_by_side(&search)
+        };
+        match found {
+            Ok(((unmet, rank, ..), seats)) if (unmet, rank) == (0, 0) || !map.is_v3() => {
+                return Ok(seats);
+            }
+            Ok(((unmet, rank, ..), seats)) => adjacent.push(((unmet, rank), seats)),
             Err(miss) => {
                 nearest.available = nearest.available.max(miss.available);
                 nearest.longest = nearest.longest.max(miss.longest);
+                roomy.extend((miss.available >= requested).then_some(search));
             }
         }
+    }
+    if let Some((_, seats)) = adjacent.into_iter().min_by_key(|(score, _)| *score) {
+        return Ok(seats);
     }
     if nearest.available < requested {
         let available = nearest.available;
@@ -56,15 +102,24 @@ fn choose(map: &SeatMap, best: &HoldBest, zone: Option<ZoneNo>) -> Result<SeatLi
     if best.adjacent == Adjacent::Required {
         return Err(Refusal::NotAdjacent { requested, longest: nearest.longest });
     }
-    let pieces = candidates.iter().find_map(|&zone| choose::in_pieces(map, best, zone));
+    let pieces = if map.is_v3() {
+        roomy
+            .iter()
+            .filter_map(|search| together::closest(search, roomy.len()))
+            .min_by_key(|(cost, _)| cost.across_zones())
+            .map(|(_, seats)| seats)
+    } else {
+        roomy.into_iter().find_map(choose::in_pieces)
+    };
     Ok(pieces.expect("a zone has enough seats, as counted above"))
 }
 
-fn request(best: &HoldBest) -> GrantRequest<'_> {
+fn request<'a>(best: &'a HoldBest, options: &'a HoldOptions) -> GrantRequest<'a> {
     GrantRequest {
         buyer: &best.buyer,
         quantity: best.quantity,
         legs: best.legs.legs(),
         ttl_ms: best.ttl_ms,
+        options,
     }
 }

@@ -1,21 +1,27 @@
 //! HoldQuantity: places of a general-admission zone, all or none.
 
-use proto::ids::{HoldId, Legs, Timestamp, ZoneNo};
+use proto::ids::{HoldId, Timestamp, ZoneNo};
 
+use super::channel::Access;
 use super::grant;
 use super::grant::GrantRequest;
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
-use crate::seat_map::model::{HoldQuantity, Outcome, Places, Refusal, ZoneKind};
+use crate::seat_map::model::{HoldOptions, HoldQuantity, Outcome, Places, Refusal, ZoneKind};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Checks the zone, quantity, common hold rules and availability.
-pub(super) fn check(map: &SeatMap, at: Timestamp, hold: &HoldQuantity) -> Result<Places, Refusal> {
+pub(super) fn check(
+    map: &SeatMap,
+    at: Timestamp,
+    hold: &HoldQuantity,
+    options: &HoldOptions,
+) -> Result<Places, Refusal> {
     let zone = hold.zone.number();
-    let request = request(hold);
+    let request = request(hold, options);
     check_kind(map, zone)?;
     grant::check_quantity(request.quantity, MAX_SEATS_PER_HOLD)?;
     grant::check(map, at, &request)?;
-    check_stock(map, zone, request.legs, request.quantity)?;
+    Access::new(map, at, &options.channel)?.check_quantity(zone, request.legs, request.quantity)?;
     Ok(Places::Quantity { zone, count: hold.quantity })
 }
 
@@ -25,9 +31,10 @@ pub(super) fn apply(
     ctx: ApplyContext,
     id: HoldId,
     hold: &HoldQuantity,
+    options: &HoldOptions,
 ) -> Outcome {
-    let places = check(map, ctx.at, hold)?;
-    grant::hold(map, ctx, id, &request(hold), places)
+    let places = check(map, ctx.at, hold, options)?;
+    grant::hold(map, ctx, id, &request(hold, options), places)
 }
 
 /// Refuses a zone that does not exist or is sold by seat.
@@ -39,25 +46,12 @@ pub(super) fn check_kind(map: &SeatMap, zone: ZoneNo) -> Result<(), Refusal> {
     }
 }
 
-/// Refuses more places than are free on every one of the legs.
-pub(super) fn check_stock(
-    map: &SeatMap,
-    zone: ZoneNo,
-    legs: Legs,
-    requested: u32,
-) -> Result<(), Refusal> {
-    let available = map.terms.layout.capacity(zone) - map.counters.most_taken(zone, legs);
-    if requested > available {
-        return Err(Refusal::InsufficientStock { zone: Some(zone), requested, available });
-    }
-    Ok(())
-}
-
-fn request(hold: &HoldQuantity) -> GrantRequest<'_> {
+fn request<'a>(hold: &'a HoldQuantity, options: &'a HoldOptions) -> GrantRequest<'a> {
     GrantRequest {
         buyer: &hold.buyer,
         quantity: hold.quantity,
         legs: hold.legs.legs(),
         ttl_ms: hold.ttl_ms,
+        options,
     }
 }

@@ -37,6 +37,9 @@ pub(super) fn find(
 
 /// Builds `HoldExpired` with the fences of the seats' current owners.
 pub(super) fn expired(map: &SeatMap, at: Timestamp, record: &Record) -> Refusal {
-    let winners = conflicts::winners(map, at, record.places.seats(), record.legs);
+    let winners = map
+        .renumber(record)
+        .map(|record| conflicts::winners(map, at, record.places.seats(), record.legs))
+        .unwrap_or_default();
     Refusal::HoldExpired { expired_at: record.deadline, winners }
 }

@@ -27,8 +27,8 @@ pub(super) fn check(
 pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, payment: &BeginPayment) -> Outcome {
     let (slot, expires_at) = check(map, ctx.at, payment)?;
     map.set_deadline(slot, expires_at);
-    map.reclass(slot, HoldState::Paying);
     let places = map.registry.record(slot).places.clone();
     map.record_change(ctx.at, ctx.pos, ChangeKind::Paying, slot, places);
+    map.reclass(slot, HoldState::Paying);
     Ok(Reply::Paying { hold: payment.hold, expires_at })
 }

@@ -2,9 +2,10 @@
 //! hold gets a new fence.
 
 use mutants::{Mutant, planted};
-use proto::ids::{SeatNo, Timestamp};
+use proto::ids::Timestamp;
 
-use super::{cancel, confirm, conflicts, lookup};
+use super::channel::Access;
+use super::{cancel, confirm, conflicts, entitlement, lookup, transfer};
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
 use crate::seat_map::model::{
     ChangeKind, HoldState, Outcome, Part, Places, Refusal, Reply, SeatList, Swap,
@@ -30,8 +31,16 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, swap: &Swap) -> Result<u32, Re
     if state == HoldState::Expired {
         return Err(lookup::expired(map, at, &record));
     }
-    cancel::part_of(&record, &Part::Seats(swap.give.clone()))?;
-    conflicts::check_free(map, at, take, record.legs)?;
+    let given = cancel::part_of(&record, &Part::Seats(swap.give.clone()))?;
+    transfer::check_history(&record)?;
+    let access = Access::of(map, at, &record);
+    conflicts::check_free(map, access, take, record.legs)?;
+    entitlement::check_record(
+        map,
+        &record,
+        record.places.without(&given).with(&Places::Seats(take.clone())).seats(),
+    )?;
+    access.check_seats(take, give, record.legs)?;
     Ok(slot)
 }
 
@@ -45,10 +54,8 @@ pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, swap: &Swap) -> Outcom
     map.take_places(slot, &Places::Seats(take.clone()));
     let record = map.registry.record_mut(slot);
     record.keep_first_grant();
-    let stay = record.places.seats().iter().filter(|seat| give.binary_search(seat).is_err());
-    let mut seats: Vec<SeatNo> = stay.chain(take).copied().collect();
-    seats.sort_unstable();
-    record.places = Places::Seats(seats.into());
+    record.places =
+        record.places.without(&Places::Seats(give.clone())).with(&Places::Seats(take.clone()));
     record.fence = ctx.pos.into();
     let reply = Reply::Swapped(record.grant());
     map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedOut, slot, Places::Seats(give.clone()));

@@ -6,8 +6,13 @@
 use proto::ids::CommandId;
 
 use super::command::{Command, CommandBody, Part, Seats, Stock, ZoneRef};
-use super::limits::{MAX_BATCH, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND, MAX_ZONE_NAME_BYTES};
-use super::refusal::{BatchFault, Refusal, SeatRef};
+use super::limits::{
+    MAX_BATCH, MAX_CHANNEL_NAME_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND,
+    MAX_ZONE_NAME_BYTES,
+};
+use super::manage::{Channel, Manage, Update};
+use super::open::{check_stops, check_title};
+use super::refusal::{BatchFault, Refusal, RejectionCode, SeatRef};
 
 impl Command {
     /// Checks that the command is within the log decoder's limits. No trip would accept one that
@@ -33,6 +38,7 @@ fn check_body(id: CommandId, body: &CommandBody) -> Result<(), Refusal> {
             Stock::Seats(seats) => check_seats(seats),
             Stock::Quantity { zone, .. } => check_zone(zone),
         },
+        CommandBody::Manage(manage) => check_manage(manage),
         CommandBody::Batch(commands) => check_batch(id, commands),
         CommandBody::WithOptions(with) => check_body(id, &with.base),
         CommandBody::Extend(_)
@@ -46,6 +52,37 @@ fn check_body(id: CommandId, body: &CommandBody) -> Result<(), Refusal> {
         | CommandBody::Forget { .. }
         | CommandBody::ExpireNow(_) => Ok(()),
     }
+}
+
+fn check_manage(manage: &Manage) -> Result<(), Refusal> {
+    match manage {
+        Manage::Open(open, policy) => Ok(open.check().and(policy.check())?),
+        Manage::Update(update) => check_update(update),
+        Manage::SetChannel(channel) => check_channel(channel),
+        Manage::CancelTrip | Manage::Delete { .. } | Manage::ArchiveIfDue | Manage::Transfer(_) => {
+            Ok(())
+        }
+    }
+}
+
+fn check_update(update: &Update) -> Result<(), Refusal> {
+    update.title.as_deref().map_or(Ok(()), check_title)?;
+    Ok(update.stops.as_deref().map_or(Ok(()), check_stops)?)
+}
+
+pub(crate) fn check_channel(channel: &Channel) -> Result<(), Refusal> {
+    let Channel { name, seats, zone, quota, release_at_ms: _ } = channel;
+    let needs =
+        if !(1..=MAX_CHANNEL_NAME_BYTES).contains(&name.len()) || name.contains(char::is_control) {
+            format!("a name of 1 to {MAX_CHANNEL_NAME_BYTES} bytes without control characters")
+        } else if zone.is_empty() != (*quota == 0) || !seats.is_empty() && *quota > 0 {
+            "either seats, or a zone and a quota".to_owned()
+        } else if seats.len() > MAX_SEATS_PER_COMMAND {
+            format!("at most {MAX_SEATS_PER_COMMAND} seats")
+        } else {
+            return Ok(());
+        };
+    Err(RejectionCode::InvalidArgument.because(format!("a channel must have {needs}")))
 }
 
 fn check_batch(id: CommandId, commands: &[Command]) -> Result<(), Refusal> {
@@ -88,7 +125,10 @@ pub(crate) fn check_batch_shape(id: CommandId, commands: &[Command]) -> Result<(
         return Err(Refusal::BatchInvalid(BatchFault::Size { commands }));
     }
     for (place, command) in (0..).zip(commands) {
-        let whole = matches!(command.body, CommandBody::Open(_) | CommandBody::Batch(_));
+        let whole = matches!(
+            command.body,
+            CommandBody::Open(_) | CommandBody::Batch(_) | CommandBody::Manage(_)
+        );
         if whole || command.body.is_upkeep() {
             return Err(Refusal::BatchInvalid(BatchFault::NotAllowed { place }));
         }

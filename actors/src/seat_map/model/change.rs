@@ -1,7 +1,13 @@
 //! Change records of a trip.
 
+use std::sync::Arc;
+
 use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp};
 
+use super::manage::TripPolicy;
+use super::open::Open;
+use super::options::HoldOptions;
+use super::refusal::Class;
 use super::reply::Places;
 
 /// One change of a trip.
@@ -25,7 +31,7 @@ pub struct Change {
     pub places: Places,
 }
 
-/// The kind of change.
+/// The kind of change. Discriminants are stored, so new variants go last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeKind {
     /// The trip went on sale.
@@ -60,4 +66,64 @@ pub enum ChangeKind {
     Thawed,
     /// Sales were permanently closed.
     SalesClosed,
+    /// The definition or the channels changed. Seats and legs may have new numbers.
+    Updated,
+    /// The trip was cancelled. A change for each hold, booking and block follows.
+    TripCancelled,
+    /// A booking got a new buyer.
+    Transferred,
+    /// The trip, or a booking that stood at that time, was archived.
+    Archived,
+    /// The trip was deleted.
+    Deleted,
+}
+
+impl ChangeKind {
+    /// The inverse of `kind as u32`.
+    pub(crate) fn from_number(number: u32) -> Option<Self> {
+        use ChangeKind::*;
+        let all = [
+            Opened,
+            Held,
+            Extended,
+            Paying,
+            Confirmed,
+            Reacquired,
+            Released,
+            Expired,
+            Cancelled,
+            SwappedOut,
+            SwappedIn,
+            Blocked,
+            Unblocked,
+            Frozen,
+            Thawed,
+            SalesClosed,
+            Updated,
+            TripCancelled,
+            Transferred,
+            Archived,
+            Deleted,
+        ];
+        all.into_iter().find(|&kind| kind as u32 == number)
+    }
+}
+
+/// What the change feed stores beside a [`Change`].
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ChangeDetail {
+    /// The class of the hold before the change.
+    pub(crate) before: Option<Class>,
+    pub(crate) options: Option<Box<HoldOptions>>,
+    /// The definition that an update replaced.
+    pub(crate) replaced: Option<Box<Replaced>>,
+}
+
+/// A trip's definition before an update.
+#[derive(Clone, Debug)]
+pub(crate) struct Replaced {
+    pub(crate) open: Arc<Open>,
+    pub(crate) policy: TripPolicy,
+    /// The new index of each stop; `None` if it was removed.
+    pub(crate) stops: Vec<Option<u16>>,
 }

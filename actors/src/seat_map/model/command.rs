@@ -6,6 +6,7 @@ use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, Timestamp, Zon
 
 use super::attributes::Attributes;
 use super::limits::MAX_NOTE_BYTES;
+use super::manage::{Manage, TripPolicy};
 use super::open::{LatePolicy, Open};
 use super::options::{HoldOptions, InvalidOption};
 use super::version::ClusterVersion;
@@ -59,8 +60,8 @@ pub enum CommandBody {
     CloseSales,
     /// Expire everything due at the command's log time. Not deduplicated.
     Expire,
-    /// Expire due holds and evict idempotency entries that finished before a cutoff and are at
-    /// least [`MIN_REMEMBER_MS`](super::limits::MIN_REMEMBER_MS) old. Not deduplicated.
+    /// Expire due holds, and move idempotency entries that finished before a cutoff out of memory.
+    /// Not deduplicated.
     Forget {
         /// The cutoff, in log time.
         before: Timestamp,
@@ -71,6 +72,8 @@ pub enum CommandBody {
     Batch(Vec<Command>),
     /// A hold of any kind with optional fields; see [`CommandBody::with_options`].
     WithOptions(Box<WithOptions>),
+    /// A management command.
+    Manage(Box<Manage>),
 }
 
 /// A hold command and its validated, non-empty options.
@@ -99,9 +102,38 @@ impl CommandBody {
         if let Self::WithOptions(with) = self { &with.base } else { self }
     }
 
+    /// The options of a hold; empty for other commands.
+    pub(crate) fn options(&self) -> &HoldOptions {
+        if let Self::WithOptions(with) = self { &with.options } else { HoldOptions::NONE }
+    }
+
+    /// The management command, if this is one.
+    pub fn manage(&self) -> Option<&Manage> {
+        if let Self::Manage(manage) = self { Some(manage) } else { None }
+    }
+
+    /// The definition, if the command opens a trip.
+    pub fn opens(&self) -> Option<(&Arc<Open>, TripPolicy)> {
+        match (self, self.manage()) {
+            (Self::Open(open), _) => Some((open, TripPolicy::default())),
+            (_, Some(Manage::Open(open, policy))) => Some((open, *policy)),
+            _ => None,
+        }
+    }
+
+    /// Whether the command creates a hold, alone or in a batch.
+    pub(crate) fn creates_hold(&self) -> bool {
+        match self.base() {
+            Self::Batch(commands) => commands.iter().any(|command| command.body.creates_hold()),
+            base => matches!(base, Self::Hold(_) | Self::HoldBest(_) | Self::HoldQuantity(_)),
+        }
+    }
+
     /// The lowest cluster version at which the command may be logged.
     pub fn min_version(&self) -> ClusterVersion {
         match self {
+            Self::Manage(_) => ClusterVersion::V3,
+            Self::Open(open) if open.layout.is_ranked() => ClusterVersion::V3,
             Self::Open(_)
             | Self::Hold(_)
             | Self::HoldBest(_)
@@ -130,6 +162,7 @@ impl CommandBody {
     /// Whether this is shard maintenance, which has no waiting client and is not deduplicated.
     pub fn is_upkeep(&self) -> bool {
         matches!(self, Self::Expire | Self::Forget { .. })
+            || matches!(self.manage(), Some(Manage::ArchiveIfDue))
     }
 }
 
@@ -160,7 +193,7 @@ pub struct HoldBest {
     pub buyer: BuyerId,
     /// How many seats: 1 to [`super::limits::MAX_BEST_QUANTITY`].
     pub quantity: u32,
-    /// The zone, or `None` for the first numbered zone that fits. A party never spans zones.
+    /// The zone, or `None` for the best numbered zone that fits. A party never spans zones.
     pub zone: Option<ZoneRef>,
     /// Attributes that every seat must have.
     pub required: Attributes,
@@ -340,7 +373,7 @@ impl Span {
 pub enum Adjacent {
     /// Side by side or refused.
     Required,
-    /// Side by side if possible, else in as few pieces as possible.
+    /// Side by side if possible, else as close together as possible.
     Preferred,
 }
 
@@ -395,6 +428,10 @@ pub(crate) fn hold_of(body: &CommandBody) -> Option<HoldId> {
         CommandBody::Cancel(cancel) => Some(cancel.hold),
         CommandBody::Swap(swap) => Some(swap.hold),
         CommandBody::Unblock(unblock) => Some(unblock.block),
+        CommandBody::Manage(manage) => match &**manage {
+            Manage::Transfer(transfer) => Some(transfer.hold),
+            _ => None,
+        },
         _ => None,
     }
 }

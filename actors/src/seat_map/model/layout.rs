@@ -1,16 +1,19 @@
 //! A layout: the static geometry that all trips with the same vehicle or hall share.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
 
 use hashbrown::HashTable;
 use proto::fields::put_varint;
 use proto::ids::{SeatNo, ZoneNo};
+use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use super::attributes::Attributes;
 use super::layout_check;
 use super::layout_check::LayoutFault;
+use super::reply::Places;
 
 /// An unvalidated layout, the input to [`Layout::new`].
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -126,6 +129,11 @@ pub struct Layout {
     zone_of: Box<[ZoneNo]>,
     zones: Box<[ZoneIndex]>,
     by_name: HashTable<u32>,
+    /// Seats whose names are not in Unicode NFC, by their normalized names.
+    by_nfc: BTreeMap<String, SeatNo>,
+    /// Each seat's rank, or empty if none has one.
+    ranks: Box<[u16]>,
+    accessible: Box<[SeatNo]>,
     rows_ascend: bool,
     digest: LayoutDigest,
 }
@@ -146,6 +154,13 @@ pub(crate) struct ZoneIndex {
 impl Layout {
     /// Checks a layout and indexes it.
     pub fn new(spec: LayoutSpec) -> Result<Self, LayoutFault> {
+        Self::ranked(spec, Vec::new())
+    }
+
+    /// Like [`Layout::new`], with a rank for each seat. Lower is better, and 0 is unranked.
+    pub fn ranked(spec: LayoutSpec, mut ranks: Vec<u16>) -> Result<Self, LayoutFault> {
+        ranks.resize(spec.seats.len(), 0);
+        let ranks = if ranks.iter().all(|&rank| rank == 0) { Box::default() } else { ranks.into() };
         layout_check::check_sizes(&spec)?;
         layout_check::check_zones(&spec)?;
         let by_name = layout_check::index_names(&spec)?;
@@ -154,10 +169,56 @@ impl Layout {
         let zones = layout_check::index_zones(&spec, &places);
         let in_rows = spec.rows.iter().flatten().flatten();
         let rows_ascend = in_rows.is_sorted();
+        let seats = (0..).map(SeatNo::new).zip(&spec.seats);
+        let accessible = seats
+            .clone()
+            .filter(|(_, seat)| seat.attributes.contains(Attributes::ACCESSIBLE))
+            .map(|(number, _)| number)
+            .collect();
+        let by_nfc = seats
+            .filter(|(_, seat)| !is_nfc(&seat.name))
+            .map(|(number, seat)| (seat.name.nfc().collect(), number))
+            .collect();
+        let digest = LayoutDigest([0; 16]);
+        let mut layout = Self {
+            spec,
+            places,
+            zone_of,
+            zones,
+            by_name,
+            by_nfc,
+            ranks,
+            accessible,
+            rows_ascend,
+            digest,
+        };
         let mut bytes = Vec::new();
-        spec.write_canonical(&mut bytes);
-        let digest = LayoutDigest(xxh3_128(&bytes).to_be_bytes());
-        Ok(Self { spec, places, zone_of, zones, by_name, rows_ascend, digest })
+        layout.write_canonical(&mut bytes);
+        layout.digest = LayoutDigest(xxh3_128(&bytes).to_be_bytes());
+        Ok(layout)
+    }
+
+    /// Appends the stored form. Ranks come first, after a 0 that cannot be a zone count.
+    pub(crate) fn write_canonical(&self, out: &mut Vec<u8>) {
+        if self.is_ranked() {
+            out.push(0);
+            put_varint(self.ranks.len() as u64, out);
+            self.ranks.iter().for_each(|&rank| put_varint(rank.into(), out));
+        }
+        self.spec.write_canonical(out);
+    }
+
+    /// Each seat's rank; empty if the layout ranks none.
+    pub fn ranks(&self) -> &[u16] {
+        &self.ranks
+    }
+
+    pub(crate) fn is_ranked(&self) -> bool {
+        !self.ranks.is_empty()
+    }
+
+    pub(crate) fn accessible_seats(&self) -> &[SeatNo] {
+        &self.accessible
     }
 
     /// The seats in order of their numbers.
@@ -239,6 +300,77 @@ impl Layout {
     pub fn seat_named(&self, name: &str) -> Option<SeatNo> {
         let same = |&seat: &u32| &*self.spec.seats[seat as usize].name == name;
         self.by_name.find(xxh3_64(name.as_bytes()), same).map(|&seat| SeatNo::new(seat))
+    }
+
+    /// The seat of this name, or else of a canonically equivalent one.
+    pub fn find_seat(&self, name: &str) -> Option<SeatNo> {
+        self.seat_named(name).or_else(|| {
+            let name: String = name.nfc().collect();
+            self.seat_named(&name).or_else(|| self.by_nfc.get(&name).copied())
+        })
+    }
+
+    /// The zone of this name, or else of a canonically equivalent one.
+    pub fn find_zone(&self, name: &str) -> Option<ZoneNo> {
+        let mut zones = (0..).map(ZoneNo::new).zip(self.zones());
+        self.zone_named(name)
+            .or_else(|| Some(zones.find(|(_, zone)| zone.name.nfc().eq(name.nfc()))?.0))
+    }
+
+    /// Refuses canonically equivalent names. Stored layouts may have them, so this is separate.
+    pub fn check_equivalent_names(&self) -> Result<(), LayoutFault> {
+        let mut zones = BTreeSet::new();
+        for (zone, spec) in (0..).map(ZoneNo::new).zip(self.zones()) {
+            if !zones.insert(spec.name.nfc().collect::<String>()) {
+                return Err(LayoutFault::BadZone { zone });
+            }
+        }
+        let is_duplicate = |name: &&str| {
+            !is_nfc(name)
+                && self.find_seat(&name.nfc().collect::<String>()) != self.seat_named(name)
+        };
+        let names: Vec<_> = self
+            .seats()
+            .iter()
+            .map(|seat| &*seat.name)
+            .filter(is_duplicate)
+            .map(Box::from)
+            .collect();
+        if names.is_empty() { Ok(()) } else { Err(LayoutFault::DuplicateNames { names }) }
+    }
+
+    /// The places of this layout with the same names, in the same zones, as `places` of `from`.
+    pub(crate) fn same_places(&self, from: &Self, places: &Places) -> Option<Places> {
+        match places {
+            Places::Seats(seats) => {
+                let mut seats: Vec<_> =
+                    seats.iter().map(|&seat| self.same_seat(from, seat)).collect::<Option<_>>()?;
+                seats.sort_unstable();
+                seats.is_sorted_by(|a, b| a < b).then(|| Places::Seats(seats.into()))
+            }
+            Places::Quantity { zone, count } => {
+                Some(Places::Quantity { zone: self.same_zone(from, *zone)?, count: *count })
+            }
+        }
+    }
+
+    /// The seat with the name, zone and restrictions of a seat of `from`.
+    pub(crate) fn same_seat(&self, from: &Self, seat: SeatNo) -> Option<SeatNo> {
+        let old = from.seat(seat)?;
+        let number = self.find_seat(&old.name)?;
+        let new = &self.seats()[number.index()];
+        let [was, is] = [old, new].map(|seat| seat.attributes.shared_with(Attributes::KEPT));
+        let (old_zone, new_zone) = (&from.zone(old.zone)?.name, &self.zone(new.zone)?.name);
+        (was == is && old_zone.nfc().eq(new_zone.nfc())).then_some(number)
+    }
+
+    /// The zone with the name and kind of a zone of `from`.
+    pub(crate) fn same_zone(&self, from: &Self, zone: ZoneNo) -> Option<ZoneNo> {
+        let old = from.zone(zone)?;
+        let number = self.find_zone(&old.name)?;
+        let [was, is] =
+            [old, &self.zones()[number.index()]].map(|zone| zone.kind == ZoneKind::Numbered);
+        (was == is).then_some(number)
     }
 
     /// The zone of this name.

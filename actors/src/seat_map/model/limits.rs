@@ -73,12 +73,12 @@ pub const DEFAULT_HOLD_CAP_MS: u64 = 2 * HOUR_MS;
 /// Maximum retention of a finished id, in milliseconds of log time. Far exceeds client retries.
 pub const REMEMBER_MS: u64 = 24 * HOUR_MS;
 
-/// Minimum retention of a finished id under memory pressure, in milliseconds of log time. Clients
-/// retry for seconds. [`MAX_REMEMBERED`] takes precedence.
+/// Before cluster version 3: minimum retention of a finished id under memory pressure, in
+/// milliseconds of log time. [`MAX_REMEMBERED`] takes precedence.
 pub const MIN_REMEMBER_MS: u64 = MINUTE_MS;
 
-/// Maximum finished ids per trip, about 6 MB for small holds. Exceeding it evicts the oldest page
-/// of [`PAGE_ENTRIES`].
+/// Maximum finished ids in a trip's memory, about 6 MB for small holds. Exceeding it spills the
+/// oldest page of [`PAGE_ENTRIES`].
 pub const MAX_REMEMBERED: usize = 65_536;
 
 /// Entries per idempotency page (about 4 KiB), the unit of incremental snapshots.
@@ -102,6 +102,22 @@ pub const ALTERNATIVES: usize = 4;
 
 /// Search radius for alternatives around the first conflict, in seat numbers.
 pub const ALTERNATIVES_REACH: u32 = 64;
+
+/// Maximum sales channels per trip. Every hold is checked against each.
+pub const MAX_CHANNELS: usize = 32;
+
+/// Longest channel name, in bytes. Each hold of the channel stores it.
+pub const MAX_CHANNEL_NAME_BYTES: usize = 64;
+
+/// Maximum earlier definitions that a trip keeps for interpreting old records and retries.
+pub const MAX_REVISIONS: usize = 256;
+
+/// History size at which a hold can no longer be swapped or transferred, and a block can only be
+/// lifted as a whole: about 1,000 swaps or 2,000 partial unblocks.
+pub const MAX_HISTORY_BYTES: usize = 128 << 10;
+
+/// Maximum reseated places times seats in one update. It blocks the shard while it runs.
+pub const MAX_RESEAT_WORK: usize = 50_000_000;
 
 /// A minute in milliseconds.
 const MINUTE_MS: u64 = 60_000;

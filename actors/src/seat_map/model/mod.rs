@@ -4,9 +4,11 @@ mod attributes;
 pub(super) mod bounds;
 mod change;
 mod command;
+pub mod derived_id;
 mod layout;
 mod layout_check;
 pub mod limits;
+mod manage;
 mod open;
 mod options;
 mod record;
@@ -17,6 +19,7 @@ mod version;
 
 pub use attributes::Attributes;
 pub use change::{Change, ChangeKind};
+pub(crate) use change::{ChangeDetail, Replaced};
 pub(super) use command::hold_of;
 pub use command::{
     Adjacent, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow, Extend, Hold,
@@ -25,10 +28,13 @@ pub use command::{
 };
 pub use layout::{Layout, LayoutDigest, LayoutSpec, Place, SeatSpec, ZoneKind, ZoneSpec};
 pub use layout_check::LayoutFault;
+pub use manage::{Channel, Manage, Receipt, Transfer, TripPolicy, Update};
 pub use open::{LatePolicy, Open, Rules, Stop, TripFault};
 pub use options::{HoldOptions, InvalidOption};
 pub use record::HoldState;
-pub(super) use record::{Extra, NONE, Record};
-pub use refusal::{BatchFault, Blocking, CODES, Class, Refusal, SeatRef, Taken, Winners};
-pub use reply::{Check, Grant, Lateness, Outcome, Places, Reply};
-pub use version::ClusterVersion;
+pub(super) use record::{Extra, NONE, Record, RecordExt};
+pub use refusal::{
+    BatchFault, Blocking, CODES, Class, Refusal, Rejection, RejectionCode, SeatRef, Taken, Winners,
+};
+pub use reply::{Check, Grant, Lateness, Outcome, Places, Reply, ReplyStatus};
+pub use version::{ClusterVersion, EntrySettings};

@@ -1,4 +1,4 @@
-//! The immutable definition of a trip: stops, layout and rules.
+//! The definition of a trip: stops, layout and rules.
 
 use std::fmt;
 use std::sync::Arc;
@@ -161,18 +161,8 @@ impl Open {
 
     /// Validates text lengths, stop count, state size and rules.
     pub fn check(&self) -> Result<(), TripFault> {
-        if self.title.len() > MAX_TITLE_BYTES {
-            let bytes = u32::try_from(self.title.len()).unwrap_or(u32::MAX);
-            return Err(TripFault::TitleTooLong { bytes });
-        }
-        if self.stops.len() < 2 || self.stops.len() > MAX_LEGS + 1 {
-            let stops = u32::try_from(self.stops.len()).unwrap_or(u32::MAX);
-            return Err(TripFault::StopCount { stops });
-        }
-        if let Some(stop) = self.stops.iter().position(|s| s.name.len() > MAX_STOP_NAME_BYTES) {
-            let stop = u16::try_from(stop).expect("stops are counted above");
-            return Err(TripFault::StopNameTooLong { stop });
-        }
+        check_title(&self.title)?;
+        check_stops(&self.stops)?;
         let legs = self.leg_count();
         let words = usize::from(legs).div_ceil(64) * self.layout.seats().len();
         let counters = usize::from(legs) * self.layout.zones().len();
@@ -204,4 +194,24 @@ impl Rules {
             None => Ok(()),
         }
     }
+}
+
+pub(super) fn check_title(title: &str) -> Result<(), TripFault> {
+    if title.len() > MAX_TITLE_BYTES {
+        let bytes = u32::try_from(title.len()).unwrap_or(u32::MAX);
+        return Err(TripFault::TitleTooLong { bytes });
+    }
+    Ok(())
+}
+
+pub(super) fn check_stops(stops: &[Stop]) -> Result<(), TripFault> {
+    if stops.len() < 2 || stops.len() > MAX_LEGS + 1 {
+        let stops = u32::try_from(stops.len()).unwrap_or(u32::MAX);
+        return Err(TripFault::StopCount { stops });
+    }
+    if let Some(stop) = stops.iter().position(|s| s.name.len() > MAX_STOP_NAME_BYTES) {
+        let stop = u16::try_from(stop).expect("stops are counted above");
+        return Err(TripFault::StopNameTooLong { stop });
+    }
+    Ok(())
 }

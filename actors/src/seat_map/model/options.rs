@@ -5,6 +5,7 @@
 
 use std::fmt;
 
+use super::limits::MAX_CHANNEL_NAME_BYTES;
 use super::version::ClusterVersion;
 
 /// Fits the order ids of payment providers, and bounds the memory per hold.
@@ -17,9 +18,18 @@ pub struct HoldOptions {
     /// The caller's order number. It need not be unique.
     #[prost(string, tag = "1")]
     pub reference: String,
+    /// The sales channel; empty for general sale.
+    #[prost(string, tag = "2")]
+    pub channel: String,
+    /// Bits of the restricted attributes that the buyer is entitled to.
+    #[prost(uint32, tag = "3")]
+    pub entitlements: u32,
 }
 
 impl HoldOptions {
+    pub(crate) const NONE: &Self =
+        &Self { reference: String::new(), channel: String::new(), entitlements: 0 };
+
     /// Whether no field is set.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
@@ -27,16 +37,24 @@ impl HoldOptions {
 
     /// The lowest cluster version that knows every field that is set.
     pub(super) fn min_version(&self) -> ClusterVersion {
-        let Self { reference: _ } = self;
-        ClusterVersion::V2
+        let Self { reference: _, channel, entitlements } = self;
+        if channel.is_empty() && *entitlements == 0 {
+            ClusterVersion::V2
+        } else {
+            ClusterVersion::V3
+        }
     }
 
     pub(crate) fn validate(&self) -> Result<(), InvalidOption> {
-        let Self { reference } = self;
-        if reference.len() > MAX_REFERENCE_BYTES || reference.contains(char::is_control) {
-            let reason =
-                format!("must be at most {MAX_REFERENCE_BYTES} bytes, without control characters");
-            return Err(InvalidOption { field: "reference", reason });
+        let Self { reference, channel, entitlements: _ } = self;
+        for (field, text, max) in [
+            ("reference", reference, MAX_REFERENCE_BYTES),
+            ("channel", channel, MAX_CHANNEL_NAME_BYTES),
+        ] {
+            if text.len() > max || text.contains(char::is_control) {
+                let reason = format!("must be at most {max} bytes, without control characters");
+                return Err(InvalidOption { field, reason });
+            }
         }
         Ok(())
     }

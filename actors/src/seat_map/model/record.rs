@@ -35,6 +35,25 @@ pub(crate) struct Record {
     pub(crate) fingerprint: u64,
     /// Rarely used fields.
     pub(crate) extra: Option<Box<Extra>>,
+    /// Empty before cluster version 3.
+    pub(crate) ext: RecordExt,
+}
+
+/// Tagged fields of a record.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct RecordExt {
+    /// The trip version of its grant.
+    #[prost(uint64, tag = "1")]
+    pub(crate) version: u64,
+    /// Outage time added to its deadline and cap.
+    #[prost(uint32, tag = "2")]
+    pub(crate) outage_ms: u32,
+    /// The revision of the trip that its places and legs refer to.
+    #[prost(uint32, tag = "3")]
+    pub(crate) revision: u32,
+    /// Its later changes and their commands' outcomes; see `codec/values/history.rs`.
+    #[prost(bytes = "vec", tag = "4")]
+    pub(crate) history: Vec<u8>,
 }
 
 /// Rarely used fields.
@@ -157,6 +176,11 @@ impl Record {
     /// The optional fields, if any is set.
     pub(crate) fn options(&self) -> Option<&HoldOptions> {
         self.extra.as_ref().map(|extra| &extra.options).filter(|options| !options.is_empty())
+    }
+
+    /// The sales channel; empty for general sale.
+    pub(crate) fn channel(&self) -> &str {
+        self.extra.as_ref().map_or("", |extra| &extra.options.channel)
     }
 
     /// Why it is blocked; empty for anything but a block.

@@ -173,6 +173,67 @@ pub enum Refusal {
         /// The longest run of adjacent free seats.
         longest: u32,
     },
+    /// A refusal that is described by a code and a message.
+    Rejected(Box<Rejection>),
+}
+
+/// A refusal by a channel, an entitlement rule or a management command.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct Rejection {
+    /// A [`RejectionCode`].
+    #[prost(enumeration = "RejectionCode", tag = "1")]
+    pub code: i32,
+    /// The cause. It is replicated state, so a new wording needs a new cluster version.
+    #[prost(string, tag = "2")]
+    pub message: String,
+    /// When the cause ends, in Unix milliseconds; 0 if unknown.
+    #[prost(uint64, tag = "3")]
+    pub retry_at_ms: u64,
+}
+
+/// The kind of a [`Rejection`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, prost::Enumeration)]
+#[non_exhaustive]
+pub enum RejectionCode {
+    /// The command is malformed. Correct it.
+    InvalidArgument = 0,
+    /// The update would make the trip invalid or exceed a limit. Correct it.
+    InvalidTrip = 1,
+    /// The seat is restricted. State the entitlement or choose another seat.
+    NotEntitled = 2,
+    /// The channel is unknown or does not sell the seat. Choose another, or wait for the release.
+    WrongChannel = 3,
+    /// Holds, bookings or blocks would be lost. End them first, or force the command.
+    BookingsAffected = 4,
+    /// The trip has changed. Read it again.
+    VersionMismatch = 5,
+}
+
+impl RejectionCode {
+    pub(crate) fn because(self, message: impl Into<String>) -> Refusal {
+        self.until(0, message)
+    }
+
+    pub(crate) fn until(self, retry_at_ms: u64, message: impl Into<String>) -> Refusal {
+        Refusal::Rejected(Box::new(Rejection {
+            code: self.into(),
+            message: message.into(),
+            retry_at_ms,
+        }))
+    }
+
+    /// Index into [`CODES`].
+    fn number(self) -> usize {
+        match self {
+            Self::InvalidTrip => 5,
+            Self::InvalidArgument => 35,
+            Self::NotEntitled => 36,
+            Self::WrongChannel => 37,
+            Self::BookingsAffected => 38,
+            Self::VersionMismatch => 39,
+        }
+    }
 }
 
 /// Fences of current seat owners: at most [`super::limits::MAX_WINNERS`].
@@ -264,7 +325,8 @@ impl Refusal {
         match self {
             Self::MaxPerBuyerExceeded { .. }
             | Self::InsufficientStock { .. }
-            | Self::NotAdjacent { .. } => true,
+            | Self::NotAdjacent { .. }
+            | Self::Rejected(_) => true,
             Self::InBatch { refusal, .. } => refusal.rests_on_counts(),
             _ => false,
         }
@@ -273,7 +335,7 @@ impl Refusal {
 
 /// Defines the refusal codes. The numbers only index counters and may change between versions.
 macro_rules! codes {
-    ($($number:literal $code:literal $variant:ident $(($any:tt))? $({ $rest:tt })?;)*) => {
+    ($($number:literal $code:literal $($variant:ident $(($any:tt))? $({ $rest:tt })?)?;)*) => {
         /// The codes of all refusals, by their numbers.
         pub const CODES: [&str; [$($number),*].len()] = [$($code),*];
 
@@ -291,7 +353,8 @@ macro_rules! codes {
             pub fn number(&self) -> usize {
                 match self {
                     Self::InBatch { refusal, .. } => refusal.number(),
-                    $(Self::$variant $(($any))? $({ $rest })? => $number,)*
+                    Self::Rejected(rejection) => rejection.code().number(),
+                    $($(Self::$variant $(($any))? $({ $rest })? => $number,)?)*
                 }
             }
         }
@@ -334,6 +397,11 @@ codes! {
     32 "SEAT_TAKEN" SeatsTaken(_);
     33 "INSUFFICIENT_STOCK" InsufficientStock { .. };
     34 "NOT_ADJACENT" NotAdjacent { .. };
+    35 "INVALID_ARGUMENT";
+    36 "NOT_ENTITLED";
+    37 "WRONG_CHANNEL";
+    38 "BOOKINGS_AFFECTED";
+    39 "VERSION_MISMATCH";
 }
 
 impl From<LayoutFault> for Refusal {

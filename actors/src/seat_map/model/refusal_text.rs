@@ -9,6 +9,7 @@ impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::IdReused => f.write_str("the id was used before for another command"),
+            Self::Rejected(rejection) => f.write_str(&rejection.message),
             Self::BatchInvalid(fault) => fault.fmt(f),
             Self::InBatch { place, refusal } => {
                 write!(f, "command {place} of the batch: {refusal}")
@@ -85,6 +86,10 @@ impl Refusal {
                 write!(f, "the hold cannot be extended beyond {until}")
             }
             Self::SeatsTaken(taken) => taken.fmt(f),
+            Self::InsufficientStock { zone: None, requested, available } => write!(
+                f,
+                "no single zone has enough seats: {requested} requested, at most {available} available"
+            ),
             Self::InsufficientStock { requested, available, .. } => {
                 write!(f, "not enough places: {requested} requested, at most {available} available")
             }

@@ -3,6 +3,8 @@
 use proto::ids::{Fence, HoldId, Legs, LogPosition, Timestamp, ZoneNo};
 
 use super::command::SeatList;
+use super::manage::Receipt;
+use super::record::HoldState;
 use super::refusal::Refusal;
 
 /// The result of a command.
@@ -95,6 +97,22 @@ pub enum Reply {
     },
     /// The replies to the batch's commands, in order.
     Batch(Vec<Reply>),
+    /// A management command was executed.
+    Managed(Receipt),
+}
+
+/// How an outcome relates to the trip's present state.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ReplyStatus {
+    /// The outcome is that of an earlier command with the same id.
+    pub replayed: bool,
+    /// The present state of the command's hold, if it has one and it is retained.
+    pub state: Option<HoldState>,
+    /// Since the original outcome, the hold has ended, or its places or buyer have changed.
+    pub superseded: bool,
+    /// The status of each reply of a batch.
+    pub parts: Vec<ReplyStatus>,
 }
 
 /// What a hold was granted.
@@ -138,6 +156,34 @@ impl Places {
         match self {
             Self::Seats(seats) => u32::try_from(seats.len()).expect("a list of seats is bounded"),
             Self::Quantity { count, .. } => *count,
+        }
+    }
+
+    /// Returns these places minus their subset `freed`.
+    pub(crate) fn without(&self, freed: &Places) -> Places {
+        match (self, freed) {
+            (Places::Seats(own), Places::Seats(freed)) => {
+                let left = own.iter().filter(|seat| freed.binary_search(seat).is_err());
+                Places::Seats(left.copied().collect())
+            }
+            (Places::Quantity { zone, count }, Places::Quantity { count: freed, .. }) => {
+                Places::Quantity { zone: *zone, count: count - freed }
+            }
+            _ => panic!("freed places must be of the record's kind"),
+        }
+    }
+
+    /// Returns these places plus others of the same kind.
+    pub(crate) fn with(&self, more: &Places) -> Places {
+        match self {
+            Self::Seats(own) => {
+                let mut seats = [own, more.seats()].concat();
+                seats.sort_unstable();
+                Self::Seats(seats.into())
+            }
+            Self::Quantity { zone, count } => {
+                Self::Quantity { zone: *zone, count: count + more.count() }
+            }
         }
     }
 

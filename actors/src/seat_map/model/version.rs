@@ -12,8 +12,10 @@ impl ClusterVersion {
     pub const V1: Self = Self(1);
     /// Tagged fields in log entries, commands and snapshots.
     pub const V2: Self = Self(2);
+    /// Guaranteed idempotency window, outage credit, trip management and the change feed.
+    pub const V3: Self = Self(3);
     /// The highest version that this build supports.
-    pub const LATEST: Self = Self::V2;
+    pub const LATEST: Self = Self::V3;
 
     /// Returns `None` if this build does not support the version.
     pub fn new(number: u32) -> Option<Self> {
@@ -35,5 +37,23 @@ impl Default for ClusterVersion {
 impl fmt::Display for ClusterVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
+    }
+}
+
+/// Settings that the leader writes into each log entry, so that all replicas apply it alike.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EntrySettings {
+    /// Selects the apply rules.
+    pub version: ClusterVersion,
+    /// Total time in which the shard could not answer. An increase postpones every live deadline.
+    pub outage_ms: u64,
+    /// Minimum retention of idempotency records.
+    pub idempotency_window_ms: u64,
+}
+
+impl From<ClusterVersion> for EntrySettings {
+    fn from(version: ClusterVersion) -> Self {
+        Self { version, ..Self::default() }
     }
 }

@@ -195,7 +195,7 @@ impl IdempotencyLog {
     pub(crate) fn forget_first(
         &mut self,
         mut is_over: impl FnMut(Timestamp) -> bool,
-        mut on_evict: impl FnMut(CommandId, Place),
+        mut on_evict: impl FnMut(CommandId, Place, Entry<'_>),
     ) {
         let number = self.first_page;
         let Some(page) = self.pages.front_mut() else { return };
@@ -203,7 +203,7 @@ impl IdempotencyLog {
             let (finished, id) = finished::name(entry.0);
             let over = is_over(finished);
             if over {
-                on_evict(id, Place::new(number, at));
+                on_evict(id, Place::new(number, at), entry);
             }
             over
         });

@@ -109,7 +109,8 @@ fn check_records(map: &SeatMap) -> Result<(), Violation> {
     let live = map.registry.records().map(|(_, record)| (true, Cow::Borrowed(record)));
     for (live, record) in live.chain(finished) {
         let ascending = record.places.seats().is_sorted_by(|a, b| a < b);
-        let in_trip = record.legs.to() <= map.open.leg_count();
+        let in_trip = record.legs.to() <= map.definition_of(&record).leg_count()
+            && (!live || record.ext.revision == map.revision());
         if live != record.state.class().is_some()
             || !ascending
             || !in_trip
@@ -175,7 +176,7 @@ fn check_counters(map: &SeatMap) -> Result<(), Violation> {
             Places::Quantity { zone, count } => counters.add(*zone, record.legs, class, *count),
         }
     }
-    if counters.cells() != map.counters.cells() {
+    if counters.cells() != map.counters.cells() || !map.channels_match_records() {
         return Err(Violation::Counters);
     }
     for (zone, spec) in (0..).map(ZoneNo::new).zip(layout.zones()) {

@@ -7,8 +7,8 @@
 use std::fmt;
 
 use crate::collections::prefetch::fetch_whole;
-use crate::seat_map::model::Change;
 use crate::seat_map::model::limits::MAX_CHANGES;
+use crate::seat_map::model::{Change, ChangeDetail};
 
 /// The end of a chain.
 pub(crate) const NOWHERE: u64 = u64::MAX;
@@ -30,6 +30,8 @@ struct Ring {
     at: usize,
     /// Capacity in changes.
     limit: u64,
+    /// Changes that the feed has not taken yet. One command can make more than the ring holds.
+    unsent: Option<Vec<(Change, ChangeDetail)>>,
 }
 
 struct Entry {
@@ -48,9 +50,22 @@ impl Journal {
         Self(Some(Box::new(Ring::new(limit))))
     }
 
+    /// Like [`Journal::new`], but also queues every change for [`Journal::unsent`].
+    pub(crate) fn with_feed(limit: usize) -> Self {
+        Self(Some(Box::new(Ring { unsent: Some(Vec::new()), ..Ring::new(limit) })))
+    }
+
+    /// The queue of changes for the feed. The caller empties it after each command.
+    pub(crate) fn unsent(&mut self) -> Option<&mut Vec<(Change, ChangeDetail)>> {
+        self.0.as_mut()?.unsent.as_mut()
+    }
+
     /// Appends a change linked to `before` and returns its number.
     #[inline]
-    pub(crate) fn push(&mut self, before: u64, change: Change) -> u64 {
+    pub(crate) fn push(&mut self, before: u64, change: Change, detail: ChangeDetail) -> u64 {
+        if let Some(unsent) = self.unsent() {
+            unsent.push((change.clone(), detail));
+        }
         self.0.get_or_insert_with(|| Box::new(Ring::new(MAX_CHANGES))).push(before, change)
     }
 
@@ -62,6 +77,9 @@ impl Journal {
     /// Rolls back all changes from `number` on. Entries that they overwrote are not restored.
     pub(crate) fn forget_from(&mut self, number: u64) {
         if let Some(ring) = &mut self.0 {
+            if let Some(unsent) = &mut ring.unsent {
+                unsent.truncate(unsent.len() - (ring.next - number) as usize);
+            }
             let next = ring.next.min(number.max(ring.oldest));
             ring.go_to(next, (next % ring.limit) as usize);
         }
@@ -88,12 +106,14 @@ impl Journal {
 impl Ring {
     fn new(limit: usize) -> Self {
         assert!(limit > 0, "a journal keeps at least one change");
-        Self { entries: Vec::new(), oldest: 0, next: 0, at: 0, limit: limit as u64 }
+        Self { entries: Vec::new(), oldest: 0, next: 0, at: 0, limit: limit as u64, unsent: None }
     }
 
     #[inline]
     fn push(&mut self, before: u64, change: Change) -> u64 {
         let number = self.next;
+        // A cloned trip still refers to a change in the journal of its original.
+        let before = if before < number { before } else { NOWHERE };
         match self.entries.get_mut(self.at) {
             Some(place) => *place = Entry { change, before },
             None => self.entries.push(Entry { change, before }),

@@ -5,13 +5,15 @@ use std::sync::Arc;
 use proto::ids::{CommandId, LogPosition, Timestamp};
 
 use super::buyers::Buyers;
+use super::channels::ChannelState;
 use super::counters::Counters;
 use super::deadlines::Deadlines;
 use super::journal::{Journal, NOWHERE};
 use super::occupancy::Occupancy;
 use super::registry::Registry;
+use super::revisions::Revision;
 use super::terms::Terms;
-use crate::seat_map::model::{Change, Open};
+use crate::seat_map::model::{Change, ClusterVersion, EntrySettings, Layout, Open, TripPolicy};
 
 /// The state of one trip. Fields used by every hold come first, to reduce cache misses.
 #[derive(Clone)]
@@ -33,6 +35,22 @@ pub struct SeatMap {
     pub(in crate::seat_map) frozen: bool,
     /// Whether sales are permanently closed.
     pub(in crate::seat_map) closed: bool,
+    /// Whether the trip was cancelled.
+    pub(in crate::seat_map) cancelled: bool,
+    /// Whether the last command deleted or archived the trip. Never stored.
+    pub(in crate::seat_map) removed: bool,
+    /// Whether the last command was a duplicate. Not replicated.
+    pub(in crate::seat_map) replayed: bool,
+    /// The settings of the entry being applied. Not stored.
+    pub(in crate::seat_map) settings: EntrySettings,
+    /// The shard's outage total that the deadlines include.
+    pub(in crate::seat_map) outage_ms: u64,
+    /// Further sale rules.
+    pub(in crate::seat_map) policy: TripPolicy,
+    /// Sales channels, in order of creation.
+    pub(in crate::seat_map) channels: Vec<ChannelState>,
+    /// Earlier definitions, oldest first.
+    pub(in crate::seat_map) revisions: Vec<Revision>,
     /// Where changes are written: the trip's own journal, or one lent to it.
     pub(in crate::seat_map) journal: Journal,
     /// Cached sale rules.
@@ -53,6 +71,10 @@ pub struct SeatMap {
     pub(in crate::seat_map) opened_at: LogPosition,
     /// How many places every buyer has; empty unless the trip limits it.
     pub(in crate::seat_map) buyers: Buyers,
+    /// Fingerprint of the definition that the trip was opened with, once it has been updated.
+    pub(in crate::seat_map) first_definition: Option<u64>,
+    /// Index and original position of each duplicate in the last batch. Not replicated.
+    pub(in crate::seat_map) replayed_parts: Vec<(usize, LogPosition)>,
 }
 
 /// Context of the command being applied.
@@ -80,6 +102,16 @@ impl SeatMap {
             swept: 0,
             frozen: false,
             closed: false,
+            cancelled: false,
+            removed: false,
+            replayed: false,
+            settings: EntrySettings::default(),
+            outage_ms: 0,
+            policy: TripPolicy::default(),
+            channels: Vec::new(),
+            revisions: Vec::new(),
+            first_definition: None,
+            replayed_parts: Vec::new(),
             journal: Journal::default(),
             terms: Terms::of(&open),
             registry: Registry::default(),
@@ -90,6 +122,67 @@ impl SeatMap {
             opened_by,
             opened_at: LogPosition::default(),
             buyers: Buyers::default(),
+        }
+    }
+
+    /// Sets the rules for the following checks and commands. A new or decoded state has those of
+    /// cluster version 1.
+    #[inline]
+    pub fn configure(&mut self, settings: EntrySettings) {
+        self.settings = settings;
+        self.registry.spill.enabled = self.is_v3();
+    }
+
+    /// Whether the rules of cluster version 3 apply.
+    #[inline]
+    pub(in crate::seat_map) fn is_v3(&self) -> bool {
+        self.settings.version >= ClusterVersion::V3
+    }
+
+    /// The current layout.
+    #[inline]
+    pub fn layout(&self) -> &Layout {
+        &self.terms.layout
+    }
+
+    /// The sale rules that [`Open`] does not have.
+    pub fn policy(&self) -> TripPolicy {
+        self.policy
+    }
+
+    /// Whether the trip was cancelled.
+    pub fn is_cancelled(&self) -> bool {
+        self.cancelled
+    }
+
+    /// Whether the last command deleted or archived the trip. The caller must then drop it.
+    pub fn is_removed(&self) -> bool {
+        self.removed
+    }
+
+    /// Whether the last command was a duplicate.
+    pub fn was_replayed(&self) -> bool {
+        self.replayed
+    }
+
+    /// Position of the `Open` command. It distinguishes trips that had the same id.
+    pub fn opened_at(&self) -> LogPosition {
+        self.opened_at
+    }
+
+    /// When the trip's policy archives it.
+    pub fn archive_at(&self) -> Option<Timestamp> {
+        let after_ms = Some(self.policy.archive_after_ms).filter(|&ms| ms > 0)?;
+        let last =
+            self.open.stops.iter().filter_map(|stop| stop.arrives_at.max(stop.departs_at)).max()?;
+        Some(last.plus_ms(after_ms))
+    }
+
+    /// Replaces the layout with an equal one that other trips share.
+    pub(crate) fn share_layout(&mut self, layout: Arc<Layout>) {
+        if !Arc::ptr_eq(&layout, &self.open.layout) {
+            Arc::make_mut(&mut self.open).layout = layout;
+            self.terms = Terms::of(&self.open);
         }
     }
 
@@ -152,7 +245,8 @@ impl SeatMap {
     pub fn hand_over_changes(&mut self, journal: &mut Journal) {
         let own = std::mem::take(&mut self.journal);
         let changes = own.changes().cloned();
-        self.last_change = changes.fold(NOWHERE, |last, change| journal.push(last, change));
+        self.last_change =
+            changes.fold(NOWHERE, |last, change| journal.push(last, change, Default::default()));
     }
 
     /// The changes after `version`, oldest first. Returns `None` if some were evicted or `version`

@@ -1,6 +1,7 @@
 //! The state of a trip, its indexes, and the mutations that keep them consistent.
 
 mod buyers;
+pub(super) mod channels;
 mod counters;
 mod deadlines;
 mod idempotency;
@@ -11,8 +12,14 @@ pub(super) mod mutations;
 mod occupancy;
 mod pages;
 mod prefetch;
+mod queries;
 pub(super) mod registry;
-mod terms;
+pub(super) mod revisions;
+mod rewind;
+#[cfg(test)]
+mod rewind_tests;
+mod spill;
+pub(super) mod terms;
 mod view;
 
 pub use journal::Journal;
@@ -20,4 +27,7 @@ pub(super) use map::ApplyContext;
 pub use map::SeatMap;
 pub use pages::{KeptPages, PagesToWrite};
 pub use prefetch::Link;
+pub use queries::{HoldDetails, HoldFilter};
+pub(crate) use rewind::Rewind;
+pub use spill::SpillStore;
 pub use view::{Counts, HoldView, Owner, SeatStory, View};

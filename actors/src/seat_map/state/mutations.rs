@@ -4,9 +4,12 @@
 use mutants::{Mutant, planted};
 use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp};
 
+use super::counters::Counters;
+use super::journal::NOWHERE;
 use super::map::{ApplyContext, SeatMap};
+use crate::seat_map::codec::values::history;
 use crate::seat_map::model::{
-    Change, ChangeKind, Class, Extra, HoldOptions, HoldState, Places, Record,
+    Change, ChangeDetail, ChangeKind, Class, Extra, HoldState, Places, Record, RecordExt, Replaced,
 };
 
 /// A hold or block to create.
@@ -32,6 +35,8 @@ impl SeatMap {
     ) -> u32 {
         let NewRecord { id, buyer, places, legs, state, ttl_ms, extra } = new;
         let deadline = ctx.at.plus_ms(ttl_ms.into());
+        let version = if self.is_v3() { self.version + 1 } else { 0 };
+        let ext = RecordExt { version, revision: self.revision(), ..RecordExt::default() };
         let slot = self.registry.insert(Record {
             id,
             buyer: buyer.clone(),
@@ -44,6 +49,7 @@ impl SeatMap {
             deadline,
             fingerprint: ctx.fingerprint,
             extra,
+            ext,
         });
         self.take_places(slot, places);
         if state.can_expire() {
@@ -66,8 +72,13 @@ impl SeatMap {
         if self.deadlines.get(slot).is_some() {
             self.deadlines.remove(slot);
         }
-        self.registry.record_mut(slot).state = end;
         self.record_change(at, pos, kind, slot, places);
+        let record = self.registry.record_mut(slot);
+        record.state = end;
+        // Only an expired hold can become live again and need its history.
+        if end != HoldState::Expired {
+            record.ext = RecordExt { revision: record.ext.revision, ..RecordExt::default() };
+        }
         self.registry.finish(slot, at);
     }
 
@@ -77,6 +88,9 @@ impl SeatMap {
         let (legs, class) = (record.legs, live_class(record));
         if self.counts(&record.buyer, record.state) {
             self.buyers.add(&record.buyer, places.count());
+        }
+        for channel in &mut self.channels {
+            channel.count(&self.terms.layout, record, places, Counters::add);
         }
 
         match places {
@@ -110,6 +124,9 @@ impl SeatMap {
         if self.counts(&record.buyer, record.state) {
             self.buyers.subtract(&record.buyer, places.count());
         }
+        for channel in &mut self.channels {
+            channel.count(&self.terms.layout, record, places, Counters::subtract);
+        }
     }
 
     /// Moves a live record to another live state, with all its places.
@@ -137,10 +154,22 @@ impl SeatMap {
         self.registry.record_mut(slot).state = state;
     }
 
-    /// Stores the options of a hold that has just been granted.
-    pub(in crate::seat_map) fn set_options(&mut self, id: HoldId, options: &HoldOptions) {
-        let slot = self.registry.find_hold(id, self.clock).expect("the hold is live").slot;
-        self.registry.record_mut(slot).extra.get_or_insert_default().options = options.clone();
+    /// The slots of all live records, in an order that is the same on every replica.
+    pub(in crate::seat_map) fn live_slots(&self) -> Vec<u32> {
+        let mut slots: Vec<_> =
+            self.registry.records().map(|(slot, record)| (record.fence, record.id, slot)).collect();
+        slots.sort_unstable();
+        slots.into_iter().map(|(.., slot)| slot).collect()
+    }
+
+    /// Ends a hold, booking or block on behalf of the operator.
+    pub(in crate::seat_map) fn revoke(&mut self, ctx: ApplyContext, slot: u32) {
+        let (end, kind) = match live_class(self.registry.record(slot)) {
+            Class::Held | Class::Paying => (HoldState::Released, ChangeKind::Released),
+            Class::Sold => (HoldState::Cancelled, ChangeKind::Cancelled),
+            Class::Blocked => (HoldState::Unblocked, ChangeKind::Unblocked),
+        };
+        self.finish((ctx.at, ctx.pos), slot, end, kind);
     }
 
     /// Moves the deadline of a live hold.
@@ -150,7 +179,7 @@ impl SeatMap {
         self.registry.record_mut(slot).deadline = deadline;
     }
 
-    /// Writes a change record about a hold, booking or block.
+    /// Writes a change record about a hold, booking or block. Call it before changing its state.
     pub(in crate::seat_map) fn record_change(
         &mut self,
         at: Timestamp,
@@ -161,10 +190,29 @@ impl SeatMap {
     ) {
         let record = self.registry.record(slot);
         let (hold, buyer, legs) = (Some(record.id), record.buyer.clone(), Some(record.legs));
+        let detail = ChangeDetail {
+            before: record.state.class(),
+            options: record.options().cloned().map(Box::new),
+            replaced: None,
+        };
         self.version += 1;
         let change = Change { version: self.version, pos, at, kind, hold, buyer, legs, places };
+        // The grant is derived from the record, and extensions are unbounded in number.
+        let is_history = match kind {
+            ChangeKind::Held
+            | ChangeKind::Blocked
+            | ChangeKind::Extended
+            | ChangeKind::Released
+            | ChangeKind::Expired => false,
+            ChangeKind::Paying => record.state == HoldState::Held,
+            _ => true,
+        };
+        if is_history && self.is_v3() {
+            let record = self.registry.record_mut(slot);
+            history::put_step(&mut record.ext.history, &change, record.legs);
+        }
         if !(planted(Mutant::DropsAChange) && self.version.is_multiple_of(7)) {
-            self.last_change = self.journal.push(self.last_change, change);
+            self.last_change = self.journal.push(self.last_change, change, detail);
         }
     }
 
@@ -174,6 +222,26 @@ impl SeatMap {
         at: Timestamp,
         pos: LogPosition,
         kind: ChangeKind,
+    ) {
+        self.push_trip_change((at, pos), kind, ChangeDetail::default());
+    }
+
+    /// Records an update. Watchers cannot apply one, so the chain ends and they get a snapshot.
+    pub(in crate::seat_map) fn record_update(
+        &mut self,
+        ctx: ApplyContext,
+        replaced: Option<Replaced>,
+    ) {
+        let detail = ChangeDetail { replaced: replaced.map(Box::new), ..ChangeDetail::default() };
+        self.push_trip_change((ctx.at, ctx.pos), ChangeKind::Updated, detail);
+        self.last_change = NOWHERE;
+    }
+
+    fn push_trip_change(
+        &mut self,
+        (at, pos): (Timestamp, LogPosition),
+        kind: ChangeKind,
+        detail: ChangeDetail,
     ) {
         self.version += 1;
         let change = Change {
@@ -186,7 +254,7 @@ impl SeatMap {
             legs: None,
             places: Places::none(),
         };
-        self.last_change = self.journal.push(self.last_change, change);
+        self.last_change = self.journal.push(self.last_change, change, detail);
     }
 
     /// Whether the trip counts a record of this buyer, in this state, towards the buyer's limit.

@@ -3,15 +3,15 @@
 use std::borrow::Cow;
 
 use mutants::{Mutant, planted};
-use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
+use proto::ids::{CommandId, HoldId, Timestamp};
 use slab::Slab;
 
 use super::idempotency::{Entry, IdempotencyLog, Place};
+use super::spill::{Spill, Window};
 use crate::collections::id_table::IdTable;
 use crate::collections::prefetch::fetch_whole;
 use crate::seat_map::codec::values::finished;
 use crate::seat_map::codec::values::finished::Finished;
-use crate::seat_map::codec::values::stored_outcome::StoredOutcome;
 use crate::seat_map::model::limits::{
     MAX_PAGES, MAX_REMEMBERED, MIN_REMEMBER_MS, PAGE_ENTRIES, REMEMBER_MS,
 };
@@ -32,6 +32,15 @@ pub(crate) struct Registry {
     records: Slab<Box<Record>>,
     /// Finished records and command outcomes.
     idempotency: IdempotencyLog,
+    /// Entries that have left the log.
+    pub(crate) spill: Spill,
+}
+
+/// What is stored under an id, in memory or spilled.
+pub(crate) enum Stored {
+    /// The slot of a live record.
+    Live(u32),
+    Finished(Finished),
 }
 
 /// The result of an id lookup.
@@ -89,7 +98,25 @@ impl Registry {
         self.ids.len()
     }
 
-    /// Looks up an id. Entries aged [`REMEMBER_MS`] or more are ignored even before eviction.
+    /// Looks up an id in memory and then in the spill store.
+    #[inline]
+    pub(crate) fn lookup(&self, id: CommandId, at: Timestamp) -> Option<Stored> {
+        match self.find(id, at) {
+            Some(Known::Live(slot)) => Some(Stored::Live(slot)),
+            Some(Known::Finished(entry)) => Some(Stored::Finished(entry.read())),
+            None => self.spill.get(id, at).map(Stored::Finished),
+        }
+    }
+
+    /// The slot of a live record.
+    #[inline]
+    pub(crate) fn live_slot(&self, id: HoldId) -> Option<u32> {
+        self.ids.find(hash(id.into()), |tagged| {
+            tagged & IS_FINISHED == 0 && self.record(tagged).id == id
+        })
+    }
+
+    /// Looks up an id in memory. Entries aged [`REMEMBER_MS`] are ignored even before eviction.
     #[inline]
     pub(crate) fn find(&self, id: CommandId, at: Timestamp) -> Option<Known<'_>> {
         let tagged = self.ids.find(hash(id), |tagged| self.id_of(tagged) == id)?;
@@ -110,9 +137,9 @@ impl Registry {
     /// A hold, booking or block.
     #[inline]
     pub(crate) fn find_hold(&self, id: HoldId, at: Timestamp) -> Option<Found<'_>> {
-        match self.find(id.into(), at)? {
-            Known::Live(slot) => Some(Found { slot, record: Cow::Borrowed(self.record(slot)) }),
-            Known::Finished(entry) => match entry.read() {
+        match self.lookup(id.into(), at)? {
+            Stored::Live(slot) => Some(Found { slot, record: Cow::Borrowed(self.record(slot)) }),
+            Stored::Finished(finished) => match finished {
                 Finished::Record(record) => Some(Found { slot: NONE, record: Cow::Owned(record) }),
                 Finished::Command { .. } => None,
             },
@@ -162,15 +189,8 @@ impl Registry {
 
     /// Records the outcome of a new command that created no hold.
     #[inline]
-    pub(crate) fn remember(
-        &mut self,
-        (at, position): (Timestamp, LogPosition),
-        id: CommandId,
-        fingerprint: u64,
-        answer: StoredOutcome,
-    ) {
-        let what = Finished::Command { id, fingerprint, position, answer };
-        let place = self.idempotency.append(at, |out| finished::put(out, at, &what));
+    pub(crate) fn remember(&mut self, at: Timestamp, id: CommandId, what: &Finished) {
+        let place = self.idempotency.append(at, |out| finished::put(out, at, what));
         self.ids.insert(hash(id), mark(place));
         self.forget_beyond_limit();
     }
@@ -193,22 +213,14 @@ impl Registry {
     }
 
     /// Makes a finished hold live again and returns its slot.
-    ///
-    /// # Panics
-    /// If no finished hold has this id.
-    pub(crate) fn revive(&mut self, hold: HoldId) -> u32 {
-        let hash = hash(hold.into());
-        let found = self.ids.find(hash, |tagged| self.id_of(tagged) == hold.into());
-        let tagged = found.filter(|tagged| tagged & IS_FINISHED != 0);
-        let tagged = tagged.expect("only finished holds can be revived");
-        let place = Place::from_number(tagged);
-        let Finished::Record(record) = self.idempotency.entry(place).read() else {
-            panic!("a command outcome cannot be revived")
-        };
-        self.idempotency.take_out(place);
-        let slot = self.records.insert(Box::new(record)) as u32;
-        self.ids.replace(hash, tagged, slot);
-        slot
+    pub(crate) fn revive(&mut self, record: Record) -> u32 {
+        let id = record.id.into();
+        if let Some(tagged) = self.ids.find(hash(id), |tagged| self.id_of(tagged) == id) {
+            assert!(tagged & IS_FINISHED != 0, "only finished holds can be revived");
+            self.idempotency.take_out(Place::from_number(tagged));
+            self.ids.remove(hash(id), tagged);
+        }
+        self.insert(record)
     }
 
     /// Whether any entry is at least [`REMEMBER_MS`] old.
@@ -236,12 +248,16 @@ impl Registry {
         self.ids.heap_bytes() + records + self.idempotency.heap_bytes()
     }
 
-    /// Enforces the size limits. Evicts whole pages so that index removals are batched.
+    #[inline]
+    pub(super) fn is_over_limit(&self) -> bool {
+        self.idempotency.len() > MAX_REMEMBERED || self.idempotency.pages().len() > MAX_PAGES
+    }
+
+    /// Enforces the size limits before cluster version 3, by dropping whole pages.
     #[inline]
     fn forget_beyond_limit(&mut self) {
-        while self.idempotency.len() > MAX_REMEMBERED || self.idempotency.pages().len() > MAX_PAGES
-        {
-            self.forget_page(|_| true);
+        while !self.spill.enabled && self.is_over_limit() {
+            self.forget_page(|_| true, None);
         }
     }
 
@@ -249,16 +265,23 @@ impl Registry {
     #[inline]
     fn forget_while(&mut self, is_over: impl Fn(Timestamp) -> bool) {
         while self.idempotency.since().is_some_and(&is_over) {
-            self.forget_page(&is_over);
+            self.forget_page(&is_over, None);
         }
     }
 
-    /// Evicts from the first page. Index buckets are scattered and cold, so all are prefetched
-    /// first.
-    fn forget_page(&mut self, is_over: impl FnMut(Timestamp) -> bool) {
+    /// Evicts from the first page and spills entries within `window`. Index buckets are scattered
+    /// and cold, so all are prefetched first.
+    pub(super) fn forget_page(
+        &mut self,
+        is_over: impl FnMut(Timestamp) -> bool,
+        window: Option<Window>,
+    ) {
         let mut gone = [(0, 0); PAGE_ENTRIES];
         let mut count = 0;
-        self.idempotency.forget_first(is_over, |id, place| {
+        self.idempotency.forget_first(is_over, |id, place, entry| {
+            if let Some(window) = window {
+                self.spill.put(id, entry, window);
+            }
             let hash = hash(id);
             self.ids.prefetch(hash);
             gone[count] = (hash, mark(place));

@@ -215,7 +215,7 @@ impl<'a> View<'a> {
     }
 }
 
-fn hold_view(record: &Record) -> HoldView {
+pub(super) fn hold_view(record: &Record) -> HoldView {
     HoldView {
         id: record.id,
         buyer: record.buyer.clone(),

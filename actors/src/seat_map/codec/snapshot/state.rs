@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use proto::ids::{CommandId, LogPosition, Timestamp};
 
+use super::ext::StateExt;
 use super::idempotency;
 use super::idempotency::{PageStore, Pages};
 use crate::collections::prefetch::fetch_whole;
@@ -15,9 +16,9 @@ use crate::seat_map::codec::values::error::DecodeError;
 use crate::seat_map::codec::values::open;
 use crate::seat_map::codec::values::open::{Layouts, Resolver};
 use crate::seat_map::codec::values::record::{get_record, put_record};
-use crate::seat_map::codec::values::wire::{Reader, invalid, put_number};
+use crate::seat_map::codec::values::wire::{Reader, invalid, put_message, put_number};
 use crate::seat_map::model::limits::MAX_TTL_MS;
-use crate::seat_map::model::{Places, Record, ZoneKind};
+use crate::seat_map::model::{Layout, Places, Record, ZoneKind};
 use crate::seat_map::state::SeatMap;
 
 /// Estimated encoded size without sealed pages. A hold takes about 60 bytes.
@@ -33,7 +34,11 @@ pub(crate) fn put(out: &mut Vec<u8>, map: &SeatMap, pages: Pages) {
     put_number(out, map.clock.as_unix_ms());
     put_number(out, map.position.packed());
     put_number(out, map.version);
-    out.push(u8::from(map.frozen) | u8::from(map.closed) << 1);
+    let ext = StateExt::of(map);
+    out.push(u8::from(map.frozen) | u8::from(map.closed) << 1 | u8::from(ext.is_some()) << 2);
+    if let Some(ext) = &ext {
+        put_message(out, ext);
+    }
     let mut live: Vec<&Record> = Vec::with_capacity(map.registry.record_count());
     live.extend(map.registry.records().map(|(_, record)| record));
     live.iter().for_each(|&record| fetch_whole(record));
@@ -61,14 +66,17 @@ pub(crate) fn get(
     map.position = LogPosition::from_packed(reader.number()?);
     map.version = reader.number()?;
     let flags = reader.byte()?;
-    if flags > 3 {
+    if flags > 7 {
         return invalid("flags of the trip");
     }
     (map.frozen, map.closed) = (flags & 1 != 0, flags & 2 != 0);
+    if flags & 4 != 0 {
+        reader.message::<StateExt>()?.restore(&mut map, resolver)?;
+    }
     for _ in 0..reader.number()? {
         let record = get_record(reader)?;
         check_record(&map, &record)?;
-        if record.state.class().is_none() {
+        if record.state.class().is_none() || record.ext.revision != map.revision() {
             return invalid("live record");
         }
         restore_live(&mut map, record)?;
@@ -105,8 +113,10 @@ fn restore_live(map: &mut SeatMap, record: Record) -> Result<(), DecodeError> {
 
 /// Validates a record against the trip. Does not check for duplicate ids.
 pub(crate) fn check_record(map: &SeatMap, record: &Record) -> Result<(), DecodeError> {
-    check_places(map, &record.places)?;
-    if record.legs.to() > map.open.leg_count()
+    let open = map.definition_of(record);
+    check_places(&open.layout, &record.places)?;
+    if record.legs.to() > open.leg_count()
+        || record.ext.revision > map.revision()
         || record.fence.get() > map.position.packed()
         || u64::from(record.ttl_ms) > MAX_TTL_MS
     {
@@ -124,8 +134,7 @@ pub(crate) fn check_new(map: &SeatMap, id: CommandId) -> Result<(), DecodeError>
 }
 
 /// Refuses places that the layout does not have.
-fn check_places(map: &SeatMap, places: &Places) -> Result<(), DecodeError> {
-    let layout = &map.open.layout;
+fn check_places(layout: &Layout, places: &Places) -> Result<(), DecodeError> {
     let known = match places {
         Places::Seats(seats) => seats.iter().all(|seat| layout.seat(*seat).is_some()),
         Places::Quantity { zone, .. } => layout

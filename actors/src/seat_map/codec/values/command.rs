@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::error::DecodeError;
 use super::open::{Layouts, Resolver, get_late, put_late};
 use super::wire::{Reader, invalid, put_legs, put_message, put_number, put_seats, put_text};
-use super::{legacy, open};
+use super::{legacy, manage, open};
 use crate::seat_map::model::limits::{
     MAX_BATCH, MAX_NOTE_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND, MAX_ZONE_NAME_BYTES,
 };
@@ -80,6 +80,10 @@ fn put_body(out: &mut Vec<u8>, body: &CommandBody, layouts: Layouts) {
             out.push(12);
             out.extend_from_slice(block.as_bytes());
             put_part(out, part);
+        }
+        CommandBody::Manage(command) => {
+            out.push(22);
+            manage::put(out, command, layouts);
         }
         CommandBody::Freeze => out.push(13),
         CommandBody::Thaw => out.push(14),
@@ -188,6 +192,7 @@ fn get_body(
             hold: if reader.flag("hold")? { Some(reader.hold()?) } else { None },
         }),
         19 => CommandBody::Forget { before: reader.timestamp()? },
+        22 if outer => manage::get(reader, resolver)?.into(),
         20 if outer => CommandBody::Hold(legacy::get_fixed_width_hold(reader)?),
         _ => return invalid("command"),
     };

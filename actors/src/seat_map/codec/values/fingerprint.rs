@@ -9,8 +9,9 @@ use prost::Message as _;
 use proto::ids::{Fence, HoldId, Legs};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::open;
 use super::open::Layouts;
+use super::wire::to_bytes;
+use super::{manage, open};
 use crate::seat_map::model::{
     Adjacent, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow, Extend, Hold,
     HoldBest, HoldQuantity, LatePolicy, Part, Release, Seats, Span, Stock, Swap, Unblock,
@@ -66,6 +67,10 @@ pub(crate) fn of(body: &CommandBody) -> u64 {
         CommandBody::Unblock(Unblock { block, part }) => {
             hasher.about(12, block.as_u128(), 0);
             hasher.part(part);
+        }
+        CommandBody::Manage(command) => {
+            hasher.word(22);
+            hasher.word(xxh3_64(&to_bytes(|out| manage::put(out, command, Layouts::ByDigest))));
         }
         CommandBody::Freeze => hasher.word(13),
         CommandBody::Thaw => hasher.word(14),

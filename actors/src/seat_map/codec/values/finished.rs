@@ -5,10 +5,10 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::error::DecodeError;
 use super::outcome;
-use super::record::{get_fingerprint, get_record, put_record};
+use super::record::{get_fingerprint, get_record, put_record, state_of};
 use super::stored_outcome::StoredOutcome;
 use super::wire::{Reader, invalid, put_number};
-use crate::seat_map::model::Record;
+use crate::seat_map::model::{HoldState, Record};
 
 /// Maximum size of a stored outcome, in bytes. Fits a batch of large grants.
 const MAX_OUTCOME_BYTES: usize = 1 << 24;
@@ -104,6 +104,14 @@ pub(crate) fn name(entry: &[u8]) -> (Timestamp, CommandId) {
     let at = reader.timestamp().expect(CHECKED);
     reader.byte().expect(CHECKED);
     (at, reader.command_id().expect(CHECKED))
+}
+
+/// Whether a validated entry is an expired hold.
+pub(crate) fn is_expired_hold(entry: &[u8]) -> bool {
+    let mut reader = Reader::new(entry);
+    reader.timestamp().expect(CHECKED);
+    let [kind, .., tag] = reader.array::<18>().expect(CHECKED);
+    kind == 0 && state_of(tag) == Ok(HoldState::Expired)
 }
 
 /// Decodes a validated entry.

@@ -13,14 +13,28 @@ use crate::seat_map::model::{
 
 /// Reads a layout and checks it.
 pub(crate) fn get(reader: &mut Reader<'_>) -> Result<Layout, DecodeError> {
+    let ranks = get_ranks(reader)?;
     let zones = (0..reader.count(MAX_ZONES, "number of zones")?).map(|_| get_zone(reader));
     let zones = zones.collect::<Result<_, _>>()?;
     let seats = (0..reader.count(MAX_SEATS, "number of seats")?).map(|_| get_seat(reader));
-    let seats = seats.collect::<Result<_, _>>()?;
+    let seats: Vec<_> = seats.collect::<Result<_, _>>()?;
+    if !ranks.is_empty() && ranks.len() != seats.len() {
+        return invalid("number of ranks");
+    }
     let rows = (0..reader.count(MAX_ROWS, "number of rows")?).map(|_| get_row(reader));
     let rows = rows.collect::<Result<_, _>>()?;
-    Layout::new(LayoutSpec { zones, seats, rows })
+    Layout::ranked(LayoutSpec { zones, seats, rows }, ranks)
         .map_err(|fault| DecodeError::Invalid { what: name_of(&fault) })
+}
+
+fn get_ranks(reader: &mut Reader<'_>) -> Result<Vec<u16>, DecodeError> {
+    if !reader.rest().starts_with(&[0]) {
+        return Ok(Vec::new());
+    }
+    reader.byte()?;
+    let ranks = (0..reader.count(MAX_SEATS, "number of ranks")?).map(|_| reader.small("rank"));
+    let ranks: Vec<u16> = ranks.collect::<Result<_, _>>()?;
+    if ranks.iter().all(|&rank| rank == 0) { invalid("rank") } else { Ok(ranks) }
 }
 
 fn get_zone(reader: &mut Reader<'_>) -> Result<ZoneSpec, DecodeError> {

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use super::error::DecodeError;
 use super::layout;
-use super::wire::{Reader, invalid, put_moment, put_number, put_text};
+use super::wire::{Reader, invalid, put_message, put_moment, put_number, put_text};
 use crate::seat_map::model::limits::{MAX_LEGS, MAX_STOP_NAME_BYTES, MAX_TITLE_BYTES};
-use crate::seat_map::model::{LatePolicy, Layout, LayoutDigest, Open, Rules, Stop};
+use crate::seat_map::model::{LatePolicy, Layout, LayoutDigest, Open, Replaced, Rules, Stop};
 
 /// Looks up a layout by digest in the caller's cache or store.
 pub type Resolver<'a> = &'a dyn Fn(LayoutDigest) -> Option<Arc<Layout>>;
@@ -28,10 +28,15 @@ pub(crate) fn put(out: &mut Vec<u8>, open: &Open, layouts: Layouts) {
         Layouts::ByDigest => out.push(0),
         Layouts::Inline => {
             out.push(1);
-            layout.spec().write_canonical(out);
+            layout.write_canonical(out);
         }
     }
     put_text(out, title);
+    put_stops(out, stops);
+    put_rules(out, rules);
+}
+
+pub(super) fn put_stops(out: &mut Vec<u8>, stops: &[Stop]) {
     put_number(out, stops.len() as u64);
     for Stop { name, arrives_at, departs_at, boarding, alighting } in stops {
         put_text(out, name);
@@ -39,6 +44,9 @@ pub(crate) fn put(out: &mut Vec<u8>, open: &Open, layouts: Layouts) {
         put_moment(out, *departs_at);
         out.push(u8::from(*boarding) | u8::from(*alighting) << 1);
     }
+}
+
+pub(super) fn put_rules(out: &mut Vec<u8>, rules: &Rules) {
     let Rules {
         sale_opens_at,
         sale_closes_at,
@@ -73,13 +81,21 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Ope
         return invalid("digest of the layout");
     }
     let title = reader.text(MAX_TITLE_BYTES, "title")?.into();
+    Ok(Open { title, stops: get_stops(reader)?, layout, rules: get_rules(reader)? })
+}
+
+pub(super) fn get_stops(reader: &mut Reader<'_>) -> Result<Box<[Stop]>, DecodeError> {
     let count = reader.count(MAX_LEGS + 1, "number of stops")?;
     // Allocate the exact capacity, since the trip retains the stops.
     let mut stops = Vec::with_capacity(count);
     for _ in 0..count {
         stops.push(get_stop(reader)?);
     }
-    let rules = Rules {
+    Ok(stops.into())
+}
+
+pub(super) fn get_rules(reader: &mut Reader<'_>) -> Result<Rules, DecodeError> {
+    Ok(Rules {
         sale_opens_at: reader.moment()?,
         sale_closes_at: reader.moment()?,
         max_seats_per_buyer: reader.small("seats per buyer")?,
@@ -90,8 +106,7 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Ope
         payment_window_ms: reader.number()?,
         hold_cap_ms: reader.number()?,
         late: get_late(reader.byte()?)?,
-    };
-    Ok(Open { title, stops: stops.into(), layout, rules })
+    })
 }
 
 fn get_stop(reader: &mut Reader<'_>) -> Result<Stop, DecodeError> {
@@ -118,4 +133,23 @@ pub(crate) fn get_late(byte: u8) -> Result<LatePolicy, DecodeError> {
         2 => Ok(LatePolicy::Reacquire),
         _ => invalid("late policy"),
     }
+}
+
+/// Writes a definition that an update replaced. A removed stop is 0, others their new index plus 1.
+pub(crate) fn put_replaced(out: &mut Vec<u8>, Replaced { open, policy, stops }: &Replaced) {
+    put(out, open, Layouts::ByDigest);
+    put_message(out, policy);
+    stops.iter().for_each(|stop| put_number(out, stop.map_or(0, |stop| u64::from(stop) + 1)));
+}
+
+pub(crate) fn get_replaced(
+    reader: &mut Reader<'_>,
+    resolver: Resolver<'_>,
+) -> Result<Replaced, DecodeError> {
+    let (open, policy) = (get(reader, resolver)?, reader.message()?);
+    if open.check().is_err() || resolver(open.layout.digest()).is_none() {
+        return invalid("trip");
+    }
+    let stops = open.stops.iter().map(|_| Ok(reader.small::<u16>("stop")?.checked_sub(1)));
+    Ok(Replaced { stops: stops.collect::<Result<_, _>>()?, open: Arc::new(open), policy })
 }

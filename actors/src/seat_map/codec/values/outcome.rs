@@ -4,7 +4,7 @@ use proto::ids::Fence;
 
 use super::error::DecodeError;
 use super::wire::{
-    Reader, invalid, put_grant, put_legs, put_moment, put_number, put_seats, put_text,
+    Reader, invalid, put_grant, put_legs, put_message, put_moment, put_number, put_seats, put_text,
 };
 use crate::collections::InlineVec;
 use crate::seat_map::model::limits::{
@@ -100,6 +100,10 @@ fn put_reply(out: &mut Vec<u8>, reply: &Reply) {
             out.extend_from_slice(block.as_bytes());
             put_number(out, (*left).into());
         }
+        Reply::Managed(receipt) => {
+            out.push(17);
+            put_message(out, receipt);
+        }
         Reply::Frozen => out.push(12),
         Reply::Thawed => out.push(13),
         Reply::SalesClosed => out.push(14),
@@ -142,6 +146,7 @@ fn get_reply(reader: &mut Reader<'_>, outer: bool) -> Result<Reply, DecodeError>
             let replies = (0..count).map(|_| get_reply(reader, false));
             Reply::Batch(replies.collect::<Result<_, _>>()?)
         }
+        17 => Reply::Managed(reader.message()?),
         _ => return invalid("reply"),
     })
 }
@@ -215,6 +220,10 @@ fn put_refusal(out: &mut Vec<u8>, refusal: &Refusal) {
 
 fn put_refusal_about_hold(out: &mut Vec<u8>, refusal: &Refusal) {
     match refusal {
+        Refusal::Rejected(rejection) => {
+            out.push(35);
+            put_message(out, &**rejection);
+        }
         Refusal::UnknownHold => out.push(21),
         Refusal::UnknownBlock => out.push(22),
         Refusal::HoldConfirmed { fence } => put_numbers(out, 23, [fence.get()]),
@@ -332,6 +341,7 @@ fn get_refusal_about_hold(reader: &mut Reader<'_>, tag: u8) -> Result<Refusal, D
             requested: reader.small("quantity")?,
             longest: reader.small("quantity")?,
         },
+        35 => Refusal::Rejected(Box::new(reader.message()?)),
         _ => return invalid("refusal"),
     })
 }

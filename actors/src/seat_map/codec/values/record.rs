@@ -1,14 +1,18 @@
 //! Encoding of a hold, booking or block.
 
 use super::error::DecodeError;
+use super::history;
 use super::wire::{
     Reader, invalid, put_grant, put_legs, put_message, put_number, put_places, put_text,
 };
 use crate::seat_map::model::limits::MAX_NOTE_BYTES;
-use crate::seat_map::model::{Extra, HoldOptions, HoldState, Note, Record};
+use crate::seat_map::model::{Extra, HoldOptions, HoldState, Note, Record, RecordExt};
 
 /// Flag in the state byte: the record ends with options. Needs cluster version 2.
 const HAS_OPTIONS: u8 = 1 << 7;
+
+/// Flag in the state byte: a [`RecordExt`] comes last. Needs cluster version 3.
+const HAS_EXT: u8 = 1 << 6;
 
 /// Writes a record.
 pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
@@ -17,6 +21,8 @@ pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
     let first = extra.and_then(|extra| extra.first.as_ref());
     let note = record.note();
     let has = u8::from(first.is_some()) | u8::from(!note.is_empty()) << 1;
+    let has_ext = record.ext != RecordExt::default();
+    let has = has | if has_ext { HAS_EXT } else { 0 };
     out.push(state_tag(record.state) << 2 | has | record.options().map_or(0, |_| HAS_OPTIONS));
     put_text(out, record.buyer.as_str());
     put_legs(out, record.legs);
@@ -35,13 +41,16 @@ pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
     if let Some(options) = record.options() {
         put_message(out, options);
     }
+    if has_ext {
+        put_message(out, &record.ext);
+    }
 }
 
 /// Reads a record without validating it against a trip.
 pub(crate) fn get_record(reader: &mut Reader<'_>) -> Result<Record, DecodeError> {
     let id = reader.hold()?;
     let tag = reader.byte()?;
-    let state = state_of((tag & !HAS_OPTIONS) >> 2)?;
+    let state = state_of(tag)?;
     let buyer = reader.buyer()?;
     let legs = reader.legs()?;
     let places = reader.places()?;
@@ -56,6 +65,11 @@ pub(crate) fn get_record(reader: &mut Reader<'_>) -> Result<Record, DecodeError>
         return invalid("record");
     }
     let options = if tag & HAS_OPTIONS != 0 { reader.options()? } else { HoldOptions::default() };
+    let ext: RecordExt = if tag & HAS_EXT != 0 { reader.message()? } else { RecordExt::default() };
+    if tag & HAS_EXT != 0 && ext == RecordExt::default() {
+        return invalid("record");
+    }
+    history::validate(&ext.history)?;
     let extra = first.is_some() || !note.is_empty() || !options.is_empty();
     let extra = extra.then(|| Box::new(Extra { first, note: Note::new(note), options }));
     Ok(Record {
@@ -70,6 +84,7 @@ pub(crate) fn get_record(reader: &mut Reader<'_>) -> Result<Record, DecodeError>
         deadline,
         fingerprint,
         extra,
+        ext,
     })
 }
 
@@ -91,8 +106,8 @@ fn state_tag(state: HoldState) -> u8 {
     }
 }
 
-fn state_of(tag: u8) -> Result<HoldState, DecodeError> {
-    Ok(match tag {
+pub(super) fn state_of(tag: u8) -> Result<HoldState, DecodeError> {
+    Ok(match (tag & !(HAS_OPTIONS | HAS_EXT)) >> 2 {
         1 => HoldState::Held,
         2 => HoldState::Paying,
         3 => HoldState::Sold,

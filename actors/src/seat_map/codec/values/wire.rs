@@ -74,6 +74,23 @@ pub(crate) fn decode_message<M: Message + Default>(bytes: &[u8]) -> Result<M, De
     }
 }
 
+/// Returns the bytes that `write` produces.
+pub(crate) fn to_bytes(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+    let mut out = Vec::new();
+    write(&mut out);
+    out
+}
+
+/// Decodes a value that must take all of `bytes`.
+pub(crate) fn from_bytes<T>(
+    bytes: &[u8],
+    read: impl FnOnce(&mut Reader<'_>) -> Result<T, DecodeError>,
+) -> Result<T, DecodeError> {
+    let mut reader = Reader::new(bytes);
+    let value = read(&mut reader)?;
+    reader.end().map(|()| value)
+}
+
 /// Writes a grant.
 pub(crate) fn put_grant(out: &mut Vec<u8>, grant: &Grant) {
     out.extend_from_slice(grant.hold.as_bytes());

@@ -1,0 +1,45 @@
+//! The change feed of a shard: every change of its trips, numbered from 0 in log order.
+//!
+//! Offsets and consumer groups are replicated. Retention is local to each replica. The shard actor
+//! only appends and selects pages; readers load and decode them on other threads.
+
+mod groups;
+mod reader;
+mod record;
+mod writer;
+
+pub(crate) use groups::Groups;
+pub use groups::{Group, GroupAction, GroupCommand, GroupError, MAX_GROUPS, MAX_LEASE_MS};
+pub use reader::{Cursor, FeedBatch, FeedError, TripState};
+pub use record::FeedChange;
+#[cfg(feature = "fuzzing")]
+pub(crate) use record::decode_page;
+pub(crate) use writer::{Feed, KEY_PREFIX};
+
+use crate::seat_map::{Change, Journal, SeatMap};
+
+/// Runs `work` on a seat map outside a shard, and returns the changes that a feed would get. Unlike
+/// [`SeatMap::changes_since`], which must not be used afterwards, this includes updates.
+pub fn record_changes<T>(
+    map: &mut SeatMap,
+    work: impl FnOnce(&mut SeatMap) -> T,
+) -> (T, Vec<Change>) {
+    let mut journal = Journal::new(usize::MAX);
+    map.hand_over_changes(&mut journal);
+    let result = map.with_journal(&mut journal, work);
+    (result, journal.changes().cloned().collect())
+}
+
+/// The retained part of a shard's feed, and its consumer groups.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct FeedInfo {
+    /// The oldest retained change.
+    pub first_offset: u64,
+    /// The offset of the next change.
+    pub end_offset: u64,
+    /// Size of the retained changes.
+    pub bytes: usize,
+    /// Ordered by name.
+    pub groups: Vec<Group>,
+}

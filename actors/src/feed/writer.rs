@@ -1,0 +1,188 @@
+//! Appends changes to pages, applies retention and selects pages for readers.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use prost::Message as _;
+
+use super::reader::{Cursor, FeedError, Selection};
+use super::record::{PageHeader, StoredChange};
+use crate::ids::{Timestamp, TripId};
+use crate::seat_map::{Change, ChangeDetail, Layout};
+use crate::shard::Changed;
+use crate::storage::page_log::{PageLog, PageRef};
+
+/// First byte of the keys of feed pages.
+pub(crate) const KEY_PREFIX: u8 = b'f';
+
+/// Size at which a page is sealed: about 750 changes.
+const PAGE_BYTES: usize = 64 << 10;
+
+/// Pages per read by offset.
+const BATCH_PAGES: usize = 16;
+
+pub(crate) struct Feed {
+    pub(crate) pages: PageLog<PageHeader>,
+    /// The page being filled.
+    header: PageHeader,
+    open: Vec<u8>,
+    scratch: StoredChange,
+    /// Every change after this time is retained.
+    pub(crate) complete_after: Timestamp,
+}
+
+impl Default for Feed {
+    fn default() -> Self {
+        Self {
+            pages: PageLog::new([KEY_PREFIX, 0]),
+            header: PageHeader::new(0),
+            open: Vec::new(),
+            scratch: StoredChange::default(),
+            complete_after: Timestamp::default(),
+        }
+    }
+}
+
+impl Feed {
+    pub(crate) fn first_offset(&self) -> u64 {
+        self.header_at(0).first_offset
+    }
+
+    pub(crate) fn end_offset(&self) -> u64 {
+        self.header.end_offset
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.pages.bytes() + self.open.len()
+    }
+
+    /// Takes the changes of one command. `layout` is the trip's layout after it.
+    pub(crate) fn append(
+        &mut self,
+        trip: &str,
+        changes: &mut Vec<(Change, ChangeDetail)>,
+        layout: &Layout,
+    ) {
+        let mut earlier = changes
+            .iter()
+            .find_map(|(_, detail)| Some(Arc::clone(&detail.replaced.as_ref()?.open.layout)));
+        for (change, detail) in changes.drain(..) {
+            earlier.take_if(|_| detail.replaced.is_some());
+            self.scratch.set(trip, &change, detail, earlier.as_deref().unwrap_or(layout));
+            self.scratch.encode_length_delimited(&mut self.open).expect("a Vec grows as needed");
+            self.header.add_trip(trip);
+            self.header.end_offset += 1;
+            self.header.last_at_ms = change.at.as_unix_ms();
+            if self.open.len() >= PAGE_BYTES {
+                self.seal();
+            }
+        }
+    }
+
+    /// Continues at `offset` without retaining anything before it.
+    pub(crate) fn skip_to(&mut self, offset: u64, at: Timestamp) {
+        self.trim(Timestamp::MAX, 0);
+        self.resume(offset, at);
+    }
+
+    /// Continues at `offset`, after the restored pages.
+    pub(crate) fn resume(&mut self, offset: u64, complete_after: Timestamp) {
+        (self.header, self.complete_after) = (PageHeader::new(offset), complete_after);
+    }
+
+    /// Drops the pages that end before `before`, and the oldest beyond `max_bytes`.
+    pub(crate) fn trim(&mut self, before: Timestamp, max_bytes: usize) {
+        if self.header.last_at_ms < before.as_unix_ms() {
+            self.seal();
+        }
+        loop {
+            let is_full = self.pages.bytes() > max_bytes;
+            let Some(page) =
+                self.pages.pop_if(|page| is_full || page.last_at_ms < before.as_unix_ms())
+            else {
+                return;
+            };
+            self.complete_after = Timestamp::from_unix_ms(page.last_at_ms);
+        }
+    }
+
+    pub(crate) fn take_records(&mut self, records: &mut Vec<Changed>) {
+        self.seal();
+        self.pages.take_records(records);
+    }
+
+    pub(crate) fn restore_page(&mut self, key: &[u8], page: &[u8]) -> Result<(), String> {
+        let header =
+            PageHeader::decode_length_delimited(page).map_err(|error| error.to_string())?;
+        self.pages.restore(key, header, page.len()).map(drop)
+    }
+
+    /// The pages for one read from `cursor`.
+    pub(crate) fn select(&self, cursor: Cursor) -> Result<Selection, FeedError> {
+        let first_offset = self.first_offset();
+        if matches!(cursor, Cursor::Offset(offset) if offset < first_offset) {
+            return Err(FeedError::Expired { first_offset });
+        }
+        let is_behind = |page: &PageHeader| match cursor {
+            Cursor::Start => false,
+            Cursor::Offset(offset) => page.end_offset <= offset,
+            Cursor::Time(at) => page.last_at_ms < at.as_unix_ms(),
+            Cursor::End => true,
+        };
+        let pages = self.pages.pages();
+        let indexes = pages.partition_point(|page| is_behind(&page.summary))..=pages.len();
+        Ok(self.selection(
+            indexes.filter(|&index| !is_behind(self.header_at(index))).take(BATCH_PAGES),
+        ))
+    }
+
+    /// The pages that may have changes of a trip after `after`, newest first.
+    pub(crate) fn select_trip(
+        &self,
+        trip: &TripId,
+        after: Timestamp,
+        max_pages: usize,
+    ) -> Selection {
+        let is_wanted = |page: &PageHeader| {
+            page.last_at_ms > after.as_unix_ms() && page.may_have(trip.as_str())
+        };
+        self.selection(
+            (0..=self.pages.pages().len())
+                .rev()
+                .filter(|&index| is_wanted(self.header_at(index)))
+                .take(max_pages),
+        )
+    }
+
+    fn selection(&self, indexes: impl Iterator<Item = usize>) -> Selection {
+        let locate = |index| {
+            if index < self.pages.pages().len() {
+                self.pages.locate(index)
+            } else {
+                PageRef::Memory(self.encode_open())
+            }
+        };
+        Selection {
+            pages: indexes.map(|index| (self.header_at(index).offsets(), locate(index))).collect(),
+            end_offset: self.end_offset(),
+        }
+    }
+
+    /// The open page follows the sealed ones.
+    fn header_at(&self, index: usize) -> &PageHeader {
+        self.pages.pages().get(index).map_or(&self.header, |page| &page.summary)
+    }
+
+    fn encode_open(&self) -> Bytes {
+        [&self.header.encode_length_delimited_to_vec()[..], &self.open].concat().into()
+    }
+
+    fn seal(&mut self) {
+        if self.open.is_empty() {
+            return;
+        }
+        let (content, next) = (self.encode_open(), PageHeader::new(self.end_offset()));
+        self.pages.push(std::mem::replace(&mut self.header, next), content);
+        self.open.clear();
+    }
+}

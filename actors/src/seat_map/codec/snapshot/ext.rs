@@ -1,0 +1,95 @@
+//! Tagged fields of a trip's state. They are empty, and omitted, before cluster version 3.
+
+use proto::ids::{LogPosition, Timestamp};
+
+use crate::seat_map::codec::values::error::DecodeError;
+use crate::seat_map::codec::values::open::{Resolver, get_replaced, put_replaced};
+use crate::seat_map::codec::values::wire::{from_bytes, invalid, to_bytes};
+use crate::seat_map::model::bounds::check_channel;
+use crate::seat_map::model::limits::{MAX_CHANNELS, MAX_REVISIONS};
+use crate::seat_map::model::{Channel, TripPolicy};
+use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::revisions::Revision;
+
+#[derive(PartialEq, prost::Message)]
+pub(super) struct StateExt {
+    #[prost(uint64, tag = "1")]
+    outage_ms: u64,
+    #[prost(uint64, tag = "2")]
+    spilled: u64,
+    #[prost(uint64, tag = "3")]
+    spilled_until_ms: u64,
+    #[prost(message, optional, tag = "4")]
+    policy: Option<TripPolicy>,
+    #[prost(bool, tag = "5")]
+    cancelled: bool,
+    #[prost(message, repeated, tag = "6")]
+    channels: Vec<Channel>,
+    #[prost(message, repeated, tag = "7")]
+    revisions: Vec<StoredRevision>,
+    #[prost(fixed64, optional, tag = "8")]
+    first_definition: Option<u64>,
+}
+
+#[derive(PartialEq, prost::Message)]
+struct StoredRevision {
+    #[prost(bytes = "vec", tag = "1")]
+    definition: Vec<u8>,
+    #[prost(uint64, tag = "2")]
+    until_position: u64,
+    #[prost(uint64, tag = "3")]
+    until_version: u64,
+}
+
+impl StateExt {
+    pub(super) fn of(map: &SeatMap) -> Option<Self> {
+        let revisions = map.revisions.iter().map(|revision| StoredRevision {
+            definition: to_bytes(|out| put_replaced(out, &revision.definition)),
+            until_position: revision.until_position.packed(),
+            until_version: revision.until_version,
+        });
+        let ext = Self {
+            outage_ms: map.outage_ms,
+            spilled: map.registry.spill.count,
+            spilled_until_ms: map.registry.spill.until.as_unix_ms(),
+            policy: (map.policy != TripPolicy::default()).then_some(map.policy),
+            cancelled: map.cancelled,
+            channels: map.channel_specs(),
+            revisions: revisions.collect(),
+            first_definition: map.first_definition,
+        };
+        (ext != Self::default()).then_some(ext)
+    }
+
+    /// Sets the fields of a state that has no records yet.
+    pub(super) fn restore(
+        self,
+        map: &mut SeatMap,
+        resolver: Resolver<'_>,
+    ) -> Result<(), DecodeError> {
+        if self == Self::default()
+            || self.policy == Some(TripPolicy::default())
+            || self.channels.len() > MAX_CHANNELS
+            || self.channels.iter().any(|channel| check_channel(channel).is_err())
+            || self.revisions.len() > MAX_REVISIONS
+        {
+            return invalid("set of tagged fields");
+        }
+        map.outage_ms = self.outage_ms;
+        map.registry.spill.count = self.spilled;
+        map.registry.spill.until = Timestamp::from_unix_ms(self.spilled_until_ms);
+        map.policy = self.policy.unwrap_or_default();
+        map.cancelled = self.cancelled;
+        map.first_definition = self.first_definition;
+        map.set_channels(self.channels);
+        for StoredRevision { definition, until_position, until_version } in self.revisions {
+            let definition = from_bytes(&definition, |reader| get_replaced(reader, resolver))?;
+            map.revisions.push(Revision {
+                definition,
+                until_position: LogPosition::from_packed(until_position),
+                until_version,
+            });
+        }
+        Ok(())
+    }
+}

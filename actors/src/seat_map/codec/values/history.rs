@@ -1,0 +1,83 @@
+//! The history that a record keeps while it is live: its changes and the outcomes of the commands
+//! that made them. It is rarely read, so it stays encoded.
+
+use proto::ids::{BuyerId, Legs, LogPosition, Timestamp};
+
+use super::error::DecodeError;
+use super::finished::{self, Finished};
+use super::wire::{Reader, invalid, put_legs, put_number, put_places, put_text};
+use crate::seat_map::model::{Change, ChangeKind, Places};
+
+/// Fits a confirm and its outcome, which is all that most bookings have.
+const FIRST_BYTES: usize = 80;
+
+pub(crate) enum Item {
+    Step(Step),
+    /// From here on the record has another buyer. Holds the previous one.
+    BuyerReplaced(BuyerId),
+    Outcome(Finished),
+}
+
+/// A change without the fields that its record has.
+pub(crate) struct Step {
+    pub(crate) version: u64,
+    pub(crate) pos: LogPosition,
+    pub(crate) at: Timestamp,
+    pub(crate) kind: ChangeKind,
+    pub(crate) legs: Legs,
+    pub(crate) places: Places,
+}
+
+pub(crate) fn put_step(out: &mut Vec<u8>, change: &Change, legs: Legs) {
+    out.reserve(FIRST_BYTES.saturating_sub(out.len()));
+    out.push(0);
+    for number in [change.version, change.pos.packed(), change.at.as_unix_ms(), change.kind as u64]
+    {
+        put_number(out, number);
+    }
+    put_legs(out, legs);
+    put_places(out, &change.places);
+}
+
+pub(crate) fn put_replaced_buyer(out: &mut Vec<u8>, buyer: &BuyerId) {
+    out.push(1);
+    put_text(out, buyer.as_str());
+}
+
+pub(crate) fn put_outcome(out: &mut Vec<u8>, outcome: &Finished) {
+    out.push(2);
+    finished::put(out, Timestamp::default(), outcome);
+}
+
+pub(crate) fn validate(history: &[u8]) -> Result<(), DecodeError> {
+    let mut reader = Reader::new(history);
+    while !reader.is_at_end() {
+        get(&mut reader)?;
+    }
+    Ok(())
+}
+
+/// The items of a validated history, oldest first.
+pub(crate) fn items(history: &[u8]) -> impl Iterator<Item = Item> {
+    let mut reader = Reader::new(history);
+    std::iter::from_fn(move || {
+        (!reader.is_at_end()).then(|| get(&mut reader).expect("it was validated"))
+    })
+}
+
+fn get(reader: &mut Reader<'_>) -> Result<Item, DecodeError> {
+    Ok(match reader.byte()? {
+        0 => Item::Step(Step {
+            version: reader.number()?,
+            pos: LogPosition::from_packed(reader.number()?),
+            at: reader.timestamp()?,
+            kind: ChangeKind::from_number(reader.small("change")?).map_or(invalid("change"), Ok)?,
+            legs: reader.legs()?,
+            places: reader.places()?,
+        }),
+        1 => Item::BuyerReplaced(reader.buyer()?),
+        // Only command outcomes: a record here would let decoding recurse.
+        2 if reader.rest().starts_with(&[0, 1]) => Item::Outcome(finished::get(reader)?.1),
+        _ => return invalid("history"),
+    })
+}

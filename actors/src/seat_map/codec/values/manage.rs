@@ -1,0 +1,169 @@
+//! Encoding of management commands: a kind byte, then protobuf. Stops, rules and layouts are
+//! embedded in the encoding that trips use.
+
+use std::sync::Arc;
+
+use proto::ids::{BuyerId, Fence, HoldId};
+
+use super::error::DecodeError;
+use super::layout;
+use super::open::{self, Layouts, Resolver};
+use super::wire::{Reader, from_bytes, invalid, put_message, to_bytes};
+use crate::seat_map::model::{Attributes, Manage, Transfer, TripPolicy, Update};
+
+#[derive(prost::Message)]
+struct StoredUpdate {
+    #[prost(string, optional, tag = "1")]
+    title: Option<String>,
+    #[prost(bytes = "vec", optional, tag = "2")]
+    stops: Option<Vec<u8>>,
+    #[prost(bool, tag = "3")]
+    rename_stops: bool,
+    #[prost(bytes = "vec", optional, tag = "4")]
+    rules: Option<Vec<u8>>,
+    #[prost(message, optional, tag = "5")]
+    policy: Option<TripPolicy>,
+    #[prost(message, repeated, tag = "6")]
+    capacities: Vec<StoredCapacity>,
+    #[prost(bytes = "vec", optional, tag = "7")]
+    layout: Option<Vec<u8>>,
+    #[prost(bool, tag = "8")]
+    force: bool,
+    #[prost(uint64, optional, tag = "9")]
+    if_version: Option<u64>,
+    #[prost(fixed64, optional, tag = "10")]
+    source: Option<u64>,
+}
+
+#[derive(prost::Message)]
+struct StoredCapacity {
+    #[prost(string, tag = "1")]
+    zone: String,
+    #[prost(uint32, tag = "2")]
+    capacity: u32,
+}
+
+#[derive(prost::Message)]
+struct StoredDelete {
+    #[prost(bool, tag = "1")]
+    archive: bool,
+    #[prost(bool, tag = "2")]
+    force: bool,
+}
+
+#[derive(prost::Message)]
+struct StoredTransfer {
+    #[prost(bytes = "vec", tag = "1")]
+    hold: Vec<u8>,
+    #[prost(string, tag = "2")]
+    buyer: String,
+    #[prost(uint64, optional, tag = "3")]
+    fence: Option<u64>,
+    #[prost(uint32, tag = "4")]
+    entitlements: u32,
+}
+
+pub(crate) fn put(out: &mut Vec<u8>, manage: &Manage, layouts: Layouts) {
+    match manage {
+        Manage::Open(trip, policy) => {
+            out.push(1);
+            open::put(out, trip, layouts);
+            put_message(out, policy);
+        }
+        Manage::Update(update) => {
+            out.push(2);
+            put_message(out, &store_update(update));
+        }
+        Manage::CancelTrip => out.push(3),
+        &Manage::Delete { archive, force } => {
+            out.push(4);
+            put_message(out, &StoredDelete { archive, force });
+        }
+        Manage::ArchiveIfDue => out.push(5),
+        Manage::SetChannel(channel) => {
+            out.push(6);
+            put_message(out, channel);
+        }
+        Manage::Transfer(Transfer { hold, buyer, fence, entitlements }) => {
+            out.push(7);
+            let stored = StoredTransfer {
+                hold: hold.as_bytes().to_vec(),
+                buyer: buyer.as_str().to_owned(),
+                fence: fence.map(Fence::get),
+                entitlements: entitlements.bits(),
+            };
+            put_message(out, &stored);
+        }
+    }
+}
+
+pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Manage, DecodeError> {
+    Ok(match reader.byte()? {
+        1 => Manage::Open(Arc::new(open::get(reader, resolver)?), reader.message()?),
+        2 => Manage::Update(Box::new(load_update(reader.message()?)?)),
+        3 => Manage::CancelTrip,
+        4 => {
+            let StoredDelete { archive, force } = reader.message()?;
+            Manage::Delete { archive, force }
+        }
+        5 => Manage::ArchiveIfDue,
+        6 => Manage::SetChannel(reader.message()?),
+        7 => {
+            let StoredTransfer { hold, buyer, fence, entitlements } = reader.message()?;
+            Manage::Transfer(Transfer {
+                hold: HoldId::from_slice(&hold).or(invalid("hold id"))?,
+                buyer: BuyerId::new(&buyer).or(invalid("buyer"))?,
+                fence: fence.map(Fence::new),
+                entitlements: Attributes::from_bits(entitlements),
+            })
+        }
+        _ => return invalid("command"),
+    })
+}
+
+fn store_update(update: &Update) -> StoredUpdate {
+    let Update { title, stops, rename_stops, rules, capacities, layout, force, if_version, source } =
+        update;
+    StoredUpdate {
+        title: title.as_deref().map(String::from),
+        stops: stops.as_ref().map(|stops| to_bytes(|out| open::put_stops(out, stops))),
+        rename_stops: *rename_stops,
+        rules: rules.as_ref().map(|(rules, _)| to_bytes(|out| open::put_rules(out, rules))),
+        policy: rules.as_ref().map(|(_, policy)| *policy),
+        capacities: capacities
+            .iter()
+            .map(|(zone, capacity)| StoredCapacity { zone: zone.to_string(), capacity: *capacity })
+            .collect(),
+        layout: layout.as_ref().map(|layout| to_bytes(|out| layout.write_canonical(out))),
+        force: *force,
+        if_version: *if_version,
+        source: *source,
+    }
+}
+
+fn load_update(stored: StoredUpdate) -> Result<Update, DecodeError> {
+    let rules = match (stored.rules, stored.policy) {
+        (Some(rules), Some(policy)) => Some((from_bytes(&rules, open::get_rules)?, policy)),
+        (None, None) => None,
+        _ => return invalid("set of rules"),
+    };
+    Ok(Update {
+        title: stored.title.map(Box::from),
+        stops: stored.stops.map(|bytes| from_bytes(&bytes, open::get_stops)).transpose()?,
+        rename_stops: stored.rename_stops,
+        rules,
+        capacities: stored
+            .capacities
+            .into_iter()
+            .map(|new| (new.zone.into(), new.capacity))
+            .collect(),
+        layout: stored
+            .layout
+            .map(|bytes| from_bytes(&bytes, layout::get))
+            .transpose()?
+            .map(Arc::new),
+        force: stored.force,
+        if_version: stored.if_version,
+        source: stored.source,
+    })
+}

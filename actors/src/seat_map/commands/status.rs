@@ -1,0 +1,90 @@
+//! Relates an outcome to the present state of its hold.
+
+use proto::ids::LogPosition;
+
+use crate::seat_map::codec::values::history::{self, Item};
+use crate::seat_map::model::{
+    ChangeKind, Command, CommandBody, Outcome, Record, Refusal, Reply, ReplyStatus, hold_of,
+};
+use crate::seat_map::state::SeatMap;
+
+impl SeatMap {
+    /// The status of an outcome. `original` is its position if replayed; otherwise the command
+    /// must be the last one applied.
+    pub fn status(
+        &self,
+        command: &Command,
+        outcome: &Outcome,
+        original: Option<LogPosition>,
+    ) -> ReplyStatus {
+        match outcome {
+            Ok(reply) => self.reply_status(command, reply, original),
+            Err(refusal) => ReplyStatus {
+                replayed: original.is_some() && *refusal != Refusal::IdReused,
+                ..ReplyStatus::default()
+            },
+        }
+    }
+
+    fn reply_status(
+        &self,
+        command: &Command,
+        reply: &Reply,
+        original: Option<LogPosition>,
+    ) -> ReplyStatus {
+        let mut status = ReplyStatus { replayed: original.is_some(), ..ReplyStatus::default() };
+        if let (CommandBody::Batch(commands), Reply::Batch(replies)) = (&command.body, reply) {
+            for (index, (command, reply)) in commands.iter().zip(replies).enumerate() {
+                let part = self.replayed_parts.iter().find(|(part, _)| *part == index);
+                status.parts.push(self.reply_status(
+                    command,
+                    reply,
+                    original.or(part.map(|part| part.1)),
+                ));
+            }
+        }
+        let created =
+            matches!(reply, Reply::Held(_) | Reply::Blocked { .. }).then(|| command.id.into());
+        let Some(hold) = created.or(hold_of(&command.body)) else { return status };
+        let found = self.registry.find_hold(hold, self.clock);
+        status.state = found.as_ref().map(|found| found.record.state);
+        let ended_it = matches!(
+            reply,
+            Reply::Released { .. }
+                | Reply::Cancelled { left: 0, .. }
+                | Reply::Unblocked { left: 0, .. }
+        );
+        status.superseded = !ended_it
+            && original.is_some_and(|position| {
+                found.is_none_or(|found| has_changed(&found.record, reply, position))
+            });
+        status
+    }
+}
+
+fn has_changed(record: &Record, reply: &Reply, since: LogPosition) -> bool {
+    use ChangeKind::{Cancelled, SwappedOut, Transferred, Unblocked};
+    let is_later_loss = |item| match item {
+        Item::Step(step) => {
+            step.pos > since
+                && matches!(step.kind, Cancelled | Unblocked | SwappedOut | Transferred)
+        }
+        Item::BuyerReplaced(_) | Item::Outcome(_) => false,
+    };
+    // Records from before cluster version 3 have no complete history.
+    let differs = record.ext.version == 0
+        && match reply {
+            Reply::Held(grant) | Reply::Swapped(grant) => grant.places != record.places,
+            Reply::Confirmed { fence, .. } => {
+                *fence != record.fence
+                    || record.places.count() < record.first_grant().places.count()
+            }
+            Reply::Blocked { count: left, .. }
+            | Reply::Cancelled { left, .. }
+            | Reply::Unblocked { left, .. } => *left != record.places.count(),
+            _ => false,
+        };
+    record.state.class().is_none()
+        || differs
+        || history::items(&record.ext.history).any(is_later_loss)
+}

@@ -1,0 +1,132 @@
+//! Seats a party that cannot sit side by side as close together as possible.
+//!
+//! Each run of free seats in turn is the centre of a candidate, which is filled from the nearest
+//! runs. The candidate with the lowest [`Cost`] wins.
+
+use std::cmp::Reverse;
+
+use proto::ids::SeatNo;
+
+use super::choose::{IntoSorted as _, Piece, Search};
+use crate::seat_map::model::SeatList;
+
+/// The distance between rows, in places. It exceeds the width of a coach or compartment, so a party
+/// fills one row before it takes a second.
+const ROW_DISTANCE: usize = 8;
+
+/// Runs that are tried as the centre, best first, over all zones. Bounds the search in a stadium.
+const MAX_CENTRES: usize = 1024;
+
+/// Runs considered on each side of the centre, in addition to one per seat of the party.
+const REACH: usize = 16;
+
+/// Compared field by field; lower is better.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Cost {
+    spans_decks: bool,
+    /// The extent in units of two rows. Within one unit, preferences come first.
+    coarse_extent: usize,
+    unmet_preferences: u32,
+    /// Width plus depth, in places.
+    extent: usize,
+    pieces: usize,
+    rank: u32,
+    orphans: u32,
+    slack: u32,
+}
+
+impl Cost {
+    /// The criteria that outweigh the order of zones.
+    pub(super) fn across_zones(self) -> impl Ord {
+        (self.spans_decks, self.coarse_extent, self.unmet_preferences, self.rank)
+    }
+}
+
+/// The closest group of seats; `None` if the zone has too few. `zones` share the search budget.
+pub(super) fn closest(search: &Search<'_>, zones: usize) -> Option<(Cost, SeatList)> {
+    let runs = runs(search);
+    let mut centres: Vec<usize> = (0..runs.len()).collect();
+    let max_centres = MAX_CENTRES.div_ceil(zones);
+    if centres.len() > max_centres {
+        centres.sort_by_cached_key(|&index| (Reverse(runs[index].len), search.score(runs[index])));
+        centres.truncate(max_centres);
+    }
+    let reach = REACH + search.best.quantity as usize;
+    let candidates = centres.into_iter().filter_map(|index| {
+        let nearby = runs[index.saturating_sub(reach)..runs.len().min(index + reach)].to_vec();
+        let pieces = gather(search, runs[index], nearby)?;
+        Some((cost(search, &pieces), pieces))
+    });
+    let (cost, pieces) = candidates.min_by_key(|(cost, _)| *cost)?;
+    Some((cost, seats(search, &pieces)))
+}
+
+/// The seats nearest to `seat`.
+pub(super) fn near(search: &Search<'_>, seat: SeatNo) -> Option<SeatList> {
+    let centre = Piece::of(&search.map.terms.layout, seat);
+    Some(seats(search, &gather(search, centre, runs(search))?))
+}
+
+fn runs(search: &Search<'_>) -> Vec<Piece> {
+    let mut runs = Vec::new();
+    search.each_run(&mut |run| {
+        runs.push(run);
+        false
+    });
+    runs
+}
+
+/// Takes the runs nearest to `centre`, and the nearest part of the last one.
+fn gather(search: &Search<'_>, centre: Piece, mut runs: Vec<Piece>) -> Option<Vec<Piece>> {
+    let centre_deck = deck(search, centre);
+    runs.sort_by_cached_key(|&run| {
+        let gap = (run.start.max(centre.start) + 1).saturating_sub(run.end().min(centre.end()));
+        // A later row is filled before an equally distant earlier one is begun.
+        let behind = if run.row() < centre.row() { ROW_DISTANCE / 2 } else { 0 };
+        (
+            deck(search, run) != centre_deck,
+            run.row().abs_diff(centre.row()) * ROW_DISTANCE + behind + gap,
+        )
+    });
+    let mut missing = search.best.quantity as usize;
+    for (index, run) in runs.iter_mut().enumerate() {
+        if run.len >= missing {
+            (run.start, run.len) = (centre.start.clamp(run.start, run.end() - missing), missing);
+            runs.truncate(index + 1);
+            return Some(runs);
+        }
+        missing -= run.len;
+    }
+    None
+}
+
+fn cost(search: &Search<'_>, pieces: &[Piece]) -> Cost {
+    let range = |low: fn(&Piece) -> usize, high: fn(&Piece) -> usize| {
+        pieces.iter().map(high).max().unwrap_or(0) - pieces.iter().map(low).min().unwrap_or(0)
+    };
+    let extent =
+        range(Piece::row, Piece::row) * ROW_DISTANCE + range(|piece| piece.start, Piece::end);
+    let mut cost = Cost {
+        coarse_extent: extent / (2 * ROW_DISTANCE),
+        extent,
+        pieces: pieces.len(),
+        ..Cost::default()
+    };
+    for &piece in pieces {
+        let (unmet, rank, orphans, slack, _) = search.score(piece);
+        cost.spans_decks |= deck(search, piece) != deck(search, pieces[0]);
+        cost.unmet_preferences += unmet;
+        cost.rank += rank;
+        cost.orphans += orphans;
+        cost.slack += slack;
+    }
+    cost
+}
+
+fn deck(search: &Search<'_>, piece: Piece) -> Option<u8> {
+    search.seats_of(piece).next().map(|seat| search.map.terms.layout.seats()[seat.index()].deck)
+}
+
+fn seats(search: &Search<'_>, pieces: &[Piece]) -> SeatList {
+    pieces.iter().flat_map(|&piece| search.seats_of(piece)).collect::<Vec<_>>().into_sorted()
+}

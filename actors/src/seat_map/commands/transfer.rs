@@ -1,0 +1,61 @@
+//! Transfer: gives a booking to another buyer. It is not a sale, so the sale may be closed.
+
+use super::entitlement::{self, Party};
+use super::{confirm, grant, lookup};
+use crate::seat_map::codec::values::history;
+use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
+use crate::seat_map::model::{
+    ChangeKind, HoldState, Receipt, Record, Refusal, RejectionCode, Transfer,
+};
+use crate::seat_map::state::registry::Found;
+use crate::seat_map::state::{ApplyContext, SeatMap};
+
+pub(super) fn apply(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    transfer: &Transfer,
+) -> Result<Receipt, Refusal> {
+    let slot = check(map, ctx, transfer)?;
+    let places = map.registry.record(slot).places.clone();
+    map.free_places(slot, &places);
+    let record = map.registry.record_mut(slot);
+    record.keep_first_grant();
+    history::put_replaced_buyer(&mut record.ext.history, &record.buyer);
+    record.buyer = transfer.buyer.clone();
+    record.fence = ctx.pos.into();
+    record.extra.get_or_insert_default().options.entitlements = transfer.entitlements.bits();
+    map.take_places(slot, &places);
+    map.record_change(ctx.at, ctx.pos, ChangeKind::Transferred, slot, places);
+    Ok(Receipt::default())
+}
+
+fn check(map: &SeatMap, ctx: ApplyContext, transfer: &Transfer) -> Result<u32, Refusal> {
+    let (Found { slot, record }, state) = lookup::find(map, ctx.at, transfer.hold)?;
+    match state {
+        HoldState::Sold => {}
+        HoldState::Expired => return Err(lookup::expired(map, ctx.at, &record)),
+        _ => return Err(Refusal::HoldNotConfirmed),
+    }
+    confirm::check_fence(&record, transfer.fence)?;
+    check_history(&record)?;
+    if transfer.buyer != record.buyer {
+        grant::check_buyer(map, &transfer.buyer, record.places.count())?;
+    }
+    let party = Party {
+        buyer: &transfer.buyer,
+        entitlements: transfer.entitlements.bits(),
+        legs: record.legs,
+        hold: Some(record.id),
+    };
+    entitlement::check(map, party, record.places.seats())?;
+    Ok(slot)
+}
+
+/// A record keeps the outcome of each swap and transfer, so their number must be bounded.
+pub(super) fn check_history(record: &Record) -> Result<(), Refusal> {
+    if record.ext.history.len() < MAX_HISTORY_BYTES {
+        return Ok(());
+    }
+    Err(RejectionCode::InvalidArgument
+        .because("the hold has reached its limit of swaps and transfers; book anew"))
+}

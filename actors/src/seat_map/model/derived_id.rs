@@ -1,0 +1,63 @@
+//! Ids for commands that arrive without one. They are stored, so the hashes must not change.
+
+use proto::ids::{CommandId, Fence, HoldId};
+use xxhash_rust::xxh3::xxh3_128_with_seed;
+
+use super::command::{Command, CommandBody};
+use super::open::LatePolicy;
+
+#[derive(Clone, Copy)]
+enum Seed {
+    BeginPayment = 1,
+    Confirm,
+    Release,
+    Cancel,
+    Open,
+    Variant,
+}
+
+/// The id of the command that opens `trip`.
+pub fn of_open(trip: &str) -> CommandId {
+    hash(trip.as_bytes(), Seed::Open)
+}
+
+/// The id of a payment, confirm, release or cancel. Other commands need their own.
+pub fn of(body: &CommandBody) -> Option<CommandId> {
+    Some(match body {
+        CommandBody::BeginPayment(pay) => hash(pay.hold.as_bytes(), Seed::BeginPayment),
+        CommandBody::Confirm(confirm) => of_confirm(confirm.hold, confirm.fence, confirm.late),
+        CommandBody::Release(release) => hash(release.hold.as_bytes(), Seed::Release),
+        CommandBody::Cancel(cancel) => hash(cancel.hold.as_bytes(), Seed::Cancel),
+        _ => return None,
+    })
+}
+
+/// An id for one of several commands that would otherwise share `id`.
+pub fn variant(id: CommandId, discriminator: u64) -> CommandId {
+    hash(&[&id.as_bytes()[..], &discriminator.to_be_bytes()].concat(), Seed::Variant)
+}
+
+/// Whether the caller left the id out.
+pub fn is_derived(command: &Command) -> bool {
+    // The canonical form of a confirm has a late policy that the request may not have had.
+    of(&command.body) == Some(command.id)
+        || matches!(&command.body, CommandBody::Confirm(confirm)
+            if of_confirm(confirm.hold, confirm.fence, None) == command.id)
+}
+
+/// A confirm with another fence or late policy is another command.
+fn of_confirm(hold: HoldId, fence: Option<Fence>, late: Option<LatePolicy>) -> CommandId {
+    let mut input = [0; 28];
+    input[..16].copy_from_slice(hold.as_bytes());
+    input[16..24].copy_from_slice(&fence.map_or(0, Fence::get).to_be_bytes());
+    input[27] = match late {
+        None => 0,
+        Some(LatePolicy::Refuse) => 1,
+        Some(LatePolicy::Reacquire) => 2,
+    };
+    hash(&input, Seed::Confirm)
+}
+
+fn hash(input: &[u8], seed: Seed) -> CommandId {
+    CommandId::from_u128(xxh3_128_with_seed(input, seed as u64) | 1).expect("the lowest bit is set")
+}

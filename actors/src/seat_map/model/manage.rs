@@ -1,0 +1,155 @@
+//! Commands that manage a trip rather than sell from it. They need cluster version 3.
+
+use std::sync::Arc;
+
+use proto::ids::{BuyerId, Fence, HoldId};
+
+use super::attributes::Attributes;
+use super::command::CommandBody;
+use super::layout::Layout;
+use super::open::{Open, Rules, Stop, TripFault};
+
+/// A management command. It cannot be part of a batch.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub enum Manage {
+    /// Put a trip on sale with a policy.
+    Open(Arc<Open>, TripPolicy),
+    /// Change the definition and keep the bookings.
+    Update(Box<Update>),
+    /// End every hold, booking and block, and close the sale.
+    CancelTrip,
+    /// Remove the trip from its shard.
+    Delete {
+        /// Report bookings as archived instead of cancelled.
+        archive: bool,
+        /// Proceed although there are holds or bookings.
+        force: bool,
+    },
+    /// Archive the trip if its policy says so. Not deduplicated.
+    ArchiveIfDue,
+    /// Create or replace a channel, or remove it if it has no places.
+    SetChannel(Channel),
+    /// Give a booking to another buyer.
+    Transfer(Transfer),
+}
+
+impl From<Manage> for CommandBody {
+    fn from(manage: Manage) -> Self {
+        Self::Manage(Box::new(manage))
+    }
+}
+
+/// Sale rules in addition to [`Rules`]. All are off by default.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct TripPolicy {
+    /// Refuse a hold once its boarding stop has been left.
+    #[prost(bool, tag = "1")]
+    pub close_at_departure: bool,
+    /// Added to the departure time.
+    #[prost(sint64, tag = "2")]
+    pub close_offset_ms: i64,
+    /// Bits of the [`Attributes::KEPT`] for which a hold must state an entitlement.
+    #[prost(uint32, tag = "3")]
+    pub entitlements: u32,
+    /// Sell a companion seat only together with its accessible seat.
+    #[prost(bool, tag = "4")]
+    pub companion_needs_accessible: bool,
+    /// Archive the trip this long after the last time in its stops; 0 for never.
+    #[prost(uint64, tag = "5")]
+    pub archive_after_ms: u64,
+    /// An opaque tag for the origin of the trip. Only [`Update::source`] changes it.
+    #[prost(fixed64, tag = "6")]
+    pub source: u64,
+}
+
+impl TripPolicy {
+    pub(crate) fn check(&self) -> Result<(), TripFault> {
+        if !Attributes::KEPT.contains(Attributes::from_bits(self.entitlements)) {
+            return Err(TripFault::Rule { rule: "entitlements" });
+        }
+        Ok(())
+    }
+}
+
+/// A change to a trip's definition. `None` keeps the current value.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct Update {
+    /// The display title.
+    pub title: Option<Box<str>>,
+    /// All stops. They are matched to the current ones by name, in order.
+    pub stops: Option<Box<[Stop]>>,
+    /// Match stops by index instead.
+    pub rename_stops: bool,
+    /// All sale rules.
+    pub rules: Option<(Rules, TripPolicy)>,
+    /// New capacities of general-admission zones, by name.
+    pub capacities: Vec<(Box<str>, u32)>,
+    /// The new vehicle.
+    pub layout: Option<Arc<Layout>>,
+    /// End what does not fit instead of refusing.
+    pub force: bool,
+    /// Refuse unless the trip has this version.
+    pub if_version: Option<u64>,
+    /// See [`TripPolicy::source`].
+    pub source: Option<u64>,
+}
+
+/// Seats or a quota reserved for one seller. It uses names, which survive a change of layout.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct Channel {
+    /// Unique in the trip.
+    #[prost(string, tag = "1")]
+    pub name: String,
+    /// The reserved seats; empty for a quota.
+    #[prost(string, repeated, tag = "2")]
+    pub seats: Vec<String>,
+    /// The zone of the quota.
+    #[prost(string, tag = "3")]
+    pub zone: String,
+    /// Places per leg.
+    #[prost(uint32, tag = "4")]
+    pub quota: u32,
+    /// When unsold places go on general sale, in Unix milliseconds; 0 for never.
+    #[prost(uint64, tag = "5")]
+    pub release_at_ms: u64,
+}
+
+/// Gives a booking to another buyer, under a new fence.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Transfer {
+    /// The booking.
+    pub hold: HoldId,
+    /// The new buyer.
+    pub buyer: BuyerId,
+    /// The booking's fence; `None` skips the comparison.
+    pub fence: Option<Fence>,
+    /// The new buyer's entitlements.
+    pub entitlements: Attributes,
+}
+
+impl Transfer {
+    /// A transfer without a fence or entitlements.
+    pub fn new(hold: HoldId, buyer: BuyerId) -> Self {
+        Self { hold, buyer, fence: None, entitlements: Attributes::NONE }
+    }
+}
+
+/// The result of a management command.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct Receipt {
+    /// The trip's version after the command.
+    #[prost(uint64, tag = "1")]
+    pub version: u64,
+    /// Holds, bookings and blocks that got other places.
+    #[prost(uint32, tag = "2")]
+    pub moved: u32,
+    /// Holds, bookings and blocks that were ended or archived.
+    #[prost(uint32, tag = "3")]
+    pub ended: u32,
+}

@@ -1,0 +1,147 @@
+//! Lists and histories of holds.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use proto::ids::{BuyerId, HoldId, Legs, SeatNo};
+
+use super::map::SeatMap;
+use super::view::{HoldView, hold_view};
+use crate::seat_map::codec::values::finished::Finished;
+use crate::seat_map::codec::values::history::{self, Item, Step};
+use crate::seat_map::model::{Change, ChangeKind, HoldOptions, HoldState, Layout, Record};
+
+/// Selects holds and bookings. `None` matches everything.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct HoldFilter {
+    /// The buyer.
+    pub buyer: Option<BuyerId>,
+    /// The caller's order number.
+    pub reference: Option<String>,
+    /// Empty selects live holds and bookings. Finished ones are found only in memory.
+    pub states: Vec<HoldState>,
+    /// Legs that the hold must overlap.
+    pub legs: Option<Legs>,
+    /// Only greater ids, for paging.
+    pub after: Option<HoldId>,
+}
+
+/// A hold with everything needed to display it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct HoldDetails<'a> {
+    /// The hold.
+    pub hold: HoldView,
+    /// Its optional fields.
+    pub options: HoldOptions,
+    /// The layout that its places refer to. For a finished hold it may be an earlier one.
+    pub layout: &'a Layout,
+}
+
+impl SeatMap {
+    /// Looks up a hold, booking or block, including finished ones that are still retained.
+    pub fn hold_details(&self, id: HoldId) -> Option<HoldDetails<'_>> {
+        Some(self.details(&self.registry.find_hold(id, self.clock)?.record))
+    }
+
+    /// The first `limit` matches in id order.
+    pub fn list_holds(&self, filter: &HoldFilter, limit: usize) -> Vec<HoldDetails<'_>> {
+        let live = self.registry.records().map(|(_, record)| Cow::Borrowed(record));
+        let wants_finished = filter.states.iter().any(|state| state.class().is_none());
+        let finished =
+            self.registry.idempotency().iter().take_while(|_| wants_finished).filter_map(
+                |(_, entry)| match entry.read() {
+                    Finished::Record(record) => Some(Cow::Owned(record)),
+                    Finished::Command { .. } => None,
+                },
+            );
+        let mut page = BTreeMap::new();
+        for record in live.chain(finished).filter(|record| self.matches(filter, record)) {
+            if page.len() < limit
+                || page.last_key_value().is_some_and(|(last, _)| record.id < *last)
+            {
+                page.insert(record.id, record);
+            }
+            if page.len() > limit {
+                page.pop_last();
+            }
+        }
+        page.values().map(|record| self.details(record)).collect()
+    }
+
+    fn matches(&self, filter: &HoldFilter, record: &Record) -> bool {
+        let HoldFilter { buyer, reference, states, legs, after } = filter;
+        let overlaps = |legs| {
+            self.current_legs(record.ext.revision as usize, record.legs)
+                .is_some_and(|own| own.overlaps(legs))
+        };
+        after.is_none_or(|after| record.id > after)
+            && (states.contains(&record.state)
+                || states.is_empty() && record.state.counts_for_buyer())
+            && buyer.as_ref().is_none_or(|buyer| *buyer == record.buyer)
+            && reference
+                .as_ref()
+                .is_none_or(|text| record.options().is_some_and(|own| own.reference == *text))
+            && legs.is_none_or(overlaps)
+    }
+
+    pub(in crate::seat_map) fn details(&self, record: &Record) -> HoldDetails<'_> {
+        HoldDetails {
+            hold: hold_view(record),
+            options: record.options().cloned().unwrap_or_default(),
+            layout: &self.definition_of(record).layout,
+        }
+    }
+
+    /// The changes that led to a live hold, booking or block, without extensions. They are recorded
+    /// from cluster version 3 on.
+    pub fn history(&self, id: HoldId) -> Vec<Change> {
+        let Some(record) = self.registry.live_slot(id).map(|slot| self.registry.record(slot))
+        else {
+            return Vec::new();
+        };
+        let first = record.first_grant();
+        let kind = if record.state.is_block() { ChangeKind::Blocked } else { ChangeKind::Held };
+        let grant = Step {
+            version: record.ext.version,
+            pos: record.decided_at(),
+            at: record.granted_at,
+            kind,
+            legs: first.legs,
+            places: first.places,
+        };
+        let grant = (grant.version > 0).then_some(Item::Step(grant));
+        let (mut changes, mut buyer_from) = (Vec::new(), 0);
+        for item in grant.into_iter().chain(history::items(&record.ext.history)) {
+            match item {
+                Item::Step(Step { version, pos, at, kind, legs, places }) => {
+                    let (hold, buyer, legs) = (Some(id), record.buyer.clone(), Some(legs));
+                    changes.push(Change { version, pos, at, kind, hold, buyer, legs, places });
+                }
+                Item::BuyerReplaced(buyer) => {
+                    changes[buyer_from..]
+                        .iter_mut()
+                        .for_each(|change| change.buyer = buyer.clone());
+                    buyer_from = changes.len();
+                }
+                Item::Outcome(_) => {}
+            }
+        }
+        changes
+    }
+
+    /// Whether a change, possibly from before an update, concerns a current seat on these legs.
+    pub fn concerns(&self, change: &Change, seat: SeatNo, legs: Legs) -> bool {
+        let then = self
+            .definition_at_version(change.version)
+            .layout
+            .find_seat(&self.open.layout.seats()[seat.index()].name);
+        let revision = self.revision_at_version(change.version);
+        then.is_some_and(|seat| change.places.seats().contains(&seat))
+            && change
+                .legs
+                .and_then(|own| self.current_legs(revision, own))
+                .is_none_or(|own| own.overlaps(legs))
+    }
+}

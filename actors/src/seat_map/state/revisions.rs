@@ -1,0 +1,95 @@
+//! Earlier definitions of a trip.
+//!
+//! Finished records, stored outcomes and fingerprints use the seat numbers, legs and defaults of
+//! their time. An update that changes any of those keeps the old definition as a revision.
+
+use std::sync::Arc;
+
+use proto::ids::{Legs, LogPosition};
+
+use super::buyers::Buyers;
+use super::counters::Counters;
+use super::map::SeatMap;
+use super::occupancy::Occupancy;
+use super::terms::Terms;
+use crate::seat_map::model::{Open, Record, Replaced};
+
+#[derive(Clone, Debug)]
+pub(crate) struct Revision {
+    pub(crate) definition: Replaced,
+    /// Position and trip version of the update that replaced it.
+    pub(crate) until_position: LogPosition,
+    pub(crate) until_version: u64,
+}
+
+/// The same journey after the stops were renumbered, if both its ends remain.
+pub(crate) fn map_legs(stops: &[Option<u16>], legs: Legs) -> Option<Legs> {
+    let stop = |stop: u16| *stops.get(usize::from(stop))?;
+    Legs::new(stop(legs.from())?, stop(legs.to())?).ok()
+}
+
+impl SeatMap {
+    /// The number of the current definition.
+    #[inline]
+    pub(in crate::seat_map) fn revision(&self) -> u32 {
+        self.revisions.len() as u32
+    }
+
+    /// The definition that the outcome of the command at `position` refers to.
+    pub fn definition_at(&self, position: LogPosition) -> &Arc<Open> {
+        self.definition(self.revisions.partition_point(|old| old.until_position < position))
+    }
+
+    /// The definition that the change with this version refers to.
+    pub fn definition_at_version(&self, version: u64) -> &Arc<Open> {
+        self.definition(self.revision_at_version(version))
+    }
+
+    pub(super) fn revision_at_version(&self, version: u64) -> usize {
+        self.revisions.partition_point(|old| old.until_version <= version)
+    }
+
+    pub(in crate::seat_map) fn definition_of(&self, record: &Record) -> &Arc<Open> {
+        self.definition(record.ext.revision as usize)
+    }
+
+    fn definition(&self, revision: usize) -> &Arc<Open> {
+        self.revisions.get(revision).map_or(&self.open, |old| &old.definition.open)
+    }
+
+    /// Legs of an earlier revision in the current numbering.
+    pub(super) fn current_legs(&self, revision: usize, legs: Legs) -> Option<Legs> {
+        let legs = self.revisions[revision..]
+            .iter()
+            .try_fold(legs, |legs, old| map_legs(&old.definition.stops, legs))?;
+        (legs.to() <= self.terms.leg_count).then_some(legs)
+    }
+
+    /// A finished record in the current numbering, if its places and stops still exist.
+    pub(in crate::seat_map) fn renumber(&self, record: &Record) -> Option<Record> {
+        let mut current = record.clone();
+        if record.ext.revision != self.revision() {
+            current.keep_first_grant();
+            current.legs = self.current_legs(record.ext.revision as usize, record.legs)?;
+            current.places =
+                self.open.layout.same_places(&self.definition_of(record).layout, &record.places)?;
+            current.ext.revision = self.revision();
+        }
+        Some(current)
+    }
+
+    /// Switches to a definition that the live records already refer to, and rebuilds the indexes.
+    pub(in crate::seat_map) fn redefine(&mut self, open: Arc<Open>) {
+        let channels = self.channel_specs();
+        self.channels.clear();
+        self.terms = Terms::of(&open);
+        self.occupancy = Occupancy::new(open.layout.seats().len(), open.leg_count());
+        self.counters = Counters::new(open.layout.zones().len(), open.leg_count());
+        self.buyers = Buyers::default();
+        self.open = open;
+        for slot in self.live_slots() {
+            self.take_places(slot, &self.registry.record(slot).places.clone());
+        }
+        self.set_channels(channels);
+    }
+}

@@ -1,0 +1,104 @@
+//! Reconstructs an earlier occupancy by undoing changes, newest first.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use proto::ids::{BuyerId, HoldId, Legs};
+
+use super::map::{ApplyContext, SeatMap};
+use super::mutations::NewRecord;
+use crate::seat_map::model::{
+    Change, ChangeDetail, ChangeKind, Class, HoldState, Places, Replaced,
+};
+
+pub(crate) struct Rewind {
+    /// Holds the definition, flags and version. It has no records until [`Rewind::finish`].
+    map: SeatMap,
+    owners: BTreeMap<HoldId, (Class, Legs, Places)>,
+}
+
+impl Rewind {
+    pub(crate) fn new(now: &SeatMap) -> Self {
+        let mut map = SeatMap::empty(Arc::clone(&now.open), now.opened_by);
+        (map.frozen, map.closed, map.cancelled) = (now.frozen, now.closed, now.cancelled);
+        (map.policy, map.version, map.position, map.opened_at) =
+            (now.policy, now.version, now.position, now.opened_at);
+        let owners = now.registry.records().filter_map(|(_, record)| {
+            Some((record.id, (record.state.class()?, record.legs, record.places.clone())))
+        });
+        Self { map, owners: owners.collect() }
+    }
+
+    /// Undoes the newest remaining change. Returns `None` if it is not the one given.
+    pub(crate) fn undo(&mut self, change: &Change, detail: &ChangeDetail) -> Option<()> {
+        use ChangeKind::*;
+        self.map.version =
+            change.version.checked_sub(1).filter(|_| change.version == self.map.version)?;
+        match change.kind {
+            Held | Blocked | Reacquired => drop(self.owners.remove(&change.hold?)),
+            Paying | Confirmed => self.owners.get_mut(&change.hold?)?.0 = detail.before?,
+            Released | Expired | Cancelled | Unblocked | SwappedOut => {
+                let rest = self
+                    .owners
+                    .remove(&change.hold?)
+                    .map_or_else(Places::none, |(.., places)| places);
+                self.owners.insert(
+                    change.hold?,
+                    (detail.before?, change.legs?, change.places.with(&rest)),
+                );
+            }
+            SwappedIn => {
+                let (class, legs, places) = self.owners.remove(&change.hold?)?;
+                let rest = places.without(&change.places);
+                if rest.count() > 0 {
+                    self.owners.insert(change.hold?, (class, legs, rest));
+                }
+            }
+            Frozen | Thawed => self.map.frozen = change.kind == Thawed,
+            SalesClosed => self.map.closed = false,
+            TripCancelled => self.map.cancelled = false,
+            Updated => detail.replaced.as_ref().map_or(Some(()), |old| self.undo_update(old))?,
+            Opened | Extended | Transferred | Archived | Deleted => {}
+        }
+        Some(())
+    }
+
+    fn undo_update(&mut self, old: &Replaced) -> Option<()> {
+        let old_stop =
+            |new| u16::try_from(old.stops.iter().position(|&stop| stop == Some(new))?).ok();
+        for (_, legs, places) in self.owners.values_mut() {
+            *legs = Legs::new(old_stop(legs.from())?, old_stop(legs.to())?).ok()?;
+            *places = old.open.layout.same_places(&self.map.open.layout, places)?;
+        }
+        self.map.policy = old.policy;
+        self.map.redefine(Arc::clone(&old.open));
+        Some(())
+    }
+
+    /// A state for display. Its records have no buyers, fences or deadlines.
+    pub(crate) fn finish(self) -> SeatMap {
+        let Self { mut map, owners } = self;
+        let (version, ctx) =
+            (map.version, ApplyContext { at: map.clock, pos: map.position, fingerprint: 0 });
+        for (&id, (class, legs, places)) in &owners {
+            let state = match class {
+                Class::Held => HoldState::Held,
+                Class::Paying => HoldState::Paying,
+                Class::Sold => HoldState::Sold,
+                Class::Blocked => HoldState::Blocked,
+            };
+            let new = NewRecord {
+                id,
+                buyer: &BuyerId::default(),
+                places,
+                legs: *legs,
+                state,
+                ttl_ms: 0,
+                extra: None,
+            };
+            map.admit(ctx, new, ChangeKind::Held);
+        }
+        map.version = version;
+        map
+    }
+}

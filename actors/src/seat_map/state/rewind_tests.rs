@@ -1,0 +1,131 @@
+//! Property test of [`Rewind`].
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use proptest::prelude::*;
+use proto::ids::{BuyerId, HoldId, Legs, LogIndex, LogPosition, SeatNo, Timestamp, ZoneNo};
+
+use super::{Journal, Rewind, SeatMap};
+use crate::seat_map::model::*;
+
+/// Varies the number and names of the seats, the standing capacity and the stops.
+fn definition(n: u32) -> Open {
+    let standing = ZoneKind::GeneralAdmission { capacity: 2 + n % 7 };
+    let zones = [("main", ZoneKind::Numbered), ("floor", standing)];
+    let zones = zones.map(|(name, kind)| ZoneSpec { name: name.into(), kind }).into();
+    let numbers = 0..6 + n % 3;
+    let seat = |seat| SeatSpec {
+        name: format!("S{}", (seat + n) % 10).into(),
+        zone: ZoneNo::new(0),
+        deck: 0,
+        attributes: Attributes::NONE,
+    };
+    let seats = numbers.clone().map(seat).collect();
+    let rows = vec![numbers.map(|seat| Some(SeatNo::new(seat))).collect()];
+    let stop = |stop: u32| Stop {
+        name: stop.to_string().into(),
+        arrives_at: None,
+        departs_at: None,
+        boarding: true,
+        alighting: true,
+    };
+    Open {
+        title: n.to_string().into(),
+        stops: (0..5).filter(|&stop| stop != n % 11).map(stop).collect(),
+        layout: Arc::new(Layout::new(LayoutSpec { zones, seats, rows }).expect("it is valid")),
+        rules: Rules { late: LatePolicy::Reacquire, ..Rules::default() },
+    }
+}
+
+fn id(number: u64) -> HoldId {
+    HoldId::from_u128(number.into()).expect("it is not zero")
+}
+
+fn body(map: &SeatMap, index: u64, kind: u8, n: u32) -> CommandBody {
+    let known: Vec<_> = (1..index).rev().filter_map(|n| map.view().hold(id(n))).take(4).collect();
+    let target = known.get(n as usize % 4);
+    let hold = target.map_or(id(1), |hold| hold.id);
+    let own = target.and_then(|hold| hold.places.seats().first()).map(|seat| seat.get());
+    let seats = |from, count| Seats::Numbers((from..from + count).map(SeatNo::new).collect());
+    let part = own.map_or(Part::Quantity(1), |seat| Part::Seats(seats(seat, 1)));
+    let legs = Legs::new(n as u16 % 3, n as u16 % 5).map_or(Span::Whole, Span::Legs);
+    let (buyer, zone, ttl_ms) = (BuyerId::default(), ZoneRef::Name("floor".into()), 9_000);
+    match kind {
+        0..3 => CommandBody::Hold(Hold { buyer, seats: seats(n % 7, 2), legs, ttl_ms }),
+        3 => CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity: 2, legs, ttl_ms }),
+        4..7 => CommandBody::Confirm(Confirm { hold, fence: None, late: None }),
+        7 => CommandBody::BeginPayment(BeginPayment { hold, window_ms: ttl_ms }),
+        8 => CommandBody::Release(Release { hold }),
+        9 => CommandBody::Cancel(Cancel { hold, part }),
+        10 => CommandBody::Swap(Swap {
+            hold,
+            fence: None,
+            give: seats(own.unwrap_or(0), 1),
+            take: seats(n % 7, 1),
+        }),
+        11 => CommandBody::Block(Block {
+            stock: Stock::Seats(seats(n % 7, 2)),
+            legs,
+            note: Note::default(),
+        }),
+        12 => CommandBody::Unblock(Unblock { block: hold, part }),
+        13 => Manage::Transfer(Transfer::new(hold, buyer)).into(),
+        14 => {
+            let Open { title, stops, layout, .. } = definition(n);
+            let (title, stops, layout) = (Some(title), Some(stops), Some(layout));
+            let update = Update { title, stops, layout, force: true, ..Update::default() };
+            Manage::Update(Box::new(update)).into()
+        }
+        15 => {
+            let part = |k: u32| Command {
+                id: id(index * 1000 + u64::from(k)).into(),
+                body: body(map, index, (n / k % 13) as u8, n + k),
+            };
+            CommandBody::Batch(vec![part(1), part(13)])
+        }
+        _ if n < 50 => Manage::CancelTrip.into(),
+        _ if n < 200 => CommandBody::Freeze,
+        _ => CommandBody::Thaw,
+    }
+}
+
+fn shown(map: &SeatMap) -> impl PartialEq + std::fmt::Debug + use<> {
+    let live = map.view().live().into_iter();
+    let owners: BTreeMap<_, _> =
+        live.map(|hold| (hold.id, (hold.state, hold.legs, hold.places))).collect();
+    let flags = (map.version, map.frozen, map.closed, map.cancelled);
+    (Arc::clone(&map.open), flags, owners, map.counters.cells().to_vec())
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..Default::default() })]
+
+    #[test]
+    fn undoing_changes_reproduces_every_earlier_state(
+        steps in prop::collection::vec((0..17_u8, 0..1000_u32), 1..60),
+    ) {
+        check(&steps);
+    }
+}
+
+fn check(steps: &[(u8, u32)]) {
+    let mut map = SeatMap::empty(Arc::new(definition(5)), id(1).into());
+    map.configure(ClusterVersion::V3.into());
+    map.journal = Journal::with_feed(4);
+    let mut states = Vec::new();
+    for (index, &(kind, n)) in (2..).zip(steps) {
+        states.push((map.version, shown(&map)));
+        let command = Command { id: id(index).into(), body: body(&map, index, kind, n) };
+        let at = Timestamp::from_unix_ms(index * 1000);
+        let _ = map.apply(at, LogPosition::new(LogIndex::new(index), 0), &command);
+    }
+    let changes = std::mem::take(map.journal.unsent().expect("the journal has a feed"));
+    for (version, expected) in states {
+        let mut rewind = Rewind::new(&map);
+        for (change, detail) in changes[version as usize..].iter().rev() {
+            assert_eq!(rewind.undo(change, detail), Some(()), "{change:?}");
+        }
+        assert_eq!(shown(&rewind.finish()), expected);
+    }
+}

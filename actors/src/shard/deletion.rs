@@ -1,0 +1,77 @@
+//! Deduplicates deletions. A trip's own records go with it, so the shard keeps this outcome. A retry
+//! then gets the first answer, and cannot delete a new trip of the same id.
+
+use prost::Message as _;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::Shard;
+use super::admit::Response;
+use crate::ids::{CommandId, LogPosition, Timestamp};
+use crate::request::Answer;
+use crate::seat_map::{Command, Manage, Receipt, Refusal, Reply, ReplyStatus, SpillStore as _};
+
+#[derive(prost::Message)]
+struct Tombstone {
+    #[prost(uint64, tag = "1")]
+    position: u64,
+    #[prost(message, required, tag = "2")]
+    receipt: Receipt,
+    #[prost(bool, tag = "3")]
+    archive: bool,
+    #[prost(bool, tag = "4")]
+    force: bool,
+}
+
+impl Shard {
+    /// The outcome of an earlier deletion with this id.
+    #[inline]
+    pub(super) fn replay_deletion(
+        &self,
+        (at, position): (Timestamp, LogPosition),
+        trip: &str,
+        command: &Command,
+    ) -> Result<Option<Response>, String> {
+        let Some(&Manage::Delete { archive, force }) = command.body.manage() else {
+            return Ok(None);
+        };
+        let Some(stored) =
+            self.directory.spill.try_get(key(trip, command), position.packed(), at)?
+        else {
+            return Ok(None);
+        };
+        let first = Tombstone::decode(&stored[..]).map_err(|error| error.to_string())?;
+        let replayed = (first.archive, first.force) == (archive, force);
+        let outcome =
+            if replayed { Ok(Reply::Managed(first.receipt)) } else { Err(Refusal::IdReused) };
+        let answer = Answer::Decided {
+            outcome,
+            position: LogPosition::from_packed(first.position),
+            layout: None,
+        };
+        Ok(Some(Response {
+            answer,
+            status: Some(Box::new(ReplyStatus { replayed, ..ReplyStatus::default() })),
+        }))
+    }
+
+    /// Removes a trip and keeps the outcome until `until`.
+    pub(super) fn remove_trip(
+        &mut self,
+        number: u32,
+        (position, until): (LogPosition, Timestamp),
+        command: &Command,
+        receipt: Receipt,
+    ) {
+        if let Some(&Manage::Delete { archive, force }) = command.body.manage() {
+            let key = key(self.directory.cells()[number as usize].id.as_str(), command);
+            let tombstone = Tombstone { position: position.packed(), receipt, archive, force };
+            self.directory.spill.put(key, position.packed(), until, &tombstone.encode_to_vec());
+        }
+        self.directory.remove(number);
+    }
+}
+
+/// The top bit keeps it apart from the log positions under which trips spill.
+fn key(trip: &str, command: &Command) -> (u64, CommandId) {
+    (xxh3_64(trip.as_bytes()) | 1 << 63, command.id)
+}

@@ -1,0 +1,164 @@
+//! The shard's side of the change feed: reads and consumer groups.
+
+use std::time::Duration;
+
+use raft::runtime;
+use raft::snapshot::ShardSnapshots;
+use tokio::sync::oneshot;
+
+use super::{ReadFailure, Shard, ShardHandle, ShardMessage};
+use crate::feed::{
+    Cursor, FeedBatch, FeedError, FeedInfo, Group, GroupCommand, GroupError, TripState,
+};
+use crate::ids::{LogIndex, LogPosition, Timestamp, TripId};
+use crate::log::entry::EntryReader;
+use crate::request::Failure;
+use crate::seat_map::{Change, ClusterVersion, Rewind, SeatMap};
+
+/// How long a group command may take to commit.
+const GROUP_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Pages that a search for a trip's recent changes reads: 16 MiB.
+const MAX_TRIP_PAGES: usize = 256;
+
+pub(crate) type GroupReply = oneshot::Sender<Result<Option<Group>, GroupError>>;
+
+impl ShardHandle {
+    /// Reads up to `max` changes from this replica. With 0 it only resolves the cursor.
+    pub async fn read_feed(&self, cursor: Cursor, max: usize) -> Result<FeedBatch, FeedError> {
+        self.read_pages(
+            move |shard| shard.feed.select(cursor),
+            move |pages, snapshots| pages.batch(snapshots, cursor, max),
+        )
+        .await
+    }
+
+    /// Waits until this replica has the change with this offset.
+    pub async fn feed_reaches(&self, offset: u64) {
+        // The handle owns the sender, so the channel cannot close.
+        let _ = self.signals.feed_end.subscribe().wait_for(|&end| end > offset).await;
+    }
+
+    /// The retained offsets and the consumer groups on this replica.
+    pub async fn feed_info(&self) -> Result<FeedInfo, ReadFailure> {
+        self.inspect(|shard| shard.feed_info()).await
+    }
+
+    /// The changes that led to a state and have a version above `after`, oldest first. The search is
+    /// bounded, so the oldest may be missing even if they are retained.
+    pub async fn recent_changes(
+        &self,
+        trip: TripState,
+        after: u64,
+    ) -> Result<Vec<Change>, FeedError> {
+        let id = trip.id.clone();
+        let select = move |shard: &Shard| {
+            Ok(shard.feed.select_trip(&id, Timestamp::default(), MAX_TRIP_PAGES))
+        };
+        self.read_pages(select, move |pages, snapshots| {
+            let mut changes = Vec::new();
+            pages.visit(snapshots, &trip, |one| {
+                let is_wanted = one.change.version > after;
+                changes.extend(is_wanted.then_some(one.change));
+                is_wanted
+            })?;
+            changes.reverse();
+            Ok(changes)
+        })
+        .await
+    }
+
+    /// A trip's definition and occupancy at an earlier log time. Its holds have no details.
+    pub async fn trip_as_of(
+        &self,
+        trip: TripId,
+        stale: bool,
+        at: Timestamp,
+    ) -> Result<SeatMap, FeedError> {
+        let id = trip.clone();
+        let now = self
+            .read(trip.clone(), stale, |map| (TripState::of(id, map), Rewind::new(map)))
+            .await?;
+        let select = move |shard: &Shard| {
+            if at < shard.feed.complete_after {
+                return Err(FeedError::Expired { first_offset: shard.feed.first_offset() });
+            }
+            Ok((shard.feed.select_trip(&trip, at, usize::MAX), shard.directory.layouts.clone()))
+        };
+        self.read_pages(select, move |(pages, layouts), snapshots| {
+            pages.rewind(snapshots, &|digest| layouts.get(digest), now, at)
+        })
+        .await
+    }
+
+    /// Applies a command on the leader. Returns the group's new state, or the last one if deleted.
+    pub async fn update_group(&self, command: GroupCommand) -> Result<Option<Group>, GroupError> {
+        command.check()?;
+        let applied = tokio::time::timeout(
+            GROUP_TIMEOUT,
+            self.request(|reply| ShardMessage::Group(command, reply)),
+        );
+        applied.await.ok().flatten().unwrap_or(Err(GroupError::Failed(Failure::Unknown)))
+    }
+
+    /// Runs `select` on the actor and `read` on a blocking thread.
+    async fn read_pages<S: Send + 'static, T: Send + 'static>(
+        &self,
+        select: impl FnOnce(&Shard) -> Result<S, FeedError> + Send + 'static,
+        read: impl FnOnce(S, &ShardSnapshots) -> Result<T, FeedError> + Send + 'static,
+    ) -> Result<T, FeedError> {
+        let _queued = self.read_limiter.enter().ok_or(ReadFailure::Overloaded)?;
+        let _running = self.signals.feed_readers.acquire().await;
+        let selected = self.inspect(|shard| {
+            if shard.version < ClusterVersion::V3 {
+                return Err(FeedError::Inactive);
+            }
+            Ok((select(shard)?, shard.directory.snapshots().clone()))
+        });
+        let (selected, snapshots) = selected.await??;
+        runtime::blocking(move || read(selected, &snapshots))
+            .await
+            .map_err(|_| ReadFailure::Stopped)?
+    }
+}
+
+impl Shard {
+    pub(super) fn feed_info(&self) -> FeedInfo {
+        FeedInfo {
+            first_offset: self.feed.first_offset(),
+            end_offset: self.feed.end_offset(),
+            bytes: self.feed.bytes(),
+            groups: self.groups.to_vec(),
+        }
+    }
+
+    /// Wakes the readers that wait for new changes.
+    pub(super) fn publish_feed_end(&self) {
+        let now = self.feed.end_offset();
+        self.signals.feed_end.send_if_modified(|end| std::mem::replace(end, now) != now);
+    }
+
+    pub(super) fn propose_group_command(&mut self, command: GroupCommand, reply: GroupReply) {
+        let leadership = self.leadership();
+        let pushed = if leadership.leads {
+            self.sequencer.push_group_command(self.clock.monotonic_ms(), command)
+        } else {
+            Err(Failure::NotLeader { leader: leadership.leader })
+        };
+        self.group_replies.retain(|_, reply| !reply.is_closed());
+        match pushed {
+            Ok(token) => drop(self.group_replies.insert(token, reply)),
+            Err(failure) => drop(reply.send(Err(GroupError::Failed(failure)))),
+        }
+    }
+
+    pub(super) fn apply_group_commands(&mut self, index: u64, entry: &EntryReader<'_>) {
+        for (slot, command) in (0..).zip(&entry.group_commands) {
+            let epoch = LogPosition::new(LogIndex::new(index), slot).packed();
+            let result = self.groups.apply(command, entry.at, epoch, self.feed.end_offset());
+            if let Some(reply) = self.group_replies.remove(&command.token) {
+                drop(reply.send(result));
+            }
+        }
+    }
+}

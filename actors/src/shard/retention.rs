@@ -1,0 +1,78 @@
+//! How long a shard keeps idempotency records and changes, and when they need a snapshot.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use tokio::sync::{Semaphore, watch};
+
+use super::Shard;
+use crate::ids::Timestamp;
+
+/// Feed pages in memory at which the shard asks for a snapshot.
+const MAX_UNSTORED_FEED_BYTES: usize = 32 << 20;
+
+/// Dropped pages and removed trips at which it does, to free their disk space.
+const MAX_OBSOLETE_RECORDS: u64 = 2_048;
+
+/// Threads that may read one shard's feed at a time.
+const FEED_READERS: usize = 4;
+
+/// Retention settings of one shard. Replicas may differ; the leader's window and cap apply.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Retention {
+    /// Minimum retention of idempotency records, at most a day.
+    pub idempotency_window_ms: u64,
+    /// The most that one outage adds to a hold.
+    pub max_outage_credit_ms: u64,
+    /// Age at which changes leave the feed.
+    pub feed_ms: u64,
+    /// Size at which the oldest do. With 0 the replica only counts changes.
+    pub feed_bytes: usize,
+}
+
+impl Default for Retention {
+    fn default() -> Self {
+        Self {
+            idempotency_window_ms: 600_000,
+            max_outage_credit_ms: 900_000,
+            feed_ms: 7 * 24 * 3_600_000,
+            feed_bytes: 256 << 20,
+        }
+    }
+}
+
+/// State that the actor shares with its handles.
+pub(crate) struct Signals {
+    pub(super) wants_snapshot: AtomicBool,
+    pub(super) feed_end: watch::Sender<u64>,
+    pub(super) feed_readers: Semaphore,
+}
+
+impl Default for Signals {
+    fn default() -> Self {
+        Self {
+            wants_snapshot: AtomicBool::new(false),
+            feed_end: watch::Sender::new(0),
+            feed_readers: Semaphore::new(FEED_READERS),
+        }
+    }
+}
+
+impl Shard {
+    /// Drops expired pages, and asks for a snapshot if that would free enough memory or disk.
+    pub(super) fn enforce_retention(&mut self) {
+        let before = self.applied.at.as_unix_ms().saturating_sub(self.retention.feed_ms);
+        self.feed.trim(Timestamp::from_unix_ms(before), self.retention.feed_bytes);
+        let mut spill = self.directory.spill.lock();
+        if !self.directory.is_snapshotting {
+            spill.trim();
+        }
+        let usage = spill.usage();
+        let obsolete =
+            usage.obsolete_pages + self.feed.pages.obsolete() + self.directory.removed.len() as u64;
+        let wanted = self.eviction.needs_snapshot(&usage)
+            || self.feed.pages.memory_bytes() > MAX_UNSTORED_FEED_BYTES
+            || obsolete > MAX_OBSOLETE_RECORDS;
+        self.signals.wants_snapshot.store(wanted, Ordering::Relaxed);
+    }
+}

@@ -1,0 +1,158 @@
+//! A queue of immutable pages that move from memory to the snapshot store.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use bytes::Bytes;
+use raft::snapshot::ShardSnapshots;
+
+use crate::shard::Changed;
+
+/// Pages with a summary of type `S`. Page numbers and boundaries differ between replicas.
+#[derive(Debug)]
+pub(crate) struct PageLog<S> {
+    /// A record's key is this and the page number.
+    prefix: [u8; 2],
+    pages: VecDeque<Page<S>>,
+    /// The number of the first page.
+    first: u64,
+    /// The pages in the committed snapshot, and in the one being written.
+    stored: Range<u64>,
+    writing: Option<Range<u64>>,
+    bytes: usize,
+    memory_bytes: usize,
+}
+
+#[derive(Debug)]
+pub(crate) struct Page<S> {
+    pub(crate) summary: S,
+    bytes: usize,
+    /// `None` once it is stored.
+    content: Option<Bytes>,
+}
+
+/// Where to read a page, also from another thread.
+pub(crate) enum PageRef {
+    Memory(Bytes),
+    Stored(Vec<u8>),
+}
+
+impl PageRef {
+    /// Returns `None` if the page has been removed.
+    pub(crate) fn read(self, snapshots: &ShardSnapshots) -> Result<Option<Bytes>, String> {
+        match self {
+            Self::Memory(content) => Ok(Some(content)),
+            Self::Stored(key) => Ok(snapshots
+                .get(&key)
+                .map_err(|error| error.to_string())?
+                .map(|(content, _)| content.into())),
+        }
+    }
+}
+
+impl<S> PageLog<S> {
+    pub(crate) fn new(prefix: [u8; 2]) -> Self {
+        Self {
+            prefix,
+            pages: VecDeque::new(),
+            first: 0,
+            stored: 0..0,
+            writing: None,
+            bytes: 0,
+            memory_bytes: 0,
+        }
+    }
+
+    pub(crate) fn numbers(&self) -> Range<u64> {
+        self.first..self.first + self.pages.len() as u64
+    }
+
+    pub(crate) fn pages(&self) -> &VecDeque<Page<S>> {
+        &self.pages
+    }
+
+    /// Size of all pages.
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Size of the pages that await a snapshot.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.memory_bytes
+    }
+
+    /// Number of dropped pages that stay on disk until the next snapshot.
+    pub(crate) fn obsolete(&self) -> u64 {
+        self.stored.end.min(self.first) - self.stored.start
+    }
+
+    /// The page at `index` in [`PageLog::pages`].
+    pub(crate) fn locate(&self, index: usize) -> PageRef {
+        self.pages[index]
+            .content
+            .clone()
+            .map_or_else(|| PageRef::Stored(self.key(self.first + index as u64)), PageRef::Memory)
+    }
+
+    pub(crate) fn push(&mut self, summary: S, content: Bytes) {
+        self.bytes += content.len();
+        self.memory_bytes += content.len();
+        self.pages.push_back(Page { summary, bytes: content.len(), content: Some(content) });
+    }
+
+    /// Drops the first page if it satisfies the predicate.
+    pub(crate) fn pop_if(&mut self, predicate: impl FnOnce(&S) -> bool) -> Option<S> {
+        self.pages.front().filter(|page| predicate(&page.summary))?;
+        let page = self.pages.pop_front()?;
+        self.first += 1;
+        self.bytes -= page.bytes;
+        self.memory_bytes -= page.content.map_or(0, |content| content.len());
+        Some(page.summary)
+    }
+
+    /// Adds a stored page and returns its number. Pages must come in key order.
+    pub(crate) fn restore(&mut self, key: &[u8], summary: S, bytes: usize) -> Result<u64, String> {
+        let number = key
+            .strip_prefix(&self.prefix)
+            .and_then(|number| number.try_into().ok())
+            .map(u64::from_be_bytes);
+        let number = number.filter(|&number| number < u64::MAX).ok_or("invalid page key")?;
+        if self.pages.is_empty() {
+            self.first = number;
+        }
+        if number != self.numbers().end {
+            return Err(format!("page {} is missing", self.numbers().end));
+        }
+        self.bytes += bytes;
+        self.pages.push_back(Page { summary, bytes, content: None });
+        self.stored = self.numbers();
+        Ok(number)
+    }
+
+    /// Adds the new and the dropped pages to a snapshot.
+    pub(crate) fn take_records(&mut self, records: &mut Vec<Changed>) {
+        records.extend(
+            (self.stored.start..)
+                .take(self.obsolete() as usize)
+                .map(|number| Changed::removal(self.key(number))),
+        );
+        for (number, page) in self.numbers().zip(&self.pages) {
+            records.extend(
+                page.content.clone().map(|content| Changed::new(self.key(number), content)),
+            );
+        }
+        self.writing = Some(self.numbers());
+    }
+
+    pub(crate) fn snapshot_done(&mut self, committed: bool) {
+        let Some(stored) = self.writing.take().filter(|_| committed) else { return };
+        for (_, page) in (self.first..stored.end).zip(&mut self.pages) {
+            self.memory_bytes -= page.content.take().map_or(0, |content| content.len());
+        }
+        self.stored = stored;
+    }
+
+    fn key(&self, number: u64) -> Vec<u8> {
+        [&self.prefix[..], &number.to_be_bytes()].concat()
+    }
+}

@@ -1,0 +1,120 @@
+//! Stored bytes and derived ids. Changing them needs a new cluster version.
+
+use std::sync::Arc;
+
+use proto::ids::Fence;
+use seatgrid_actors::seat_map::*;
+
+use crate::commands::*;
+use crate::layouts::rows;
+use crate::trip::Trip;
+
+/// A trip and the commands that were sent to it. Together they set every tagged field.
+fn fixture() -> (Trip, Vec<(&'static str, Command)>) {
+    let mut trip = Trip::ranked(rows(["A B _ C"]), vec![300, 0, 1]);
+    trip.ok(channel("floor=2"));
+    let booking = trip.book(hold("A B"));
+    trip.spill();
+    let mut policy = TripPolicy::default();
+    (policy.close_at_departure, policy.close_offset_ms) = (true, -5);
+    (policy.entitlements, policy.companion_needs_accessible) = (8, true);
+    (policy.archive_after_ms, policy.source) = (9, 10);
+    let mut transfer = Transfer::new(booking, buyer("bob"));
+    (transfer.fence, transfer.entitlements) = (Some(trip.get(booking).fence), Attributes::KEPT);
+    let update = update(|update| {
+        (update.title, update.source) = (Some("U".into()), Some(11));
+        (update.stops, update.rename_stops) = (Some(stops("XYZ")), true);
+        update.rules = Some((Rules::default(), policy));
+        update.capacities = vec![("floor".into(), 5)];
+        update.layout = Some(Arc::new(Layout::ranked(rows(["C D E"]), vec![2]).unwrap()));
+        (update.force, update.if_version) = (true, Some(trip.map.version()));
+    });
+    let options =
+        |options: &mut HoldOptions| (options.channel, options.entitlements) = ("agent".into(), 8);
+    let commands = [
+        ("open", Manage::Open(trip.map.trip().clone(), policy).into()),
+        ("update", update),
+        ("transfer", Manage::Transfer(transfer).into()),
+        ("quota", channel("floor=3")),
+        ("hold", with(hold("1"), options)),
+        ("channel", channel("E")),
+        ("archive", Manage::Delete { archive: true, force: false }.into()),
+        ("archive-if-due", Manage::ArchiveIfDue.into()),
+    ];
+    let mut commands = commands.map(|(name, body)| (name, trip.command(body))).to_vec();
+    for (name, command) in &commands {
+        trip.settings.outage_ms += 100;
+        assert_eq!(trip.send(command).is_err(), ["open", "archive"].contains(name), "{name}");
+    }
+    trip.refuses(hold("E"), "WRONG_CHANNEL");
+    trip.send(&without_id(cancel(booking, "C"))).unwrap();
+    commands.push(("cancel-trip", trip.command(Manage::CancelTrip.into())));
+    commands.push(("delete", trip.command(Manage::Delete { archive: false, force: true }.into())));
+    (trip, commands)
+}
+
+/// `UPDATE_GOLDEN=1` rewrites the file.
+#[test]
+fn encodings_and_derived_ids_are_stable() {
+    let (mut trip, commands) = fixture();
+    let mut text = String::new();
+    let mut line = |name: &str, bytes: &[u8]| {
+        let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+        text += &format!("{name} {hex}\n");
+    };
+    for (name, command) in commands {
+        assert_eq!(command.body.min_version(), ClusterVersion::V3, "{name}");
+        line(name, &codec::encode_command(&command, codec::Layouts::Inline));
+    }
+    line("state", &codec::encode_state(&trip.map));
+    trip.ok(Manage::CancelTrip.into());
+    line("cancelled-digest", &trip.map.digest().to_be_bytes());
+    let hold = id(7);
+    let fenced = Confirm { hold, fence: Some(Fence::new(9)), late: Some(LatePolicy::Refuse) };
+    for (name, body) in [
+        ("id-payment", pay(hold, 0)),
+        ("id-confirm", confirm(hold)),
+        ("id-confirm-fenced", CommandBody::Confirm(fenced)),
+        ("id-reacquire", reacquire(hold)),
+        ("id-release", release(hold)),
+        ("id-cancel", cancel(hold, "A")),
+    ] {
+        line(name, without_id(body).id.as_bytes());
+    }
+    line("id-open", derived_id::of_open("T").as_bytes());
+    line("id-variant", derived_id::variant(hold.into(), 1).as_bytes());
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/seat_map_cases/golden.txt");
+    if std::env::var_os("UPDATE_GOLDEN").is_some() {
+        std::fs::write(path, &text).unwrap();
+    }
+    assert_eq!(std::fs::read_to_string(path).unwrap(), text);
+}
+
+fn bit_flips(bytes: Vec<u8>) -> impl Iterator<Item = Vec<u8>> {
+    (0..bytes.len() * 8).map(move |bit| {
+        let mut damaged = bytes.clone();
+        damaged[bit / 8] ^= 1 << (bit % 8);
+        damaged
+    })
+}
+
+#[test]
+fn damaged_input_is_rejected_or_keeps_the_invariants() {
+    let (mut trip, commands) = fixture();
+    let intact = trip.map.clone();
+    for damaged in bit_flips(codec::encode_state(&intact)) {
+        let Ok(map) = trip.store.decode(&damaged) else { continue };
+        invariants::check(&map).unwrap();
+        map.view().live().iter().for_each(|hold| drop(map.history(hold.id)));
+    }
+    for (_, command) in commands {
+        for damaged in bit_flips(codec::encode_command(&command, codec::Layouts::Inline)) {
+            let Ok(command) = codec::decode_command(&damaged, &|_| None) else { continue };
+            trip.map = intact.clone();
+            if let Some(Manage::Update(update)) = command.body.manage() {
+                let _ = trip.map.preview(update);
+            }
+            let _ = trip.run(command.body);
+        }
+    }
+}
