@@ -12,7 +12,7 @@ use proto::ring::MAX_SHARDS;
 use serde::Deserialize;
 use toml::Spanned;
 
-use crate::text_file;
+use crate::{StartOptions, text_file};
 
 /// Maximum file size, enough for thousands of nodes.
 const MAX_FILE_BYTES: u64 = 1 << 20;
@@ -28,6 +28,25 @@ pub struct ConfigError {
     pub reason: String,
 }
 
+impl ConfigError {
+    pub(crate) fn at(
+        path: &Path,
+        text: &str,
+        span: Option<Range<usize>>,
+        mut reason: String,
+    ) -> Self {
+        let line = span.as_ref().and_then(|span| text.lines().nth(line_of(text, span.start) - 1));
+        if line.is_some_and(|line| line.contains('\u{a0}')) {
+            reason += "; the line contains a no-break space (U+00A0)";
+        }
+        Self {
+            path: path.to_owned(),
+            line: span.map_or(0, |span| line_of(text, span.start)),
+            reason,
+        }
+    }
+}
+
 impl fmt::Display for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.line {
@@ -39,7 +58,7 @@ impl fmt::Display for ConfigError {
 
 impl std::error::Error for ConfigError {}
 
-/// Cluster configuration, shared by all nodes.
+/// Cluster configuration, shared by all nodes. [`StartOptions`] has the rest of the file.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
@@ -257,12 +276,7 @@ impl Config {
     /// # Errors
     /// If the file is unreadable or malformed, or has unknown keys or inconsistent settings.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
-        let text = text_file::read(path, MAX_FILE_BYTES).map_err(|e| ConfigError {
-            path: path.to_owned(),
-            line: 0,
-            reason: format!("cannot be read: {e}"),
-        })?;
-        Self::parse(path, &text)
+        Self::parse(path, &read_text(path)?)
     }
 
     /// Parses and validates `text`. `path` is only used in errors.
@@ -270,14 +284,15 @@ impl Config {
     /// # Errors
     /// See [`Config::read`].
     pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
-        let error = |span: Option<Range<usize>>, reason: String| {
-            let line = span.map_or(0, |span| line_of(text, span.start));
-            ConfigError { path: path.to_owned(), line, reason }
-        };
+        let error = |span, reason| ConfigError::at(path, text, span, reason);
+        StartOptions::parse(path, text)?;
         let mut config = toml::de::DeTable::parse(text)
             .and_then(|mut table| {
                 // `seatgrid edge` reads and validates its own section.
                 table.get_mut().remove("edge");
+                for section in StartOptions::SECTIONS {
+                    table.get_mut().remove(section);
+                }
                 Self::deserialize(toml::de::Deserializer::from(table))
             })
             .map_err(|e| error(e.span(), e.message().to_owned()))?;
@@ -405,6 +420,11 @@ impl Config {
         }
         Ok(())
     }
+}
+
+pub(crate) fn read_text(path: &Path) -> Result<String, ConfigError> {
+    text_file::read(path, MAX_FILE_BYTES)
+        .map_err(|e| ConfigError::at(path, "", None, format!("cannot be read: {e}")))
 }
 
 fn line_of(text: &str, at: usize) -> usize {

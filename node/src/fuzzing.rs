@@ -58,7 +58,8 @@ pub fn explain_seat(
     request: pb::ExplainSeatRequest,
     map: &SeatMap,
 ) -> Result<pb::ExplainSeatResponse, Problem> {
-    query::explain_seat(request).and_then(|Query { read, .. }| read(map, ShardId::new(0)))
+    query::explain_seat(request, Vec::new())
+        .and_then(|Query { read, .. }| read(map, ShardId::new(0)))
 }
 
 /// Reassembles a streamed trip.

@@ -14,6 +14,7 @@ pub mod fuzzing;
 mod lifecycle;
 mod net;
 mod node;
+mod options;
 mod replication;
 mod service;
 mod state;
@@ -32,5 +33,6 @@ pub use deprecated::*;
 pub use lifecycle::signals::shutdown_signal;
 #[doc(hidden)]
 pub use net::ports;
-pub use node::{Node, StartError, StartOptions};
+pub use node::{Node, StartError};
+pub use options::{RetentionOptions, StartOptions};
 pub use state::{clock, shards};

@@ -28,6 +28,7 @@ use tonic_health::pb::health_server::HealthServer;
 use tower::layer::util::{Identity as NoLayer, Stack};
 use tracing::{info, warn};
 
+use crate::StartOptions;
 use crate::clock::SystemClock;
 use crate::config::Config;
 use crate::faults::{Faults, Token};
@@ -39,7 +40,8 @@ use crate::net::listener::{Address, serve, serve_admin};
 use crate::replication::threads::ReplicationThreads;
 use crate::replication::{membership, snapshots};
 use crate::service::{
-    CallLimitsLayer, ChangesService, ClusterService, FaultsService, HealthService, inventory_server,
+    CallLimitsLayer, ChangesService, ClusterService, FaultsService, HealthService, feed_server,
+    inventory_server, management_server,
 };
 use crate::shards::{Shard, Shards};
 use crate::state::NodeState;
@@ -108,14 +110,6 @@ impl StartError {
     }
 }
 
-/// Settings of one node process that are not part of the shared configuration.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct StartOptions {
-    /// Keeps shards from activating a higher cluster version, so that a rollback stays possible.
-    pub max_cluster_version: Option<u32>,
-}
-
 /// A running node.
 pub struct Node {
     state: NodeState,
@@ -145,7 +139,7 @@ impl Node {
         Self::start_with(config, id, data_dir, StartOptions::default())
     }
 
-    /// Like [`Node::start`], with settings for this process only.
+    /// Like [`Node::start`], with further settings.
     pub fn start_with<'a>(
         config: &'a Config,
         id: u64,
@@ -215,7 +209,12 @@ impl Node {
                 passivate_after,
                 remember_bytes: config.remember_bytes() / shard_count as usize,
             };
-            let handle = ShardHandle::spawn(settings, supervisor.clone()).await?;
+            let handle = ShardHandle::spawn_with(
+                settings,
+                options.retention.per_shard(config),
+                supervisor.clone(),
+            )
+            .await?;
             let start = raft.start(number, Arc::new(handle.machine()), snapshots);
             let replica = threads.within(start).await?;
             handle.attach(Arc::new(replica.clone()));
@@ -389,6 +388,8 @@ fn client_services(
         .http2_keepalive_interval(Some(Duration::from_secs(10)))
         .layer(CallLimitsLayer)
         .add_service(inventory_server(state.clone()).accept_compressed(Gzip))
+        .add_service(management_server(state.clone()).accept_compressed(Gzip))
+        .add_service(feed_server(state.clone()).accept_compressed(Gzip))
         .add_service(changes.accept_compressed(Gzip))
         .add_service(cluster.accept_compressed(Gzip))
         .add_service(faults.accept_compressed(Gzip))

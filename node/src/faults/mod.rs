@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use actors::request::{Answer, AnswerSink};
+use actors::seat_map::ReplyStatus;
 use parking_lot::Mutex;
 use proto::ids::ShardId;
 use proto::pb::{self, Code, Problem};
@@ -160,10 +161,20 @@ pub(crate) struct Late {
 
 impl AnswerSink for Late {
     fn answer(&self, tag: u32, answer: Answer) {
+        self.later(move |sink| sink.answer(tag, answer));
+    }
+
+    fn answer_with_status(&self, tag: u32, answer: Answer, status: Box<ReplyStatus>) {
+        self.later(move |sink| sink.answer_with_status(tag, answer, status));
+    }
+}
+
+impl Late {
+    fn later(&self, deliver: impl FnOnce(&dyn AnswerSink) + Send + 'static) {
         let (sink, by) = (Arc::clone(&self.sink), self.by);
         tokio::spawn(async move {
             tokio::time::sleep(by).await;
-            sink.answer(tag, answer);
+            deliver(&*sink);
         });
     }
 }

@@ -34,17 +34,15 @@ impl Schedule {
     }
 }
 
-/// Snapshots all shards every `after_bytes` of WAL. Never returns.
+/// Snapshots all shards every `after_bytes` of WAL, and any that asks in between. Never returns.
 pub(crate) async fn run(shards: Shards, wal: Wal, after_bytes: u64, schedule: Schedule) {
     let mut next = schedule.next(after_bytes, wal.stats().position);
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         let position = wal.stats().position;
-        if position < next {
-            continue;
-        }
+        let is_due = position >= next;
         next = schedule.next(after_bytes, position);
-        for shard in shards.iter() {
+        for shard in shards.iter().filter(|shard| is_due || shard.handle.wants_snapshot()) {
             let number = shard.handle.shard();
             match shard.replica.write_snapshot(TIMEOUT).await {
                 Ok(index) => info!(shard = %number, index, "wrote a snapshot"),

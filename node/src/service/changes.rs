@@ -1,7 +1,9 @@
 //! `Changes`: watching a trip.
 
+use actors::feed::TripState;
 use actors::ids::TripId;
-use actors::seat_map::Span;
+use actors::seat_map::{ChangeKind, SeatMap, Span};
+use actors::shard::{ReadFailure, ShardHandle};
 use actors::watch::WatchEvent;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
@@ -38,14 +40,38 @@ impl Changes for ChangesService {
         let trip = wire::trip_id(&request.trip_id).map_err(Problem::into_status)?;
         let handle = &self.node.shards.of(&trip).handle;
         let shard = handle.shard();
-        let has = (request.from_version > 0).then_some(request.from_version);
-        let events = handle.watch(trip.clone(), has).await;
-        let hint = |leader| self.node.shards.hint(shard, leader);
-        let events = events.map_err(|e| wire::read_problem(e, hint).into_status())?;
-        let events = ReceiverStream::new(events).map(move |event| encode(event, &trip, shard));
+        let events = subscribe(handle, &trip, &request).await;
+        let events =
+            events.map_err(|failure| self.node.read_problem(shard, failure).into_status())?;
+        let events = events.map(move |event| encode(event, &trip, shard));
         let closing = closed(self.node.closing.clone());
         Ok(Response::new(events.take_until(closing).boxed()))
     }
+}
+
+/// Starts the watch. Changes that have left the shard's journal are taken from the feed.
+async fn subscribe(
+    handle: &ShardHandle,
+    trip: &TripId,
+    request: &pb::WatchRequest,
+) -> Result<BoxStream<'static, WatchEvent>, ReadFailure> {
+    let is_outdated = request.incarnation != 0
+        && handle.read(trip.clone(), true, SeatMap::opened_at).await?.packed()
+            != request.incarnation;
+    let has = Some(request.from_version).filter(|&version| version > 0 && !is_outdated);
+    let mut events = handle.watch(trip.clone(), has).await?;
+    let mut first = Vec::from_iter(events.try_recv().ok());
+    if let ([WatchEvent::Snapshot(map)], Some(has)) = (&first[..], has)
+        && let Ok(missed) = handle.recent_changes(TripState::of(trip.clone(), map), has).await
+        && missed.first().is_some_and(|change| change.version - 1 == has)
+        && missed.iter().all(|change| change.kind != ChangeKind::Updated)
+    {
+        first = missed
+            .into_iter()
+            .map(|change| WatchEvent::Change(change, map.trip().layout.clone()))
+            .collect();
+    }
+    Ok(futures::stream::iter(first).chain(ReceiverStream::new(events)).boxed())
 }
 
 fn encode(event: WatchEvent, trip: &TripId, shard: ShardId) -> Result<pb::WatchResponse, Status> {

@@ -97,7 +97,7 @@ impl Service for FaultsService {
         }]);
         let stopped = || Problem::new(Code::ShuttingDown, "the node is stopping").into_status();
         match answer.await.map_err(|_| stopped())? {
-            Answer::Decided { outcome: Ok(Reply::Expired { count }), .. } => {
+            (Answer::Decided { outcome: Ok(Reply::Expired { count }), .. }, _) => {
                 Ok(Response::new(pb::ExpireNowResponse { expired: count }))
             }
             answer => match encode(&self.node.shards, shard.handle.shard(), answer, true) {

@@ -12,8 +12,10 @@ use prost::Message;
 use proto::ids::ShardId;
 use proto::limits::{CONNECTION_WINDOW_BYTES, MAX_RESPONSE_BYTES, STREAM_WINDOW_BYTES};
 use proto::metadata::{allows_forwarding, disable_forwarding, is_resent, mark_resent};
+use proto::pb::feed_client::FeedClient;
 use proto::pb::inventory_client::InventoryClient;
-use proto::pb::{Code, LeaderHint, Problem};
+use proto::pb::management_client::ManagementClient;
+use proto::pb::{Code, LeaderHint, Problem, ReadMode};
 use proto::problem::PROBLEM_KEY;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -44,7 +46,23 @@ const MIN_CALL_BYTES: usize = 8 << 10;
 /// Older leaders send errors above hyper's default limit of 16 KiB.
 const MAX_TRAILER_BYTES: u32 = 64 << 10;
 
-pub(super) type Client = InventoryClient<Channel>;
+/// A connection to another node.
+#[derive(Clone)]
+pub(super) struct Client(Channel);
+
+impl Client {
+    pub(super) fn inventory(self) -> InventoryClient<Channel> {
+        InventoryClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
+    }
+
+    pub(super) fn management(self) -> ManagementClient<Channel> {
+        ManagementClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
+    }
+
+    pub(super) fn feed(self) -> FeedClient<Channel> {
+        FeedClient::new(self.0)
+    }
+}
 
 /// What a call does, which decides where it may run and whether it may be repeated.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,6 +70,12 @@ pub(super) enum CallKind {
     Command,
     Read,
     StaleRead,
+}
+
+impl From<ReadMode> for CallKind {
+    fn from(mode: ReadMode) -> Self {
+        if mode == ReadMode::Stale { Self::StaleRead } else { Self::Read }
+    }
 }
 
 /// The routing parameters of one call.
@@ -87,14 +111,7 @@ impl Forwarder {
         request: &Request<M>,
     ) -> Result<Call, Status> {
         let trip = wire::trip_id(trip).map_err(Problem::into_status)?;
-        let deadline = request.extensions().get::<Deadline>();
-        Ok(Call {
-            kind,
-            shard: self.node.shards.of(&trip).handle.shard(),
-            deadline: deadline.map_or_else(|| Instant::now() + DEFAULT_TIMEOUT, |at| at.0),
-            may_forward: kind != CallKind::StaleRead && allows_forwarding(request.metadata()),
-            resent: is_resent(request.metadata()),
-        })
+        Ok(Call::new(kind, self.node.shards.of(&trip).handle.shard(), request))
     }
 
     /// Passes `message` to `remote` if another node leads the shard, and otherwise to `local`.
@@ -160,6 +177,17 @@ impl Forwarder {
 }
 
 impl Call {
+    pub(super) fn new<M>(kind: CallKind, shard: ShardId, request: &Request<M>) -> Self {
+        let deadline = request.extensions().get::<Deadline>();
+        Self {
+            kind,
+            shard,
+            deadline: deadline.map_or_else(|| Instant::now() + DEFAULT_TIMEOUT, |at| at.0),
+            may_forward: kind != CallKind::StaleRead && allows_forwarding(request.metadata()),
+            resent: is_resent(request.metadata()),
+        }
+    }
+
     fn remaining(self) -> Duration {
         self.deadline.saturating_duration_since(Instant::now())
     }
@@ -194,6 +222,10 @@ impl Call {
             code if code != Code::ShuttingDown && status.metadata().contains_key(PROBLEM_KEY) => {
                 problem
             }
+            _ if status.code() == tonic::Code::Unimplemented => Problem::new(
+                Code::Unavailable,
+                format!("the leader, node {node}, runs an older release; upgrade it"),
+            ),
             _ if self.kind != CallKind::Command || is_connect_error(&status) => {
                 let message = format!("cannot reach node {node}, which leads the trip's shard");
                 Problem { leader: Some(leader), ..Problem::new(Code::NotLeader, message) }
@@ -224,7 +256,7 @@ fn connect(endpoint: &str) -> Option<Client> {
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
         .connect_lazy();
-    Some(InventoryClient::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES))
+    Some(Client(channel))
 }
 
 #[cfg(test)]
@@ -242,7 +274,7 @@ mod tests {
     }
 
     async fn forward_hold(address: SocketAddr) -> Code {
-        let mut client = connect(&format!("http://{address}")).unwrap();
+        let mut client = connect(&format!("http://{address}")).unwrap().inventory();
         let call = call(CallKind::Command);
         let response = client.hold(call.request(HoldRequest::default()));
         call.outcome(LeaderHint::default(), response).await.unwrap_err().code()

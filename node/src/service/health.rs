@@ -12,9 +12,11 @@ use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 use crate::state::{NodeState, closed};
 
 /// Known service names, which share one status. The empty name stands for the whole node.
-const SERVICES: [&str; 5] = [
+const SERVICES: [&str; 7] = [
     "",
     "seatgrid.v1.Inventory",
+    "seatgrid.v1.Management",
+    "seatgrid.v1.Feed",
     "seatgrid.v1.Changes",
     "seatgrid.v1.Cluster",
     "seatgrid.v1.Faults",

@@ -1,14 +1,10 @@
 //! `Inventory`: unary commands, the pipeline and reads.
 
 use std::sync::Arc;
-use std::time::Instant;
 
-use actors::request::{CommandRequest, NEVER, Waiter};
-use actors::telemetry::spans::is_followed;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
-use proto::limits::MAX_PAGE_SIZE;
 use proto::metadata::is_resent;
 use proto::pb::inventory_server::Inventory;
 use proto::pb::pipeline_command::Command as Wire;
@@ -18,16 +14,13 @@ use proto::pipeline::{Commands, Replies};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::forward::{CallKind, Client, Forwarder};
-use super::reply_sinks::{UnarySink, encode};
-use super::{pipeline, spans};
-use crate::faults::{self, Injection, LOST_REPLY_TIMEOUT};
+use super::local::respond;
+use super::pipeline;
+use super::reply_sinks::encode;
 use crate::net::connection::OpenCall;
 use crate::state::NodeState;
-use crate::wire::query::{self, Query, ReadFn};
+use crate::wire::query;
 use crate::wire::{self, TripParts};
-
-/// Default page size of `ListTrips`.
-const DEFAULT_PAGE_SIZE: u32 = 100;
 
 /// Serves `seatgrid.v1.Inventory`.
 pub(crate) struct InventoryService {
@@ -40,67 +33,18 @@ impl InventoryService {
         Self { forwarder: Forwarder::new(node.clone()), node }
     }
 
-    /// Sends a command to its local shard and waits for the reply.
     async fn execute(&self, wire: Wire, resent: bool) -> Result<Reply, Problem> {
-        let arrived_at = Instant::now();
-        let routed = wire::route(wire)?;
-        let hold = if is_followed() { spans::arrived(&routed) } else { None };
-        let injection = self.node.faults.evaluate(&routed);
-        if injection == Some(Injection::Overloaded) {
-            return Err(faults::overloaded());
-        }
-        let shard = self.node.shards.of(&routed.trip);
-        if let Some(hold) = hold {
-            spans::routed(hold, &routed, shard.handle.shard());
-        }
-        let (sink, answer) = UnarySink::new();
-        let waiter = Waiter { sink, tag: 0 };
-        let (trip, command) = (routed.trip, routed.command);
-        // The gRPC deadline is enforced by dropping this future.
-        let wanted_until_ms = NEVER;
-        shard.handle.admit(vec![CommandRequest { trip, command, waiter, resent, wanted_until_ms }]);
-        let why = "the node stopped while the command was in flight; retry with the same id";
-        let answer = answer.await.map_err(|_| Problem::new(Code::UnknownOutcome, why))?;
-        match injection {
-            Some(Injection::Late(by)) => tokio::time::sleep(by).await,
-            Some(Injection::Lost) => return Err(super::faults::stall(LOST_REPLY_TIMEOUT).await),
-            _ => {}
-        }
-        self.node.traffic.answered(arrived_at);
-        if let Some(hold) = hold {
-            spans::replied(hold, answer.code());
-        }
-        match encode(&self.node.shards, shard.handle.shard(), answer, true) {
+        let (shard, answer) = self.node.execute(wire::route(wire)?, resent).await?;
+        match encode(&self.node.shards, shard, answer, true) {
             Reply::Problem(problem) => Err(*problem),
             reply => Ok(reply),
         }
-    }
-
-    /// Runs a query against a trip's seat map.
-    async fn run_query<T: Send + 'static>(
-        &self,
-        query: Result<Query<impl ReadFn<T>>, Problem>,
-    ) -> Result<T, Problem> {
-        let Query { trip, stale, read } = query?;
-        let handle = &self.node.shards.of(&trip).handle;
-        let shard = handle.shard();
-        let seen = handle.read(trip, stale, move |map| read(map, shard)).await;
-        let hint = |leader| self.node.shards.hint(shard, leader);
-        seen.unwrap_or_else(|failure| Err(wire::read_problem(failure, hint)))
     }
 }
 
 /// The internal error for a reply of the wrong type.
 pub(super) fn reply_mismatch() -> Problem {
     Problem::new(Code::Internal, "the reply type does not match the command")
-}
-
-fn respond<T>(result: Result<T, Problem>) -> Result<Response<T>, Status> {
-    result.map(Response::new).map_err(Problem::into_status)
-}
-
-fn read_kind(mode: pb::ReadMode) -> CallKind {
-    if mode == pb::ReadMode::Stale { CallKind::StaleRead } else { CallKind::Read }
 }
 
 /// Generates the command handlers. `{ field }` names the response field that wraps the reply.
@@ -129,7 +73,8 @@ macro_rules! unary {
                     $(let response = pb::$response { $field: Some(response) };)?
                     Ok(response)
                 };
-                let remote = |mut to: Client, request| async move { to.$method(request).await };
+                let remote =
+                    |to: Client, request| async move { to.inventory().$method(request).await };
                 respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
             })
         }
@@ -181,9 +126,9 @@ impl Inventory for InventoryService {
         request: Request<pb::GetTripRequest>,
     ) -> Result<Response<pb::GetTripResponse>, Status> {
         let body = request.get_ref();
-        let call = self.forwarder.call(read_kind(body.mode()), &body.trip_id, &request)?;
-        let local = |body| self.run_query(query::get_trip(body));
-        let remote = |mut to: Client, request| async move { to.get_trip(request).await };
+        let call = self.forwarder.call(body.mode().into(), &body.trip_id, &request)?;
+        let local = |body| self.node.get_trip(body);
+        let remote = |to: Client, request| async move { to.inventory().get_trip(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }
 
@@ -192,9 +137,9 @@ impl Inventory for InventoryService {
         request: Request<pb::GetHoldRequest>,
     ) -> Result<Response<pb::GetHoldResponse>, Status> {
         let body = request.get_ref();
-        let call = self.forwarder.call(read_kind(body.mode()), &body.trip_id, &request)?;
-        let local = |body| self.run_query(query::get_hold(&body));
-        let remote = |mut to: Client, request| async move { to.get_hold(request).await };
+        let call = self.forwarder.call(body.mode().into(), &body.trip_id, &request)?;
+        let local = |body| self.node.run_query(query::get_hold(&body));
+        let remote = |to: Client, request| async move { to.inventory().get_hold(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }
 
@@ -203,26 +148,12 @@ impl Inventory for InventoryService {
         request: Request<pb::ListTripsRequest>,
     ) -> Result<Response<pb::ListTripsResponse>, Status> {
         let request = request.into_inner();
-        let size = match request.page_size {
-            0 => DEFAULT_PAGE_SIZE,
-            size => size.min(MAX_PAGE_SIZE),
-        } as usize;
-        let mut found: Vec<pb::TripSummary> = Vec::new();
-        for shard in self.node.shards.iter() {
-            let (after, prefix) = (request.page_token.clone(), request.prefix.clone());
-            let page = shard.handle.list(after, prefix, size + 1).await;
-            let hint = |leader| self.node.shards.hint(shard.handle.shard(), leader);
-            let page = page.map_err(|failure| wire::read_problem(failure, hint).into_status())?;
-            let number = shard.handle.shard().get();
-            found.extend(page.trips.into_iter().map(|(id, active)| pb::TripSummary {
-                trip_id: id.to_string(),
-                shard: number,
-                active,
-            }));
-        }
-        found.sort_unstable_by(|a, b| a.trip_id.cmp(&b.trip_id));
-        let more = found.len() > size;
-        found.truncate(size);
+        let page = self.node.list_trips(
+            &request.page_token,
+            &request.prefix,
+            query::page_size(request.page_size),
+        );
+        let (found, more) = page.await.map_err(Problem::into_status)?;
         let last = found.last().filter(|_| more);
         let next_page_token = last.map_or_else(String::new, |trip| trip.trip_id.clone());
         Ok(Response::new(pb::ListTripsResponse { trips: found, next_page_token }))
@@ -234,8 +165,9 @@ impl Inventory for InventoryService {
     ) -> Result<Response<pb::ExplainSeatResponse>, Status> {
         let body = request.get_ref();
         let call = self.forwarder.call(CallKind::Read, &body.trip_id, &request)?;
-        let local = |body| self.run_query(query::explain_seat(body));
-        let remote = |mut to: Client, request| async move { to.explain_seat(request).await };
+        let local = |body| self.node.explain_seat(body);
+        let remote =
+            |to: Client, request| async move { to.inventory().explain_seat(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }
 }
@@ -248,6 +180,9 @@ async fn gather_trip(
     while let Some(part) = stream.next().await.transpose()? {
         parts.take(part).map_err(Problem::into_status)?;
     }
+    // tonic reports a cancelled stream as a normal end. Yielding lets hyper see the reset and drop
+    // this call, which would otherwise open a trip with part of its rows.
+    tokio::task::yield_now().await;
     parts.whole().map_err(Problem::into_status)
 }
 

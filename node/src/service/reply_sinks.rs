@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::request::{Answer, AnswerSink};
-use actors::seat_map::{self, Lateness, Refusal};
+use actors::seat_map::{self, Lateness, Refusal, ReplyStatus};
 use parking_lot::Mutex;
 use proto::ids::ShardId;
 use proto::pb::{self, Problem, pipeline_reply::Reply};
@@ -14,22 +14,33 @@ use super::spans::TracedHolds;
 use crate::shards::Shards;
 use crate::wire::{self, Origin};
 
+/// An answer and, unless the answer implies it, its status.
+pub(super) type Answered = (Answer, Option<Box<ReplyStatus>>);
+
 /// The sink of a unary call.
-pub(super) struct UnarySink(Mutex<Option<oneshot::Sender<Answer>>>);
+pub(super) struct UnarySink(Mutex<Option<oneshot::Sender<Answered>>>);
 
 impl UnarySink {
-    pub(super) fn new() -> (Arc<Self>, oneshot::Receiver<Answer>) {
+    pub(super) fn new() -> (Arc<Self>, oneshot::Receiver<Answered>) {
         let (sender, answer) = oneshot::channel();
         (Arc::new(Self(Mutex::new(Some(sender)))), answer)
+    }
+
+    fn send(&self, answer: Answered) {
+        if let Some(sender) = self.0.lock().take() {
+            // The send fails if the call was cancelled.
+            let _ = sender.send(answer);
+        }
     }
 }
 
 impl AnswerSink for UnarySink {
     fn answer(&self, _tag: u32, answer: Answer) {
-        if let Some(sender) = self.0.lock().take() {
-            // The send fails if the call was cancelled.
-            let _ = sender.send(answer);
-        }
+        self.send((answer, None));
+    }
+
+    fn answer_with_status(&self, _tag: u32, answer: Answer, status: Box<ReplyStatus>) {
+        self.send((answer, Some(status)));
     }
 }
 
@@ -40,7 +51,7 @@ pub(super) struct StreamSink {
 }
 
 /// A reply with its shard and request tag.
-type Tagged = (ShardId, u32, Answer);
+pub(super) type Tagged = (ShardId, u32, Answered);
 
 /// A stream's pending replies from all shards, bounded by the stream's window.
 #[derive(Default)]
@@ -104,7 +115,16 @@ impl AnswerSink for StreamSink {
     }
 
     fn answer_all(&self, answers: &mut dyn Iterator<Item = (u32, Answer)>) {
-        let tagged = answers.map(|(tag, answer)| (self.shard, tag, answer));
+        self.queue(answers.map(|(tag, answer)| (self.shard, tag, (answer, None))));
+    }
+
+    fn answer_with_status(&self, tag: u32, answer: Answer, status: Box<ReplyStatus>) {
+        self.queue(std::iter::once((self.shard, tag, (answer, Some(status)))));
+    }
+}
+
+impl StreamSink {
+    fn queue(&self, tagged: impl Iterator<Item = Tagged>) {
         let first = self.queue.waiting.lock().add(tagged);
         if first {
             self.queue.filled.notify_one();
@@ -113,15 +133,24 @@ impl AnswerSink for StreamSink {
 }
 
 /// Converts a reply to protobuf. `verbose` adds a message even to the high-volume refusals.
-pub(super) fn encode(shards: &Shards, shard: ShardId, answer: Answer, verbose: bool) -> Reply {
+pub(super) fn encode(
+    shards: &Shards,
+    shard: ShardId,
+    (answer, status): Answered,
+    verbose: bool,
+) -> Reply {
     match answer {
         Answer::Decided { outcome: Ok(reply), position, layout } => {
-            wire::reply(&reply, Origin { shard, position }, layout.as_deref())
+            wire::reply(&reply, Origin { shard, position }, layout.as_deref(), status.as_deref())
         }
         Answer::Decided { outcome: Err(refusal), position, layout } => {
             let problem = wire::refusal_problem(&refusal, layout.as_deref(), verbose);
             let position = Some(Origin { shard, position }.wire());
-            Reply::Problem(Box::new(Problem { position, ..problem }))
+            Reply::Problem(Box::new(Problem {
+                position,
+                replayed: status.is_some_and(|status| status.replayed),
+                ..problem
+            }))
         }
         Answer::Failed(failure) => {
             let problem = wire::failure_problem(failure, |leader| shards.hint(shard, leader));
@@ -132,7 +161,8 @@ pub(super) fn encode(shards: &Shards, shard: ShardId, answer: Answer, verbose: b
 
 /// Encodes a pipeline reply. Common kinds are written without building a protobuf message.
 pub(super) fn put(into: &mut ReplyWriter, shards: &Shards, (shard, tag, answer): Tagged) {
-    match &answer {
+    match &answer.0 {
+        _ if answer.1.is_some() => into.push(&tagged(tag, encode(shards, shard, answer, false))),
         Answer::Decided { outcome: Ok(seat_map::Reply::Held(grant)), position, layout: None } => {
             let expires_at_ms = grant.expires_at.as_unix_ms();
             into.held(tag, grant.fence.get(), expires_at_ms, (shard.get(), position.packed()));
@@ -192,7 +222,8 @@ mod tests {
     fn check(outcome: Result<seat_map::Reply, Refusal>, layout: Option<Arc<Layout>>) {
         let shards = Shards::new(1, Vec::new(), Default::default());
         let position = LogPosition::new(LogIndex::new(7), 3);
-        let (shard, answer) = (ShardId::new(2), Answer::Decided { outcome, position, layout });
+        let (shard, answer) =
+            (ShardId::new(2), (Answer::Decided { outcome, position, layout }, None));
         let (mut in_place, mut whole) = (ReplyWriter::default(), ReplyWriter::default());
         put(&mut in_place, &shards, (shard, 300, answer.clone()));
         whole.push(&tagged(300, encode(&shards, shard, answer, false)));

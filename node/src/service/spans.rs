@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use actors::request::Answer;
 use actors::telemetry::spans::hold_of;
 use parking_lot::Mutex;
 use proto::ids::{HoldId, ShardId};
 use proto::spans::{NODE_HOLD, NODE_REPLY, SHARD_ROUTE, TARGET};
 use tracing::trace_span;
 
+use super::reply_sinks::Tagged;
 use crate::wire::Routed;
 
 /// A stream's in-flight holds by tag. Empty unless hold tracing is enabled.
@@ -24,9 +24,9 @@ impl TracedHolds {
 
     /// Emits the reply span of each traced hold in `answers`.
     #[cold]
-    pub(super) fn replied(&self, answers: &[(ShardId, u32, Answer)]) {
+    pub(super) fn replied(&self, answers: &[Tagged]) {
         let mut traced = self.0.lock();
-        for (_, tag, answer) in answers {
+        for (_, tag, (answer, _)) in answers {
             if let Some(hold) = traced.remove(tag) {
                 replied(hold, answer.code());
             }

@@ -46,5 +46,6 @@ async fn metrics_text(State(admin): State<Admin>) -> String {
     });
     let mut text = admin.recorder.handle().render();
     reading.write_histograms(traffic, &mut text);
+    reading.write_group_lag(&mut text);
     text
 }

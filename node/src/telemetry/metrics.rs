@@ -2,6 +2,7 @@
 //!
 //! A test checks them against the table in `docs/OBSERVABILITY.md`.
 
+use actors::feed::Group;
 use actors::shard::Counts;
 use actors::telemetry::metrics::ShardMetrics;
 use metrics::{counter, describe_counter, describe_gauge, gauge};
@@ -83,6 +84,10 @@ impl Reading {
             put("seatgrid_shard_live_holds", counts.live_holds);
             put("seatgrid_shard_remembered_bytes", counts.remembered_bytes);
             put("seatgrid_shard_remember_seconds", counts.remember_ms as usize / 1_000);
+            put("seatgrid_shard_spilled_bytes", measures.spilled_bytes);
+            put("seatgrid_feed_bytes", measures.feed.bytes);
+            put("seatgrid_feed_first_offset", measures.feed.first_offset as usize);
+            put("seatgrid_feed_end_offset", measures.feed.end_offset as usize);
             put("seatgrid_shard_watchers", counts.watchers);
             put("seatgrid_shard_mailbox_commands", counts.mailbox);
             put("seatgrid_shard_waiting_commands", counts.waiting);
@@ -91,6 +96,7 @@ impl Reading {
             let count = |name: &'static str, value: u64| {
                 counter!(name, "shard" => shard.clone()).absolute(value);
             };
+            count("seatgrid_shard_shed_commands_total", measures.shed_commands);
             count("seatgrid_shard_expired_holds_total", measures.expired_holds);
             count("seatgrid_shard_leader_changes_total", measures.leader_changes);
         }
@@ -130,6 +136,18 @@ impl Reading {
         let mut all = ShardMetrics::default();
         self.shards.iter().for_each(|(_, _, measures)| all.add_all(measures));
         all
+    }
+
+    /// Appends the lag of each consumer group. The recorder would keep the series of deleted groups.
+    pub(crate) fn write_group_lag(&self, text: &mut String) {
+        let name = "seatgrid_feed_group_lag";
+        *text += &format!("# HELP {name} Changes not yet committed.\n# TYPE {name} gauge\n");
+        for (shard, _, measures) in &self.shards {
+            for Group { name: group, offset, .. } in &measures.feed.groups {
+                let lag = measures.feed.end_offset.saturating_sub(*offset);
+                *text += &format!("{name}{{shard=\"{shard}\",group=\"{group}\"}} {lag}\n");
+            }
+        }
     }
 
     /// Appends the histograms in Prometheus text format.
@@ -178,7 +196,12 @@ pub(crate) fn describe() {
     describe_gauge!("seatgrid_shard_fenced_trips", "Trips disabled after an internal error.");
     describe_gauge!("seatgrid_shard_live_holds", "Live holds.");
     describe_gauge!("seatgrid_shard_remembered_bytes", "Memory used by idempotency records.");
-    describe_gauge!("seatgrid_shard_remember_seconds", "Current idempotency window.");
+    describe_gauge!("seatgrid_shard_remember_seconds", "Guaranteed idempotency window.");
+    describe_gauge!("seatgrid_shard_spilled_bytes", "Size of spilled idempotency records.");
+    describe_counter!("seatgrid_shard_shed_commands_total", "Commands shed at the memory limit.");
+    describe_gauge!("seatgrid_feed_bytes", "Size of the retained changes.");
+    describe_gauge!("seatgrid_feed_first_offset", "Offset of the oldest retained change.");
+    describe_gauge!("seatgrid_feed_end_offset", "Offset of the next change.");
     describe_gauge!("seatgrid_shard_watchers", "Watchers of the shard's trips on this node.");
     describe_gauge!("seatgrid_shard_mailbox_commands", "Commands queued for the shard.");
     describe_gauge!("seatgrid_shard_waiting_commands", "Commands waiting for a log entry.");

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use actors::request::{Answer, AnswerSink};
+use actors::seat_map::ReplyStatus;
 use actors::telemetry::metrics::{Histogram, MICROS_STEPS};
 
 /// Node-wide counters. Pipelines sample latency once per message to limit contention.
@@ -88,5 +89,10 @@ impl AnswerSink for Timed {
     fn answer(&self, tag: u32, answer: Answer) {
         self.traffic.answered(self.since);
         self.sink.answer(tag, answer);
+    }
+
+    fn answer_with_status(&self, tag: u32, answer: Answer, status: Box<ReplyStatus>) {
+        self.traffic.answered(self.since);
+        self.sink.answer_with_status(tag, answer, status);
     }
 }

@@ -1,12 +1,12 @@
-//! Converts the layout, stops and rules of an `OpenTrip` request.
+//! Converts the layout, stops and rules of a trip.
 
 use std::sync::Arc;
 
 use actors::ids::{SeatNo, Timestamp, ZoneNo};
 use actors::seat_map::limits::{MAX_LEGS, MAX_PLACES, MAX_ROWS, MAX_ZONES};
 use actors::seat_map::{
-    Attributes, Layout, LayoutFault, LayoutSpec, Open, Refusal, Rules, SeatSpec, Stop, ZoneKind,
-    ZoneSpec,
+    Attributes, CommandBody, Layout, LayoutFault, LayoutSpec, Manage, Open, Refusal, Rules,
+    SeatSpec, Stop, TripPolicy, ZoneKind, ZoneSpec,
 };
 use proto::limits::MAX_DECODED_LIST_BYTES;
 use proto::pb::{self, Code, Problem};
@@ -24,19 +24,30 @@ const _: () = {
 };
 
 /// Validates the request and builds the command body.
-pub(super) fn open(r: pb::OpenTripRequest) -> Result<Open, Problem> {
-    check_text(&r.title, || "title".into())?;
-    for (number, stop) in r.stops.iter().enumerate() {
-        check_text(&stop.name, || format!("stops[{number}].name"))?;
-    }
-    let wire = r.layout.ok_or_else(|| Problem::invalid("layout", "a layout is required"))?;
-    let layout = Layout::new(spec(wire)?).map_err(layout_problem)?;
-    Ok(Open {
-        title: r.title.into(),
-        stops: stops(r.stops),
-        layout: Arc::new(layout),
-        rules: rules(r.rules.unwrap_or_default())?,
+pub(super) fn open(r: pb::OpenTripRequest) -> Result<CommandBody, Problem> {
+    let (title, stops) = (title(r.title)?, stops(r.stops)?);
+    let layout =
+        layout(r.layout.ok_or_else(|| Problem::invalid("layout", "a layout is required"))?)?;
+    let (rules, mut policy) = rules(r.rules.unwrap_or_default())?;
+    policy.source = r.source;
+    let open = Arc::new(Open { title, stops, layout, rules });
+    // A plain trip can be opened at any cluster version.
+    Ok(if policy == TripPolicy::default() {
+        CommandBody::Open(open)
+    } else {
+        Manage::Open(open, policy).into()
     })
+}
+
+pub(super) fn title(text: String) -> Result<Box<str>, Problem> {
+    check_text(&text, || "title".into()).map(|()| text.into())
+}
+
+pub(super) fn layout(wire: pb::Layout) -> Result<Arc<Layout>, Problem> {
+    let (spec, ranks) = spec(wire)?;
+    let layout = Layout::ranked(spec, ranks).map_err(layout_problem)?;
+    layout.check_equivalent_names().map_err(layout_problem)?;
+    Ok(Arc::new(layout))
 }
 
 fn layout_problem(fault: LayoutFault) -> Problem {
@@ -48,8 +59,8 @@ fn layout_problem(fault: LayoutFault) -> Problem {
     Problem { code: code.into(), field: "layout".into(), ..problem }
 }
 
-/// Numbers the seats in row order.
-fn spec(wire: pb::Layout) -> Result<LayoutSpec, Problem> {
+/// Numbers the seats in row order, and returns their ranks too.
+fn spec(wire: pb::Layout) -> Result<(LayoutSpec, Vec<u16>), Problem> {
     for (number, zone) in wire.zones.iter().enumerate() {
         check_name(&zone.name, || format!("layout.zones[{number}].name"))?;
     }
@@ -61,6 +72,7 @@ fn spec(wire: pb::Layout) -> Result<LayoutSpec, Problem> {
         },
     });
     let mut spec = LayoutSpec { zones: zones.collect(), ..LayoutSpec::default() };
+    let mut ranks = Vec::new();
     for (number, row) in wire.rows.into_iter().enumerate() {
         let invalid = |what: &str, found: u32, max: u32| Problem {
             field: format!("layout.rows[{number}].{what}"),
@@ -78,6 +90,8 @@ fn spec(wire: pb::Layout) -> Result<LayoutSpec, Problem> {
             })?;
             let zone = u16::try_from(place.zone);
             let zone = zone.map_err(|_| invalid("places.zone", place.zone, 1_023))?;
+            let rank = u16::try_from(place.rank);
+            ranks.push(rank.map_err(|_| invalid("places.rank", place.rank, 65_535))?);
             let seat = u32::try_from(spec.seats.len()).expect("the message size is bounded");
             places.push(Some(SeatNo::new(seat)));
             spec.seats.push(SeatSpec {
@@ -89,11 +103,14 @@ fn spec(wire: pb::Layout) -> Result<LayoutSpec, Problem> {
         }
         spec.rows.push(places);
     }
-    Ok(spec)
+    Ok((spec, ranks))
 }
 
 /// A trip without stops is an event, modelled as a single leg.
-fn stops(wire: Vec<pb::Stop>) -> Box<[Stop]> {
+pub(super) fn stops(wire: Vec<pb::Stop>) -> Result<Box<[Stop]>, Problem> {
+    for (number, stop) in wire.iter().enumerate() {
+        check_text(&stop.name, || format!("stops[{number}].name"))?;
+    }
     let time = |ms: u64| (ms > 0).then(|| Timestamp::from_unix_ms(ms));
     let event = |name: &str| Stop {
         name: name.into(),
@@ -103,7 +120,7 @@ fn stops(wire: Vec<pb::Stop>) -> Box<[Stop]> {
         alighting: true,
     };
     if wire.is_empty() {
-        return [event("start"), event("end")].into();
+        return Ok([event("start"), event("end")].into());
     }
     let stop = |stop: pb::Stop| Stop {
         name: stop.name.into(),
@@ -112,12 +129,12 @@ fn stops(wire: Vec<pb::Stop>) -> Box<[Stop]> {
         boarding: !stop.no_boarding,
         alighting: !stop.no_alighting,
     };
-    wire.into_iter().map(stop).collect()
+    Ok(wire.into_iter().map(stop).collect())
 }
 
 /// Zero selects the default. Defaults adapt to the limits that are set, so a caller can set one TTL
 /// limit without contradicting the others.
-fn rules(wire: pb::SaleRules) -> Result<Rules, Problem> {
+pub(super) fn rules(wire: pb::SaleRules) -> Result<(Rules, TripPolicy), Problem> {
     let default = Rules::default();
     let late = late_policy(wire.late())?.unwrap_or(default.late);
     let or = |value: u64, default: u64| if value == 0 { default } else { value };
@@ -131,7 +148,7 @@ fn rules(wire: pb::SaleRules) -> Result<Rules, Problem> {
         0 => default.ttl_default_ms.clamp(ttl_min_ms.min(ttl_max_ms), ttl_max_ms),
         asked => asked,
     };
-    Ok(Rules {
+    let rules = Rules {
         sale_opens_at: time(wire.sale_opens_at_ms),
         sale_closes_at: time(wire.sale_closes_at_ms),
         max_seats_per_buyer: wire.max_seats_per_buyer,
@@ -145,5 +162,12 @@ fn rules(wire: pb::SaleRules) -> Result<Rules, Problem> {
         payment_window_ms: or(wire.max_payment_window_ms, default.payment_window_ms),
         hold_cap_ms: or(wire.hold_cap_ms, default.hold_cap_ms.max(ttl_max_ms)),
         late,
-    })
+    };
+    let mut policy = TripPolicy::default();
+    policy.close_at_departure = wire.close_at_departure;
+    policy.close_offset_ms = wire.close_offset_ms;
+    policy.entitlements = wire.entitlements;
+    policy.companion_needs_accessible = wire.companion_needs_accessible;
+    policy.archive_after_ms = wire.archive_after_ms;
+    Ok((rules, policy))
 }

@@ -1,7 +1,10 @@
 //! Conversions between protobuf messages and seat map types.
 
+pub(crate) mod feed;
+pub(crate) mod holds;
 mod incoming;
 mod layout;
+pub(crate) mod manage;
 mod problem;
 pub(crate) mod query;
 mod reply;
@@ -16,4 +19,4 @@ pub(crate) use problem::{not_leader, put_taken, refusal_problem};
 pub(crate) use reply::{Origin, reply};
 pub(crate) use request::{Routed, buyer_id, hold_id, legs, new_command_id, route, trip_id};
 pub(crate) use trip_parts::TripParts;
-pub(crate) use view::{change, explain, hold_view, trip_view};
+pub(crate) use view::{change, explain, trip_view};

@@ -65,6 +65,7 @@ pub(crate) fn refusal_problem(
                 ..inner
             };
         }
+        Refusal::Rejected(rejection) => problem.retry_at_ms = rejection.retry_at_ms,
         Refusal::SaleNotOpen { opens_at } => problem.retry_at_ms = opens_at.as_unix_ms(),
         Refusal::HoldFenced { fence } | Refusal::HoldConfirmed { fence } => {
             problem.fence = fence.get();
@@ -177,7 +178,10 @@ pub fn failure_problem(
         Failure::NotLeader { leader } => not_leader(hint(leader)),
         Failure::Overloaded => Problem {
             retry_after_ms: OVERLOAD_RETRY_MS,
-            ..Problem::new(Code::Overloaded, "too many commands are waiting")
+            ..Problem::new(
+                Code::Overloaded,
+                "too many commands are waiting, or idempotency records fill memory.remember_mib",
+            )
         },
         Failure::TooLarge => Problem::new(Code::TooLarge, "the command exceeds the size limit"),
         Failure::Unknown => Problem::new(

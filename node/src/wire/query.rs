@@ -3,12 +3,14 @@
 use std::ops::Range;
 
 use actors::ids::TripId;
-use actors::seat_map::SeatMap;
+use actors::seat_map::{Change, SeatMap};
 use proto::ids::ShardId;
-use proto::limits::MAX_SEAT_PAGE_SIZE;
+use proto::limits::{MAX_PAGE_SIZE, MAX_SEAT_PAGE_SIZE};
 use proto::pb::{self, Problem, ReadMode};
 
-use super::{explain, hold_id, hold_view, legs, trip_id, trip_view};
+use super::{explain, hold_id, holds, legs, trip_id, trip_view};
+
+const DEFAULT_PAGE_SIZE: u32 = 100;
 
 /// A function that computes a response from a seat map.
 pub(crate) trait ReadFn<Answer>:
@@ -42,10 +44,9 @@ pub(crate) fn get_trip(
 
 /// The seat numbers to list. A page token is the number of the page's first seat.
 fn seat_page(request: &pb::GetTripRequest) -> Result<Range<u32>, Problem> {
-    let invalid = |_| Problem::invalid("page_token", "must be a response's next_page_token");
     let start: u32 = match request.page_token.as_str() {
         "" => 0,
-        token => token.parse().map_err(invalid)?,
+        token => token.parse().map_err(|_| holds::invalid_page_token())?,
     };
     Ok(match (request.seats, request.page_size) {
         (false, _) => 0..0,
@@ -59,15 +60,22 @@ pub(crate) fn get_hold(
     request: &pb::GetHoldRequest,
 ) -> Result<Query<impl ReadFn<pb::GetHoldResponse> + use<>>, Problem> {
     let (trip, hold) = (trip_id(&request.trip_id)?, hold_id(&request.hold_id)?);
-    let read = move |map: &SeatMap, shard| hold_view(map, shard, hold);
+    let id = trip.clone();
+    let read = move |map: &SeatMap, shard| holds::get(map, &id, shard, hold);
     Ok(Query { trip, stale: request.mode() == ReadMode::Stale, read })
 }
 
 /// Queries a seat's owners and history.
 pub(crate) fn explain_seat(
     request: pb::ExplainSeatRequest,
+    from_feed: Vec<Change>,
 ) -> Result<Query<impl ReadFn<pb::ExplainSeatResponse>>, Problem> {
     let (trip, span) = (trip_id(&request.trip_id)?, legs(request.legs)?);
-    let read = move |map: &SeatMap, shard| explain(map, shard, &request.seat, span);
+    let read = move |map: &SeatMap, shard| explain(map, shard, &request.seat, span, &from_feed);
     Ok(Query { trip, stale: false, read })
+}
+
+/// The size of a page of trips or holds.
+pub(crate) fn page_size(requested: u32) -> usize {
+    if requested == 0 { DEFAULT_PAGE_SIZE as usize } else { requested.min(MAX_PAGE_SIZE) as usize }
 }

@@ -1,11 +1,11 @@
 //! Converts successful replies to protobuf.
 
 use actors::ids::LogPosition;
-use actors::seat_map::{Grant, Lateness, Layout, Reply};
+use actors::seat_map::{HoldState, Lateness, Layout, Reply, ReplyStatus};
 use proto::ids::ShardId;
 use proto::pb::{self, pipeline_reply::Reply as Wire};
 
-use super::problem::seat_name;
+use super::holds;
 
 /// The shard and log position at which a command was decided.
 #[derive(Clone, Copy)]
@@ -21,57 +21,101 @@ impl Origin {
 }
 
 /// Converts a reply. `layout` is given when the response must include seat names.
-pub(crate) fn reply(reply: &Reply, origin: Origin, layout: Option<&Layout>) -> Wire {
+pub(crate) fn reply(
+    reply: &Reply,
+    origin: Origin,
+    layout: Option<&Layout>,
+    status: Option<&ReplyStatus>,
+) -> Wire {
+    let (replayed, superseded) =
+        status.map_or((false, false), |status| (status.replayed, status.superseded));
+    let state =
+        holds::state(status.map_or_else(|| implied_state(reply), |status| status.state)).into();
     let position = Some(origin.wire());
     match reply {
-        Reply::Opened { places, legs } => {
-            Wire::Opened(pb::OpenTripResponse { position, places: *places, legs: (*legs).into() })
-        }
-        Reply::Held(grant) => Wire::Held(held(grant, origin, layout)),
-        Reply::Extended { expires_at, .. } => {
-            Wire::Extended(pb::ExtendResponse { expires_at_ms: expires_at.as_unix_ms(), position })
-        }
+        Reply::Opened { places, legs } => Wire::Opened(pb::OpenTripResponse {
+            position,
+            places: *places,
+            legs: (*legs).into(),
+            replayed,
+        }),
+        Reply::Held(grant) => Wire::Held(pb::HoldResponse {
+            fence: grant.fence.get(),
+            expires_at_ms: grant.expires_at.as_unix_ms(),
+            seats: layout
+                .map(|layout| holds::seat_names(&grant.places, layout))
+                .unwrap_or_default(),
+            position,
+            replayed,
+            state,
+            superseded,
+        }),
+        Reply::Extended { expires_at, .. } => Wire::Extended(pb::ExtendResponse {
+            expires_at_ms: expires_at.as_unix_ms(),
+            position,
+            replayed,
+            state,
+            superseded,
+        }),
         Reply::Paying { expires_at, .. } => Wire::PaymentBegun(pb::BeginPaymentResponse {
             pinned_until_ms: expires_at.as_unix_ms(),
             position,
+            replayed,
+            state,
+            superseded,
         }),
         Reply::Confirmed { fence, late, .. } => Wire::Confirmed(pb::ConfirmResponse {
             position,
             reacquired: *late == Lateness::Reacquired,
             fence: fence.get(),
+            replayed,
+            state,
+            superseded,
         }),
-        Reply::Released { .. } => Wire::Released(pb::ReleaseResponse { position }),
-        Reply::Cancelled { left, .. } => {
-            Wire::Cancelled(pb::CancelResponse { position, left: *left })
+        Reply::Released { .. } => Wire::Released(pb::ReleaseResponse { position, replayed, state }),
+        Reply::Cancelled { left, .. } => Wire::Cancelled(pb::CancelResponse {
+            position,
+            left: *left,
+            replayed,
+            state,
+            superseded,
+        }),
+        Reply::Swapped(grant) => Wire::Swapped(pb::SwapResponse {
+            position,
+            fence: grant.fence.get(),
+            replayed,
+            state,
+            superseded,
+        }),
+        Reply::Blocked { .. } => {
+            Wire::Blocked(pb::BlockResponse { position, replayed, superseded })
         }
-        Reply::Swapped(grant) => {
-            Wire::Swapped(pb::SwapResponse { position, fence: grant.fence.get() })
-        }
-        Reply::Blocked { .. } => Wire::Blocked(pb::BlockResponse { position }),
         Reply::Unblocked { left, .. } => {
-            Wire::Unblocked(pb::UnblockResponse { position, left: *left })
+            Wire::Unblocked(pb::UnblockResponse { position, left: *left, replayed, superseded })
         }
-        Reply::Frozen | Reply::Thawed | Reply::SalesClosed | Reply::Expired { .. } => {
-            Wire::SaleSet(pb::SetSaleResponse { position })
+        Reply::Frozen
+        | Reply::Thawed
+        | Reply::SalesClosed
+        | Reply::Expired { .. }
+        | Reply::Managed(_) => Wire::SaleSet(pb::SetSaleResponse { position, replayed }),
+        Reply::Batch(replies) => {
+            let replies = (0..).zip(replies).map(|(tag, part)| {
+                let status = status.and_then(|status| status.parts.get(tag as usize));
+                pb::PipelineReply { tag, reply: Some(self::reply(part, origin, layout, status)) }
+            });
+            Wire::Batch(pb::BatchResponse { replies: replies.collect(), position, replayed })
         }
-        Reply::Batch(replies) => Wire::Batch(batch(replies, origin, layout)),
     }
 }
 
-fn held(grant: &Grant, origin: Origin, layout: Option<&Layout>) -> pb::HoldResponse {
-    let name =
-        |layout| grant.places.seats().iter().map(move |&s| seat_name(Some(layout), s).into_owned());
-    pb::HoldResponse {
-        fence: grant.fence.get(),
-        expires_at_ms: grant.expires_at.as_unix_ms(),
-        seats: layout.map_or_else(Vec::new, |layout| name(layout).collect()),
-        position: Some(origin.wire()),
-    }
-}
-
-fn batch(replies: &[Reply], origin: Origin, layout: Option<&Layout>) -> pb::BatchResponse {
-    let replies = (0..)
-        .zip(replies)
-        .map(|(tag, inner)| pb::PipelineReply { tag, reply: Some(reply(inner, origin, layout)) });
-    pb::BatchResponse { replies: replies.collect(), position: Some(origin.wire()) }
+/// The state in which a newly executed command leaves its hold.
+fn implied_state(reply: &Reply) -> Option<HoldState> {
+    Some(match reply {
+        Reply::Held(_) => HoldState::Held,
+        Reply::Paying { .. } => HoldState::Paying,
+        Reply::Released { .. } => HoldState::Released,
+        Reply::Cancelled { left: 0, .. } => HoldState::Cancelled,
+        Reply::Confirmed { .. } | Reply::Cancelled { .. } => HoldState::Sold,
+        _ => return None,
+    })
 }

@@ -1,18 +1,16 @@
 //! Validates requests and converts them to commands.
 
-use std::sync::Arc;
-
 use actors::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, TripId};
-use actors::seat_map::limits::MAX_SEATS_PER_COMMAND;
+use actors::seat_map::limits::{MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND};
 use actors::seat_map::{
     Adjacent, Attributes, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, Extend, Hold,
     HoldBest, HoldOptions, HoldQuantity, LatePolicy, Note, Part, Release, SeatList, Seats, Span,
-    Stock, Swap, Unblock, ZoneRef,
+    Stock, Swap, Unblock, ZoneRef, derived_id,
 };
 use proto::limits::{MAX_BATCH_COMMANDS, MAX_DECODED_LIST_BYTES};
 use proto::pb::{self, Code, Problem, pipeline_command::Command as Wire};
 use proto::pipeline::hold_end::{Ending, HoldEnd};
-use xxhash_rust::xxh3::xxh3_128_with_seed;
+use unicode_normalization::UnicodeNormalization as _;
 
 use super::layout;
 use super::problem::invalid_id;
@@ -96,7 +94,7 @@ fn hold(r: pb::HoldRequest) -> Result<Command, Problem> {
         }
     };
     let body = Hold { buyer: buyer_id(&r.buyer_id)?, seats, legs: legs(r.legs)?, ttl_ms: r.ttl_ms };
-    new_hold(&r.hold_id, CommandBody::Hold(body), r.reference)
+    new_hold(&r.hold_id, CommandBody::Hold(body), (r.reference, r.channel, r.entitlements))
 }
 
 fn hold_best(r: pb::HoldBestRequest) -> Result<Command, Problem> {
@@ -111,7 +109,7 @@ fn hold_best(r: pb::HoldBestRequest) -> Result<Command, Problem> {
         legs: legs(r.legs)?,
         ttl_ms: r.ttl_ms,
     };
-    new_hold(&r.hold_id, CommandBody::HoldBest(body), r.reference)
+    new_hold(&r.hold_id, CommandBody::HoldBest(body), (r.reference, r.channel, r.entitlements))
 }
 
 fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<Command, Problem> {
@@ -122,12 +120,16 @@ fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<Command, Problem> {
         legs: legs(r.legs)?,
         ttl_ms: r.ttl_ms,
     };
-    new_hold(&r.hold_id, CommandBody::HoldQuantity(body), r.reference)
+    new_hold(&r.hold_id, CommandBody::HoldQuantity(body), (r.reference, r.channel, 0))
 }
 
-fn new_hold(id: &[u8], body: CommandBody, reference: String) -> Result<Command, Problem> {
+fn new_hold(
+    id: &[u8],
+    body: CommandBody,
+    fields: (String, String, u32),
+) -> Result<Command, Problem> {
     let mut options = HoldOptions::default();
-    options.reference = reference;
+    (options.reference, options.channel, options.entitlements) = fields;
     let body = body.with_options(options).map_err(|e| Problem::invalid(e.field, &e.reason))?;
     Ok(Command { id: hold_id(id)?.into(), body })
 }
@@ -140,8 +142,7 @@ fn extend(r: &pb::ExtendRequest) -> Result<Command, Problem> {
 fn begin_payment(r: &pb::BeginPaymentRequest) -> Result<Command, Problem> {
     let hold = hold_id(&r.hold_id)?;
     let body = BeginPayment { hold, window_ms: r.window_ms };
-    let id = command_id_or(&r.command_id, hold, Kind::BeginPayment)?;
-    Ok(Command { id, body: CommandBody::BeginPayment(body) })
+    with_id(&r.command_id, CommandBody::BeginPayment(body))
 }
 
 /// Converts a confirm or release.
@@ -149,33 +150,18 @@ fn begin_payment(r: &pb::BeginPaymentRequest) -> Result<Command, Problem> {
 pub(super) fn hold_end(end: &HoldEnd<'_>) -> Result<Command, Problem> {
     let hold = hold_id(end.hold_id)?;
     let Ending::Confirm { fence: number, late } = end.ending else {
-        let id = command_id_or(end.command_id, hold, Kind::Release)?;
-        return Ok(Command { id, body: CommandBody::Release(Release { hold }) });
+        return with_id(end.command_id, CommandBody::Release(Release { hold }));
     };
     let policy = late_policy(pb::LatePolicy::try_from(late).unwrap_or_default())?;
     let body = Confirm { hold, fence: fence(number), late: policy };
-    let id = match end.command_id.is_empty() {
-        true => derived(&confirm_id_input(hold, number, late), Kind::Confirm),
-        false => command_id(end.command_id)?,
-    };
-    Ok(Command { id, body: CommandBody::Confirm(body) })
-}
-
-/// Input for a confirm's derived id. It includes the fence and late policy, so that a confirm with
-/// different options is a new command rather than a replay.
-fn confirm_id_input(hold: HoldId, fence: u64, late: i32) -> [u8; 28] {
-    let mut asked = [0; 28];
-    asked[..16].copy_from_slice(hold.as_bytes());
-    asked[16..24].copy_from_slice(&fence.to_be_bytes());
-    asked[24..].copy_from_slice(&late.to_be_bytes());
-    asked
+    with_id(end.command_id, CommandBody::Confirm(body))
 }
 
 fn cancel(r: pb::CancelRequest) -> Result<Command, Problem> {
     let hold = hold_id(&r.hold_id)?;
-    let id = command_id_or(&r.command_id, hold, Kind::Cancel)?;
+
     let body = Cancel { hold, part: part(r.seats, r.quantity)? };
-    Ok(Command { id, body: CommandBody::Cancel(body) })
+    with_id(&r.command_id, CommandBody::Cancel(body))
 }
 
 fn swap(r: pb::SwapRequest) -> Result<Command, Problem> {
@@ -220,10 +206,10 @@ fn set_sale(r: &pb::SetSaleRequest) -> Result<Command, Problem> {
 
 fn open_trip(r: pb::OpenTripRequest) -> Result<Command, Problem> {
     let id = match r.command_id.is_empty() {
-        true => derived(r.trip_id.as_bytes(), Kind::Open),
+        true => derived_id::of_open(&r.trip_id),
         false => command_id(&r.command_id)?,
     };
-    Ok(Command { id, body: CommandBody::Open(Arc::new(layout::open(r)?)) })
+    Ok(Command { id, body: layout::open(r)? })
 }
 
 fn batch(r: pb::BatchRequest) -> Result<Command, Problem> {
@@ -251,7 +237,13 @@ fn batch(r: pb::BatchRequest) -> Result<Command, Problem> {
             field: format!("commands[{place}].{}", problem.field),
             ..problem
         };
-        commands.push(command(inner).map_err(at)?);
+        let mut command = command(inner).map_err(at)?;
+        // Cancels of different parts of one booking derive the same id.
+        let collides = |other: &Command| other.id == command.id && other.body != command.body;
+        if commands.iter().any(collides) && derived_id::is_derived(&command) {
+            command.id = derived_id::variant(command_id(&r.command_id)?, place as u64);
+        }
+        commands.push(command);
     }
     Ok(Command { id: command_id(&r.command_id)?, body: CommandBody::Batch(commands) })
 }
@@ -261,7 +253,11 @@ pub(crate) fn buyer_id(text: &str) -> Result<BuyerId, Problem> {
 }
 
 fn names(names: Vec<String>) -> Seats {
-    Seats::Names(names.into_iter().map(String::into_boxed_str).collect())
+    // The decomposed form of a valid name can exceed the length limit.
+    let shorten = |name: String| {
+        if name.len() > MAX_SEAT_NAME_BYTES { name.nfc().collect() } else { name.into_boxed_str() }
+    };
+    Seats::Names(names.into_iter().map(shorten).collect())
 }
 
 fn part(seats: Vec<String>, quantity: u32) -> Result<Part, Problem> {
@@ -288,7 +284,7 @@ pub(crate) fn legs(wire: Option<pb::Legs>) -> Result<Span, Problem> {
     Ok(Span::Legs(Legs::new(from, to).map_err(|_| invalid())?))
 }
 
-fn fence(number: u64) -> Option<Fence> {
+pub(super) fn fence(number: u64) -> Option<Fence> {
     (number > 0).then(|| Fence::new(number))
 }
 
@@ -300,19 +296,8 @@ pub(super) fn late_policy(late: pb::LatePolicy) -> Result<Option<LatePolicy>, Pr
     })
 }
 
-fn command_id(bytes: &[u8]) -> Result<CommandId, Problem> {
+pub(super) fn command_id(bytes: &[u8]) -> Result<CommandId, Problem> {
     CommandId::from_slice(bytes).map_err(|e| invalid_id(&e))
-}
-
-/// Hash seeds for commands whose id is optional. A derived id makes the command idempotent per
-/// hold, or per trip for `Open`.
-#[derive(Clone, Copy)]
-enum Kind {
-    BeginPayment = 1,
-    Confirm,
-    Release,
-    Cancel,
-    Open,
 }
 
 /// A random id for a command that is never retried.
@@ -320,15 +305,8 @@ pub(crate) fn new_command_id() -> CommandId {
     CommandId::from_u128(rand::random::<u128>() | 1).expect("the lowest bit is set")
 }
 
-fn command_id_or(bytes: &[u8], hold: HoldId, kind: Kind) -> Result<CommandId, Problem> {
-    match bytes.is_empty() {
-        true => Ok(derived(hold.as_bytes(), kind)),
-        false => command_id(bytes),
-    }
-}
-
-fn derived(from: &[u8], kind: Kind) -> CommandId {
-    // Never zero: the lowest bit is set.
-    let id = xxh3_128_with_seed(from, kind as u64) | 1;
-    CommandId::from_u128(id).expect("the lowest bit is set")
+/// Uses the given id, or else derives one.
+fn with_id(id: &[u8], body: CommandBody) -> Result<Command, Problem> {
+    let derived = if id.is_empty() { derived_id::of(&body) } else { None };
+    Ok(Command { id: derived.map_or_else(|| command_id(id), Ok)?, body })
 }

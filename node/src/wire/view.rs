@@ -1,20 +1,24 @@
 //! Converts seat map state to protobuf for reads and watches.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use actors::ids::{HoldId, Legs, LogPosition, SeatNo};
 use actors::seat_map::{
-    Change, ChangeKind, Class, Counts, HoldState, HoldView, LatePolicy, Layout, Places, SeatMap,
+    Change, ChangeKind, Channel, Class, Counts, HoldView, LatePolicy, Layout, Places, SeatMap,
     Span, ZoneKind,
 };
 use bytes::Bytes;
 use proto::ids::{ShardId, TripId, ZoneNo};
 use proto::pb::{self, Code, Problem};
 
-use super::problem::{legs_out, seat_name};
+use super::problem::legs_out;
 use super::reply::Origin;
 
-fn origin(shard: ShardId, position: LogPosition) -> Option<pb::Position> {
+/// Recent changes in a seat's history. Those of its present owners come on top.
+const MAX_STORY_CHANGES: usize = 1_000;
+
+pub(super) fn origin(shard: ShardId, position: LogPosition) -> Option<pb::Position> {
     Some(Origin { shard, position }.wire())
 }
 
@@ -67,8 +71,17 @@ pub(crate) fn trip_view(
         zones,
         next_page_token: if has_more { page.end.to_string() } else { String::new() },
         seats: seats(map, legs, page),
+        cancelled: map.is_cancelled(),
+        channels: map.channels().map(channel).collect(),
+        incarnation: map.opened_at().packed(),
+        source: map.policy().source,
         live_holds: u32::try_from(view.live_holds()).unwrap_or(u32::MAX),
     })
+}
+
+fn channel((spec, used): (&Channel, u32)) -> pb::Channel {
+    let Channel { name, seats, zone, quota, release_at_ms, .. } = spec.clone();
+    pb::Channel { name, seats, zone, quota, release_at_ms, used }
 }
 
 fn add(sum: pb::Totals, other: pb::Totals) -> pb::Totals {
@@ -125,7 +138,7 @@ fn stop(stop: &actors::seat_map::Stop) -> pb::Stop {
 }
 
 fn rules(map: &SeatMap) -> pb::SaleRules {
-    let rules = &map.trip().rules;
+    let (rules, policy) = (&map.trip().rules, map.policy());
     let late = match rules.late {
         LatePolicy::Refuse => pb::LatePolicy::Refuse,
         LatePolicy::Reacquire => pb::LatePolicy::Reacquire,
@@ -141,6 +154,11 @@ fn rules(map: &SeatMap) -> pb::SaleRules {
         max_payment_window_ms: rules.payment_window_ms,
         hold_cap_ms: rules.hold_cap_ms,
         late: late.into(),
+        close_at_departure: policy.close_at_departure,
+        close_offset_ms: policy.close_offset_ms,
+        entitlements: policy.entitlements,
+        companion_needs_accessible: policy.companion_needs_accessible,
+        archive_after_ms: policy.archive_after_ms,
     }
 }
 
@@ -173,51 +191,17 @@ fn seats(map: &SeatMap, legs: Legs, page: Range<u32>) -> Vec<pb::SeatInfo> {
                 row: place.map(|place| place.row),
                 place: place.map_or(0, |place| place.place),
                 deck: seat.deck.into(),
+                rank: layout.ranks().get(number as usize).map_or(0, |&rank| rank.into()),
             }
         })
         .collect()
 }
 
-fn id(id: HoldId) -> Bytes {
+pub(super) fn id(id: HoldId) -> Bytes {
     Bytes::copy_from_slice(id.as_bytes())
 }
 
-/// A hold or booking.
-pub(crate) fn hold_view(
-    map: &SeatMap,
-    shard: ShardId,
-    hold: HoldId,
-) -> Result<pb::GetHoldResponse, Problem> {
-    let unknown =
-        || Problem::new(Code::UnknownHold, "the hold does not exist or is no longer retained");
-    let found = map.view().hold(hold).ok_or_else(unknown)?;
-    let layout = &map.trip().layout;
-    let state = match found.state {
-        HoldState::Held => pb::HoldState::Held,
-        HoldState::Paying => pb::HoldState::Paying,
-        HoldState::Sold => pb::HoldState::Confirmed,
-        HoldState::Expired => pb::HoldState::Expired,
-        HoldState::Released => pb::HoldState::Released,
-        HoldState::Cancelled => pb::HoldState::Cancelled,
-        HoldState::Blocked | HoldState::Unblocked => return Err(unknown()),
-    };
-    let (zone, quantity) = quantity(&found.places, layout);
-    Ok(pb::GetHoldResponse {
-        hold_id: id(hold),
-        buyer_id: found.buyer.as_str().to_owned(),
-        state: state.into(),
-        seats: found.places.seats().iter().map(|&s| seat_name(Some(layout), s).into()).collect(),
-        zone,
-        quantity,
-        legs: Some(legs_out(found.legs)),
-        fence: found.fence.get(),
-        reference: map.view().hold_options(hold).reference,
-        expires_at_ms: found.expires_at.as_unix_ms(),
-        position: origin(shard, map.position()),
-    })
-}
-
-fn quantity(places: &Places, layout: &Layout) -> (String, u32) {
+pub(super) fn quantity(places: &Places, layout: &Layout) -> (String, u32) {
     match places {
         Places::Seats(_) => (String::new(), 0),
         Places::Quantity { zone, count } => {
@@ -232,21 +216,40 @@ pub(crate) fn explain(
     shard: ShardId,
     seat: &str,
     span: Span,
+    from_feed: &[Change],
 ) -> Result<pb::ExplainSeatResponse, Problem> {
     let legs = resolve(map, span)?;
     let layout = &map.trip().layout;
-    let number = layout.seat_named(seat).ok_or_else(|| Problem {
+    let number = layout.find_seat(seat).ok_or_else(|| Problem {
         field: "seat".into(),
         ..Problem::new(Code::UnknownSeat, format!("there is no seat {seat}"))
     })?;
     let story = map.seat_story(number, legs);
+    let from_feed = &from_feed[from_feed.partition_point(|change| change.pos < map.opened_at())..];
+    let concerns = |change: &&Change| map.concerns(change, number, legs);
+    let recent = from_feed.iter().filter(concerns).chain(story.changes);
+    let mut changes: BTreeMap<_, _> = recent.map(|change| (change.version, change)).collect();
+    let mut story_from_version = match (from_feed.first(), from_feed.last()) {
+        (Some(first), Some(last)) if last.version + 1 >= story.kept_from => {
+            first.version.min(story.kept_from)
+        }
+        _ => story.kept_from,
+    };
+    while changes.len() > MAX_STORY_CHANGES
+        && let Some((version, _)) = changes.pop_first()
+    {
+        story_from_version = story_from_version.max(version + 1);
+    }
+    let of_owners: Vec<_> =
+        story.owners.iter().flat_map(|owner| map.history(owner.hold.id)).collect();
+    changes.extend(of_owners.iter().map(|change| (change.version, change)));
     let zone = layout.seat(number).and_then(|seat| layout.zone(seat.zone));
     Ok(pb::ExplainSeatResponse {
         seat: seat.to_owned(),
         zone: zone.map_or_else(String::new, |zone| zone.name.to_string()),
         owners: story.owners.iter().map(|o| owner(o.legs, o.class, &o.hold)).collect(),
-        story: story.changes.iter().map(|c| change(c, shard, layout)).collect(),
-        story_from_version: story.kept_from,
+        story: changes.values().map(|c| change(c, shard, layout)).collect(),
+        story_from_version,
         position: origin(shard, map.position()),
     })
 }
@@ -268,7 +271,14 @@ fn owner(legs: Legs, class: Class, hold: &HoldView) -> pb::SeatOwner {
 
 /// One change of a trip.
 pub(crate) fn change(change: &Change, shard: ShardId, layout: &Layout) -> pb::Change {
-    let (zone, quantity) = quantity(&change.places, layout);
+    change_in_zone(change, shard, quantity(&change.places, layout))
+}
+
+pub(super) fn change_in_zone(
+    change: &Change,
+    shard: ShardId,
+    (zone, quantity): (String, u32),
+) -> pb::Change {
     pb::Change {
         version: change.version,
         position: origin(shard, change.pos),
@@ -285,6 +295,11 @@ pub(crate) fn change(change: &Change, shard: ShardId, layout: &Layout) -> pb::Ch
 
 fn kind(kind: ChangeKind) -> pb::ChangeKind {
     match kind {
+        ChangeKind::Updated => pb::ChangeKind::Updated,
+        ChangeKind::TripCancelled => pb::ChangeKind::TripCancelled,
+        ChangeKind::Transferred => pb::ChangeKind::Transferred,
+        ChangeKind::Archived => pb::ChangeKind::Archived,
+        ChangeKind::Deleted => pb::ChangeKind::Deleted,
         ChangeKind::Opened => pb::ChangeKind::Opened,
         ChangeKind::Held => pb::ChangeKind::Held,
         ChangeKind::Extended => pb::ChangeKind::Extended,

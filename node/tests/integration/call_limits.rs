@@ -1,5 +1,6 @@
 //! Deadlines, compression and message sizes, as a third-party client sees them.
 
+use prost::Message as _;
 use proto::limits::MAX_REQUEST_BYTES;
 use proto::pb::pipeline_command::Command as Wire;
 use proto::pb::{self, Code, Problem};
@@ -8,19 +9,29 @@ use tonic::Status;
 use tonic::codec::CompressionEncoding::Gzip;
 use tonic::codegen::http::Request;
 
-use crate::support::{Cluster, hold_request};
+use crate::support::{Cluster, hold_request, trip_of};
 
-/// Starts a `Hold` over plain HTTP/2, which has no client-side timer, and waits for its error.
-async fn raw_hold(cluster: &Cluster, header: (&str, &str), body: &'static [u8]) -> Status {
-    let socket = TcpStream::connect(cluster.config.member(1).unwrap().client.get_ref()).await;
+/// Starts a call over plain HTTP/2, which has no client-side timer.
+async fn raw_call(
+    cluster: &Cluster,
+    node: u64,
+    method: &str,
+    header: (&str, &str),
+) -> (h2::client::ResponseFuture, h2::SendStream<bytes::Bytes>) {
+    let socket = TcpStream::connect(cluster.config.member(node).unwrap().client.get_ref()).await;
     let (client, connection) = h2::client::handshake(socket.unwrap()).await.unwrap();
     tokio::spawn(connection);
-    let request = Request::post(format!("{}/seatgrid.v1.Inventory/Hold", cluster.endpoint(1)))
-        .header("content-type", "application/grpc")
-        .header(header.0, header.1)
-        .body(());
+    let request =
+        Request::post(format!("{}/seatgrid.v1.Inventory/{method}", cluster.endpoint(node)))
+            .header("content-type", "application/grpc")
+            .header(header.0, header.1)
+            .body(());
     let mut client = client.ready().await.unwrap();
-    let (response, mut stream) = client.send_request(request.unwrap(), false).unwrap();
+    client.send_request(request.unwrap(), false).unwrap()
+}
+
+async fn raw_hold(cluster: &Cluster, header: (&str, &str), body: &'static [u8]) -> Status {
+    let (response, mut stream) = raw_call(cluster, 1, "Hold", header).await;
     // The deadline may already have ended the stream.
     let _ = stream.send_data(body.into(), false);
     Status::from_header_map(response.await.unwrap().headers()).unwrap()
@@ -89,5 +100,23 @@ async fn seats_are_listed_in_pages() {
         assert_eq!(token, "", "pages of {size}");
     }
     assert_eq!(page(4, "x").await.unwrap_err().field, "page_token");
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cancelled_stream_does_not_open_part_of_a_trip() {
+    let cluster = Cluster::start().await;
+    let part = Some(pb::open_trip_stream_request::Part::Header(trip_of("trip", 4)));
+    let message = pb::OpenTripStreamRequest { part }.encode_to_vec();
+    let frame = [&[0][..], &(message.len() as u32).to_be_bytes(), &message].concat();
+    let leader = cluster.leader_of("trip").await;
+    let (_response, mut stream) =
+        raw_call(&cluster, leader, "OpenTripStream", ("te", "trailers")).await;
+    stream.send_data(frame.into(), false).unwrap();
+    // The audits take long enough for each frame to be handled.
+    cluster.audit().await;
+    stream.send_reset(h2::Reason::CANCEL);
+    cluster.audit().await;
+    assert_eq!(cluster.open("trip", 8).await.places, 8);
     cluster.stop().await;
 }

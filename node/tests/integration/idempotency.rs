@@ -5,6 +5,7 @@
 
 use prost::Message;
 use proto::pb::inventory_client::InventoryClient;
+use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code, Problem};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
@@ -21,15 +22,63 @@ enum Told {
     No(Vec<u8>),
 }
 
-fn told<T: Message>(answer: Result<Response<T>, Status>) -> Result<Told, Code> {
+/// Clears the fields that describe the present rather than the first answer.
+trait ClearStatus {
+    fn clear_status(&mut self);
+}
+
+macro_rules! clear_status {
+    (@ $message:ident [$($field:ident)+]) => {
+        impl ClearStatus for pb::$message {
+            fn clear_status(&mut self) {
+                $(self.$field = Default::default();)+
+            }
+        }
+    };
+    ($fields:tt $($message:ident)+) => { $(clear_status!(@ $message $fields);)+ };
+}
+
+clear_status!([replayed state superseded] HoldResponse ExtendResponse BeginPaymentResponse);
+clear_status!([replayed state superseded] ConfirmResponse CancelResponse SwapResponse);
+clear_status!([replayed superseded] BlockResponse UnblockResponse);
+clear_status!([replayed] OpenTripResponse SetSaleResponse ReleaseResponse);
+
+impl ClearStatus for pb::HoldBestResponse {
+    fn clear_status(&mut self) {
+        self.held.as_mut().unwrap().clear_status();
+    }
+}
+
+impl ClearStatus for pb::HoldQuantityResponse {
+    fn clear_status(&mut self) {
+        self.held.as_mut().unwrap().clear_status();
+    }
+}
+
+impl ClearStatus for pb::BatchResponse {
+    fn clear_status(&mut self) {
+        self.replayed = false;
+        for part in &mut self.replies {
+            match part.reply.as_mut().unwrap() {
+                Reply::Held(reply) => reply.clear_status(),
+                other => panic!("unexpected in this test's batches: {other:?}"),
+            }
+        }
+    }
+}
+
+fn told<T: Message + ClearStatus>(answer: Result<Response<T>, Status>) -> Result<Told, Code> {
     let status = match answer {
-        Ok(answer) => return Ok(Told::Yes(answer.into_inner().encode_to_vec())),
+        Ok(mut answer) => {
+            answer.get_mut().clear_status();
+            return Ok(Told::Yes(answer.get_ref().encode_to_vec()));
+        }
         Err(status) => status,
     };
     let problem = Problem::from_status(&status);
     match problem.code() {
         passing @ (Code::NotLeader | Code::Unavailable | Code::UnknownOutcome) => Err(passing),
-        _ => Ok(Told::No(problem.encode_to_vec())),
+        _ => Ok(Told::No(Problem { replayed: false, ..problem }.encode_to_vec())),
     }
 }
 

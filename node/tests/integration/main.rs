@@ -6,16 +6,23 @@
 #[path = "../support/mod.rs"]
 mod support;
 
+#[macro_use]
+mod calls;
+
 mod bad_input;
 mod call_limits;
 mod cluster;
 mod corruption;
 mod decode_limits;
+mod exactly_once;
 mod examples;
 mod failover;
 mod faults;
+mod feed;
 mod forwarding;
 mod health;
 mod idempotency;
 mod malformed;
+mod management;
+mod outage;
 mod upgrade;

@@ -49,7 +49,10 @@ async fn a_version_activates_after_the_last_node_and_stays_active_without_it() {
         cluster.wait_until_led().await;
     }
     hold(&cluster, &request(2, "1B", "order-2")).await.unwrap();
-    assert_eq!(cluster.hold(TRIP, 1, "1A").await.unwrap(), first);
+    assert_eq!(
+        cluster.hold(TRIP, 1, "1A").await.unwrap(),
+        pb::HoldResponse { replayed: true, ..first }
+    );
     cluster.audit().await;
 
     cluster.snapshot(&[1, 2, 3]).await;
@@ -76,7 +79,10 @@ async fn a_reference_is_validated_and_is_part_of_the_request() {
     }
     let longest = "é".repeat(64);
     let first = hold(&cluster, &request(1, "1A", &longest)).await.unwrap();
-    assert_eq!(hold(&cluster, &request(1, "1A", &longest)).await.unwrap(), first);
+    assert_eq!(
+        hold(&cluster, &request(1, "1A", &longest)).await.unwrap(),
+        pb::HoldResponse { replayed: true, ..first }
+    );
     for other in ["", "other"] {
         assert_eq!(
             hold(&cluster, &request(1, "1A", other)).await.unwrap_err().code(),

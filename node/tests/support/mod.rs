@@ -134,6 +134,30 @@ impl Cluster {
         self.nodes[id as usize - 1].take().unwrap().drain_and_stop().await;
     }
 
+    /// Stops all nodes and starts them again.
+    pub(crate) async fn restart(&mut self, downtime: Duration) {
+        for id in 1..=3 {
+            self.stop_node(id).await;
+        }
+        tokio::time::sleep(downtime).await;
+        for id in 1..=3 {
+            self.start_node(id).await;
+        }
+        self.wait_until_led().await;
+    }
+
+    /// Restarts a node with an empty disk, after its peers have purged their logs.
+    pub(crate) async fn wipe(&mut self, id: u64) {
+        self.stop_node(id).await;
+        std::fs::remove_dir_all(self.data_dir(id)).unwrap();
+        for _ in 0..2 {
+            self.audit().await;
+            self.snapshot(&self.running()).await;
+        }
+        self.start_node(id).await;
+        self.audit().await;
+    }
+
     pub(crate) async fn stop(mut self) -> tempfile::TempDir {
         for id in 1..=3 {
             if self.nodes[id as usize - 1].is_some() {
@@ -219,10 +243,22 @@ impl Cluster {
     where
         F: Future<Output = Result<tonic::Response<T>, Status>>,
     {
+        self.call_service(nodes, |channel| call(InventoryClient::new(channel))).await
+    }
+
+    /// Like [`Self::call_at`], for any service.
+    pub(crate) async fn call_service<T, F>(
+        &self,
+        nodes: &[u64],
+        call: impl Fn(Channel) -> F,
+    ) -> Result<T, Problem>
+    where
+        F: Future<Output = Result<tonic::Response<T>, Status>>,
+    {
         let deadline = Instant::now() + DEADLINE;
         loop {
             for &id in nodes {
-                match call(self.inventory(id).await).await {
+                match call(self.channel(id).await).await {
                     Ok(answer) => return Ok(answer.into_inner()),
                     Err(status) => {
                         let problem = Problem::from_status(&status);

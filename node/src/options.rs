@@ -1,0 +1,115 @@
+//! Settings that [`Config`] does not have, because callers may construct that type field by field.
+
+use std::path::Path;
+
+use actors::shard::Retention;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
+
+use crate::config::{self, Config, ConfigError};
+
+/// Further settings of a node.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct StartOptions {
+    /// Keeps shards from activating a higher cluster version, so that a rollback stays possible.
+    #[serde(skip)]
+    pub max_cluster_version: Option<u32>,
+    /// The `[retention]` section of the configuration file.
+    pub retention: RetentionOptions,
+}
+
+impl StartOptions {
+    /// The sections of the file that belong to this type.
+    pub(crate) const SECTIONS: [&str; 1] = ["retention"];
+
+    /// Reads the options from a configuration file.
+    ///
+    /// # Errors
+    /// See [`Config::read`].
+    pub fn read(path: &Path) -> Result<Self, ConfigError> {
+        Self::parse(path, &config::read_text(path)?)
+    }
+
+    /// Like [`StartOptions::read`], for the text of the file.
+    pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
+        toml::from_str(text)
+            .map_err(|e| ConfigError::at(path, text, e.span(), e.message().to_owned()))
+    }
+}
+
+/// `[retention]`
+#[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct RetentionOptions {
+    /// Minimum retention of idempotency records.
+    #[serde(deserialize_with = "within::<_, 60, 86_400>")]
+    pub idempotency_window_s: u32,
+    /// The most that one outage adds to a hold.
+    #[serde(deserialize_with = "within::<_, 10, 86_400>")]
+    pub max_outage_credit_s: u32,
+    /// Age at which changes leave the feed.
+    #[serde(deserialize_with = "within::<_, 1, { u32::MAX }>")]
+    pub feed_s: u32,
+    /// Size of the feed, split evenly between shards.
+    pub feed_mib: u32,
+}
+
+impl Default for RetentionOptions {
+    fn default() -> Self {
+        Self {
+            idempotency_window_s: 600,
+            max_outage_credit_s: 900,
+            feed_s: 604_800,
+            feed_mib: 2_048,
+        }
+    }
+}
+
+impl RetentionOptions {
+    pub(crate) fn per_shard(&self, config: &Config) -> Retention {
+        let mut retention = Retention::default();
+        retention.idempotency_window_ms = u64::from(self.idempotency_window_s) * 1_000;
+        retention.max_outage_credit_ms = u64::from(self.max_outage_credit_s) * 1_000;
+        retention.feed_ms = u64::from(self.feed_s) * 1_000;
+        retention.feed_bytes =
+            ((self.feed_mib as usize) << 20) / *config.cluster.shards.get_ref() as usize;
+        retention
+    }
+}
+
+fn within<'de, D: Deserializer<'de>, const MIN: u32, const MAX: u32>(
+    value: D,
+) -> Result<u32, D::Error> {
+    let found = u32::deserialize(value)?;
+    if (MIN..=MAX).contains(&found) {
+        return Ok(found);
+    }
+    Err(D::Error::custom(format!("the value must be between {MIN} and {MAX}, got {found}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_file_in_the_repository_states_the_defaults() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster.toml");
+        let retention = StartOptions::read(&path).unwrap().retention;
+        assert_eq!(retention, RetentionOptions::default());
+        assert_eq!(retention.per_shard(&Config::read(&path).unwrap()), Retention::default());
+    }
+
+    #[test]
+    fn errors_report_their_line() {
+        for (line, reason) in
+            [("idempotency_window_s = 5", "between 60 and 86400"), ("feed = 1", "unknown field")]
+        {
+            let error = StartOptions::parse(Path::new("c.toml"), &format!("[retention]\n{line}"))
+                .unwrap_err();
+            assert!(error.line == 2 && error.reason.contains(reason), "{error}");
+        }
+    }
+}

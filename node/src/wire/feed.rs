@@ -1,0 +1,97 @@
+//! Converts the messages of the `Feed` service.
+
+use actors::feed::{
+    Cursor, FeedBatch, FeedChange, FeedInfo, Group, GroupAction, GroupCommand, GroupError,
+};
+use actors::ids::{ShardId, Timestamp};
+use actors::seat_map::Places;
+use proto::pb::feed_cursor::At;
+use proto::pb::{self, Code, LeaderHint, Problem};
+
+use super::failure_problem;
+use super::holds::fill_page;
+use super::view::change_in_zone;
+
+pub(crate) fn cursor(wire: Option<pb::FeedCursor>) -> Cursor {
+    match wire.and_then(|cursor| cursor.at) {
+        None | Some(At::End(false)) => Cursor::Start,
+        Some(At::Offset(offset)) => Cursor::Offset(offset),
+        Some(At::TimeMs(ms)) => Cursor::Time(Timestamp::from_unix_ms(ms)),
+        Some(At::End(true)) => Cursor::End,
+    }
+}
+
+pub(crate) fn batch(batch: FeedBatch, shard: ShardId) -> pb::ReadFeedResponse {
+    let changes = fill_page(batch.changes.into_iter().map(|one| change(one, shard)));
+    let next_offset = changes.last().map_or(batch.next_offset, |last| last.offset + 1);
+    pb::ReadFeedResponse { changes, next_offset, end_offset: batch.end_offset }
+}
+
+fn change(mut one: FeedChange, shard: ShardId) -> pb::FeedChange {
+    let zone = match one.change.places {
+        Places::Quantity { count, .. } => (one.names.pop().unwrap_or_default(), count),
+        Places::Seats(_) => Default::default(),
+    };
+    pb::FeedChange {
+        offset: one.offset,
+        trip_id: one.trip.to_string(),
+        change: Some(change_in_zone(&one.change, shard, zone)),
+        seat_names: one.names,
+        reference: one.options.reference,
+        channel: one.options.channel,
+    }
+}
+
+/// Converts everything but the cursor.
+pub(crate) fn group_command(r: pb::UpdateGroupRequest) -> Result<GroupCommand, Problem> {
+    let mut command = GroupCommand::default();
+    command.set_action(match r.action() {
+        pb::GroupAction::Claim => GroupAction::Claim,
+        pb::GroupAction::Commit => GroupAction::Commit,
+        pb::GroupAction::Reset => GroupAction::Reset,
+        pb::GroupAction::Delete => GroupAction::Delete,
+        pb::GroupAction::Unspecified => {
+            return Err(Problem::invalid("action", "an action is required"));
+        }
+    });
+    (command.group, command.consumer) = (r.group, r.consumer);
+    (command.lease_ms, command.epoch) = (r.lease_ms, r.epoch);
+    Ok(command)
+}
+
+pub(crate) fn group(
+    Group { name, offset, epoch, consumer, lease_until_ms, .. }: Group,
+) -> pb::GroupState {
+    pb::GroupState { name, offset, epoch, consumer, lease_until_ms }
+}
+
+pub(crate) fn info(
+    FeedInfo { first_offset, end_offset, bytes, groups, .. }: FeedInfo,
+    shard: ShardId,
+) -> pb::ShardFeed {
+    pb::ShardFeed {
+        shard: shard.get(),
+        first_offset,
+        end_offset,
+        bytes: bytes as u64,
+        groups: groups.into_iter().map(group).collect(),
+    }
+}
+
+pub(crate) fn group_problem(
+    error: GroupError,
+    hint: impl FnOnce(Option<u64>) -> Option<LeaderHint>,
+) -> Problem {
+    match error {
+        GroupError::Invalid(field, reason) => Problem::invalid(field, reason),
+        GroupError::Failed(failure) => failure_problem(failure, hint),
+        GroupError::Fenced(Some(group)) if !group.consumer.is_empty() => Problem {
+            retry_at_ms: group.lease_until_ms,
+            ..Problem::new(
+                Code::GroupFenced,
+                format!("the shard is leased to consumer {}", group.consumer),
+            )
+        },
+        _ => Problem::new(Code::GroupFenced, "the group was reset or deleted; claim it again"),
+    }
+}

@@ -1,0 +1,139 @@
+//! Reads and lists of holds.
+
+use actors::ids::{HoldId, ShardId, TripId};
+use actors::seat_map::{HoldDetails, HoldFilter, HoldState, Layout, Places, SeatMap, Span};
+use prost::Message;
+use proto::pb::{self, Code, Problem};
+
+use super::problem::{legs_out, seat_name};
+use super::query::{Query, ReadFn, page_size};
+use super::view::{id, origin, quantity};
+use super::{buyer_id, legs, trip_id};
+
+/// Size after which a page ends, so that it fits the 4 MiB that clients accept by default.
+pub(crate) const PAGE_BYTES: usize = 1 << 20;
+
+const STATES: [(HoldState, pb::HoldState); 6] = [
+    (HoldState::Held, pb::HoldState::Held),
+    (HoldState::Paying, pb::HoldState::Paying),
+    (HoldState::Sold, pb::HoldState::Confirmed),
+    (HoldState::Expired, pb::HoldState::Expired),
+    (HoldState::Released, pb::HoldState::Released),
+    (HoldState::Cancelled, pb::HoldState::Cancelled),
+];
+
+/// Unspecified for a block or an unknown hold.
+pub(super) fn state(state: Option<HoldState>) -> pb::HoldState {
+    STATES
+        .iter()
+        .find(|pair| Some(pair.0) == state)
+        .map_or(pb::HoldState::Unspecified, |pair| pair.1)
+}
+
+pub(super) fn get(
+    map: &SeatMap,
+    trip: &TripId,
+    shard: ShardId,
+    hold: HoldId,
+) -> Result<pb::GetHoldResponse, Problem> {
+    let found = map.hold_details(hold).map(|found| describe(map, trip, shard, found));
+    found.filter(|hold| hold.state() != pb::HoldState::Unspecified).ok_or_else(|| {
+        Problem::new(Code::UnknownHold, "the hold does not exist or is no longer retained")
+    })
+}
+
+pub(super) fn describe(
+    map: &SeatMap,
+    trip: &TripId,
+    shard: ShardId,
+    HoldDetails { hold, options, layout, .. }: HoldDetails<'_>,
+) -> pb::GetHoldResponse {
+    let (zone, quantity) = quantity(&hold.places, layout);
+    pb::GetHoldResponse {
+        trip_id: trip.to_string(),
+        hold_id: id(hold.id),
+        buyer_id: hold.buyer.to_string(),
+        state: state(Some(hold.state)).into(),
+        seats: seat_names(&hold.places, layout),
+        zone,
+        quantity,
+        legs: Some(legs_out(hold.legs)),
+        fence: hold.fence.get(),
+        reference: options.reference,
+        channel: options.channel,
+        entitlements: options.entitlements,
+        granted_at_ms: hold.granted_at.as_unix_ms(),
+        expires_at_ms: hold.expires_at.as_unix_ms(),
+        position: origin(shard, map.position()),
+    }
+}
+
+pub(super) fn seat_names(places: &Places, layout: &Layout) -> Vec<String> {
+    places.seats().iter().map(|&seat| seat_name(Some(layout), seat).into()).collect()
+}
+
+/// A page token is the last hold and its trip. It has no effect on another trip.
+pub(crate) fn filter(request: &pb::ListHoldsRequest) -> Result<HoldFilter, Problem> {
+    let mut filter = HoldFilter::default();
+    filter.buyer = Some(buyer_id(&request.buyer_id)?).filter(|buyer| !buyer.is_anonymous());
+    filter.reference = Some(request.reference.clone()).filter(|reference| !reference.is_empty());
+    filter.legs = match legs(request.legs)? {
+        Span::Whole => None,
+        Span::Legs(legs) => Some(legs),
+    };
+    for &number in &request.states {
+        let (state, _) = STATES
+            .iter()
+            .find(|pair| i32::from(pair.1) == number)
+            .ok_or_else(|| Problem::invalid("states", format!("{number} is not a hold state")))?;
+        if !filter.states.contains(state) {
+            filter.states.push(*state);
+        }
+    }
+    if !request.page_token.is_empty() {
+        let parsed = request
+            .page_token
+            .split_once('/')
+            .and_then(|(hold, trip)| Some((hold.parse().ok()?, trip)));
+        let (hold, trip) = parsed.ok_or_else(invalid_page_token)?;
+        filter.after = (trip == request.trip_id).then_some(hold);
+    }
+    Ok(filter)
+}
+
+pub(super) fn invalid_page_token() -> Problem {
+    Problem::invalid("page_token", "must be a response's next_page_token")
+}
+
+/// Queries a page of one trip's holds.
+pub(crate) fn list(
+    request: &pb::ListHoldsRequest,
+) -> Result<Query<impl ReadFn<pb::ListHoldsResponse> + use<>>, Problem> {
+    let (trip, filter, size) =
+        (trip_id(&request.trip_id)?, filter(request)?, page_size(request.page_size));
+    let id = trip.clone();
+    let read = move |map: &SeatMap, shard| {
+        let found = map.list_holds(&filter, size + 1);
+        let holds =
+            fill_page(found.iter().take(size).map(|hold| describe(map, &id, shard, hold.clone())));
+        let next_page_token = if holds.len() < found.len() {
+            format!("{}/{id}", found[holds.len() - 1].hold.id)
+        } else {
+            String::new()
+        };
+        Ok(pb::ListHoldsResponse { holds, next_page_token, version: map.version() })
+    };
+    Ok(Query { trip, stale: request.mode() == pb::ReadMode::Stale, read })
+}
+
+/// Takes items until they exceed [`PAGE_BYTES`].
+pub(super) fn fill_page<M: Message>(items: impl Iterator<Item = M>) -> Vec<M> {
+    let mut bytes = 0;
+    items
+        .take_while(|item| {
+            let has_room = bytes <= PAGE_BYTES;
+            bytes += item.encoded_len();
+            has_room
+        })
+        .collect()
+}

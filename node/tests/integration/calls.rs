@@ -1,0 +1,121 @@
+//! Short forms of unary calls.
+
+use std::time::{Duration, Instant, SystemTime};
+
+use bytes::Bytes;
+use proto::pb::pipeline_command::Command;
+use proto::pb::{self, Code};
+pub(crate) use proto::pb::{
+    feed_client::FeedClient as Feed, inventory_client::InventoryClient as Inventory,
+    management_client::ManagementClient as Management,
+};
+
+use crate::support::{Cluster, DEADLINE, hold_request, trip_of};
+
+pub(crate) const TRIP: &str = "trip";
+
+/// Calls the running nodes, or one node, until the answer is final.
+macro_rules! rpc {
+    ($cluster:ident, $service:ident.$method:ident, $request:expr) => {
+        rpc!($cluster, $service.$method, $request, $cluster.running())
+    };
+    ($cluster:ident, $service:ident.$method:ident, $request:expr, $nodes:expr) => {{
+        let request = &$request;
+        let call =
+            |to| async { crate::calls::$service::new(to).$method(Clone::clone(request)).await };
+        $cluster.call_service(&$nodes, call).await
+    }};
+}
+
+/// A request for [`TRIP`] whose other fields are empty.
+macro_rules! request {
+    ($name:ident { $($field:ident $(: $value:expr)?),* $(,)? }) => {{
+        #[allow(clippy::needless_update)]
+        let request = pb::$name { trip_id: TRIP.into(), $($field $(: $value)?,)* ..Default::default() };
+        request
+    }};
+}
+
+pub(crate) fn id(number: u128) -> Bytes {
+    number.to_be_bytes().to_vec().into()
+}
+
+pub(crate) fn names(names: &[&str]) -> Vec<String> {
+    names.iter().map(|&name| name.into()).collect()
+}
+
+pub(crate) fn now_ms() -> u64 {
+    SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis() as u64
+}
+
+pub(crate) async fn until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
+    let deadline = Instant::now() + DEADLINE;
+    while !condition().await {
+        assert!(Instant::now() < deadline, "timed out: {what}");
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
+/// 40 seats and 10 standing places. The source tag makes opening wait for cluster version 3.
+pub(crate) fn coach(trip: &str) -> pb::OpenTripRequest {
+    let mut request = pb::OpenTripRequest { source: 7, ..trip_of(trip, 40) };
+    request
+        .layout
+        .as_mut()
+        .unwrap()
+        .zones
+        .push(pb::Zone { name: "standing".into(), general_admission_capacity: Some(10) });
+    request
+}
+
+impl Cluster {
+    pub(crate) async fn with_coach(self) -> Self {
+        rpc!(self, Inventory.open_trip, coach(TRIP)).unwrap();
+        self
+    }
+
+    pub(crate) async fn book(&self, hold: u128, seats: &[&str]) {
+        rpc!(
+            self,
+            Inventory.hold,
+            pb::HoldRequest { seats: names(seats), ..hold_request(TRIP, hold, "") }
+        )
+        .unwrap();
+        self.confirm(TRIP, hold).await.unwrap();
+    }
+
+    pub(crate) async fn book_standing(&self, hold: u128, quantity: u32) {
+        rpc!(
+            self,
+            Inventory.hold_quantity,
+            request!(HoldQuantityRequest { hold_id: id(hold), zone: "standing".into(), quantity })
+        )
+        .unwrap();
+        self.confirm(TRIP, hold).await.unwrap();
+    }
+
+    pub(crate) async fn lookup(&self, hold: u128) -> pb::GetHoldResponse {
+        rpc!(self, Inventory.get_hold, request!(GetHoldRequest { hold_id: id(hold) })).unwrap()
+    }
+
+    /// Holds and releases seat 10D 32 times. Returns false if that was shed.
+    pub(crate) async fn churn(&self) -> bool {
+        let pair = |_| {
+            let hold = rand::random();
+            [
+                Command::Hold(hold_request(TRIP, hold, "10D")),
+                Command::Release(request!(ReleaseRequest { hold_id: id(hold) })),
+            ]
+        };
+        let commands = (0..32)
+            .flat_map(pair)
+            .map(|one| pb::PipelineCommand { command: Some(one), ..Default::default() })
+            .collect();
+        let done = rpc!(
+            self,
+            Inventory.batch,
+            request!(BatchRequest { command_id: id(rand::random()), commands })
+        );
+        done.inspect_err(|problem| assert_eq!(problem.code(), Code::Overloaded)).is_ok()
+    }
+}
