@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use proto::code::{Actor, Retry, meaning};
-use proto::ids::{Fence, Timestamp};
-use proto::pb::{BlockingSeat, Code, Problem};
+use proto::ids::{Fence, ShardId, Timestamp};
+use proto::pb::{BlockingSeat, Code, HoldState, Problem};
 
 use crate::reply::position::Position;
 
@@ -12,7 +12,7 @@ use crate::reply::position::Position;
 ///
 /// After [`Error::Unknown`] the request may have executed: resend it with the same id to find out.
 /// It may also have executed after [`Error::Internal`] or [`Error::Protocol`], which indicate bugs.
-/// After any other error it did not execute.
+/// After any other error it did not execute, unless [`Refusal::superseded`] is set.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -63,6 +63,16 @@ pub enum Error {
         /// Description of the violation.
         message: String,
     },
+    /// The change feed no longer has the requested changes. Note its end offset, reload the state
+    /// with [`list_holds`](crate::Client::list_holds), and continue from that offset.
+    #[error("the feed of shard {shard} no longer has the changes before offset {first_offset}")]
+    #[non_exhaustive]
+    CursorExpired {
+        /// The shard.
+        shard: ShardId,
+        /// The oldest retained change.
+        first_offset: u64,
+    },
 }
 
 /// The details of [`Error::Refused`].
@@ -89,6 +99,13 @@ pub struct Refusal {
     pub available: u64,
     /// Log position at which the result was decided.
     pub position: Option<Position>,
+    /// Whether the result comes from an earlier command with the same id.
+    pub replayed: bool,
+    /// Whether that command succeeded, but its places have since been lost or changed.
+    /// [`Client::send`](crate::Client::send) returns its original result.
+    pub superseded: bool,
+    /// The hold's present state, if the command is superseded and the hold is still retained.
+    pub state: Option<HoldState>,
 }
 
 /// The details of [`Error::Invalid`].
@@ -101,6 +118,8 @@ pub struct Invalid {
     pub field: String,
     /// Human-readable description.
     pub message: String,
+    /// Whether the result comes from an earlier command with the same id.
+    pub replayed: bool,
 }
 
 impl std::fmt::Display for Refusal {
@@ -119,7 +138,12 @@ impl Error {
     /// A client-side validation error.
     pub(crate) fn invalid(field: &str, message: impl Into<String>) -> Self {
         let (field, message) = (field.to_owned(), message.into());
-        Self::Invalid(Box::new(Invalid { code: Code::InvalidArgument, field, message }))
+        Self::Invalid(Box::new(Invalid {
+            code: Code::InvalidArgument,
+            field,
+            message,
+            replayed: false,
+        }))
     }
 
     pub(crate) fn protocol(message: impl Into<String>) -> Self {
@@ -143,6 +167,7 @@ impl Error {
             Self::Unknown { .. } => Code::UnknownOutcome,
             Self::Internal { code, .. } => *code,
             Self::Protocol { .. } => Code::Internal,
+            Self::CursorExpired { .. } => Code::CursorExpired,
         }
     }
 
@@ -150,6 +175,16 @@ impl Error {
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         meaning(self.code()).retry == Retry::SameId
+    }
+
+    /// Whether the error comes from the stored result of an earlier command with the same id.
+    #[must_use]
+    pub fn is_replayed(&self) -> bool {
+        match self {
+            Self::Refused(refusal) => refusal.replayed,
+            Self::Invalid(invalid) => invalid.replayed,
+            _ => false,
+        }
     }
 
     /// The details, if this is [`Error::Refused`].
@@ -184,9 +219,12 @@ impl From<Problem> for Error {
                 Code::DeadlineExceeded | Code::UnknownOutcome => Self::Unknown { message },
                 _ => Self::Unavailable { message },
             },
-            (Actor::Caller, _) if is_callers_fault(row.grpc) => {
-                Self::Invalid(Box::new(Invalid { code, field: problem.field, message }))
-            }
+            (Actor::Caller, _) if is_callers_fault(row.grpc) => Self::Invalid(Box::new(Invalid {
+                code,
+                field: problem.field,
+                message,
+                replayed: problem.replayed,
+            })),
             _ => Self::Refused(Box::new(Refusal::new(problem, message))),
         }
     }
@@ -208,7 +246,7 @@ fn sentence(problem: &Problem) -> String {
 }
 
 impl Refusal {
-    fn new(problem: Problem, message: String) -> Self {
+    pub(crate) fn new(problem: Problem, message: String) -> Self {
         Self {
             code: problem.code(),
             message,
@@ -221,6 +259,9 @@ impl Refusal {
             requested: problem.requested,
             available: problem.available,
             position: problem.position.map(Position::from),
+            replayed: problem.replayed,
+            superseded: false,
+            state: None,
         }
     }
 }

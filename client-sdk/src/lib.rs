@@ -19,6 +19,8 @@
 //!
 //! - [`HoldGuard`] releases a hold on drop.
 //! - [`Watch`] streams a trip's changes, and [`SeatMapView`] applies them.
+//! - [`Outcome`] tells whether a result was replayed, and whether it still applies.
+//! - [`FeedTail`] and [`Consumer`] read the durable change feed of all trips.
 //! - [`Lane`] keeps thousands of commands in flight from one task.
 //! - [`layout`] parses layout files.
 //! - [`Faults`] injects faults into a staging cluster.
@@ -32,7 +34,9 @@ mod client;
 mod clock;
 mod deprecated;
 mod error;
+mod feed;
 pub mod layout;
+mod manifest;
 mod options;
 mod pipeline;
 mod reply;
@@ -61,20 +65,26 @@ pub use self::client::cluster::SNAPSHOT_TIMEOUT;
 pub use self::client::faults::Faults;
 pub use self::client::guard::HoldGuard;
 pub use self::client::lane::{Advice, Answer, Completion, Lane, Lost, Sendable, Taken};
+pub use self::client::operation::Operation;
 pub use self::client::reads::TripView;
 #[allow(deprecated)]
 pub use self::deprecated::SNAPSHOT_PATIENCE;
 pub use self::error::{Error, Invalid, Refusal};
+pub use self::feed::{Consumer, Delivery, FeedBatch, FeedStart, FeedTail, GroupOptions};
 pub use self::layout::wire::{attribute_bits, wire_layout};
+pub use self::manifest::Manifest;
 pub use self::options::Options;
+pub use self::reply::outcome::Outcome;
 pub use self::reply::position::Position;
 pub use self::reply::{
     Batched, Blocked, Confirmed, Done, Extended, Held, Opened, PaymentBegun, Reduced, Swapped,
+    Transferred,
 };
 pub use self::request::id::{new_command_id, new_hold_id};
 pub use self::request::{
-    Batch, BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, HoldWith,
-    OpenTrip, Release, SaleAction, SetSale, Swap, Unblock,
+    Batch, BeginPayment, Block, Cancel, CancelTrip, Confirm, DeleteTrip, Extend, Hold, HoldBest,
+    HoldQuantity, HoldWith, OpenTrip, OpenTripWith, Release, SaleAction, SetChannel, SetSale, Swap,
+    Transfer, Unblock, UpdateTrip, source_tag,
 };
 pub use self::watch::view::{Gap, SeatMapView, SeatView};
 pub use self::watch::{Event, Watch};

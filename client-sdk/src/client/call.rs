@@ -9,6 +9,7 @@ use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pipeline::replies::Answer;
 use tokio::time::Instant;
+use tonic::transport::Channel;
 
 use crate::error::Error;
 use crate::pipeline::{Lost, SubmitError};
@@ -57,11 +58,44 @@ impl Shared {
         F: FnMut(Arc<Node>, Duration) -> R,
         R: Future<Output = Result<T, tonic::Status>>,
     {
+        self.unary_attempts(timeout, shard, |node, left, _| call(node, left)).await
+    }
+
+    /// Sends `message` to the leader of `shard`, and marks attempts after a lost reply as resent.
+    pub(crate) async fn rpc<M: Clone, T, R>(
+        &self,
+        timeout: Duration,
+        shard: ShardId,
+        message: M,
+        call: impl Fn(Channel, tonic::Request<M>) -> R,
+    ) -> Result<T, Error>
+    where
+        R: Future<Output = Result<tonic::Response<T>, tonic::Status>>,
+    {
+        let attempt = |node: Arc<Node>, left, resent| {
+            let mut request = timed(message.clone(), left);
+            if resent {
+                proto::metadata::mark_resent(request.metadata_mut());
+            }
+            call(node.channel.clone(), request)
+        };
+        Ok(self.unary_attempts(timeout, shard, attempt).await?.into_inner())
+    }
+
+    async fn unary_attempts<T, R>(
+        &self,
+        timeout: Duration,
+        shard: ShardId,
+        mut call: impl FnMut(Arc<Node>, Duration, bool) -> R,
+    ) -> Result<T, Error>
+    where
+        R: Future<Output = Result<T, tonic::Status>>,
+    {
         let deadline = Instant::now() + self.options.deadline;
-        let attempt = |node: Arc<Node>, _| {
+        let attempt = |node: Arc<Node>, resent| {
             let until = deadline.min(Instant::now() + timeout);
             let left = until.saturating_duration_since(Instant::now());
-            bounded(call(node.clone(), left), node, until)
+            bounded(call(node.clone(), left, resent), node, until)
         };
         self.attempts(shard, deadline, attempt).await
     }

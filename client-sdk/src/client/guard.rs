@@ -33,8 +33,8 @@ impl Client {
     ///
     /// # Cancellation
     /// If this future is dropped, for example by a timeout, the call finishes in the background and
-    /// releases any seats it obtained. To try again, build a new request: the old id would return
-    /// the released hold.
+    /// releases any seats it obtained. To try again, build a new request: the old id would fail
+    /// with `HOLD_RELEASED`.
     pub async fn hold_guarded(&self, request: Hold) -> Result<HoldGuard, Error> {
         let client = self.clone();
         // Always wait for the reply, because a release that overtook its hold would do nothing.

@@ -24,6 +24,7 @@ use crate::topology::node::Node;
 ///
 /// A lane does not retry. Keep each command until [`Completion::advice`] says that its result is
 /// final. When resubmitting one that may have executed, mark it with [`Sendable::sent_before`].
+/// Replies are passed on unchanged, so check their `superseded` field.
 #[derive(Debug)]
 pub struct Lane {
     shared: Arc<Shared>,

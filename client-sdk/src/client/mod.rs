@@ -6,7 +6,9 @@ mod commands;
 pub(crate) mod faults;
 pub(crate) mod guard;
 pub(crate) mod lane;
+mod manage;
 mod open_trip;
+pub(crate) mod operation;
 pub(crate) mod reads;
 
 use std::sync::Arc;

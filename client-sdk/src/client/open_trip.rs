@@ -12,9 +12,11 @@ use proto::pb::pipeline_reply::Reply;
 
 use crate::client::Client;
 use crate::client::call::timed;
+use crate::client::operation::Operation;
 use crate::error::Error;
+use crate::reply::outcome::Outcome;
 use crate::reply::{Opened, unexpected};
-use crate::request::OpenTrip;
+use crate::request::{OpenTrip, OpenTripWith};
 use crate::topology::node::Node;
 
 /// Larger requests use `OpenTripStream`, so they neither delay other pipelined commands nor hit the
@@ -27,22 +29,41 @@ const PART_BYTES: usize = 256 << 10;
 impl Client {
     /// Opens a trip for sale. Repeating an identical request returns the original result.
     pub async fn open_trip(&self, request: OpenTrip) -> Result<Opened, Error> {
-        let shard = self.shared.topology.shard_of(&request.trip);
-        let request = request.into_request();
-        if request.encoded_len() <= PIPELINED_BYTES {
-            let command = Command::OpenTrip(request.into());
-            return match self.shared.execute(shard, &command).await? {
-                Reply::Opened(opened) => Ok(opened.into()),
-                other => Err(unexpected("open_trip", &other)),
-            };
-        }
-        let parts = Arc::new(parts_of(request));
-        let timeout = self.shared.options.deadline;
-        let call = |node, left| stream(node, parts.clone(), left);
-        let response = self.shared.unary_within(timeout, shard, call).await?;
-        let opened =
-            response.opened.ok_or_else(|| Error::protocol("empty OpenTripStreamResponse"))?;
-        Ok(opened.into())
+        self.open_trip_with(request.into()).await
+    }
+
+    /// Opens a trip with optional fields.
+    pub async fn open_trip_with(&self, request: OpenTripWith) -> Result<Opened, Error> {
+        self.send(request).await?.into_current()
+    }
+}
+
+impl Operation for OpenTrip {
+    type Output = Opened;
+
+    async fn run(self, client: &Client) -> Result<Outcome<Opened>, Error> {
+        OpenTripWith::from(self).run(client).await
+    }
+}
+
+impl Operation for OpenTripWith {
+    type Output = Opened;
+
+    async fn run(self, client: &Client) -> Result<Outcome<Opened>, Error> {
+        let (shard, request) = (client.shard_of(&self.trip), self.request);
+        let opened = if request.encoded_len() <= PIPELINED_BYTES {
+            match client.shared.execute(shard, &Command::OpenTrip(request.into())).await? {
+                Reply::Opened(opened) => opened,
+                other => return Err(unexpected("open_trip", &other)),
+            }
+        } else {
+            let parts = Arc::new(parts_of(request));
+            let call = |node, left| stream(node, parts.clone(), left);
+            let response =
+                client.shared.unary_within(client.options().deadline, shard, call).await?;
+            response.opened.ok_or_else(|| Error::protocol("empty OpenTripStreamResponse"))?
+        };
+        Ok(Outcome::new(opened.into(), opened.replayed))
     }
 }
 

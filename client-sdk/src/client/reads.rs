@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use proto::ids::{HoldId, Legs, TripId};
+use proto::ids::{HoldId, Legs, Timestamp, TripId};
 use proto::limits::{MAX_PAGE_SIZE, MAX_RESPONSE_BYTES};
 use proto::pb;
 use proto::pb::inventory_client::InventoryClient;
@@ -38,18 +38,45 @@ impl TripView {
 impl Client {
     /// Returns a trip, its totals and optionally its seats.
     pub async fn trip(&self, trip: &TripId, view: TripView) -> Result<pb::GetTripResponse, Error> {
+        self.get_trip(trip, view, 0).await
+    }
+
+    /// Returns a trip as it was at an earlier log time, without its channels.
+    ///
+    /// # Errors
+    /// Is refused with `CURSOR_EXPIRED` if the change feed does not reach back that far.
+    pub async fn trip_as_of(
+        &self,
+        trip: &TripId,
+        view: TripView,
+        at: Timestamp,
+    ) -> Result<pb::GetTripResponse, Error> {
+        // On the wire, 0 selects the present.
+        self.get_trip(trip, view, at.as_unix_ms().max(1)).await
+    }
+
+    async fn get_trip(
+        &self,
+        trip: &TripId,
+        view: TripView,
+        as_of_ms: u64,
+    ) -> Result<pb::GetTripResponse, Error> {
+        // Going back in time reads the feed from disk.
+        let options = self.options();
+        let timeout = if as_of_ms == 0 { options.attempt_timeout } else { options.deadline };
         let request = pb::GetTripRequest {
             trip_id: trip.as_str().to_owned(),
             mode: read_mode(view.stale).into(),
             seats: view.seats,
             legs: view.legs.map(legs),
+            as_of_ms,
             ..Default::default()
         };
         let call = |node: Arc<Node>, left| {
             let request = request.clone();
             async move { Ok(inventory(&node).get_trip(timed(request, left)).await?.into_inner()) }
         };
-        self.shared.unary(self.shard_of(trip), call).await
+        self.shared.unary_within(timeout, self.shard_of(trip), call).await
     }
 
     /// Returns a hold or booking, using a linearizable read.

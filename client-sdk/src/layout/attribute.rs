@@ -1,6 +1,7 @@
 //! Seat attributes and attribute sets.
 
 use std::fmt;
+use std::hash::{Hash, Hasher};
 
 /// A property of a seat.
 ///
@@ -98,58 +99,75 @@ impl Attribute {
 }
 
 /// A set of [`Attribute`]s.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Attributes(u32);
+#[derive(Clone, Copy, Debug, Default, Eq)]
+pub struct Attributes {
+    bits: u32,
+    /// Storage for [`super::Seat::rank`], since a new field in `Seat` would break struct literals.
+    /// It is not a member of the set.
+    pub(super) rank: u16,
+}
+
+impl PartialEq for Attributes {
+    fn eq(&self, other: &Self) -> bool {
+        self.bits == other.bits
+    }
+}
+
+impl Hash for Attributes {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.bits.hash(state);
+    }
+}
 
 impl Attributes {
     /// The empty set.
-    pub const NONE: Self = Self(0);
+    pub const NONE: Self = Self { bits: 0, rank: 0 };
 
     /// Creates a set from a bitmask. Returns `None` if an unknown bit is set.
     #[must_use]
     pub fn from_bits(bits: u32) -> Option<Self> {
-        (bits >> Attribute::ALL.len() == 0).then_some(Self(bits))
+        (bits >> Attribute::ALL.len() == 0).then_some(Self { bits, rank: 0 })
     }
 
     /// The bits: bit `n` is the attribute with the discriminant `n`.
     #[must_use]
     pub fn bits(self) -> u32 {
-        self.0
+        self.bits
     }
 
     /// Whether no attribute is in the set.
     #[must_use]
     pub fn is_empty(self) -> bool {
-        self.0 == 0
+        self.bits == 0
     }
 
     /// Whether `attribute` is in the set.
     #[must_use]
     pub fn contains(self, attribute: Attribute) -> bool {
-        self.0 & (1 << attribute as u32) != 0
+        self.bits & (1 << attribute as u32) != 0
     }
 
     /// Adds one attribute.
     pub fn insert(&mut self, attribute: Attribute) {
-        self.0 |= 1 << attribute as u32;
+        self.bits |= 1 << attribute as u32;
     }
 
     /// The attributes in either set.
     #[must_use]
     pub fn union(self, other: Self) -> Self {
-        Self(self.0 | other.0)
+        Self { bits: self.bits | other.bits, ..self }
     }
 
     /// The attributes in both sets.
     #[must_use]
     pub fn intersection(self, other: Self) -> Self {
-        Self(self.0 & other.0)
+        Self { bits: self.bits & other.bits, ..self }
     }
 
     /// The attributes in this set but not in `other`.
     #[must_use]
     pub fn difference(self, other: Self) -> Self {
-        Self(self.0 & !other.0)
+        Self { bits: self.bits & !other.bits, ..self }
     }
 
     /// Iterates in bit order.

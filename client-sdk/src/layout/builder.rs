@@ -1,13 +1,17 @@
 //! Builds and validates a [`Layout`]. Shared by all input formats.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
+
+use unicode_normalization::UnicodeNormalization as _;
 
 use super::attribute::{Attribute, Attributes};
 use super::cursor::{ParseError, Place};
 use super::error::{DuplicateSeat, Problem};
+use super::focal_point::{Position, rank_seats};
 use super::limits::{
     MAX_LAYOUT_NAME_BYTES, MAX_PLACES, MAX_PLACES_PER_ROW, MAX_ROW_NAME_BYTES, MAX_ROWS,
-    MAX_SEAT_NAME_BYTES, MAX_SEATS, MAX_ZONE_NAME_BYTES, MAX_ZONES,
+    MAX_SEAT_NAME_BYTES, MAX_SEATS, MAX_VALUES, MAX_ZONE_NAME_BYTES, MAX_ZONES,
 };
 use super::model::{Layout, Row, Seat, Zone, ZoneKind};
 
@@ -20,6 +24,8 @@ pub(super) struct Builder {
     seats: usize,
     places: usize,
     marks: Vec<Mark>,
+    /// The number of names in marks and `except` lists.
+    references: usize,
 }
 
 /// A setting applied to seats by name, outside their row definitions.
@@ -36,6 +42,10 @@ pub(super) enum Effect {
     Attributes(Attributes),
     /// Moves them to a zone.
     Zone(u16),
+    /// Sets their rank.
+    Rank(u16),
+    /// Makes their midpoint the focal point.
+    FocalPoint,
 }
 
 impl Builder {
@@ -78,14 +88,42 @@ impl Builder {
         }
     }
 
+    /// Looks up a numbered zone, declaring it on first use.
+    pub(super) fn numbered_or_new(&mut self, name: &str, at: &Place) -> Result<u16, ParseError> {
+        if self.zone_index.contains_key(name) {
+            self.numbered(name, at)
+        } else {
+            self.declare(name, ZoneKind::Numbered, at)
+        }
+    }
+
     /// The declared zones.
     pub(super) fn zone_names(&self) -> Vec<String> {
         self.zones.iter().map(|zone| zone.name.clone()).collect()
     }
 
     /// Records a mark. Its seats may be defined later.
-    pub(super) fn mark(&mut self, seats: Vec<String>, effect: Effect, at: Place) {
+    pub(super) fn mark(
+        &mut self,
+        seats: Vec<String>,
+        effect: Effect,
+        at: Place,
+    ) -> Result<(), ParseError> {
+        check_count("seats in the list", seats.len(), MAX_SEATS, &at)?;
+        check_count("lists of seats", self.marks.len() + 1, MAX_PLACES, &at)?;
+        self.count_references(seats.len(), &at)?;
+        if seats.is_empty() && matches!(effect, Effect::FocalPoint) {
+            let problem = Problem::WrongType { found: "no seat".into(), allowed: "a seat name" };
+            return Err(ParseError::new(at, problem));
+        }
         self.marks.push(Mark { seats, effect, at });
+        Ok(())
+    }
+
+    /// Limits the work spent on names that refer to seats or rows without adding any.
+    pub(super) fn count_references(&mut self, count: usize, at: &Place) -> Result<(), ParseError> {
+        self.references += count;
+        check_count("references to seats and rows", self.references, MAX_VALUES, at)
     }
 
     /// Validates and appends a row.
@@ -133,30 +171,56 @@ impl Builder {
         if self.marks.is_empty() {
             return Ok(());
         }
-        let mut by_name: HashMap<String, &mut Seat> = HashMap::with_capacity(self.seats);
-        for seat in self.rows.iter_mut().flat_map(|row| row.places.iter_mut().flatten()) {
-            by_name.insert(seat.name.clone(), seat);
+        let mut by_name: HashMap<String, (Position, &mut Seat)> =
+            HashMap::with_capacity(self.seats);
+        for (index, row) in self.rows.iter_mut().enumerate() {
+            for (place, seat) in row.places.iter_mut().enumerate() {
+                let Some(seat) = seat else { continue };
+                by_name.insert(canonical(&seat.name).into_owned(), ((index, place), seat));
+            }
         }
+        let mut focus = Vec::new();
         for mark in &self.marks {
             let mut unknown = Vec::new();
             for name in &mark.seats {
-                match (by_name.get_mut(name), mark.effect) {
-                    (None, _) => unknown.push(name.clone()),
-                    (Some(seat), Effect::Zone(zone)) => seat.zone = zone,
-                    (Some(seat), Effect::Attributes(added)) => {
-                        seat.attributes = seat.attributes.union(added);
-                    }
+                let Some((position, seat)) = by_name.get_mut(&*canonical(name)) else {
+                    unknown.push(name.clone());
+                    continue;
+                };
+                match mark.effect {
+                    Effect::Attributes(added) => seat.attributes = seat.attributes.union(added),
+                    Effect::Zone(zone) => seat.zone = zone,
+                    Effect::Rank(rank) => seat.set_rank(rank),
+                    Effect::FocalPoint => focus.push(*position),
                 }
             }
             if !unknown.is_empty() {
                 return Err(ParseError::new(mark.at.clone(), Problem::UnknownSeats(unknown)));
             }
         }
+        if !focus.is_empty() {
+            rank_seats(&mut self.rows, &focus);
+        }
         Ok(())
     }
 }
 
-fn check_count(what: &'static str, count: usize, max: usize, at: &Place) -> Result<(), ParseError> {
+impl Effect {
+    /// Parses the number that precedes a list of ranked seats.
+    pub(super) fn rank(text: &str, at: &Place) -> Result<Self, ParseError> {
+        text.trim().parse().ok().filter(|rank| *rank > 0).map(Self::Rank).ok_or_else(|| {
+            let (found, allowed) = (format!("{text:?}"), "a rank from 1 to 65535");
+            ParseError::new(at.clone(), Problem::WrongType { found, allowed })
+        })
+    }
+}
+
+pub(super) fn check_count(
+    what: &'static str,
+    count: usize,
+    max: usize,
+    at: &Place,
+) -> Result<(), ParseError> {
     if count <= max {
         return Ok(());
     }
@@ -181,18 +245,26 @@ fn check_name(what: &'static str, name: &str, max: usize, at: &Place) -> Result<
     Err(ParseError::new(at.clone(), Problem::BadName { what, found, why }))
 }
 
+/// The NFC form of a seat name. Names with the same form denote the same seat.
+pub(super) fn canonical(name: &str) -> Cow<'_, str> {
+    if name.is_ascii() { Cow::Borrowed(name) } else { Cow::Owned(name.nfc().collect()) }
+}
+
 /// Reports every duplicate seat name with the rows that contain it.
 fn check_duplicates(rows: &[Row]) -> Result<(), ParseError> {
-    let mut by_name: HashMap<&str, usize> = HashMap::new();
+    let mut by_name: HashMap<Cow<'_, str>, usize> = HashMap::new();
     for seat in rows.iter().flat_map(|row| row.places.iter().flatten()) {
-        *by_name.entry(&seat.name).or_default() += 1;
+        *by_name.entry(canonical(&seat.name)).or_default() += 1;
     }
-    let mut duplicates: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    let mut duplicates: BTreeMap<Cow<'_, str>, Vec<String>> = BTreeMap::new();
     for row in rows {
         for seat in row.places.iter().flatten() {
-            if by_name[seat.name.as_str()] > 1 {
+            if by_name[&canonical(&seat.name)] > 1 {
                 let row_name = format!("{} row {}", row.deck, row.name);
-                duplicates.entry(&seat.name).or_default().push(row_name.trim_start().to_owned());
+                duplicates
+                    .entry(canonical(&seat.name))
+                    .or_default()
+                    .push(row_name.trim_start().to_owned());
             }
         }
     }
@@ -201,7 +273,7 @@ fn check_duplicates(rows: &[Row]) -> Result<(), ParseError> {
     }
     let seats = duplicates
         .into_iter()
-        .map(|(name, rows)| DuplicateSeat { name: name.to_owned(), rows })
+        .map(|(name, rows)| DuplicateSeat { name: name.into_owned(), rows })
         .collect();
     Err(ParseError::new(Place::File, Problem::DuplicateSeats(seats)))
 }

@@ -1,8 +1,10 @@
 //! A JSON cursor that tracks its path for error messages.
 
 use super::attribute::{Attribute, Attributes};
+use super::builder::check_count;
 use super::error::Problem;
 use super::json::{Node, Step, locate, path_text};
+use super::limits::{MAX_LABEL_BYTES, MAX_STRING_BYTES};
 use super::{LayoutError, Location};
 
 /// A parse error that is not yet associated with a file.
@@ -142,15 +144,32 @@ impl<'a> Cursor<'a> {
     /// Reads a string.
     pub(super) fn text(&self) -> Result<&'a str, ParseError> {
         match self.node {
-            Node::Text(text) => Ok(text),
+            Node::Text(text) => self.at_most(MAX_STRING_BYTES, text),
             _ => Err(self.wrong_type("a string")),
         }
+    }
+
+    fn at_most(&self, max_bytes: usize, text: &'a str) -> Result<&'a str, ParseError> {
+        if text.len() > max_bytes {
+            check_count("bytes in the string", text.len(), max_bytes, &self.place())?;
+        }
+        Ok(text)
+    }
+
+    /// Reads a list of labels.
+    pub(super) fn labels(&self) -> Result<Vec<String>, ParseError> {
+        self.items()?.map(|item| item.label()).collect()
+    }
+
+    /// Reads a seat rank.
+    pub(super) fn rank(&self) -> Result<u16, ParseError> {
+        Ok(self.integer("rank", 1, u16::MAX.into())? as u16)
     }
 
     /// Reads a string or an integer, so `"row": 13` equals `"row": "13"`.
     pub(super) fn label(&self) -> Result<String, ParseError> {
         match self.node {
-            Node::Text(text) => Ok(text.clone()),
+            Node::Text(text) => self.at_most(MAX_LABEL_BYTES, text).map(str::to_owned),
             Node::Integer(number) => Ok(number.to_string()),
             _ => Err(self.wrong_type("a string or an integer")),
         }
@@ -163,20 +182,27 @@ impl<'a> Cursor<'a> {
         min: i64,
         max: i64,
     ) -> Result<i64, ParseError> {
-        match *self.node {
-            Node::Integer(found) if (min..=max).contains(&found) => Ok(found),
-            Node::Integer(found) => Err(self.error(Problem::OutOfRange { what, found, min, max })),
-            _ => Err(self.wrong_type("an integer")),
+        let found = match self.node {
+            Node::Integer(number) => Some(*number),
+            Node::Text(text) => text.trim().parse().ok(),
+            _ => None,
+        };
+        match found {
+            Some(found) if (min..=max).contains(&found) => Ok(found),
+            Some(found) => Err(self.error(Problem::OutOfRange { what, found, min, max })),
+            None => Err(self.wrong_type("an integer")),
         }
     }
 
     /// Reads any number.
     pub(super) fn number(&self) -> Result<f64, ParseError> {
-        match *self.node {
-            Node::Integer(number) => Ok(number as f64),
-            Node::Real(number) => Ok(number),
-            _ => Err(self.wrong_type("a number")),
-        }
+        let number = match self.node {
+            Node::Integer(number) => Some(*number as f64),
+            Node::Real(number) => Some(*number),
+            Node::Text(text) => text.trim().parse().ok(),
+            _ => None,
+        };
+        number.filter(|number| number.is_finite()).ok_or_else(|| self.wrong_type("a number"))
     }
 
     /// Reads a list of attribute names.
@@ -184,7 +210,7 @@ impl<'a> Cursor<'a> {
         let mut set = Attributes::NONE;
         for item in self.items()? {
             let word = item.text()?;
-            let attribute = Attribute::from_name(word)
+            let attribute = Attribute::from_name(&word.trim().to_ascii_lowercase())
                 .ok_or_else(|| item.error(Problem::UnknownAttribute { found: word.to_owned() }))?;
             set.insert(attribute);
         }

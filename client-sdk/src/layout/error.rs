@@ -5,9 +5,15 @@ use std::{fmt, io};
 use super::attribute::Attribute;
 use super::limits::MAX_FILE_BYTES;
 
+/// Maximum items of a list in a message.
+const MAX_LISTED: usize = 5;
+
+/// Bytes kept at each end of a message that quotes a long value.
+const ABRIDGED_END_BYTES: usize = 600;
+
 /// A layout file could not be read or is invalid.
 #[derive(Debug, thiserror::Error)]
-#[error("{file}{at}: {problem}")]
+#[error("{file}{}: {}", abridged(at), abridged(problem))]
 pub struct LayoutError {
     /// The file name given by the caller.
     pub file: String,
@@ -168,7 +174,7 @@ pub enum Problem {
     #[error("{}", duplicates(.0))]
     DuplicateSeats(Vec<DuplicateSeat>),
     /// Referenced seats do not exist.
-    #[error("unknown seat{} {}", if .0.len() == 1 { "" } else { "s" }, .0.join(", "))]
+    #[error("unknown seat{} {}", if .0.len() == 1 { "" } else { "s" }, first_few(.0.iter().cloned(), ", "))]
     UnknownSeats(Vec<String>),
     /// The layout has no seats and no general-admission zone.
     #[error("has neither a numbered seat nor a general-admission zone")]
@@ -193,6 +199,7 @@ impl Problem {
             Self::DuplicateSeats(_) => Some(
                 "a `seat_name` such as \"{deck}-{row}{place}\" makes names unique across decks".into(),
             ),
+            Self::NotText { .. } => Some("save the file as UTF-8".into()),
             Self::NoZone(_) => {
                 Some("set `zone` on the row, on its deck, or at the top level".into())
             }
@@ -210,7 +217,7 @@ impl Problem {
 
 fn quoted<S: AsRef<str>>(words: &[S]) -> String {
     let words: Vec<String> = words.iter().map(|word| format!("`{}`", word.as_ref())).collect();
-    words.join(", ")
+    if words.is_empty() { "none".into() } else { words.join(", ") }
 }
 
 fn attribute_words() -> String {
@@ -218,9 +225,27 @@ fn attribute_words() -> String {
 }
 
 fn duplicates(seats: &[DuplicateSeat]) -> String {
-    let listed: Vec<String> =
-        seats.iter().map(|seat| format!("{} (in {})", seat.name, seat.rows.join("; "))).collect();
-    format!("{} seat name(s) used more than once: {}", seats.len(), listed.join(", "))
+    let listed = seats
+        .iter()
+        .map(|seat| format!("{} (in {})", seat.name, first_few(seat.rows.iter().cloned(), "; ")));
+    format!("{} seat name(s) used more than once: {}", seats.len(), first_few(listed, ", "))
+}
+
+fn first_few(items: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
+    let more = items.len().saturating_sub(MAX_LISTED);
+    let listed = Vec::from_iter(items.take(MAX_LISTED)).join(separator);
+    if more == 0 { listed } else { format!("{listed} and {more} more") }
+}
+
+/// Omits the middle of a long message.
+fn abridged(message: &impl fmt::Display) -> String {
+    let text = message.to_string();
+    if text.len() <= 2 * ABRIDGED_END_BYTES {
+        return text;
+    }
+    let head = text.floor_char_boundary(ABRIDGED_END_BYTES);
+    let tail = text.ceil_char_boundary(text.len() - ABRIDGED_END_BYTES);
+    format!("{} … {}", &text[..head], &text[tail..])
 }
 
 /// Suggests the closest allowed word, if its edit distance is small.

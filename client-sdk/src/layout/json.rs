@@ -1,9 +1,12 @@
 //! A JSON tree that preserves key order and rejects duplicate keys, with source location lookup.
 
+use std::borrow::Cow;
+use std::cell::Cell;
 use std::fmt;
 
-use serde::Deserialize;
-use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+
+use super::limits::{MAX_PLACES, MAX_VALUES};
 
 /// One JSON value.
 #[derive(Debug)]
@@ -24,7 +27,7 @@ impl Node {
             Self::Null => "null".into(),
             Self::Bool(value) => value.to_string(),
             Self::Integer(value) => format!("the number {value}"),
-            Self::Real(value) => format!("the number {value}"),
+            Self::Real(value) => format!("the number {value:?}"),
             Self::Text(value) if value.chars().count() > 40 => {
                 format!("the string {:?}…", value.chars().take(40).collect::<String>())
             }
@@ -43,15 +46,62 @@ impl Node {
     }
 }
 
-impl<'de> Deserialize<'de> for Node {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(NodeVisitor)
+/// Whether the first line that is not a comment begins a JSON document.
+pub(super) fn is_json(text: &str) -> bool {
+    let mut rest = text.trim_start();
+    while rest.starts_with('#') || rest.starts_with("//") {
+        rest = rest.split_once('\n').map_or("", |(_, rest)| rest.trim_start());
+    }
+    rest.starts_with(['{', '[']) || rest.starts_with("/*")
+}
+
+/// Parses a document. Comments and trailing commas are replaced with spaces in `text`.
+pub(super) fn parse(text: &mut Cow<'_, str>) -> serde_json::Result<Node> {
+    match parse_strictly(text) {
+        Err(error) if error.is_syntax() => {
+            *text = without_comments(text).ok_or(error)?.into();
+            parse_strictly(text)
+        }
+        parsed => parsed,
     }
 }
 
-struct NodeVisitor;
+fn without_comments(text: &str) -> Option<String> {
+    let mut bytes = text.as_bytes().to_vec();
+    json_strip_comments::strip_slice(&mut bytes).ok()?;
+    // Restore the line breaks of block comments, so that line numbers stay valid.
+    for (at, _) in text.match_indices('\n') {
+        bytes[at] = b'\n';
+    }
+    String::from_utf8(bytes).ok()
+}
 
-impl<'de> Visitor<'de> for NodeVisitor {
+fn parse_strictly(text: &str) -> serde_json::Result<Node> {
+    let mut deserializer = serde_json::Deserializer::from_str(text);
+    let root = NodeVisitor { values: &Cell::new(0) }.deserialize(&mut deserializer)?;
+    deserializer.end().map(|()| root)
+}
+
+#[derive(Clone, Copy)]
+struct NodeVisitor<'a> {
+    /// The number of values read from the whole document.
+    values: &'a Cell<usize>,
+}
+
+impl<'de> DeserializeSeed<'de> for NodeVisitor<'_> {
+    type Value = Node;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Node, D::Error> {
+        if self.values.replace(self.values.get() + 1) == MAX_VALUES {
+            return Err(Error::custom(format!(
+                "the file exceeds the limit of {MAX_VALUES} values"
+            )));
+        }
+        deserializer.deserialize_any(self)
+    }
+}
+
+impl<'de> Visitor<'de> for NodeVisitor<'_> {
     type Value = Node;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -75,7 +125,9 @@ impl<'de> Visitor<'de> for NodeVisitor {
     }
 
     fn visit_f64<E: Error>(self, value: f64) -> Result<Node, E> {
-        Ok(Node::Real(value))
+        // Spreadsheets and scripts write 1 as 1.0.
+        let whole = value.fract() == 0.0 && value.abs() < 1e15;
+        Ok(if whole { Node::Integer(value as i64) } else { Node::Real(value) })
     }
 
     fn visit_str<E: Error>(self, value: &str) -> Result<Node, E> {
@@ -88,17 +140,19 @@ impl<'de> Visitor<'de> for NodeVisitor {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Node, A::Error> {
         let mut list = Vec::new();
-        while let Some(item) = items.next_element()? {
-            list.push(item);
+        while let Some(item) = items.next_element_seed(self)? {
+            push(&mut list, item)?;
         }
+        list.shrink_to_fit();
         Ok(Node::List(list))
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Node, A::Error> {
         let mut members: Vec<(String, Node)> = Vec::new();
-        while let Some(entry) = entries.next_entry()? {
-            members.push(entry);
+        while let Some(key) = entries.next_key()? {
+            push(&mut members, (key, entries.next_value_seed(self)?))?;
         }
+        members.shrink_to_fit();
         let mut keys: Vec<&str> = members.iter().map(|(key, _)| key.as_str()).collect();
         keys.sort_unstable();
         match keys.windows(2).find(|pair| pair[0] == pair[1]) {
@@ -108,6 +162,14 @@ impl<'de> Visitor<'de> for NodeVisitor {
             None => Ok(Node::Object(members)),
         }
     }
+}
+
+fn push<T, E: Error>(items: &mut Vec<T>, item: T) -> Result<(), E> {
+    if items.len() == MAX_PLACES {
+        return Err(E::custom(format!("a list or object exceeds the limit of {MAX_PLACES} items")));
+    }
+    items.push(item);
+    Ok(())
 }
 
 /// One segment of a JSON path.

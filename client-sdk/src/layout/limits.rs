@@ -33,6 +33,18 @@ pub const MAX_ROW_NAME_BYTES: usize = 64;
 /// Longest name of a layout in bytes.
 pub const MAX_LAYOUT_NAME_BYTES: usize = 128;
 
+/// Maximum values in a JSON file, which bounds its size in memory. A pretix seat has nine.
+pub(super) const MAX_VALUES: usize = 10 * MAX_SEATS;
+
+/// Longest seat name template, and longest value that is inserted into one, in bytes.
+pub(super) const MAX_LABEL_BYTES: usize = 256;
+
+/// Longest string that is interpreted, in bytes. Fits the pattern of the longest row.
+pub(super) const MAX_STRING_BYTES: usize = 2 * MAX_PLACES_PER_ROW * MAX_SEAT_NAME_BYTES;
+
+/// Longest line of a drawing in bytes. Fits a list of all seats.
+pub(super) const MAX_LINE_BYTES: usize = MAX_SEATS * (MAX_SEAT_NAME_BYTES + 2);
+
 // Seats store their zone index as a `u16`.
 const _: () = assert!(MAX_ZONES <= u16::MAX as usize);
 const _: () = assert!(MAX_SEATS <= MAX_PLACES && MAX_PLACES_PER_ROW <= MAX_PLACES);

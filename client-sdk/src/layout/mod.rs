@@ -28,6 +28,7 @@ mod attribute;
 mod builder;
 mod cursor;
 mod error;
+mod focal_point;
 mod json;
 pub mod limits;
 mod model;
@@ -35,11 +36,13 @@ mod native;
 mod pattern;
 mod pretix;
 mod render;
+mod row_geometry;
 mod rows;
 mod scope;
 mod text;
 pub(crate) mod wire;
 
+use std::borrow::Cow;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -51,7 +54,6 @@ pub use self::model::{Layout, Row, Seat, Zone, ZoneKind};
 pub use crate::deprecated::Spot;
 
 use self::cursor::Cursor;
-use self::json::Node;
 use self::limits::MAX_FILE_BYTES;
 
 impl Layout {
@@ -66,8 +68,14 @@ impl Layout {
         let mut bytes = Vec::new();
         let opened = File::open(path).map_err(|error| refuse(Problem::Io(error)))?;
         // Read one extra byte to detect an oversized file.
-        let read = opened.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes);
+        let read = (&opened).take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes);
         read.map_err(|error| refuse(Problem::Io(error)))?;
+        if bytes.len() as u64 > MAX_FILE_BYTES {
+            let size = opened.metadata().map_or(0, |metadata| metadata.len());
+            return Err(refuse(Problem::FileTooLarge {
+                found_bytes: size.max(bytes.len() as u64),
+            }));
+        }
         let text = String::from_utf8(bytes).map_err(|error| {
             refuse(Problem::NotText { offset: error.utf8_error().valid_up_to() })
         })?;
@@ -87,14 +95,18 @@ impl Layout {
         if text.trim().is_empty() {
             return Err(refused(file, Location::default(), Problem::EmptyFile));
         }
-        let layout = if text.trim_start().starts_with(['{', '[']) {
-            let root: Node = serde_json::from_str(text).map_err(|e| syntax_error(file, &e))?;
+        let mut text = Cow::Borrowed(text);
+        if !text.contains('\n') && text.contains('\r') {
+            text = text.replace('\r', "\n").into();
+        }
+        let layout = if json::is_json(&text) {
+            let root = json::parse(&mut text).map_err(|e| syntax_error(file, &e))?;
             let cursor = Cursor::root(&root);
             if pretix::is_plan(&root) { pretix::read(&cursor) } else { native::read(&cursor) }
         } else {
-            text::read(text)
+            text::read(&text)
         };
-        layout.map_err(|error| error.into_error(file, text))
+        layout.map_err(|error| error.into_error(file, &text))
     }
 }
 

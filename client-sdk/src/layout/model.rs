@@ -50,7 +50,7 @@ pub struct Row {
 }
 
 /// One numbered seat.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Eq)]
 pub struct Seat {
     /// The name that is printed on the ticket, unique in the layout.
     pub name: String,
@@ -58,6 +58,27 @@ pub struct Seat {
     pub zone: u16,
     /// The seat's attributes.
     pub attributes: Attributes,
+}
+
+impl Seat {
+    /// The order in which `HoldBest` offers the seat: 1 is best, and 0 means unranked.
+    #[must_use]
+    pub fn rank(&self) -> u16 {
+        self.attributes.rank
+    }
+
+    /// Sets the rank. Assigning to [`Seat::attributes`] overwrites it, so set those first.
+    pub fn set_rank(&mut self, rank: u16) {
+        self.attributes.rank = rank;
+    }
+}
+
+impl PartialEq for Seat {
+    fn eq(&self, other: &Self) -> bool {
+        let Self { name, zone, attributes } = self;
+        (name, zone, attributes, self.rank())
+            == (&other.name, &other.zone, &other.attributes, other.rank())
+    }
 }
 
 impl Layout {

@@ -4,6 +4,7 @@ use super::attribute::Attribute;
 use super::builder::{Builder, Effect};
 use super::cursor::{Cursor, ParseError};
 use super::error::Problem;
+use super::json::Node;
 use super::limits::MAX_CAPACITY;
 use super::model::{Layout, ZoneKind};
 use super::rows::Deck;
@@ -25,6 +26,9 @@ const LAYOUT_KEYS: &[&str] = &[
     "sections",
     "rows",
     "marks",
+    "rank",
+    "ranks",
+    "focal_point",
 ];
 const ZONE_KEYS: &[&str] = &["name", "comment", "capacity", "seats"];
 const DECK_KEYS: &[&str] = &[
@@ -37,6 +41,7 @@ const DECK_KEYS: &[&str] = &[
     "derive",
     "seat_name",
     "first_number",
+    "rank",
     "rows",
 ];
 /// Synonymous keys for the list of decks.
@@ -59,18 +64,34 @@ pub(super) fn read(root: &Cursor<'_>) -> Result<Layout, ParseError> {
     let scope = scope.narrowed(root, &builder)?;
     read_decks(root, &scope, &mut builder)?;
     for (seats, effect) in seats_of_zones {
-        let names = seats.items()?.map(|seat| seat.label()).collect::<Result<_, _>>()?;
-        builder.mark(names, effect, seats.place());
+        builder.mark(seats.labels()?, effect, seats.place())?;
     }
+    read_marks(root, &mut builder)?;
+    builder.finish(title, &name.place())
+}
+
+/// Reads the top-level settings that refer to seats by name.
+fn read_marks(root: &Cursor<'_>, builder: &mut Builder) -> Result<(), ParseError> {
     if let Some(marks) = root.get("marks") {
         marks.only(&Attribute::NAMES)?;
         for (word, seats) in marks.members()? {
-            let names = seats.items()?.map(|seat| seat.label()).collect::<Result<_, _>>()?;
             let added = Attribute::from_name(word).into_iter().collect();
-            builder.mark(names, Effect::Attributes(added), seats.place());
+            builder.mark(seats.labels()?, Effect::Attributes(added), seats.place())?;
         }
     }
-    builder.finish(title, &name.place())
+    if let Some(ranks) = root.get("ranks") {
+        for (rank, seats) in ranks.members()? {
+            builder.mark(seats.labels()?, Effect::rank(rank, &seats.place())?, seats.place())?;
+        }
+    }
+    if let Some(focus) = root.get("focal_point") {
+        let seats = match focus.node() {
+            Node::List(_) => focus.labels()?,
+            _ => vec![focus.label()?],
+        };
+        builder.mark(seats, Effect::FocalPoint, focus.place())?;
+    }
+    Ok(())
 }
 
 fn read_zone<'a>(
@@ -122,9 +143,7 @@ fn read_deck(deck: &Cursor<'_>, scope: &Scope, builder: &mut Builder) -> Result<
     let names = match (deck.get("name"), deck.get("names")) {
         (Some(_), Some(_)) => return Err(deck.error(Problem::Conflict("name", "names"))),
         (Some(name), None) => vec![name.label()?],
-        (None, Some(names)) => {
-            names.items()?.map(|name| name.label()).collect::<Result<Vec<_>, _>>()?
-        }
+        (None, Some(names)) => names.labels()?,
         (None, None) => return Err(deck.error(Problem::MissingKey(vec!["name", "names"]))),
     };
     let scope = scope.narrowed(deck, builder)?;

@@ -3,124 +3,164 @@
 //! Categories become zones, plan zones become decks, and `seat_guid` becomes the seat name.
 //! Presentation data (areas, colours, labels, radii) and unknown keys are ignored.
 
+use std::collections::{HashMap, HashSet};
+
 use super::attribute::Attributes;
-use super::builder::Builder;
-use super::cursor::{Cursor, ParseError};
+use super::builder::{Builder, canonical, check_count};
+use super::cursor::{Cursor, ParseError, Place};
 use super::json::Node;
-use super::model::{Layout, Row, Seat, ZoneKind};
+use super::limits::{MAX_LAYOUT_NAME_BYTES, MAX_ROW_NAME_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS};
+use super::model::{Layout, Row, Seat};
+use super::row_geometry::{Placed, arrange};
 
-/// Maximum gaps inserted between two neighbouring seats.
-const MAX_GAPS: usize = 8;
+/// The zone of seats that have no category.
+const DEFAULT_ZONE: &str = "Uncategorized";
 
-/// Whether the document is a pretix plan.
+/// Whether the document is a pretix plan. The zones of a native layout have no rows.
 pub(super) fn is_plan(root: &Node) -> bool {
+    let has_rows = |zone: &Node| match zone.get("rows") {
+        Some(Node::List(rows)) => rows.iter().any(|row| row.get("seats").is_some()),
+        _ => false,
+    };
     root.get("categories").is_some()
+        || matches!(root.get("zones"), Some(Node::List(zones)) if zones.iter().any(has_rows))
 }
 
 /// Reads a whole plan.
 pub(super) fn read(root: &Cursor<'_>) -> Result<Layout, ParseError> {
-    let name = root.need("name")?;
-    let mut builder = Builder::default();
-    let used = used_categories(root)?;
-    for category in root.need("categories")?.items()? {
-        let name = category.need("name")?;
-        // A plan may declare categories that no seat uses.
-        if used.contains(&name.text()?) {
-            builder.declare(name.text()?, ZoneKind::Numbered, &name.place())?;
-        }
-    }
-    for (number, zone) in (1..).zip(root.need("zones")?.items()?) {
-        let deck = match zone.get("name").map(|name| name.text()).transpose()?.map(str::trim) {
-            None | Some("") => format!("Zone {number}"),
-            Some(name) => name.to_owned(),
-        };
-        for (number, row) in (1..).zip(zone.need("rows")?.items()?) {
-            let name = match row.get("row_number").map(|name| name.label()).transpose()? {
-                Some(name) if !name.trim().is_empty() => name.trim().to_owned(),
-                _ => number.to_string(),
-            };
-            let places = read_seats(&row, &builder)?;
+    let mut plan = Plan::default();
+    plan.survey(root)?;
+    for (zone_number, zone) in (1..).zip(root.need("zones")?.items()?) {
+        let deck = label(&zone, "name")?.unwrap_or_else(|| format!("Zone {zone_number}"));
+        let deck = cut(&deck, MAX_ROW_NAME_BYTES);
+        for (number, row) in (1..).zip(list(&zone, "rows")?) {
+            let name = label(&row, "row_number")?.unwrap_or_else(|| format!("{number}"));
+            let name = cut(&name, MAX_ROW_NAME_BYTES).to_owned();
+            let prefixes = [format!("{deck}-{name}"), format!("Z{zone_number}-{}", cut(&name, 16))];
+            let places = arrange(&plan.read_seats(&row, &prefixes)?);
             if !places.is_empty() {
-                builder.push_row(Row { name, deck: deck.clone(), places }, &row.place())?;
+                plan.builder.push_row(Row { name, deck: deck.to_owned(), places }, &row.place())?;
             }
         }
     }
-    builder.finish(name.text()?.trim(), &name.place())
+    let name = label(root, "name")?.unwrap_or_else(|| "Seating plan".into());
+    plan.builder.finish(cut(&name, MAX_LAYOUT_NAME_BYTES), &Place::File)
 }
 
-/// The categories used by any seat. Undeclared ones are reported later, at the seat's location.
-fn used_categories<'a>(root: &Cursor<'a>) -> Result<Vec<&'a str>, ParseError> {
-    let mut used = Vec::new();
-    for zone in root.need("zones")?.items()? {
-        for row in zone.need("rows")?.items()? {
-            for seat in row.need("seats")?.items()? {
-                let category = seat.need("category")?.text()?;
-                if used.last() != Some(&category) && !used.contains(&category) {
-                    used.push(category);
+#[derive(Default)]
+struct Plan {
+    builder: Builder,
+    declares_categories: bool,
+    /// How many seats have each usable id, by canonical form.
+    ids: HashMap<String, usize>,
+    /// The generated names in canonical form.
+    generated: HashSet<String>,
+    /// The last suffix tried for each truncated name.
+    suffixes: HashMap<String, usize>,
+}
+
+impl Plan {
+    /// Counts the seat ids and declares the categories that have seats.
+    fn survey(&mut self, root: &Cursor<'_>) -> Result<(), ParseError> {
+        let (mut used, mut seats) = (HashSet::new(), 0);
+        for zone in root.need("zones")?.items()? {
+            for row in list(&zone, "rows")? {
+                for seat in row.need("seats")?.items()? {
+                    seats += 1;
+                    check_count("seats", seats, MAX_SEATS, &Place::File)?;
+                    used.extend(label(&seat, "category")?);
+                    if let Some(id) = usable_id(&seat)? {
+                        *self.ids.entry(canonical(&id).into_owned()).or_default() += 1;
+                    }
                 }
             }
         }
-    }
-    Ok(used)
-}
-
-/// A seat with its coordinates.
-struct Placed {
-    seat: Seat,
-    x: f64,
-    y: f64,
-}
-
-fn read_seats(row: &Cursor<'_>, builder: &Builder) -> Result<Vec<Option<Seat>>, ParseError> {
-    let mut placed = Vec::new();
-    for seat in row.need("seats")?.items()? {
-        let category = seat.need("category")?;
-        let zone = builder.numbered(category.text()?, &category.place())?;
-        let position = seat.need("position")?;
-        let (x, y) = (position.need("x")?.number()?, position.need("y")?.number()?);
-        let name = seat_name(seat.need("seat_guid")?.text()?);
-        placed.push(Placed { seat: Seat { name, zone, attributes: Attributes::NONE }, x, y });
-    }
-    Ok(with_gaps(placed))
-}
-
-/// Strips the hyphens from a UUID to fit the 32-byte name limit. Other ids are unchanged.
-fn seat_name(guid: &str) -> String {
-    let guid = guid.trim();
-    let hyphens = |(index, byte)| matches!(index, 8 | 13 | 18 | 23) == (byte == b'-');
-    if guid.len() == 36 && guid.bytes().enumerate().all(hyphens) {
-        return guid.replace('-', "");
-    }
-    guid.to_owned()
-}
-
-/// Sorts seats along the row's main axis and inserts gaps where the spacing is unusually wide.
-fn with_gaps(mut placed: Vec<Placed>) -> Vec<Option<Seat>> {
-    let spread = |of: fn(&Placed) -> f64| {
-        let values = || placed.iter().map(of);
-        values().fold(f64::MIN, f64::max) - values().fold(f64::MAX, f64::min)
-    };
-    if spread(|seat| seat.x) >= spread(|seat| seat.y) {
-        placed.sort_by(|a, b| a.x.total_cmp(&b.x));
-    } else {
-        placed.sort_by(|a, b| a.y.total_cmp(&b.y));
-    }
-    let distances: Vec<f64> = placed
-        .windows(2)
-        .map(|pair| (pair[1].x - pair[0].x).hypot(pair[1].y - pair[0].y))
-        .collect();
-    // Use the lower quartile as the pitch: in a row of pairs, half of the distances are aisles.
-    let mut sorted = distances.clone();
-    sorted.sort_by(f64::total_cmp);
-    let pitch = sorted.get(sorted.len() / 4).copied().unwrap_or(0.0);
-    let mut places = Vec::with_capacity(placed.len());
-    for (index, seat) in placed.into_iter().enumerate() {
-        let before = index.checked_sub(1).map_or(0.0, |previous| distances[previous]);
-        if pitch > 0.0 && before > 1.5 * pitch {
-            let gaps = ((before / pitch).round() as usize).saturating_sub(1);
-            places.extend((0..gaps.clamp(1, MAX_GAPS)).map(|_| None));
+        for category in list(root, "categories")? {
+            self.declares_categories = true;
+            if let Some(name) = label(&category, "name")?.filter(|name| used.contains(name)) {
+                self.builder.numbered_or_new(&name, &category.place())?;
+            }
         }
-        places.push(Some(seat.seat));
+        Ok(())
     }
-    places
+
+    /// `prefixes` are the long and the short way to begin a generated seat name.
+    fn read_seats(
+        &mut self,
+        row: &Cursor<'_>,
+        prefixes: &[String; 2],
+    ) -> Result<Vec<Placed>, ParseError> {
+        let mut placed = Vec::new();
+        for (index, seat) in (1..).zip(row.need("seats")?.items()?) {
+            let zone = self.zone(&seat)?;
+            let position = seat.need("position")?;
+            let (x, y) = (position.need("x")?.number()?, position.need("y")?.number()?);
+            let name = match usable_id(&seat)?.filter(|id| self.is_unique_id(id)) {
+                Some(id) => id,
+                None => {
+                    let number = label(&seat, "seat_number")?.unwrap_or_else(|| format!("{index}"));
+                    let [long, short] = prefixes.each_ref().map(|row| format!("{row}-{number}"));
+                    self.unused_name(if long.len() <= MAX_SEAT_NAME_BYTES { &long } else { &short })
+                }
+            };
+            placed.push(Placed { seat: Seat { name, zone, attributes: Attributes::NONE }, x, y });
+        }
+        Ok(placed)
+    }
+
+    fn zone(&mut self, seat: &Cursor<'_>) -> Result<u16, ParseError> {
+        let at = seat.get("category").as_ref().unwrap_or(seat).place();
+        match label(seat, "category")? {
+            Some(name) if self.declares_categories => self.builder.numbered(&name, &at),
+            name => self.builder.numbered_or_new(name.as_deref().unwrap_or(DEFAULT_ZONE), &at),
+        }
+    }
+
+    fn is_unique_id(&self, name: &str) -> bool {
+        self.ids.get(&*canonical(name)) == Some(&1)
+    }
+
+    /// Returns `wanted`, followed by `~2`, `~3` and so on if another seat has that name.
+    fn unused_name(&mut self, wanted: &str) -> String {
+        let mut name = cut(wanted, MAX_SEAT_NAME_BYTES).to_owned();
+        let stem = cut(wanted, MAX_SEAT_NAME_BYTES - "~200000".len());
+        while self.is_unique_id(&name) || !self.generated.insert(canonical(&name).into_owned()) {
+            let suffix = self.suffixes.entry(canonical(stem).into_owned()).or_insert(1);
+            *suffix += 1;
+            name = format!("{stem}~{suffix}");
+        }
+        name
+    }
+}
+
+/// The seat's `seat_guid` if it fits in a seat name. A UUID does so without its hyphens.
+fn usable_id(seat: &Cursor<'_>) -> Result<Option<String>, ParseError> {
+    let Some(mut id) = label(seat, "seat_guid")? else { return Ok(None) };
+    let hyphens = |(index, byte)| matches!(index, 8 | 13 | 18 | 23) == (byte == b'-');
+    if id.len() == 36 && id.bytes().enumerate().all(hyphens) {
+        id = id.replace('-', "");
+    }
+    Ok((id.len() <= MAX_SEAT_NAME_BYTES).then_some(id))
+}
+
+fn non_null<'a>(object: &Cursor<'a>, key: &'static str) -> Option<Cursor<'a>> {
+    object.get(key).filter(|value| !matches!(value.node(), Node::Null))
+}
+
+/// The trimmed text of a member, or `None` if it is missing or blank.
+fn label(object: &Cursor<'_>, key: &'static str) -> Result<Option<String>, ParseError> {
+    let text = non_null(object, key).map(|value| value.label()).transpose()?;
+    Ok(text.map(|text| text.trim().to_owned()).filter(|text| !text.is_empty()))
+}
+
+/// The items of a list that may be missing.
+fn list<'a>(
+    object: &Cursor<'a>,
+    key: &'static str,
+) -> Result<impl Iterator<Item = Cursor<'a>> + use<'a>, ParseError> {
+    Ok(non_null(object, key).map(|list| list.items()).transpose()?.into_iter().flatten())
+}
+
+fn cut(text: &str, max_bytes: usize) -> &str {
+    text[..text.floor_char_boundary(max_bytes)].trim_end()
 }

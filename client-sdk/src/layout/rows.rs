@@ -1,5 +1,7 @@
 //! Expands the row definitions of a deck into seats.
 
+use std::collections::HashSet;
+
 use super::attribute::{Attribute, Attributes};
 use super::builder::Builder;
 use super::cursor::{Cursor, ParseError};
@@ -24,8 +26,9 @@ const ROW_KEYS: &[&str] = &[
     "columns",
     "derive",
     "seat_name",
+    "rank",
 ];
-const SEAT_KEYS: &[&str] = &["name", "zone", "attributes"];
+const SEAT_KEYS: &[&str] = &["name", "zone", "attributes", "rank"];
 
 /// A deck under construction.
 pub(super) struct Deck<'a> {
@@ -84,7 +87,7 @@ impl<'a> Deck<'a> {
     }
 
     /// Expands a row object into one or more row names.
-    fn row_names(&self, row: &Cursor<'_>) -> Result<Vec<String>, ParseError> {
+    fn row_names(&mut self, row: &Cursor<'_>) -> Result<Vec<String>, ParseError> {
         let (from, to) = match (row.get("row"), row.get("from"), row.get("to")) {
             (Some(_), Some(from), _) => return Err(from.error(Problem::Conflict("row", "from"))),
             (_, Some(_), None) => return Err(row.error(Problem::MissingKey(vec!["to"]))),
@@ -94,22 +97,23 @@ impl<'a> Deck<'a> {
             (None, Some(from), Some(to)) => (from, to),
         };
         let step = row.get("step").map_or(Ok(1), |step| step.integer("step", 1, 1_000))?;
-        let except: Vec<String> = match row.get("except") {
-            None => Vec::new(),
-            Some(list) => list.items()?.map(|name| name.label()).collect::<Result<_, _>>()?,
-        };
+        let except = row.get("except").map(|list| list.labels()).transpose()?.unwrap_or_default();
+        self.builder.count_references(except.len(), &row.place())?;
+        let except: HashSet<String> = except.into_iter().collect();
         let names = match (from.node(), to.node()) {
-            (Node::Text(first), Node::Text(last)) => match (letter(first), letter(last)) {
-                (Some(first), Some(last)) if first <= last => {
-                    let letters = (first..=last).step_by(step as usize);
-                    letters.map(|row| char::from(row).to_string()).collect()
+            (Node::Text(first), Node::Text(last)) if from.number().is_err() => {
+                match (letter(first), letter(last)) {
+                    (Some(first), Some(last)) if first <= last => {
+                        let letters = (first..=last).step_by(step as usize);
+                        letters.map(|row| char::from(row).to_string()).collect()
+                    }
+                    _ => {
+                        let found = format!("{first:?} to {last:?}");
+                        let allowed = "two letters from A to Z in order, or two numbers";
+                        return Err(from.error(Problem::WrongType { found, allowed }));
+                    }
                 }
-                _ => {
-                    let found = format!("{first:?} to {last:?}");
-                    let allowed = "two letters from A to Z in order, or two numbers";
-                    return Err(from.error(Problem::WrongType { found, allowed }));
-                }
-            },
+            }
             _ => {
                 let first = from.integer("from", 0, 1_000_000)?;
                 let last = to.integer("to", first, first + MAX_ROWS as i64 - 1)?;
@@ -142,8 +146,7 @@ impl<'a> Deck<'a> {
             let number = self.number;
             self.number += 1;
             let input = SeatNameInput { deck: self.name, row: &name, place: label, number };
-            let of_column = scope.columns.get(label).copied().unwrap_or_default();
-            let attributes = scope.attributes.union(of_column);
+            let attributes = scope.attributes_of(label);
             places.push(Some(Seat { name: scope.seat_name.of(&input), zone, attributes }));
         }
         self.push(name, at, places, scope)
@@ -171,6 +174,9 @@ impl<'a> Deck<'a> {
                 }
                 if let Some(own) = item.get("attributes") {
                     attributes = attributes.union(own.attributes()?);
+                }
+                if let Some(own) = item.get("rank") {
+                    attributes.rank = own.rank()?;
                 }
                 item.need("name")?.label()?
             } else {

@@ -1,6 +1,7 @@
 //! Inherited layout settings.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use super::attribute::{Attribute, Attributes};
 use super::builder::Builder;
@@ -13,8 +14,8 @@ use super::pattern::SeatName;
 pub(super) struct Scope {
     pub(super) zone: Option<u16>,
     pub(super) attributes: Attributes,
-    /// Attributes by the label of the place in a pattern.
-    pub(super) columns: BTreeMap<String, Attributes>,
+    /// Attributes by the label of the place in a pattern, one map per level, outermost first.
+    pub(super) columns: Vec<Rc<BTreeMap<String, Attributes>>>,
     pub(super) seat_name: SeatName,
     /// Which of [`Attribute::Window`] and [`Attribute::Aisle`] to infer from seat positions.
     pub(super) derive: Attributes,
@@ -23,6 +24,12 @@ pub(super) struct Scope {
 }
 
 impl Scope {
+    /// The attributes of the place with this label in a pattern.
+    pub(super) fn attributes_of(&self, label: &str) -> Attributes {
+        let column = self.columns.iter().rev().find_map(|columns| columns.get(label));
+        self.attributes.union(column.copied().unwrap_or_default())
+    }
+
     /// Applies the settings of `object`. Attributes are merged and other settings are overridden.
     pub(super) fn narrowed(
         &self,
@@ -37,9 +44,14 @@ impl Scope {
             scope.attributes = scope.attributes.union(attributes.attributes()?);
         }
         if let Some(columns) = object.get("columns") {
+            let mut own = BTreeMap::new();
             for (label, attributes) in columns.members()? {
-                scope.columns.insert(label.to_owned(), attributes.attributes()?);
+                own.insert(label.to_owned(), attributes.attributes()?);
             }
+            scope.columns.push(Rc::new(own));
+        }
+        if let Some(rank) = object.get("rank") {
+            scope.attributes.rank = rank.rank()?;
         }
         if let Some(derive) = object.get("derive") {
             scope.derive = derive.attributes()?;
@@ -51,9 +63,9 @@ impl Scope {
             }
         }
         if let Some(seat_name) = object.get("seat_name") {
-            let template = seat_name.text()?;
-            scope.seat_name = SeatName::parse(template).map_err(|why| {
-                let found = template.to_owned();
+            let template = seat_name.label()?;
+            scope.seat_name = SeatName::parse(&template).map_err(|why| {
+                let found = template.clone();
                 seat_name.error(Problem::BadName { what: "seat_name", found, why })
             })?;
         }

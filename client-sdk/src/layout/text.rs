@@ -1,16 +1,17 @@
 //! Parses text drawings: one line per row, one word per seat, and `_` for a gap.
 
 use super::attribute::{Attribute, Attributes};
-use super::builder::{Builder, Effect};
+use super::builder::{Builder, Effect, check_count};
 use super::cursor::{ParseError, Place};
 use super::error::Problem;
-use super::limits::MAX_CAPACITY;
+use super::limits::{MAX_CAPACITY, MAX_LINE_BYTES, MAX_PLACES_PER_ROW, MAX_SEATS};
 use super::model::{Layout, Row, Seat, ZoneKind};
 use super::pattern::GAP;
 use super::rows::derive_attributes;
 
 /// Keys allowed before a colon, in addition to attribute names.
-const WORDS: [&str; 7] = ["name", "zone", "standing", "deck", "coach", "section", "derive"];
+const WORDS: [&str; 9] =
+    ["name", "zone", "standing", "deck", "coach", "section", "derive", "focal_point", "rank N"];
 
 /// Reads a whole drawing.
 pub(super) fn read(text: &str) -> Result<Layout, ParseError> {
@@ -39,24 +40,28 @@ struct Drawing {
 
 impl Drawing {
     fn read_line(&mut self, line: &str, at: &Place) -> Result<(), ParseError> {
+        check_count("bytes in the line", line.len(), MAX_LINE_BYTES, at)?;
         let Some((word, rest)) = line.split_once(':') else {
             return self.read_row(line, at);
         };
-        let (word, rest) = (word.trim(), rest.trim());
-        match word {
+        let (word, rest) = (word.trim().to_ascii_lowercase(), rest.trim());
+        if let Some(rank) = word.strip_prefix("rank ") {
+            return self.mark(rest, Effect::rank(rank, at)?, at);
+        }
+        match word.as_str() {
+            "focal_point" => self.mark(rest, Effect::FocalPoint, at)?,
             "name" => self.name = Some((rest.to_owned(), at.clone())),
-            "zone" => self.zone = Some(self.enter_zone(rest, at)?),
+            "zone" => self.zone = Some(self.builder.numbered_or_new(rest, at)?),
             "standing" => self.read_standing(rest, at)?,
             "deck" | "coach" | "section" => {
                 rest.clone_into(&mut self.deck);
                 self.rows_of_deck = 0;
             }
             "derive" => self.derive = read_derive(rest, at)?,
-            _ => match Attribute::from_name(word) {
+            word => match Attribute::from_name(word) {
                 Some(attribute) => {
-                    let seats = rest.split_whitespace().map(str::to_owned).collect();
                     let effect = Effect::Attributes([attribute].into_iter().collect());
-                    self.builder.mark(seats, effect, at.clone());
+                    self.mark(rest, effect, at)?;
                 }
                 None => {
                     let allowed = WORDS.into_iter().chain(Attribute::NAMES).collect();
@@ -68,13 +73,9 @@ impl Drawing {
         Ok(())
     }
 
-    /// Selects the zone for subsequent rows, declaring it on first use.
-    fn enter_zone(&mut self, name: &str, at: &Place) -> Result<u16, ParseError> {
-        if self.builder.zone_names().iter().any(|known| known == name) {
-            self.builder.numbered(name, at)
-        } else {
-            self.builder.declare(name, ZoneKind::Numbered, at)
-        }
+    fn mark(&mut self, seats: &str, effect: Effect, at: &Place) -> Result<(), ParseError> {
+        let seats = seats.split_whitespace().take(MAX_SEATS + 1).map(str::to_owned);
+        self.builder.mark(seats.collect(), effect, at.clone())
     }
 
     /// `standing: Floor 400`
@@ -98,7 +99,13 @@ impl Drawing {
     /// `1A 1B _ 1C 1D`, or with a name for the row in front: `12 | 1 2 3 _ 4 5 6`
     fn read_row(&mut self, line: &str, at: &Place) -> Result<(), ParseError> {
         let Some(zone) = self.zone else {
-            return Err(ParseError::new(at.clone(), Problem::MissingKey(vec!["zone: …"])));
+            let problem = if self.name.is_some() {
+                Problem::MissingKey(vec!["zone: …"])
+            } else {
+                let allowed = "`{` to begin JSON, or `name: …` and `zone: …` to begin a drawing";
+                Problem::WrongType { found: format!("{line:?}"), allowed }
+            };
+            return Err(ParseError::new(at.clone(), problem));
         };
         self.rows_of_deck += 1;
         let (name, drawn) = match line.split_once('|') {
@@ -107,8 +114,14 @@ impl Drawing {
         };
         let mut places = Vec::new();
         for word in drawn.split_whitespace() {
-            if word.chars().all(|letter| letter == GAP) {
+            let is_gap = word.chars().all(|letter| letter == GAP);
+            let count = places.len() + if is_gap { word.len() } else { 1 };
+            check_count("places in the row", count, MAX_PLACES_PER_ROW, at)?;
+            if is_gap {
                 places.extend(word.chars().map(|_| None));
+            } else if looks_like_a_list(word) {
+                let (found, allowed) = (format!("{word:?}"), "seat names separated by spaces");
+                return Err(ParseError::new(at.clone(), Problem::WrongType { found, allowed }));
             } else {
                 let attributes = Attributes::NONE;
                 places.push(Some(Seat { name: word.to_owned(), zone, attributes }));
@@ -119,10 +132,15 @@ impl Drawing {
     }
 }
 
+/// Detects `1A, 1B` and `1A;1B;1C`, but allows a name such as `3,12`.
+fn looks_like_a_list(word: &str) -> bool {
+    word.ends_with([',', ';']) || word.matches([',', ';']).count() > 1
+}
+
 fn read_derive(words: &str, at: &Place) -> Result<Attributes, ParseError> {
     words
         .split_whitespace()
-        .map(|word| match Attribute::from_name(word) {
+        .map(|word| match Attribute::from_name(&word.to_ascii_lowercase()) {
             Some(attribute @ (Attribute::Window | Attribute::Aisle)) => Ok(attribute),
             _ => {
                 let (found, allowed) = (format!("{word:?}"), "`window`, `aisle` or both");

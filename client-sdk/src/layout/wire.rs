@@ -27,6 +27,7 @@ pub fn wire_layout(layout: &Layout) -> pb::Layout {
                 seat: seat.name.clone(),
                 zone: seat.zone.into(),
                 attributes: attribute_bits(seat.attributes),
+                rank: seat.rank().into(),
             },
         });
         pb::Row { deck, places: places.collect() }

@@ -1,5 +1,6 @@
 //! The results of successful commands.
 
+pub(crate) mod outcome;
 pub(crate) mod position;
 
 use proto::ids::{CommandId, Fence, HoldId, Timestamp, TripId};
@@ -79,6 +80,16 @@ pub struct Swapped {
     pub fence: Fence,
     /// The command's log position.
     pub position: Position,
+}
+
+/// The result of a transfer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Transferred {
+    /// The booking's new fencing token.
+    pub fence: Fence,
+    /// The command's log position and the trip's version.
+    pub receipt: pb::Receipt,
 }
 
 /// The result of blocking seats.

@@ -11,6 +11,7 @@ mod batch;
 mod change;
 mod hold;
 pub(crate) mod id;
+mod manage;
 mod options;
 mod stock;
 mod trip;
@@ -25,9 +26,10 @@ use proto::pb::pipeline_command::Command;
 pub use self::batch::Batch;
 pub use self::change::{BeginPayment, Cancel, Confirm, Extend, Release, Swap};
 pub use self::hold::{Hold, HoldBest, HoldQuantity};
+pub use self::manage::{CancelTrip, DeleteTrip, SetChannel, Transfer, UpdateTrip};
 pub use self::options::HoldWith;
 pub use self::stock::{Block, SaleAction, SetSale, Unblock};
-pub use self::trip::OpenTrip;
+pub use self::trip::{OpenTrip, OpenTripWith, source_tag};
 
 /// A request that can be sent on a pipeline.
 pub(crate) trait Request {
@@ -46,7 +48,7 @@ fn command_bytes(id: CommandId) -> Bytes {
     Bytes::copy_from_slice(id.as_bytes())
 }
 
-fn wire_legs(legs: Option<Legs>) -> Option<pb::Legs> {
+pub(crate) fn wire_legs(legs: Option<Legs>) -> Option<pb::Legs> {
     legs.map(|legs| pb::Legs { from: legs.from().into(), to: legs.to().into() })
 }
 

@@ -27,6 +27,30 @@ impl HoldWith {
         self
     }
 
+    /// Takes the places from a sales channel's allocation.
+    #[must_use]
+    pub fn channel(mut self, channel: impl Into<String>) -> Self {
+        match &mut self.command {
+            Command::Hold(hold) => hold.channel = channel.into(),
+            Command::HoldBest(hold) => hold.channel = channel.into(),
+            Command::HoldQuantity(hold) => hold.channel = channel.into(),
+            _ => unreachable!("built only from holds"),
+        }
+        self
+    }
+
+    /// States the restricted seats that the buyer may take, as a mask from
+    /// [`crate::attribute_bits`]. Has no effect on general admission.
+    #[must_use]
+    pub fn entitlements(mut self, entitlements: u32) -> Self {
+        match &mut self.command {
+            Command::Hold(hold) => hold.entitlements = entitlements,
+            Command::HoldBest(hold) => hold.entitlements = entitlements,
+            _ => {}
+        }
+        self
+    }
+
     /// The seats requested by name.
     pub(crate) fn seats(&self) -> Vec<String> {
         if let Command::Hold(hold) = &self.command { hold.seats.clone() } else { Vec::new() }
@@ -40,6 +64,18 @@ macro_rules! from_holds {
             #[must_use]
             pub fn reference(self, reference: impl Into<String>) -> HoldWith {
                 HoldWith::from(self).reference(reference)
+            }
+
+            /// See [`HoldWith::channel`].
+            #[must_use]
+            pub fn channel(self, channel: impl Into<String>) -> HoldWith {
+                HoldWith::from(self).channel(channel)
+            }
+
+            /// See [`HoldWith::entitlements`].
+            #[must_use]
+            pub fn entitlements(self, entitlements: u32) -> HoldWith {
+                HoldWith::from(self).entitlements(entitlements)
             }
         }
 

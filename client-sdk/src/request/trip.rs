@@ -75,14 +75,40 @@ impl OpenTrip {
         self
     }
 
-    pub(crate) fn into_request(self) -> pb::OpenTripRequest {
-        pb::OpenTripRequest {
-            trip_id: self.trip.as_str().to_owned(),
-            command_id: self.id.map_or_else(Bytes::new, command_bytes),
-            title: self.title,
-            layout: Some(self.layout),
-            stops: self.stops,
-            rules: Some(self.rules),
-        }
+    /// Tags the trip with its origin, such as the [`source_tag`] of a timetable.
+    #[must_use]
+    pub fn source(self, source: u64) -> OpenTripWith {
+        let mut open = OpenTripWith::from(self);
+        open.request.source = source;
+        open
     }
+}
+
+/// An [`OpenTrip`] with optional fields, for [`open_trip_with`](crate::Client::open_trip_with).
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct OpenTripWith {
+    pub(crate) trip: TripId,
+    pub(crate) request: pb::OpenTripRequest,
+}
+
+impl From<OpenTrip> for OpenTripWith {
+    fn from(open: OpenTrip) -> Self {
+        let request = pb::OpenTripRequest {
+            trip_id: open.trip.as_str().to_owned(),
+            command_id: open.id.map_or_else(Bytes::new, command_bytes),
+            title: open.title,
+            layout: Some(open.layout),
+            stops: open.stops,
+            rules: Some(open.rules),
+            source: 0,
+        };
+        Self { trip: open.trip, request }
+    }
+}
+
+/// Hashes a name for [`OpenTrip::source`]. The result is stable across releases and never 0.
+#[must_use]
+pub fn source_tag(name: &str) -> u64 {
+    xxhash_rust::xxh3::xxh3_64(name.as_bytes()).max(1)
 }

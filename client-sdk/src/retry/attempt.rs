@@ -46,6 +46,9 @@ impl From<tonic::Status> for Failure {
         if !own && (made_here || matches!(status.code(), Unavailable | Unknown | Cancelled)) {
             return Self::Lost(Lost::Broken);
         }
+        if status.code() == tonic::Code::Unimplemented && status.message().is_empty() {
+            return Problem::new(Code::Internal, "the node is too old to support this call").into();
+        }
         Self::from(Problem::from_status(&status))
     }
 }

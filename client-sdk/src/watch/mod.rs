@@ -19,7 +19,8 @@ use crate::retry::backoff::Backoff;
 /// An event from a [`Watch`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Event {
-    /// The trip's full state. Sent at the start and whenever missed changes are no longer retained.
+    /// The trip's full state. Sent at the start, after an update of the trip, and whenever missed
+    /// changes are no longer retained. Versions restart if the trip was deleted and opened again.
     Snapshot(Box<pb::GetTripResponse>),
     /// The next change.
     Change(pb::Change),
@@ -42,12 +43,19 @@ impl Client {
     /// Watches a trip's changes after `from_version`. Pass 0 to start with a snapshot.
     #[must_use]
     pub fn watch(&self, trip: &TripId, from_version: u64) -> Watch {
+        self.resume_watch(trip, 0, from_version)
+    }
+
+    /// Continues from the [`Watch::incarnation`] and [`Watch::version`] of an earlier watch. Starts
+    /// with a snapshot if the trip has been deleted and opened again since.
+    #[must_use]
+    pub fn resume_watch(&self, trip: &TripId, incarnation: u64, from_version: u64) -> Watch {
         let options = &self.shared.options;
         Watch {
             client: self.clone(),
             trip: trip.clone(),
             shard: self.shard_of(trip),
-            sequence: Sequence { last: from_version },
+            sequence: Sequence { last: from_version, incarnation },
             stream: None,
             backoff: Backoff::new(options.backoff_base, options.backoff_cap),
             turn: 0,
@@ -62,10 +70,16 @@ impl Watch {
         self.sequence.last
     }
 
+    /// Distinguishes trips that had the same id at different times, or 0 if not yet known.
+    #[must_use]
+    pub fn incarnation(&self) -> u64 {
+        self.sequence.incarnation
+    }
+
     /// Waits for the next event, retrying indefinitely during outages.
     ///
     /// # Errors
-    /// Fails on a non-retryable error, for example if the trip does not exist.
+    /// Fails on a non-retryable error, for example if the trip does not exist or was removed.
     pub async fn next(&mut self) -> Result<Event, Error> {
         loop {
             let Some(stream) = &mut self.stream else {
@@ -81,7 +95,7 @@ impl Watch {
                         }
                         Step::Skip => {}
                         // Reconnect to get the missing changes or a snapshot.
-                        Step::Resume => self.stream = None,
+                        Step::Resume => self.lost(Duration::ZERO).await,
                     }
                 }
                 Ok(Some(_)) => {}
@@ -107,6 +121,7 @@ impl Watch {
         let request = pb::WatchRequest {
             trip_id: self.trip.as_str().to_owned(),
             from_version: self.sequence.last,
+            incarnation: self.sequence.incarnation,
         };
         let mut changes = ChangesClient::new(route.node.channel.clone())
             .max_decoding_message_size(MAX_RESPONSE_BYTES);
@@ -159,6 +174,8 @@ impl Watch {
 struct Sequence {
     /// Version of the last event that was delivered.
     last: u64,
+    /// The log position at which the trip was opened or removed, or 0 if unknown.
+    incarnation: u64,
 }
 
 #[derive(Debug, PartialEq)]
@@ -174,21 +191,38 @@ impl Sequence {
     fn take(&mut self, event: watch_response::Event) -> Step {
         match event {
             watch_response::Event::Snapshot(trip) => {
-                if trip.version < self.last {
+                let is_known = self.incarnation != 0 && trip.incarnation != 0;
+                if is_known && trip.incarnation < self.incarnation {
+                    // A lagging replica has an earlier trip of this id, and would send its changes.
+                    return Step::Resume;
+                }
+                let is_reopened = is_known && trip.incarnation > self.incarnation;
+                if trip.version < self.last && !is_reopened {
                     // The snapshot comes from a lagging replica.
                     return Step::Skip;
                 }
-                self.last = trip.version;
+                *self = Self { last: trip.version, incarnation: trip.incarnation };
                 Step::Deliver(Event::Snapshot(Box::new(trip)))
             }
             watch_response::Event::Change(change) if change.version <= self.last => Step::Skip,
             watch_response::Event::Change(change) if change.version == self.last + 1 => {
                 self.last = change.version;
+                if let Some(position) = change.position
+                    && removes_trip(&change)
+                {
+                    self.incarnation = position.index;
+                }
                 Step::Deliver(Event::Change(change))
             }
             watch_response::Event::Change(_) => Step::Resume,
         }
     }
+}
+
+/// Whether this is a trip's last change.
+fn removes_trip(change: &pb::Change) -> bool {
+    matches!(change.kind(), pb::ChangeKind::Deleted | pb::ChangeKind::Archived)
+        && change.hold_id.is_empty()
 }
 
 #[cfg(test)]
@@ -205,7 +239,7 @@ mod tests {
 
     #[test]
     fn each_version_is_delivered_once_and_in_order() {
-        let mut sequence = Sequence { last: 0 };
+        let mut sequence = Sequence { last: 0, incarnation: 0 };
         assert!(matches!(sequence.take(snapshot(4)), Step::Deliver(_)));
         assert!(matches!(sequence.take(change(5)), Step::Deliver(_)));
         assert_eq!(sequence.take(change(5)), Step::Skip);
@@ -215,8 +249,23 @@ mod tests {
     }
 
     #[test]
+    fn only_a_later_incarnation_restarts_the_versions() {
+        let snapshot = |incarnation, version| {
+            watch_response::Event::Snapshot(pb::GetTripResponse {
+                incarnation,
+                version,
+                ..Default::default()
+            })
+        };
+        let mut sequence = Sequence { last: 5, incarnation: 10 };
+        assert!(matches!(sequence.take(snapshot(20, 1)), Step::Deliver(_)));
+        assert_eq!(sequence.take(snapshot(10, 6)), Step::Resume);
+        assert!(matches!(sequence.take(change(2)), Step::Deliver(_)));
+    }
+
+    #[test]
     fn a_snapshot_fills_a_gap_but_never_goes_back() {
-        let mut sequence = Sequence { last: 5 };
+        let mut sequence = Sequence { last: 5, incarnation: 0 };
         assert!(matches!(sequence.take(snapshot(9)), Step::Deliver(_)));
         assert_eq!(sequence.take(snapshot(8)), Step::Skip);
         assert!(matches!(sequence.take(change(10)), Step::Deliver(_)));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use proto::pb;
 use proto::pb::{ChangeKind, SeatState};
 
-use crate::watch::Event;
+use crate::watch::{Event, removes_trip};
 
 /// The state of every seat on a trip, built from [`Event`]s.
 ///
@@ -17,6 +17,8 @@ pub struct SeatMapView {
     version: u64,
     frozen: bool,
     closed: bool,
+    cancelled: bool,
+    removed: bool,
     seats: BTreeMap<u32, SeatView>,
     /// The previous state of the seats just swapped out, which their replacements inherit.
     swapping: Option<SeatState>,
@@ -62,6 +64,18 @@ impl SeatMapView {
         self.closed
     }
 
+    /// Whether the trip is cancelled.
+    #[must_use]
+    pub fn is_cancelled(&self) -> bool {
+        self.cancelled
+    }
+
+    /// Whether the trip was deleted or archived.
+    #[must_use]
+    pub fn is_removed(&self) -> bool {
+        self.removed
+    }
+
     /// A seat by its number.
     #[must_use]
     pub fn seat(&self, number: u32) -> Option<&SeatView> {
@@ -102,6 +116,8 @@ impl SeatMapView {
             version: trip.version,
             frozen: trip.frozen,
             closed: trip.closed,
+            cancelled: trip.cancelled,
+            removed: false,
             seats: trip.seats.iter().map(seat).collect(),
             swapping: None,
         };
@@ -116,6 +132,8 @@ impl SeatMapView {
             ChangeKind::Frozen => self.frozen = true,
             ChangeKind::Thawed => self.frozen = false,
             ChangeKind::Closed => self.closed = true,
+            ChangeKind::TripCancelled => (self.closed, self.cancelled) = (true, true),
+            _ if removes_trip(change) => (self.closed, self.removed) = (true, true),
             ChangeKind::SwappedOut => {
                 let first = change.seats.first().and_then(|number| self.seats.get(number));
                 self.swapping = first.map(|seat| seat.state);

@@ -1,6 +1,7 @@
 //! Format features that the samples do not cover: scopes, lists, drawings and pretix plans.
 
 use seatgrid_client_sdk::layout::{Layout, ZoneKind};
+use seatgrid_client_sdk::wire_layout;
 
 fn parse(text: &str) -> Layout {
     Layout::parse("x", text).unwrap_or_else(|error| panic!("{error}\n{text}"))
@@ -164,10 +165,7 @@ fn pretix_guids_are_seat_names() {
     assert_eq!(drawn(&hall), ["2f1c9a527f4d4a539d0e3f7c2d6a8b11 Stalls A 2"]);
 
     let twice = plan(&[&[("a", 0.0, 0.0), ("b", 25.0, 0.0)], &[("a", 0.0, 0.0), ("b", 25.0, 0.0)]]);
-    let error = Layout::parse("plan.json", &twice).expect_err("guids must be unique");
-    let expected = "plan.json: 2 seat name(s) used more than once: \
-                    a (in Zone 1 row 0; Zone 1 row 1), b (in Zone 1 row 0; Zone 1 row 1)";
-    assert_eq!(error.to_string(), expected);
+    assert_eq!(drawn(&parse(&twice)), ["Zone 1-0-1 Zone 1-0-1~2", "Zone 1-1-1 Zone 1-1-1~2"]);
 
     let stranger = twice.replacen(r#""category": "A""#, r#""category": "B""#, 1);
     let error = Layout::parse("plan.json", &stranger).expect_err("the category is not declared");
@@ -180,4 +178,95 @@ fn pretix_guids_are_seat_names() {
     let no_position = twice.replace("position", "place");
     let error = Layout::parse("plan.json", &no_position).expect_err("a seat stands somewhere");
     assert!(error.to_string().contains("seats[0]: `position` is missing"), "{error}");
+}
+
+#[test]
+fn generated_pretix_names_fit_and_leave_valid_ids_alone() {
+    let long = "upper-circle-".repeat(3);
+    let text = plan(&[&[(&long, 0.0, 0.0), ("Z1-0-1", 25.0, 0.0)]]);
+    let text = text.replace(r#""name": """#, &format!(r#""name": "{long}""#));
+    assert_eq!(drawn(&parse(&text)), ["Z1-0-1~2 Z1-0-1"]);
+}
+
+#[test]
+fn pretix_seats_need_no_category() {
+    let text = plan(&[&[("a", 0.0, 0.0), ("b", 25.0, 0.0)]]);
+    for category in [r#""category": """#, r#""category": null"#, r#""other": 1"#] {
+        let text = text.replace(r#""category": "A""#, category);
+        for hall in [parse(&text), parse(&text.replace("categories", "other"))] {
+            assert_eq!((hall.seat_count(), hall.zones[0].name.as_str()), (2, "Uncategorized"));
+        }
+    }
+}
+
+#[test]
+fn neighbours_at_a_round_table_stay_neighbours() {
+    let table = |order: [u8; 6]| {
+        let seats = order.map(|n| {
+            let (y, x) = (f64::from(n) * 60.0).to_radians().sin_cos();
+            (["a", "b", "c", "d", "e", "f"][usize::from(n)], 50.0 * x, 50.0 * y)
+        });
+        drawn(&parse(&plan(&[&seats]))).remove(0)
+    };
+    assert_eq!(table([0, 1, 2, 3, 4, 5]), "a b c d e f");
+    assert!("a b c d e f a b c d e".contains(&table([0, 3, 1, 4, 2, 5])));
+}
+
+#[test]
+fn other_ways_to_write_a_file_give_the_same_layout() {
+    let json = r#"{"name": "A // B", "zones": [{"name": "Z"}], "derive": ["window"],
+                   "rows": {"from": 1, "to": 2, "pattern": "AB"}}"#;
+    for text in [
+        format!("// note\n{json}"),
+        format!("\u{feff}/* note */ {json} // end"),
+        format!("# note\r\n{json}"),
+        json.replace("}}", "},}"),
+        json.replace('1', "1.0"),
+        json.replace('1', "\"1\"").replace('2', "\"2\""),
+        json.replace("window", " Window"),
+        "# note\rName: A // B\rZONE: Z\rderive: Window\r\r1A\t1B\r2A 2B".into(),
+    ] {
+        assert_eq!(parse(&text), parse(json));
+    }
+}
+
+#[test]
+fn marks_find_seats_in_any_unicode_form() {
+    assert_eq!(
+        attributes(&parse("name: X\nzone: Z\n\u{c5}1\nquiet: A\u{30a}1"), "\u{c5}1"),
+        "quiet"
+    );
+}
+
+fn ranks(text: &str) -> Vec<u32> {
+    let rows = wire_layout(&parse(text)).rows;
+    rows.iter().flat_map(|row| &row.places).map(|place| place.rank).collect()
+}
+
+#[test]
+fn ranks_are_inherited_and_overridden() {
+    let text = r#"{"name": "X", "zones": [{"name": "Z"}], "derive": ["window"], "decks": [
+        {"name": "a", "rank": 9, "rows": [{"pattern": "AB", "rank": 5}, ["c", {"name": "d", "rank": 2}]]},
+        {"name": "b", "rows": [["e"]]}
+    ], "ranks": {"1": ["1B"]}, "marks": {"quiet": ["c"]}}"#;
+    assert_eq!(ranks(text), [5, 1, 9, 2, 0]);
+}
+
+#[test]
+fn a_focal_point_ranks_by_distance_after_explicit_ranks() {
+    let text = "name: X\nzone: Z\na b c d\ne f\nfocal_point: b c\n";
+    assert_eq!(ranks(text), [3, 1, 1, 3, 2, 2]);
+    assert_eq!(ranks(&format!("{text}rank 7: a e")), [2, 3, 3, 5, 1, 4]);
+    let hall = parse(include_str!("../../../samples/layouts/hall-1000.json"));
+    let best = hall.seats().filter(|seat| seat.rank() == 1).map(|seat| &*seat.name);
+    assert_eq!(Vec::from_iter(best), ["S-A20", "S-A21"]);
+}
+
+#[test]
+fn more_distances_than_ranks_keep_their_order() {
+    let ranks = ranks(
+        r#"{"name": "X", "zones": [{"name": "Z"}], "focal_point": "1A",
+            "rows": {"from": 1, "to": 65536, "pattern": "A"}}"#,
+    );
+    assert!(ranks.is_sorted() && ranks[0] == 1);
 }

@@ -70,7 +70,10 @@ fn each_mistake_has_its_own_refusal() {
         (row(r#"{"row": 1, "pattern": "AB", "seat_name": "{rwo}{place}"}"#), "has {rwo}; expected one of {deck}"),
         (row(r#"{"row": 1, "pattern": "AB", "derive": ["table"]}"#), "derive: found [table], expected a list of \"window\" and \"aisle\""),
         (row(r#"{"row": 1, "pattern": "A", "attributes": ["forward", "backward"]}"#), "seat 1A cannot be both forward and backward"),
+        (row(r#"{"from": 1.5, "to": 2, "pattern": "A"}"#), "found the number 1.5, expected an integer"),
+        (row(r#"{"pattern": "A", "rank": 65536}"#), "rank: found 65536, expected 1 to 65535"),
         // Seats.
+        (row(r#"["\u00c51", "A\u030a1"]"#), "1 seat name(s) used more than once: \u{c5}1"),
         (row(r#"["1A", 7, true]"#), "rows[0][2]: found true, expected a string or an integer"),
         (row(r#"["1A", ""]"#), "seat name \"\" is empty; expected 1 to 32 bytes"),
         (row(r#"["123456789012345678901234567890123"]"#), "has 33 bytes; expected 1 to 32"),
@@ -98,7 +101,8 @@ fn all_duplicate_seats_are_listed_with_all_their_rows() {
     assert_eq!(seat.rows, ["lower row 7", "upper row 7"]);
     assert!(hint.is_some_and(|hint| hint.contains("{deck}")));
     let (message, _) = refusal(text);
-    assert_eq!(message.matches("lower row").count(), 60, "{message}");
+    assert_eq!(message.matches("lower row").count(), 5, "{message}");
+    assert!(message.ends_with(" and 55 more"), "{message}");
 }
 
 #[test]
@@ -154,6 +158,11 @@ fn a_file_that_cannot_be_read_says_so() {
 fn a_drawing_is_refused_by_line() {
     let cases = [
         ("zone: Z\n1A 1B\n", "x.json: `name: …` is missing"),
+        ("```json\n{}", "x.json:1: found \"```json\", expected `{` to begin JSON"),
+        ("name: X\nzone: Z\n1A, 1B\n", "x.json:3: found \"1A,\", expected seat names separated"),
+        ("name: X\nzone: Z\n1A\nfocal_point: 2A", "x.json:4: unknown seat 2A"),
+        ("name: X\nfocal_point:", "x.json:2: found no seat"),
+        ("name: X\nrank 0: 1A", "x.json:2: found \"0\", expected a rank"),
         ("name: X\n1A 1B\n", "x.json:2: `zone: …` is missing"),
         ("name: X\nzone: Z\n\nacessible: 1A\n1A\n", "x.json:4: unknown key `acessible`"),
         (
@@ -172,4 +181,26 @@ fn a_drawing_is_refused_by_line() {
         let (message, _) = refusal(text);
         assert!(message.contains(expected), "{text}\n  gave: {message}\n  want: {expected}");
     }
+}
+
+#[test]
+fn large_mistakes_get_short_messages() {
+    let long = "x".repeat(100_000);
+    for (text, expected) in [
+        (rows(r#"{"from": 1, "to": 500, "pattern": "1..40", "seat_name": "{place}"}"#), "495 more"),
+        (rows(&format!(r#"{{"{long}": 1}}"#)), "unknown key"),
+        (rows(&format!(r#"{{"pattern": "{long}"}}"#)), "a row has at most 4096"),
+        (rows(&format!(r#"{{"row": "{long}", "pattern": "1..4000"}}"#)), "bytes in the string"),
+        (rows(&format!("[{}1]", "1,".repeat(400_000))), "limit of 400000 items"),
+        (format!("name: X\nzone: Z\n{}", "a ".repeat(9_000)), "places in the row"),
+    ] {
+        let (message, _) = refusal(&text);
+        assert!(message.len() < 3_000 && message.contains(expected), "{message}");
+    }
+}
+
+#[test]
+fn comments_do_not_shift_locations() {
+    let (message, _) = refusal("// Köln\n/* one\ntwo */\n{\"name\": 7}");
+    assert!(message.starts_with("x.json:4:10: name:"), "{message}");
 }

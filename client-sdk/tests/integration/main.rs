@@ -6,6 +6,7 @@
 mod fake;
 
 mod guard_and_watch;
+mod lagging_replica;
 mod layout_formats;
 mod layout_refusals;
 mod layout_samples;

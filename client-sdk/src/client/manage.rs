@@ -1,0 +1,184 @@
+//! Changes trips that are on sale, and lists their bookings.
+
+use futures::stream::{self, BoxStream};
+use futures::{StreamExt as _, TryStreamExt as _};
+use proto::ids::{Fence, ShardId, TripId};
+use proto::limits::MAX_RESPONSE_BYTES;
+use proto::pb::management_client::ManagementClient;
+use proto::pb::{self, Code, Problem};
+use tonic::transport::Channel;
+
+use crate::client::Client;
+use crate::client::operation::Operation;
+use crate::error::Error;
+use crate::reply::Transferred;
+use crate::reply::outcome::Outcome;
+use crate::request::{CancelTrip, DeleteTrip, SetChannel, Transfer, UpdateTrip};
+
+/// Times that a preview starts before it gives up on a trip that keeps changing.
+const PREVIEW_ATTEMPTS: usize = 3;
+
+/// Calls a `Management` method. These can visit every booking of a trip, so an attempt gets half
+/// of the deadline.
+macro_rules! call {
+    ($client:ident, $method:ident, $shard:expr, $request:expr) => {{
+        let timeout = $client.options().attempt_timeout.max($client.options().deadline / 2);
+        let call = |channel, request| async move { management(channel).$method(request).await };
+        $client.shared.rpc(timeout, $shard, $request, call).await
+    }};
+}
+
+impl Client {
+    /// Atomically changes a trip or moves it to another layout.
+    pub async fn update_trip(&self, request: UpdateTrip) -> Result<pb::Receipt, Error> {
+        self.send(request).await?.into_current()
+    }
+
+    /// Cancels a trip and all its bookings. The trip stays readable.
+    pub async fn cancel_trip(&self, request: CancelTrip) -> Result<pb::Receipt, Error> {
+        self.send(request).await?.into_current()
+    }
+
+    /// Deletes or archives a trip.
+    pub async fn delete_trip(&self, request: DeleteTrip) -> Result<pb::Receipt, Error> {
+        self.send(request).await?.into_current()
+    }
+
+    /// Creates, replaces or removes a sales channel.
+    pub async fn set_channel(&self, request: SetChannel) -> Result<pb::Receipt, Error> {
+        self.send(request).await?.into_current()
+    }
+
+    /// Gives a booking to another buyer.
+    pub async fn transfer(&self, request: Transfer) -> Result<Transferred, Error> {
+        self.send(request).await?.into_current()
+    }
+
+    /// Returns everything that an update would do to the bookings, without changing the trip.
+    ///
+    /// # Errors
+    /// Fails with `VERSION_MISMATCH` if the plan has several pages and the trip keeps changing.
+    pub async fn preview_update(
+        &self,
+        trip: &TripId,
+        update: &pb::TripUpdate,
+    ) -> Result<pb::PreviewUpdateResponse, Error> {
+        let page = |page_token| {
+            self.preview_update_page(pb::PreviewUpdateRequest {
+                trip_id: trip.as_str().to_owned(),
+                update: Some(update.clone()),
+                page_token,
+            })
+        };
+        'restart: for _ in 0..PREVIEW_ATTEMPTS {
+            let mut plan = page(String::new()).await?;
+            while !plan.next_page_token.is_empty() {
+                let next = match page(plan.next_page_token).await {
+                    Ok(next) if next.version == plan.version => next,
+                    Err(error) if error.code() != Code::VersionMismatch => return Err(error),
+                    _ => continue 'restart,
+                };
+                plan.moves.extend(next.moves);
+                plan.next_page_token = next.next_page_token;
+            }
+            return Ok(plan);
+        }
+        let message = "the trip changed during the preview; freeze its sale first";
+        Err(Problem::new(Code::VersionMismatch, message).into())
+    }
+
+    /// Returns one page of [`Client::preview_update`].
+    pub async fn preview_update_page(
+        &self,
+        request: pb::PreviewUpdateRequest,
+    ) -> Result<pb::PreviewUpdateResponse, Error> {
+        call!(self, preview_update, self.shard_of(&TripId::new(&request.trip_id)?), request)
+    }
+
+    /// Streams the matching holds and bookings, ordered by trip id and hold id. Each page is read
+    /// when it is needed, and shows the state at that time.
+    #[must_use]
+    pub fn list_holds(
+        &self,
+        request: pb::ListHoldsRequest,
+    ) -> BoxStream<'static, Result<pb::GetHoldResponse, Error>> {
+        let pages = stream::try_unfold(Some((self.clone(), request)), |next| async move {
+            let Some((client, mut request)) = next else { return Ok::<_, Error>(None) };
+            let page = client.list_holds_page(request.clone()).await?;
+            request.page_token = page.next_page_token;
+            let next = (!request.page_token.is_empty()).then_some((client, request));
+            Ok(Some((stream::iter(page.holds).map(Ok), next)))
+        });
+        pages.try_flatten().boxed()
+    }
+
+    /// Returns one page of [`Client::list_holds`].
+    pub async fn list_holds_page(
+        &self,
+        request: pb::ListHoldsRequest,
+    ) -> Result<pb::ListHoldsResponse, Error> {
+        let shard = match request.trip_id.as_str() {
+            // Any node can search all trips. A leader is known to be in touch with the cluster.
+            "" => ShardId::new(0),
+            trip => self.shard_of(&TripId::new(trip)?),
+        };
+        call!(self, list_holds, shard, request)
+    }
+}
+
+impl Operation for UpdateTrip {
+    type Output = pb::Receipt;
+
+    async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
+        let shard = client.shard_of(&self.trip);
+        outcome(call!(client, update_trip, shard, self.into_request())?.receipt)
+    }
+}
+
+impl Operation for CancelTrip {
+    type Output = pb::Receipt;
+
+    async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
+        let shard = client.shard_of(&self.trip);
+        outcome(call!(client, cancel_trip, shard, self.into_request())?.receipt)
+    }
+}
+
+impl Operation for DeleteTrip {
+    type Output = pb::Receipt;
+
+    async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
+        let shard = client.shard_of(&self.trip);
+        outcome(call!(client, delete_trip, shard, self.into_request())?.receipt)
+    }
+}
+
+impl Operation for SetChannel {
+    type Output = pb::Receipt;
+
+    async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
+        let shard = client.shard_of(&self.trip);
+        outcome(call!(client, set_channel, shard, self.into_request())?.receipt)
+    }
+}
+
+impl Operation for Transfer {
+    type Output = Transferred;
+
+    async fn run(self, client: &Client) -> Result<Outcome<Transferred>, Error> {
+        let reply = call!(client, transfer, client.shard_of(&self.trip), self.into_request())?;
+        outcome(reply.receipt)?
+            .with_state(reply.state(), reply.superseded)
+            .promising(Code::HoldFenced, reply.receipt.and_then(|receipt| receipt.position))
+            .try_map(|receipt| Ok(Transferred { fence: Fence::new(reply.fence), receipt }))
+    }
+}
+
+fn outcome(receipt: Option<pb::Receipt>) -> Result<Outcome<pb::Receipt>, Error> {
+    let receipt = receipt.ok_or_else(|| Error::protocol("the response has no receipt"))?;
+    Ok(Outcome::new(receipt, receipt.replayed))
+}
+
+fn management(channel: Channel) -> ManagementClient<Channel> {
+    ManagementClient::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES)
+}

@@ -1,0 +1,117 @@
+//! A trip's passenger list.
+
+use futures::TryStreamExt as _;
+use proto::ids::{HoldId, Legs, TripId};
+use proto::limits::MAX_PAGE_SIZE;
+use proto::pb::{self, Code, Problem};
+
+use crate::client::Client;
+use crate::client::reads::TripView;
+use crate::error::Error;
+use crate::request::wire_legs;
+
+/// Excel needs the byte order mark to read UTF-8.
+const CSV_HEADER: &str =
+    "\u{feff}seats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id\n";
+
+/// The confirmed bookings of a trip.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Manifest {
+    /// The trip, without its seats.
+    pub trip: pb::GetTripResponse,
+    /// Ordered by boarding stop, then by time of sale.
+    pub bookings: Vec<pb::GetHoldResponse>,
+}
+
+impl Client {
+    /// Returns the bookings that overlap `legs`, or all of them.
+    ///
+    /// # Errors
+    /// Fails with `VERSION_MISMATCH` if the trip's stops change while the bookings are read.
+    pub async fn manifest(&self, id: &TripId, legs: Option<Legs>) -> Result<Manifest, Error> {
+        let request = pb::ListHoldsRequest {
+            trip_id: id.as_str().to_owned(),
+            states: vec![pb::HoldState::Confirmed.into()],
+            legs: wire_legs(legs),
+            page_size: MAX_PAGE_SIZE,
+            ..Default::default()
+        };
+        let before = self.trip(id, TripView::default()).await?;
+        let mut bookings: Vec<_> = self.list_holds(request).try_collect().await?;
+        let trip = self.trip(id, TripView::default()).await?;
+        if trip.stops != before.stops || trip.incarnation != before.incarnation {
+            let message = "the trip changed while its manifest was read";
+            return Err(Problem::new(Code::VersionMismatch, message).into());
+        }
+        bookings.sort_by_key(|booking| (booking.legs.map(|legs| legs.from), booking.granted_at_ms));
+        Ok(Manifest { trip, bookings })
+    }
+}
+
+impl Manifest {
+    /// The names of a booking's origin and destination.
+    #[must_use]
+    pub fn stops_of(&self, booking: &pb::GetHoldResponse) -> [&str; 2] {
+        let pb::Legs { from, to } = booking.legs.unwrap_or_default();
+        [from, to].map(|index| self.trip.stops.get(index as usize).map_or("", |stop| &stop.name))
+    }
+
+    /// Renders one row per booking. Text that a spreadsheet would evaluate or convert starts with
+    /// an apostrophe.
+    #[must_use]
+    pub fn to_csv(&self) -> String {
+        let mut writer = csv::WriterBuilder::new()
+            .quote_style(csv::QuoteStyle::NonNumeric)
+            .from_writer(Vec::from(CSV_HEADER));
+        for booking in &self.bookings {
+            let [origin, destination] = self.stops_of(booking);
+            let row = [
+                text_cell(&booking.seats.join(" ")),
+                text_cell(&booking.zone),
+                booking.seats.len().max(booking.quantity as usize).to_string(),
+                text_cell(origin),
+                text_cell(destination),
+                text_cell(&booking.buyer_id),
+                text_cell(&booking.reference),
+                text_cell(&booking.channel),
+                HoldId::from_slice(&booking.hold_id).map(|id| id.to_string()).unwrap_or_default(),
+            ];
+            writer.write_record(row).expect("rows of equal length are written to memory");
+        }
+        let bytes = writer.into_inner().expect("the writer flushes to memory");
+        String::from_utf8(bytes).expect("all cells are strings")
+    }
+}
+
+/// Prefixes an apostrophe if a spreadsheet would read a formula, number, date or boolean.
+fn text_cell(text: &str) -> String {
+    const VALUE_WORDS: &str = "am pm true false jan january feb february mar march apr april may \
+        jun june jul july aug august sep sept september oct october nov november dec december";
+    let lower = text.trim().to_lowercase();
+    let is_digit = |c: char| c.is_ascii_digit();
+    let is_formula = lower.starts_with(['=', '+', '-', '@', '\'', '＝', '＋', '－', '＠']);
+    let is_value_word = |word: &str| {
+        word.is_empty()
+            || VALUE_WORDS.split(' ').any(|known| known == word)
+            || matches!(word, "e" | "t") && lower.starts_with(is_digit) && lower.ends_with(is_digit)
+    };
+    let is_value =
+        !lower.is_empty() && lower.split(|c: char| !c.is_alphabetic()).all(is_value_word);
+    if is_formula || is_value { format!("'{text}") } else { text.to_owned() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cells_stay_text_in_a_spreadsheet() {
+        for text in ["=A1", " +x", "\t@x", "-x", "007", "1E5", "3-12", "MAR1", "5%", "TRUE", "'x"] {
+            assert_eq!(text_cell(text), format!("'{text}"));
+        }
+        for text in ["", "1A 1B", "12E", "E5", "Köln", "order-17", "a@example.com"] {
+            assert_eq!(text_cell(text), text);
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! Requests that change a trip that is on sale.
+
+use proto::ids::{BuyerId, CommandId, Fence, HoldId, TripId};
+use proto::pb;
+
+use super::id::new_command_id;
+use super::{command_bytes, hold_bytes};
+
+/// Changes a trip or moves it to another layout, and keeps its bookings.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct UpdateTrip {
+    /// The trip.
+    pub trip: TripId,
+    /// The idempotency key.
+    pub id: CommandId,
+    /// The changes. Absent or empty fields keep their value.
+    pub update: pb::TripUpdate,
+    /// Ends the bookings that do not fit, instead of failing with `BOOKINGS_AFFECTED`.
+    pub force: bool,
+    /// The version that the trip must have, or 0 to skip the check.
+    pub if_version: u64,
+}
+
+impl UpdateTrip {
+    /// Creates the request with a new id.
+    #[must_use]
+    pub fn new(trip: &TripId, update: pb::TripUpdate) -> Self {
+        Self { trip: trip.clone(), id: new_command_id(), update, force: false, if_version: 0 }
+    }
+
+    /// Sets the id, for example to retry an earlier request.
+    #[must_use]
+    pub fn id(mut self, id: CommandId) -> Self {
+        self.id = id;
+        self
+    }
+
+    /// Sets whether to end the bookings that do not fit.
+    #[must_use]
+    pub fn force(mut self, force: bool) -> Self {
+        self.force = force;
+        self
+    }
+
+    /// Requires the version of a preview, so that exactly its plan is applied.
+    #[must_use]
+    pub fn if_version(mut self, if_version: u64) -> Self {
+        self.if_version = if_version;
+        self
+    }
+
+    pub(crate) fn into_request(self) -> pb::UpdateTripRequest {
+        pb::UpdateTripRequest {
+            trip_id: self.trip.as_str().to_owned(),
+            command_id: command_bytes(self.id),
+            update: Some(self.update),
+            force: self.force,
+            if_version: self.if_version,
+        }
+    }
+}
+
+/// Ends every hold, booking and block of a trip, and closes its sale.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct CancelTrip {
+    /// The trip.
+    pub trip: TripId,
+    /// The idempotency key.
+    pub id: CommandId,
+}
+
+impl CancelTrip {
+    /// Creates the request with a new id.
+    #[must_use]
+    pub fn new(trip: &TripId) -> Self {
+        Self { trip: trip.clone(), id: new_command_id() }
+    }
+
+    /// Sets the id, for example to retry an earlier request.
+    #[must_use]
+    pub fn id(mut self, id: CommandId) -> Self {
+        self.id = id;
+        self
+    }
+
+    pub(crate) fn into_request(self) -> pb::CancelTripRequest {
+        pb::CancelTripRequest {
+            trip_id: self.trip.as_str().to_owned(),
+            command_id: command_bytes(self.id),
+        }
+    }
+}
+
+/// Removes a trip. Its id can then be opened again.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct DeleteTrip {
+    /// The trip.
+    pub trip: TripId,
+    /// The idempotency key.
+    pub id: CommandId,
+    /// Reports bookings to the change feed as archived instead of cancelled.
+    pub archive: bool,
+    /// Without it, a trip with holds or bookings fails with `BOOKINGS_AFFECTED`.
+    pub force: bool,
+}
+
+impl DeleteTrip {
+    /// Creates the request with a new id.
+    #[must_use]
+    pub fn new(trip: &TripId) -> Self {
+        Self { trip: trip.clone(), id: new_command_id(), archive: false, force: false }
+    }
+
+    /// Sets the id, for example to retry an earlier request.
+    #[must_use]
+    pub fn id(mut self, id: CommandId) -> Self {
+        self.id = id;
+        self
+    }
+
+    /// Sets whether to archive the trip.
+    #[must_use]
+    pub fn archive(mut self, archive: bool) -> Self {
+        self.archive = archive;
+        self
+    }
+
+    /// Sets whether to remove a trip that has holds or bookings.
+    #[must_use]
+    pub fn force(mut self, force: bool) -> Self {
+        self.force = force;
+        self
+    }
+
+    pub(crate) fn into_request(self) -> pb::DeleteTripRequest {
+        pb::DeleteTripRequest {
+            trip_id: self.trip.as_str().to_owned(),
+            command_id: command_bytes(self.id),
+            archive: self.archive,
+            force: self.force,
+        }
+    }
+}
+
+/// Creates, replaces or removes a sales channel.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct SetChannel {
+    /// The trip.
+    pub trip: TripId,
+    /// The idempotency key.
+    pub id: CommandId,
+    /// The channel and its allocation.
+    pub channel: pb::Channel,
+}
+
+impl SetChannel {
+    /// Creates the request with a new id.
+    #[must_use]
+    pub fn new(trip: &TripId, channel: pb::Channel) -> Self {
+        Self { trip: trip.clone(), id: new_command_id(), channel }
+    }
+
+    /// Removes a channel, which puts its unsold places on general sale.
+    #[must_use]
+    pub fn remove(trip: &TripId, name: impl Into<String>) -> Self {
+        Self::new(trip, pb::Channel { name: name.into(), ..Default::default() })
+    }
+
+    /// Sets the id, for example to retry an earlier request.
+    #[must_use]
+    pub fn id(mut self, id: CommandId) -> Self {
+        self.id = id;
+        self
+    }
+
+    pub(crate) fn into_request(self) -> pb::SetChannelRequest {
+        pb::SetChannelRequest {
+            trip_id: self.trip.as_str().to_owned(),
+            command_id: command_bytes(self.id),
+            channel: Some(self.channel),
+        }
+    }
+}
+
+/// Gives a booking to another buyer.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Transfer {
+    /// The trip.
+    pub trip: TripId,
+    /// The idempotency key.
+    pub id: CommandId,
+    /// The booking.
+    pub hold: HoldId,
+    /// The new buyer.
+    pub buyer: BuyerId,
+    /// The expected fencing token, or `None` to skip the check.
+    pub fence: Option<Fence>,
+    /// The new buyer's entitlements. Build the mask with [`crate::attribute_bits`].
+    pub entitlements: u32,
+}
+
+impl Transfer {
+    /// Creates the request with a new id.
+    #[must_use]
+    pub fn new(trip: &TripId, hold: HoldId, buyer: BuyerId) -> Self {
+        Self { trip: trip.clone(), id: new_command_id(), hold, buyer, fence: None, entitlements: 0 }
+    }
+
+    /// Sets the id, for example to retry an earlier request.
+    #[must_use]
+    pub fn id(mut self, id: CommandId) -> Self {
+        self.id = id;
+        self
+    }
+
+    /// Sets the expected fencing token.
+    #[must_use]
+    pub fn fence(mut self, fence: Fence) -> Self {
+        self.fence = Some(fence);
+        self
+    }
+
+    /// Sets the new buyer's entitlements.
+    #[must_use]
+    pub fn entitlements(mut self, entitlements: u32) -> Self {
+        self.entitlements = entitlements;
+        self
+    }
+
+    pub(crate) fn into_request(self) -> pb::TransferRequest {
+        pb::TransferRequest {
+            trip_id: self.trip.as_str().to_owned(),
+            command_id: command_bytes(self.id),
+            hold_id: hold_bytes(self.hold),
+            buyer_id: self.buyer.as_str().to_owned(),
+            fence: self.fence.map_or(0, Fence::get),
+            entitlements: self.entitlements,
+        }
+    }
+}
