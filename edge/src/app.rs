@@ -12,9 +12,10 @@ use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::error::Result;
 use crate::inventory::cache::TripCache;
-use crate::inventory::feed::Feeds;
+use crate::inventory::watch::Watches;
 use crate::notifications::Notifier;
 use crate::payments::Provider;
+use crate::sinks::Sink;
 use crate::store::Store;
 
 pub(crate) type App = Arc<Services>;
@@ -24,12 +25,13 @@ pub(crate) struct Services {
     pub(crate) store: Store,
     pub(crate) cluster: Cluster,
     pub(crate) trips: TripCache,
-    pub(crate) feeds: Feeds,
+    pub(crate) watches: Watches,
     pub(crate) shows: ShowCache,
     pub(crate) auth: Authenticator,
     pub(crate) booking_writer: BookingWriter,
     pub(crate) provider: Option<Provider>,
     pub(crate) notifier: Notifier,
+    pub(crate) sinks: Vec<Arc<Sink>>,
     /// Ends change streams and job workers.
     pub(crate) shutdown: CancellationToken,
 }
@@ -40,12 +42,13 @@ impl Services {
         let cluster = Cluster::new(client.clone());
         Ok(Arc::new(Self {
             trips: TripCache::new(cluster.clone()),
-            feeds: Feeds::new(client),
+            watches: Watches::new(client),
             shows: ShowCache::new(store.clone()),
             auth: Authenticator::new(&config, &store).await?,
             booking_writer: BookingWriter::spawn(store.clone()),
             provider: Provider::new(&config, &store)?,
             notifier: Notifier::new(&config)?,
+            sinks: Sink::all(&config, &store)?,
             shutdown: CancellationToken::new(),
             config,
             store,

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use client_sdk::ids::{HoldId, TripId};
-use client_sdk::{Client, pb};
-use futures::TryFutureExt as _;
+use client_sdk::{Client, TripView, pb};
+use futures::{TryFutureExt as _, TryStreamExt as _};
 
 use crate::breaker::Breaker;
 use crate::error::Result;
@@ -32,6 +32,24 @@ impl Cluster {
         let breaker = &self.breakers[self.client.shard_of(trip).get() as usize];
         // SDK futures are large; boxing keeps them from being copied through every caller.
         breaker.call(Box::pin(call(&self.client)).err_into()).await
+    }
+
+    /// A trip with its live holds and bookings, whose legs refer to the returned stops.
+    pub(crate) async fn trip_with_holds(
+        &self,
+        id: &TripId,
+    ) -> Result<(pb::GetTripResponse, Vec<pb::GetHoldResponse>)> {
+        let read = || self.call(id, |client| client.trip(id, TripView::default()));
+        let request =
+            pb::ListHoldsRequest { trip_id: id.to_string(), page_size: 1000, ..Default::default() };
+        loop {
+            let trip = read().await?;
+            let holds =
+                self.call(id, |client| client.list_holds(request.clone()).try_collect()).await?;
+            if read().await?.stops == trip.stops {
+                return Ok((trip, holds));
+            }
+        }
     }
 
     /// The hold's present state, or `None` if the cluster does not know it.

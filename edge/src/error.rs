@@ -38,6 +38,8 @@ impl Code {
         EMAIL_TAKEN 409,
         MAX_PER_USER_EXCEEDED 409,
         IDEMPOTENCY_IN_FLIGHT 409,
+        SUPERSEDED 409,
+        TRIP_CANCELLED 410,
         RESERVATION_EXPIRED 410,
         BOOKING_CANCELLED 410,
         UNSUPPORTED_MEDIA_TYPE 415,
@@ -140,6 +142,9 @@ impl Error {
             self =
                 self.detail("requested", refusal.requested).detail("available", refusal.available);
         }
+        if refusal.replayed {
+            self = self.detail("replayed", true);
+        }
         if let Some(at) = refusal.retry_at {
             self = self.detail("retry_at", Time::from(at).to_string());
         }
@@ -166,7 +171,7 @@ pub(crate) fn enum_word(name: &str) -> String {
 
 impl From<client_sdk::Error> for Error {
     fn from(error: client_sdk::Error) -> Self {
-        use client_sdk::Error::{Invalid, Overloaded, Refused};
+        use client_sdk::Error::{CursorExpired, Invalid, Overloaded, Refused};
         let code = Code::from(error.code());
         match error {
             _ if code == Code::IDEMPOTENCY_MISMATCH => Self::key_reused(),
@@ -176,6 +181,9 @@ impl From<client_sdk::Error> for Error {
             Overloaded { retry_after, .. } => {
                 Self::overloaded().detail("retry_after_s", retry_after.as_secs() + 1)
             }
+            CursorExpired { first_offset, .. } => code
+                .error("the change feed no longer reaches back that far")
+                .detail("first_offset", first_offset),
             other => code.error("the seat inventory could not answer").caused_by(other),
         }
     }

@@ -25,6 +25,7 @@ mod notifications;
 mod operator;
 mod payments;
 mod server;
+mod sinks;
 mod store;
 mod time;
 mod validate;

@@ -8,7 +8,8 @@ use crate::auth::api_keys::{self, NewApiKey, Scope};
 use crate::auth::password::Password;
 use crate::auth::users::{self, Profile, Role, User};
 use crate::catalog::events::{self, EventRequest};
-use crate::catalog::shows::{self, Offer};
+use crate::catalog::publish;
+use crate::catalog::shows::Offer;
 use crate::checkout::reconcile::{self, Reconciliation};
 use crate::config::Config;
 use crate::error::{Error, Result};
@@ -91,7 +92,7 @@ impl Operator {
             Some(slug) => Some(events::by_slug(&self.0.store, slug).await?.id),
             None => None,
         };
-        Ok(shows::publish(&self.0, trip, offer, event.as_deref()).await?.is_some())
+        Ok(publish::run(&self.0, trip, offer, event.as_deref()).await?.is_some())
     }
 
     /// Creates a published event, unless the slug is taken.

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, enum_word};
 
 /// A trimmed single line with a length in `chars`.
 pub(crate) fn line(field: &str, text: &str, chars: RangeInclusive<usize>) -> Result<String> {
@@ -54,4 +54,17 @@ pub(crate) fn number(field: &str, value: u32, range: RangeInclusive<u32>) -> Res
         return Ok(value);
     }
     Err(Error::invalid(field, format!("must be between {} and {}", range.start(), range.end())))
+}
+
+/// A value of a protobuf enum, by its JSON spelling.
+pub(crate) fn variant<E: TryFrom<i32>>(
+    field: &str,
+    word: &str,
+    name: fn(&E) -> &'static str,
+) -> Result<E> {
+    let all = || (1..).map_while(|number| E::try_from(number).ok());
+    all().find(|value| enum_word(name(value)).eq_ignore_ascii_case(word.trim())).ok_or_else(|| {
+        let words = Vec::from_iter(all().map(|value| enum_word(name(&value)))).join(", ");
+        Error::invalid(field, format!("{word:?} is not one of {words}"))
+    })
 }

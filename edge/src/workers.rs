@@ -1,4 +1,4 @@
-//! Background tasks: job workers and periodic maintenance.
+//! Background tasks: job workers, feed readers and periodic maintenance.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,9 +9,11 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::app::App;
+use crate::catalog::follower;
 use crate::checkout::{reconcile, saga};
 use crate::error::{Error, Result};
 use crate::notifications::{self, Channel};
+use crate::sinks::consumer;
 use crate::store::jobs::{self, Job, JobKind, JobState, Progress};
 use crate::store::maintenance;
 use crate::time::Time;
@@ -43,6 +45,15 @@ pub(crate) fn spawn(app: &App) -> JoinSet<()> {
         app.auth.credentials.reload().await.map(drop)
     }));
     tasks.spawn(every(app.clone(), "maintenance", 1000, maintain));
+    for shard in 0..app.cluster.client.shard_count() {
+        tasks.spawn(every(app.clone(), "catalog sync", 1000, move |app| {
+            follower::follow(app, shard)
+        }));
+    }
+    for sink in app.sinks.clone() {
+        tasks.spawn(consumer::run(app.clone(), sink.clone()));
+        tasks.spawn(every(app.clone(), "redelivery", 1000, move |_| sink.clone().redeliver()));
+    }
     tasks
 }
 
@@ -146,7 +157,7 @@ fn max_retries(app: &App, kind: JobKind) -> u32 {
 }
 
 /// Exponential backoff, shortened by up to a fifth so that retries spread out.
-fn retry_delay_ms(first_ms: u32, attempts: u32) -> u64 {
+pub(crate) fn retry_delay_ms(first_ms: u32, attempts: u32) -> u64 {
     let factor = 3_u64.saturating_pow(attempts.saturating_sub(1));
     let delay_ms = factor.saturating_mul(first_ms.into()).min(MAX_RETRY_DELAY_MS);
     delay_ms - rand::random_range(0..=delay_ms / 5)

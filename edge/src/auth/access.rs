@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 
-use super::api_keys::ApiKey;
+use super::api_keys::{ApiKey, Scope};
 use super::users::Role;
 use crate::error::{Code, Error, Result};
 use crate::time::Time;
@@ -55,10 +55,10 @@ impl Caller {
         }
     }
 
-    fn require_key(self) -> Result<Arc<ApiKey>> {
+    fn require_key(self, scope: Scope) -> Result<Arc<ApiKey>> {
         match self {
             Self::Anonymous(error) => Err(error),
-            Self::Key(key) => Ok(key),
+            Self::Key(key) => key.require(scope).map(|()| key),
             Self::User(_) => Err(Code::FORBIDDEN.error("this route needs an API key")),
         }
     }
@@ -71,6 +71,10 @@ pub(crate) struct Organizer(pub(crate) Arc<Principal>);
 pub(crate) struct Admin(pub(crate) Arc<Principal>);
 /// An API key of any scope.
 pub(crate) struct Reader(pub(crate) Arc<ApiKey>);
+/// An API key with the scope `book` or `manage`.
+pub(crate) struct Booker(pub(crate) Arc<ApiKey>);
+/// An API key with the scope `manage`.
+pub(crate) struct Manager(pub(crate) Arc<ApiKey>);
 
 macro_rules! extractor {
     ($type:ty, $check:expr) => {
@@ -89,4 +93,6 @@ extractor!(Caller, Ok);
 extractor!(SignedIn, |caller| caller.require_role(Role::User).map(Self));
 extractor!(Organizer, |caller| caller.require_role(Role::Organizer).map(Self));
 extractor!(Admin, |caller| caller.require_role(Role::Admin).map(Self));
-extractor!(Reader, |caller| caller.require_key().map(Self));
+extractor!(Reader, |caller| caller.require_key(Scope::Read).map(Self));
+extractor!(Booker, |caller| caller.require_key(Scope::Book).map(Self));
+extractor!(Manager, |caller| caller.require_key(Scope::Manage).map(Self));

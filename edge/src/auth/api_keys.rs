@@ -20,7 +20,7 @@ pub enum Scope {
     Read,
     /// Hold, confirm and cancel seats.
     Book,
-    /// Open trips, block seats and control sales.
+    /// Open and change trips, block seats and control sales.
     Manage,
 }
 text_enum!(Scope);

@@ -19,7 +19,9 @@ use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
 use moka::future::Cache;
 
-pub(crate) use self::access::{Admin, Caller, Organizer, Principal, Reader, SignedIn};
+pub(crate) use self::access::{
+    Admin, Booker, Caller, Manager, Organizer, Principal, Reader, SignedIn,
+};
 use self::credentials::Credentials;
 use self::oidc::Oidc;
 use crate::config::Config;

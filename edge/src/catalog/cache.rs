@@ -7,8 +7,8 @@ use std::time::Duration;
 use client_sdk::TripView;
 use client_sdk::ids::TripId;
 use moka::future::Cache;
+use unicode_normalization::UnicodeNormalization as _;
 
-use super::events::Status;
 use super::shows::{self, Show, ShowFilter, ShowView};
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
@@ -22,19 +22,20 @@ const MAX_SHOWS: u64 = 20_000;
 const MAX_LISTS: u64 = 256;
 const MAX_SEATS: u64 = 2_000_000;
 
-/// Each seat's index into its show's zones.
+/// Each seat's index into its show's zones, by its name in Unicode NFC.
 pub(crate) type SeatZones = Arc<HashMap<String, usize>>;
 
 pub(crate) struct ShowCache {
     store: Store,
     shows: Cache<String, Arc<Show>>,
     lists: Cache<(ShowFilter, Paging), Page<ShowView>>,
-    seat_zones: Cache<TripId, SeatZones>,
+    /// By trip and the show's revision.
+    seat_zones: Cache<(TripId, i64), SeatZones>,
 }
 
 impl ShowCache {
     pub(crate) fn new(store: Store) -> Self {
-        let weight = |_: &TripId, seats: &SeatZones| seats.len() as u32 + 1;
+        let weight = |_: &(TripId, i64), seats: &SeatZones| seats.len() as u32 + 1;
         Self {
             store,
             shows: Cache::builder().time_to_live(SHOW_TTL).max_capacity(MAX_SHOWS).build(),
@@ -51,7 +52,7 @@ impl ShowCache {
 
     pub(crate) async fn published(&self, id: &str) -> Result<Arc<Show>> {
         let show = self.get(id).await?;
-        if show.status == Status::Published { Ok(show) } else { Err(Error::not_found("show")) }
+        if show.is_listed() { Ok(show) } else { Err(Error::not_found("show")) }
     }
 
     pub(super) async fn list(&self, filter: &ShowFilter, paging: Paging) -> Result<Page<ShowView>> {
@@ -69,10 +70,10 @@ impl ShowCache {
             let seats = read
                 .seats
                 .into_iter()
-                .filter_map(|seat| Some((seat.name, *zones.get(&seat.zone)?)));
+                .filter_map(|seat| Some((seat.name.nfc().collect(), *zones.get(&seat.zone)?)));
             Result::<_>::Ok(Arc::new(seats.collect()))
         };
-        Ok(self.seat_zones.try_get_with_by_ref(trip, load).await?)
+        Ok(self.seat_zones.try_get_with((trip.clone(), show.revision), load).await?)
     }
 
     pub(super) fn invalidate(&self) {

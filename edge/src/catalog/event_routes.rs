@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use client_sdk::ids::TripId;
-use client_sdk::layout::{Layout, ZoneKind};
+use client_sdk::layout::Layout;
 use client_sdk::{OpenTrip, new_command_id, pb};
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -144,14 +144,13 @@ async fn create_show(
     let event = owned(&app, &user, &slug).await?;
     let offer = Offer::new(&body.currency, body.prices, body.waiting_room)?;
     let layout = body.layout.parse().await?;
-    // A trip cannot be removed, so the prices are checked before it is opened.
-    let zones = layout.zones.iter().map(|zone| (&*zone.name, zone.kind != ZoneKind::Numbered));
-    pricing::assign(&offer.prices, &Vec::from_iter(zones))?;
+    // Checked first, so that invalid prices leave no trip behind.
+    pricing::check(&offer.prices, &Vec::from_iter(layout.zones.iter().map(|zone| &*zone.name)))?;
     let unique = key.command_id(&user.id).unwrap_or_else(new_command_id);
     let trip = TripId::new(&format!("{}/{unique}", event.slug))?;
     let open = performance(&event, &trip, &layout, body.starts_at, body.ends_at)?;
     app.cluster.call(&trip, |client| client.open_trip(open)).await?;
-    shows::publish(&app, &trip, &offer, Some(&event.id)).await?;
+    super::publish::run(&app, &trip, &offer, Some(&event.id)).await?;
     Ok(Created(app.shows.get(&shows::id_of(trip.as_str())).await?.as_ref().into()))
 }
 
@@ -176,7 +175,7 @@ fn performance(
     ];
     let rules = pb::SaleRules {
         sale_opens_at_ms: Time::to_wire(event.sale_start_at),
-        sale_closes_at_ms: departure_ms,
+        close_at_departure: true,
         max_seats_per_buyer: event.max_per_user,
         ..Default::default()
     };

@@ -3,9 +3,12 @@
 pub(crate) mod cache;
 mod event_routes;
 pub(crate) mod events;
+pub(crate) mod follower;
 pub(crate) mod pricing;
+pub(crate) mod publish;
 mod show_routes;
 pub(crate) mod shows;
+pub(crate) mod sync;
 
 use crate::http::Routes;
 

@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 use crate::error::{Error, Result};
 
 /// The price of one ticket, in minor units.
-#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Price {
@@ -35,16 +35,26 @@ pub(crate) struct PricedZone {
 }
 
 impl PricedZone {
+    /// `None` if the zone has no price of its own and there is no default.
+    pub(super) fn new(prices: &[Price], name: &str, general_admission: bool) -> Option<Self> {
+        let find = |zone| prices.iter().find(|price| price.zone.as_deref() == zone);
+        let &Price { amount, per_leg, .. } = find(Some(name)).or_else(|| find(None))?;
+        Some(Self { name: name.to_owned(), general_admission, amount, per_leg })
+    }
+
+    pub(super) fn to_price(&self) -> Price {
+        Price::new(Some(&self.name), self.amount, self.per_leg)
+    }
+
     pub(crate) fn price(&self, legs: u16) -> i64 {
         i64::from(self.amount) + i64::from(self.per_leg) * i64::from(legs)
     }
 }
 
-/// Gives every zone, named with its general-admission flag, exactly one price.
-pub(super) fn assign(prices: &[Price], zones: &[(&str, bool)]) -> Result<Vec<PricedZone>> {
+/// Checks that every zone has exactly one price.
+pub(super) fn check(prices: &[Price], names: &[&str]) -> Result<()> {
     let invalid = |reason: String| Error::invalid("prices", reason);
-    let names = Vec::from_iter(zones.iter().map(|(name, _)| *name));
-    let mut by_zone = std::collections::HashMap::new();
+    let mut priced = std::collections::HashSet::new();
     for price in prices {
         let zone = price.zone.as_deref();
         if let Some(unknown) = zone.filter(|zone| !names.contains(zone)) {
@@ -53,29 +63,26 @@ pub(super) fn assign(prices: &[Price], zones: &[(&str, bool)]) -> Result<Vec<Pri
         if price.amount == 0 && price.per_leg == 0 {
             return Err(invalid("a ticket must cost at least one minor unit".into()));
         }
-        if by_zone.insert(zone, price).is_some() {
+        if !priced.insert(zone) {
             return Err(invalid(format!("{} is priced twice", zone.unwrap_or("the default"))));
         }
     }
-    let priced = |&(name, general_admission): &(&str, bool)| {
-        let price = by_zone.get(&Some(name)).or(by_zone.get(&None));
-        let &&Price { amount, per_leg, .. } =
-            price.ok_or_else(|| invalid(format!("zone {name:?} has no price")))?;
-        Ok(PricedZone { name: name.to_owned(), general_admission, amount, per_leg })
-    };
-    zones.iter().map(priced).collect()
+    match names.iter().find(|&&name| !priced.contains(&Some(name)) && !priced.contains(&None)) {
+        Some(name) => Err(invalid(format!("zone {name:?} has no price"))),
+        None => Ok(()),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const ZONES: [(&str, bool); 2] = [("First", false), ("Second", false)];
+    const ZONES: [&str; 2] = ["First", "Second"];
 
     #[test]
     fn a_zone_price_overrides_the_default() {
         let prices = [Price::new(None, 1000, 200), Price::new(Some("First"), 3000, 0)];
-        let zones = assign(&prices, &ZONES).unwrap();
+        let zones = ZONES.map(|name| PricedZone::new(&prices, name, false).unwrap());
         assert_eq!([zones[0].price(3), zones[1].price(3)], [3000, 1600]);
     }
 
@@ -83,7 +90,7 @@ mod tests {
     fn missing_unknown_and_repeated_zones_are_refused() {
         for zones in [&[Some("First")][..], &[None, Some("Frist")], &[None, None]] {
             let prices = Vec::from_iter(zones.iter().map(|&zone| Price::new(zone, 1, 0)));
-            assert!(assign(&prices, &ZONES).is_err(), "{zones:?}");
+            assert!(check(&prices, &ZONES).is_err(), "{zones:?}");
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Routes for browsing shows and for putting trips on sale.
 
+use std::collections::HashMap;
+
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
@@ -8,15 +10,16 @@ use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::pricing::Price;
-use super::shows::{self, Offer, ShowFilter, ShowView};
+use super::publish;
+use super::shows::{Offer, ShowFilter, ShowView};
 use crate::app::App;
 use crate::auth::Admin;
 use crate::config::ProviderName;
 use crate::error::{Code, Result};
 use crate::http::{Created, Data, Json, Page, Paging, Path, Query, Routes};
 use crate::inventory::cache::{Audience, Detail, ReadQuery};
-use crate::inventory::feed::{self, Cursor};
 use crate::inventory::views::Trip;
+use crate::inventory::watch::{self, Cursor};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -68,6 +71,9 @@ struct PublishRequest {
     prices: Vec<Price>,
     #[serde(default)]
     waiting_room: bool,
+    /// Switches on the trip's rule of that name. If false, the rules stay as they are.
+    #[schema(default = true)]
+    close_at_departure: Option<bool>,
 }
 
 /// Put an existing trip on sale
@@ -78,8 +84,9 @@ async fn publish_trip(
     _: Admin,
     Json(body): Json<PublishRequest>,
 ) -> Result<Created<ShowView>> {
-    let offer = Offer::new(&body.currency, body.prices, body.waiting_room)?;
-    let show = shows::publish(&app, &body.trip_id.parse()?, &offer, None).await?;
+    let offer = Offer::new(&body.currency, body.prices, body.waiting_room)?
+        .close_at_departure(body.close_at_departure.unwrap_or(true));
+    let show = publish::run(&app, &body.trip_id.parse()?, &offer, None).await?;
     let show = show.ok_or_else(|| Code::CONFLICT.error("the trip is on sale already"))?;
     Ok(Created(ShowView::from(&show)))
 }
@@ -111,8 +118,10 @@ async fn list_zones(
     let show = app.shows.published(&id).await?;
     let legs = show.terms.legs(query.legs()?)?;
     let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await?;
-    let totals = read.trip.zones.iter().map(|zone| zone.totals.unwrap_or_default());
-    let zones = show.terms.zones.iter().zip(totals).map(|(zone, totals)| Zone {
+    let by_name: HashMap<_, _> = read.trip.zones.iter().map(|zone| (&zone.zone, zone)).collect();
+    let zones =
+        show.terms.zones.iter().filter_map(|zone| Some((zone, by_name.get(&zone.name)?.totals?)));
+    let zones = zones.map(|(zone, totals)| Zone {
         name: zone.name.clone(),
         general_admission: zone.general_admission,
         price: zone.price(legs.count()),
@@ -146,5 +155,5 @@ async fn watch_show(
     headers: HeaderMap,
 ) -> Result<Response> {
     let show = app.shows.published(&id).await?;
-    feed::stream(app, &show.trip_id, cursor.or_header(&headers)?, None).await
+    watch::stream(app, &show.trip_id, cursor.or_header(&headers)?, None).await
 }

@@ -1,18 +1,17 @@
 //! Shows: trips that are on sale in the shop.
 
-use client_sdk::TripView;
 use client_sdk::ids::{Legs, TripId};
+use client_sdk::pb;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::events::{self, Status};
-use super::pricing::{self, Price, PricedZone};
-use crate::app::App;
+use super::events::Status;
+use super::pricing::{Price, PricedZone};
 use crate::error::{Error, Result};
 use crate::http::{Page, Paging};
 use crate::inventory::views::Stop;
 use crate::store::columns::{from_json, stored_as, to_json};
-use crate::store::{Statement, Store, row, sql};
+use crate::store::{Statement, Store, row, sql, text_enum};
 use crate::time::Time;
 use crate::{ids, money, validate};
 
@@ -24,10 +23,25 @@ pub(crate) struct Show {
     pub(crate) venue: String,
     pub(crate) status: Status,
     pub(crate) terms: Terms,
+    pub(crate) trip_state: TripState,
+    /// Changes whenever the terms or the layout may have changed.
+    pub(super) revision: i64,
 }
-row!(Show: id, trip_id, event_id, title, venue, status, terms);
+row!(Show: id, trip_id, event_id, title, venue, status, terms, trip_state, revision);
 
-/// What is fixed when a trip is published.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum TripState {
+    Open,
+    /// A zone has no price.
+    Unpriced,
+    Cancelled,
+    /// Deleted or archived. A new trip with the same id must be published again.
+    Removed,
+}
+text_enum!(TripState);
+
+/// A trip's definition together with its offer.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Terms {
     /// At least two.
@@ -38,10 +52,57 @@ pub(crate) struct Terms {
     pub(crate) min_hold_ttl_ms: u64,
     pub(crate) max_hold_ttl_ms: u64,
     pub(crate) max_payment_window_ms: u64,
+    /// As published, for the zones of a later layout. Absent in older rows, as is `incarnation`.
+    prices: Option<Vec<Price>>,
+    incarnation: Option<u64>,
 }
 stored_as!(Terms, String, to_json, from_json);
 
 impl Terms {
+    /// Leaves out zones without a price.
+    pub(super) fn new(trip: &pb::GetTripResponse, offer: &Offer) -> Self {
+        let priced = |zone: &pb::ZoneTotals| {
+            PricedZone::new(&offer.prices, &zone.zone, zone.general_admission)
+        };
+        let rules = trip.rules.unwrap_or_default();
+        Self {
+            stops: trip.stops.iter().map(Stop::from).collect(),
+            currency: offer.currency.clone(),
+            zones: trip.zones.iter().filter_map(priced).collect(),
+            waiting_room: offer.waiting_room,
+            min_hold_ttl_ms: rules.min_hold_ttl_ms,
+            max_hold_ttl_ms: rules.max_hold_ttl_ms,
+            max_payment_window_ms: rules.max_payment_window_ms,
+            prices: Some(offer.prices.clone()),
+            incarnation: Some(trip.incarnation),
+        }
+    }
+
+    pub(super) fn offer(&self) -> Offer {
+        let by_zone = || self.zones.iter().map(PricedZone::to_price).collect();
+        Offer {
+            currency: self.currency.clone(),
+            prices: self.prices.clone().unwrap_or_else(by_zone),
+            waiting_room: self.waiting_room,
+            close_at_departure: false,
+        }
+    }
+
+    /// False if the trip was deleted and its id opened again.
+    pub(super) fn describe(&self, trip: &pb::GetTripResponse) -> bool {
+        self.incarnation.is_none_or(|known| known == trip.incarnation)
+    }
+
+    /// Whether stop indexes mean the same under the `newer` terms.
+    pub(crate) fn has_route_of(&self, newer: &Self) -> bool {
+        self.incarnation.or(newer.incarnation) == newer.incarnation
+            && self
+                .stops
+                .iter()
+                .map(|stop| &stop.name)
+                .eq(newer.stops.iter().map(|stop| &stop.name))
+    }
+
     pub(crate) fn leg_count(&self) -> u16 {
         self.stops.len() as u16 - 1
     }
@@ -65,7 +126,11 @@ impl Show {
     }
 
     pub(crate) fn sells_from(&self, stop: u16) -> bool {
-        self.status == Status::Published && !self.has_departed(stop)
+        self.is_listed() && !self.has_departed(stop)
+    }
+
+    pub(super) fn is_listed(&self) -> bool {
+        self.status == Status::Published && self.trip_state == TripState::Open
     }
 }
 
@@ -113,6 +178,7 @@ pub struct Offer {
     currency: String,
     pub(super) prices: Vec<Price>,
     waiting_room: bool,
+    pub(super) close_at_departure: bool,
 }
 
 impl Offer {
@@ -122,7 +188,18 @@ impl Offer {
     /// If the currency is unknown.
     pub fn new(currency: &str, prices: Vec<Price>, waiting_room: bool) -> Result<Self> {
         money::decimals(currency)?;
-        Ok(Self { currency: currency.to_ascii_uppercase(), prices, waiting_room })
+        Ok(Self {
+            currency: currency.to_ascii_uppercase(),
+            prices,
+            waiting_room,
+            close_at_departure: true,
+        })
+    }
+
+    /// Whether publishing switches on the trip's rule of that name, which is the default.
+    #[must_use]
+    pub fn close_at_departure(self, close_at_departure: bool) -> Self {
+        Self { close_at_departure, ..self }
     }
 }
 
@@ -132,52 +209,11 @@ pub(crate) fn id_of(trip: &str) -> String {
 }
 
 pub(crate) async fn get(store: &Store, id: &str) -> Result<Show> {
-    let show = sql!("SELECT * FROM shows WHERE id = $1", id).optional(&store.reader).await?;
-    show.ok_or_else(|| Error::not_found("show"))
+    find(store, id).await?.ok_or_else(|| Error::not_found("show"))
 }
 
-/// Returns `None` if the trip is on sale already.
-pub(crate) async fn publish(
-    app: &App,
-    trip: &TripId,
-    offer: &Offer,
-    event: Option<&str>,
-) -> Result<Option<Show>> {
-    let id = id_of(trip.as_str());
-    if sql!("SELECT COUNT(*) FROM shows WHERE id = $1", id).count(&app.store.reader).await? > 0 {
-        return Ok(None);
-    }
-    let read = app.cluster.call(trip, |client| client.trip(trip, TripView::default())).await?;
-    let zones = read.zones.iter().map(|zone| (zone.zone.as_str(), zone.general_admission));
-    let rules = read.rules.unwrap_or_default();
-    let terms = Terms {
-        stops: read.stops.iter().map(Stop::from).collect(),
-        currency: offer.currency.clone(),
-        zones: pricing::assign(&offer.prices, &Vec::from_iter(zones))?,
-        waiting_room: offer.waiting_room,
-        min_hold_ttl_ms: rules.min_hold_ttl_ms,
-        max_hold_ttl_ms: rules.max_hold_ttl_ms,
-        max_payment_window_ms: rules.max_payment_window_ms,
-    };
-    let title = if read.title.is_empty() { trip.as_str() } else { &read.title };
-    let title = title.replace(char::is_control, " ");
-    let search = search_text(terms.stops.iter().map(|stop| &stop.name).chain([&title]));
-    let (start, until) = (terms.boarding_ends(0), terms.boarding_ends(terms.leg_count() - 1));
-    let insert = "INSERT INTO shows
-        (id, trip_id, event_id, title, venue, status, search_text, starts_at, listed_until, terms)
-        VALUES ($1, $2, $3, $4, '', 'published', $5, $6, $7, $8) ON CONFLICT DO NOTHING";
-    let mut tx = app.store.begin().await?;
-    if sql!(insert, id, trip, event, title, search, start, until, terms).execute(&mut *tx).await?
-        == 0
-    {
-        return Ok(None);
-    }
-    if let Some(event) = event {
-        events::lock(&mut tx, event).await?.copy_to_shows(&mut tx).await?;
-    }
-    tx.commit().await?;
-    app.shows.invalidate();
-    get(&app.store, &id).await.map(Some)
+pub(super) async fn find(store: &Store, id: &str) -> Result<Option<Show>> {
+    sql!("SELECT * FROM shows WHERE id = $1", id).optional(&store.reader).await
 }
 
 /// Lowercased here, because SQLite folds only ASCII.
@@ -206,7 +242,7 @@ pub(super) async fn upcoming(
 ) -> Result<Page<ShowView>> {
     let source = "shows WHERE status = 'published' AND (listed_until IS NULL OR listed_until > $1)
         AND ($2 IS NULL OR starts_at >= $2) AND ($3 IS NULL OR starts_at < $3)
-        AND ($4 IS NULL OR trip_id = $4)
+        AND ($4 IS NULL OR trip_id = $4) AND trip_state = 'open'
         AND search_text LIKE $5 ESCAPE '!' AND search_text LIKE $6 ESCAPE '!'
         AND search_text LIKE $7 ESCAPE '!' AND search_text LIKE $8 ESCAPE '!'
         AND search_text LIKE $9 ESCAPE '!' AND search_text LIKE $10 ESCAPE '!'";
@@ -222,7 +258,8 @@ pub(super) async fn upcoming(
 }
 
 pub(super) async fn of_event(store: &Store, event: &str, paging: Paging) -> Result<Page<ShowView>> {
-    page(store, "shows WHERE event_id = $1", paging, |statement| statement.bind(&event)).await
+    let source = "shows WHERE event_id = $1 AND trip_state = 'open'";
+    page(store, source, paging, |statement| statement.bind(&event)).await
 }
 
 async fn page(

@@ -4,7 +4,7 @@ use axum::extract::State;
 use utoipa_axum::routes;
 
 use super::bookings::{self, Booking, BookingStatus, BookingView};
-use super::saga;
+use super::{deadlines, saga};
 use crate::app::App;
 use crate::auth::users::Role;
 use crate::auth::{Principal, SignedIn};
@@ -54,6 +54,7 @@ async fn list(
     paging: Paging,
     pending_at: Option<Time>,
 ) -> Result<Page<BookingView>> {
+    deadlines::refresh_user(app, &user.id).await?;
     let source = "bookings WHERE user_id = $1
         AND ($2 IS NULL OR status IN ('reserved', 'paying') AND expires_at > $2)";
     let bind = |statement: Statement| statement.bind(&user.id).bind(&pending_at);
@@ -75,7 +76,7 @@ async fn get_booking(
     Path(id): Path<String>,
 ) -> Result<Data<BookingView>> {
     let booking = bookings::get_if(&app.store, &id, |owner| user.is_admin_or(owner)).await?;
-    Ok(booking.view(&app).await?.into())
+    Ok(deadlines::refresh(&app, booking).await?.view(&app).await?.into())
 }
 
 /// Confirm a paid booking without waiting for the provider's webhook
@@ -93,8 +94,8 @@ async fn confirm_booking(
         }
     }
     saga::confirm_booking(&app, id).await?;
-    let booking = bookings::get(&app.store, id).await?;
-    booking.ensure_live()?;
+    let booking = deadlines::refresh(&app, bookings::get(&app.store, id).await?).await?;
+    booking.ensure_places(&app).await?;
     if booking.status != BookingStatus::Confirmed {
         return Err(Code::PAYMENT_FAILED.error("the booking has no successful payment"));
     }

@@ -5,12 +5,15 @@ use std::collections::BTreeSet;
 use client_sdk::ids::HoldId;
 use client_sdk::pb;
 use serde::{Deserialize, Serialize};
+use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
 use crate::app::App;
-use crate::catalog::shows::Show;
+use crate::catalog::shows::{Show, TripState};
 use crate::error::{Code, Error, Result};
+use crate::inventory::views::Stop;
 use crate::payments::records::{self as payments, PaymentStatus};
+use crate::store::columns::{from_json, stored_as, to_json};
 use crate::store::{Store, row, sql, text_enum};
 use crate::time::Time;
 
@@ -39,6 +42,8 @@ pub(crate) struct Booking {
     pub(super) quantity: u32,
     pub(super) from_stop: u16,
     pub(super) to_stop: u16,
+    /// Replaces the stop indexes if the route changed after the hold had ended.
+    pub(super) former_stops: Option<[Stop; 2]>,
     pub(super) amount: i64,
     pub(super) currency: String,
     /// `Expired` is stored only when the seats are lost for good. See [`Self::visible_status`].
@@ -48,7 +53,8 @@ pub(crate) struct Booking {
     pub(super) created_at: Time,
 }
 row!(Booking: id, user_id, show_id, fingerprint, fence, seats, zone, quantity, from_stop, to_stop,
-    amount, currency, status, payment_id, expires_at, created_at);
+    former_stops, amount, currency, status, payment_id, expires_at, created_at);
+stored_as!([Stop; 2], String, to_json, from_json);
 
 impl Booking {
     /// Whether a captured payment would be applied to this booking, even after its expiry.
@@ -66,9 +72,29 @@ impl Booking {
         let same_places = if self.seats.is_empty() {
             self.zone.as_ref() == Some(&hold.zone) && self.quantity == hold.quantity
         } else {
-            BTreeSet::from_iter(&self.seats) == BTreeSet::from_iter(&hold.seats)
+            let normalized = |seat: &String| String::from_iter(seat.nfc());
+            let names = |seats: &[String]| BTreeSet::from_iter(seats.iter().map(normalized));
+            self.seats == hold.seats || names(&self.seats) == names(&hold.seats)
         };
         same_places && hold.legs == Some(legs)
+    }
+
+    /// Whether the hold is the one that was priced, on other seats or legs. A hold that reuses the
+    /// id after the cluster has forgotten it is granted after the booking's deadline.
+    pub(super) fn was_moved_to(&self, hold: &pb::GetHoldResponse) -> bool {
+        !self.matches(hold)
+            && self.quantity == hold.quantity.max(hold.seats.len() as u32)
+            && Time::from_wire(hold.granted_at_ms).is_some_and(|at| at < self.expires_at)
+    }
+
+    /// Origin and destination.
+    pub(super) fn stops<'a>(&'a self, show: &'a Show) -> [&'a Stop; 2] {
+        // A cached show can briefly have fewer stops than the row refers to.
+        let stop = |index: u16| &show.terms.stops[usize::from(index.min(show.terms.leg_count()))];
+        match &self.former_stops {
+            Some(stops) => stops.each_ref(),
+            None => [self.from_stop, self.to_stop].map(stop),
+        }
     }
 
     fn visible_status(&self) -> BookingStatus {
@@ -82,11 +108,33 @@ impl Booking {
     pub(super) fn ensure_live(&self) -> Result<()> {
         match self.visible_status() {
             BookingStatus::Expired => Err(expired()),
-            BookingStatus::Cancelled => {
-                Err(Code::BOOKING_CANCELLED.error("the booking was cancelled"))
+            BookingStatus::Cancelled => Err(cancelled()),
+            _ => Ok(()),
+        }
+    }
+
+    /// Like [`Self::ensure_live`], but also finds a hold ended or changed outside the shop.
+    pub(super) async fn ensure_places(&self, app: &App) -> Result<()> {
+        use pb::HoldState::{Cancelled, Expired, Released};
+        self.ensure_live()?;
+        let show = app.shows.get(&self.show_id).await?;
+        let Some(hold) = app.cluster.find_hold(&show.trip_id, self.id).await? else {
+            return if self.is_archived(&show) { Ok(()) } else { Err(cancelled()) };
+        };
+        match hold.state() {
+            Cancelled | Released => Err(cancelled()),
+            // A payment that is being confirmed can still take the seats back.
+            Expired if self.is_unpaid() => Err(expired()),
+            _ if !self.matches(&hold) || hold.buyer_id != self.user_id => {
+                Err(Code::SUPERSEDED.error("the booking was changed outside the shop"))
             }
             _ => Ok(()),
         }
+    }
+
+    /// Whether the cluster has dropped the booking because its trip is over.
+    pub(super) fn is_archived(&self, show: &Show) -> bool {
+        show.trip_state == TripState::Removed && show.has_departed(self.from_stop)
     }
 
     pub(crate) async fn view(&self, app: &App) -> Result<BookingView> {
@@ -98,7 +146,7 @@ impl Booking {
     }
 
     pub(super) fn view_without_payment(&self, show: &Show) -> BookingView {
-        let stop = |index: u16| &show.terms.stops[usize::from(index)];
+        let [origin, destination] = self.stops(show);
         let expires = self.is_unpaid() || self.status == BookingStatus::Expired;
         BookingView {
             id: self.id.to_string(),
@@ -109,9 +157,9 @@ impl Booking {
             venue: show.venue.clone(),
             from_stop: self.from_stop,
             to_stop: self.to_stop,
-            origin: stop(self.from_stop).name.clone(),
-            destination: stop(self.to_stop).name.clone(),
-            departs_at: stop(self.from_stop).departure,
+            origin: origin.name.clone(),
+            destination: destination.name.clone(),
+            departs_at: origin.departure,
             seats: self.seats.clone(),
             zone: self.zone.clone(),
             quantity: self.quantity,
@@ -158,6 +206,10 @@ pub(crate) struct BookingView {
 
 pub(super) fn expired() -> Error {
     Code::RESERVATION_EXPIRED.error("the reservation has expired")
+}
+
+pub(super) fn cancelled() -> Error {
+    Code::BOOKING_CANCELLED.error("the booking was cancelled")
 }
 
 pub(super) fn departed() -> Error {

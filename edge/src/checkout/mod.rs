@@ -6,8 +6,10 @@
 
 mod booking_routes;
 pub(crate) mod bookings;
+mod deadlines;
 mod payment_routes;
 pub(crate) mod reconcile;
+pub(crate) mod reseat;
 mod reserve;
 pub(crate) mod saga;
 mod transitions;

@@ -7,7 +7,7 @@ use utoipa_axum::routes;
 
 use super::booking_routes::cancel_as;
 use super::bookings::{self, Booking};
-use super::saga;
+use super::{deadlines, saga};
 use crate::app::App;
 use crate::auth::SignedIn;
 use crate::error::{Code, Error, Result};
@@ -51,6 +51,7 @@ async fn create_payment(
     Json(body): Json<PaymentRequest>,
 ) -> Result<Created<Payment>> {
     let booking = bookings::get_if(&app.store, &body.booking_id, |owner| user.id == owner).await?;
+    let booking = deadlines::refresh(&app, booking).await?;
     saga::start_payment(&app, &booking).await.map(Created)
 }
 

@@ -126,6 +126,7 @@ async fn against_cluster(app: &App, payment: &Payment) -> Result<Finding> {
             saga::cancel_booking(app, booking.id).await?;
             Finding::Repaired("cancelled in the cluster; refund started")
         }
+        (BookingStatus::Confirmed, None) if booking.is_archived(&show) => Finding::Consistent,
         (BookingStatus::Confirmed, _) => Finding::Unresolved("missing or changed in the cluster"),
         (_, Some((HoldState::Confirmed, _))) if booking.has_ended() => {
             saga::release_seats(app, booking.id).await?;

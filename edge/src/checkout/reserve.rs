@@ -9,10 +9,12 @@ use client_sdk::pb::pipeline_reply::Reply;
 use client_sdk::{Release, new_command_id, pb};
 use metrics::counter;
 use serde::Deserialize;
+use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::bookings::{self, Booking, BookingStatus, BookingView};
+use super::deadlines;
 use crate::app::App;
 use crate::auth::SignedIn;
 use crate::catalog::pricing::PricedZone;
@@ -89,24 +91,27 @@ async fn try_reserve(
         Box::pin(queue.check_pass(app, user, &show.id)).await?;
     }
     let slot = app.booking_writer.slot()?;
-    let booking = Arc::new(hold(app, &show, user, id, request).await?);
+    let (booking, replayed) = hold(app, &show, user, id, request).await?;
+    let booking = Arc::new(booking);
     crash::point("hold_granted");
-    if !slot.insert(booking.clone()).await? {
+    let is_new = slot.insert(booking.clone()).await?;
+    counter!("booking_reservations_total").increment(is_new.into());
+    // A retry after a crash inserts the row of a hold that may have ended since.
+    if replayed || !is_new {
         return Box::pin(replay(app, &show, &booking)).await;
     }
-    // A retry after a crash may recover a hold that has expired since.
     booking.ensure_live()?;
-    counter!("booking_reservations_total").increment(1);
     Ok(Created(booking.view_without_payment(&show)).into_response())
 }
 
+/// Also returns whether the cluster replayed an earlier grant.
 async fn hold(
     app: &App,
     show: &Show,
     user: &str,
     id: HoldId,
     request: ReserveRequest,
-) -> Result<Booking> {
+) -> Result<(Booking, bool)> {
     let (terms, trip) = (&show.terms, &show.trip_id);
     let legs = terms.legs(holds::legs(request.from_stop, request.to_stop)?)?;
     if show.has_departed(legs.from()) {
@@ -126,11 +131,12 @@ async fn hold(
         ..HoldRequest::default()
     };
     let command = hold.into_command(trip, id, zone.is_some_and(|zone| zone.general_admission))?;
-    let reply = app.cluster.call(trip, |client| client.execute(trip, &command)).await?;
+    let reply =
+        app.cluster.call(trip, |client| client.execute_outcome(trip, &command)).await?.value;
     let Reply::Held(held) = reply else {
         return Err(Error::internal("unexpected reply to a hold"));
     };
-    Ok(Booking {
+    let booking = Booking {
         id,
         user_id: user.to_owned(),
         show_id: show.id.clone(),
@@ -141,13 +147,15 @@ async fn hold(
         quantity,
         from_stop: legs.from(),
         to_stop: legs.to(),
+        former_stops: None,
         amount,
         currency: terms.currency.clone(),
         status: BookingStatus::Reserved,
         payment_id: None,
         expires_at: Time(held.expires_at_ms.cast_signed()),
         created_at: Time::now(),
-    })
+    };
+    Ok((booking, held.replayed))
 }
 
 /// Answers a repeated key with the stored booking in its present state.
@@ -165,10 +173,11 @@ async fn replay(app: &App, show: &Show, granted: &Booking) -> Result<Response> {
     if stored.fingerprint != granted.fingerprint {
         return Err(Error::key_reused());
     }
-    stored.ensure_live()?;
     if granted_anew {
-        return Err(bookings::expired());
+        return stored.ensure_live().and(Err(bookings::expired()));
     }
+    let stored = deadlines::refresh(app, stored).await?;
+    stored.ensure_places(app).await?;
     Ok(mark_replayed(Created(stored.view(app).await?)))
 }
 
@@ -199,7 +208,7 @@ impl ReserveRequest {
                 (None, _) => return Err(Error::invalid("zone", "is required with a quantity")),
                 (Some(name), _) => zones
                     .iter()
-                    .find(|zone| zone.name == *name)
+                    .find(|zone| zone.name.nfc().eq(name.nfc()))
                     .ok_or_else(|| unknown(pb::Code::UnknownZone, "zone", name))?,
             };
             // The cluster refuses any quantity that could saturate.
@@ -209,8 +218,9 @@ impl ReserveRequest {
         let seat_zones = app.shows.seat_zones(&app.cluster, show).await?;
         let mut quote = Quote { zone: None, quantity: 0, amount: 0 };
         for seat in &self.seats {
-            let index =
-                seat_zones.get(seat).ok_or_else(|| unknown(pb::Code::UnknownSeat, "seat", seat))?;
+            let index = seat_zones
+                .get(&String::from_iter(seat.nfc()))
+                .ok_or_else(|| unknown(pb::Code::UnknownSeat, "seat", seat))?;
             let zone = &zones[*index];
             let uniform = quote.quantity == 0 || quote.zone.is_some_and(|z| z.name == zone.name);
             quote.zone = uniform.then_some(zone);

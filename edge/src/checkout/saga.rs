@@ -11,7 +11,7 @@ use super::bookings::{self, Booking, BookingStatus};
 use super::transitions::{self, Attempt};
 use crate::app::App;
 use crate::catalog::events::Status;
-use crate::catalog::shows;
+use crate::catalog::{shows, sync};
 use crate::error::Result;
 use crate::payments::records::{self as payments, Payment, PaymentStatus};
 use crate::payments::{IntentState, Provider};
@@ -103,7 +103,7 @@ pub(crate) async fn sync_payment(app: &App, id: &str) -> Result<()> {
 }
 
 pub(crate) async fn confirm_booking(app: &App, id: HoldId) -> Result<()> {
-    let booking = bookings::get(&app.store, id).await?;
+    let mut booking = bookings::get(&app.store, id).await?;
     if booking.status != BookingStatus::Confirming {
         return Ok(());
     }
@@ -118,6 +118,11 @@ pub(crate) async fn confirm_booking(app: &App, id: HoldId) -> Result<()> {
         _ => crash::point("seats_confirmed"),
     }
     let hold = app.cluster.find_hold(&show.trip_id, id).await?;
+    // The catalog may not have seen an update of the trip yet.
+    if hold.as_ref().is_some_and(|hold| booking.was_moved_to(hold)) {
+        sync::run(app, &show.trip_id, None).await?;
+        booking = bookings::get(&app.store, id).await?;
+    }
     let sold =
         hold.is_some_and(|hold| hold.state() == HoldState::Confirmed && booking.matches(&hold));
     transitions::confirm_decided(app, id, sold && show.status != Status::Cancelled).await?;

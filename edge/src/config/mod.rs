@@ -1,7 +1,9 @@
 //! The `[edge]` section and its environment overrides. `docs/EDGE.md` describes every key.
 
 mod sections;
+pub(crate) mod sinks;
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use jiff::tz::TimeZone;
@@ -12,7 +14,16 @@ pub(crate) use self::sections::*;
 use crate::error::{Code, Error, Result};
 
 const ENV_PREFIX: &str = "SEATGRID_EDGE__";
-const LIST_KEYS: [&str; 3] = ["endpoints", "http.trusted_proxies", "http.cors_origins"];
+/// The last parts of the keys whose values are lists.
+const LIST_KEYS: [&str; 7] = [
+    "endpoints",
+    "trusted_proxies",
+    "cors_origins",
+    "webhook_origins",
+    "kinds",
+    "secrets",
+    "servers",
+];
 
 /// The settings of an edge process.
 #[derive(Clone, Debug, Deserialize)]
@@ -39,6 +50,8 @@ pub struct Config {
     pub(crate) sms: Option<Sms>,
     pub(crate) notifications: Notifications,
     pub(crate) waiting_room: WaitingRoom,
+    pub(crate) webhook_origins: Vec<String>,
+    pub(crate) sinks: BTreeMap<String, sinks::Sink>,
 }
 
 impl Default for Config {
@@ -62,6 +75,8 @@ impl Default for Config {
             sms: None,
             notifications: Notifications::default(),
             waiting_room: WaitingRoom::default(),
+            webhook_origins: Vec::new(),
+            sinks: BTreeMap::new(),
         }
     }
 }
@@ -102,9 +117,6 @@ impl Config {
     }
 
     fn check_urls(&self) -> Result<()> {
-        let is_http = |url: &str| {
-            reqwest::Url::parse(url).is_ok_and(|url| matches!(url.scheme(), "http" | "https"))
-        };
         for (key, url) in [
             ("edge.public_url", self.public_url.as_ref()),
             ("edge.oidc.jwks_url", self.oidc.as_ref().map(|oidc| &oidc.jwks_url)),
@@ -114,8 +126,8 @@ impl Config {
             ),
             ("edge.sms.api_url", self.sms.as_ref().and_then(|sms| sms.api_url.as_ref())),
         ] {
-            if url.is_some_and(|url| !is_http(url)) {
-                return Err(Error::invalid(key, "must be an http:// or https:// URL"));
+            if let Some(url) = url {
+                crate::http::client::parse_url(key, url)?;
             }
         }
         Ok(())
@@ -145,7 +157,7 @@ fn merge(
     for (name, text) in env {
         let Some(key) = name.strip_prefix(ENV_PREFIX) else { continue };
         let key = key.to_ascii_lowercase().replace("__", ".");
-        let value: config::Value = if LIST_KEYS.contains(&key.as_str()) {
+        let value: config::Value = if LIST_KEYS.iter().any(|last| key.ends_with(last)) {
             Vec::from_iter(text.split(',').map(str::trim).filter(|item| !item.is_empty())).into()
         } else {
             text.into()

@@ -9,9 +9,10 @@ use serde::{Deserialize, Serialize};
 
 /// Declares a table in which every key has a default.
 macro_rules! section {
-    ($name:ident { $($key:ident: $type:ty = $default:expr,)* }) => {
+    ($(#[$attribute:meta])* $name:ident { $($key:ident: $type:ty = $default:expr,)* }) => {
         #[derive(Clone, Debug, Deserialize)]
         #[serde(default, deny_unknown_fields)]
+        $(#[$attribute])*
         pub(crate) struct $name { $(pub(crate) $key: $type,)* }
 
         impl Default for $name {
@@ -21,8 +22,9 @@ macro_rules! section {
         }
     };
 }
+pub(super) use section;
 
-fn positive<const N: u32>() -> NonZeroU32 {
+pub(super) fn positive<const N: u32>() -> NonZeroU32 {
     const { NonZeroU32::new(N).expect("defaults are positive") }
 }
 

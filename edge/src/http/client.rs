@@ -1,9 +1,9 @@
-//! Outbound HTTP, for the payment, SMS and identity providers.
+//! Outbound HTTP, for webhooks and the payment, SMS and identity providers.
 
 use std::error::Error as _;
 use std::time::Duration;
 
-use reqwest::{Client, RequestBuilder, StatusCode, redirect};
+use reqwest::{Client, RequestBuilder, StatusCode, Url, redirect};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -16,12 +16,21 @@ pub(crate) fn new() -> Result<Client> {
     builder.build().map_err(Error::internal)
 }
 
+pub(crate) fn parse_url(key: &str, text: &str) -> Result<Url> {
+    let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+    url.ok_or_else(|| Error::invalid(key, "must be an http:// or https:// URL"))
+}
+
+/// Names the root cause but not the URL, which may contain a secret.
+pub(crate) fn unreachable(peer: &str, error: reqwest::Error) -> Error {
+    let error = error.without_url();
+    let root = std::iter::successors(error.source(), |&cause| cause.source()).last();
+    Error::unavailable(peer, root.unwrap_or(&error))
+}
+
 /// Sends a request and decodes its JSON response.
 pub(crate) async fn fetch<T: DeserializeOwned>(peer: &str, request: RequestBuilder) -> Result<T> {
-    let failed = |error: reqwest::Error| {
-        let root = std::iter::successors(error.source(), |&cause| cause.source()).last();
-        Error::unavailable(peer, root.unwrap_or(&error))
-    };
+    let failed = |error| unreachable(peer, error);
     let response = request.send().await.map_err(failed)?;
     let status = response.status();
     if status.is_success() {

@@ -12,7 +12,7 @@ use crate::checkout::bookings;
 use crate::error::{Code, Error, Result};
 use crate::store::jobs::{self, JobState};
 use crate::store::sql;
-use crate::{auth, ids};
+use crate::{auth, ids, sinks};
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(healthz)).routes(routes!(readyz)).routes(routes!(get_metrics))
@@ -48,11 +48,12 @@ async fn get_metrics(State(app): State<App>, headers: HeaderMap) -> Result<Strin
     if let Err(error) = update_gauges(&app).await {
         tracing::warn!(%error, "cannot update database gauges");
     }
+    sinks::status::update_gauges(&app).await;
     Ok(telemetry::render())
 }
 
 async fn update_gauges(app: &App) -> Result<()> {
-    gauge!("upstream_watches").set(app.feeds.len() as f64);
+    gauge!("upstream_watches").set(app.watches.len() as f64);
     gauge!("active_reservations").set(bookings::count_active(&app.store).await? as f64);
     gauge!("dlq_size").set(jobs::count_due(&app.store, JobState::Dead).await? as f64);
     let lag = jobs::count_due(&app.store, JobState::Pending).await? as f64;

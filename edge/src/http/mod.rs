@@ -27,7 +27,7 @@ pub(crate) use self::idempotency::{IdempotencyKey, mark_replayed};
 pub(crate) use self::paging::{Page, Paging};
 use crate::app::App;
 use crate::error::{Code, Error, Result};
-use crate::{auth, catalog, checkout, inventory, notifications, payments, waiting_room};
+use crate::{auth, catalog, checkout, inventory, notifications, payments, sinks, waiting_room};
 
 pub(crate) type Routes = OpenApiRouter<App>;
 
@@ -42,6 +42,7 @@ pub(crate) fn router(app: &App) -> Result<Router> {
         .merge(auth::routes())
         .merge(payments::webhook::routes())
         .merge(notifications::log::routes())
+        .merge(sinks::routes())
         .merge(health::routes())
         .split_for_parts();
     let mut router = api

@@ -60,7 +60,7 @@ fn complete(path: &str, method: &str, operation: &mut Value) {
         .collect();
     let declared = operation["parameters"].as_array().into_iter().flatten();
     parameters.extend(declared.filter(|parameter| parameter["in"] != "path").cloned());
-    if method != "get" && !["auth", "admin", "webhooks"].contains(&tag) {
+    if method != "get" && !["auth", "admin", "webhooks", "feed"].contains(&tag) {
         parameters.push(json!({"name": "Idempotency-Key", "in": "header", "schema": text}));
     }
     operation["parameters"] = parameters.into();

@@ -82,7 +82,9 @@ impl RateLimits {
             ("/payments" | "/v1/orders", id) => (&self.order, id),
             ("/bookings/{id}/cancel" | "/payments/{id}/refund", id) => (&self.cancel, id),
             ("/queue/status", id) => (&self.queue, id),
-            (_, id) if matches!(caller, Caller::Key(_)) && under(&["/trips"]) => {
+            (_, id)
+                if matches!(caller, Caller::Key(_)) && under(&["/trips", "/holds", "/feed"]) =>
+            {
                 (&self.gateway, id)
             }
             (_, id) => (&self.general, id),

@@ -44,6 +44,11 @@ fn describe() {
     describe_gauge!("dlq_size", "Jobs that are out of retries");
     describe_gauge!("reconciliation_unresolved", "Unresolved findings of the last run here");
     describe_gauge!("upstream_watches", "Trips watched for change streams");
+    describe_counter!("sink_delivered_total", "Messages acknowledged by a sink's target");
+    describe_counter!("sink_failures_total", "Failed attempts of a sink");
+    describe_gauge!("sink_lag", "Changes that a sink has not committed");
+    describe_gauge!("sink_cursor_expired", "Shards on which a sink's offset is no longer retained");
+    describe_gauge!("sink_dead_letters", "Webhook messages that ran out of retries");
     counter!("booking_reservations_total").increment(0);
     counter!("booking_reservation_failures", "code" => "SEAT_TAKEN").increment(0);
     counter!("circuit_breaker_rejections_total").increment(0);

@@ -11,9 +11,10 @@ use client_sdk::{TripView, pb};
 use moka::future::Cache;
 use serde::Deserialize;
 use tokio::time::Instant;
+use unicode_normalization::UnicodeNormalization as _;
 use utoipa::IntoParams;
 
-use super::{holds, views};
+use super::{general_sale, holds, views};
 use crate::cluster::Cluster;
 use crate::error::Result;
 use crate::http::{Data, Tagged};
@@ -56,7 +57,7 @@ pub(crate) enum Detail {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Audience {
-    /// Sees no hold or buyer ids, and shares cached reads however busy the trip is.
+    /// Sees only what is on general sale, and shares cached reads however busy the trip is.
     Public,
     /// Reads its own writes.
     Gateway,
@@ -80,6 +81,7 @@ struct Key {
     trip: TripId,
     legs: Option<Legs>,
     detail: Detail,
+    /// `None` for the public.
     writes: Option<u64>,
     newer_than: Option<Instant>,
 }
@@ -89,7 +91,7 @@ pub(crate) struct TripCache {
     reads: Cache<Key, Arc<CachedTrip>>,
     /// Gateway writes by trip hash. The count is part of the key, so a write bypasses older reads.
     writes: Box<[AtomicU64]>,
-    /// General-admission zones by trip. A trip's layout never changes.
+    /// General-admission zones by trip.
     standing_zones: Cache<TripId, Arc<[String]>>,
 }
 
@@ -104,7 +106,10 @@ impl TripCache {
                 .max_capacity(MAX_SEATS)
                 .build(),
             writes: (0..WRITE_COUNTERS).map(|_| AtomicU64::new(0)).collect(),
-            standing_zones: Cache::new(MAX_SEATS / u64::from(ENTRY_WEIGHT)),
+            standing_zones: Cache::builder()
+                .time_to_live(TTL)
+                .max_capacity(MAX_SEATS / u64::from(ENTRY_WEIGHT))
+                .build(),
         }
     }
 
@@ -135,7 +140,10 @@ impl TripCache {
     async fn load(&self, key: &Key) -> Result<Arc<CachedTrip>> {
         let started = Instant::now();
         let view = TripView { seats: key.detail == Detail::Seats, legs: key.legs, stale: false };
-        let trip = self.cluster.call(&key.trip, |client| client.trip(&key.trip, view)).await?;
+        let trip = match key.writes {
+            Some(_) => self.cluster.call(&key.trip, |client| client.trip(&key.trip, view)).await?,
+            None => general_sale::read(&self.cluster, &key.trip, view).await?,
+        };
         Ok(Arc::new(CachedTrip { trip, started, json: OnceLock::new() }))
     }
 
@@ -150,7 +158,13 @@ impl TripCache {
             .try_get_with_by_ref(trip, load)
             .await?
             .iter()
-            .any(|name| name == zone))
+            .any(|name| name.nfc().eq(zone.nfc())))
+    }
+
+    /// Records a write that may have changed the trip's zones.
+    pub(crate) async fn record_update(&self, trip: &TripId) {
+        self.record_write(trip);
+        self.standing_zones.invalidate(trip).await;
     }
 
     pub(super) fn record_write(&self, trip: &TripId) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use client_sdk::ids::{CommandId, HoldId, TripId};
+use client_sdk::ids::{CommandId, TripId};
 use client_sdk::pb::pipeline_command::Command;
 use client_sdk::{new_command_id, pb};
 use serde::Deserialize;
@@ -16,12 +16,12 @@ use super::commands::{
     SaleRequest, SwapRequest,
 };
 use super::holds::{HoldRequest, wire_id};
-use super::receipt::Receipt;
+use super::receipt::{Outcome, Receipt};
 use crate::app::App;
-use crate::auth::Reader;
-use crate::auth::api_keys::{ApiKey, Scope};
-use crate::error::{Code, Error, Result};
-use crate::http::{Created, Data, Empty, IdempotencyKey, Json, Path, Routes};
+use crate::auth::Booker;
+use crate::auth::api_keys::ApiKey;
+use crate::error::{Error, Result};
+use crate::http::{Data, Empty, IdempotencyKey, Json, Path, Routes};
 use crate::ids;
 
 pub(super) fn routes() -> Routes {
@@ -60,8 +60,7 @@ impl FromRequestParts<App> for Call {
     type Rejection = Error;
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self> {
-        let Reader(api_key) = Reader::from_request_parts(parts, app).await?;
-        api_key.require(Scope::Book)?;
+        let Booker(api_key) = Booker::from_request_parts(parts, app).await?;
         let Path(CallPath { trip, hold }) = Path::from_request_parts(parts, app).await?;
         let command_id =
             IdempotencyKey::from_request_parts(parts, app).await?.command_id(&api_key.id);
@@ -70,12 +69,15 @@ impl FromRequestParts<App> for Call {
 }
 
 impl Call {
-    async fn run(&self, action: Action) -> Result<Receipt> {
+    async fn run(&self, action: Action) -> Result<Outcome<Receipt>> {
         self.send(self.authorize(action, self.command_id).await?).await
     }
 
-    async fn run_on_target(&self, action: impl FnOnce(String) -> Action) -> Result<Data<Receipt>> {
-        Ok(self.run(action(self.target.clone())).await?.into())
+    async fn run_on_target(
+        &self,
+        action: impl FnOnce(String) -> Action,
+    ) -> Result<Outcome<Receipt>> {
+        self.run(action(self.target.clone())).await
     }
 
     async fn authorize(&self, action: Action, id: Option<CommandId>) -> Result<Command> {
@@ -83,50 +85,26 @@ impl Call {
         action.into_command(&self.app, &self.trip, id).await
     }
 
-    async fn send(&self, command: Command) -> Result<Receipt> {
+    async fn send(&self, command: Command) -> Result<Outcome<Receipt>> {
         let Self { app, trip, .. } = self;
-        let reply = app.cluster.call(trip, |client| client.execute(trip, &command)).await?;
+        let reply =
+            app.cluster.call(trip, |client| client.execute_outcome(trip, &command)).await?.value;
         app.trips.record_write(trip);
-        // A repeated confirm gets its first answer even if the booking was cancelled since.
-        for id in confirmed_holds(&command) {
-            let hold = app.cluster.find_hold(trip, HoldId::from_slice(id)?).await?;
-            if hold.is_none_or(|hold| hold.state() != pb::HoldState::Confirmed) {
-                return Err(Code::BOOKING_CANCELLED.error("the booking has been cancelled"));
-            }
-        }
-        Ok(Receipt::new(command, reply))
-    }
-}
-
-/// The holds that a command confirms and does not itself cancel.
-fn confirmed_holds(command: &Command) -> Vec<&[u8]> {
-    match command {
-        Command::Confirm(confirm) => vec![&confirm.hold_id],
-        Command::Batch(batch) => {
-            let mut holds = Vec::new();
-            for command in batch.commands.iter().filter_map(|entry| entry.command.as_ref()) {
-                match command {
-                    Command::Cancel(cancel) => holds.retain(|id| *id != &*cancel.hold_id),
-                    other => holds.extend(confirmed_holds(other)),
-                }
-            }
-            holds
-        }
-        _ => Vec::new(),
+        Receipt::new(command, reply).into_outcome()
     }
 }
 
 /// Hold seats, all or none
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/holds",
     security(("api_key" = ["book"])), responses((status = 201, body = Data<Receipt>)))]
-async fn create_hold(call: Call, Json(body): Json<HoldRequest>) -> Result<Created<Receipt>> {
-    call.run(Action::Hold { id: None, body }).await.map(Created)
+async fn create_hold(call: Call, Json(body): Json<HoldRequest>) -> Result<Outcome<Receipt>> {
+    call.run(Action::Hold { id: None, body }).await.map(Outcome::created)
 }
 
 /// Give a hold more time
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/holds/{hold}/extend",
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Receipt>)))]
-async fn extend_hold(call: Call, Json(body): Json<ExtendRequest>) -> Result<Data<Receipt>> {
+async fn extend_hold(call: Call, Json(body): Json<ExtendRequest>) -> Result<Outcome<Receipt>> {
     call.run_on_target(|id| Action::Extend { id, body: Some(body) }).await
 }
 
@@ -136,57 +114,57 @@ async fn extend_hold(call: Call, Json(body): Json<ExtendRequest>) -> Result<Data
 async fn begin_hold_payment(
     call: Call,
     Json(body): Json<BeginPaymentRequest>,
-) -> Result<Data<Receipt>> {
+) -> Result<Outcome<Receipt>> {
     call.run_on_target(|id| Action::BeginPayment { id, body: Some(body) }).await
 }
 
 /// Turn a hold into a booking
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/holds/{hold}/confirm",
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Receipt>)))]
-async fn confirm_hold(call: Call, Json(body): Json<ConfirmRequest>) -> Result<Data<Receipt>> {
+async fn confirm_hold(call: Call, Json(body): Json<ConfirmRequest>) -> Result<Outcome<Receipt>> {
     call.run_on_target(|id| Action::Confirm { id, body: Some(body) }).await
 }
 
 /// Release a hold
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/holds/{hold}/release",
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Receipt>)))]
-async fn release_hold(call: Call, Json(body): Json<Empty>) -> Result<Data<Receipt>> {
+async fn release_hold(call: Call, Json(body): Json<Empty>) -> Result<Outcome<Receipt>> {
     call.run_on_target(|id| Action::Release { id, _body: Some(body) }).await
 }
 
 /// Cancel all or part of a booking
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/holds/{hold}/cancel",
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Receipt>)))]
-async fn cancel_hold(call: Call, Json(body): Json<PartRequest>) -> Result<Data<Receipt>> {
+async fn cancel_hold(call: Call, Json(body): Json<PartRequest>) -> Result<Outcome<Receipt>> {
     call.run_on_target(|id| Action::Cancel { id, body: Some(body) }).await
 }
 
 /// Exchange seats of a hold or booking
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/holds/{hold}/swap",
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Receipt>)))]
-async fn swap_seats(call: Call, Json(body): Json<SwapRequest>) -> Result<Data<Receipt>> {
+async fn swap_seats(call: Call, Json(body): Json<SwapRequest>) -> Result<Outcome<Receipt>> {
     call.run_on_target(|id| Action::Swap { id, body }).await
 }
 
 /// Take free seats off sale
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/blocks",
     security(("api_key" = ["manage"])), responses((status = 201, body = Data<Receipt>)))]
-async fn block_seats(call: Call, Json(body): Json<BlockRequest>) -> Result<Created<Receipt>> {
-    call.run(Action::Block { id: None, body }).await.map(Created)
+async fn block_seats(call: Call, Json(body): Json<BlockRequest>) -> Result<Outcome<Receipt>> {
+    call.run(Action::Block { id: None, body }).await.map(Outcome::created)
 }
 
 /// Put blocked seats back on sale
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/blocks/{block}/unblock",
     security(("api_key" = ["manage"])), responses((status = 200, body = Data<Receipt>)))]
-async fn unblock_seats(call: Call, Json(body): Json<PartRequest>) -> Result<Data<Receipt>> {
+async fn unblock_seats(call: Call, Json(body): Json<PartRequest>) -> Result<Outcome<Receipt>> {
     call.run_on_target(|id| Action::Unblock { id, body: Some(body) }).await
 }
 
 /// Freeze, thaw or close the sale
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/sale",
     security(("api_key" = ["manage"])), responses((status = 200, body = Data<Receipt>)))]
-async fn set_sale(call: Call, Json(body): Json<SaleRequest>) -> Result<Data<Receipt>> {
-    Ok(call.run(Action::Sale { body }).await?.into())
+async fn set_sale(call: Call, Json(body): Json<SaleRequest>) -> Result<Outcome<Receipt>> {
+    call.run(Action::Sale { body }).await
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -199,7 +177,7 @@ struct BatchRequest {
 /// Run several commands atomically
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/batch",
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Receipt>)))]
-async fn run_batch(call: Call, Json(body): Json<BatchRequest>) -> Result<Data<Receipt>> {
+async fn run_batch(call: Call, Json(body): Json<BatchRequest>) -> Result<Outcome<Receipt>> {
     if !(1..=64).contains(&body.commands.len()) {
         return Err(Error::invalid("commands", "must have 1 to 64 entries"));
     }
@@ -211,5 +189,5 @@ async fn run_batch(call: Call, Json(body): Json<BatchRequest>) -> Result<Data<Re
         commands.push(pb::PipelineCommand { tag, command, ..Default::default() });
     }
     let (trip_id, command_id) = (call.trip.to_string(), wire_id(batch_id));
-    Ok(call.send(Command::Batch(pb::BatchRequest { trip_id, command_id, commands })).await?.into())
+    call.send(Command::Batch(pb::BatchRequest { trip_id, command_id, commands })).await
 }

@@ -8,6 +8,7 @@ use client_sdk::{attribute_bits, pb};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
+use super::views::Entitlement;
 use crate::error::{Error, Result};
 
 /// Named seats, or a quantity for the cluster to choose.
@@ -33,6 +34,10 @@ pub(crate) struct HoldRequest {
     pub(crate) buyer_id: Option<String>,
     /// The caller's order number, at most 128 bytes.
     pub(crate) reference: Option<String>,
+    /// Sells from this channel's allocation.
+    pub(crate) channel: Option<String>,
+    #[serde(default)]
+    pub(crate) entitlements: Vec<Entitlement>,
     pub(crate) ttl_ms: Option<u64>,
     pub(crate) from_stop: Option<u16>,
     pub(crate) to_stop: Option<u16>,
@@ -44,6 +49,8 @@ impl HoldRequest {
         let (trip_id, hold_id) = (trip.as_str().to_owned(), wire_id(id));
         let (buyer_id, ttl_ms) = (self.buyer_id.unwrap_or_default(), self.ttl_ms.unwrap_or(0));
         let reference = self.reference.unwrap_or_default();
+        let channel = self.channel.unwrap_or_default();
+        let entitlements = Entitlement::to_wire(&self.entitlements);
         let legs = wire_legs(self.from_stop, self.to_stop)?;
         let require = attributes("require", &self.require)?;
         let avoid = attributes("avoid", &self.avoid)?;
@@ -64,6 +71,8 @@ impl HoldRequest {
                     legs,
                     ttl_ms,
                     reference,
+                    channel,
+                    entitlements,
                 }))
             }
             Some(quantity) if seats.is_empty() && standing => {
@@ -76,6 +85,7 @@ impl HoldRequest {
                     legs,
                     ttl_ms,
                     reference,
+                    channel,
                 }))
             }
             Some(quantity) if seats.is_empty() => Ok(Command::HoldBest(pb::HoldBestRequest {
@@ -91,6 +101,8 @@ impl HoldRequest {
                 legs,
                 ttl_ms,
                 reference,
+                channel,
+                entitlements,
             })),
             _ => Err(Error::invalid("seats", "give either seats, or a quantity and its zone")),
         }

@@ -8,12 +8,12 @@ use serde_json::Value;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
+use super::receipt::Outcome;
 use super::views::{Rules, Stop};
 use crate::app::App;
-use crate::auth::Reader;
-use crate::auth::api_keys::Scope;
+use crate::auth::Manager;
 use crate::error::{Error, Result};
-use crate::http::{Created, Data, IdempotencyKey, Json, Routes};
+use crate::http::{Data, IdempotencyKey, Json, Routes};
 use crate::validate;
 
 pub(super) fn routes() -> Routes {
@@ -61,6 +61,7 @@ struct OpenedTrip {
     trip_id: String,
     places: u32,
     legs: u32,
+    replayed: bool,
 }
 
 /// Open a trip for sale
@@ -68,17 +69,18 @@ struct OpenedTrip {
     security(("api_key" = ["manage"])), responses((status = 201, body = Data<OpenedTrip>)))]
 async fn open_trip(
     State(app): State<App>,
-    Reader(api_key): Reader,
+    Manager(api_key): Manager,
     key: IdempotencyKey,
     Json(body): Json<OpenTripRequest>,
-) -> Result<Created<OpenedTrip>> {
-    api_key.require(Scope::Manage)?;
+) -> Result<Outcome<OpenedTrip>> {
     let trip = body.trip_id.parse()?;
     let mut open = OpenTrip::new(&trip, &body.layout.parse().await?)
         .title(validate::line("title", &body.title, 0..=256)?)
         .stops(body.stops.iter().map(Stop::to_wire).collect::<Result<_>>()?)
         .rules(body.rules.into());
     open.id = Some(key.command_id(&api_key.id).unwrap_or_else(new_command_id));
-    let opened = app.cluster.call(&trip, |client| client.open_trip(open)).await?;
-    Ok(Created(OpenedTrip { trip_id: body.trip_id, places: opened.places, legs: opened.legs }))
+    let opened = app.cluster.call(&trip, |client| client.send(open)).await?;
+    let (places, legs, replayed) = (opened.value.places, opened.value.legs, opened.replayed);
+    Ok(Outcome::new(replayed, OpenedTrip { trip_id: body.trip_id, places, legs, replayed })
+        .created())
 }

@@ -1,16 +1,17 @@
-//! Routes that read trips, seats and holds.
+//! Routes that read trips and seats.
 
 use axum::extract::State;
 use axum::http::HeaderMap;
-use axum::response::Response;
-use client_sdk::pb;
+use axum::response::{IntoResponse as _, Response};
+use client_sdk::{TripView, pb};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::cache::{Audience, Detail, ReadQuery};
-use super::feed::{self, Cursor};
-use super::views::{Change, Stops, Trip, id_text, non_empty};
+use super::changes::Change;
+use super::views::{Stops, Trip, id_text, non_empty};
+use super::watch::{self, Cursor};
 use crate::app::App;
 use crate::auth::Reader;
 use crate::error::{Result, enum_word};
@@ -25,7 +26,6 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(get_trip_seats))
         .routes(routes!(watch_trip))
         .routes(routes!(explain_seat))
-        .routes(routes!(get_hold))
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -59,32 +59,57 @@ async fn list_trips(
     Ok(Vec::from_iter(trips.into_iter().map(summary)).into())
 }
 
+#[derive(Deserialize, IntoParams)]
+struct AsOf {
+    /// Shows the trip as it was at this time, without its channels.
+    #[param(inline)]
+    as_of: Option<Time>,
+}
+
+async fn read_trip(
+    app: &App,
+    trip: &str,
+    query: ReadQuery,
+    AsOf { as_of }: AsOf,
+    detail: Detail,
+    headers: &HeaderMap,
+) -> Result<Response> {
+    let trip = trip.parse()?;
+    if as_of.is_none() {
+        return Ok(app.trips.get(&trip, query, detail, Audience::Gateway).await?.respond(headers));
+    }
+    let view = TripView { seats: detail == Detail::Seats, legs: query.legs()?, stale: false };
+    let at = client_sdk::ids::Timestamp::from_unix_ms(Time::to_wire(as_of));
+    let read = app.cluster.call(&trip, |client| client.trip_as_of(&trip, view, at)).await?;
+    Ok(Data::from(Trip::from(&read)).into_response())
+}
+
 /// Read a trip's stops, rules and totals
 #[utoipa::path(get, path = "/api/v1/trips/{trip}", security(("api_key" = ["read"])),
-    params(ReadQuery), responses((status = 200, body = Data<Trip>), (status = 304)))]
+    params(ReadQuery, AsOf), responses((status = 200, body = Data<Trip>), (status = 304)))]
 async fn get_trip(
     State(app): State<App>,
     _: Reader,
     Path(trip): Path<String>,
     Query(query): Query<ReadQuery>,
+    Query(as_of): Query<AsOf>,
     headers: HeaderMap,
 ) -> Result<Response> {
-    let read = app.trips.get(&trip.parse()?, query, Detail::Totals, Audience::Gateway).await?;
-    Ok(read.respond(&headers))
+    read_trip(&app, &trip, query, as_of, Detail::Totals, &headers).await
 }
 
 /// Read a trip's seat map
 #[utoipa::path(get, path = "/api/v1/trips/{trip}/seats", security(("api_key" = ["read"])),
-    params(ReadQuery), responses((status = 200, body = Data<Trip>), (status = 304)))]
+    params(ReadQuery, AsOf), responses((status = 200, body = Data<Trip>), (status = 304)))]
 async fn get_trip_seats(
     State(app): State<App>,
     _: Reader,
     Path(trip): Path<String>,
     Query(query): Query<ReadQuery>,
+    Query(as_of): Query<AsOf>,
     headers: HeaderMap,
 ) -> Result<Response> {
-    let read = app.trips.get(&trip.parse()?, query, Detail::Seats, Audience::Gateway).await?;
-    Ok(read.respond(&headers))
+    read_trip(&app, &trip, query, as_of, Detail::Seats, &headers).await
 }
 
 /// Stream a trip's changes
@@ -97,7 +122,7 @@ async fn watch_trip(
     Query(cursor): Query<Cursor>,
     headers: HeaderMap,
 ) -> Result<Response> {
-    feed::stream(app, &trip.parse()?, cursor.or_header(&headers)?, Some(key)).await
+    watch::stream(app, &trip.parse()?, cursor.or_header(&headers)?, Some(key)).await
 }
 
 #[derive(Serialize, ToSchema)]
@@ -148,47 +173,5 @@ async fn explain_seat(
         changes_from_version: found.story_from_version,
         seat: found.seat,
         zone: found.zone,
-    }))
-}
-
-#[derive(Serialize, ToSchema)]
-struct Hold {
-    hold_id: String,
-    reference: Option<String>,
-    buyer_id: Option<String>,
-    /// `held`, `paying`, `confirmed`, `released`, `expired` or `cancelled`.
-    state: String,
-    seats: Vec<String>,
-    zone: Option<String>,
-    quantity: u32,
-    #[serde(flatten)]
-    stops: Stops,
-    fence: u64,
-    expires_at: Option<Time>,
-}
-
-/// Read a hold or booking
-#[utoipa::path(get, path = "/api/v1/trips/{trip}/holds/{hold}", security(("api_key" = ["read"])),
-    responses((status = 200, body = Data<Hold>)))]
-async fn get_hold(
-    State(app): State<App>,
-    _: Reader,
-    Path((trip, hold)): Path<(String, String)>,
-) -> Result<Data<Hold>> {
-    use pb::HoldState::{Expired, Held, Paying};
-    let (trip, id) = (trip.parse()?, hold.parse()?);
-    let hold = app.cluster.call(&trip, |client| client.get_hold(&trip, id)).await?;
-    let expires = matches!(hold.state(), Held | Paying | Expired);
-    Ok(Data::from(Hold {
-        hold_id: id.to_string(),
-        buyer_id: non_empty(&hold.buyer_id),
-        reference: non_empty(&hold.reference),
-        state: enum_word(hold.state().as_str_name()),
-        zone: non_empty(&hold.zone),
-        quantity: hold.quantity.max(hold.seats.len() as u32),
-        seats: hold.seats,
-        stops: hold.legs.into(),
-        fence: hold.fence,
-        expires_at: Time::from_wire(hold.expires_at_ms).filter(|_| expires),
     }))
 }

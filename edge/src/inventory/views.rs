@@ -1,4 +1,4 @@
-//! Trips and their changes as JSON.
+//! Trips and holds as JSON.
 
 use client_sdk::ids::HoldId;
 use client_sdk::layout::Attribute;
@@ -26,6 +26,10 @@ pub(crate) struct Trip {
     version: u64,
     frozen: bool,
     closed: bool,
+    cancelled: bool,
+    /// Changes when the id is opened again, which restarts the versions.
+    incarnation: u64,
+    channels: Vec<Channel>,
     stops: Vec<Stop>,
     rules: Rules,
     totals: Totals,
@@ -47,6 +51,9 @@ impl From<&pb::GetTripResponse> for Trip {
             version: trip.version,
             frozen: trip.frozen,
             closed: trip.closed,
+            cancelled: trip.cancelled,
+            incarnation: trip.incarnation,
+            channels: trip.channels.iter().map(Channel::from).collect(),
             stops: trip.stops.iter().map(Stop::from).collect(),
             rules: trip.rules.unwrap_or_default().into(),
             totals: trip.totals.into(),
@@ -110,6 +117,30 @@ impl LatePolicy {
     }
 }
 
+#[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Entitlement {
+    Accessible,
+    Companion,
+    WomenOnly,
+}
+
+impl Entitlement {
+    pub(super) fn to_wire(all: &[Self]) -> u32 {
+        let attributes = all.iter().map(|one| match one {
+            Self::Accessible => Attribute::Accessible,
+            Self::Companion => Attribute::Companion,
+            Self::WomenOnly => Attribute::WomenOnly,
+        });
+        attribute_bits(attributes.collect())
+    }
+
+    fn from_wire(bits: u32) -> Vec<Self> {
+        let all = [Self::Accessible, Self::Companion, Self::WomenOnly];
+        all.into_iter().filter(|&one| Self::to_wire(&[one]) & bits != 0).collect()
+    }
+}
+
 /// Sale rules. Zero selects the cluster's default.
 #[derive(Default, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -124,6 +155,15 @@ pub(super) struct Rules {
     max_payment_window_ms: u64,
     hold_cap_ms: u64,
     late: Option<LatePolicy>,
+    /// Refuses a hold once its boarding stop has been left.
+    close_at_departure: bool,
+    /// Added to the departure time; negative closes earlier.
+    close_offset_ms: i64,
+    /// A hold of such a seat must state the entitlement.
+    entitlements: Vec<Entitlement>,
+    companion_needs_accessible: bool,
+    /// Archives the trip this long after its last stop.
+    archive_after_ms: u64,
 }
 
 impl From<pb::SaleRules> for Rules {
@@ -140,6 +180,11 @@ impl From<pb::SaleRules> for Rules {
             max_payment_window_ms: rules.max_payment_window_ms,
             hold_cap_ms: rules.hold_cap_ms,
             late: Some(if reacquire { LatePolicy::Reacquire } else { LatePolicy::Refuse }),
+            entitlements: Entitlement::from_wire(rules.entitlements),
+            close_at_departure: rules.close_at_departure,
+            close_offset_ms: rules.close_offset_ms,
+            companion_needs_accessible: rules.companion_needs_accessible,
+            archive_after_ms: rules.archive_after_ms,
         }
     }
 }
@@ -157,6 +202,11 @@ impl From<Rules> for pb::SaleRules {
             max_payment_window_ms: rules.max_payment_window_ms,
             hold_cap_ms: rules.hold_cap_ms,
             late: LatePolicy::to_wire(rules.late),
+            entitlements: Entitlement::to_wire(&rules.entitlements),
+            close_at_departure: rules.close_at_departure,
+            close_offset_ms: rules.close_offset_ms,
+            companion_needs_accessible: rules.companion_needs_accessible,
+            archive_after_ms: rules.archive_after_ms,
         }
     }
 }
@@ -195,6 +245,8 @@ struct Seat {
     row: Option<u32>,
     /// Position in the row, counting aisles.
     place: u32,
+    /// Lower ranks are chosen first.
+    rank: Option<u32>,
     attributes: Vec<&'static str>,
 }
 
@@ -209,6 +261,7 @@ impl From<&pb::SeatInfo> for Seat {
             deck: seat.deck,
             row: seat.row,
             place: seat.place,
+            rank: (seat.rank > 0).then_some(seat.rank),
             attributes: Attribute::ALL.into_iter().filter(has).map(Attribute::name).collect(),
         }
     }
@@ -227,37 +280,72 @@ impl From<Option<pb::Legs>> for Stops {
 }
 
 #[derive(Serialize, ToSchema)]
-pub(super) struct Change {
-    version: u64,
-    kind: String,
-    at: Option<Time>,
+struct Channel {
+    name: String,
     seats: Vec<String>,
     zone: Option<String>,
-    quantity: u32,
-    #[serde(flatten)]
-    stops: Stops,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    hold_id: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    buyer_id: Option<String>,
+    quota: u32,
+    release_at: Option<Time>,
+    /// Places held or booked through the channel on the fullest leg.
+    used: u32,
 }
 
-impl Change {
-    pub(super) fn new(change: &pb::Change, seats: Vec<String>) -> Self {
+impl From<&pb::Channel> for Channel {
+    fn from(channel: &pb::Channel) -> Self {
         Self {
-            version: change.version,
-            kind: enum_word(change.kind().as_str_name()),
-            at: Time::from_wire(change.at_ms),
-            quantity: change.quantity.max(seats.len() as u32),
-            seats,
-            zone: non_empty(&change.zone),
-            stops: change.legs.into(),
-            hold_id: id_text(&change.hold_id),
-            buyer_id: non_empty(&change.buyer_id),
+            name: channel.name.clone(),
+            seats: channel.seats.clone(),
+            zone: non_empty(&channel.zone),
+            quota: channel.quota,
+            release_at: Time::from_wire(channel.release_at_ms),
+            used: channel.used,
         }
     }
+}
 
-    pub(super) fn anonymized(self) -> Self {
-        Self { hold_id: None, buyer_id: None, ..self }
+#[derive(Serialize, ToSchema)]
+pub(super) struct Hold {
+    trip_id: String,
+    pub(super) hold_id: String,
+    pub(super) reference: Option<String>,
+    pub(super) buyer_id: Option<String>,
+    pub(super) channel: Option<String>,
+    entitlements: Vec<Entitlement>,
+    /// `held`, `paying`, `confirmed`, `released`, `expired` or `cancelled`; `blocked` for a block.
+    state: String,
+    pub(super) seats: Vec<String>,
+    pub(super) zone: Option<String>,
+    pub(super) quantity: u32,
+    #[serde(flatten)]
+    stops: Stops,
+    fence: u64,
+    granted_at: Option<Time>,
+    expires_at: Option<Time>,
+}
+
+impl From<pb::GetHoldResponse> for Hold {
+    fn from(hold: pb::GetHoldResponse) -> Self {
+        use pb::HoldState::{Expired, Held, Paying};
+        let expires = matches!(hold.state(), Held | Paying | Expired);
+        Self {
+            state: state_word(hold.state()).unwrap_or_else(|| "blocked".into()),
+            trip_id: hold.trip_id,
+            hold_id: id_text(&hold.hold_id).unwrap_or_default(),
+            buyer_id: non_empty(&hold.buyer_id),
+            reference: non_empty(&hold.reference),
+            channel: non_empty(&hold.channel),
+            entitlements: Entitlement::from_wire(hold.entitlements),
+            zone: non_empty(&hold.zone),
+            quantity: hold.quantity.max(hold.seats.len() as u32),
+            seats: hold.seats,
+            stops: hold.legs.into(),
+            fence: hold.fence,
+            granted_at: Time::from_wire(hold.granted_at_ms),
+            expires_at: Time::from_wire(hold.expires_at_ms).filter(|_| expires),
+        }
     }
+}
+
+pub(super) fn state_word(state: pb::HoldState) -> Option<String> {
+    (state != pb::HoldState::Unspecified).then(|| enum_word(state.as_str_name()))
 }

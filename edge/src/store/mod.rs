@@ -26,8 +26,11 @@ use crate::error::{Error, Result};
 pub(crate) type Transaction = sqlx::Transaction<'static, sqlx::Any>;
 
 /// Applied in order. A released migration is never edited.
-const MIGRATIONS: [(&str, &str); 1] =
-    [("initial", include_str!("../../migrations/0001_initial.sql"))];
+const MIGRATIONS: [(&str, &str); 3] = [
+    ("initial", include_str!("../../migrations/0001_initial.sql")),
+    ("trip changes", include_str!("../../migrations/0002_trip_changes.sql")),
+    ("dead letters", include_str!("../../migrations/0003_dead_letters.sql")),
+];
 
 /// `synchronous = FULL` makes commits survive a power cut in WAL mode.
 const SQLITE_SETUP: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;

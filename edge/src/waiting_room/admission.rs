@@ -7,6 +7,7 @@ use super::queue::QueueStatus;
 use crate::app::App;
 use crate::catalog::shows::Show;
 use crate::error::Result;
+use crate::inventory::general_sale;
 use crate::store::{row, sql};
 use crate::time::Time;
 
@@ -108,7 +109,7 @@ async fn stock(app: &App, show: &Show) -> Result<(QueueStatus, u32)> {
 
 async fn read(app: &App, show: &Show, legs: Option<Legs>) -> Result<pb::GetTripResponse> {
     let view = TripView { legs, ..TripView::default() };
-    app.cluster.call(&show.trip_id, |client| client.trip(&show.trip_id, view)).await
+    general_sale::read(&app.cluster, &show.trip_id, view).await
 }
 
 #[cfg(test)]

@@ -125,3 +125,13 @@ test("the map catches up after its stream could not connect", async (t) => {
   await buyer.seat("1A", { disabled: true }).waitFor();
   await buyer.assertSees(/^Live$/);
 });
+
+test("an open page follows a vehicle swap", async (t) => {
+  const show = await shop.newShow();
+  const buyer = await visit(t, `/shows/${show.id}`);
+  await buyer.seat("1A").click();
+  const layout = { name: "Van", zones: [{ name: "Van" }], rows: [{ row: 70, pattern: "AB" }] };
+  await shop.api(`/trips/${show.trip_id}/update`, { layout });
+  await buyer.seat("70A, Van").waitFor();
+  await buyer.assertSees("No longer available: 1A.");
+});

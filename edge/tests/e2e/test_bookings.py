@@ -107,3 +107,12 @@ def test_configured_hold_times_are_clamped_to_the_trip(new_shop):
     assert from_now(minutes=4) < order.booking["expires_at"] < from_now(minutes=6)
     extended = order.begin().await_booking("paying")
     assert from_now(minutes=14) < extended["expires_at"] < from_now(minutes=16)
+
+
+def test_canonically_equal_names_are_one_name(sqlite_shop):
+    zones = [{"name": "First"}, {"name": "Caf\u00e9", "capacity": 5}]
+    rows = [{"row": "\u00c9", "pattern": "AB", "zone": "First"}]
+    show = sqlite_shop.show(layout={"name": "Hall", "zones": zones, "rows": rows})
+    order = Order(sqlite_shop, show, seat="E\u0301A").buy()
+    ok(order.user.reserve(show, zone="Cafe\u0301", quantity=1), 201)
+    sqlite_shop.inventory(show).hold(zone="Cafe\u0301", quantity=1)

@@ -22,7 +22,8 @@ def replayed(response):
 
 def test_inventory_key_is_scoped_to_api_key_and_trip(sqlite_shop, trip):
     first = trip.keyed("k").hold("1A")
-    assert trip.keyed("k").hold("1A") == first
+    assert (first["replayed"], first["state"]) == (False, "held")
+    assert replayed(trip.keyed("k").post("holds", seats=["1A"])) == first | {"replayed": True}
     mismatch(trip.keyed("k").post("holds", seats=["1B"]))
     sqlite_shop.trip().keyed("k").hold("1B")
     Trip(sqlite_shop.public.bearer(sqlite_shop.api_key("book")), trip.id).keyed("k").hold("1C")
@@ -40,6 +41,43 @@ def test_repeated_inventory_commands_apply_once(trip):
         ok(trip.gateway.keyed("open").post("trips", trip_id=other, layout=LAYOUT), 201)
     mismatch(trip.keyed("cancel").command(hold, "cancel", quantity=2))
     assert {"sold": 3, "blocked": 1, "held": 2}.items() <= trip.totals().items()
+
+
+@pytest.mark.parametrize(
+    "places", [{"seats": ["1A", "1B"]}, {"quantity": 2}, {"zone": "Floor", "quantity": 2}], ids=str
+)
+def test_replayed_hold_reports_what_became_of_it(trip, places):
+    retry = partial(trip.keyed().post, "holds", **places)
+    hold = ok(retry(), 201)
+    ok(trip.command(hold, "confirm"))
+    assert replayed(retry())["state"] == "confirmed"
+    part = {"seats": hold["seats"][:1]} if hold["seats"] else {"quantity": 1}
+    cancel = partial(trip.keyed().command, hold, "cancel", **part)
+    ok(cancel())
+    status = {"replayed": True, "superseded": True, "state": "confirmed"}
+    assert refused(retry(), 409, "SUPERSEDED") == hold | status
+    ok(trip.command(hold, "cancel"))
+    refused(retry(), 410, "BOOKING_CANCELLED")
+    assert (status | {"state": "cancelled", "left": 1}).items() <= ok(cancel()).items()
+
+
+def test_no_replay_promises_places_that_are_gone(trip):
+    hold = trip.keyed("k").hold("1A")
+    retries = [
+        partial(trip.keyed("k").post, "holds", seats=["1A"]),
+        partial(trip.keyed().command, hold, "extend"),
+        partial(trip.keyed().command, hold, "swap", give=["1A"], take=["1B"]),
+        partial(trip.keyed().command, hold, "begin-payment"),
+    ]
+    assert all(retry().is_success for retry in retries)
+    assert [ok(trip.command(hold, "release"))["replayed"] for _ in range(2)] == [False, True]
+    for retry in retries:
+        assert refused(retry(), 410, "HOLD_RELEASED")["state"] == "released"
+    block = partial(trip.keyed().post, "blocks", seats=["2A"])
+    ok(trip.post(f"blocks/{ok(block(), 201)['block_id']}/unblock"))
+    refused(block(), 409, "SUPERSEDED")
+    short = partial(trip.keyed().post, "holds", seats=["3A"], ttl_ms=1000)
+    refused(until(short, lambda response: response.is_error), 410, "RESERVATION_EXPIRED")
 
 
 def test_reserve_key_is_scoped_to_the_user(shop):

@@ -69,6 +69,12 @@ def test_best_seats_follow_attributes(trip, wish, columns):
     assert seat[-1] in columns
 
 
+def test_best_seats_follow_ranks(sqlite_shop):
+    trip = sqlite_shop.trip(layout=LAYOUT | {"ranks": {"1": ["5C"]}})
+    assert {s["name"]: s["rank"] for s in ok(trip.get("seats"))["seats"] if s["rank"]} == {"5C": 1}
+    assert trip.hold(quantity=1, zone="Standard")["seats"] == ["5C"]
+
+
 def test_adjacent_seats(trip):
     first, second = trip.hold(quantity=2, zone="Standard", adjacent=True)["seats"]
     assert first[0] == second[0]
@@ -207,7 +213,7 @@ def test_layout_as_text(sqlite_shop):
     assert seat_map["totals"]["capacity"] == CAPACITY
     assert [stop["name"] for stop in seat_map["stops"]] == ["Central", "Riverside", "Coast"]
     assert [zone["general_admission"] for zone in seat_map["zones"]] == [False, False, True]
-    position = {"name": "1D", "zone": "Standard", "deck": 0, "row": 0, "place": 4}
+    position = {"name": "1D", "zone": "Standard", "deck": 0, "row": 0, "place": 4, "rank": None}
     assert seat_map["seats"][3] == position | {"state": "free", "attributes": ["window"]}
 
 

@@ -4,7 +4,7 @@ from functools import partial
 
 from harness.client import ok, refused
 from harness.order import Order
-from harness.waiting import concurrently, until, until_equal
+from harness.waiting import concurrently, from_now, until, until_equal
 
 REJECTIONS = "circuit_breaker_rejections_total"
 
@@ -44,6 +44,22 @@ def test_checkout_finishes_after_a_cluster_outage(new_shop, run_cluster):
         paid.assert_booked()
         cancelled.assert_refunded()
         assert shop.public.get("/readyz").is_success
+
+
+def test_reservations_outlive_their_first_deadline_after_an_outage(new_shop, run_cluster):
+    with run_cluster() as cluster:
+        shop = new_shop(cluster=cluster)
+        show, users = shop.show(rules={"default_hold_ttl_ms": 8000}), [shop.user(), shop.user()]
+        listed = Order(shop, show, users[0])
+        read, retried, paid = (Order(shop, show, users[1], seat) for seat in ("2A", "2B", "2C"))
+        cluster.stop()
+        until(lambda: from_now(seconds=-1) > paid.booking["expires_at"])
+        cluster.start()
+        booking = read.await_booking("reserved")
+        assert booking["expires_at"] > read.booking["expires_at"]
+        assert len(ok(listed.user.get("bookings/pending"))) == 1
+        assert ok(retried.reserve(), 201)["status"] == "reserved"
+        paid.buy().assert_booked()
 
 
 def test_holds_and_streams_continue_after_a_node_crash(new_shop, run_cluster):

@@ -1,23 +1,27 @@
 """Checks on every route of /openapi.json: the access matrix and malformed bodies."""
 
 import json
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 
 import pytest
 import schemathesis
 
 from harness.client import invalid, ok, refused
 from harness.order import await_idle
+from harness.receivers import WebhookReceiver
 from harness.routes import OWNER, PUBLIC, RULES, UNAUTHENTICATED, USERS, Resources, operations
 
 # Background tasks write to these tables at any time.
-VOLATILE = {"schedules", "queues", "queue_entries"}
+VOLATILE = {"schedules", "queues", "queue_entries", "catalog_offsets"}
 
 
 @pytest.fixture(scope="module")
 def shop(run_shop):
-    with run_shop(payments={"provider": "sandbox"}, http={"max_body_bytes": 10_000}) as shop:
-        yield shop
+    settings = {"payments": {"provider": "sandbox"}, "http": {"max_body_bytes": 10_000}}
+    with closing(WebhookReceiver()) as receiver:
+        sinks = {"crm": {"webhook": receiver.settings, "kinds": ["deleted"]}}
+        with run_shop(**settings, sinks=sinks, webhook_origins=[receiver.url]) as shop:
+            yield shop
 
 
 @pytest.fixture(scope="module")
@@ -54,6 +58,8 @@ def unchanged(resources):
         await_idle(resources.shop)
         seat_map = ok(resources.inventory.get("seats"))
         tables = resources.shop.db.dump()
+        for show in tables["shows"]:
+            del show["revision"]
         return {name: tables[name] for name in tables.keys() - VOLATILE}, seat_map
 
     before = state()

@@ -19,7 +19,8 @@ CHECKS = [
 ]
 # Streams never end, and logging out would leave the remaining requests unauthenticated.
 EXCLUDED = "/(changes|logout)$"
-INVENTORY = "^/api/v1/trips"
+HOLDS = "^/api/v1/(holds|trips/.+/(holds|blocks|batch))"
+INVENTORY = [HOLDS, f"^(?!{HOLDS})/api/v1/trips", "^/api/v1/feed"]
 CATALOG = "^/api/v1/(events|shows)"
 
 
@@ -28,6 +29,7 @@ def existing_ids(shop):
     real = Resources(shop, shop.admin, shop.admin)
     by_prefix = {
         "trips": {name: getattr(real, name)() for name in ("trip", "seat", "hold", "block")},
+        "feed": {"shard": real.shard(), "group": real.group()},
         "events": {"slug": real.slug()},
         "shows": {"id": real.show()},
         "bookings": {"id": real.booking()},
@@ -41,19 +43,24 @@ def existing_ids(shop):
         }
         for prefix, values in by_prefix.items()
     ]
+    # Requests that end a trip get one of their own.
+    ending = "^/api/v1/trips/[^/]+/(cancel|archive)$"
+    operations.insert(
+        0, {"include-path-regex": ending, "parameters": {"path.trip": shop.trip().id}}
+    )
     fields = {"body.show_id": real.show(), "body.booking_id": real.booking()}
-    return {"operations": operations, "parameters": fields}
+    return {"operations": operations, "parameters": fields | {"query.wait_ms": 0}}
 
 
 @pytest.mark.parametrize(
     "paths",
-    [INVENTORY, CATALOG, f"^(?!{INVENTORY}|{CATALOG})"],
-    ids=["inventory", "catalog", "other"],
+    [*INVENTORY, CATALOG, f"^(?!{'|'.join(INVENTORY)}|{CATALOG})"],
+    ids=["holds", "trips", "feed", "catalog", "other"],
 )
 def test_schemathesis(new_shop, tmp_path, paths):
     # PostgreSQL is the stricter database about types and text.
     shop = new_shop("postgres", payments={"provider": "sandbox"})
-    caller, probe = (shop.gateway, "trips") if paths == INVENTORY else (shop.admin, "admin/users")
+    caller, probe = (shop.gateway, "trips") if paths in INVENTORY else (shop.admin, "admin/users")
     config = {"headers": caller.headers} | existing_ids(shop)
     (tmp_path / "schemathesis.toml").write_text(tomli_w.dumps(config))
     options = {

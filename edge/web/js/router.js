@@ -37,6 +37,10 @@ export async function renderRoute(routes) {
   if (!signal.aborted) display(content);
 }
 
+export function reloadPage() {
+  dispatchEvent(new HashChangeEvent("hashchange"));
+}
+
 /** @param {HTMLElement} content */
 export function display(content) {
   fill(byId("page"), content);

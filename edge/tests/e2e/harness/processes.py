@@ -57,6 +57,8 @@ def seatgrid(*args, status=0, stdin="", env=None):
 
 
 class Server:
+    program = BINARY
+
     def __init__(self, log):
         self.log = log
         self.process = None
@@ -64,7 +66,7 @@ class Server:
     def spawn(self, *args, env=None):
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
-                [BINARY, *map(str, args)],
+                [self.program, *map(str, args)],
                 env=ENVIRONMENT | (env or {}),
                 cwd=self.log.parent,
                 stdin=subprocess.DEVNULL,
@@ -97,6 +99,17 @@ class Cluster(Server):
     def start(self, flags=("--no-edge", "--no-samples")):
         size = "--nodes", 1, "--shards", 2, "--reserve-mib", 1
         self.spawn("dev", "--dir", self.directory, "--port", self.port, *size, *flags)
+        self._await_ready()
+
+    def restart_with(self, **sections):
+        """Runs the node without `seatgrid dev`, which has no flags for most settings."""
+        self.stop()
+        config = self.directory / "changed.toml"
+        config.write_text((self.directory / "cluster.toml").read_text() + tomli_w.dumps(sections))
+        self.spawn("node", "--config", config, "--id", 1, "--data-dir", self.directory / "node-1")
+        self._await_ready()
+
+    def _await_ready(self):
         self.await_port(self.port)
         until(lambda: self._run("trip", "list", status=None).returncode == 0)
 

@@ -1,8 +1,10 @@
-"""Local peers of the edge: SMTP, a Twilio-style API and an OIDC issuer."""
+"""Local peers of the edge: SMTP, a Twilio-style API, a webhook receiver and an OIDC issuer."""
 
+import base64
 import email
 import email.policy
 import json
+import secrets
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -56,6 +58,8 @@ class _Handler(BaseHTTPRequestHandler):
         self.send_response(status)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
+        for name, value in self.server.headers.items():
+            self.send_header(name, value)
         self.end_headers()
         self.wfile.write(body)
 
@@ -64,8 +68,11 @@ class _Handler(BaseHTTPRequestHandler):
 
 
 class _JsonServer(ThreadingHTTPServer):
+    request_queue_size = 64
+
     def __init__(self):
         super().__init__(("127.0.0.1", 0), _Handler)
+        self.headers = {}
         self.url = f"http://127.0.0.1:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
@@ -91,6 +98,26 @@ class SmsGateway(_JsonServer):
 
     def to(self, phone):
         return [message for message in self.received if message["To"] == phone]
+
+
+def webhook_secret():
+    return f"whsec_{base64.b64encode(secrets.token_bytes(32)).decode()}"
+
+
+class WebhookReceiver(_JsonServer):
+    def __init__(self):
+        super().__init__()
+        self.requests, self.accepted = [], []
+        self.status = lambda _change: 200
+        self.settings = {"url": f"{self.url}/hook", "secrets": [webhook_secret(), webhook_secret()]}
+
+    def respond(self, request):
+        body = request.rfile.read(int(request.headers["Content-Length"])).decode()
+        status = self.status(json.loads(body)["data"])
+        if status == 200:
+            self.accepted.append(body)
+        self.requests.append((body, dict(request.headers)))
+        return status, {}
 
 
 class Issuer(_JsonServer):

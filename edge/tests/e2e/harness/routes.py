@@ -45,12 +45,32 @@ class Resources:
         return self.inventory.hold("1B")["hold_id"]
 
     def confirmed_hold(self):
-        hold = self.inventory.hold("1C")
-        ok(self.inventory.command(hold, "confirm"))
-        return hold["hold_id"]
+        return self.inventory.book("1C")["hold_id"]
+
+    def channel(self):
+        ok(self.inventory.set_channel("box", seats=["3A"]))
+        return "box"
+
+    @cached_property
+    def claim(self):
+        return ok(
+            self.shop.gateway.post(f"feed/shards/0/groups/{unique('group')}/claim", consumer="a")
+        )
+
+    def group(self):
+        return self.claim["name"]
+
+    def epoch(self):
+        return self.claim["epoch"]
 
     def block(self):
         return ok(self.inventory.post("blocks", seats=["1D"], reason="crew"), 201)["block_id"]
+
+    def shard(self):
+        return "0"
+
+    def sink(self):
+        return ok(self.shop.admin.get("admin/sinks"))[0]["name"]
 
     def slug(self):
         return self.shop.organizer.event()["slug"]
@@ -100,6 +120,8 @@ class Resources:
 
     def fill(self, value):
         """Replaces each `{name}` in a text with the result of the method `name`."""
+        if callable(value):
+            return value(self)
         if not isinstance(value, str):
             return value
         return re.sub(r"{(\w+)}", lambda match: getattr(self, match[1])(), value)
@@ -138,6 +160,7 @@ def operations(shop):
 
 
 SEATS = {"seats": ["2A"]}
+COMMIT = {"consumer": "a", "epoch": Resources.epoch, "offset": 0}
 ACCOUNT = {"email": "{new_email}", "password": PASSWORD, "full_name": "Test Buyer"}
 RULES = [
     Rule("GET /healthz", PUBLIC),
@@ -162,6 +185,24 @@ RULES = [
     Rule("POST trips/{trip}/blocks/{block}/unblock", MANAGE),
     Rule("POST trips/{trip}/sale", MANAGE, {"action": "freeze"}),
     Rule("POST trips/{trip}/batch", BOOK, {"commands": [{"command": "hold", "body": SEATS}]}),
+    Rule("POST trips/{trip}/update", MANAGE, {"title": "Renamed"}),
+    Rule("POST trips/{trip}/update/preview", MANAGE, {"layout": LAYOUT}),
+    Rule("POST trips/{trip}/cancel", MANAGE),
+    Rule("POST trips/{trip}/archive", MANAGE, {"force": True}),
+    Rule("DELETE trips/{trip}", MANAGE),
+    Rule("PUT trips/{trip}/channels/{new_name}", MANAGE, SEATS),
+    Rule("DELETE trips/{trip}/channels/{channel}", MANAGE),
+    Rule("POST trips/{trip}/holds/{confirmed_hold}/transfer", BOOK, {"buyer_id": "buyer-2"}),
+    Rule("GET trips/{trip}/holds", READ),
+    Rule("GET trips/{trip}/manifest", READ),
+    Rule("GET trips/{trip}/manifest.csv", READ),
+    Rule("GET holds", READ),
+    Rule("GET feed", READ),
+    Rule("GET feed/shards/{shard}", READ),
+    Rule("POST feed/shards/{shard}/groups/{new_name}/claim", BOOK, {"consumer": "a"}),
+    Rule("POST feed/shards/{shard}/groups/{group}/commit", BOOK, COMMIT),
+    Rule("POST feed/shards/{shard}/groups/{group}/reset", MANAGE, {"to": "end"}),
+    Rule("DELETE feed/shards/{shard}/groups/{group}", MANAGE),
     Rule("POST auth/register", PUBLIC, ACCOUNT),
     Rule("POST auth/login", PUBLIC, {"email": "{email}", "password": PASSWORD}),
     Rule("POST auth/refresh", PUBLIC, {"refresh_token": "{refresh_token}"}),
@@ -209,4 +250,8 @@ RULES = [
     Rule("DELETE admin/api-keys/{key}", ADMIN),
     Rule("POST admin/signing-keys/rotate", ADMIN),
     Rule("GET admin/deliveries", ADMIN),
+    Rule("GET admin/sinks", ADMIN),
+    Rule("GET admin/sinks/{sink}/dead-letters", ADMIN),
+    Rule("DELETE admin/sinks/{sink}/dead-letters/{new_name}", ADMIN),
+    Rule("POST admin/sinks/{sink}/redeliver", ADMIN),
 ]

@@ -22,6 +22,16 @@ LAYOUT = {
     ],
 }
 CAPACITY = 44
+ACCESSIBLE = LAYOUT | {"marks": {"accessible": ["2A"]}}
+# Other seat names, zones in another order, and no first class.
+REPLACEMENT = {
+    "name": "Replacement",
+    "zones": [{"name": "Floor", "capacity": 5}, {"name": "Panorama"}, {"name": "Standard"}],
+    "rows": [
+        {"from": 21, "to": 24, "pattern": "AB_C", "zone": "Standard"},
+        {"row": 30, "pattern": "AB", "zone": "Panorama"},
+    ],
+}
 PRICES = [{"amount": 1000, "per_leg": 250}, {"zone": "First", "amount": 3000, "per_leg": 500}]
 SHORT_HOLDS = {"default_hold_ttl_ms": 3000, "max_payment_window_ms": 1000}
 
@@ -97,6 +107,20 @@ class Trip:
 
     def command(self, hold, name, **body):
         return self.post(f"holds/{hold['hold_id']}/{name}", **body)
+
+    def book(self, *seats, **fields):
+        hold = self.hold(*seats, **fields)
+        ok(self.command(hold, "confirm"))
+        return hold
+
+    def lookup(self, hold):
+        return ok(self.get(f"holds/{hold['hold_id']}"))
+
+    def set_channel(self, name, **fields):
+        return self.gateway.put(f"{self.path}/channels/{name}", **fields)
+
+    def delete(self, **query):
+        return self.gateway.delete(self.path, params=query)
 
     def taken(self, **query):
         seats = ok(self.get("seats", **query))["seats"]

@@ -20,6 +20,7 @@ export class ApiError extends Error {
     super(message);
     this.code = code;
     this.field = details?.field;
+    this.status = response?.status ?? 0;
     this.outcomeUnknown = !response || response.status >= 500;
     this.retryAfterMs = 1000 * (Number(response?.headers.get("Retry-After")) || 1);
   }

@@ -49,6 +49,7 @@
  * @property {number} version
  * @property {boolean} frozen
  * @property {boolean} closed
+ * @property {Stop[]} stops
  * @property {Rules} rules
  * @property {{free: number}} totals
  * @property {Zone[]} zones

@@ -14,6 +14,7 @@ const ZONE_COLORS = 6;
 
 export class Availability extends Observable {
   #requestedLegs;
+  #definition;
 
   /** @param {Show} show @param {Legs} legs */
   static async load(show, legs) {
@@ -27,6 +28,7 @@ export class Availability extends Observable {
     super();
     this.show = show;
     this.legs = this.#requestedLegs = legs;
+    this.#definition = definition({ ...map, stops: show.stops });
     this.map = map;
     this.seats = seatsByName(map);
     this.prices = prices;
@@ -42,11 +44,16 @@ export class Availability extends Observable {
     this.#setMap(map);
   }
 
-  /** @param {number} minVersion */
+  /**
+   * @param {number} minVersion
+   * @returns {Promise<boolean>} False if the trip now has other stops or another layout.
+   */
   async refresh(minVersion) {
     const { legs } = this;
     const map = await fetchMap(this.show, legs, minVersion);
+    if (definition(map) !== this.#definition) return false;
     if (legs === this.legs && map.version > this.map.version) this.#setMap(map);
+    return true;
   }
 
   /** @param {SeatMap} map */
@@ -88,6 +95,12 @@ export class Availability extends Observable {
     if (frozen) return "Sales are paused.";
     return totals.free === 0 ? "No tickets are available right now." : "";
   }
+}
+
+/** What a page draws only once. @param {SeatMap} map */
+function definition({ stops, zones, seats }) {
+  const places = seats.map(({ name, zone, deck, row, place }) => [name, zone, deck, row, place]);
+  return JSON.stringify([stops, zones.map(({ name }) => name), places]);
 }
 
 /** @param {Legs} legs */

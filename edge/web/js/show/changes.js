@@ -3,6 +3,7 @@
 
 import { sleep } from "../api/clock.js";
 import { API_ROOT, ApiError } from "../api/http.js";
+import { reloadPage } from "../router.js";
 import { h, setText } from "../ui/dom.js";
 
 const REFRESH_INTERVAL_MS = 500;
@@ -22,10 +23,14 @@ export function followChanges(availability, signal) {
     if (refreshing) return;
     refreshing = true;
     while (!signal.aborted && availability.map.version < latest) {
-      await availability
-        .refresh(latest)
-        .catch((error) => sleep(error instanceof ApiError ? error.retryAfterMs : RECONNECT_MS));
+      const sameTrip = await availability.refresh(latest).catch(async (error) => {
+        // The chosen stops or the whole show are gone.
+        if (error instanceof ApiError && [400, 404].includes(error.status)) return false;
+        await sleep(error instanceof ApiError ? error.retryAfterMs : RECONNECT_MS);
+        return true;
+      });
       await sleep(REFRESH_INTERVAL_MS);
+      if (!sameTrip && !signal.aborted) reloadPage();
     }
     refreshing = false;
   }

@@ -10,8 +10,10 @@ const MESSAGES = {
   INSUFFICIENT_STOCK: "There are not enough tickets left. Choose fewer, or another category.",
   MAX_PER_USER_EXCEEDED: "Together with your other bookings, this exceeds the ticket limit.",
   NETWORK: "We could not reach the shop. Check your connection and try again.",
+  NOT_ENTITLED: "These seats are reserved for eligible passengers. Please choose again.",
   RESERVATION_EXPIRED: "This reservation has expired.",
   SEAT_TAKEN: "Another buyer has just reserved one of these seats. Please choose again.",
+  WRONG_CHANNEL: "These seats are not sold online. Please choose again.",
 };
 
 /** @type {Record<string, string>} */

@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use utoipa::IntoParams;
 
 use super::cache::{Audience, Detail, ReadQuery};
-use super::views::Change;
+use super::changes::Change;
 use crate::app::App;
 use crate::auth::api_keys::ApiKey;
 use crate::error::{Error, Result};
@@ -35,13 +35,15 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
 pub(crate) struct Cursor {
     /// The last version seen. The `Last-Event-ID` header takes precedence.
     after: Option<u64>,
+    /// The seat map's `incarnation` at that version.
+    incarnation: Option<u64>,
 }
 
 impl Cursor {
-    pub(crate) fn or_header(self, headers: &HeaderMap) -> Result<Option<u64>> {
-        let Some(id) = header(headers, "last-event-id") else { return Ok(self.after) };
+    pub(crate) fn or_header(self, headers: &HeaderMap) -> Result<Self> {
+        let Some(id) = header(headers, "last-event-id") else { return Ok(self) };
         id.parse()
-            .map(Some)
+            .map(|version| Self { after: Some(version), ..self })
             .map_err(|_| Error::invalid("Last-Event-ID", "must be a version number"))
     }
 }
@@ -50,16 +52,17 @@ impl Cursor {
 pub(crate) async fn stream(
     app: App,
     trip: &TripId,
-    after: Option<u64>,
+    Cursor { after, incarnation }: Cursor,
     key: Option<Arc<ApiKey>>,
 ) -> Result<Response> {
     let audience = if key.is_some() { Audience::Gateway } else { Audience::Public };
     let read = app.trips.get(trip, ReadQuery::at_least(after), Detail::Seats, audience).await?;
+    let after = after.filter(|_| incarnation.is_none_or(|seen| seen == read.trip.incarnation));
     let (cursor, first) = match after {
         Some(after) if after <= read.trip.version => (after, Bytes::from_static(b": resumed\n\n")),
         _ => (read.trip.version, reset(read.trip.version)),
     };
-    let backlog = app.feeds.subscribe(trip, cursor, &read.trip.seats);
+    let backlog = app.watches.subscribe(trip, cursor, &read.trip);
     let shutdown = app.shutdown.clone().cancelled_owned();
     let events = stream::unfold(Watcher { backlog, cursor, audience }, Watcher::next).take_while(
         move |_| std::future::ready(key.as_ref().is_none_or(|key| app.auth.is_active(key))),
@@ -136,14 +139,16 @@ fn reset(version: u64) -> Bytes {
     encode("reset", version, &serde_json::json!({"version": version}))
 }
 
+type Incarnation = (TripId, u64);
+
 /// The upstream watches.
 #[derive(Clone)]
-pub(crate) struct Feeds {
+pub(crate) struct Watches {
     client: Client,
-    open: Arc<Mutex<HashMap<TripId, watch::Sender<Backlog>>>>,
+    open: Arc<Mutex<HashMap<Incarnation, watch::Sender<Backlog>>>>,
 }
 
-impl Feeds {
+impl Watches {
     pub(crate) fn new(client: Client) -> Self {
         Self { client, open: Arc::default() }
     }
@@ -156,40 +161,60 @@ impl Feeds {
         &self,
         trip: &TripId,
         version: u64,
-        seats: &[pb::SeatInfo],
+        read: &pb::GetTripResponse,
     ) -> watch::Receiver<Backlog> {
+        let key = (trip.clone(), read.incarnation);
         let start = || {
             let backlog = watch::Sender::new(Backlog { version, changes: VecDeque::new() });
-            let names = seats.iter().map(|seat| seat.name.clone()).collect();
-            tokio::spawn(self.clone().follow(trip.clone(), backlog.clone(), names));
+            tokio::spawn(self.clone().follow(key.clone(), backlog.clone(), seat_names(read)));
             backlog
         };
-        self.open.lock().entry(trip.clone()).or_insert_with(start).subscribe()
+        self.open.lock().entry(key.clone()).or_insert_with(start).subscribe()
     }
 
-    /// Copies changes from the cluster until the last watcher has gone.
-    async fn follow(self, trip: TripId, backlog: watch::Sender<Backlog>, seat_names: Vec<String>) {
-        let mut upstream = self.client.watch(&trip, backlog.borrow().version);
+    /// Copies changes from the cluster until the last watcher or the trip has gone.
+    async fn follow(
+        self,
+        key: Incarnation,
+        backlog: watch::Sender<Backlog>,
+        mut names: Vec<String>,
+    ) {
+        let (trip, incarnation) = &key;
+        let mut upstream = self.client.resume_watch(trip, *incarnation, backlog.borrow().version);
         loop {
             let event = tokio::select! {
                 event = upstream.next() => Some(event),
                 () = backlog.closed() => None,
             };
-            if let Some(Ok(event)) = event {
-                backlog.send_modify(|backlog| backlog.apply(event, &seat_names));
-                continue;
+            match event {
+                Some(Ok(Event::Snapshot(read))) if read.incarnation != *incarnation => break,
+                Some(Ok(event)) => {
+                    if let Event::Snapshot(read) = &event {
+                        names = seat_names(read);
+                    }
+                    backlog.send_modify(|backlog| backlog.apply(event, &names));
+                }
+                Some(Err(error)) if error.code() == pb::Code::TripNotFound => break,
+                Some(Err(error)) => {
+                    tracing::warn!(%trip, %error, "upstream watch failed");
+                    break;
+                }
+                None => {
+                    // Checked under the lock, because a new watcher may be subscribing.
+                    let mut open = self.open.lock();
+                    if backlog.is_closed() {
+                        open.remove(&key);
+                        return;
+                    }
+                }
             }
-            // Checked under the lock, because a new watcher may be subscribing.
-            let mut open = self.open.lock();
-            if let Some(Err(error)) = event {
-                tracing::warn!(%trip, %error, "upstream watch failed");
-            } else if !backlog.is_closed() {
-                continue;
-            }
-            open.remove(&trip);
-            return;
         }
+        self.open.lock().remove(&key);
     }
+}
+
+fn seat_names(trip: &pb::GetTripResponse) -> Vec<String> {
+    trip.seats.iter().map(|seat| seat.name.clone()).collect()
 }
 
 #[cfg(test)]
