@@ -5,8 +5,9 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 
 use crate::commands::{
-    api_key, bench, block, booking, capacity, cluster, completions, dev, edge, fault, hold, import,
-    layout, node, publish, saga, sale, seat, trip, user, watch,
+    api_key, bench, block, booking, capacity, channel, cluster, completions, dev, edge, fault,
+    feed, hold, holds, import, layout, lifecycle, manifest, node, publish, saga, sale, seat, show,
+    trip, update, user, watch,
 };
 use crate::output::Output;
 use crate::{check, load, value};
@@ -48,7 +49,7 @@ pub(crate) struct Global {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Open, import, publish and inspect trips.
+    /// Open, import, publish, change and inspect trips.
     #[command(subcommand)]
     Trip(TripCommand),
     /// Draw or validate layout files.
@@ -69,7 +70,17 @@ pub(crate) enum Command {
     /// Exchange seats of a hold or booking.
     Swap(booking::SwapArgs),
     /// Show a hold or booking.
-    Lookup(booking::LookupArgs),
+    Lookup(holds::LookupArgs),
+    /// List holds and bookings.
+    Holds(holds::ListArgs),
+    /// Give a booking to another buyer, also after the sale has closed.
+    Transfer(booking::TransferArgs),
+    /// Reserve seats or quotas for a box office or agent.
+    #[command(subcommand)]
+    Channel(channel::ChannelCommand),
+    /// Read the change feed and manage its consumer groups.
+    #[command(subcommand)]
+    Feed(feed::FeedCommand),
     /// Withdraw free seats from sale.
     Block(block::BlockArgs),
     /// Put blocked seats back on sale.
@@ -140,9 +151,25 @@ pub(crate) enum TripCommand {
     /// List trips.
     List(trip::ListArgs),
     /// Show a trip and optionally its seats.
-    Show(trip::ShowArgs),
+    Show(show::Args),
     /// Stream changes to a trip.
     Watch(watch::Args),
+    /// Print the passenger list of a trip.
+    Manifest(manifest::Args),
+    /// Change the title, stops, times, capacity or rules of a trip, and keep its bookings.
+    ///
+    /// Options that are not given keep their value.
+    Update(Box<update::UpdateArgs>),
+    /// Move a trip to another layout.
+    ///
+    /// A booking keeps seats of the same name, or is reseated together in the same zone.
+    SwapVehicle(update::SwapArgs),
+    /// Cancel a trip and all its bookings. This cannot be undone.
+    Cancel(lifecycle::CancelArgs),
+    /// Remove a trip, and report its bookings to the feed as cancelled.
+    Delete(lifecycle::RemoveArgs),
+    /// Remove a trip that is over, and report its bookings to the feed as archived.
+    Archive(lifecycle::RemoveArgs),
 }
 
 #[cfg(test)]
@@ -192,6 +219,12 @@ mod tests {
             "confirm t1 not-an-id",
             "load --mode open",
             "block t1",
+            "channel set t1 box",
+            "channel set t1 box --zone Z --quota 0",
+            "channel set t1 box 1A --zone Z",
+            "hold t1 1A --entitled window",
+            "feed tail --group g --prefix t",
+            "feed reset g",
         ] {
             let words = std::iter::once("seatgrid").chain(line.split(' '));
             assert!(Cli::try_parse_from(words).is_err(), "{line}");

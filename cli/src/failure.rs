@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::escape;
 use crate::gtfs::error::GtfsError;
 use crate::output::{Output, unix_ms_text};
-use crate::value::legs_text;
+use crate::value::{legs_text, state_text};
 
 /// Process exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +76,11 @@ impl Failure {
         }
     }
 
+    /// Whether the cluster answered with `code`.
+    pub(crate) fn has_code(&self, code: Code) -> bool {
+        self.detail["code"] == meaning(code).name
+    }
+
     /// Whether the failure prints that the cluster is unavailable or timed out.
     pub(crate) fn reports_outage(&self) -> bool {
         self.exit == Exit::Unavailable && !self.quiet
@@ -119,8 +124,10 @@ impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         let code = meaning(error.code());
         let exit = match &error {
-            Error::Refused(_) if code.grpc as i32 == NOT_FOUND => Exit::NotFound,
-            Error::Refused(_) => Exit::Refused,
+            Error::Refused(refusal) if !refusal.superseded && code.grpc as i32 == NOT_FOUND => {
+                Exit::NotFound
+            }
+            Error::Refused(_) | Error::CursorExpired { .. } => Exit::Refused,
             Error::Invalid(_) => Exit::Usage,
             Error::Overloaded { .. }
             | Error::Unavailable { .. }
@@ -129,6 +136,9 @@ impl From<Error> for Failure {
             _ => Exit::Failed,
         };
         let mut detail = json!({ "code": code.name, "retryable": error.is_retryable() });
+        if error.is_replayed() {
+            detail["replayed"] = json!(true);
+        }
         let mut hint = None;
         let mut message = error.to_string();
         match &error {
@@ -144,6 +154,12 @@ impl From<Error> for Failure {
             }
             Error::Unknown { .. } => {
                 hint = Some("retry with the same id to learn the outcome safely".to_owned());
+            }
+            Error::CursorExpired { shard, first_offset, .. } => {
+                detail["shard"] = json!(shard.get());
+                detail["first_offset"] = json!(first_offset);
+                let reset = format!("seatgrid feed reset GROUP --shard {shard} --to oldest");
+                hint = Some(format!("`{reset}` skips the gap; `seatgrid holds` lists the state"));
             }
             _ => {}
         }
@@ -174,7 +190,18 @@ impl From<clap::Error> for Failure {
 const NOT_FOUND: i32 = 5;
 
 fn refusal_hint(refusal: &Refusal) -> Option<String> {
+    if refusal.superseded {
+        let next = match (refusal.code, refusal.state) {
+            (Code::UnknownBlock, _) => "`seatgrid seat explain TRIP SEAT` shows the present state",
+            (_, Some(_)) => "`seatgrid lookup TRIP HOLD` shows the present state",
+            (_, None) => "a new hold needs a new id",
+        };
+        return Some(format!("nothing was executed; {next}"));
+    }
     let mut parts = Vec::new();
+    if refusal.replayed {
+        parts.push("this is the stored result of an earlier command; use a new --id".to_owned());
+    }
     parts.extend(code_hint(refusal.code).map(str::to_owned));
     if !refusal.alternatives.is_empty() {
         parts.push(format!("available seats: {}", refusal.alternatives.join(", ")));
@@ -188,7 +215,7 @@ fn refusal_hint(refusal: &Refusal) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 
-/// Suggests a next step for an unknown or reused id.
+/// Suggests a next step for a refusal.
 fn code_hint(code: Code) -> Option<&'static str> {
     match code {
         Code::TripNotFound => Some("ids must match exactly; see `seatgrid trip list`"),
@@ -198,6 +225,13 @@ fn code_hint(code: Code) -> Option<&'static str> {
         Code::IdReused => {
             Some("a retry must repeat the command exactly; use a new id for a new command")
         }
+        Code::SaleClosed => Some("`seatgrid trip show TRIP` shows whether later stops are on sale"),
+        Code::NotEntitled => Some("see --entitled, and the rules in `seatgrid trip show TRIP`"),
+        Code::WrongChannel => Some("see --channel and `seatgrid channel list TRIP`"),
+        Code::BookingsAffected => Some("see `seatgrid holds TRIP`; --force ends those affected"),
+        Code::VersionMismatch => Some("the trip has changed; review it and try again"),
+        Code::CursorExpired => Some("choose a later time; see [retention] in cluster.toml"),
+        Code::GroupFenced => Some("`seatgrid feed groups` shows the consumer of each shard"),
         _ => None,
     }
 }
@@ -215,6 +249,10 @@ fn add_refusal(detail: &mut Value, refusal: &Refusal) {
     detail["alternatives"] = json!(refusal.alternatives);
     if let Some(at) = refusal.retry_at {
         detail["retry_at_ms"] = json!(at.as_unix_ms());
+    }
+    if refusal.superseded {
+        detail["superseded"] = json!(true);
+        detail["state"] = json!(refusal.state.map(state_text));
     }
     if let Some(fence) = refusal.fence {
         detail["fence"] = json!(fence.get());

@@ -24,6 +24,7 @@ use clap::Parser as _;
 use clap::error::ErrorKind;
 
 use crate::args::{Cli, Command};
+use crate::commands::feed::FeedCommand;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::Output;
@@ -95,6 +96,9 @@ fn start(cli: Cli) -> Result<(), Failure> {
             Command::Node(args) => commands::node::run(&context, args).await,
             Command::Edge(args) => commands::edge::run(&context, args).await,
             Command::Load(args) => load::run(&context, args).await,
+            Command::Feed(command @ FeedCommand::Tail(_)) => {
+                commands::feed::run(&context, command).await
+            }
             command => tokio::select! {
                 // Install the signal handler first, so that child servers are always stopped.
                 biased;

@@ -30,13 +30,17 @@ pub(crate) trait Show {
 impl Output {
     /// Writes a result to standard output.
     pub(crate) fn print<T: Show + Serialize>(self, result: &T) -> Result<(), Failure> {
-        let text = match self {
+        line(&self.render(result)?)
+    }
+
+    /// Formats a result without a trailing newline.
+    pub(crate) fn render<T: Show + Serialize>(self, result: &T) -> Result<String, Failure> {
+        Ok(match self {
             Self::Table => escape::lines(&result.text()),
             Self::Json => serde_json::to_string(result)
                 .map(|json| escape::json(&json))
                 .map_err(|error| Failure::new(format!("cannot encode the result: {error}")))?,
-        };
-        line(&text)
+        })
     }
 
     /// Reports a completed action: `message` as a status, or `json` on standard output.
@@ -55,9 +59,14 @@ impl Output {
 
 /// Writes a line to standard output, ignoring a broken pipe (as with `head`).
 pub(crate) fn line(text: &str) -> Result<(), Failure> {
+    try_line(text).map(drop)
+}
+
+/// Like [`line()`], but returns `false` after a broken pipe.
+pub(crate) fn try_line(text: &str) -> Result<bool, Failure> {
     match writeln!(std::io::stdout().lock(), "{text}") {
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => Err(error.into()),
-        _ => Ok(()),
+        written => Ok(written.is_ok()),
     }
 }
 
@@ -106,6 +115,11 @@ pub(crate) fn unix_ms_text(unix_ms: u64) -> String {
     let moment =
         i64::try_from(unix_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
     moment.map_or_else(|| format!("{unix_ms} ms"), |moment| format!("{moment:.0}"))
+}
+
+/// Formats a value, or returns an empty string, which [`pairs`] omits.
+pub(crate) fn optional(value: Option<impl ToString>) -> String {
+    value.map(|value| value.to_string()).unwrap_or_default()
 }
 
 /// Creates a progress bar on standard error, hidden unless that is a terminal.

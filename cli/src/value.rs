@@ -1,5 +1,7 @@
 //! Parses and formats argument values.
 
+use std::fmt::Display;
+use std::str::FromStr;
 use std::time::Duration;
 
 use client_sdk::ids::Legs;
@@ -28,6 +30,34 @@ pub(crate) fn positive_duration(text: &str) -> Result<Duration, String> {
         return Err("must be at least 1ms; omit the option to use the default".to_owned());
     }
     Ok(time)
+}
+
+/// Parses a [`duration`] with an optional sign into milliseconds.
+pub(crate) fn signed_ms(text: &str) -> Result<i64, String> {
+    let length = duration(text.strip_prefix(['-', '+']).unwrap_or(text))?;
+    let ms = i64::try_from(length.as_millis()).map_err(|_| "duration is too long")?;
+    Ok(if text.starts_with('-') { -ms } else { ms })
+}
+
+/// Converts to Unix milliseconds, at least 1, because 0 stands for no time.
+pub(crate) fn unix_ms(time: jiff::Timestamp) -> u64 {
+    time.as_millisecond().max(1).unsigned_abs()
+}
+
+/// Parses `NAME=VALUE`.
+pub(crate) fn named<T: FromStr<Err: Display>>(text: &str) -> Result<(String, T), String> {
+    let (name, value) = text.rsplit_once('=').ok_or("expected a name, `=` and a value")?;
+    Ok((name.to_owned(), value.parse().map_err(|error: T::Err| error.to_string())?))
+}
+
+/// Formats seat names, or else a quantity in a zone.
+pub(crate) fn places_text(seats: &[String], zone: &str, quantity: u32) -> String {
+    if seats.is_empty() && quantity > 0 { format!("{quantity} × {zone}") } else { seats.join(" ") }
+}
+
+/// Formats a hold's state, as in `confirmed`.
+pub(crate) fn state_text(state: pb::HoldState) -> String {
+    word(state.as_str_name(), "HOLD_STATE_")
 }
 
 /// Validates a node address such as `http://127.0.0.1:7001`. The scheme is optional.

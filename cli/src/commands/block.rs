@@ -5,7 +5,7 @@ use clap::builder::NonEmptyStringValueParser;
 use client_sdk::ids::{CommandId, Legs, TripId};
 use client_sdk::{Block, Unblock};
 
-use super::booking::Outcome;
+use super::outcome::{Key, Outcome, send};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::value;
@@ -30,6 +30,8 @@ pub(crate) struct BlockArgs {
     /// Free-text reason for the block.
     #[arg(long, default_value = "")]
     reason: String,
+    #[command(flatten)]
+    key: Key,
 }
 
 #[derive(Debug, clap::Args)]
@@ -41,8 +43,10 @@ pub(crate) struct UnblockArgs {
     /// Seats to unblock. Default: the whole block.
     seats: Vec<String>,
     /// Number of general-admission places to unblock.
-    #[arg(long, conflicts_with = "seats")]
+    #[arg(long, conflicts_with = "seats", value_parser = clap::value_parser!(u32).range(1..))]
     quantity: Option<u32>,
+    #[command(flatten)]
+    key: Key,
 }
 
 pub(crate) async fn block(context: &Context, args: BlockArgs) -> Result<(), Failure> {
@@ -50,19 +54,20 @@ pub(crate) async fn block(context: &Context, args: BlockArgs) -> Result<(), Fail
         Some(quantity) => Block::quantity(&args.trip, args.zone.unwrap_or_default(), quantity),
         None => Block::seats(&args.trip, args.seats),
     };
-    let request = Block { legs: args.legs, reason: args.reason, ..request };
-    let blocked = context.client().await?.block(request).await?;
+    let request = Block { id: args.key.or_new(), legs: args.legs, reason: args.reason, ..request };
+    let (blocked, status) = send(&context.client().await?, Some(request.id), request).await?;
     let id = Some(blocked.block.to_string());
-    context.print(&Outcome { id, ..Outcome::new("blocked", blocked.position) })
+    context.print(&Outcome { id, ..Outcome::new("blocked", blocked.position, status) })
 }
 
 pub(crate) async fn unblock(context: &Context, args: UnblockArgs) -> Result<(), Failure> {
     let request = Unblock {
+        id: args.key.or_new(),
         seats: args.seats,
         quantity: args.quantity.unwrap_or(0),
         ..Unblock::all(&args.trip, args.block)
     };
-    let unblocked = context.client().await?.unblock(request).await?;
+    let (unblocked, status) = send(&context.client().await?, Some(request.id), request).await?;
     let left = Some(unblocked.left);
-    context.print(&Outcome { left, ..Outcome::new("unblocked", unblocked.position) })
+    context.print(&Outcome { left, ..Outcome::new("unblocked", unblocked.position, status) })
 }

@@ -1,16 +1,16 @@
-//! Commands on an existing hold or booking: extend, pay, confirm, release, cancel, swap, lookup.
+//! Commands that change an existing hold or booking.
 
 use std::time::Duration;
 
 use clap::ValueEnum;
-use client_sdk::ids::{Fence, HoldId, TripId};
+use client_sdk::ids::{BuyerId, Fence, HoldId, TripId};
 use client_sdk::pb::LatePolicy;
-use client_sdk::{BeginPayment, Cancel, Confirm, Extend, Position, Release, Swap};
-use serde::Serialize;
+use client_sdk::{BeginPayment, Cancel, Confirm, Extend, Release, Swap, Transfer};
 
+use super::outcome::{Key, Outcome, send};
+use super::rules::Entitlement;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::{Show, pairs, unix_ms_text};
 use crate::value;
 
 /// A hold or booking of a trip.
@@ -29,6 +29,8 @@ pub(crate) struct ExtendArgs {
     /// New time to live, counted from now. Default: the trip's default.
     #[arg(long, value_parser = value::positive_duration)]
     ttl: Option<Duration>,
+    #[command(flatten)]
+    key: Key,
 }
 
 #[derive(Debug, clap::Args)]
@@ -38,10 +40,12 @@ pub(crate) struct PayArgs {
     /// Length of the payment window. Default: the trip's maximum.
     #[arg(long, value_parser = value::positive_duration)]
     window: Option<Duration>,
+    #[command(flatten)]
+    key: Key,
 }
 
 /// Policy for confirming an expired hold.
-#[derive(Clone, Copy, Debug, ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, ValueEnum)]
 pub(crate) enum Late {
     /// Refuse the confirmation.
     Refuse,
@@ -68,6 +72,8 @@ pub(crate) struct ConfirmArgs {
     /// Policy if the hold has expired. Default: the trip's policy.
     #[arg(long, value_enum)]
     late: Option<Late>,
+    #[command(flatten)]
+    key: Key,
 }
 
 #[derive(Debug, clap::Args)]
@@ -83,8 +89,10 @@ pub(crate) struct CancelArgs {
     /// Seats to cancel. Default: the whole booking.
     seats: Vec<String>,
     /// Number of general-admission places to cancel.
-    #[arg(long, conflicts_with = "seats")]
+    #[arg(long, conflicts_with = "seats", value_parser = clap::value_parser!(u32).range(1..))]
     quantity: Option<u32>,
+    #[command(flatten)]
+    key: Key,
 }
 
 #[derive(Debug, clap::Args)]
@@ -100,88 +108,69 @@ pub(crate) struct SwapArgs {
     /// Require this fencing token, as printed by `hold`.
     #[arg(long)]
     fence: Option<u64>,
+    #[command(flatten)]
+    key: Key,
 }
 
 #[derive(Debug, clap::Args)]
-pub(crate) struct LookupArgs {
+pub(crate) struct TransferArgs {
     #[command(flatten)]
     target: Target,
-}
-
-/// Output of a successful command.
-#[derive(Debug, Default, Serialize)]
-pub(crate) struct Outcome {
-    pub(crate) done: &'static str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) id: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) until_ms: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) fence: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) reacquired: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) left: Option<u32>,
-    pub(crate) shard: u32,
-    pub(crate) position: u64,
-}
-
-impl Outcome {
-    pub(crate) fn new(done: &'static str, position: Position) -> Self {
-        let (shard, position) = (position.shard.get(), position.log.packed());
-        Self { done, shard, position, ..Self::default() }
-    }
-}
-
-impl Show for Outcome {
-    fn text(&self) -> String {
-        let reacquired = self.reacquired == Some(true);
-        let done = if reacquired { "confirmed (seats reacquired)" } else { self.done };
-        pairs(&[
-            ("done", done.to_owned()),
-            ("id", self.id.clone().unwrap_or_default()),
-            ("until", self.until_ms.map(unix_ms_text).unwrap_or_default()),
-            ("fence", self.fence.map(|fence| fence.to_string()).unwrap_or_default()),
-            ("left", self.left.map(|left| left.to_string()).unwrap_or_default()),
-        ])
-    }
+    /// Id of the new buyer.
+    #[arg(long, value_name = "BUYER")]
+    to: BuyerId,
+    /// Restricted seats that the new buyer may take.
+    #[arg(long, value_enum, value_delimiter = ',', value_name = "KIND,…")]
+    entitled: Vec<Entitlement>,
+    /// Require this fencing token, as printed by `lookup`.
+    #[arg(long)]
+    fence: Option<u64>,
+    #[command(flatten)]
+    key: Key,
 }
 
 pub(crate) async fn extend(context: &Context, args: ExtendArgs) -> Result<(), Failure> {
     let Target { trip, hold } = args.target;
-    let request = Extend { ttl: args.ttl, ..Extend::new(&trip, hold, Duration::ZERO) };
-    let extended = context.client().await?.extend(request).await?;
+    let request =
+        Extend { id: args.key.or_new(), ttl: args.ttl, ..Extend::new(&trip, hold, Duration::ZERO) };
+    let (extended, status) = send(&context.client().await?, Some(request.id), request).await?;
     let until_ms = Some(extended.expires_at.as_unix_ms());
-    context.print(&Outcome { until_ms, ..Outcome::new("extended", extended.position) })
+    context.print(&Outcome { until_ms, ..Outcome::new("extended", extended.position, status) })
 }
 
 pub(crate) async fn pay(context: &Context, args: PayArgs) -> Result<(), Failure> {
     let Target { trip, hold } = args.target;
-    let request = BeginPayment { window: args.window, ..BeginPayment::new(&trip, hold) };
-    let begun = context.client().await?.begin_payment(request).await?;
+    let request = BeginPayment {
+        id: args.key.or_new(),
+        window: args.window,
+        ..BeginPayment::new(&trip, hold)
+    };
+    let (begun, status) = send(&context.client().await?, Some(request.id), request).await?;
     let until_ms = Some(begun.pinned_until.as_unix_ms());
-    context.print(&Outcome { until_ms, ..Outcome::new("payment begun", begun.position) })
+    context.print(&Outcome { until_ms, ..Outcome::new("payment begun", begun.position, status) })
 }
 
 pub(crate) async fn confirm(context: &Context, args: ConfirmArgs) -> Result<(), Failure> {
     let Target { trip, hold } = args.target;
     let request = Confirm {
+        id: args.key.id,
         fence: args.fence.map(Fence::new),
         late: args.late.map_or(LatePolicy::Unspecified, LatePolicy::from),
         ..Confirm::new(&trip, hold)
     };
-    let confirmed = context.client().await?.confirm(request).await?;
+    let (confirmed, status) = send(&context.client().await?, request.id, request).await?;
     context.print(&Outcome {
         fence: Some(confirmed.fence.get()),
         reacquired: Some(confirmed.reacquired),
-        ..Outcome::new("confirmed", confirmed.position)
+        ..Outcome::new("confirmed", confirmed.position, status)
     })
 }
 
 pub(crate) async fn release(context: &Context, args: ReleaseArgs) -> Result<(), Failure> {
     let Target { trip, hold } = args.target;
-    let released = context.client().await?.release(Release::new(&trip, hold)).await?;
-    context.print(&Outcome::new("released", released.position))
+    let (released, status) =
+        send(&context.client().await?, None, Release::new(&trip, hold)).await?;
+    context.print(&Outcome::new("released", released.position, status))
 }
 
 pub(crate) async fn cancel(context: &Context, args: CancelArgs) -> Result<(), Failure> {
@@ -191,88 +180,32 @@ pub(crate) async fn cancel(context: &Context, args: CancelArgs) -> Result<(), Fa
         None if args.seats.is_empty() => Cancel::all(&trip, hold),
         None => Cancel::seats(&trip, hold, args.seats),
     };
-    let cancelled = context.client().await?.cancel(request).await?;
+    let request = Cancel { id: args.key.id.or(request.id), ..request };
+    let (cancelled, status) = send(&context.client().await?, request.id, request).await?;
     let left = Some(cancelled.left);
-    context.print(&Outcome { left, ..Outcome::new("cancelled", cancelled.position) })
+    context.print(&Outcome { left, ..Outcome::new("cancelled", cancelled.position, status) })
 }
 
 pub(crate) async fn swap(context: &Context, args: SwapArgs) -> Result<(), Failure> {
     let Target { trip, hold } = args.target;
     let mut request = Swap::new(&trip, hold, args.give, args.take);
     request.fence = args.fence.map(Fence::new);
-    let swapped = context.client().await?.swap(request).await?;
+    request.id = args.key.or_new();
+    let (swapped, status) = send(&context.client().await?, Some(request.id), request).await?;
     let fence = Some(swapped.fence.get());
-    context.print(&Outcome { fence, ..Outcome::new("swapped", swapped.position) })
+    context.print(&Outcome { fence, ..Outcome::new("swapped", swapped.position, status) })
 }
 
-/// Output of `lookup`.
-#[derive(Debug, Default, Serialize)]
-struct HoldView {
-    hold: String,
-    state: String,
-    buyer: String,
-    reference: String,
-    seats: Vec<String>,
-    zone: String,
-    quantity: u32,
-    legs: Option<String>,
-    fence: u64,
-    expires_at_ms: u64,
-}
-
-impl Show for HoldView {
-    fn text(&self) -> String {
-        let positive = |number: u64, text: String| if number > 0 { text } else { String::new() };
-        pairs(&[
-            ("hold", self.hold.clone()),
-            ("state", self.state.clone()),
-            ("buyer", self.buyer.clone()),
-            ("reference", self.reference.clone()),
-            ("seats", self.seats.join(" ")),
-            ("zone", self.zone.clone()),
-            ("quantity", positive(self.quantity.into(), self.quantity.to_string())),
-            ("legs", self.legs.clone().unwrap_or_default()),
-            ("fence", positive(self.fence, self.fence.to_string())),
-            match self.state.as_str() {
-                "held" | "paying" => ("expires", unix_ms_text(self.expires_at_ms)),
-                "expired" => ("expired", unix_ms_text(self.expires_at_ms)),
-                _ => ("expires", String::new()),
-            },
-        ])
-    }
-}
-
-pub(crate) async fn lookup(context: &Context, args: LookupArgs) -> Result<(), Failure> {
+pub(crate) async fn transfer(context: &Context, args: TransferArgs) -> Result<(), Failure> {
     let Target { trip, hold } = args.target;
-    let found = context.client().await?.get_hold(&trip, hold).await?;
-    context.print(&HoldView {
-        hold: hold.to_string(),
-        state: value::word(found.state().as_str_name(), "HOLD_STATE_"),
-        buyer: found.buyer_id,
-        reference: found.reference,
-        seats: found.seats,
-        zone: found.zone,
-        quantity: found.quantity,
-        legs: found.legs.map(value::legs_text),
-        fence: found.fence,
-        expires_at_ms: found.expires_at_ms,
+    let mut request = Transfer::new(&trip, hold, args.to)
+        .id(args.key.or_new())
+        .entitlements(Entitlement::mask(&args.entitled));
+    request.fence = args.fence.map(Fence::new);
+    let (done, status) = send(&context.client().await?, Some(request.id), request).await?;
+    let fence = Some(done.fence.get());
+    context.print(&Outcome {
+        fence,
+        ..Outcome::new("transferred", done.receipt.position.into(), status)
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_live_and_expired_holds_show_a_deadline() {
-        let text = |state: &str| {
-            HoldView { state: state.into(), expires_at_ms: 1_000, ..HoldView::default() }.text()
-        };
-        for (state, label) in [("held", "expires"), ("paying", "expires"), ("expired", "expired")] {
-            assert!(text(state).ends_with(&format!("{label}  1970-01-01T00:00:01Z")), "{state}");
-        }
-        for state in ["confirmed", "released", "cancelled"] {
-            assert_eq!(text(state), format!("state  {state}"));
-        }
-    }
 }

@@ -8,9 +8,11 @@ use client_sdk::ids::{BuyerId, HoldId, Legs, TripId};
 use client_sdk::{Held, Hold, HoldBest, HoldQuantity, HoldWith, new_hold_id};
 use serde::Serialize;
 
+use super::outcome::{Status, send};
+use super::rules::Entitlement;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::{Show, pairs, unix_ms_text};
+use crate::output::{Show, unix_ms_text};
 use crate::value;
 
 #[derive(Debug, clap::Args)]
@@ -39,6 +41,12 @@ pub(crate) struct Args {
     /// Your order number, shown by `lookup`.
     #[arg(long)]
     reference: Option<String>,
+    /// Sell from the allocation of this channel.
+    #[arg(long)]
+    channel: Option<String>,
+    /// Restricted seats that the buyer may take.
+    #[arg(long, value_enum, value_delimiter = ',', value_name = "KIND,…")]
+    entitled: Vec<Entitlement>,
     /// Time to live. Default: the trip's default.
     #[arg(long, value_parser = value::positive_duration)]
     ttl: Option<Duration>,
@@ -52,7 +60,7 @@ pub(crate) struct Args {
 
 /// Output of `hold`.
 #[derive(Debug, Serialize)]
-pub(crate) struct HeldView {
+struct HeldView {
     trip: String,
     hold: String,
     seats: Vec<String>,
@@ -60,10 +68,12 @@ pub(crate) struct HeldView {
     expires_at_ms: u64,
     shard: u32,
     position: u64,
+    #[serde(flatten)]
+    status: Status,
 }
 
-impl From<Held> for HeldView {
-    fn from(held: Held) -> Self {
+impl HeldView {
+    fn new(held: Held, status: Status) -> Self {
         Self {
             trip: held.trip.to_string(),
             hold: held.hold.to_string(),
@@ -72,13 +82,14 @@ impl From<Held> for HeldView {
             shard: held.position.shard.get(),
             position: held.position.log.packed(),
             seats: held.seats,
+            status,
         }
     }
 }
 
 impl Show for HeldView {
     fn text(&self) -> String {
-        pairs(&[
+        self.status.after(&[
             ("hold", self.hold.clone()),
             ("seats", self.seats.join(" ")),
             ("expires", unix_ms_text(self.expires_at_ms)),
@@ -111,11 +122,10 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         let (legs, ttl) = (args.legs, args.ttl);
         Hold { id, buyer: args.buyer, legs, ttl, ..request }.into()
     };
-    let request = request.reference(args.reference.unwrap_or_default());
-    let held = client.hold_with(request).await.map_err(|error| {
-        let unknown = matches!(error, client_sdk::Error::Unknown { .. });
-        let failure = Failure::from(error);
-        if unknown { failure.hint(format!("retry with --id {id}")) } else { failure }
-    })?;
-    context.print(&HeldView::from(held))
+    let request = request
+        .reference(args.reference.unwrap_or_default())
+        .channel(args.channel.unwrap_or_default())
+        .entitlements(Entitlement::mask(&args.entitled));
+    let (held, status) = send(&client, Some(id.into()), request).await?;
+    context.print(&HeldView::new(held, status))
 }

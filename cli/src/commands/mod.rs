@@ -5,22 +5,32 @@ pub(crate) mod bench;
 pub(crate) mod block;
 pub(crate) mod booking;
 pub(crate) mod capacity;
+pub(crate) mod channel;
 pub(crate) mod cluster;
 pub(crate) mod completions;
 pub(crate) mod dev;
 pub(crate) mod edge;
 pub(crate) mod fault;
+pub(crate) mod feed;
 pub(crate) mod hold;
+pub(crate) mod holds;
 pub(crate) mod import;
 pub(crate) mod layout;
+pub(crate) mod lifecycle;
+pub(crate) mod manifest;
 pub(crate) mod node;
+pub(crate) mod outcome;
 pub(crate) mod publish;
 pub(crate) mod rules;
 pub(crate) mod saga;
 pub(crate) mod sale;
+pub(crate) mod sale_state;
 pub(crate) mod seat;
 pub(crate) mod seat_drawing;
+pub(crate) mod show;
+pub(crate) mod stops;
 pub(crate) mod trip;
+pub(crate) mod update;
 pub(crate) mod user;
 pub(crate) mod watch;
 
@@ -34,9 +44,15 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Trip(TripCommand::Open(args)) => trip::open(context, args).await,
         Command::Trip(TripCommand::Import(args)) => import::run(context, args).await,
         Command::Trip(TripCommand::List(args)) => trip::list(context, args).await,
-        Command::Trip(TripCommand::Show(args)) => trip::show(context, args).await,
+        Command::Trip(TripCommand::Show(args)) => show::run(context, args).await,
         Command::Trip(TripCommand::Watch(args)) => watch::run(context, args).await,
         Command::Trip(TripCommand::Publish(args)) => publish::run(context, args).await,
+        Command::Trip(TripCommand::Manifest(args)) => manifest::run(context, args).await,
+        Command::Trip(TripCommand::Update(args)) => update::update(context, *args).await,
+        Command::Trip(TripCommand::SwapVehicle(args)) => update::swap_vehicle(context, args).await,
+        Command::Trip(TripCommand::Cancel(args)) => lifecycle::cancel(context, args).await,
+        Command::Trip(TripCommand::Delete(args)) => lifecycle::delete(context, args).await,
+        Command::Trip(TripCommand::Archive(args)) => lifecycle::archive(context, args).await,
         Command::Layout(args) => layout::run(context, args),
         Command::Hold(args) => hold::run(context, args).await,
         Command::Extend(args) => booking::extend(context, args).await,
@@ -45,7 +61,11 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Release(args) => booking::release(context, args).await,
         Command::Cancel(args) => booking::cancel(context, args).await,
         Command::Swap(args) => booking::swap(context, args).await,
-        Command::Lookup(args) => booking::lookup(context, args).await,
+        Command::Lookup(args) => holds::lookup(context, args).await,
+        Command::Holds(args) => holds::list(context, args).await,
+        Command::Transfer(args) => booking::transfer(context, args).await,
+        Command::Channel(args) => channel::run(context, args).await,
+        Command::Feed(args) => feed::run(context, args).await,
         Command::Block(args) => block::block(context, args).await,
         Command::Unblock(args) => block::unblock(context, args).await,
         Command::Sale(args) => sale::run(context, args).await,

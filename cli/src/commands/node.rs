@@ -3,7 +3,7 @@
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-use node::{Config, Node, StartOptions};
+use node::{Config, ConfigError, Node, StartOptions};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
 
@@ -66,7 +66,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     )?;
     let awake = *config.processor.awake.get_ref();
     let _awake = awake.then(|| disable_idle_states("processor.awake")).transpose()?;
-    let mut options = StartOptions::default();
+    let mut options = StartOptions::read(&args.config).map_err(config_failure)?;
     options.max_cluster_version = args.max_cluster_version;
     let started = Node::start_with(&config, args.id, &args.data_dir, options).await;
     let mut running = started.map_err(|error| {
@@ -90,8 +90,10 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
 }
 
 pub(crate) fn read_config(path: &Path) -> Result<Config, Failure> {
-    Config::read(path).map_err(|error| {
-        let failure = Failure::with_exit(Exit::Usage, error.to_string());
-        failure.hint("cluster.toml in the repository documents every key")
-    })
+    Config::read(path).map_err(config_failure)
+}
+
+fn config_failure(error: ConfigError) -> Failure {
+    Failure::with_exit(Exit::Usage, error.to_string())
+        .hint("cluster.toml in the repository documents every key")
 }

@@ -35,6 +35,9 @@ pub(crate) struct Args {
     /// Make buyers queue before they can reserve.
     #[arg(long)]
     waiting_room: bool,
+    /// Do not switch on the rule that closes each stop at its departure.
+    #[arg(long)]
+    keep_rules: bool,
     #[command(flatten)]
     config: ConfigArg,
 }
@@ -51,7 +54,8 @@ impl Args {
             let (zone, amount) = entry.rsplit_once('=').ok_or_else(invalid)?;
             prices.push(price(Some(zone), amount)?);
         }
-        Ok(Offer::new(&self.currency, prices, self.waiting_room)?)
+        Ok(Offer::new(&self.currency, prices, self.waiting_room)?
+            .close_at_departure(!self.keep_rules))
     }
 }
 
@@ -59,14 +63,21 @@ impl Args {
 struct Published {
     published: u64,
     already_on_sale: u64,
+    cancelled: u64,
 }
 
 impl Show for Published {
     fn text(&self) -> String {
-        match self.already_on_sale {
-            0 => format!("trips published: {}", self.published),
-            n => format!("trips published: {}; already on sale and unchanged: {n}", self.published),
+        let mut text = format!("trips published: {}", self.published);
+        for (label, count) in [
+            ("already on sale and unchanged", self.already_on_sale),
+            ("cancelled and skipped", self.cancelled),
+        ] {
+            if count > 0 {
+                text += &format!("; {label}: {count}");
+            }
         }
+        text
     }
 }
 
@@ -74,7 +85,8 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let offer = args.offer()?;
     let (operator, client) = args.config.operator(context).await?;
     let mut trips = args.trips;
-    if trips.is_empty() {
+    let by_prefix = trips.is_empty();
+    if by_prefix {
         let listed = client.list_trips(&args.prefix.unwrap_or_default(), usize::MAX).await?;
         trips.extend(listed.iter().filter_map(|trip| TripId::new(&trip.trip_id).ok()));
     }
@@ -89,6 +101,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         match operator.publish(trip, &offer, None).await {
             Ok(true) => result.published += 1,
             Ok(false) => result.already_on_sale += 1,
+            Err(error) if by_prefix && error.status() == 410 => result.cancelled += 1,
             Err(error) => {
                 let hint = format!("stopped at {trip}; {}; it is safe to run again", result.text());
                 return Err(Failure::from(error).hint(hint));

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use client_sdk::pb::{LatePolicy, SaleRules};
+use clap::ValueEnum;
+use client_sdk::pb::{LatePolicy, SaleRules, SeatAttribute};
 
 use super::booking::Late;
 use crate::value;
 
 /// Sale rules of a trip.
-#[derive(Clone, Debug, clap::Args)]
+#[derive(Clone, Debug, Default, PartialEq, clap::Args)]
 #[command(next_help_heading = "Rules")]
 pub(crate) struct Rules {
     /// Start of the sale, such as 2026-12-01T10:00:00Z.
@@ -18,11 +19,11 @@ pub(crate) struct Rules {
     #[arg(long, value_name = "TIME")]
     closes_at: Option<jiff::Timestamp>,
     /// Maximum seats per buyer, held and booked combined.
-    #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]
-    max_per_buyer: u32,
+    #[arg(long, value_name = "N")]
+    max_per_buyer: Option<u32>,
     /// Maximum seats per hold.
-    #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]
-    max_per_hold: u32,
+    #[arg(long, value_name = "N")]
+    max_per_hold: Option<u32>,
     /// Minimum time to live of a hold.
     #[arg(long, value_name = "DURATION", value_parser = value::positive_duration)]
     min_ttl: Option<Duration>,
@@ -41,25 +42,88 @@ pub(crate) struct Rules {
     /// Policy for confirming an expired hold.
     #[arg(long, value_enum)]
     late: Option<Late>,
+    /// Refuse a hold once its boarding stop has been left. Later stops stay on sale.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true")]
+    close_at_departure: Option<bool>,
+    /// Close each stop this long after its departure; -5m closes it five minutes early. Implies
+    /// --close-at-departure.
+    #[arg(long, value_name = "DURATION", allow_hyphen_values = true)]
+    #[arg(value_parser = value::signed_ms)]
+    close_offset: Option<i64>,
+    /// Sell these kinds of seats only to holds with --entitled.
+    #[arg(long, value_enum, value_delimiter = ',', value_name = "KIND,…")]
+    entitlements: Option<Vec<Entitlement>>,
+    /// Sell a companion seat only to the buyer of its accessible seat.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true")]
+    companion_needs_accessible: Option<bool>,
+    /// Archive the trip this long after the last time in its stops; 0 for never.
+    #[arg(long, value_name = "DURATION", value_parser = value::duration)]
+    archive_after: Option<Duration>,
+}
+
+impl Rules {
+    /// Replaces the rules that were given, and keeps the others.
+    pub(crate) fn apply_to(&self, base: SaleRules) -> SaleRules {
+        let ms = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        SaleRules {
+            sale_opens_at_ms: self.opens_at.map_or(base.sale_opens_at_ms, value::unix_ms),
+            sale_closes_at_ms: self.closes_at.map_or(base.sale_closes_at_ms, value::unix_ms),
+            max_seats_per_buyer: self.max_per_buyer.unwrap_or(base.max_seats_per_buyer),
+            max_seats_per_hold: self.max_per_hold.unwrap_or(base.max_seats_per_hold),
+            close_offset_ms: self.close_offset.unwrap_or(base.close_offset_ms),
+            companion_needs_accessible: self
+                .companion_needs_accessible
+                .unwrap_or(base.companion_needs_accessible),
+            min_hold_ttl_ms: self.min_ttl.map_or(base.min_hold_ttl_ms, ms),
+            default_hold_ttl_ms: self.default_ttl.map_or(base.default_hold_ttl_ms, ms),
+            max_hold_ttl_ms: self.max_ttl.map_or(base.max_hold_ttl_ms, ms),
+            max_payment_window_ms: self.payment_window.map_or(base.max_payment_window_ms, ms),
+            hold_cap_ms: self.hold_cap.map_or(base.hold_cap_ms, ms),
+            archive_after_ms: self.archive_after.map_or(base.archive_after_ms, ms),
+            late: self.late.map_or(base.late, |late| LatePolicy::from(late).into()),
+            close_at_departure: self
+                .close_at_departure
+                .unwrap_or(base.close_at_departure || self.close_offset.is_some()),
+            entitlements: self.entitlements.as_deref().map_or(base.entitlements, Entitlement::mask),
+        }
+    }
 }
 
 impl From<Rules> for SaleRules {
     fn from(rules: Rules) -> Self {
-        let ms = |time: Option<Duration>| time.map_or(0, |time| time.as_millis() as u64);
-        let at = |moment: Option<jiff::Timestamp>| {
-            moment.and_then(|moment| u64::try_from(moment.as_millisecond()).ok()).unwrap_or(0)
+        rules.apply_to(Self::default())
+    }
+}
+
+/// A kind of seat that a trip can restrict.
+#[derive(Clone, Copy, Debug, PartialEq, ValueEnum)]
+pub(super) enum Entitlement {
+    Accessible,
+    Companion,
+    #[value(alias = "women_only")]
+    WomenOnly,
+    None,
+}
+
+impl Entitlement {
+    pub(super) fn mask(kinds: &[Self]) -> u32 {
+        kinds.iter().fold(0, |mask, kind| mask | kind.bit())
+    }
+
+    pub(super) fn names(mask: u32) -> Vec<String> {
+        let kinds = Self::value_variants().iter().filter(|kind| kind.bit() & mask != 0);
+        kinds.filter_map(Self::to_possible_value).map(|kind| kind.get_name().to_owned()).collect()
+    }
+
+    fn bit(self) -> u32 {
+        let attribute = match self {
+            Self::Accessible => SeatAttribute::Accessible,
+            Self::Companion => SeatAttribute::Companion,
+            Self::WomenOnly => SeatAttribute::WomenOnly,
+            Self::None => return 0,
         };
-        Self {
-            sale_opens_at_ms: at(rules.opens_at),
-            sale_closes_at_ms: at(rules.closes_at),
-            max_seats_per_buyer: rules.max_per_buyer,
-            max_seats_per_hold: rules.max_per_hold,
-            min_hold_ttl_ms: ms(rules.min_ttl),
-            default_hold_ttl_ms: ms(rules.default_ttl),
-            max_hold_ttl_ms: ms(rules.max_ttl),
-            max_payment_window_ms: ms(rules.payment_window),
-            hold_cap_ms: ms(rules.hold_cap),
-            late: rules.late.map_or(LatePolicy::Unspecified, LatePolicy::from).into(),
-        }
+        1 << (attribute as u32 - 1)
     }
 }

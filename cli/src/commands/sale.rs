@@ -4,7 +4,7 @@ use clap::Subcommand;
 use client_sdk::ids::TripId;
 use client_sdk::{SaleAction, SetSale};
 
-use super::booking::Outcome;
+use super::outcome::{Outcome, send};
 use crate::context::Context;
 use crate::failure::Failure;
 
@@ -33,6 +33,6 @@ pub(crate) async fn run(context: &Context, command: SaleCommand) -> Result<(), F
         SaleCommand::Thaw { trip } => (trip, SaleAction::Thaw, "thawed"),
         SaleCommand::Close { trip } => (trip, SaleAction::Close, "closed"),
     };
-    let set = context.client().await?.set_sale(SetSale::new(&trip, action)).await?;
-    context.print(&Outcome::new(done, set.position))
+    let (set, status) = send(&context.client().await?, None, SetSale::new(&trip, action)).await?;
+    context.print(&Outcome::new(done, set.position, status))
 }

@@ -93,7 +93,7 @@ impl Show for Explained {
         }
         let title = escape::inline(&format!("seat {} ({})", self.seat, self.zone));
         let forgotten = if self.story_from_version > 1 {
-            format!("\n(changes before version {} are no longer retained)", self.story_from_version)
+            format!("\n(changes before version {} may be missing)", self.story_from_version)
         } else {
             String::new()
         };

@@ -4,12 +4,12 @@ use client_sdk::ids::TripId;
 use client_sdk::{Event, SeatMapView, pb};
 use serde::Serialize;
 
-use super::trip::TripDetails;
+use super::show::TripDetails;
 use crate::context::Context;
 use crate::escape;
 use crate::failure::Failure;
 use crate::output::{Show, unix_ms_text};
-use crate::value::{id_text, legs_text, word};
+use crate::value::{id_text, legs_text, places_text, word};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -18,6 +18,9 @@ pub(crate) struct Args {
     /// Resume after this trip version. Default: start with a snapshot.
     #[arg(long, default_value_t = 0, hide_default_value = true)]
     from: u64,
+    /// The `incarnation` of that version, from a JSON snapshot. Detects a reopened trip.
+    #[arg(long, requires = "from")]
+    incarnation: Option<u64>,
 }
 
 /// Output form of a change.
@@ -52,21 +55,17 @@ impl From<pb::Change> for ChangeView {
 
 /// A change with the names of its seats.
 #[derive(Debug, Serialize)]
-struct NamedChange {
+pub(super) struct NamedChange {
     #[serde(flatten)]
-    change: ChangeView,
-    names: Vec<String>,
+    pub(super) change: ChangeView,
+    pub(super) names: Vec<String>,
 }
 
 impl Show for NamedChange {
     fn text(&self) -> String {
         let ChangeView { version, at_ms, kind, hold, buyer, legs, zone, quantity, .. } =
             &self.change;
-        let what = if self.names.is_empty() && *quantity > 0 {
-            format!("{quantity} × {zone}")
-        } else {
-            self.names.join(" ")
-        };
+        let what = places_text(&self.names, zone, *quantity);
         let legs = legs.clone().unwrap_or_default();
         let line = format!(
             "{version:>6}  {}  {kind:<13} {what}  {legs}  {hold}  {buyer}",
@@ -78,7 +77,7 @@ impl Show for NamedChange {
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let client = context.client().await?;
-    let mut watch = client.watch(&args.trip, args.from);
+    let mut watch = client.resume_watch(&args.trip, args.incarnation.unwrap_or(0), args.from);
     let mut view = SeatMapView::default();
     loop {
         let event = watch.next().await?;

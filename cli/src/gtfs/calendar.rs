@@ -1,5 +1,7 @@
 //! Service calendars: weekly patterns and date exceptions.
 
+use std::ops::Range;
+
 use jiff::civil::Date;
 
 use super::error::GtfsError;
@@ -7,7 +9,7 @@ use super::ids::Ids;
 use super::report::{Reason, Report};
 use super::source::Source;
 use super::table::Column::{Optional, Required};
-use super::table::{Column, for_each_row};
+use super::table::{Column, Fields, for_each_row};
 use super::time::{add_days, days_between, parse_date};
 
 const CALENDAR: [Column; 10] = [
@@ -31,6 +33,8 @@ pub(super) struct Service {
     regular: Option<Regular>,
     /// Exceptions to the weekly pattern, sorted and unique by day.
     exceptions: Vec<Exception>,
+    /// One of its rows is unreadable, so its days are not known.
+    pub(super) damaged: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -54,10 +58,11 @@ impl Regular {
         (self.start..=self.end).contains(&day) && self.weekdays[weekday]
     }
 
-    fn count(&self) -> u64 {
-        let days = u64::try_from(days_between(self.start, self.end) + 1).unwrap_or(0);
+    fn count(&self, range: &Range<Date>) -> u64 {
+        let (start, end) = (self.start.max(range.start), add_days(self.end, 1).min(range.end));
+        let days = u64::try_from(days_between(start, end)).unwrap_or(0);
         let a_week = self.weekdays.iter().filter(|runs| **runs).count() as u64;
-        let rest = (0..days % 7).filter(|day| self.runs_on(add_days(self.start, *day as i64)));
+        let rest = (0..days % 7).filter(|day| self.runs_on(add_days(start, *day as i64)));
         days / 7 * a_week + rest.count() as u64
     }
 }
@@ -71,10 +76,12 @@ impl Service {
         }
     }
 
-    /// Number of days on which the service runs.
-    pub(super) fn count(&self) -> u64 {
-        let mut count = self.regular.map_or(0, |regular| regular.count());
-        for Exception { day, runs, .. } in &self.exceptions {
+    /// Number of days in `range` on which the service runs.
+    pub(super) fn count(&self, range: &Range<Date>) -> u64 {
+        let mut count = self.regular.map_or(0, |regular| regular.count(range));
+        for Exception { day, runs, .. } in
+            self.exceptions.iter().filter(|own| range.contains(&own.day))
+        {
             match (self.regular.is_some_and(|regular| regular.runs_on(*day)), runs) {
                 (false, true) => count += 1,
                 (true, false) => count -= 1,
@@ -82,6 +89,25 @@ impl Service {
             }
         }
         count
+    }
+
+    /// Whether the feed says when the service runs. Removals alone suggest a lost calendar row.
+    pub(super) fn is_known(&self) -> bool {
+        !self.damaged && (self.regular.is_some() || self.exceptions.iter().any(|own| own.runs))
+    }
+
+    /// Reports the exceptions of a service that no trip uses, unless `calendar.txt` has it. Its id
+    /// may be a typo.
+    pub(super) fn report_unused(&self, id: &str, report: &mut Report) {
+        for Exception { day, line, .. } in self.exceptions.iter().filter(|_| self.regular.is_none())
+        {
+            report.skip(
+                "calendar_dates.txt",
+                *line,
+                &format!("service {id}: {day}"),
+                Reason::UnusedService,
+            );
+        }
     }
 
     /// First and last day on which the service could run.
@@ -100,45 +126,29 @@ pub(super) fn read(
 ) -> Result<(Ids, Vec<Service>), GtfsError> {
     let mut ids = Ids::default();
     let mut services: Vec<Service> = Vec::new();
-    for_each_row(source, "calendar.txt", &CALENDAR, report, |fields, report| {
-        let (file, line, id) = ("calendar.txt", fields.line, fields.get(0));
-        if id.is_empty() {
-            return report.skip(file, line, "service_id", Reason::MissingField);
-        }
-        let mut weekdays = [false; 7];
-        for (n, runs) in weekdays.iter_mut().enumerate() {
-            *runs = fields.get(n + 1) == "1";
-        }
-        let (start, end) = (parse_date(&fields.get(8)), parse_date(&fields.get(9)));
-        let (Some(start), Some(end)) = (start, end) else {
-            let what = format!("service {id}: {} to {}", fields.get(8), fields.get(9));
-            return report.skip(file, line, &what, Reason::BadDate);
-        };
-        let service = slot(&mut ids, &mut services, &id);
-        if service.regular.is_some() {
-            return report.skip(file, line, &format!("service {id}"), Reason::DuplicateId);
-        }
-        service.regular = Some(Regular { weekdays, start, end });
-    })?;
-    for_each_row(source, "calendar_dates.txt", &CALENDAR_DATES, report, |fields, report| {
-        let (file, line, id) = ("calendar_dates.txt", fields.line, fields.get(0));
-        if id.is_empty() {
-            return report.skip(file, line, "service_id", Reason::MissingField);
-        }
-        let Some(day) = parse_date(&fields.get(1)) else {
-            let what = format!("service {id}: {}", fields.get(1));
-            return report.skip(file, line, &what, Reason::BadDate);
-        };
-        let runs = match fields.get(2).as_ref() {
-            "1" => true,
-            "2" => false,
-            other => {
-                let what = format!("service {id}: exception_type {other:?}");
-                return report.skip(file, line, &what, Reason::BadNumber);
+    let tables: [(_, &[Column], ReadRow); 2] = [
+        ("calendar.txt", &CALENDAR, read_regular),
+        ("calendar_dates.txt", &CALENDAR_DATES, read_exception),
+    ];
+    for (file, columns, read_row) in tables {
+        for_each_row(source, file, columns, report, |fields, report| {
+            let id = fields.get(0);
+            if id.is_empty() {
+                report.lost_ids = true;
+                return report.skip(file, fields.line, "service_id", Reason::MissingField);
             }
-        };
-        slot(&mut ids, &mut services, &id).exceptions.push(Exception { day, runs, line });
-    })?;
+            let service = slot(&mut ids, &mut services, &id);
+            let read = if fields.shifted {
+                Err((Reason::ExtraValues, "the whole row".into()))
+            } else {
+                read_row(fields, service)
+            };
+            if let Err((reason, value)) = read {
+                service.damaged |= reason != Reason::DuplicateId;
+                report.skip(file, fields.line, &format!("service {id}: {value}"), reason);
+            }
+        })?;
+    }
     for service in &mut services {
         // The sort is stable, so deduplication keeps the first row for each day.
         service.exceptions.sort_by_key(|exception| exception.day);
@@ -152,6 +162,46 @@ pub(super) fn read(
         });
     }
     Ok((ids, services))
+}
+
+/// Why a row is unreadable, and the offending value.
+type RowError = (Reason, String);
+
+type ReadRow = fn(&Fields<'_>, &mut Service) -> Result<(), RowError>;
+
+fn read_regular(fields: &Fields<'_>, service: &mut Service) -> Result<(), RowError> {
+    let mut weekdays = [false; 7];
+    for (column, runs) in (1..).zip(&mut weekdays) {
+        let text = fields.get(column);
+        *runs = match (fields.number(column), text.to_ascii_lowercase().as_str()) {
+            (Some(1), _) | (_, "true") => true,
+            (Some(0), _) | (_, "false") => false,
+            _ => return Err((Reason::BadNumber, format!("{} {text:?}", CALENDAR[column].name()))),
+        };
+    }
+    let (start, end) = (date(fields, 8)?, date(fields, 9)?);
+    if service.regular.is_some() {
+        return Err((Reason::DuplicateId, format!("{start} to {end}")));
+    }
+    if end < start {
+        return Err((Reason::BadDate, format!("end_date {end} is before start_date {start}")));
+    }
+    service.regular = Some(Regular { weekdays, start, end });
+    Ok(())
+}
+
+fn read_exception(fields: &Fields<'_>, service: &mut Service) -> Result<(), RowError> {
+    let day = date(fields, 1)?;
+    let Some(kind @ (1 | 2)) = fields.number(2) else {
+        return Err((Reason::BadNumber, format!("exception_type {:?}", fields.get(2))));
+    };
+    service.exceptions.push(Exception { day, runs: kind == 1, line: fields.line });
+    Ok(())
+}
+
+fn date(fields: &Fields<'_>, column: usize) -> Result<Date, RowError> {
+    let text = fields.get(column);
+    parse_date(&text).ok_or_else(|| (Reason::BadDate, format!("{text:?}")))
 }
 
 fn slot<'a>(ids: &mut Ids, services: &'a mut Vec<Service>, id: &str) -> &'a mut Service {

@@ -3,7 +3,11 @@
 use std::io;
 use std::path::PathBuf;
 
-use super::limits::{MAX_DEPTH, MAX_ENTRIES, MAX_ROWS};
+use super::limits::{MAX_DEPARTURES, MAX_DEPTH, MAX_ENTRIES};
+
+/// Limits on the names that a message lists.
+const MAX_LISTED: usize = 20;
+const MAX_LISTED_CHARS: usize = 40;
 
 /// A feed that cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -34,9 +38,10 @@ pub(crate) enum GtfsError {
     #[error("{}: more than {MAX_ENTRIES} files and folders", path.display())]
     TooManyEntries { path: PathBuf },
     /// A required column is missing.
-    #[error("{file}, line 1: missing column `{column}`; found {}", listed(found))]
+    #[error("{file}, line {line}: missing column `{column}`; found {}", listed(found))]
     MissingColumn {
         file: &'static str,
+        line: u64,
         column: &'static str,
         /// The columns in the header.
         found: Vec<String>,
@@ -44,19 +49,32 @@ pub(crate) enum GtfsError {
     /// A file exceeds the uncompressed size limit.
     #[error("{file}: uncompressed size exceeds the limit of {max_bytes} bytes")]
     FileTooLarge { file: &'static str, max_bytes: u64 },
-    /// A file has more than [`MAX_ROWS`] rows.
-    #[error("{file}: more than {MAX_ROWS} rows")]
-    TooManyRows { file: &'static str },
-    /// A file is truncated or corrupt.
-    #[error("{file}: read failed after line {line}: {source}")]
-    Unreadable {
-        file: &'static str,
-        /// The last line that was read.
-        line: u64,
-        source: csv::Error,
-    },
+    /// A file has too many lines.
+    #[error("{file}: more than {max_lines} lines")]
+    TooManyLines { file: &'static str, max_lines: u64 },
+    /// The frequencies expand to too many departures.
+    #[error("frequencies.txt, line {line}: more than {MAX_DEPARTURES} departures a day in total")]
+    TooManyDepartures { line: u64 },
+    /// The header names a column twice.
+    #[error("{file}, line {line}: column `{column}` appears twice")]
+    DuplicateColumn { file: &'static str, line: u64, column: &'static str },
+    /// An agency's time zone is not in the IANA database.
+    #[error(
+        "agency.txt, line {line}: unknown time zone `{name:.60}`; correct it, or pass \
+         --time-zone with a name such as Europe/Berlin"
+    )]
+    UnknownTimeZone { line: u64, name: String },
+    /// A file is truncated or corrupt, or has an overlong line.
+    #[error("{file}, line {line}: {source}")]
+    Unreadable { file: &'static str, line: u64, source: io::Error },
 }
 
 fn listed(names: &[String]) -> String {
-    if names.is_empty() { "nothing".into() } else { names.join(", ") }
+    let shown = names.iter().take(MAX_LISTED).map(|name| format!("{name:.MAX_LISTED_CHARS$}"));
+    let shown = Vec::from_iter(shown).join(", ");
+    match names.len() {
+        0 => "nothing".into(),
+        1..=MAX_LISTED => shown,
+        all => format!("{shown} and {} more", all - MAX_LISTED),
+    }
 }

@@ -1,12 +1,15 @@
 //! Expands `frequencies.txt` into departures.
 
+use std::iter::StepBy;
+use std::ops::Range;
+
 use super::error::GtfsError;
 use super::ids::Ids;
-use super::limits::MAX_DEPARTURES_PER_DAY;
+use super::limits::{MAX_DEPARTURES, MAX_DEPARTURES_PER_DAY};
 use super::report::{Reason, Report};
 use super::source::Source;
 use super::table::Column::Required;
-use super::table::{Column, for_each_row};
+use super::table::{Column, Fields, for_each_row};
 use super::time::{format_seconds, parse_seconds};
 use super::trips::TripRow;
 
@@ -22,34 +25,34 @@ pub(super) fn read(
     source: &mut Source,
     report: &mut Report,
     trip_ids: &Ids,
-    trips: &[TripRow],
+    trips: &mut [TripRow],
 ) -> Result<Vec<Option<Vec<i32>>>, GtfsError> {
     let mut of_trips: Vec<Option<Vec<i32>>> = vec![None; trips.len()];
+    let (mut total, mut overflow) = (0, None);
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
         let (id, line) = (fields.get(0), fields.line);
         let Some(trip) = trip_ids.get(&id) else {
             return report.skip(FILE, line, &format!("trip {id}"), Reason::UnknownTrip);
         };
-        if trips[trip as usize].skipped {
+        if trips[trip as usize].skipped.is_some_and(|reason| reason != Reason::DamagedTrip) {
             return report.skip(FILE, line, &format!("trip {id}"), Reason::TripLeftOut);
         }
         let starts = of_trips[trip as usize].get_or_insert_default();
-        let (from, to) = (fields.get(1), fields.get(2));
-        let what = format!("trip {id}: {from} to {to} every {:?} s", fields.get(3));
-        let headway = fields.number(3).filter(|headway| *headway > 0);
-        let (Some(from), Some(to), Some(headway)) =
-            (parse_seconds(&from), parse_seconds(&to), headway)
-        else {
-            return report.skip(FILE, line, &what, Reason::BadFrequency);
+        let departures = match departures(fields, MAX_DEPARTURES_PER_DAY - starts.len()) {
+            Ok(departures) => departures,
+            Err(reason) => {
+                let [from, to, headway] = [1, 2, 3].map(|column| fields.get(column));
+                let what = format!("trip {id}: {from} to {to} every {headway:?} s");
+                report.skip(FILE, line, &what, reason);
+                return trips[trip as usize].skip(Reason::DamagedTrip, report);
+            }
         };
-        if from >= to {
-            return report.skip(FILE, line, &what, Reason::BadFrequency);
+        total += departures.len();
+        if total > MAX_DEPARTURES {
+            overflow.get_or_insert(GtfsError::TooManyDepartures { line });
+            return;
         }
-        let departures = (to.abs_diff(from)).div_ceil(headway) as usize;
-        if starts.len() + departures > MAX_DEPARTURES_PER_DAY {
-            return report.skip(FILE, line, &what, Reason::TooManyDepartures);
-        }
-        for start in (from..to).step_by(headway as usize) {
+        for start in departures {
             match starts.binary_search(&start) {
                 Err(at) => starts.insert(at, start),
                 Ok(_) => {
@@ -59,5 +62,18 @@ pub(super) fn read(
             }
         }
     })?;
-    Ok(of_trips)
+    overflow.map_or(Ok(of_trips), Err)
+}
+
+/// The departures of one row, if there are at most `max`.
+fn departures(fields: &Fields<'_>, max: usize) -> Result<StepBy<Range<i32>>, Reason> {
+    let [from, to] = [1, 2].map(|column| parse_seconds(&fields.get(column)));
+    match (from, to, fields.number(3)) {
+        _ if fields.shifted => Err(Reason::ExtraValues),
+        (Some(from), Some(to), Some(headway @ 1..)) if from < to => {
+            let departures = (from..to).step_by(headway as usize);
+            if departures.len() <= max { Ok(departures) } else { Err(Reason::TooManyDepartures) }
+        }
+        _ => Err(Reason::BadFrequency),
+    }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-/// Indexes in first-seen order. The map is never iterated, so results are deterministic.
+/// Indexes in first-seen order.
 #[derive(Debug, Default)]
 pub(super) struct Ids(HashMap<Box<str>, u32>);
 
@@ -22,6 +22,15 @@ impl Ids {
     pub(super) fn insert(&mut self, id: &str) -> Option<u32> {
         let next = self.0.len() as u32;
         (self.index(id) == next).then_some(next)
+    }
+
+    /// All ids, by index.
+    pub(super) fn list(&self) -> Vec<&str> {
+        let mut list = vec![""; self.0.len()];
+        for (id, index) in &self.0 {
+            list[*index as usize] = id;
+        }
+        list
     }
 
     /// Returns the index of `id`, if known.

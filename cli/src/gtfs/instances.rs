@@ -46,8 +46,8 @@ pub(super) struct Instances<'a> {
     shift: Shift,
     day: Date,
     end: Date,
-    /// The shifted `day` and its start in Unix milliseconds.
-    sold: Option<(Date, i64)>,
+    /// The shifted `day` and its start in each time zone, in Unix milliseconds.
+    sold: Option<(Date, Vec<i64>)>,
     /// Which services run on `day`.
     running: Vec<bool>,
     trip: usize,
@@ -68,7 +68,8 @@ impl<'a> Instances<'a> {
         self.sold = None;
         if self.day < self.end {
             let sold = self.shift.apply(self.day);
-            self.sold = day_start_ms(sold, &self.feed.time_zone).map(|start| (sold, start));
+            let starts = self.feed.time_zones.iter().map(|zone| day_start_ms(sold, zone));
+            self.sold = starts.collect::<Option<_>>().map(|starts| (sold, starts));
             let services = self.feed.services.iter();
             self.running = services.map(|service| service.runs_on(self.day)).collect();
         }
@@ -80,7 +81,7 @@ impl Iterator for Instances<'_> {
 
     fn next(&mut self) -> Option<TripInstance> {
         loop {
-            let (sold, start_ms) = self.sold?;
+            let (sold, starts_ms) = self.sold.as_ref()?;
             let Some(trip) = self.feed.trips.get(self.trip) else {
                 self.day = add_days(self.day, 1);
                 self.enter_day();
@@ -93,7 +94,7 @@ impl Iterator for Instances<'_> {
                 continue;
             }
             self.departure += 1;
-            return Some(instance(self.feed, trip, departure, sold, start_ms));
+            return Some(instance(self.feed, trip, departure, *sold, starts_ms[trip.zone]));
         }
     }
 }

@@ -2,12 +2,14 @@
 //!
 //! [`read`] loads a zip archive or directory into a [`Feed`], and [`Feed::instances`] yields the
 //! trips in a date range. Only an unreadable feed is an error. Invalid rows are skipped or
-//! corrected, and [`Feed::report`] counts them by reason, with examples.
+//! corrected, and [`Feed::report`] counts them by reason, with examples. A trip that depends on an
+//! unreadable row is skipped as a whole.
 //!
 //! The reader uses `agency`, `stops`, `routes`, `calendar`, `calendar_dates`, `trips`, `stop_times`
 //! and `frequencies`. Only `trips` and `stop_times` are required, but no trip runs without one of
 //! the calendars. Columns may be in any order; unknown columns are ignored.
 
+mod agencies;
 mod calendar;
 pub(crate) mod error;
 mod frequencies;
@@ -15,6 +17,7 @@ mod ids;
 pub(crate) mod instances;
 pub(crate) mod limits;
 mod names;
+mod records;
 pub(crate) mod report;
 mod source;
 mod stop_times;
@@ -22,6 +25,7 @@ mod table;
 mod time;
 mod trips;
 
+use std::collections::HashMap;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
@@ -30,24 +34,27 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
 pub(crate) use self::instances::TripInstance;
-pub(crate) use self::time::Shift;
+pub(crate) use self::names::split_key;
+pub(crate) use self::time::{Shift, add_days};
 
+use self::agencies::Agencies;
 use self::calendar::Service;
 use self::error::GtfsError;
 use self::instances::Instances;
-use self::report::Report;
+use self::report::{Reason, Report};
 use self::source::Source;
 use self::stop_times::Call;
-use self::time::add_days;
 use self::trips::Stop;
 
 /// A timetable in memory.
 #[derive(Debug)]
 pub(crate) struct Feed {
-    time_zone: TimeZone,
+    time_zones: Vec<TimeZone>,
     services: Vec<Service>,
     stops: Vec<Stop>,
     trips: Vec<Trip>,
+    /// The trips that cannot be sold, by key base.
+    skipped: HashMap<String, SkippedTrip>,
     calls: Vec<Call>,
     /// The first and the last day on which a trip could run.
     span: Option<(Date, Date)>,
@@ -60,10 +67,19 @@ struct Trip {
     key_base: String,
     title: Arc<str>,
     service: u32,
+    /// Index into [`Feed::time_zones`].
+    zone: usize,
     /// Range in [`Feed::calls`], at least two long.
     calls: Range<usize>,
     /// Departure times, if the trip is frequency-based.
     departures: Option<Vec<i32>>,
+}
+
+#[derive(Debug)]
+struct SkippedTrip {
+    reason: Reason,
+    /// `None` if the trip's days are not known.
+    service: Option<u32>,
 }
 
 impl Trip {
@@ -72,45 +88,50 @@ impl Trip {
     }
 }
 
+/// How to read a feed.
+#[derive(Debug, Default)]
+pub(crate) struct Options {
+    /// Replaces the time zones of the agencies.
+    pub(crate) time_zone: Option<TimeZone>,
+    /// Begins every trip key.
+    pub(crate) key_prefix: String,
+}
+
 /// Reads a feed from a zip archive or a directory.
 ///
 /// # Errors
 /// If there is no feed at `path`, or it cannot be read.
-pub(crate) fn read(path: &Path) -> Result<Feed, GtfsError> {
-    read_bounded(path, limits::MAX_FILE_BYTES)
-}
-
-/// Reads a feed with a custom limit on the uncompressed size of each file.
-///
-/// # Errors
-/// As [`read`].
-pub(crate) fn read_bounded(path: &Path, max_file_bytes: u64) -> Result<Feed, GtfsError> {
-    let mut source = Source::open(path, max_file_bytes)?;
+pub(crate) fn read(path: &Path, options: &Options) -> Result<Feed, GtfsError> {
+    let mut source = Source::open(path)?;
+    table::check_sizes(&mut source)?;
     let mut report = Report::default();
-    let time_zone = trips::read_time_zone(&mut source, &mut report)?;
+    let agencies = Agencies::read(&mut source, &mut report, options.time_zone.as_ref())?;
     let mut stops = trips::read_stops(&mut source, &mut report)?;
     let routes = trips::read_routes(&mut source, &mut report)?;
     let services = calendar::read(&mut source, &mut report)?;
-    let (trip_ids, mut rows) = trips::read_trips(&mut source, &mut report, &services, &routes)?;
+    let (trip_ids, mut rows) =
+        trips::read_trips(&mut source, &mut report, &services, &routes, &agencies)?;
     let calls = stop_times::read(&mut source, &mut report, &trip_ids, &mut rows, &mut stops)?;
-    let departures = frequencies::read(&mut source, &mut report, &trip_ids, &rows)?;
+    let departures = frequencies::read(&mut source, &mut report, &trip_ids, &mut rows)?;
 
-    let of_rows = rows.into_iter().zip(calls.of_trips).zip(departures);
-    let trips = of_rows.filter(|((row, _), _)| !row.skipped).map(|((row, own), departures)| {
-        let end = &stops.list[calls.list[own.end - 1].stop as usize].name;
-        let headsign = if row.headsign.is_empty() { end } else { row.headsign.as_str() };
-        Trip {
-            key_base: names::key_base(&row.id),
-            title: names::title(&row.route, &row.number, headsign).into(),
-            service: row.service,
-            calls: own,
-            departures,
+    let (mut trips, mut skipped) = (Vec::new(), HashMap::new());
+    for ((row, own), departures) in rows.into_iter().zip(calls.of_trips).zip(departures) {
+        let key_base = names::key_base(&format!("{}{}", options.key_prefix, row.id));
+        let service = row.service.filter(|service| services.1[*service as usize].is_known());
+        if let Some(reason) = row.skipped {
+            skipped.insert(key_base, SkippedTrip { reason, service });
+        } else if let Some(service) = service {
+            let end = &stops.list[calls.list[own.end - 1].stop as usize].name;
+            let headsign = if row.headsign.is_empty() { end } else { row.headsign.as_str() };
+            let title = names::title(&row.route, &row.number, headsign).into();
+            trips.push(Trip { key_base, title, service, zone: row.zone, calls: own, departures });
         }
-    });
+    }
     let mut feed = Feed {
-        time_zone,
+        time_zones: agencies.zones,
         services: services.1,
-        trips: trips.collect(),
+        trips,
+        skipped,
         stops: stops.list,
         calls: calls.list,
         span: None,
@@ -118,7 +139,7 @@ pub(crate) fn read_bounded(path: &Path, max_file_bytes: u64) -> Result<Feed, Gtf
     };
     feed.span = feed.find_span();
     feed.report.trips = feed.trips.len() as u64;
-    feed.report.instances = feed.count_all();
+    feed.report.instances = feed.count(Date::MIN, u32::MAX);
     Ok(feed)
 }
 
@@ -128,9 +149,9 @@ impl Feed {
         &self.report
     }
 
-    /// The feed's IANA time zone name.
-    pub(crate) fn time_zone(&self) -> &str {
-        self.time_zone.iana_name().unwrap_or("UTC")
+    /// The feed's IANA time zone names, separated by commas.
+    pub(crate) fn time_zone(&self) -> String {
+        Vec::from_iter(self.time_zones.iter().filter_map(TimeZone::iana_name)).join(", ")
     }
 
     /// The first and the last day on which a trip could run; `None` if there is no trip.
@@ -139,16 +160,8 @@ impl Feed {
     }
 
     /// Yields the trips of `days` days starting at `from`, by day and then in `trips.txt` order.
+    /// `from` is a date of the feed; `shift` moves the resulting dates.
     pub(crate) fn instances(
-        &self,
-        from: Date,
-        days: u32,
-    ) -> impl Iterator<Item = TripInstance> + '_ {
-        self.instances_shifted(from, days, Shift::NONE)
-    }
-
-    /// Like [`Feed::instances`], but shifts the resulting dates. `from` is an unshifted date.
-    pub(crate) fn instances_shifted(
         &self,
         from: Date,
         days: u32,
@@ -159,27 +172,51 @@ impl Feed {
 
     /// Counts the items of [`Feed::instances`] without building them.
     pub(crate) fn count(&self, from: Date, days: u32) -> u64 {
-        let Some((mut day, end)) = self.clip(from, days) else { return 0 };
-        let mut count = 0;
-        while day < end {
-            let runs: Vec<bool> = self.services.iter().map(|s| s.runs_on(day)).collect();
-            let running = self.trips.iter().filter(|trip| runs[trip.service as usize]);
-            count += running.map(|trip| trip.departures_a_day() as u64).sum::<u64>();
-            day = add_days(day, 1);
-        }
-        count
+        let days = self.days_by_service(from, days);
+        let of_trip = |trip: &Trip| days[trip.service as usize] * trip.departures_a_day() as u64;
+        self.trips.iter().map(of_trip).sum()
+    }
+
+    /// Counts the rows of `trips.txt` that may run in the date range, but could not be read.
+    pub(crate) fn count_unreadable(&self, from: Date, days: u32) -> usize {
+        let days = self.days_by_service(from, days);
+        let unreadable = self.skipped.values().filter(|trip| {
+            !matches!(trip.reason, Reason::UnknownService | Reason::NoStopTimes | Reason::OneStop)
+        });
+        unreadable.filter(|trip| trip.service.is_none_or(|own| days[own as usize] > 0)).count()
+    }
+
+    /// Whether a skipped row may be the only reason that a trip has no instance on `day`.
+    pub(crate) fn may_have_skipped(&self, key_base: &str, day: Date) -> bool {
+        let may_run = |trip: &SkippedTrip| {
+            trip.service.is_none_or(|service| self.services[service as usize].runs_on(day))
+        };
+        // Together, these two reasons indicate a trip id that was altered in one file.
+        let altered_id = [Reason::UnknownTrip, Reason::NoStopTimes]
+            .iter()
+            .all(|reason| self.report.skipped.totals.contains_key(reason));
+        self.report.lost_ids || altered_id || self.skipped.get(key_base).is_some_and(may_run)
+    }
+
+    /// The key bases of all trips in `trips.txt`.
+    pub(crate) fn key_bases(&self) -> impl Iterator<Item = &str> {
+        self.trips.iter().map(|trip| &trip.key_base).chain(self.skipped.keys()).map(String::as_str)
+    }
+
+    /// The names of all stops.
+    pub(crate) fn stop_names(&self) -> impl Iterator<Item = &str> {
+        self.stops.iter().map(|stop| &*stop.name)
+    }
+
+    fn days_by_service(&self, from: Date, days: u32) -> Vec<u64> {
+        let range = from..add_days(from, days.into());
+        self.services.iter().map(|service| service.count(&range)).collect()
     }
 
     fn find_span(&self) -> Option<(Date, Date)> {
-        let spans =
-            self.trips.iter().filter_map(|trip| self.services[trip.service as usize].span());
+        let of_services = Vec::from_iter(self.services.iter().map(Service::span));
+        let spans = self.trips.iter().filter_map(|trip| of_services[trip.service as usize]);
         spans.reduce(|all, own| (all.0.min(own.0), all.1.max(own.1)))
-    }
-
-    fn count_all(&self) -> u64 {
-        let days: Vec<u64> = self.services.iter().map(Service::count).collect();
-        let of_trip = |trip: &Trip| days[trip.service as usize] * trip.departures_a_day() as u64;
-        self.trips.iter().map(of_trip).sum()
     }
 
     /// Clamps a date range to the feed's span. The end is exclusive.

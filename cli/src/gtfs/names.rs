@@ -1,7 +1,7 @@
 //! Deterministic, sanitised and length-limited trip keys and names.
 
-use super::limits::{MAX_NAME_BYTES, MAX_TRIP_KEY_BYTES};
-use super::time::format_seconds;
+use super::limits::{MAX_TITLE_BYTES, MAX_TRIP_KEY_BYTES};
+use super::time::{format_seconds, parse_seconds};
 
 /// Length of the longest key suffix, such as `@2019-03-25T999:59:59`.
 const MAX_KEY_SUFFIX_BYTES: usize = 21;
@@ -41,10 +41,21 @@ pub(super) fn trip_key(base: &str, day: jiff::civil::Date, start: Option<i32>) -
     key
 }
 
-/// Replaces control characters and truncates to [`MAX_NAME_BYTES`].
-pub(super) fn display_name(name: &str) -> String {
+/// Splits a key made by [`trip_key`] into its base and its service day.
+pub(crate) fn split_key(key: &str) -> Option<(&str, jiff::civil::Date)> {
+    let (base, suffix) = key.rsplit_once('@')?;
+    let (day, start) = match suffix.split_once('T') {
+        Some((day, start)) => (day, Some(parse_seconds(start)?)),
+        None => (suffix, None),
+    };
+    let day = day.parse().ok()?;
+    (trip_key("", day, start)[1..] == *suffix).then_some((base, day))
+}
+
+/// Replaces control characters and truncates to `max_bytes`.
+pub(super) fn display_name(name: &str, max_bytes: usize) -> String {
     let mut name: String = name.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
-    truncate(&mut name, MAX_NAME_BYTES);
+    truncate(&mut name, max_bytes);
     name
 }
 
@@ -58,9 +69,9 @@ pub(super) fn title(route: &str, number: &str, headsign: &str) -> String {
         name.push_str(number);
     }
     match (name.is_empty(), headsign.is_empty() || headsign == name) {
-        (false, false) => display_name(&format!("{name} → {headsign}")),
-        (true, false) => display_name(headsign),
-        _ => display_name(&name),
+        (false, false) => display_name(&format!("{name} → {headsign}"), MAX_TITLE_BYTES),
+        (true, false) => display_name(headsign, MAX_TITLE_BYTES),
+        _ => display_name(&name, MAX_TITLE_BYTES),
     }
 }
 

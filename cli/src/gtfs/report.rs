@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::limits::{
-    MAX_BACKSTEP_S, MAX_DEPARTURES_PER_DAY, MAX_EXAMPLES_PER_REASON, MAX_HOURS, MAX_STOPS_PER_TRIP,
+    MAX_DEPARTURES_PER_DAY, MAX_EXAMPLES_PER_REASON, MAX_HOURS, MAX_STOPS_PER_TRIP,
 };
 
 // `Reason::text` spells out these limits.
 const _: () = assert!(MAX_STOPS_PER_TRIP == 1_025 && MAX_DEPARTURES_PER_DAY == 1_440);
-const _: () = assert!(MAX_HOURS == 999 && MAX_BACKSTEP_S == 12 * 3600);
+const _: () = assert!(MAX_HOURS == 999);
 
 /// Statistics of one import.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +24,8 @@ pub(crate) struct Report {
     pub(crate) skipped: Tally,
     /// Rows and trips that were imported with a correction.
     pub(crate) notes: Tally,
+    /// A row of `trips.txt` or a calendar has no reliable id, so it could concern any trip.
+    pub(crate) lost_ids: bool,
 }
 
 /// Row count of one file.
@@ -60,8 +62,14 @@ pub(crate) struct Skip {
 pub(crate) enum Reason {
     /// Skipped: a required field is empty.
     MissingField,
-    /// Skipped: a field is longer than the limit.
-    FieldTooLong,
+    /// The row has values beyond the header. Skipped, unless it only supplies a name.
+    ExtraValues,
+    /// Skipped: a line precedes the header.
+    AboveHeader,
+    /// Skipped: an exception for a service that no other file mentions.
+    UnusedService,
+    /// Skipped: the trip's agency is unknown, and agencies differ in their time zones.
+    UnknownAgency,
     /// Skipped: an earlier row has the same id.
     DuplicateId,
     /// Skipped: invalid date.
@@ -70,6 +78,8 @@ pub(crate) enum Reason {
     BadNumber,
     /// Skipped: it belongs to a trip that does not exist.
     UnknownTrip,
+    /// Skipped: one of the trip's stop times, frequencies or calendar rows is unreadable.
+    DamagedTrip,
     /// Skipped: the row's trip was skipped.
     TripLeftOut,
     /// Skipped: the trip's service runs on no day.
@@ -84,7 +94,7 @@ pub(crate) enum Reason {
     DuplicateSequence,
     /// Skipped: the trip's first or last stop has no time.
     NoTimeAtEnd,
-    /// Skipped: the trip's times run backwards by more than half a day.
+    /// Skipped: the trip's times run backwards and cannot be corrected.
     TimeRunsBack,
     /// Skipped: invalid time window or headway.
     BadFrequency,
@@ -94,8 +104,20 @@ pub(crate) enum Reason {
     NotUtf8,
     /// Changed: the time zone is missing or unknown, so UTC is used.
     NoTimeZone,
-    /// Changed: agencies are in several time zones; the first one counts.
-    TimeZonesDiffer,
+    /// Changed: an opening quote without a closing one was dropped.
+    UnclosedQuote,
+    /// Changed: quotes that are not doubled were kept.
+    UnescapedQuote,
+    /// Changed: a quoted field continues on the next line.
+    LineBreak,
+    /// Changed: the row is shorter than the header, or has blank fields beyond it.
+    FieldCount,
+    /// Changed: a stop name was truncated.
+    NameTruncated,
+    /// Changed: the stop has no name, so its id is used.
+    UnnamedStop,
+    /// Changed: a time that wrapped at midnight was moved to the next day.
+    NextDay,
     /// Changed: the stop is not listed, so its id is its name.
     UnknownStop,
     /// Changed: the route is not listed, so the title has no route.
@@ -115,7 +137,11 @@ impl Reason {
     pub(crate) fn text(self) -> &'static str {
         match self {
             Self::MissingField => "a field that is needed is empty",
-            Self::FieldTooLong => "a field is too long: is a quote not closed?",
+            Self::ExtraValues => "more values than columns: quote fields that contain a separator",
+            Self::AboveHeader => "a line above the header",
+            Self::UnusedService => "the service is in neither calendar.txt nor trips.txt",
+            Self::UnknownAgency => "the time zone is unknown: the route has no known agency_id",
+            Self::DamagedTrip => "the trip depends on a row that cannot be read",
             Self::DuplicateId => "an earlier row has the same id",
             Self::BadDate => "not a date: YYYYMMDD is allowed",
             Self::BadNumber => "not a number that is allowed there",
@@ -127,12 +153,20 @@ impl Reason {
             Self::TooManyStops => "the trip has more than 1,025 stops",
             Self::DuplicateSequence => "an earlier row has the same stop_sequence",
             Self::NoTimeAtEnd => "the first or last stop has no time",
-            Self::TimeRunsBack => "the times run backwards by more than 12 hours",
+            Self::TimeRunsBack => {
+                "the times run backwards: write 25:00:00 for 01:00 of the next day"
+            }
             Self::BadFrequency => "not a window of time with a headway",
             Self::TooManyDepartures => "more than 1,440 departures a day",
             Self::NotUtf8 => "not UTF-8: unreadable characters were replaced",
             Self::NoTimeZone => "no known time zone: UTC is used",
-            Self::TimeZonesDiffer => "another time zone than the first agency: the first is used",
+            Self::UnclosedQuote => "a quote is not closed: the field ends at the next separator",
+            Self::UnescapedQuote => "quotes inside a field are not doubled: kept as text",
+            Self::LineBreak => "a quoted field continues on the next line",
+            Self::FieldCount => "not as many fields as columns: missing ones are blank",
+            Self::UnnamedStop => "the stop has no stop_name: its id is its name",
+            Self::NameTruncated => "the stop name is too long: truncated",
+            Self::NextDay => "a time hours before the previous one: taken as the next day",
             Self::UnknownStop => "the stop is not in stops.txt: its id is its name",
             Self::UnknownRoute => "the route is not in routes.txt: the title is without it",
             Self::BadTime => "not a time (H:MM:SS, up to 999 hours): taken as blank",
@@ -155,16 +189,11 @@ impl Tally {
         self.totals.values().sum()
     }
 
-    /// Count for one reason.
-    pub(crate) fn of(&self, reason: Reason) -> u64 {
-        self.totals.get(&reason).copied().unwrap_or(0)
-    }
-
     fn add(&mut self, file: &'static str, line: u64, what: &str, reason: Reason) {
         let total = self.totals.entry(reason).or_default();
         *total += 1;
         if *total <= MAX_EXAMPLES_PER_REASON as u64 {
-            let what = what.chars().take(80).collect();
+            let what = what.chars().take(120).collect();
             self.examples.push(Skip { file, line, what, reason });
         }
     }

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, BufReader, Read};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use zip::ZipArchive;
 
 use super::error::GtfsError;
-use super::limits::{MAX_DEPTH, MAX_ENTRIES};
+use super::limits::{MAX_DEPTH, MAX_ENTRIES, max_bytes};
 
 /// The files that are read. All others are ignored.
 pub(super) const FILES: [&str; 8] = [
@@ -22,13 +23,11 @@ pub(super) const FILES: [&str; 8] = [
     "frequencies.txt",
 ];
 
-/// A feed whose files have been found.
-pub(super) struct Source {
-    files: Files,
-    max_file_bytes: u64,
-}
+/// The files that every feed must have.
+pub(super) const REQUIRED_FILES: [&str; 2] = ["trips.txt", "stop_times.txt"];
 
-enum Files {
+/// A feed whose files have been found.
+pub(super) enum Source {
     /// Files of a directory.
     Directory(BTreeMap<&'static str, PathBuf>),
     /// Entries of an archive, by index.
@@ -37,12 +36,12 @@ enum Files {
 
 impl Source {
     /// Finds the feed in a zip archive or a directory.
-    pub(super) fn open(path: &Path, max_file_bytes: u64) -> Result<Self, GtfsError> {
+    pub(super) fn open(path: &Path) -> Result<Self, GtfsError> {
         let cannot = |source| GtfsError::Open { path: path.to_owned(), source };
         if fs::metadata(path).map_err(cannot)?.is_dir() {
             let mut found = Vec::new();
             list_directory(path, &mut Vec::new(), &mut found)?;
-            return Ok(Self { files: Files::Directory(choose(path, found)?), max_file_bytes });
+            return Ok(Self::Directory(choose(path, found)?));
         }
         let file = BufReader::new(File::open(path).map_err(cannot)?);
         let archive = ZipArchive::new(file)
@@ -62,41 +61,39 @@ impl Source {
             found.push(Found { folders, name: name_in_folder, at: index });
         }
         let chosen = choose(path, found)?;
-        let files = Files::Archive(path.to_owned(), Box::new(archive), chosen);
-        Ok(Self { files, max_file_bytes })
-    }
-
-    /// Maximum uncompressed size of one file.
-    pub(super) fn max_file_bytes(&self) -> u64 {
-        self.max_file_bytes
+        Ok(Self::Archive(path.to_owned(), Box::new(archive), chosen))
     }
 
     /// Opens a size-limited reader for one of [`FILES`]. Returns `None` if the file is missing.
-    pub(super) fn read(
-        &mut self,
-        file: &'static str,
-    ) -> Result<Option<Bounded<Box<dyn Read + '_>>>, GtfsError> {
-        let inner: Box<dyn Read + '_> = match &mut self.files {
-            Files::Directory(files) => {
+    pub(super) fn read(&mut self, file: &'static str) -> Result<Option<impl BufRead>, GtfsError> {
+        let (size, inner): (u64, Box<dyn Read + '_>) = match self {
+            Self::Directory(files) => {
                 let Some(path) = files.get(file) else { return Ok(None) };
                 let opened = File::open(path)
                     .map_err(|source| GtfsError::Open { path: path.clone(), source })?;
-                Box::new(opened)
+                (opened.metadata().map_or(0, |metadata| metadata.len()), Box::new(opened))
             }
-            Files::Archive(path, archive, entries) => {
+            Self::Archive(path, archive, entries) => {
                 let Some(index) = entries.get(file) else { return Ok(None) };
                 let entry = archive
                     .by_index(*index)
                     .map_err(|source| GtfsError::NotAZip { path: path.join(file), source })?;
-                Box::new(entry)
+                (entry.size(), Box::new(entry))
             }
         };
-        Ok(Some(Bounded { inner, left: self.max_file_bytes }))
+        let max_bytes = max_bytes(file);
+        if size > max_bytes {
+            return Err(GtfsError::FileTooLarge { file, max_bytes });
+        }
+        // Spreadsheets save "Unicode text" as UTF-16 with a byte order mark.
+        let mut decoder = DecodeReaderBytesBuilder::new();
+        decoder.utf8_passthru(true).strip_bom(true);
+        Ok(Some(BufReader::new(decoder.build(Bounded { inner, left: max_bytes }))))
     }
 }
 
-/// A reader that fails when a byte limit is exceeded.
-pub(super) struct Bounded<R> {
+/// A reader that fails when a byte limit is exceeded, since an archive may understate a size.
+struct Bounded<R> {
     inner: R,
     left: u64,
 }
@@ -147,18 +144,22 @@ fn choose<T>(path: &Path, found: Vec<Found<T>>) -> Result<BTreeMap<&'static str,
     let mut names: Vec<String> = found.iter().map(|file| file.name.clone()).collect();
     let mut feeds: BTreeMap<Vec<String>, BTreeMap<&'static str, T>> = BTreeMap::new();
     for file in found {
-        let known = FILES.into_iter().find(|known| file.name.eq_ignore_ascii_case(known));
+        let name = file.name.to_ascii_lowercase();
+        let renamed =
+            name.strip_suffix(".csv").map(|stem| format!("{}.txt", stem.trim_end_matches(".txt")));
+        let known = FILES.into_iter().find(|known| known == renamed.as_ref().unwrap_or(&name));
         // Archives created on macOS contain a metadata copy of every file.
         let shadow = file.folders.iter().any(|folder| folder == "__MACOSX");
         if let (Some(known), false) = (known, shadow) {
-            feeds.entry(file.folders).or_default().insert(known, file.at);
+            let files = feeds.entry(file.folders).or_default();
+            if renamed.is_none() || !files.contains_key(known) {
+                files.insert(known, file.at);
+            }
         }
     }
-    feeds
-        .retain(|_, files| files.contains_key("trips.txt") && files.contains_key("stop_times.txt"));
+    feeds.retain(|_, files| REQUIRED_FILES.iter().all(|file| files.contains_key(file)));
     let Some(depth) = feeds.keys().map(Vec::len).min() else {
         names.sort_unstable();
-        names.truncate(20);
         return Err(GtfsError::NotAFeed { path: path.to_owned(), found: names });
     };
     feeds.retain(|folders, _| folders.len() == depth);

@@ -4,12 +4,12 @@ use std::ops::Range;
 
 use super::error::GtfsError;
 use super::ids::Ids;
-use super::limits::{MAX_BACKSTEP_S, MAX_STOPS_PER_TRIP};
+use super::limits::{MAX_BACKSTEP_S, MAX_HOURS, MAX_ROUNDING_S, MAX_STOPS_PER_TRIP};
 use super::report::{Reason, Report};
 use super::source::Source;
 use super::table::Column::{Optional, Required};
 use super::table::{Column, Fields, for_each_row};
-use super::time::parse_seconds;
+use super::time::{DAY_S, parse_seconds};
 use super::trips::{Stops, TripRow};
 
 const FILE: &str = "stop_times.txt";
@@ -34,6 +34,7 @@ pub(super) struct Call {
 }
 
 /// A parsed row, before correction.
+#[derive(Clone, Copy)]
 struct CallRow {
     trip: u32,
     sequence: u32,
@@ -60,6 +61,7 @@ pub(super) fn read(
     stops: &mut Stops,
 ) -> Result<Calls, GtfsError> {
     let mut rows = Vec::new();
+    let mut counts = vec![0; trips.len()];
     // A trip's rows are usually contiguous, so cache the last lookup.
     let mut last: Option<(String, u32)> = None;
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
@@ -71,12 +73,22 @@ pub(super) fn read(
         if known.is_none() {
             last = Some((id.clone().into_owned(), trip));
         }
-        if trips[trip as usize].skipped {
-            return report.skip(FILE, fields.line, &format!("trip {id}"), Reason::TripLeftOut);
+        let (owner, count) = (&mut trips[trip as usize], &mut counts[trip as usize]);
+        *count += 1;
+        // The margin allows for repeated rows, which are removed after sorting.
+        if *count > 2 * MAX_STOPS_PER_TRIP {
+            owner.skip(Reason::TooManyStops, report);
         }
-        rows.extend(read_row(fields, report, trip, stops));
+        match read_row(fields, report, trip, stops) {
+            Ok(row) if owner.skipped.is_none() => rows.push(row),
+            Ok(_) => report.skip(FILE, fields.line, &format!("trip {id}"), Reason::TripLeftOut),
+            Err((reason, value)) => {
+                report.skip(FILE, fields.line, &format!("trip {id}, {value}"), reason);
+                owner.skip(Reason::DamagedTrip, report);
+            }
+        }
     })?;
-    rows.sort_by_key(|row| (row.trip, row.sequence));
+    rows.sort_unstable_by_key(|row| (row.trip, row.sequence, row.line));
 
     let mut calls = Calls { list: Vec::with_capacity(rows.len()), of_trips: Vec::new() };
     let mut rest = rows.as_slice();
@@ -85,12 +97,11 @@ pub(super) fn read(
         let (own, behind) = rest.split_at(length);
         rest = behind;
         let start = calls.list.len();
-        if !trip.skipped
+        if trip.skipped.is_none()
             && let Err(reason) = push_calls(own, report, &trip.id, &mut calls.list)
         {
             calls.list.truncate(start);
-            trip.skipped = true;
-            report.skip("trips.txt", trip.line, &format!("trip {}", trip.id), reason);
+            trip.skip(reason, report);
         }
         calls.of_trips.push(start..calls.list.len());
     }
@@ -102,21 +113,28 @@ fn read_row(
     report: &mut Report,
     trip: u32,
     stops: &mut Stops,
-) -> Option<CallRow> {
+) -> Result<CallRow, (Reason, String)> {
     let (line, stop_id) = (fields.line, fields.get(1));
-    if stop_id.is_empty() {
-        report.skip(FILE, line, "stop_id", Reason::MissingField);
-        return None;
+    if fields.shifted {
+        return Err((Reason::ExtraValues, format!("stop {stop_id}")));
     }
-    let Some(sequence) = fields.number(2) else {
-        let what = format!("stop_sequence {:?}", fields.get(2));
-        report.skip(FILE, line, &what, Reason::BadNumber);
-        return None;
+    if stop_id.is_empty() {
+        return Err((Reason::MissingField, "stop_id".into()));
+    }
+    let bad_number = |column: usize| {
+        (Reason::BadNumber, format!("{} {:?}", COLUMNS[column].name(), fields.get(column)))
     };
-    let stop = stops.ids.get(&stop_id).or_else(|| {
+    let sequence = fields.number(2).ok_or_else(|| bad_number(2))?;
+    // 1 means unavailable. 2 and 3 mean on request, which counts as available.
+    let available = |column| match fields.number(column) {
+        Some(kind @ 0..=3) => Ok(kind != 1),
+        None if fields.get(column).is_empty() => Ok(true),
+        _ => Err(bad_number(column)),
+    };
+    let stop = stops.ids.get(&stop_id).unwrap_or_else(|| {
         report.note(FILE, line, &format!("stop {stop_id}"), Reason::UnknownStop);
-        stops.add(&stop_id, "")
-    })?;
+        stops.add(&stop_id, "").expect("the id was not found")
+    });
     let mut time = |column: usize, name: &str| {
         let text = fields.get(column);
         let seconds = parse_seconds(&text);
@@ -125,16 +143,15 @@ fn read_row(
         }
         seconds
     };
-    Some(CallRow {
+    Ok(CallRow {
         trip,
         sequence,
         stop,
         line: u32::try_from(line).unwrap_or(u32::MAX),
         arrival: time(3, "arrival_time"),
         departure: time(4, "departure_time"),
-        // 1 means unavailable. 2 and 3 mean on request, which counts as available.
-        boarding: fields.get(5) != "1",
-        alighting: fields.get(6) != "1",
+        boarding: available(5)?,
+        alighting: available(6)?,
     })
 }
 
@@ -145,13 +162,16 @@ fn push_calls(
     trip_id: &str,
     calls: &mut Vec<Call>,
 ) -> Result<(), Reason> {
-    let mut own: Vec<&CallRow> = Vec::with_capacity(rows.len());
+    let what = |row: &CallRow| format!("trip {trip_id}, stop_sequence {}", row.sequence);
+    let mut own: Vec<CallRow> = Vec::with_capacity(rows.len());
     for row in rows {
-        if own.last().is_some_and(|last| last.sequence == row.sequence) {
-            let what = format!("trip {trip_id}, stop_sequence {}", row.sequence);
-            report.skip(FILE, u64::from(row.line), &what, Reason::DuplicateSequence);
-        } else {
-            own.push(row);
+        let Some(last) = own.last().filter(|last| last.sequence == row.sequence) else {
+            own.push(*row);
+            continue;
+        };
+        report.skip(FILE, row.line.into(), &what(row), Reason::DuplicateSequence);
+        if last.stop != row.stop {
+            return Err(Reason::DamagedTrip);
         }
     }
     match own.len() {
@@ -160,33 +180,60 @@ fn push_calls(
         stops if stops > MAX_STOPS_PER_TRIP => return Err(Reason::TooManyStops),
         _ => {}
     }
+    let ordered =
+        order_times(&mut own, |row, reason| report.note(FILE, row.line.into(), &what(row), reason));
+    if let Err(row) = ordered {
+        report.skip(FILE, row.line.into(), &what(&row), Reason::TimeRunsBack);
+        return Err(Reason::DamagedTrip);
+    }
     let times = complete_times(&own).ok_or(Reason::NoTimeAtEnd)?;
-    let mut before = 0;
     for (row, (arrival, departure)) in own.iter().zip(times) {
-        let (line, sequence) = (u64::from(row.line), row.sequence);
-        let what = || format!("trip {trip_id}, stop_sequence {sequence}");
-        let (later_arrival, later_departure) =
-            (arrival.max(before), departure.max(arrival).max(before));
-        if later_arrival - arrival > MAX_BACKSTEP_S || later_departure - departure > MAX_BACKSTEP_S
-        {
-            return Err(Reason::TimeRunsBack);
-        }
         if row.arrival.or(row.departure).is_none() {
-            report.note(FILE, line, &what(), Reason::Interpolated);
-        } else if (later_arrival, later_departure) != (arrival, departure) {
-            report.note(FILE, line, &what(), Reason::TimeRaised);
+            report.note(FILE, row.line.into(), &what(row), Reason::Interpolated);
         }
-        let (arrival, departure) = (later_arrival, later_departure);
-        before = departure;
         let (boarding, alighting) = (row.boarding, row.alighting);
         calls.push(Call { stop: row.stop, arrival, departure, boarding, alighting });
     }
     Ok(())
 }
 
+/// Corrects times that run backwards, or returns the row whose time is ambiguous.
+///
+/// A large step back is a clock that wrapped at midnight. A small one is a time zone border,
+/// provided that a later stop catches up; otherwise it could be either.
+fn order_times(
+    rows: &mut [CallRow],
+    mut note: impl FnMut(&CallRow, Reason),
+) -> Result<(), CallRow> {
+    let (mut latest, mut behind) = (0, None);
+    for row in rows {
+        let (written, mut correction) = (*row, None);
+        for time in [&mut row.arrival, &mut row.departure].into_iter().flatten() {
+            let can_wrap = *time < DAY_S;
+            while latest - *time > MAX_BACKSTEP_S {
+                *time += DAY_S;
+                correction = Some(Reason::NextDay);
+                if !can_wrap || *time / 3600 > MAX_HOURS {
+                    return Err(written);
+                }
+            }
+            behind = if latest - *time > MAX_ROUNDING_S { behind.or(Some(written)) } else { None };
+            if *time < latest {
+                *time = latest;
+                correction = Some(Reason::TimeRaised);
+            }
+            latest = *time;
+        }
+        if let Some(reason) = correction {
+            note(row, reason);
+        }
+    }
+    behind.map_or(Ok(()), Err)
+}
+
 /// Returns each row's arrival and departure, interpolating missing times. Returns `None` if the
 /// first or last row has no time.
-fn complete_times(rows: &[&CallRow]) -> Option<Vec<(i32, i32)>> {
+fn complete_times(rows: &[CallRow]) -> Option<Vec<(i32, i32)>> {
     let mut times: Vec<(i32, i32)> = Vec::with_capacity(rows.len());
     for (position, row) in rows.iter().enumerate() {
         let Some(arrival) = row.arrival.or(row.departure) else {

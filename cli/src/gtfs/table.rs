@@ -1,13 +1,16 @@
 //! Reads one CSV file of a feed, selecting columns by name.
 
 use std::borrow::Cow;
-
-use csv::{ByteRecord, ReaderBuilder, Trim};
+use std::io::{self, BufRead};
 
 use super::error::GtfsError;
-use super::limits::{MAX_FIELD_BYTES, MAX_ROWS};
+use super::limits::{MAX_HEADER_SEARCH_LINES, max_lines};
+use super::records::{Quoting, Reader, Record};
 use super::report::{FileCount, Reason, Report};
-use super::source::Source;
+use super::source::{FILES, REQUIRED_FILES, Source};
+use super::time::without_zero_fraction;
+
+const DELIMITERS: &[u8] = b",;\t|";
 
 /// A column that an import reads.
 #[derive(Clone, Copy)]
@@ -20,17 +23,19 @@ pub(super) enum Column {
 
 /// One row.
 pub(super) struct Fields<'a> {
-    record: &'a ByteRecord,
+    record: &'a Record,
     /// Position of each requested column in the record.
     columns: &'a [Option<usize>],
     /// First line of the row, starting at 1.
     pub(super) line: u64,
+    /// The row has values beyond the header, so its fields may be in the wrong columns.
+    pub(super) shifted: bool,
 }
 
 impl<'a> Fields<'a> {
     /// Returns the trimmed field of the `n`th requested column, or an empty string.
     pub(super) fn get(&self, n: usize) -> Cow<'a, str> {
-        let bytes = self.columns[n].and_then(|at| self.record.get(at)).unwrap_or_default();
+        let bytes = self.columns[n].map(|at| self.record.get(at)).unwrap_or_default();
         match String::from_utf8_lossy(bytes) {
             Cow::Borrowed(text) => Cow::Borrowed(text.trim()),
             Cow::Owned(text) => Cow::Owned(text.trim().to_owned()),
@@ -39,86 +44,182 @@ impl<'a> Fields<'a> {
 
     /// Parses the field of the `n`th requested column as an unsigned number.
     pub(super) fn number(&self, n: usize) -> Option<u32> {
-        self.get(n).parse().ok()
-    }
-
-    fn is_blank(&self) -> bool {
-        self.record.iter().all(<[u8]>::is_empty)
+        without_zero_fraction(&self.get(n)).parse().ok()
     }
 }
 
-/// Calls `each` for every row of `file` and records the row count.
-///
-/// Returns whether the feed has the file.
+/// Rejects a feed with an oversized file or line before any row is kept in memory.
+pub(super) fn check_sizes(source: &mut Source) -> Result<(), GtfsError> {
+    for file in FILES {
+        let Some(input) = source.read(file)? else { continue };
+        let (mut reader, max_lines) = (Reader::new(input), max_lines(file));
+        for line in 1.. {
+            if reader.next_line().map_err(unreadable(file, line))?.is_none() {
+                break;
+            }
+            if line > max_lines {
+                return Err(GtfsError::TooManyLines { file, max_lines });
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Calls `each` for every row of `file`, if the feed has it, and records the row count.
 pub(super) fn for_each_row(
     source: &mut Source,
     file: &'static str,
     columns: &[Column],
     report: &mut Report,
     mut each: impl FnMut(&Fields<'_>, &mut Report),
-) -> Result<bool, GtfsError> {
-    let max_bytes = source.max_file_bytes();
-    let unreadable = |line, error| unreadable(file, max_bytes, line, error);
-    let Some(bytes) = source.read(file)? else { return Ok(false) };
-    let mut reader = ReaderBuilder::new().flexible(true).trim(Trim::All).from_reader(bytes);
-    let headers = reader.byte_headers().map_err(|error| unreadable(0, error))?;
-    let columns = find_columns(file, columns, headers)?;
-    let (mut record, mut rows, mut line) = (ByteRecord::new(), 0, 1);
-    while reader.read_byte_record(&mut record).map_err(|error| unreadable(line, error))? {
-        line = record.position().map_or(line, csv::Position::line);
-        let fields = Fields { record: &record, columns: &columns, line };
-        if fields.is_blank() {
+) -> Result<(), GtfsError> {
+    let Some(input) = source.read(file)? else { return Ok(()) };
+    let mut reader = Reader::new(input);
+    let Some(header) = Header::find(&mut reader, file, columns, report)? else { return Ok(()) };
+    let (mut record, mut rows, width) = (Record::default(), 0, header.names.filled());
+    loop {
+        let next = reader.next_record(&mut record, header.delimiter, header.names.len());
+        let Some(line) = next.map_err(unreadable(file, reader.line + 1))? else { break };
+        let filled = record.filled();
+        let repeats_header = (0..width).all(|at| record.get(at) == header.names.get(at));
+        if filled == 0 || repeats_header {
             continue;
         }
         rows += 1;
-        if rows > MAX_ROWS {
-            return Err(GtfsError::TooManyRows { file });
-        }
-        if record.iter().any(|field| field.len() > MAX_FIELD_BYTES) {
-            report.skip(file, line, &fields.get(0), Reason::FieldTooLong);
-            continue;
-        }
-        // Invalid UTF-8 matters only in the requested columns.
-        let read = columns.iter().flatten().filter_map(|at| record.get(*at));
-        for field in read.filter(|field| std::str::from_utf8(field).is_err()) {
-            report.note(file, line, &String::from_utf8_lossy(field), Reason::NotUtf8);
-        }
+        let fields =
+            Fields { record: &record, columns: &header.columns, line, shifted: filled > width };
+        note_irregularities(file, &fields, &header.names, report);
         each(&fields, report);
     }
     report.files.push(FileCount { file, rows });
-    Ok(true)
+    Ok(())
 }
 
-fn find_columns(
+fn note_irregularities(
     file: &'static str,
-    columns: &[Column],
-    headers: &ByteRecord,
-) -> Result<Vec<Option<usize>>, GtfsError> {
-    let clean = |name: &[u8]| {
-        let name = String::from_utf8_lossy(name);
-        name.trim_start_matches('\u{feff}').trim().to_ascii_lowercase()
+    fields: &Fields<'_>,
+    header: &Record,
+    report: &mut Report,
+) {
+    let Fields { record, line, .. } = *fields;
+    let quoting = match record.quoting {
+        Quoting::Regular => None,
+        Quoting::MultiLine => Some(Reason::LineBreak),
+        Quoting::Unescaped => Some(Reason::UnescapedQuote),
+        Quoting::Unclosed => Some(Reason::UnclosedQuote),
     };
-    let found: Vec<String> = headers.iter().map(clean).collect();
-    columns
-        .iter()
-        .map(|column| {
-            let (Column::Required(name) | Column::Optional(name)) = *column;
-            let at = found.iter().position(|header| header == name);
-            match (column, at) {
-                (Column::Required(column), None) => {
-                    Err(GtfsError::MissingColumn { file, column, found: found.clone() })
-                }
-                _ => Ok(at),
-            }
-        })
-        .collect()
+    if let Some(reason) = quoting {
+        report.note(file, line, &fields.get(0), reason);
+    }
+    if !fields.shifted && !(header.filled()..=header.len()).contains(&record.len()) {
+        let what = format!("{} fields instead of {}", record.len(), header.len());
+        report.note(file, line, &what, Reason::FieldCount);
+    }
+    // Invalid UTF-8 matters only in the requested columns.
+    let read = fields.columns.iter().flatten().map(|at| record.get(*at));
+    for field in read.filter(|field| str::from_utf8(field).is_err()) {
+        report.note(file, line, &String::from_utf8_lossy(field), Reason::NotUtf8);
+    }
 }
 
-fn unreadable(file: &'static str, max_bytes: u64, line: u64, source: csv::Error) -> GtfsError {
-    match source.kind() {
-        csv::ErrorKind::Io(error) if error.kind() == std::io::ErrorKind::FileTooLarge => {
-            GtfsError::FileTooLarge { file, max_bytes }
+struct Header {
+    line: u64,
+    delimiter: u8,
+    names: Record,
+    /// Position of each requested column.
+    columns: Vec<Option<usize>>,
+}
+
+impl Header {
+    /// Finds the first line that names a requested column. Returns `None` for an empty optional
+    /// file.
+    fn find(
+        reader: &mut Reader<impl BufRead>,
+        file: &'static str,
+        columns: &[Column],
+        report: &mut Report,
+    ) -> Result<Option<Self>, GtfsError> {
+        let mut titles: Vec<Self> = Vec::new();
+        while titles.len() < MAX_HEADER_SEARCH_LINES {
+            let line = reader.line + 1;
+            let Some(text) = reader.next_line().map_err(unreadable(file, line))? else { break };
+            if text.iter().all(|byte| *byte == b' ' || DELIMITERS.contains(byte)) {
+                continue;
+            }
+            let parsed =
+                DELIMITERS.iter().map(|delimiter| Self::parse(line, text, *delimiter, columns));
+            let Some(header) = parsed.rev().max_by_key(Self::known) else { break };
+            if header.known() == 0 {
+                titles.push(header);
+                continue;
+            }
+            for title in titles {
+                let what = String::from_utf8_lossy(title.names.get(0));
+                report.skip(file, title.line, &what, Reason::AboveHeader);
+            }
+            return header.check(file, columns).map(Some);
         }
-        _ => GtfsError::Unreadable { file, line, source },
+        let column = columns[0].name();
+        match titles.first() {
+            Some(first) => Err(first.missing(file, column)),
+            None if REQUIRED_FILES.contains(&file) => {
+                Err(GtfsError::MissingColumn { file, line: 1, column, found: Vec::new() })
+            }
+            None => Ok(None),
+        }
     }
+
+    fn parse(line: u64, text: &[u8], delimiter: u8, columns: &[Column]) -> Self {
+        let mut names = Record::default();
+        names.split(text, delimiter);
+        let columns = columns.iter().map(|column| column.positions(&names).next()).collect();
+        Self { line, delimiter, names, columns }
+    }
+
+    fn known(&self) -> usize {
+        self.columns.iter().flatten().count()
+    }
+
+    fn check(self, file: &'static str, columns: &[Column]) -> Result<Self, GtfsError> {
+        for column in columns {
+            match (column, column.positions(&self.names).count()) {
+                (Column::Required(name), 0) => return Err(self.missing(file, name)),
+                (_, 0 | 1) => {}
+                _ => {
+                    return Err(GtfsError::DuplicateColumn {
+                        file,
+                        line: self.line,
+                        column: column.name(),
+                    });
+                }
+            }
+        }
+        Ok(self)
+    }
+
+    fn missing(&self, file: &'static str, column: &'static str) -> GtfsError {
+        let name = |at| String::from_utf8_lossy(self.names.get(at)).into_owned();
+        let found = (0..self.names.filled()).map(name).collect();
+        GtfsError::MissingColumn { file, line: self.line, column, found }
+    }
+}
+
+impl Column {
+    pub(super) fn name(self) -> &'static str {
+        let (Self::Required(name) | Self::Optional(name)) = self;
+        name
+    }
+
+    /// Where the header names this column, ignoring letter case, spaces and punctuation.
+    fn positions(self, header: &Record) -> impl Iterator<Item = usize> {
+        fn letters(name: &[u8]) -> impl Iterator<Item = u8> {
+            name.iter().map(u8::to_ascii_lowercase).filter(u8::is_ascii_alphanumeric)
+        }
+        (0..header.len())
+            .filter(move |at| letters(header.get(*at)).eq(letters(self.name().as_bytes())))
+    }
+}
+
+fn unreadable(file: &'static str, line: u64) -> impl FnOnce(io::Error) -> GtfsError {
+    move |source| GtfsError::Unreadable { file, line, source }
 }

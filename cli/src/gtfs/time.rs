@@ -9,9 +9,28 @@ use jiff::{SignedDuration, Span};
 
 use super::limits::MAX_HOURS;
 
-/// Parses `H:MM:SS` or `H:MM` as seconds into the service day. Hours may exceed 24.
+pub(super) const DAY_S: i32 = 24 * 3600;
+
+/// Strips the `.0` or `,00` that spreadsheets append to whole numbers. Three zeros are kept, since
+/// `1.000` may be a thousand.
+pub(super) fn without_zero_fraction(text: &str) -> &str {
+    match text.split_once(['.', ',']) {
+        Some((whole, zeros)) if zeros.len() != 3 && zeros.bytes().all(|byte| byte == b'0') => whole,
+        _ => text,
+    }
+}
+
+/// Parses `H:MM:SS` or `H:MM` as seconds into the service day. Hours may exceed 24, unless `AM` or
+/// `PM` follows.
 pub(super) fn parse_seconds(text: &str) -> Option<i32> {
-    let mut parts = text.split(':').map(|part| {
+    let Some(text) = text.strip_suffix(['M', 'm']) else { return parse_clock(text) };
+    let seconds = parse_clock(text.strip_suffix(['A', 'a', 'P', 'p'])?.trim_end())?;
+    let offset = if text.ends_with(['P', 'p']) { DAY_S / 2 } else { 0 };
+    (1..=12).contains(&(seconds / 3600)).then_some(seconds % (DAY_S / 2) + offset)
+}
+
+fn parse_clock(text: &str) -> Option<i32> {
+    let mut parts = text.strip_suffix(".000").unwrap_or(text).split(':').map(|part| {
         let digits = (1..=3).contains(&part.len()) && part.bytes().all(|b| b.is_ascii_digit());
         if digits { part.parse::<i32>().ok() } else { None }
     });
@@ -28,8 +47,14 @@ pub(super) fn format_seconds(seconds: i32) -> String {
     format!("{:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
 }
 
-/// Parses `YYYYMMDD`.
+/// Parses `YYYYMMDD`, `YYYY-MM-DD` or `YYYY/MM/DD`. Dates that end with the year are ambiguous.
 pub(super) fn parse_date(text: &str) -> Option<Date> {
+    let midnight = text.strip_suffix("00:00:00").and_then(|day| day.strip_suffix([' ', 'T']));
+    let text = without_zero_fraction(midnight.unwrap_or(text));
+    if let Some(separator @ (b'-' | b'/')) = text.as_bytes().get(4) {
+        let (month, day) = text[5..].split_once(char::from(*separator))?;
+        return Date::new(text[..4].parse().ok()?, month.parse().ok()?, day.parse().ok()?).ok();
+    }
     if text.len() != 8 || !text.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
@@ -52,7 +77,7 @@ pub(super) fn days_between(from: Date, to: Date) -> i64 {
 }
 
 /// Adds days, saturating at the limits of `Date`.
-pub(super) fn add_days(day: Date, days: i64) -> Date {
+pub(crate) fn add_days(day: Date, days: i64) -> Date {
     let end = if days < 0 { Date::MIN } else { Date::MAX };
     Span::new().try_days(days).and_then(|span| day.checked_add(span)).unwrap_or(end)
 }
@@ -66,9 +91,6 @@ pub(crate) struct Shift {
 }
 
 impl Shift {
-    /// No shift.
-    pub(crate) const NONE: Self = Self { days: 0 };
-
     /// The shift that maps `from` to `to`.
     pub(crate) fn between(from: Date, to: Date) -> Self {
         Self { days: days_between(from, to) }

@@ -1,12 +1,14 @@
-//! Reads agencies, stops, routes and trips.
+//! Reads stops, routes and trips.
 
 use std::sync::Arc;
 
-use jiff::tz::TimeZone;
+use jiff::civil::Date;
 
+use super::agencies::Agencies;
 use super::calendar::Service;
 use super::error::GtfsError;
 use super::ids::Ids;
+use super::limits::MAX_STOP_NAME_BYTES;
 use super::names::display_name;
 use super::report::{Reason, Report};
 use super::source::Source;
@@ -32,7 +34,8 @@ impl Stops {
     pub(super) fn add(&mut self, id: &str, name: &str) -> Option<u32> {
         let index = self.ids.insert(id)?;
         let name = if name.is_empty() { id } else { name };
-        self.list.push(Stop { id: id.into(), name: display_name(name).into() });
+        self.list
+            .push(Stop { id: id.into(), name: display_name(name, MAX_STOP_NAME_BYTES).into() });
         Some(index)
     }
 }
@@ -42,48 +45,31 @@ impl Stops {
 pub(super) struct TripRow {
     pub(super) id: String,
     pub(super) line: u64,
-    pub(super) service: u32,
+    pub(super) service: Option<u32>,
+    /// Index into [`Agencies::zones`].
+    pub(super) zone: usize,
     /// The route's short name, or else its long one; empty if there is no such route.
     pub(super) route: Arc<str>,
     pub(super) number: String,
     pub(super) headsign: String,
-    /// The trip is skipped; the report has the reason.
-    pub(super) skipped: bool,
+    /// Why the trip cannot be sold.
+    pub(super) skipped: Option<Reason>,
 }
 
-/// The time zone of the feed: that of its first agency, or UTC.
-pub(super) fn read_time_zone(
-    source: &mut Source,
-    report: &mut Report,
-) -> Result<TimeZone, GtfsError> {
-    const COLUMNS: [Column; 2] = [Optional("agency_timezone"), Optional("agency_name")];
-    const FILE: &str = "agency.txt";
-    let mut first: Option<(String, TimeZone)> = None;
-    for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
-        let name = fields.get(0);
-        match &first {
-            Some((known, _)) if *known == name => {}
-            Some(_) => report.note(FILE, fields.line, &name, Reason::TimeZonesDiffer),
-            None => match TimeZone::get(&name) {
-                Ok(zone) => first = Some((name.into_owned(), zone)),
-                Err(_) => report.note(FILE, fields.line, &name, Reason::NoTimeZone),
-            },
+impl TripRow {
+    /// Excludes the trip from the import and reports it, once.
+    pub(super) fn skip(&mut self, reason: Reason, report: &mut Report) {
+        if self.skipped.is_none() {
+            self.skipped = Some(reason);
+            report.skip("trips.txt", self.line, &format!("trip {}", self.id), reason);
         }
-    })?;
-    Ok(first.map_or_else(
-        || {
-            if report.notes.of(Reason::NoTimeZone) == 0 {
-                report.note(FILE, 1, "no agency", Reason::NoTimeZone);
-            }
-            TimeZone::UTC
-        },
-        |(_, zone)| zone,
-    ))
+    }
 }
 
 /// Reads `stops.txt`.
 pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Stops, GtfsError> {
-    const COLUMNS: [Column; 2] = [Required("stop_id"), Optional("stop_name")];
+    const COLUMNS: [Column; 3] =
+        [Required("stop_id"), Optional("stop_name"), Optional("location_type")];
     const FILE: &str = "stops.txt";
     let mut stops = Stops::default();
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
@@ -92,20 +78,36 @@ pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Sto
             report.skip(FILE, fields.line, "stop_id", Reason::MissingField);
         } else if stops.add(&id, &fields.get(1)).is_none() {
             report.skip(FILE, fields.line, &format!("stop {id}"), Reason::DuplicateId);
+        } else if fields.shifted {
+            report.note(FILE, fields.line, &format!("stop {id}"), Reason::ExtraValues);
+        } else if fields.get(1).is_empty() && fields.number(2).unwrap_or(0) == 0 {
+            report.note(FILE, fields.line, &format!("stop {id}"), Reason::UnnamedStop);
+        } else if fields.get(1).len() > MAX_STOP_NAME_BYTES {
+            report.note(FILE, fields.line, &format!("stop {id}"), Reason::NameTruncated);
         }
     })?;
     Ok(stops)
 }
 
-/// Reads route names, indexed by interned id.
+/// A row of `routes.txt`.
+pub(super) struct Route {
+    name: Arc<str>,
+    agency: Box<str>,
+}
+
+/// Reads routes, indexed by interned id.
 pub(super) fn read_routes(
     source: &mut Source,
     report: &mut Report,
-) -> Result<(Ids, Vec<Arc<str>>), GtfsError> {
-    const COLUMNS: [Column; 3] =
-        [Required("route_id"), Optional("route_short_name"), Optional("route_long_name")];
+) -> Result<(Ids, Vec<Route>), GtfsError> {
+    const COLUMNS: [Column; 4] = [
+        Required("route_id"),
+        Optional("route_short_name"),
+        Optional("route_long_name"),
+        Optional("agency_id"),
+    ];
     const FILE: &str = "routes.txt";
-    let (mut ids, mut names) = (Ids::default(), Vec::new());
+    let (mut ids, mut routes) = (Ids::default(), Vec::new());
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
         let (id, short, long) = (fields.get(0), fields.get(1), fields.get(2));
         if id.is_empty() {
@@ -113,10 +115,14 @@ pub(super) fn read_routes(
         } else if ids.insert(&id).is_none() {
             report.skip(FILE, fields.line, &format!("route {id}"), Reason::DuplicateId);
         } else {
-            names.push(if short.is_empty() { long } else { short }.as_ref().into());
+            if fields.shifted {
+                report.note(FILE, fields.line, &format!("route {id}"), Reason::ExtraValues);
+            }
+            let name = if short.is_empty() { long } else { short }.into();
+            routes.push(Route { name, agency: fields.get(3).into() });
         }
     })?;
-    Ok((ids, names))
+    Ok((ids, routes))
 }
 
 /// Reads trips, indexed by interned id.
@@ -124,7 +130,8 @@ pub(super) fn read_trips(
     source: &mut Source,
     report: &mut Report,
     services: &(Ids, Vec<Service>),
-    routes: &(Ids, Vec<Arc<str>>),
+    routes: &(Ids, Vec<Route>),
+    agencies: &Agencies,
 ) -> Result<(Ids, Vec<TripRow>), GtfsError> {
     const COLUMNS: [Column; 5] = [
         Required("trip_id"),
@@ -135,8 +142,11 @@ pub(super) fn read_trips(
     ];
     const FILE: &str = "trips.txt";
     let (mut ids, mut trips) = (Ids::default(), Vec::new());
+    let runs = Vec::from_iter(services.1.iter().map(|own| own.count(&(Date::MIN..Date::MAX)) > 0));
+    let mut used = vec![false; runs.len()];
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
         let (id, line) = (fields.get(0), fields.line);
+        report.lost_ids |= id.is_empty() || fields.shifted;
         if id.is_empty() {
             return report.skip(FILE, line, "trip_id", Reason::MissingField);
         }
@@ -144,25 +154,43 @@ pub(super) fn read_trips(
             return report.skip(FILE, line, &format!("trip {id}"), Reason::DuplicateId);
         }
         let service = services.0.get(&fields.get(1));
-        let runs = service.filter(|service| services.1[*service as usize].count() > 0);
-        if runs.is_none() {
-            let what = format!("trip {id}, service {}", fields.get(1));
-            report.skip(FILE, line, &what, Reason::UnknownService);
-        }
-        let route = routes.0.get(&fields.get(2)).map(|route| routes.1[route as usize].clone());
+        let route = routes.0.get(&fields.get(2)).map(|route| &routes.1[route as usize]);
         if route.is_none() {
             let what = format!("trip {id}, route {:?}", fields.get(2));
             report.note(FILE, line, &what, Reason::UnknownRoute);
         }
+        let zone = agencies.zone(route.map_or("", |route| &route.agency));
+        let skipped = match service.map(|index| index as usize) {
+            _ if fields.shifted => Some(Reason::ExtraValues),
+            Some(index) if services.1[index].damaged => Some(Reason::DamagedTrip),
+            Some(index) if runs[index] => zone.is_none().then_some(Reason::UnknownAgency),
+            _ => Some(Reason::UnknownService),
+        };
+        if let Some(reason) = skipped {
+            let missing =
+                if service.is_none() { " (not in calendar.txt or calendar_dates.txt)" } else { "" };
+            report.skip(
+                FILE,
+                line,
+                &format!("trip {id}, service {}{missing}", fields.get(1)),
+                reason,
+            );
+        }
         trips.push(TripRow {
             id: id.into_owned(),
             line,
-            service: runs.unwrap_or(0),
-            route: route.unwrap_or_default(),
+            service,
+            zone: zone.unwrap_or(0),
+            route: route.map(|route| route.name.clone()).unwrap_or_default(),
             number: fields.get(3).into_owned(),
             headsign: fields.get(4).into_owned(),
-            skipped: runs.is_none(),
+            skipped,
         });
     })?;
+    trips.iter().filter_map(|trip| trip.service).for_each(|service| used[service as usize] = true);
+    for (index, id) in services.0.list().into_iter().enumerate().filter(|(index, _)| !used[*index])
+    {
+        services.1[index].report_unused(id, report);
+    }
     Ok((ids, trips))
 }

@@ -39,7 +39,7 @@ pub(crate) struct Call<'a> {
 
 /// Writes the header. The history is marked incomplete because other clients may use the trips.
 pub(crate) fn write_header(to: &mut LineBuffer) {
-    to.text().push_str("{\"history\":1,\"complete\":false}\n");
+    to.text().push_str("{\"history\":1,\"complete\":false,\"deadlines_move\":true}\n");
     to.end_line();
 }
 

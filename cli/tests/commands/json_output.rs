@@ -17,7 +17,19 @@ swap t ID --give 1A --take 1B
 pay t ID
 confirm t ID
 lookup t ID
+transfer t ID --to bo
+holds t
+trip manifest t
+trip update t --title Night
+trip swap-vehicle t --layout samples/layouts/coach-50.json
+channel set t agent 9A
+channel list t
+channel remove t agent
 cancel t ID
+feed reset g --to oldest
+feed tail --group g --limit 1
+feed groups
+feed delete g
 hold t 3A
 release t ID
 block t 4A --reason broken
@@ -37,6 +49,11 @@ saga list --config seatgrid-data/edge.toml
 saga retry --all --config seatgrid-data/edge.toml
 saga reconcile --config seatgrid-data/edge.toml
 check
+trip cancel t
+trip archive t
+trip open t --layout samples/layouts/minibus.txt
+trip delete t
+trip open t --layout samples/layouts/minibus.txt
 cluster status
 cluster shards
 cluster snapshot

@@ -1,9 +1,8 @@
 //! Feed discovery, unreadable feeds and trip keys.
 
-use crate::gtfs;
 use crate::gtfs::error::GtfsError;
-use crate::gtfs::limits::MAX_TRIP_KEY_BYTES;
-use crate::gtfs_support::{DAY, Files};
+use crate::gtfs::limits::{MAX_FILE_BYTES, MAX_TRIP_KEY_BYTES};
+use crate::gtfs_support::{DAY, Files, read};
 
 #[test]
 fn the_feed_may_lie_in_a_folder_and_the_archive_may_hold_junk() {
@@ -16,7 +15,7 @@ fn the_feed_may_lie_in_a_folder_and_the_archive_may_hold_junk() {
     ] {
         let path = folder.path().join(name);
         Files::whole().with("../x/readme.md", "hello").zip(&path, prefix);
-        let feed = gtfs::read(&path).unwrap_or_else(|error| panic!("{name}: {error}"));
+        let feed = read(&path).unwrap_or_else(|error| panic!("{name}: {error}"));
         assert_eq!(feed.count(DAY, 1), 1, "{name}");
     }
     let path = folder.path().join("mac.zip");
@@ -25,10 +24,10 @@ fn the_feed_may_lie_in_a_folder_and_the_archive_may_hold_junk() {
         mac = mac.with(file, b"\x00\x05\x16\x07");
     }
     mac.zip(&path, "");
-    assert_eq!(gtfs::read(&path).expect("macOS metadata is ignored").count(DAY, 1), 1);
+    assert_eq!(read(&path).expect("macOS metadata is ignored").count(DAY, 1), 1);
 
     Files::whole().write(&folder.path().join("directory/inner"));
-    let nested = gtfs::read(&folder.path().join("directory")).expect("a folder may be nested");
+    let nested = read(&folder.path().join("directory")).expect("a folder may be nested");
     assert_eq!(nested.count(DAY, 1), 1);
 }
 
@@ -36,7 +35,7 @@ fn the_feed_may_lie_in_a_folder_and_the_archive_may_hold_junk() {
 fn unreadable_feeds_report_the_cause() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let at = |name: &str| folder.path().join(name);
-    let refusal = |path: &std::path::Path| match gtfs::read(path) {
+    let refusal = |path: &std::path::Path| match read(path) {
         Ok(_) => panic!("{} was read", path.display()),
         Err(error) => error,
     };
@@ -68,17 +67,20 @@ fn unreadable_feeds_report_the_cause() {
 }
 
 #[test]
-fn an_archive_that_unpacks_to_more_than_the_limit_is_refused() {
-    // The declared size cannot be trusted, so bytes are counted during decompression.
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let path = folder.path().join("bomb.zip");
-    Files::whole().with("stops.txt", vec![b'\n'; 1_000_001]).zip(&path, "");
-    let packed = std::fs::metadata(&path).expect("the archive is there").len();
-    assert!(packed < 10_000, "{packed} bytes unpack to a million");
-    let error = gtfs::read_bounded(&path, 1_000_000).expect_err("one byte too many");
-    let expected = "stops.txt: uncompressed size exceeds the limit of 1000000 bytes";
-    assert_eq!(error.to_string(), expected);
-    assert!(!matches!(gtfs::read_bounded(&path, 1_000_001), Err(GtfsError::FileTooLarge { .. })));
+fn oversized_input_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("feed.zip");
+    for (rows, expected) in [
+        ("\n".repeat(1_000_000), "stops.txt: more than 1000000 lines"),
+        (",".repeat(300_000), "stops.txt, line 5: the line is longer than 262144 bytes"),
+    ] {
+        Files::whole().plus("stops.txt", &rows).zip(&path, "");
+        assert_eq!(read(&path).unwrap_err().to_string(), expected);
+    }
+    Files::whole().write(folder.path());
+    let sparse = std::fs::File::create(folder.path().join("stop_times.txt")).unwrap();
+    sparse.set_len(MAX_FILE_BYTES + 1).unwrap();
+    assert!(matches!(read(folder.path()), Err(GtfsError::FileTooLarge { .. })));
 }
 
 #[test]

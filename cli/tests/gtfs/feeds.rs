@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use jiff::civil::{Date, date};
 
-use crate::gtfs;
 use crate::gtfs::report::Reason;
 use crate::gtfs::{Feed, Shift, TripInstance};
+use crate::gtfs_support::read;
 
 /// Loads a third-party feed, or prints a notice and returns `None` if it is unavailable.
 fn real(name: &str) -> Option<Feed> {
@@ -16,12 +16,12 @@ fn real(name: &str) -> Option<Feed> {
         println!("skipped: {} is not there", path.display());
         return None;
     }
-    Some(gtfs::read(&path).unwrap_or_else(|error| panic!("{error}")))
+    Some(read(&path).unwrap_or_else(|error| panic!("{error}")))
 }
 
 fn sample() -> Feed {
     let path: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/gtfs");
-    gtfs::read(&path).unwrap_or_else(|error| panic!("{error}"))
+    read(&path).unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn nothing_changed(feed: &Feed) {
@@ -49,7 +49,8 @@ fn two_weeks_of_long_distance_trains() {
     nothing_changed(&feed);
     assert_eq!(feed.time_zone(), "Europe/Berlin");
     assert_eq!(feed.service_span(), Some((date(2019, 3, 25), date(2019, 4, 7))));
-    let trips: Vec<TripInstance> = feed.instances(date(2019, 3, 25), 14).collect();
+    let trips: Vec<TripInstance> =
+        feed.instances(date(2019, 3, 25), 14, Shift::default()).collect();
     assert_eq!(trips.len(), 2_737);
     assert_eq!((feed.report().trips, feed.report().instances), (260, 2_737));
     assert_eq!(feed.count(date(2019, 4, 4), 1), 226, "the busiest day");
@@ -69,7 +70,7 @@ fn two_weeks_of_long_distance_trains() {
 
     // Sold again in another year.
     let shift = Shift::between(date(2019, 3, 25), date(2026, 3, 23));
-    let moved: Vec<TripInstance> = feed.instances_shifted(date(2019, 3, 25), 14, shift).collect();
+    let moved: Vec<TripInstance> = feed.instances(date(2019, 3, 25), 14, shift).collect();
     assert_eq!(moved.len(), 2_737);
     assert_eq!(moved[0].service_date, date(2026, 3, 23));
     assert_eq!(moved[0].stops.len(), trips[0].stops.len());
@@ -83,7 +84,11 @@ fn a_year_of_long_distance_trains() {
     assert_eq!((report.trips, report.instances), (6_063, 268_033));
     assert_eq!(report.skipped.total(), 0, "{report}");
     // Three trains to Moscow change the time zone within Poland and Belarus.
-    assert_eq!((report.notes.of(Reason::TimeRaised), report.notes.total()), (3, 3), "{report}");
+    assert_eq!(
+        (report.notes.totals[&Reason::TimeRaised], report.notes.total()),
+        (3, 3),
+        "{report}"
+    );
     let rows: Vec<(&str, u64)> = report.files.iter().map(|file| (file.file, file.rows)).collect();
     let expected = [
         ("agency.txt", 14),
@@ -102,7 +107,7 @@ fn a_year_of_long_distance_trains() {
     assert_eq!(a_day.iter().sum::<u64>(), 268_033);
     assert_eq!(a_day.iter().max(), Some(&840));
     assert_eq!(a_day.windows(30).map(|days| days.iter().sum::<u64>()).max(), Some(22_116));
-    assert_eq!(feed.instances(first, 371).count(), 268_033);
+    assert_eq!(feed.instances(first, 371, Shift::default()).count(), 268_033);
 }
 
 #[test]
@@ -110,7 +115,7 @@ fn a_night_ferry() {
     let Some(feed) = real("small-miyako-muroran-ferry-2018") else { return };
     nothing_changed(&feed);
     assert_eq!(feed.report().instances, 748);
-    let trips: Vec<TripInstance> = feed.instances(date(2018, 7, 1), 30).collect();
+    let trips: Vec<TripInstance> = feed.instances(date(2018, 7, 1), 30, Shift::default()).collect();
     assert_eq!(trips.len(), 60);
     check(&trips);
     let first = &trips[0];
@@ -124,19 +129,20 @@ fn a_night_ferry() {
 fn city_buses_by_frequency() {
     if let Some(feed) = real("quirk-matera-frequencies") {
         let report = feed.report();
-        assert_eq!(report.skipped.of(Reason::NoStopTimes), 36, "{report}");
-        assert_eq!(report.skipped.of(Reason::OneStop), 6, "{report}");
-        assert_eq!(report.skipped.of(Reason::TripLeftOut), 48, "{report}");
+        assert_eq!(report.skipped.totals[&Reason::NoStopTimes], 36, "{report}");
+        assert_eq!(report.skipped.totals[&Reason::OneStop], 6, "{report}");
+        assert_eq!(report.skipped.totals[&Reason::TripLeftOut], 48, "{report}");
         assert_eq!(report.skipped.total(), 90, "{report}");
         assert_eq!(report.trips, 99 - 36 - 6);
-        check(&feed.instances(date(2014, 12, 11), 2).collect::<Vec<_>>());
+        check(&feed.instances(date(2014, 12, 11), 2, Shift::default()).collect::<Vec<_>>());
     }
     if let Some(feed) = real("quirk-chaco-frequencies") {
         let report = feed.report();
         assert_eq!((report.trips, report.skipped.total()), (4, 0), "{report}");
-        assert_eq!((report.notes.of(Reason::Interpolated), report.notes.total()), (32, 32));
+        assert_eq!((report.notes.totals[&Reason::Interpolated], report.notes.total()), (32, 32));
         // Every half hour from 06:00 to before 23:00, and the three trips that run once.
-        let trips: Vec<TripInstance> = feed.instances(date(2009, 5, 18), 1).collect();
+        let trips: Vec<TripInstance> =
+            feed.instances(date(2009, 5, 18), 1, Shift::default()).collect();
         assert_eq!(trips.len(), 34 + 3);
         assert_eq!(feed.count(date(2019, 1, 1), 1), 0, "taken out by calendar_dates.txt");
         check(&trips);
@@ -154,7 +160,7 @@ fn the_sample_runs_from_2026_to_2030() {
     for year in 2026..=2030 {
         assert_eq!(feed.count(date(year, 5, 1), 31), 4 * 31 + weekdays_of_may(year), "{year}");
     }
-    let trips: Vec<TripInstance> = feed.instances(date(2026, 7, 4), 1).collect();
+    let trips: Vec<TripInstance> = feed.instances(date(2026, 7, 4), 1, Shift::default()).collect();
     check(&trips);
     let keys: Vec<&str> = trips.iter().map(|trip| trip.trip_key.as_str()).collect();
     let day = "2026-07-04";

@@ -9,10 +9,15 @@ use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
 use super::gtfs::error::GtfsError;
-use super::gtfs::{self, Feed, TripInstance};
+use super::gtfs::{self, Feed, Shift, TripInstance};
 
 /// A day on which the trip of [`Files::whole`] runs.
 pub(crate) const DAY: Date = date(2026, 6, 1);
+
+/// Reads a feed with the default options.
+pub(crate) fn read(path: &Path) -> Result<Feed, GtfsError> {
+    gtfs::read(path, &gtfs::Options::default())
+}
 
 /// The files of a feed, by name.
 #[derive(Clone)]
@@ -57,6 +62,13 @@ impl Files {
         self
     }
 
+    /// Replaces text in a file.
+    pub(crate) fn edit(self, name: &str, old: &str, new: &str) -> Self {
+        let text = String::from_utf8_lossy(&self.0[name]).into_owned();
+        assert!(text.contains(old), "{name} has no {old:?}");
+        self.with(name, text.replace(old, new))
+    }
+
     /// Removes a file.
     pub(crate) fn without(mut self, name: &str) -> Self {
         self.0.remove(name);
@@ -93,12 +105,12 @@ impl Files {
     pub(crate) fn read(&self) -> Result<Feed, GtfsError> {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         self.write(folder.path());
-        gtfs::read(folder.path())
+        read(folder.path())
     }
 
     /// The trips that run on [`DAY`].
     pub(crate) fn day(&self) -> Vec<TripInstance> {
         let feed = self.read().unwrap_or_else(|error| panic!("{error}"));
-        feed.instances(DAY, 1).collect()
+        feed.instances(DAY, 1, Shift::default()).collect()
     }
 }

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use crate::gtfs::Shift;
 use crate::gtfs::limits::MAX_STOPS_PER_TRIP;
 use crate::gtfs::report::Reason;
 use crate::gtfs_support::{DAY, Files};
@@ -77,18 +78,11 @@ fn cases_of_files() -> Vec<Case> {
             &[(Reason::NoTimeZone, 1)],
         ),
         case(
-            "unknown time zone",
-            whole().with("agency.txt", "agency_timezone\nMars/Olympus\n"),
-            1,
-            &[],
-            &[(Reason::NoTimeZone, 1)],
-        ),
-        case(
             "two time zones",
             whole().plus("agency.txt", "East,Asia/Tokyo\n"),
-            1,
+            0,
+            &[(Reason::UnknownAgency, 1), (Reason::TripLeftOut, 3)],
             &[],
-            &[(Reason::TimeZonesDiffer, 1)],
         ),
         case("no stops.txt", whole().without("stops.txt"), 1, &[], &[(Reason::UnknownStop, 3)]),
         case("no routes.txt", whole().without("routes.txt"), 1, &[], &[(Reason::UnknownRoute, 1)]),
@@ -112,7 +106,7 @@ fn cases_of_files() -> Vec<Case> {
         ),
         case(
             "Latin-1 in an unused column",
-            whole().with("stops.txt", b"stop_id,stop_desc\na,K\xf6ln\nb,B\nc,C\n"),
+            whole().with("stops.txt", b"stop_id,stop_name,stop_desc\na,A,K\xf6ln\nb,B,\nc,C,\n"),
             1,
             &[],
             &[],
@@ -121,8 +115,8 @@ fn cases_of_files() -> Vec<Case> {
             "unclosed quote",
             whole().plus("stops.txt", &format!("d,\"D\n{}", "x,y\n".repeat(5_000))),
             1,
-            &[(Reason::FieldTooLong, 1)],
-            &[],
+            &[(Reason::DuplicateId, 4_999)],
+            &[(Reason::UnclosedQuote, 1)],
         ),
     ]
 }
@@ -180,12 +174,12 @@ fn cases_of_rows() -> Vec<Case> {
             whole()
                 .with("calendar.txt", format!("{CALENDAR}daily,1,1,1,1,1,1,1,20301231,20260101\n")),
             0,
-            &[(Reason::UnknownService, 1), (Reason::TripLeftOut, 3)],
+            &[(Reason::BadDate, 1), (Reason::DamagedTrip, 1), (Reason::TripLeftOut, 3)],
             &[],
         ),
         case(
             "bad date",
-            whole().plus("calendar.txt", "x,1,1,1,1,1,1,1,2026-01-01,20301231\n"),
+            whole().plus("calendar.txt", "x,1,1,1,1,1,1,1,01/02/2026,20301231\n"),
             1,
             &[(Reason::BadDate, 1)],
             &[],
@@ -194,15 +188,15 @@ fn cases_of_rows() -> Vec<Case> {
             "31 June",
             whole()
                 .with("calendar_dates.txt", "service_id,date,exception_type\ndaily,20260631,2\n"),
-            1,
-            &[(Reason::BadDate, 1)],
+            0,
+            &[(Reason::BadDate, 1), (Reason::DamagedTrip, 1), (Reason::TripLeftOut, 3)],
             &[],
         ),
         case(
             "exception of no type",
             whole().with("calendar_dates.txt", "service_id,date\ndaily,20260601\n"),
-            1,
-            &[(Reason::BadNumber, 1)],
+            0,
+            &[(Reason::BadNumber, 1), (Reason::DamagedTrip, 1), (Reason::TripLeftOut, 3)],
             &[],
         ),
         case(
@@ -228,7 +222,7 @@ fn cases_of_rows() -> Vec<Case> {
             whole().plus("trips.txt", "u\n"),
             1,
             &[(Reason::UnknownService, 1)],
-            &[(Reason::UnknownRoute, 1)],
+            &[(Reason::UnknownRoute, 1), (Reason::FieldCount, 1)],
         ),
         case(
             "trip without stop times",
@@ -274,15 +268,15 @@ fn cases_of_times() -> Vec<Case> {
         case(
             "no place",
             times("t,08:00:00,,a,1\nt,09:00:00,,b,\nt,09:00:00,,b,-3\nt,10:00:00,,c,3\n"),
-            1,
-            &[(Reason::BadNumber, 2)],
+            0,
+            &[(Reason::BadNumber, 2), (Reason::DamagedTrip, 1), (Reason::TripLeftOut, 1)],
             &[],
         ),
         case(
             "no stop",
             times("t,08:00:00,,a,1\nt,09:00:00,,,2\nt,10:00:00,,c,3\n"),
-            1,
-            &[(Reason::MissingField, 1)],
+            0,
+            &[(Reason::MissingField, 1), (Reason::DamagedTrip, 1), (Reason::TripLeftOut, 1)],
             &[],
         ),
         case(
@@ -330,9 +324,9 @@ fn cases_of_times() -> Vec<Case> {
         case(
             "midnight forgotten",
             times("t,23:00:00,,a,1\nt,01:00:00,,c,3\n"),
-            0,
-            &[(Reason::TimeRunsBack, 1)],
+            1,
             &[],
+            &[(Reason::NextDay, 1)],
         ),
     ]
 }
@@ -345,21 +339,21 @@ fn cases_of_frequencies() -> Vec<Case> {
             "no headway",
             frequencies("t,06:00:00,08:00:00,0,1\nt,06:00:00,08:00:00,x,1\n"),
             0,
-            &[(Reason::BadFrequency, 2)],
+            &[(Reason::BadFrequency, 2), (Reason::DamagedTrip, 1)],
             &[],
         ),
         case(
             "window that ends before it begins",
             frequencies("t,08:00:00,06:00:00,60,1\n"),
             0,
-            &[(Reason::BadFrequency, 1)],
+            &[(Reason::BadFrequency, 1), (Reason::DamagedTrip, 1)],
             &[],
         ),
         case(
             "one second too often",
             frequencies("t,00:00:00,24:00:01,60,1\n"),
             0,
-            &[(Reason::TooManyDepartures, 1)],
+            &[(Reason::TooManyDepartures, 1), (Reason::DamagedTrip, 1)],
             &[],
         ),
         case("once a minute", frequencies("t,00:00:00,24:00:00,60,1\n"), 1_440, &[], &[]),
@@ -386,11 +380,15 @@ fn malformed_rows_are_counted_and_valid_rows_imported() {
     for Case { name, files, instances, skipped, notes } in cases.into_iter().flatten() {
         let feed = files.read().unwrap_or_else(|error| panic!("{name}: {error}"));
         let report = feed.report();
-        assert_eq!(feed.instances(DAY, 1).count() as u64, instances, "{name}: {report}");
+        assert_eq!(
+            feed.instances(DAY, 1, Shift::default()).count() as u64,
+            instances,
+            "{name}: {report}"
+        );
         assert_eq!(feed.count(DAY, 1), instances, "{name}");
         for (tally, expected) in [(&report.skipped, skipped), (&report.notes, notes)] {
             for (reason, total) in expected {
-                assert_eq!(tally.of(*reason), *total, "{name}: {reason}\n{report}");
+                assert_eq!(tally.totals.get(reason), Some(total), "{name}: {reason}\n{report}");
                 assert!(tally.examples.iter().any(|skip| skip.reason == *reason), "{name}");
             }
             let expected: u64 = expected.iter().map(|(_, total)| total).sum();
@@ -407,7 +405,7 @@ fn a_report_names_file_and_line_and_shows_only_the_first_few() {
     }
     let feed = Files::whole().plus("stop_times.txt", &rows).read().expect("the feed is readable");
     let skipped = &feed.report().skipped;
-    assert_eq!(skipped.of(Reason::UnknownTrip), 25);
+    assert_eq!(skipped.totals[&Reason::UnknownTrip], 25);
     assert_eq!(skipped.examples.len(), 10);
     let first = &skipped.examples[0];
     assert_eq!((first.file, first.line, first.what.as_str()), ("stop_times.txt", 5, "trip zzz0"));

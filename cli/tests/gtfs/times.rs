@@ -22,7 +22,7 @@ fn trip_with(departure: &str, arrival: &str) -> Files {
 
 fn ends_on(files: &Files, day: Date) -> (i64, i64) {
     let feed = files.read().expect("the feed is readable");
-    let trips: Vec<TripInstance> = feed.instances(day, 1).collect();
+    let trips: Vec<TripInstance> = feed.instances(day, 1, Shift::default()).collect();
     assert_eq!(trips.len(), 1);
     ends(&trips[0])
 }
@@ -95,8 +95,10 @@ fn a_service_runs_on_its_weekdays_except_where_its_dates_say_otherwise() {
         "service_id,date,exception_type\ndaily,20260608,2\ndaily,20260610,1\ndaily,20260715,1\n";
     let files = Files::whole().with("calendar.txt", calendar).with("calendar_dates.txt", dates);
     let feed = files.read().expect("the feed is readable");
-    let all: Vec<String> =
-        feed.instances(Date::MIN, u32::MAX).map(|trip| trip.service_date.to_string()).collect();
+    let all: Vec<String> = feed
+        .instances(Date::MIN, u32::MAX, Shift::default())
+        .map(|trip| trip.service_date.to_string())
+        .collect();
     let expected = ["01", "06", "10", "13", "15", "20", "22", "27", "29"];
     let mut expected: Vec<String> = expected.iter().map(|day| format!("2026-06-{day}")).collect();
     expected.push("2026-07-15".into());
@@ -114,7 +116,7 @@ fn a_shift_keeps_local_times_and_moves_the_day() {
     let feed = trip_with("8:00:00", "10:00:00").read().expect("the feed is readable");
     let (old, new) = (date(2026, 1, 10), date(2030, 7, 20));
     let shift = Shift::between(old, new);
-    let trips: Vec<TripInstance> = feed.instances_shifted(old, 2, shift).collect();
+    let trips: Vec<TripInstance> = feed.instances(old, 2, shift).collect();
     let keys: Vec<&str> = trips.iter().map(|trip| trip.trip_key.as_str()).collect();
     assert_eq!(keys, ["t@2030-07-20", "t@2030-07-21"]);
     assert_eq!(trips[0].service_date, new);
@@ -122,7 +124,7 @@ fn a_shift_keeps_local_times_and_moves_the_day() {
     assert_eq!(ends(&trips[0]).0, 1_910_757_600);
     let back = Shift::between(new, old).apply(new);
     assert_eq!(back, old);
-    assert_eq!(Shift::NONE.apply(old), old);
+    assert_eq!(Shift::default().apply(old), old);
 }
 
 #[test]

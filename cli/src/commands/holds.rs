@@ -1,0 +1,192 @@
+//! `seatgrid lookup` and `holds`.
+
+use clap::builder::NonEmptyStringValueParser;
+use client_sdk::ids::{HoldId, Legs, TripId};
+use client_sdk::pb::{self, HoldState};
+use futures::{StreamExt as _, TryStreamExt as _};
+use proto::limits::MAX_PAGE_SIZE;
+use serde::Serialize;
+
+use super::rules::Entitlement;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::{Show, optional, pairs, table, table_text, unix_ms_text};
+use crate::value;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct LookupArgs {
+    /// Trip id.
+    trip: TripId,
+    /// Hold or booking id.
+    hold: HoldId,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ListArgs {
+    /// Trip id. Default: search all trips, with stale reads.
+    trip: Option<TripId>,
+    /// Only trips whose id starts with this prefix.
+    #[arg(long, conflicts_with = "trip")]
+    prefix: Option<String>,
+    /// Only this buyer.
+    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    buyer: Option<String>,
+    /// Only this order number.
+    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    reference: Option<String>,
+    /// Only these states. Default: held, paying and confirmed. Ended holds are listed for at most
+    /// a day.
+    #[arg(long, value_enum, value_delimiter = ',')]
+    state: Vec<State>,
+    /// Only holds that overlap this leg range, such as 0..2.
+    #[arg(long, value_parser = value::legs)]
+    legs: Option<Legs>,
+    /// Maximum number of holds to list.
+    #[arg(long, default_value_t = 100)]
+    limit: u32,
+}
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum State {
+    Held = HoldState::Held as isize,
+    Paying = HoldState::Paying as isize,
+    Confirmed = HoldState::Confirmed as isize,
+    Released = HoldState::Released as isize,
+    Expired = HoldState::Expired as isize,
+    Cancelled = HoldState::Cancelled as isize,
+}
+
+/// Output form of a hold or booking.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct HoldView {
+    trip: String,
+    pub(super) hold: String,
+    pub(super) state: String,
+    pub(super) buyer: String,
+    pub(super) reference: String,
+    pub(super) channel: String,
+    entitlements: Vec<String>,
+    seats: Vec<String>,
+    zone: String,
+    quantity: u32,
+    legs: Option<String>,
+    fence: u64,
+    granted_at_ms: u64,
+    expires_at_ms: u64,
+}
+
+impl Show for HoldView {
+    fn text(&self) -> String {
+        let positive = |number: u64, text: String| if number > 0 { text } else { String::new() };
+        pairs(&[
+            ("hold", self.hold.clone()),
+            ("state", self.state.clone()),
+            ("buyer", self.buyer.clone()),
+            ("reference", self.reference.clone()),
+            ("channel", self.channel.clone()),
+            ("entitled", self.entitlements.join(", ")),
+            ("seats", self.seats.join(" ")),
+            ("zone", self.zone.clone()),
+            ("quantity", positive(self.quantity.into(), self.quantity.to_string())),
+            ("legs", self.legs.clone().unwrap_or_default()),
+            ("fence", positive(self.fence, self.fence.to_string())),
+            match self.state.as_str() {
+                "held" | "paying" => ("expires", unix_ms_text(self.expires_at_ms)),
+                "expired" => ("expired", unix_ms_text(self.expires_at_ms)),
+                _ => ("expires", String::new()),
+            },
+        ])
+    }
+}
+
+impl From<pb::GetHoldResponse> for HoldView {
+    fn from(hold: pb::GetHoldResponse) -> Self {
+        Self {
+            state: value::state_text(hold.state()),
+            trip: hold.trip_id,
+            hold: value::id_text(&hold.hold_id),
+            buyer: hold.buyer_id,
+            reference: hold.reference,
+            channel: hold.channel,
+            entitlements: Entitlement::names(hold.entitlements),
+            seats: hold.seats,
+            zone: hold.zone,
+            quantity: hold.quantity,
+            legs: hold.legs.map(value::legs_text),
+            fence: hold.fence,
+            granted_at_ms: hold.granted_at_ms,
+            expires_at_ms: hold.expires_at_ms,
+        }
+    }
+}
+
+impl HoldView {
+    pub(super) fn places(&self) -> String {
+        value::places_text(&self.seats, &self.zone, self.quantity)
+    }
+}
+
+pub(crate) async fn lookup(context: &Context, args: LookupArgs) -> Result<(), Failure> {
+    let found = context.client().await?.get_hold(&args.trip, args.hold).await?;
+    // Older nodes do not send the trip id.
+    context.print(&HoldView { trip: args.trip.to_string(), ..found.into() })
+}
+
+#[derive(Debug, Serialize)]
+struct Listing {
+    holds: Vec<HoldView>,
+    truncated: bool,
+}
+
+impl Show for Listing {
+    fn text(&self) -> String {
+        let mut table = table(["TRIP", "HOLD", "STATE", "PLACES", "LEGS", "BUYER", "REFERENCE"]);
+        for view in &self.holds {
+            let HoldView { trip, hold, state, legs, buyer, reference, .. } = view;
+            let legs = optional(legs.as_ref());
+            table.add_row([trip, hold, state, &view.places(), &legs, buyer, reference]);
+        }
+        table_text(&table)
+    }
+}
+
+pub(crate) async fn list(context: &Context, args: ListArgs) -> Result<(), Failure> {
+    let (limit, wanted) = (args.limit as usize, args.limit.saturating_add(1));
+    let request = pb::ListHoldsRequest {
+        trip_id: optional(args.trip),
+        trip_prefix: args.prefix.unwrap_or_default(),
+        buyer_id: args.buyer.unwrap_or_default(),
+        reference: args.reference.unwrap_or_default(),
+        states: args.state.iter().map(|&state| state as i32).collect(),
+        legs: args.legs.map(|legs| pb::Legs { from: legs.from().into(), to: legs.to().into() }),
+        page_size: wanted.min(MAX_PAGE_SIZE),
+        ..Default::default()
+    };
+    let found = context.client().await?.list_holds(request).take(wanted as usize);
+    let mut holds: Vec<_> = found.map_ok(HoldView::from).try_collect().await?;
+    let truncated = holds.len() > limit;
+    holds.truncate(limit);
+    context.print(&Listing { holds, truncated })?;
+    if truncated {
+        context.output.status(&format!("showing the first {limit} holds; see --limit"));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_live_and_expired_holds_show_a_deadline() {
+        let text = |state: &str| {
+            HoldView { state: state.into(), expires_at_ms: 1_000, ..HoldView::default() }.text()
+        };
+        for (state, label) in [("held", "expires"), ("paying", "expires"), ("expired", "expired")] {
+            assert!(text(state).ends_with(&format!("{label}  1970-01-01T00:00:01Z")), "{state}");
+        }
+        for state in ["confirmed", "released", "cancelled"] {
+            assert_eq!(text(state), format!("state  {state}"));
+        }
+    }
+}

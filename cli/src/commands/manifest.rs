@@ -1,0 +1,77 @@
+//! `seatgrid trip manifest`.
+
+use client_sdk::ids::{Legs, TripId};
+use serde::Serialize;
+
+use super::holds::HoldView;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::{Output, Show, line, pairs, table, table_text};
+use crate::{escape, value};
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Trip id.
+    trip: TripId,
+    /// Only bookings that overlap this leg range, such as 0..2.
+    #[arg(long, value_parser = value::legs)]
+    legs: Option<Legs>,
+    /// Print CSV. Text that a spreadsheet would evaluate or convert starts with an apostrophe.
+    #[arg(long)]
+    csv: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct ManifestView {
+    trip: String,
+    title: String,
+    places: usize,
+    bookings: Vec<Entry>,
+}
+
+#[derive(Debug, Serialize)]
+struct Entry {
+    #[serde(flatten)]
+    booking: HoldView,
+    origin: String,
+    destination: String,
+}
+
+impl Show for ManifestView {
+    fn text(&self) -> String {
+        let head = pairs(&[
+            ("trip", self.trip.clone()),
+            ("title", self.title.clone()),
+            ("bookings", self.bookings.len().to_string()),
+            ("places", self.places.to_string()),
+        ]);
+        let mut table = table(["PLACES", "FROM", "TO", "BUYER", "REFERENCE", "CHANNEL", "HOLD"]);
+        for Entry { booking, origin: from, destination: to } in &self.bookings {
+            let HoldView { buyer, reference, channel, hold, .. } = booking;
+            table.add_row([&booking.places(), from, to, buyer, reference, channel, hold]);
+        }
+        format!("{head}\n\n{}", table_text(&table))
+    }
+}
+
+pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
+    if args.csv && context.output == Output::Json {
+        return Err(Failure::usage("--csv cannot be used with --output json"));
+    }
+    let manifest = context.client().await?.manifest(&args.trip, args.legs).await?;
+    if args.csv {
+        return line(&escape::lines(manifest.to_csv().trim_end()));
+    }
+    let (mut bookings, mut places) = (Vec::new(), 0);
+    for booking in &manifest.bookings {
+        let [origin, destination] = manifest.stops_of(booking).map(str::to_owned);
+        places += booking.seats.len().max(booking.quantity as usize);
+        bookings.push(Entry { booking: booking.clone().into(), origin, destination });
+    }
+    context.print(&ManifestView {
+        trip: manifest.trip.trip_id,
+        title: manifest.trip.title,
+        places,
+        bookings,
+    })
+}

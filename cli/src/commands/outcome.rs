@@ -1,0 +1,121 @@
+//! Sends a command with its idempotency key, and prints what it did.
+
+use client_sdk::ids::CommandId;
+use client_sdk::pb::{self, Code};
+use client_sdk::{Client, Operation, Position, new_command_id};
+use serde::Serialize;
+
+use crate::failure::Failure;
+use crate::output::{Show, optional, pairs, unix_ms_text};
+use crate::value::state_text;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Key {
+    /// Idempotency key, a UUID. A command that is repeated with the same key runs only once.
+    #[arg(long)]
+    pub(super) id: Option<CommandId>,
+}
+
+impl Key {
+    pub(super) fn or_new(&self) -> CommandId {
+        self.id.unwrap_or_else(new_command_id)
+    }
+}
+
+/// Sends a request that has the key `id`, or a derived key. Fails if its places are gone.
+pub(super) async fn send<R: Operation>(
+    client: &Client,
+    id: Option<CommandId>,
+    request: R,
+) -> Result<(R::Output, Status), Failure> {
+    let outcome = client.send(request).await.map_err(|error| match (error.code(), id) {
+        (Code::UnknownOutcome, Some(id)) => {
+            Failure::from(error).hint(format!("retry with --id {id}"))
+        }
+        (Code::UnknownOutcome, None) => Failure::from(error).hint("repeating the command is safe"),
+        _ => error.into(),
+    })?;
+    let client_sdk::Outcome { value, replayed, state, superseded, .. } = outcome.check()?;
+    Ok((value, Status { replayed, state: state.map(state_text), superseded }))
+}
+
+/// Whether a result was replayed, and the present state of its hold.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Status {
+    replayed: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    state: Option<String>,
+    superseded: bool,
+}
+
+impl Status {
+    /// Renders a result's lines, followed by the status if it was replayed.
+    pub(super) fn after(&self, lines: &[(&str, String)]) -> String {
+        let mut lines = lines.to_vec();
+        if self.replayed {
+            let since = if self.superseded { "; the places have changed since" } else { "" };
+            lines.push(("replayed", format!("result of an earlier attempt{since}")));
+            lines.push(("state", optional(self.state.as_ref())));
+        }
+        pairs(&lines)
+    }
+}
+
+/// Output of a successful command.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Outcome {
+    pub(super) done: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) until_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) fence: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) reacquired: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) left: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) version: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) moved: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) ended: Option<u32>,
+    pub(super) shard: u32,
+    pub(super) position: u64,
+    #[serde(flatten)]
+    pub(super) status: Status,
+}
+
+impl Outcome {
+    pub(super) fn new(done: &'static str, position: Position, status: Status) -> Self {
+        let (shard, position) = (position.shard.get(), position.log.packed());
+        Self { done, shard, position, status, ..Self::default() }
+    }
+
+    pub(super) fn managed(done: &'static str, (receipt, status): (pb::Receipt, Status)) -> Self {
+        Self {
+            version: Some(receipt.version),
+            moved: Some(receipt.moved),
+            ended: Some(receipt.ended),
+            ..Self::new(done, receipt.position.into(), status)
+        }
+    }
+}
+
+impl Show for Outcome {
+    fn text(&self) -> String {
+        let reacquired = self.reacquired == Some(true);
+        let done = if reacquired { "confirmed (seats reacquired)" } else { self.done };
+        self.status.after(&[
+            ("done", done.to_owned()),
+            ("id", optional(self.id.as_ref())),
+            ("until", optional(self.until_ms.map(unix_ms_text))),
+            ("fence", optional(self.fence)),
+            ("left", optional(self.left)),
+            ("version", optional(self.version)),
+            ("moved", optional(self.moved.filter(|&count| count > 0))),
+            ("ended", optional(self.ended.filter(|&count| count > 0))),
+        ])
+    }
+}

@@ -1,0 +1,70 @@
+//! Reads `agency.txt`, which gives each route its time zone.
+
+use std::collections::HashMap;
+
+use jiff::tz::TimeZone;
+
+use super::error::GtfsError;
+use super::report::{Reason, Report};
+use super::source::Source;
+use super::table::Column::Optional;
+use super::table::{Column, for_each_row};
+
+const FILE: &str = "agency.txt";
+const COLUMNS: [Column; 3] =
+    [Optional("agency_timezone"), Optional("agency_id"), Optional("agency_name")];
+
+#[derive(Debug, Default)]
+pub(super) struct Agencies {
+    /// The distinct time zones, at least one.
+    pub(super) zones: Vec<TimeZone>,
+    /// Index into `zones` by agency id.
+    zone_by_id: HashMap<String, usize>,
+}
+
+impl Agencies {
+    /// Reads the agencies. `forced` replaces their time zones.
+    pub(super) fn read(
+        source: &mut Source,
+        report: &mut Report,
+        forced: Option<&TimeZone>,
+    ) -> Result<Self, GtfsError> {
+        let mut agencies = Self::default();
+        let mut unknown = None;
+        for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
+            let (name, line) = (fields.get(0), fields.line);
+            if fields.shifted {
+                report.note(FILE, line, &fields.get(2), Reason::ExtraValues);
+            }
+            if forced.is_some() || name.is_empty() || unknown.is_some() {
+                return;
+            }
+            match TimeZone::get(&name) {
+                Ok(zone) => agencies.add(&fields.get(1), zone),
+                Err(_) => unknown = Some(GtfsError::UnknownTimeZone { line, name: name.into() }),
+            }
+        })?;
+        agencies.zones.extend(forced.cloned());
+        if agencies.zones.is_empty() {
+            report.note(FILE, 1, "no agency_timezone; see --time-zone", Reason::NoTimeZone);
+            agencies.zones.push(TimeZone::UTC);
+        }
+        unknown.map_or(Ok(agencies), Err)
+    }
+
+    /// The index of an agency's time zone. The id matters only if there are several zones.
+    pub(super) fn zone(&self, id: &str) -> Option<usize> {
+        if self.zones.len() == 1 { Some(0) } else { self.zone_by_id.get(id).copied() }
+    }
+
+    fn add(&mut self, id: &str, zone: TimeZone) {
+        let known = self.zones.iter().position(|known| known.iana_name() == zone.iana_name());
+        let index = known.unwrap_or_else(|| {
+            self.zones.push(zone);
+            self.zones.len() - 1
+        });
+        if !id.is_empty() {
+            self.zone_by_id.entry(id.to_owned()).or_insert(index);
+        }
+    }
+}
