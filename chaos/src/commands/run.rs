@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use seatgrid_chaos::real::{self, Plan, PlanError, Site, shipped};
+use seatgrid_chaos::real::{self, PlanError, PlanFile, Site, shipped};
 
 use super::changes::Changes;
 use super::exit;
@@ -58,16 +58,16 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> ExitCode {
-    let plan = match read(&args.plan) {
-        Ok(plan) => plan,
+    let file = match read(&args.plan) {
+        Ok(file) => file,
         Err(error) => {
             eprintln!("error: {error}\nhint: `seatgrid-chaos plans NAME` prints a valid example");
             return ExitCode::from(exit::USAGE);
         }
     };
-    let (outcome, mut failed) = tried(args, &plan);
+    let (outcome, mut failed) = tried(args, &file);
     if let Some(path) = &args.report
-        && let Err(why) = outcome.write_page(path, &plan)
+        && let Err(why) = outcome.write_page(path, &file.plan)
     {
         failed.get_or_insert(io::Error::other(why));
     }
@@ -90,23 +90,23 @@ pub(crate) fn run(args: &Args) -> ExitCode {
 }
 
 /// Reads a plan file, falling back to a built-in plan of that name.
-fn read(plan: &Path) -> Result<Plan, PlanError> {
+fn read(plan: &Path) -> Result<PlanFile, PlanError> {
     let shipped = plan.to_str().and_then(shipped::text).filter(|_| !plan.exists());
     match shipped {
-        Some(text) => Plan::parse(plan, text),
-        None => Plan::read(plan),
+        Some(text) => PlanFile::parse(plan, text),
+        None => PlanFile::read(plan),
     }
 }
 
 /// Performs all runs, stopping at the first that cannot start.
-fn tried(args: &Args, plan: &Plan) -> (Outcome, Option<io::Error>) {
-    let mut outcome = Outcome::of(args, plan);
+fn tried(args: &Args, file: &PlanFile) -> (Outcome, Option<io::Error>) {
+    let mut outcome = Outcome::of(args, &file.plan);
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return (outcome, Some(error)),
     };
     for seed in (0..args.times).map(|nth| args.seed.wrapping_add(nth)) {
-        if let Err(error) = runtime.block_on(once(args, plan, seed, &mut outcome)) {
+        if let Err(error) = runtime.block_on(once(args, file, seed, &mut outcome)) {
             return (outcome, Some(error));
         }
     }
@@ -127,7 +127,7 @@ fn site(args: &Args) -> io::Result<Site> {
     Ok(Site::Own { program, other })
 }
 
-async fn once(args: &Args, plan: &Plan, seed: u64, outcome: &mut Outcome) -> io::Result<()> {
+async fn once(args: &Args, file: &PlanFile, seed: u64, outcome: &mut Outcome) -> io::Result<()> {
     let site = site(args)?;
     let folder = match &args.keep {
         Some(keep) => {
@@ -143,7 +143,7 @@ async fn once(args: &Args, plan: &Plan, seed: u64, outcome: &mut Outcome) -> io:
             eprintln!("seed {seed}: {what}");
         }
     };
-    let report = real::run(plan, seed, &site, folder.path(), say).await?;
+    let report = real::run_on(&file.plan, file.hardware, seed, &site, folder.path(), say).await?;
     let kept =
         (args.keep.is_some() || report.verdict != real::Verdict::Passed).then(|| folder.keep());
     if args.trace {

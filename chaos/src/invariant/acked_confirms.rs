@@ -12,6 +12,8 @@ use super::{Event, Invariant, Subject};
 pub(super) struct AckedConfirms {
     acked: BTreeMap<TripId, BTreeSet<HoldId>>,
     cancelled: BTreeSet<HoldId>,
+    /// Bookings in the log, acknowledged or not.
+    booked: BTreeMap<TripId, BTreeSet<HoldId>>,
 }
 
 impl Invariant for AckedConfirms {
@@ -38,6 +40,17 @@ impl Invariant for AckedConfirms {
             }
             Event::Decided { outcome: Ok(Reply::Cancelled { hold, .. }), .. } => {
                 self.cancelled.insert(*hold);
+            }
+            Event::Decided { trip, outcome: Ok(Reply::Confirmed { hold, .. }), .. } => {
+                self.booked.entry((*trip).clone()).or_default().insert(*hold);
+            }
+            Event::Decided { trip, outcome: Ok(Reply::Managed(receipt)), map, .. }
+                if receipt.ended > 0 =>
+            {
+                let state = |hold| map.view().hold(hold).map(|view| view.state);
+                let booked = self.booked.get(*trip).into_iter().flatten();
+                self.cancelled
+                    .extend(booked.filter(|&&hold| state(hold) == Some(HoldState::Cancelled)));
             }
             Event::AtRest { node, trip, map, .. } => {
                 for hold in self.acked.get(*trip).into_iter().flatten() {

@@ -1,8 +1,8 @@
 //! A command executes once. Every successful retry returns the first logged outcome, and an id
 //! reused with a different body never succeeds.
 //!
-//! Under memory pressure a trip evicts outcomes older than a minute. Earlier replies may still be
-//! in flight, for example from a deposed leader that was paused.
+//! Under memory pressure a trip evicts outcomes, which are lost once the window ends. Earlier
+//! replies may still be in flight, for example from a deposed leader that was paused.
 //!
 //! Precheck refusals are not logged, so a later duplicate may see a different state and counts as
 //! the first attempt.
@@ -13,29 +13,23 @@ use actors::ids::{CommandId, LogPosition, Timestamp, TripId};
 use actors::request::Answer;
 use actors::seat_map::{CommandBody, Outcome, Refusal};
 
-use super::{Event, Invariant, Subject};
+use super::idempotency::{IdempotencyRules, is_temporary};
+use super::{Event, Invariant, Observation, Subject};
 
 #[derive(Default)]
 pub(super) struct ExactlyOnce {
-    first: BTreeMap<CommandId, (Outcome, TripId, Timestamp)>,
-    /// Evicted outcomes, with the log position of the eviction.
-    forgotten: BTreeMap<CommandId, Vec<(Outcome, LogPosition)>>,
+    rules: IdempotencyRules,
+    /// The executions of each id, oldest first. There are several only if the trip forgot one.
+    executions: BTreeMap<(TripId, CommandId), Vec<Execution>>,
+    /// Each trip has evicted the outcomes before this time.
+    evicted_before: BTreeMap<TripId, Timestamp>,
 }
 
-impl ExactlyOnce {
-    fn forget(&mut self, trip: &TripId, before: Timestamp, position: LogPosition) {
-        let goes = |_: &CommandId, (_, of, at): &mut (Outcome, TripId, Timestamp)| {
-            of == trip && *at < before
-        };
-        for (id, (outcome, ..)) in self.first.extract_if(.., goes) {
-            self.forgotten.entry(id).or_default().push((outcome, position));
-        }
-    }
-
-    fn was_true(&self, id: CommandId, outcome: &Outcome, position: LogPosition) -> bool {
-        let mut forgotten = self.forgotten.get(&id).into_iter().flatten();
-        forgotten.any(|(first, until)| first == outcome && position < *until)
-    }
+#[derive(Debug)]
+struct Execution {
+    outcome: Outcome,
+    position: LogPosition,
+    at: Timestamp,
 }
 
 impl Invariant for ExactlyOnce {
@@ -51,24 +45,40 @@ impl Invariant for ExactlyOnce {
         Subject::Answer
     }
 
+    fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
+        self.rules.observe(observation);
+        Ok(())
+    }
+
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
         match event {
-            Event::Decided { trip, at, position, command, outcome, .. } => {
+            Event::Decided { trip, at, position, command, outcome, map } => {
+                let evicted_before = self.evicted_before.entry((*trip).clone()).or_default();
                 if let CommandBody::Forget { before } = &command.body {
-                    self.forget(trip, *before, *position);
+                    *evicted_before = (*before).max(*evicted_before);
                 }
                 // `IdReused` is the outcome of a different command with the same id.
                 let of_another = matches!(outcome, Err(Refusal::IdReused));
-                if command.body.is_upkeep() || of_another {
+                if command.body.is_upkeep() || of_another || is_temporary(command, outcome) {
                     return Ok(());
                 }
-                let new = || ((*outcome).clone(), (*trip).clone(), *at);
-                let (first, ..) = self.first.entry(command.id).or_insert_with(new);
-                if *first != **outcome {
-                    let (trip, id) = (trip.as_str(), command.id);
-                    return Err(format!(
-                        "trip {trip} at {position}: {id} was {first:?}, now {outcome:?}"
-                    ));
+                let id = command.id;
+                let executions = self.executions.entry(((*trip).clone(), id)).or_default();
+                match executions.last() {
+                    Some(last) if map.was_replayed() && last.outcome == **outcome => {}
+                    Some(last)
+                        if last.at >= *evicted_before
+                            || at.ms_since(last.at) < self.rules.window_ms() =>
+                    {
+                        return Err(format!(
+                            "trip {trip} at {position}: {id} was {last:?}, now {outcome:?}"
+                        ));
+                    }
+                    _ => executions.push(Execution {
+                        outcome: (*outcome).clone(),
+                        position: *position,
+                        at: *at,
+                    }),
                 }
             }
             Event::Answered(answered) => {
@@ -83,14 +93,12 @@ impl Invariant for ExactlyOnce {
                          different command"
                     ));
                 }
-                match self.first.get(&id) {
-                    Some((first, ..)) if first == outcome => {}
-                    _ if self.was_true(id, outcome, *position) => {}
-                    first => {
-                        return Err(format!(
-                            "trip {trip}: {id} returned {outcome:?}, but the log has {first:?}"
-                        ));
-                    }
+                let executions = self.executions.get(&(answered.trip.clone(), id));
+                let first = executions.into_iter().flatten().find(|it| it.position == *position);
+                if first.is_none_or(|first| first.outcome != *outcome) {
+                    return Err(format!(
+                        "trip {trip}: {id} returned {outcome:?}, but the log has {first:?}"
+                    ));
                 }
             }
             _ => {}

@@ -1,20 +1,19 @@
 //! A trip's log time is monotonic even if entry timestamps are not. No hold expires early, and a
-//! confirm after the deadline succeeds only by reacquiring the seats and reporting that.
+//! confirm after the deadline succeeds only by reacquiring the seats and reporting that. An outage
+//! postpones the deadlines of live holds by exactly its credit.
 
 use std::collections::BTreeMap;
 
 use actors::ids::{HoldId, Timestamp, TripId};
 use actors::seat_map::{CommandBody, Lateness, Refusal, Reply};
 
-use super::{Event, Invariant, Subject};
+use super::{Event, Invariant, Observation, Subject};
 
 #[derive(Default)]
 pub(super) struct Expiry {
     newest: BTreeMap<TripId, Timestamp>,
-    /// Deadline of each hold, relevant until it is confirmed.
-    deadlines: BTreeMap<HoldId, Timestamp>,
-    /// Confirmed or released holds.
-    ended: BTreeMap<HoldId, ()>,
+    /// The deadlines of the holds that have not been confirmed, released or passed by log time.
+    deadlines: BTreeMap<TripId, BTreeMap<HoldId, Timestamp>>,
 }
 
 impl Invariant for Expiry {
@@ -30,6 +29,15 @@ impl Invariant for Expiry {
         Subject::Decision
     }
 
+    fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
+        if let Observation::Deciding { trip, credit_ms, .. } = *observation {
+            for deadline in self.deadlines.entry(trip.clone()).or_default().values_mut() {
+                *deadline = deadline.plus_ms(credit_ms);
+            }
+        }
+        Ok(())
+    }
+
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
         let Event::Decided { trip, position, command, outcome, map, .. } = event else {
             return Ok(());
@@ -41,23 +49,28 @@ impl Invariant for Expiry {
             return what(format!("log time went back from {newest:?} to {at:?}"));
         }
         *newest = *at;
-        let lives = |hold| self.deadlines.get(hold).is_some_and(|deadline| at < deadline);
+        let deadlines = self.deadlines.entry((*trip).clone()).or_default();
+        deadlines.retain(|_, deadline| *at < *deadline);
         match outcome {
+            _ if map.was_replayed() => {}
             Ok(Reply::Held(grant)) => {
-                self.deadlines.entry(grant.hold).or_insert(grant.expires_at);
+                deadlines.insert(grant.hold, grant.expires_at);
             }
             Ok(Reply::Extended { hold, expires_at } | Reply::Paying { hold, expires_at }) => {
-                let deadline = self.deadlines.entry(*hold).or_insert(*expires_at);
+                let deadline = deadlines.entry(*hold).or_insert(*expires_at);
                 *deadline = (*deadline).max(*expires_at);
             }
-            Ok(Reply::Confirmed { hold, late, .. }) => {
-                let first = self.ended.insert(*hold, ()).is_none();
-                if first && *late == Lateness::InTime && !lives(hold) {
+            Ok(Reply::Confirmed { hold, late, .. }) => match (deadlines.remove(hold), late) {
+                (None, Lateness::InTime) => {
                     return what(format!("hold {hold} was confirmed after its deadline"));
                 }
-            }
+                (Some(_), Lateness::Reacquired) => {
+                    return what(format!("hold {hold} expired before its deadline"));
+                }
+                _ => {}
+            },
             Ok(Reply::Released { hold }) => {
-                self.ended.insert(*hold, ());
+                deadlines.remove(hold);
             }
             Err(Refusal::HoldExpired { .. } | Refusal::HoldLost { .. }) => {
                 let hold = match &command.body {
@@ -68,7 +81,7 @@ impl Invariant for Expiry {
                     CommandBody::Swap(swap) => swap.hold,
                     _ => return Ok(()),
                 };
-                if lives(&hold) && !self.ended.contains_key(&hold) {
+                if deadlines.contains_key(&hold) {
                     return what(format!("hold {hold} expired before its deadline"));
                 }
             }

@@ -2,25 +2,35 @@
 
 mod acked_confirms;
 mod conservation;
+mod consumer_groups;
+mod deleted_trips;
 mod equal_digests;
 mod exactly_once;
 mod expiry;
+mod feed;
 mod fences;
 #[cfg(test)]
 pub(crate) mod fixture;
+mod hold_life;
 mod honest_errors;
+mod idempotency;
 mod limits;
 mod linearizable;
 mod liveness;
 mod log_agreement;
 mod log_time;
+mod observation;
 mod one_answer;
 mod one_leader;
 mod one_owner;
 mod progress;
 mod quorum;
 mod real_time_order;
+mod replayed;
+mod retry_window;
 mod subject;
+mod timeline;
+mod true_time;
 mod typed_answers;
 mod watch;
 mod witness;
@@ -35,7 +45,10 @@ use actors::watch::WatchEvent;
 
 use crate::verify::{RuleReport, Verdict};
 
+pub use observation::{Admission, LoggedChange, Observation};
 pub use subject::Subject;
+use timeline::SharedTimeline;
+pub(crate) use timeline::Timeline;
 
 #[allow(deprecated)]
 pub use crate::deprecated::{Judge, Standing};
@@ -217,11 +230,26 @@ pub trait Invariant: Send {
     /// The kind of event counted as a check of this invariant.
     fn subject(&self) -> Subject;
 
+    /// The label of the events or observations that count as its checks.
+    fn unit(&self) -> &'static str {
+        self.subject().unit()
+    }
+
     /// Checks one event.
     ///
     /// # Errors
     /// A description of the violation.
-    fn look(&mut self, event: &Event<'_>) -> Result<(), String>;
+    fn look(&mut self, _event: &Event<'_>) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Checks one observation.
+    ///
+    /// # Errors
+    /// A description of the violation.
+    fn observe(&mut self, _observation: &Observation<'_>) -> Result<(), String> {
+        Ok(())
+    }
 }
 
 /// An invariant violation.
@@ -244,12 +272,15 @@ pub struct InvariantChecker {
     found: Vec<Violation>,
     /// Violation counts by invariant.
     counts: BTreeMap<&'static str, u64>,
-    /// Event counts by kind.
-    seen: BTreeMap<Subject, u64>,
+    /// Counts of events and observations, by unit.
+    seen: BTreeMap<&'static str, u64>,
+    /// Written by the simulator, and read by the invariants about true time.
+    pub(crate) timeline: SharedTimeline,
 }
 
 impl Default for InvariantChecker {
     fn default() -> Self {
+        let timeline = SharedTimeline::default();
         Self {
             invariants: vec![
                 Box::<one_owner::OneOwner>::default(),
@@ -268,15 +299,23 @@ impl Default for InvariantChecker {
                 Box::<progress::Progress>::default(),
                 Box::<log_agreement::LogAgreement>::default(),
                 Box::<log_time::LogTime>::default(),
+                Box::new(true_time::TrueTime(timeline.clone())),
+                Box::new(hold_life::HoldLife::new(timeline.clone())),
+                Box::<retry_window::RetryWindow>::default(),
                 Box::<fences::Fences>::default(),
                 Box::new(witness::Witness),
                 Box::new(watch::Watch),
+                Box::new(feed::Feed),
+                Box::<consumer_groups::ConsumerGroups>::default(),
+                Box::new(deleted_trips::DeletedTrips),
+                Box::<replayed::Replayed>::default(),
                 Box::new(typed_answers::TypedAnswers),
                 Box::new(liveness::Liveness),
             ],
             found: Vec::new(),
             counts: BTreeMap::new(),
             seen: BTreeMap::new(),
+            timeline,
         }
     }
 }
@@ -284,13 +323,30 @@ impl Default for InvariantChecker {
 impl InvariantChecker {
     /// Passes an event to every invariant and returns the new violations.
     pub fn look(&mut self, at_ms: u64, event: &Event<'_>) -> Vec<Violation> {
-        let mut new = Vec::new();
         let (subject, times) = Subject::of(event);
-        *self.seen.entry(subject).or_default() += times;
+        *self.seen.entry(subject.unit()).or_default() += times;
+        self.check(at_ms, event.command(), |invariant| invariant.look(event))
+    }
+
+    /// Passes an observation to every invariant and returns the new violations.
+    pub fn observe(&mut self, at_ms: u64, observation: &Observation<'_>) -> Vec<Violation> {
+        if let Some(unit) = observation.unit() {
+            *self.seen.entry(unit).or_default() += 1;
+        }
+        self.check(at_ms, None, |invariant| invariant.observe(observation))
+    }
+
+    fn check(
+        &mut self,
+        at_ms: u64,
+        command: Option<CommandId>,
+        check: impl Fn(&mut dyn Invariant) -> Result<(), String>,
+    ) -> Vec<Violation> {
+        let mut new = Vec::new();
         for invariant in &mut self.invariants {
-            if let Err(what) = invariant.look(event) {
+            if let Err(what) = check(invariant.as_mut()) {
                 let invariant = invariant.name();
-                new.push(Violation { invariant, what, at_ms, command: event.command() });
+                new.push(Violation { invariant, what, at_ms, command });
             }
         }
         new.iter().for_each(|violation| self.record(violation.clone()));
@@ -320,11 +376,11 @@ impl InvariantChecker {
     #[must_use]
     pub fn rules(&self) -> Vec<RuleReport> {
         let rules = self.invariants.iter().map(|invariant| {
-            let (name, subject) = (invariant.name(), invariant.subject());
+            let (name, unit) = (invariant.name(), invariant.unit());
             RuleReport {
-                checked: self.seen.get(&subject).copied().unwrap_or(0),
+                checked: self.seen.get(unit).copied().unwrap_or(0),
                 contradictions: self.counts.get(name).copied().unwrap_or(0),
-                ..RuleReport::new(name, invariant.demands(), subject.unit())
+                ..RuleReport::new(name, invariant.demands(), unit)
             }
         });
         rules.collect()

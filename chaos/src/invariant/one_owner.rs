@@ -1,14 +1,15 @@
 //! No double sale: at every log position a seat has at most one owner per leg, and all seats of a
 //! grant were free.
 //!
-//! Ownership is tracked from the replies in a ledger that is independent of the seat map.
+//! Ownership is tracked from the replies in a ledger that is independent of the seat map. Replies do
+//! not say where an update moves a hold, so the ledger looks that up and checks the new places.
 
 use std::collections::BTreeMap;
 
-use actors::ids::{CommandId, HoldId, Legs, Timestamp, TripId};
-use actors::seat_map::{Grant, Lateness, Places, Reply};
+use actors::ids::{HoldId, Legs, Timestamp, TripId};
+use actors::seat_map::{Grant, Lateness, Places, Receipt, Reply, SeatMap};
 
-use super::{Event, Invariant, Subject};
+use super::{Event, Invariant, Observation, Subject};
 
 #[derive(Default)]
 pub(super) struct OneOwner {
@@ -20,8 +21,8 @@ struct Ledger {
     /// Owner by seat and leg.
     owners: BTreeMap<(u32, u16), HoldId>,
     holds: BTreeMap<HoldId, Held>,
-    /// Commands already recorded.
-    done: BTreeMap<CommandId, ()>,
+    /// Whether an update may have renumbered the places of expired holds.
+    is_updated: bool,
 }
 
 #[derive(Clone)]
@@ -47,17 +48,26 @@ impl Invariant for OneOwner {
         Subject::Decision
     }
 
+    fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
+        if let Observation::Deciding { trip, credit_ms: credit_ms @ 1.., .. } = *observation {
+            for held in self.trips.entry(trip.clone()).or_default().holds.values_mut() {
+                held.deadline = held.deadline.plus_ms(credit_ms);
+            }
+        }
+        Ok(())
+    }
+
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
-        let Event::Decided { trip, position, command, outcome, map, .. } = event else {
+        let Event::Decided { trip, position, outcome, map, .. } = event else {
             return Ok(());
         };
         let ledger = self.trips.entry((*trip).clone()).or_default();
         ledger.expire(map.view().clock());
         let Ok(reply) = outcome else { return Ok(()) };
-        if ledger.done.insert(command.id, ()).is_some() {
+        if map.was_replayed() || map.is_removed() {
             return Ok(());
         }
-        let done = ledger.book(reply).and_then(|()| ledger.fits(map));
+        let done = ledger.book(reply, map).and_then(|()| ledger.fits(map));
         done.map_err(|what| format!("trip {} at {position}: {what}", trip.as_str()))
     }
 }
@@ -69,7 +79,7 @@ impl Ledger {
         due.into_iter().for_each(|id| self.give_back(id));
     }
 
-    fn book(&mut self, reply: &Reply) -> Result<(), String> {
+    fn book(&mut self, reply: &Reply, map: &SeatMap) -> Result<(), String> {
         match reply {
             Reply::Held(grant) => self.grant(grant, false),
             Reply::Swapped(grant) => {
@@ -83,6 +93,9 @@ impl Ledger {
             }
             Reply::Confirmed { hold, late, .. } => {
                 if *late == Lateness::Reacquired {
+                    if self.is_updated {
+                        self.look_up(*hold, map)?;
+                    }
                     self.take_again(*hold)?;
                 }
                 self.owning(*hold)?.sold = true;
@@ -93,7 +106,42 @@ impl Ledger {
                 self.give_back(*hold);
                 Ok(())
             }
+            Reply::Cancelled { hold, left } => {
+                if let Places::Quantity { count, .. } = &mut self.owning(*hold)?.places {
+                    *count = *left;
+                }
+                Ok(())
+            }
+            Reply::Managed(receipt) => self.reseat(receipt, map),
             _ => Ok(()),
+        }
+    }
+
+    /// Follows a management command, which may end only as many holds as it reports.
+    fn reseat(&mut self, receipt: &Receipt, map: &SeatMap) -> Result<(), String> {
+        self.is_updated = true;
+        let mut owners: Vec<_> =
+            self.holds.iter().filter(|(_, held)| held.owns).map(|(id, _)| *id).collect();
+        owners.iter().for_each(|&hold| self.give_back(hold));
+        let live = map.view().live();
+        let ended = owners.extract_if(.., |id| live.iter().all(|hold| hold.id != *id)).count();
+        if ended != receipt.ended as usize {
+            return Err(format!("{ended} holds ended, but the reply is {receipt:?}"));
+        }
+        owners.into_iter().try_for_each(|hold| {
+            self.look_up(hold, map)?;
+            self.take_again(hold)
+        })
+    }
+
+    /// Adopts a hold's places in the current definition.
+    fn look_up(&mut self, hold: HoldId, map: &SeatMap) -> Result<(), String> {
+        match self.holds.get_mut(&hold).zip(map.view().hold(hold)) {
+            Some((held, now)) if held.places.count() == now.places.count() => {
+                (held.places, held.legs) = (now.places, now.legs);
+                Ok(())
+            }
+            _ => Err(format!("an update changed the size of hold {hold}")),
         }
     }
 
@@ -141,7 +189,7 @@ impl Ledger {
     }
 
     /// Checks the capacity of general admission zones.
-    fn fits(&self, map: &actors::seat_map::SeatMap) -> Result<(), String> {
+    fn fits(&self, map: &SeatMap) -> Result<(), String> {
         let mut taken: BTreeMap<_, u32> = BTreeMap::new();
         for held in self.holds.values().filter(|held| held.owns) {
             if let Places::Quantity { zone, count } = held.places {

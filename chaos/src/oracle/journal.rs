@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use actors::ids::{CommandId, HoldId, TripId};
+use actors::ids::{CommandId, HoldId, Timestamp, TripId};
 use actors::seat_map::{
     Command, CommandBody, Grant, Lateness, Part, Refusal, Reply, SeatList, Seats, Span,
 };
@@ -100,6 +100,11 @@ impl Journal {
         };
         // Line 1 of a history file is the header.
         self.history.add(1 + self.commands.len() as u32, &line);
+    }
+
+    /// Records the deadline that an outage gave a hold.
+    pub(super) fn postpone(&mut self, hold: HoldId, until: Timestamp) {
+        self.history.postpone(&hold.to_string(), until.as_unix_ms());
     }
 
     /// Verifies the recorded history.

@@ -4,7 +4,9 @@
 mod coverage;
 mod journal;
 mod leaders;
+mod observations;
 mod replay;
+mod spill;
 mod witness;
 
 use std::collections::BTreeMap;
@@ -12,22 +14,24 @@ use std::sync::Arc;
 
 use actors::audit::Audit;
 use actors::entry::EntryReader;
-use actors::ids::{CommandId, LogPosition, ShardId, TripId};
+use actors::ids::{CommandId, LogPosition, ShardId, Timestamp, TripId};
 use actors::request::Answer;
-use actors::seat_map::{Command, SeatMap};
+use actors::seat_map::{Command, Refusal, SeatMap};
 use actors::watch::WatchEvent;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
-use crate::invariant::{Answered, Event, InvariantChecker, ReplicaStatus, Violation, Watched};
+use crate::invariant::{
+    Answered, Event, InvariantChecker, Observation, ReplicaStatus, Timeline, Violation, Watched,
+};
 use crate::report::{ClusterEvents, FaultRecord};
 use crate::sim::Recording;
 use crate::sim::trace::Trace;
 use crate::verify::search::RULE as LINEARIZABLE;
-use crate::workload::Called;
+use crate::workload::{Called, is_managed};
 use journal::Journal;
 use leaders::Leaders;
-use replay::Replay;
+use replay::{END, Replay};
 use xxhash_rust::xxh3::xxh3_64;
 
 pub use coverage::Coverage;
@@ -75,6 +79,10 @@ struct Shared {
     checker: InvariantChecker,
     replays: BTreeMap<ShardId, Replay>,
     watermarks: BTreeMap<TripId, LogPosition>,
+    /// The watermark when each id was first sent. A late retry returns its original position.
+    floors: BTreeMap<CommandId, LogPosition>,
+    /// How many copies with each id have reached a shard.
+    copies: BTreeMap<CommandId, u64>,
     answers: BTreeMap<&'static str, u64>,
     entries: u64,
     /// The latest log time of all shards, in milliseconds.
@@ -84,6 +92,15 @@ struct Shared {
     coverage: Coverage,
     /// Shard and time of the last successful reply.
     last_yes: Option<(ShardId, u64)>,
+}
+
+impl Shared {
+    /// Copies the deadlines that outages have moved into the history.
+    fn note_postponed(&mut self) {
+        for (hold, until) in self.replays.values().flat_map(|replay| &replay.postponed) {
+            self.journal.postpone(*hold, *until);
+        }
+    }
 }
 
 impl Oracle {
@@ -101,6 +118,8 @@ impl Oracle {
         let at = EntryReader::new(payload).map_or(0, |entry| entry.at.as_unix_ms());
         self.trace
             .line(format_args!("node {node} shard {shard} applies {index} of {at}: {digest:016x}"));
+        let stamp = Timestamp::from_unix_ms(at);
+        shared.checker.timeline.lock().applied(shard, index, stamp, self.trace.now_ms());
         self.look(shared, &Event::Applied { node, life, shard, index, payload });
         let replay = shared.replays.entry(shard).or_default();
         if let Err(what) = replay.add(index, payload) {
@@ -108,6 +127,11 @@ impl Oracle {
         }
         shared.entries += 1;
         shared.log_time_ms = shared.log_time_ms.max(at);
+    }
+
+    /// Updates the timeline. `note` also receives the true time.
+    pub(crate) fn note_time(&self, note: impl FnOnce(&mut Timeline, u64)) {
+        note(&mut self.shared.lock().checker.timeline.lock(), self.trace.now_ms());
     }
 
     /// Checks a replica's Raft status.
@@ -118,7 +142,12 @@ impl Oracle {
     /// Registers a new request. `resent` means that every copy is marked as a possible retry.
     #[must_use]
     pub fn asked(&self, trip: &TripId, command: Option<Command>, resent: bool) -> Asked {
-        let floor = self.shared.lock().watermarks.get(trip).copied().unwrap_or_default();
+        let shared = &mut *self.shared.lock();
+        let mut floor = shared.watermarks.get(trip).copied().unwrap_or_default();
+        if let Some(command) = &command {
+            shared.checker.timeline.lock().sent(command.id, self.trace.now_ms());
+            floor = *shared.floors.entry(command.id).or_insert(floor);
+        }
         Asked { trip: trip.clone(), command, resent, floor }
     }
 
@@ -136,13 +165,19 @@ impl Oracle {
         let Answer::Decided { position, outcome, .. } = answer else {
             return self.look(shared, &Event::Answered(answered));
         };
+        if *outcome == Err(Refusal::TripNotFound) {
+            return self.not_found(shared, shard, asked);
+        }
         if outcome.is_ok() {
             shared.last_yes = Some((shard, self.trace.now_ms()));
             self.yes.notify_waiters();
         }
         self.replay(shared, shard, Some((trip, *position)));
         let mut replays = std::mem::take(&mut shared.replays);
+        let name;
         if let Some(replayed) = replays.entry(shard).or_default().trip(trip) {
+            name = replayed.name_at(trip, *position);
+            answered.trip = &name;
             answered.decided = command.and_then(|c| replayed.decided(*position, c.id));
             answered.first = command.is_none_or(|command| replayed.is_first(command));
             answered.map = replayed.map.as_ref().filter(|map| map.position() == *position);
@@ -164,7 +199,10 @@ impl Oracle {
     ) {
         let shared = &mut *self.shared.lock();
         let moments = (asked_us, self.trace.now_us());
-        shared.journal.add(trip, command, called, moments, (fresh, shared.log_time_ms));
+        // The history format cannot express updates and deletions.
+        if !is_managed(trip) {
+            shared.journal.add(trip, command, called, moments, (fresh, shared.log_time_ms));
+        }
         if fresh && matches!(called, Called::Unavailable) {
             self.look(shared, &Event::Denied { trip, id: command.id });
         }
@@ -173,6 +211,10 @@ impl Oracle {
     /// Checks linearizability. Call after all clients have finished.
     pub fn explain(&self) -> Explained {
         let shared = &mut *self.shared.lock();
+        for shard in shared.replays.keys().copied().collect::<Vec<_>>() {
+            self.replay(shared, shard, None);
+        }
+        shared.note_postponed();
         let verdict = shared.journal.verify();
         self.look(shared, &Event::Explained(&verdict));
         shared.journal.keep(&verdict);
@@ -242,7 +284,10 @@ impl Oracle {
         self.replay(shared, shard, None);
         let mut replays = std::mem::take(&mut shared.replays);
         let replay = replays.entry(shard).or_default();
-        if let Some(replayed) = replay.trip(trip).and_then(|trip| trip.map.as_ref()) {
+        if let Some(logged) = replay.trip(trip)
+            && let Some(replayed) = &logged.map
+        {
+            let trip = &logged.name_at(trip, END);
             self.look(shared, &Event::AtRest { node, trip, map, replayed });
         }
         shared.replays = replays;
@@ -344,6 +389,7 @@ impl Oracle {
     #[must_use]
     pub fn recording(&self, faults: Vec<FaultRecord>) -> Recording {
         let shared = &mut *self.shared.lock();
+        shared.note_postponed();
         let found = shared.checker.found();
         let contradictions = shared.journal.contradictions(found);
         let mut rules = shared.checker.rules();
@@ -376,19 +422,37 @@ impl Oracle {
 
     /// Replays a shard: one trip up to a position, or everything there is.
     fn replay(&self, shared: &mut Shared, shard: ShardId, upto: Option<(&TripId, LogPosition)>) {
+        let (trip, position) = upto.unzip();
+        self.replay_to(shared, shard, trip, position.unwrap_or(END));
+    }
+
+    /// Replays one trip, or all of them, up to a position.
+    fn replay_to(
+        &self,
+        shared: &mut Shared,
+        shard: ShardId,
+        trip: Option<&TripId>,
+        upto: LogPosition,
+    ) {
         let mut replays = std::mem::take(&mut shared.replays);
         let replay = replays.entry(shard).or_default();
-        let mut decided = |event: &Event<'_>| self.look(shared, event);
-        match upto {
-            Some((trip, position)) => replay.run(trip, position, &mut decided),
-            None => replay.run_all(&mut decided),
+        let mut decided = |before: &Observation<'_>, event: &Event<'_>| {
+            self.check(&mut shared.checker, before);
+            self.look(shared, event);
+        };
+        match trip {
+            Some(trip) => replay.run(trip, upto, &mut decided),
+            None => replay.run_all(upto, &mut decided),
         }
         shared.replays = replays;
     }
 
     fn look(&self, shared: &mut Shared, event: &Event<'_>) {
-        for violation in shared.checker.look(self.trace.now_ms(), event) {
-            let Violation { invariant, what, .. } = violation;
+        self.report(shared.checker.look(self.trace.now_ms(), event));
+    }
+
+    fn report(&self, violations: Vec<Violation>) {
+        for Violation { invariant, what, .. } in violations {
             self.trace.line(format_args!("VIOLATION {invariant}: {what}"));
             self.violated.notify_one();
         }

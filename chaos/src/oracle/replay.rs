@@ -4,25 +4,50 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use actors::entry::{EntryReader, Kind};
-use actors::ids::{CommandId, LogIndex, LogPosition, Timestamp, TripId};
+use actors::feed::record_changes;
+use actors::ids::{CommandId, HoldId, LogIndex, LogPosition, Timestamp, TripId};
 use actors::seat_map::{
-    Change, Command, CommandBody, Layout, LayoutDigest, Outcome, Refusal, SeatMap, codec,
+    Change, ChangeKind, ClusterVersion, Command, EntrySettings, Layout, LayoutDigest, Manage,
+    Outcome, Places, Refusal, SeatMap, codec,
 };
 
 use raft::mutant::honest;
 
 use super::coverage::races;
-use crate::invariant::Event;
+use super::spill::MemorySpill;
+use crate::invariant::{Event, LoggedChange, Observation};
+
+/// A position after every command.
+pub(super) const END: LogPosition = LogPosition::from_packed(u64::MAX);
+
+/// Receives each decision, with the observation that precedes it.
+type OnDecided<'a> = &'a mut dyn FnMut(&Observation<'_>, &Event<'_>);
 
 /// The replay of one shard.
 #[derive(Default)]
 pub(super) struct Replay {
     /// Index of the last entry added.
-    newest: u64,
+    pub(super) newest: u64,
+    /// The cluster version of that entry.
+    pub(super) version: ClusterVersion,
     layouts: BTreeMap<LayoutDigest, Arc<Layout>>,
     trips: BTreeMap<TripId, Trip>,
     /// Confirms that raced their hold's expiry.
     pub(super) races: u64,
+    /// The last deadline that an outage gave each hold.
+    pub(super) postponed: BTreeMap<HoldId, Timestamp>,
+    /// The changes by offset, as far as all trips are replayed.
+    pub(super) feed: Vec<LoggedChange>,
+    /// Later changes, by position and version.
+    unnumbered: BTreeMap<(LogPosition, u64), LoggedChange>,
+}
+
+/// A command in the log.
+struct Logged {
+    at: Timestamp,
+    settings: EntrySettings,
+    position: LogPosition,
+    command: Command,
 }
 
 /// The replay of one trip.
@@ -30,11 +55,17 @@ pub(super) struct Replay {
 pub(super) struct Trip {
     /// The trip after what was replayed so far.
     pub(super) map: Option<SeatMap>,
-    waiting: VecDeque<(Timestamp, LogPosition, Command)>,
+    waiting: VecDeque<Logged>,
+    /// Where the trip was deleted, oldest first.
+    deletions: Vec<LogPosition>,
+    /// Until when a retry of each deletion has no effect.
+    tombstones: BTreeMap<CommandId, Timestamp>,
+    /// The shard's outage total at the previous command.
+    outage_ms: u64,
     decided: BTreeMap<LogPosition, (CommandId, Outcome)>,
     /// The first logged command for each id.
     first: BTreeMap<CommandId, Command>,
-    /// All changes, starting at version 1.
+    /// All changes since the trip was last opened.
     changes: Vec<Change>,
     /// The version after each position.
     versions: BTreeMap<LogPosition, u64>,
@@ -71,18 +102,39 @@ impl Trip {
         self.versions.get(&position).copied()
     }
 
+    /// The trip's name for the invariants. A reopened trip shares no state with its predecessor, so
+    /// it gets a suffix.
+    pub(super) fn name_at(&self, id: &TripId, position: LogPosition) -> TripId {
+        match self.deletions.partition_point(|&deleted| deleted < position) {
+            0 => id.clone(),
+            count => TripId::new(&format!("{id}.{count}")).expect("simulated trips have short ids"),
+        }
+    }
+
     /// Applies the next command.
-    fn step(&mut self, at: Timestamp, position: LogPosition, command: &Command) -> Outcome {
-        let outcome = apply(&mut self.map, at, position, command);
+    fn step(&mut self, logged: &Logged) -> Outcome {
+        let (outcome, changes) = apply(&mut self.map, logged)?;
+        self.changes.extend(changes);
+        let Logged { position, command, .. } = logged;
         if !command.body.is_upkeep() {
             self.first.entry(command.id).or_insert_with(|| command.clone());
         }
         if let Some(map) = &self.map {
-            let news = map.changes_since(self.changes.len() as u64);
-            self.changes.extend(news.into_iter().flatten().cloned());
-            self.versions.insert(position, map.version());
+            self.versions.insert(*position, map.version());
         }
         outcome
+    }
+
+    /// Drops the seat map if the command deleted or archived it.
+    fn drop_if_removed(&mut self, Logged { at, settings, position, command }: &Logged) {
+        if self.map.take_if(|map| map.is_removed()).is_none() {
+            return;
+        }
+        self.changes.clear();
+        self.deletions.push(*position);
+        if !command.body.is_upkeep() {
+            self.tombstones.insert(command.id, at.plus_ms(settings.idempotency_window_ms));
+        }
     }
 }
 
@@ -94,6 +146,7 @@ impl Replay {
         }
         self.newest = index;
         let mut reader = EntryReader::new(payload).map_err(|bad| format!("{bad:?}"))?;
+        self.version = reader.version;
         if reader.kind == Kind::Audit {
             return Ok(());
         }
@@ -101,14 +154,19 @@ impl Replay {
         while let Some((trip, bytes)) = reader.next().map_err(|bad| format!("{bad:?}"))? {
             let find = |digest| self.layouts.get(&digest).cloned();
             let command = codec::decode_command(bytes, &find).map_err(|e| e.to_string())?;
-            if let CommandBody::Open(open) = &command.body {
-                self.layouts.insert(open.layout.digest(), Arc::clone(&open.layout));
+            if let Some(layout) = layout_of(&command) {
+                self.layouts.insert(layout.digest(), Arc::clone(layout));
             }
             let trip = TripId::new(trip).map_err(|e| e.to_string())?;
             let position = LogPosition::new(LogIndex::new(index), slot);
             slot += 1;
             let trip = self.trips.entry(trip).or_default();
-            trip.waiting.push_back((reader.at, position, command));
+            trip.waiting.push_back(Logged {
+                at: reader.at,
+                settings: reader.settings,
+                position,
+                command,
+            });
         }
         Ok(())
     }
@@ -124,46 +182,84 @@ impl Replay {
     }
 
     /// Replays one trip as far as a position.
-    pub(super) fn run(
-        &mut self,
-        id: &TripId,
-        upto: LogPosition,
-        decided: &mut dyn FnMut(&Event<'_>),
-    ) {
+    pub(super) fn run(&mut self, id: &TripId, upto: LogPosition, decided: OnDecided<'_>) {
         let Some(trip) = self.trips.get_mut(id) else { return };
-        while trip.waiting.front().is_some_and(|(_, position, _)| *position <= upto) {
-            let Some((at, position, command)) = trip.waiting.pop_front() else { return };
-            self.races += u64::from(trip.map.as_ref().is_some_and(|map| races(at, &command, map)));
-            let outcome = honest(|| trip.step(at, position, &command));
-            if let Some(map) = &trip.map {
-                let (command, outcome) = (&command, &outcome);
-                decided(&Event::Decided { trip: id, at, position, command, outcome, map });
+        while trip.waiting.front().is_some_and(|logged| logged.position <= upto) {
+            let Some(logged) = trip.waiting.pop_front() else { return };
+            let Logged { at, settings, position, ref command } = logged;
+            if trip.tombstones.get(&command.id).is_some_and(|&until| at < until) {
+                continue;
+            }
+            let credit_ms = settings.outage_ms.saturating_sub(trip.outage_ms);
+            trip.outage_ms += credit_ms;
+            if let Some(map) = trip.map.as_ref().filter(|_| credit_ms > 0) {
+                let holds = map.view().live().into_iter().filter(|hold| hold.state.can_expire());
+                self.postponed
+                    .extend(holds.map(|hold| (hold.id, hold.expires_at.plus_ms(credit_ms))));
+            }
+            self.races += u64::from(trip.map.as_ref().is_some_and(|map| races(at, command, map)));
+            let mut definition = trip.map.as_ref().map(|map| Arc::clone(map.trip()));
+            let known = trip.changes.len();
+            let outcome = honest(|| trip.step(&logged));
+            let Some(map) = &trip.map else { continue };
+            let name = &trip.name_at(id, position);
+            decided(
+                &Observation::Deciding { trip: name, settings, credit_ms },
+                &Event::Decided { trip: name, at, position, command, outcome: &outcome, map },
+            );
+            let has_feed = settings.version >= ClusterVersion::V3;
+            for change in trip.changes[known..].iter().filter(|_| has_feed).cloned() {
+                definition.take_if(|_| change.kind == ChangeKind::Updated);
+                let names =
+                    names(&definition.as_ref().unwrap_or(map.trip()).layout, &change.places);
+                self.unnumbered.insert(
+                    (position, change.version),
+                    LoggedChange { trip: id.clone(), change, names },
+                );
             }
             trip.decided.insert(position, (command.id, outcome));
+            trip.drop_if_removed(&logged);
         }
     }
 
-    /// Replays everything.
-    pub(super) fn run_all(&mut self, decided: &mut dyn FnMut(&Event<'_>)) {
+    /// Replays all trips as far as a position, which extends the feed.
+    pub(super) fn run_all(&mut self, upto: LogPosition, decided: OnDecided<'_>) {
         let trips: Vec<_> = self.trips.keys().cloned().collect();
         for trip in trips {
-            self.run(&trip, LogPosition::from_packed(u64::MAX), decided);
+            self.run(&trip, upto, decided);
         }
+        let complete = self.unnumbered.extract_if(..=(upto, u64::MAX), |_, _| true);
+        self.feed.extend(complete.map(|(_, change)| change));
     }
 }
 
-fn apply(
-    map: &mut Option<SeatMap>,
-    at: Timestamp,
-    position: LogPosition,
-    command: &Command,
-) -> Outcome {
-    match (map.as_mut(), &command.body) {
-        (Some(map), _) => map.apply(at, position, command),
-        (None, CommandBody::Open(open)) => {
-            let opened = SeatMap::open(at, position, command.id, open)?;
-            Ok(map.insert(opened).opened())
+/// Returns the outcome and its changes. Fails if the trip neither exists nor can be opened.
+fn apply(map: &mut Option<SeatMap>, logged: &Logged) -> Result<(Outcome, Vec<Change>), Refusal> {
+    let Logged { at, settings, position, ref command } = *logged;
+    if let Some(map) = map {
+        map.configure(settings);
+        return Ok(record_changes(map, |map| map.apply(at, position, command)));
+    }
+    let (open, policy) = command.body.opens().ok_or(Refusal::TripNotFound)?;
+    let map = map.insert(SeatMap::open_with(at, position, command.id, open, policy)?);
+    map.configure(settings);
+    map.spill_to(Arc::new(MemorySpill::default()));
+    Ok(record_changes(map, |map| Ok(map.opened())))
+}
+
+/// The layout that a command introduces. Later commands may refer to it by digest.
+fn layout_of(command: &Command) -> Option<&Arc<Layout>> {
+    match command.body.manage() {
+        Some(Manage::Update(update)) => update.layout.as_ref(),
+        _ => command.body.opens().map(|(open, _)| &open.layout),
+    }
+}
+
+fn names(layout: &Layout, places: &Places) -> Vec<String> {
+    match places {
+        Places::Seats(seats) => {
+            seats.iter().map(|seat| layout.seats()[seat.index()].name.to_string()).collect()
         }
-        (None, _) => Err(Refusal::TripNotFound),
+        Places::Quantity { zone, .. } => vec![layout.zones()[zone.index()].name.to_string()],
     }
 }

@@ -116,7 +116,7 @@ impl Buyers {
         call: impl Fn() -> F,
     ) -> Option<T>
     where
-        F: Future<Output = Result<T, Error>>,
+        F: Future<Output = Result<client_sdk::Outcome<T>, Error>>,
     {
         for turn in 0..TRIES {
             let timeout = if rng.per_mille(LEAVING_PER_MILLE) {
@@ -152,11 +152,13 @@ impl Buyers {
         kind: Kind,
         again: bool,
         timeout: Duration,
-        call: impl Future<Output = Result<T, Error>>,
+        call: impl Future<Output = Result<client_sdk::Outcome<T>, Error>>,
     ) -> Option<Result<T, Error>> {
         let mut record = purchase.record(kind, again);
         record.invoked_us = purchase.history.now_us();
         let answer = tokio::time::timeout(timeout, call).await.ok();
+        // The history needs the first answer, even if the hold has ended since.
+        let answer = answer.map(|answer| answer.map(|outcome| outcome.value));
         match &answer {
             Some(Ok(answer)) => {
                 record.outcome = Outcome::Ok;

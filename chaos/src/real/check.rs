@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::cluster::{Cluster, SERVING_TIMEOUT};
 use super::expected::{Entry, entries};
-use super::history::Record;
+use super::history::{Deadlines, Record};
 use super::plan::Plan;
 use super::trips::seat_number;
 use super::watchers::Watchers;
@@ -56,6 +56,16 @@ pub async fn check(
     records: &[Record],
     watchers: &Watchers,
 ) -> Result<Found, String> {
+    check_with_deadlines(cluster, plan, records, watchers).await.map(|(found, _)| found)
+}
+
+/// Like [`check`], and also returns the deadlines that it read.
+pub(super) async fn check_with_deadlines(
+    cluster: &Cluster,
+    plan: &Plan,
+    records: &[Record],
+    watchers: &Watchers,
+) -> Result<(Found, Deadlines), String> {
     cluster.wait_until_led().await?;
     let options = Options::default().deadline(SERVING_TIMEOUT);
     let client = Client::connect(cluster.endpoints(), options).await.map_err(|e| e.to_string())?;
@@ -71,12 +81,12 @@ pub async fn check(
         found.violations.push(what);
     }
     found.replicas_wrong = found.violations.len() as u64;
-    read_back(&client, entries(records), &mut found).await?;
+    let deadlines = read_back(&client, entries(records), &mut found).await?;
     let judged = watchers.judge(&client, records).await;
     let (watched, wrong) = judged.map_err(|error| format!("cannot read a trip: {error}"))?;
     (found.watched, found.watched_wrong) = (watched, wrong.len() as u64);
     found.violations.extend(wrong);
-    Ok(found)
+    Ok((found, deadlines))
 }
 
 /// Audits all replicas of a shard at one index. Returns the number of blocked seat-legs.
@@ -137,7 +147,12 @@ fn wrong(audit: &pb::GetAuditResponse) -> impl Iterator<Item = String> {
 }
 
 /// Reads every acknowledged hold from the leader and compares it with the history.
-async fn read_back(client: &Client, entries: Vec<Entry>, found: &mut Found) -> Result<(), String> {
+async fn read_back(
+    client: &Client,
+    entries: Vec<Entry>,
+    found: &mut Found,
+) -> Result<Deadlines, String> {
+    let mut deadlines = Deadlines::new();
     let room = Arc::new(Semaphore::new(READERS));
     let mut reads = JoinSet::new();
     for entry in entries.into_iter().filter(|entry| entry.held) {
@@ -153,6 +168,7 @@ async fn read_back(client: &Client, entries: Vec<Entry>, found: &mut Found) -> R
         let (entry, read) = read.map_err(|error| error.to_string())?;
         found.looked_up += 1;
         let now = read.map_err(|error| format!("cannot read hold {}: {error}", entry.hold))?;
+        deadlines.extend(now.as_ref().map(|now| (entry.hold, now.expires_at_ms)));
         if let Some(what) = judge(&entry, now.as_ref(), found) {
             let Entry { trip, hold, .. } = &entry;
             found.violations.push(format!("{trip}: hold {hold} {what}"));
@@ -171,7 +187,7 @@ async fn read_back(client: &Client, entries: Vec<Entry>, found: &mut Found) -> R
             }
         }
     }
-    Ok(())
+    Ok(deadlines)
 }
 
 async fn read(

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use super::fault::Fault;
 use super::machine::Machine;
 use super::network::{CLIENTS, Flow, Network, Party};
-use super::plan::Plan;
+use super::plan::{Hardware, Plan};
 use super::process::Process;
 use crate::sim::rng::SeededRng;
 
@@ -85,9 +85,23 @@ impl Cluster {
     /// If a port, file or process is unavailable, startup times out, or the plan has faults that a
     /// staging cluster does not support.
     pub async fn start(plan: &Plan, site: &Site, dir: &Path) -> io::Result<Self> {
+        Self::start_on(plan, Hardware::default(), site, dir).await
+    }
+
+    pub(super) async fn start_on(
+        plan: &Plan,
+        hardware: Hardware,
+        site: &Site,
+        dir: &Path,
+    ) -> io::Result<Self> {
         let cluster = match site {
             Site::Own { program, other } => {
-                Self::spawn(plan, program, other.as_deref(), dir).await?
+                Self::spawn(plan, hardware, program, other.as_deref(), dir).await?
+            }
+            Site::Staging { .. } if hardware.fsync_delay_ms > 0 => {
+                return Err(io::Error::other(
+                    "cluster.fsync_delay_ms cannot be used with --attach",
+                ));
             }
             Site::Staging { endpoints, token } => Self::attach(plan, endpoints, token).await?,
         };
@@ -103,6 +117,7 @@ impl Cluster {
 
     async fn spawn(
         plan: &Plan,
+        hardware: Hardware,
         program: &Path,
         other: Option<&Path>,
         dir: &Path,
@@ -138,7 +153,7 @@ impl Cluster {
             let workers = (cores / members.len()).max(1);
             let programs = (program.to_owned(), other.map(Path::to_owned));
             let mut process = Process::new(member.id, programs, config, machine, workers);
-            process.delay_fsyncs(plan.fsync_delay_ms)?;
+            process.delay_fsyncs(hardware.fsync_delay_ms)?;
             process.start()?;
             processes.insert(member.id, Mutex::new(process));
         }
@@ -168,9 +183,6 @@ impl Cluster {
                 "{fault} cannot be used with --attach; a staging cluster supports {}",
                 allowed.join(", ")
             )));
-        }
-        if plan.fsync_delay_ms > 0 {
-            return Err(io::Error::other("cluster.fsync_delay_ms cannot be used with --attach"));
         }
         let operator = connect(endpoints, SERVING_TIMEOUT).await?;
         let topology = operator.topology().await.map_err(io::Error::other)?;

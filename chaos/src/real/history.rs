@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use crate::verify;
 use crate::verify::call::{Kind, Outcome};
-use crate::verify::history::{FORMAT, Header, Line, Seat};
+use crate::verify::history::{FORMAT, FullHeader, FullLine, Header, Line, Seat};
 
 /// One call.
 #[derive(Clone, Debug, Serialize)]
@@ -115,16 +115,25 @@ impl History {
 /// The history is complete, because only this run's buyers use its trips.
 const HEADER: Header = Header { history: FORMAT, complete: true };
 
+/// The deadline that each hold had at the end of the run, in log time (Unix ms).
+pub(super) type Deadlines = BTreeMap<HoldId, u64>;
+
 /// Writes a header and one line per record.
 ///
 /// # Errors
 /// If the file cannot be written.
 pub fn write(records: &[Record], path: &Path) -> io::Result<()> {
+    write_with(records, &Deadlines::new(), path)
+}
+
+/// Like [`write()`], and states how far outages may have postponed each hold.
+pub(super) fn write_with(records: &[Record], deadlines: &Deadlines, path: &Path) -> io::Result<()> {
     let mut file = io::BufWriter::new(std::fs::File::create(path)?);
-    serde_json::to_writer(&mut file, &HEADER)?;
+    serde_json::to_writer(&mut file, &FullHeader { header: HEADER, deadlines_move: true })?;
     file.write_all(b"\n")?;
     for record in records {
-        serde_json::to_writer(&mut file, record)?;
+        let postponed_to_ms = deadlines.get(&record.hold).copied();
+        serde_json::to_writer(&mut file, &FullLine { call: record, postponed_to_ms })?;
         file.write_all(b"\n")?;
     }
     file.flush()
@@ -134,6 +143,7 @@ pub fn write(records: &[Record], path: &Path) -> io::Result<()> {
 #[must_use]
 pub fn recorded(records: &[Record]) -> verify::History {
     let mut history = verify::History::new(HEADER.complete);
+    history.deadlines_move = true;
     for (line, record) in (2..).zip(records) {
         let hold = record.hold.to_string();
         history.add(

@@ -37,8 +37,8 @@ pub mod wall_clock;
 pub mod watchers;
 
 pub use cluster::Site;
-pub use plan::{Plan, PlanError};
-pub use run::{Report, Verdict, run};
+pub use plan::{Hardware, Plan, PlanError, PlanFile};
+pub use run::{Report, Verdict, run, run_on};
 
 #[allow(deprecated)]
 pub use crate::deprecated::book;

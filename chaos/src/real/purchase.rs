@@ -102,12 +102,12 @@ impl Buyers {
             .id(purchase.hold)
             .legs(legs)
             .ttl(purchase.ttl());
-        let held = self.ask(&purchase, Kind::Hold, &mut rng, || client.hold(hold.clone())).await;
+        let held = self.ask(&purchase, Kind::Hold, &mut rng, || client.send(hold.clone())).await;
         let Some(held) = held else { return };
         if rng.per_mille(EXTENDED_PER_MILLE) {
             think(&mut rng).await;
             let extend = Extend::new(trip, purchase.hold, purchase.ttl());
-            self.ask(&purchase, Kind::Extend, &mut rng, || client.extend(extend.clone())).await;
+            self.ask(&purchase, Kind::Extend, &mut rng, || client.send(extend.clone())).await;
         }
         think(&mut rng).await;
         match rng.below(1_000) {
@@ -117,8 +117,7 @@ impl Buyers {
             }
             n if n < CONFIRMED_PER_MILLE + RELEASED_PER_MILLE => {
                 let release = Release::new(trip, purchase.hold);
-                self.ask(&purchase, Kind::Release, &mut rng, || client.release(release.clone()))
-                    .await;
+                self.ask(&purchase, Kind::Release, &mut rng, || client.send(release.clone())).await;
             }
             _ => {}
         }
@@ -135,12 +134,12 @@ impl Buyers {
         let Purchase { client, trip, hold, .. } = *purchase;
         if rng.per_mille(PAID_PER_MILLE) {
             let begin = BeginPayment::new(trip, hold);
-            self.ask(purchase, Kind::Extend, rng, || client.begin_payment(begin.clone())).await;
+            self.ask(purchase, Kind::Extend, rng, || client.send(begin.clone())).await;
             think(rng).await;
         }
         let confirm = Confirm::from(held);
         let confirmed =
-            self.ask(purchase, Kind::Confirm, rng, || client.confirm(confirm.clone())).await;
+            self.ask(purchase, Kind::Confirm, rng, || client.send(confirm.clone())).await;
         if confirmed.is_none() {
             return;
         }
@@ -148,12 +147,12 @@ impl Buyers {
         if exchanges && rng.per_mille(EXCHANGED_PER_MILLE) {
             let take = rng.below(self.seats.into()) as u32;
             let swap = Swap::new(trip, hold, [seat_name(purchase.seats[0])], [seat_name(take)]);
-            self.ask(purchase, Kind::Other, rng, || client.swap(swap.clone())).await;
+            self.ask(purchase, Kind::Other, rng, || client.send(swap.clone())).await;
             think(rng).await;
         }
         if rng.per_mille(CANCELLED_PER_MILLE) {
             let cancel = Cancel::all(trip, hold);
-            self.ask(purchase, Kind::Cancel, rng, || client.cancel(cancel.clone())).await;
+            self.ask(purchase, Kind::Cancel, rng, || client.send(cancel.clone())).await;
         }
     }
 }

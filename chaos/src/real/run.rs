@@ -11,14 +11,14 @@ use raft::wal::QUARANTINED as WAL_QUARANTINED;
 use serde::Serialize;
 
 use super::buyers::Buyers;
-use super::check::{Found, check};
+use super::check::{Found, check_with_deadlines};
 use super::cluster::{Cluster, Site};
 use super::failover::{Failover, failovers};
 use super::fault::Fault;
 use super::history::{self, History, Record};
 use super::leaders;
 use super::nemesis::{Fired, Nemesis};
-use super::plan::Plan;
+use super::plan::{Hardware, Plan};
 use super::watchers::Watchers;
 use crate::report::LeaderChange;
 use crate::verify::{self, verify};
@@ -75,8 +75,23 @@ pub async fn run(
     dir: &Path,
     say: impl Fn(&str),
 ) -> io::Result<Report> {
+    run_on(plan, Hardware::default(), seed, site, dir, say).await
+}
+
+/// Like [`run`], with nodes that emulate `hardware`.
+///
+/// # Errors
+/// If the cluster cannot be started, or the site cannot emulate the hardware.
+pub async fn run_on(
+    plan: &Plan,
+    hardware: Hardware,
+    seed: u64,
+    site: &Site,
+    dir: &Path,
+    say: impl Fn(&str),
+) -> io::Result<Report> {
     say("starting nodes");
-    let cluster = Arc::new(Cluster::start(plan, site, dir).await?);
+    let cluster = Arc::new(Cluster::start_on(plan, hardware, site, dir).await?);
     // Use unique trip ids, because a staging cluster keeps the trips of earlier runs.
     let prefix = match site {
         Site::Own { .. } => String::new(),
@@ -96,11 +111,16 @@ pub async fn run(
         () = leaders::watch(&cluster, &history, &changes) => unreachable!("it watches until it is dropped"),
     };
 
-    say("verifying the history");
+    say("checking the final state");
     let mut violations = revive(&cluster).await;
     let records = history.records();
-    history::write(&records, &dir.join("history.jsonl"))?;
-    let recorded = Arc::new(history::recorded(&records));
+    let checked = check_with_deadlines(&cluster, plan, &records, &watchers).await;
+    let (found, deadlines) = checked.map_err(|why| violations.push(why)).unwrap_or_default();
+    say("verifying the history");
+    history::write_with(&records, &deadlines, &dir.join("history.jsonl"))?;
+    let mut recorded = history::recorded(&records);
+    deadlines.iter().for_each(|(hold, &until_ms)| recorded.postpone(&hold.to_string(), until_ms));
+    let recorded = Arc::new(recorded);
     let verified = verify(&recorded);
     violations.extend(
         verified.contradictions.iter().map(|found| format!("{}: {}", found.rule, found.text)),
@@ -110,14 +130,7 @@ pub async fn run(
         format!("{} at {} ms: {}", fired.step.fault, fired.step.at_ms, fired.notes.join("; "))
     }));
     violations.extend(fired.iter().flat_map(|fired| fired.found_dead.iter().cloned()));
-    say("checking the final state");
-    let found = match check(&cluster, plan, &records, &watchers).await {
-        Ok(found) => found,
-        Err(why) => {
-            violations.push(why);
-            Found::default()
-        }
-    };
+
     violations.extend(found.violations.iter().cloned());
     violations.extend(revive(&cluster).await);
     violations.extend(unexpected_corruption(plan, &cluster).await?);

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use super::trace::Trace;
 
 /// True time at the start of a simulation, in Unix milliseconds.
-const EPOCH_MS: u64 = 1_790_000_000_000;
+pub(crate) const EPOCH_MS: u64 = 1_790_000_000_000;
 
 /// The rate of an accurate clock, in per mille.
 pub const RIGHT_RATE: u64 = 1_000;

@@ -51,6 +51,10 @@ impl Cluster {
             return Ok(());
         }
         self.lives += 1;
+        // The first shards of a process can vote while its others are still starting.
+        if self.running.len() as u64 >= self.world.nodes / 2 {
+            self.world.oracle.note_time(|timeline, now_ms| timeline.quorum_restored(now_ms));
+        }
         match Process::start(&self.world, hardware, self.lives).await {
             Ok(process) => {
                 if process.damage.is_some() && !self.is_damaged(node) {
@@ -76,7 +80,19 @@ impl Cluster {
         let Some(hardware) = self.machines.get_mut(&node) else { return false };
         self.world.trace.line(format_args!("node {node} stopped: {how:?}"));
         process.end(&self.world, hardware, how);
+        if self.running.len() as u64 <= self.world.nodes / 2 {
+            let lease_ms = self.longest_lease_ms();
+            self.world.oracle.note_time(|timeline, now_ms| timeline.quorum_lost(now_ms + lease_ms));
+        }
         true
+    }
+
+    /// How long a running leader may still answer after losing its quorum.
+    fn longest_lease_ms(&self) -> u64 {
+        let timeouts = self.running.iter().map(|(node, process)| {
+            self.machines[node].timing.for_process(process.number).election_ms.1
+        });
+        timeouts.max().unwrap_or(0)
     }
 
     /// The node that leads a shard and may answer.

@@ -7,8 +7,8 @@
 pub mod clock;
 pub mod cluster;
 pub mod disk;
-pub mod failover;
 pub mod fault;
+mod final_state;
 pub mod nemesis;
 pub mod network;
 pub mod node;
@@ -18,10 +18,12 @@ mod replica_status;
 pub mod report;
 pub mod rng;
 pub mod run;
+pub mod scenario;
 pub mod shrink;
 mod timing;
 pub mod trace;
 pub mod transport;
+mod variant;
 
 pub use plan::Plan;
 pub use recording::Recording;

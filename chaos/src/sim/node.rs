@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::ids::ShardId;
-use actors::seat_map::ClusterVersion;
 use actors::shard::{ShardHandle, ShardSettings};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SupervisionEvent};
 use raft::disk::{Fault, MemDisk, PowerCut};
@@ -26,6 +25,7 @@ use super::rng::SeededRng;
 use super::timing::Timing;
 use super::trace::Trace;
 use super::transport::{Network, SimTransport, address};
+use super::variant::Variant;
 use crate::oracle::{Oracle, Witness};
 
 #[allow(deprecated)]
@@ -75,6 +75,7 @@ pub struct World {
     pub storage: Storage,
     /// The initial timing of all nodes.
     timing: Timing,
+    pub(crate) variant: Variant,
     /// Fatal errors of processes: node, incarnation and reason.
     pub exits: mpsc::Sender<(u64, u64, String)>,
 }
@@ -88,8 +89,8 @@ impl World {
     ) -> (Self, mpsc::Receiver<(u64, u64, String)>) {
         let (exits, told) = mpsc::channel(EXITS_QUEUED);
         let Plan { nodes, shards, storage, .. } = *plan;
-        let timing = Timing::of(plan);
-        (Self { network, trace, oracle, nodes, shards, storage, timing, exits }, told)
+        let (timing, variant) = (Timing::of(plan), Variant::of(plan));
+        (Self { network, trace, oracle, nodes, shards, storage, timing, variant, exits }, told)
     }
 
     /// Opens a client stream to a node; `None` if it is down or times out.
@@ -227,7 +228,7 @@ impl Process {
             Arc::new(transport),
             hardware.trees.clone(),
         )?;
-        let raft = raft.with_supported_version(ClusterVersion::LATEST.get());
+        let raft = raft.with_supported_version(world.variant.version(world.trace.now_ms()).get());
         let (records, torn) = (recovery.records, recovery.torn_bytes);
         world.trace.line(format_args!("node {node} starts: {records} records, {torn} bytes torn"));
         if let Some(why) = &recovery.damage {
@@ -258,10 +259,11 @@ impl Process {
                 passivate_after: Duration::from_millis(world.storage.passivate_after_ms),
                 remember_bytes: world.storage.remember_bytes,
             };
-            let handle = ShardHandle::spawn(settings, supervisor.clone()).await;
+            let retention = world.variant.retention(number);
+            let handle = ShardHandle::spawn_with(settings, retention, supervisor.clone()).await;
             let handle = handle.expect("the supervisor was just started");
             let machine = Arc::new(Witness {
-                machine: handle.machine(),
+                machine: handle.machine().with_snapshot_pause(world.variant.snapshot_pause(number)),
                 world: world.clone(),
                 spindle: Arc::clone(&hardware.spindle),
                 node,
@@ -280,9 +282,8 @@ impl Process {
             shards.push((handle, replica));
         }
         found_preferred(world, node, &shards, &mut tasks);
-        let replicas = shards.iter().map(|(_, replica)| replica.clone()).collect();
         let after_bytes = world.storage.snapshot_after_bytes;
-        tasks.spawn(gate.guard(keep_writing(replicas, raft.wal().clone(), after_bytes)));
+        tasks.spawn(gate.guard(keep_writing(shards.clone(), raft.wal().clone(), after_bytes)));
         let endpoint = Endpoint {
             number,
             peers: raft.peers(),
@@ -405,17 +406,17 @@ fn found_preferred(
     }
 }
 
-/// Writes snapshots after every `after_bytes` of new log.
-async fn keep_writing(replicas: Vec<Replica<Witness>>, wal: Wal, after_bytes: u64) {
+/// Writes snapshots after every `after_bytes` of new log, and when a shard asks for one.
+async fn keep_writing(shards: Vec<(ShardHandle, Replica<Witness>)>, wal: Wal, after_bytes: u64) {
     let mut written_at = 0;
     loop {
         tokio::time::sleep(SNAPSHOT_LOOK).await;
         let appended = wal.stats().bytes_appended;
-        if appended - written_at < after_bytes {
-            continue;
+        let is_due = appended - written_at >= after_bytes;
+        if is_due {
+            written_at = appended;
         }
-        written_at = appended;
-        for replica in &replicas {
+        for (_, replica) in shards.iter().filter(|(handle, _)| is_due || handle.wants_snapshot()) {
             // A snapshot that times out is written later.
             let _ = replica.write_snapshot(SNAPSHOT_TIMEOUT).await;
         }

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize, de};
 
 use super::fault::{ALL_FAULTS, Fault};
 use super::rng::SeededRng;
+use super::scenario::Scenario;
 use crate::workload::{PERSONAS, Persona};
 
 /// The plan of one simulation.
@@ -62,7 +63,7 @@ pub struct Storage {
     pub snapshot_step_ms: u64,
     /// Idle time before a trip is passivated, in milliseconds.
     pub passivate_after_ms: u64,
-    /// Memory budget per shard for finished holds and outcomes; above it they are evicted early.
+    /// Memory budget per shard for finished holds and outcomes; at the limit, holds are shed.
     pub remember_bytes: usize,
 }
 
@@ -80,6 +81,9 @@ pub struct Event {
 
 /// Default duration of the fault phase, in virtual milliseconds.
 pub const FAULTS_MS: u64 = 120_000;
+
+/// An idempotency budget that no simulation reaches.
+pub(super) const AMPLE_MEMORY_BYTES: usize = 1 << 30;
 
 /// Share of faults that immediately follow the previous one, in per mille.
 const AT_ONCE: u64 = 250;
@@ -162,7 +166,11 @@ impl Plan {
         let buyers = buyers.collect();
         let gap = rng.between(300, 6_000);
         // Swarm testing: each seed omits some faults, because one fault can mask another.
-        let liked = ALL_FAULTS.iter().copied().filter(|_| rng.per_mille(600)).collect::<Vec<_>>();
+        let mut liked =
+            ALL_FAULTS.iter().copied().filter(|_| rng.per_mille(600)).collect::<Vec<_>>();
+        if Scenario::needs_right_clocks(seed) {
+            liked.retain(|fault| !matches!(fault, Fault::ClockJump | Fault::ClockRate));
+        }
         let faults = faults.unwrap_or(&liked);
         let timing = SeededRng::new(seed).fork("timing").pick(&HEARTBEATS_MS).copied();
         Self {
@@ -263,7 +271,7 @@ impl Storage {
             snapshot_after_bytes: rng.pick(&snapshot_kib).copied().unwrap_or(48) << 10,
             snapshot_step_ms: rng.skewed(200),
             passivate_after_ms: rng.between(1_000, 6_000),
-            remember_bytes: if rng.per_mille(300) { 16 << 10 } else { 1 << 30 },
+            remember_bytes: if rng.per_mille(300) { 16 << 10 } else { AMPLE_MEMORY_BYTES },
         }
     }
 }

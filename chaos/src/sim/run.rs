@@ -5,26 +5,27 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use actors::ids::ShardId;
-use actors::seat_map::{CommandBody, HoldQuantity, SeatMap, Span, ZoneRef};
-use actors::shard::{ReadFailure, ShardHandle};
+use actors::seat_map::{ClusterVersion, CommandBody, HoldQuantity, Span, ZoneRef};
 use parking_lot::Mutex;
-use proto::ids::{BuyerId, TripId, ZoneNo};
+use proto::ids::{BuyerId, ZoneNo};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::cluster::Cluster;
-use super::failover::Scenario;
 use super::nemesis::Nemesis;
-use super::network;
 use super::node::{End, World};
-use super::plan::Plan;
+use super::plan::{AMPLE_MEMORY_BYTES, Plan};
 use super::recording::Recording;
 use super::report::{Report, invalid};
 use super::rng::SeededRng;
+use super::scenario::Scenario;
 use super::trace::Trace;
 use super::transport::Network;
+use super::{final_state, network};
 use crate::oracle::{Explained, Oracle};
-use crate::workload::{Buyer, Called, Client, HOLD_CAP_MS, Tally, coach, start_service, trip_id};
+use crate::workload::{
+    Buyer, Called, Client, Consumer, HOLD_CAP_MS, Manager, Tally, coach, start_service, trip_id,
+};
 
 #[allow(deprecated)]
 pub use crate::deprecated::Manner;
@@ -37,9 +38,6 @@ const BUYERS_WITHIN: Duration = Duration::from_secs(120);
 
 /// Time allowed for replicas to catch up.
 const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(60);
-
-/// Time allowed for a replica to reach the latest position during the final checks.
-const EVEN_WITHIN: Duration = Duration::from_secs(2);
 
 /// Number of SDK clients shared by the buyers.
 const SERVICES: usize = 2;
@@ -207,6 +205,7 @@ impl Simulation {
             return;
         }
         self.start_buyers();
+        self.start_manager_and_consumers();
         let auditing = tokio::spawn(keep_auditing(self.world.clone(), Arc::clone(&self.audits)));
         self.nemesis.begin();
         let end = Instant::now() + Duration::from_millis(self.plan.faults_ms);
@@ -275,12 +274,43 @@ impl Simulation {
         }
     }
 
+    fn start_manager_and_consumers(&mut self) {
+        let (world, open) = (&self.world, Arc::clone(&self.open));
+        let open = move || open.load(Ordering::Relaxed);
+        let mut rng = SeededRng::new(self.plan.seed).fork("back office");
+        let service = start_service(world, rng.fork("service"));
+        let mut client = || {
+            Client::new(Arc::clone(&service), world.clone(), rng.fork("client"), self.plan.copied)
+        };
+        if world.variant.has_manager {
+            self.buyers.spawn(Manager::new(client()).run(open.clone()));
+        }
+        for shard in (0..world.shards).filter(|_| world.variant.has_consumers) {
+            for consumer in Consumer::pair(ShardId::new(shard), &mut client) {
+                self.buyers.spawn(consumer.run(open.clone()));
+            }
+        }
+    }
+
+    fn is_upgraded(&mut self) -> bool {
+        (0..self.plan.shards)
+            .all(|shard| self.world.oracle.version(ShardId::new(shard)) == ClusterVersion::LATEST)
+    }
+
     /// Stops the faults and checks liveness. In some simulations a minority of nodes stays down.
     async fn heal(&mut self) {
         let spared = self.kill_minority();
-        let scenario = self.scenario.filter(|_| spared.is_empty());
+        let all_run = spared.is_empty();
+        let scenario = self.scenario.filter(|_| all_run);
         self.nemesis.rest(spared);
         if !self.wait_until("every shard has a leader again", LEADERS_WITHIN, Self::leads).await {
+            return;
+        }
+        if all_run
+            && !self
+                .wait_until("every shard is upgraded", CAUGHT_UP_WITHIN, Self::is_upgraded)
+                .await
+        {
             return;
         }
         if let Some(scenario) = scenario
@@ -289,11 +319,14 @@ impl Simulation {
             return;
         }
         let canary = self.client("canary", 0);
-        let served = check_availability(canary, self.world.clone(), self.plan.trips);
+        let served =
+            check_availability(canary, self.nemesis.cluster.world.clone(), self.plan.trips);
         tokio::select! {
             biased;
             () = served => {}
-            () = self.nemesis.work_until(Instant::now() + BUYERS_WITHIN) => {}
+            () = self.nemesis.work_until(Instant::now() + BUYERS_WITHIN) => {
+                self.world.oracle.stuck("a shard keeps shedding holds after recovery");
+            }
         }
         self.open.store(false, Ordering::Relaxed);
         let done = |simulation: &mut Self| {
@@ -312,7 +345,7 @@ impl Simulation {
         }
     }
 
-    /// Runs a failover scenario and heals the cluster. Returns false if it does not recover.
+    /// Runs a scenario and heals the cluster. Returns false if it does not recover.
     async fn run_scenario(&mut self, scenario: Scenario) -> bool {
         let intact = |simulation: &mut Self| {
             simulation.nemesis.cluster.notice_repairs();
@@ -321,7 +354,7 @@ impl Simulation {
         if !self.wait_until("every replica may vote", CAUGHT_UP_WITHIN, intact).await {
             return false;
         }
-        scenario.run(&mut self.nemesis).await;
+        scenario.run(&mut self.nemesis, SeededRng::new(self.plan.seed).fork("scenario")).await;
         self.nemesis.rest(Vec::new());
         self.wait_until("every shard has a leader again", LEADERS_WITHIN, Self::leads).await
     }
@@ -347,60 +380,22 @@ impl Simulation {
         spared
     }
 
-    /// Reads a replica's trip once it reaches the latest position, which maintenance commands keep
-    /// advancing. On timeout, returns its current state.
-    async fn read_when_caught_up(
-        &self,
-        handle: &ShardHandle,
-        trip: &TripId,
-    ) -> Result<SeatMap, ReadFailure> {
-        let deadline = Instant::now() + EVEN_WITHIN;
-        loop {
-            let map = handle.read(trip.clone(), true, Clone::clone).await?;
-            let newest = self.world.oracle.newest(handle.shard(), trip);
-            if Some(map.position()) >= newest || Instant::now() >= deadline {
-                return Ok(map);
-            }
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
-    }
-
     async fn check_final_state(&mut self) {
         self.explained = self.world.oracle.explain();
         audit(&self.world, &self.audits).await;
         for (node, process) in &self.nemesis.cluster.running {
             for (handle, _) in &process.shards {
                 let shard = handle.shard();
-                let live = handle.count().await.live_holds;
-                if live > 0 {
-                    let what = format!("node {node}, shard {shard}: {live} holds never expired");
-                    self.world.oracle.stuck(&what);
-                }
-                for trip in self.world.oracle.trips(shard) {
-                    match self.read_when_caught_up(handle, &trip).await {
-                        Ok(map) => {
-                            let (at, digest) = (map.position(), map.digest());
-                            let name = trip.as_str();
-                            let trace = &self.world.trace;
-                            let due = map.next_deadline().map(|due| due.as_unix_ms());
-                            trace.line(format_args!(
-                                "node {node} {name} at {at}: {digest:016x}, next deadline {due:?}"
-                            ));
-                            self.world.oracle.at_rest(*node, shard, &trip, &map);
-                        }
-                        Err(why) => {
-                            let trip = trip.as_str();
-                            let what = format!("node {node} cannot read trip {trip}: {why:?}");
-                            self.world.oracle.stuck(&what);
-                        }
-                    }
+                if let Err(why) = final_state::check(&self.world, *node, handle).await {
+                    self.world.oracle.stuck(&format!("node {node}, shard {shard}: {why}"));
                 }
             }
         }
     }
 }
 
-/// Checks that the recovered cluster serves a request on every trip.
+/// Checks that the recovered cluster serves a request on every trip. A shard may shed it until
+/// idempotency records leave their window.
 async fn check_availability(mut client: Client, world: World, trips: u64) {
     for number in 0..trips {
         let body = CommandBody::HoldQuantity(HoldQuantity {
@@ -410,7 +405,16 @@ async fn check_availability(mut client: Client, world: World, trips: u64) {
             legs: Span::Whole,
             ttl_ms: 1_000,
         });
-        let called = client.call(&trip_id(number), body).await;
+        let overloaded = || world.oracle.answers().get("OVERLOADED").copied();
+        let called = loop {
+            let before = overloaded();
+            let called = client.call(&trip_id(number), body.clone()).await;
+            let has_little_memory = world.storage.remember_bytes < AMPLE_MEMORY_BYTES;
+            if matches!(called, Called::Decided(_)) || !has_little_memory || overloaded() == before
+            {
+                break called;
+            }
+        };
         if !matches!(called, Called::Decided(_)) {
             world.oracle.stuck(&format!("request failed after recovery: {called:?}"));
         }

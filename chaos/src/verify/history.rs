@@ -1,6 +1,7 @@
 //! An in-memory history with interned names.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::num::NonZeroU64;
 
@@ -74,11 +75,32 @@ pub struct Line<'a> {
     pub at_ms: u64,
 }
 
+/// The header as it is written.
+#[derive(Serialize)]
+pub(crate) struct FullHeader {
+    #[serde(flatten)]
+    pub(crate) header: Header,
+    pub(crate) deadlines_move: bool,
+}
+
+/// A call as it is written.
+#[derive(Serialize)]
+pub(crate) struct FullLine<T> {
+    #[serde(flatten)]
+    pub(crate) call: T,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) postponed_to_ms: Option<u64>,
+}
+
 /// A history.
 #[derive(Debug, Default)]
 pub struct History {
     /// Whether the history has every call on its trips.
     pub complete: bool,
+    /// Whether outages may also have postponed the holds that are not in `postponed_to_ms`.
+    pub(crate) deadlines_move: bool,
+    /// By hold, the latest deadline that an outage may have given it.
+    postponed_to_ms: BTreeMap<u32, u64>,
     calls: Vec<Call>,
     seats: Vec<u32>,
     trips: Names,
@@ -126,15 +148,34 @@ impl History {
         });
     }
 
+    /// Records that outages postponed a hold of this history to `until_ms` at most.
+    pub(crate) fn postpone(&mut self, hold: &str, until_ms: u64) {
+        if let Some(hold) = self.holds.find(hold) {
+            let known_ms = self.postponed_to_ms.entry(hold).or_default();
+            *known_ms = until_ms.max(*known_ms);
+        }
+    }
+
+    /// The latest deadline that an outage may have given a hold: 0 for none, `u64::MAX` for any.
+    pub(super) fn postponed_to_ms(&self, hold: u32) -> u64 {
+        let unstated_ms = if self.deadlines_move { u64::MAX } else { 0 };
+        self.postponed_to_ms.get(&hold).copied().unwrap_or(unstated_ms)
+    }
+
     /// Writes a header and one JSON line per call.
     ///
     /// # Errors
     /// If writing fails.
     pub fn write(&self, to: &mut impl Write) -> io::Result<()> {
-        serde_json::to_writer(&mut *to, &Header { history: FORMAT, complete: self.complete })?;
+        let header = Header { history: FORMAT, complete: self.complete };
+        serde_json::to_writer(
+            &mut *to,
+            &FullHeader { header, deadlines_move: self.deadlines_move },
+        )?;
         for call in &self.calls {
             to.write_all(b"\n")?;
-            serde_json::to_writer(&mut *to, &self.line(call))?;
+            let postponed_to_ms = self.postponed_to_ms.get(&call.hold).copied();
+            serde_json::to_writer(&mut *to, &FullLine { call: self.line(call), postponed_to_ms })?;
         }
         to.write_all(b"\n")
     }
@@ -230,10 +271,13 @@ impl Names {
         &self.text[from..self.ends[place]]
     }
 
+    fn find(&self, name: &str) -> Option<u32> {
+        self.numbers.find(xxh3_64(name.as_bytes()), |&number| self.name(number) == name).copied()
+    }
+
     fn number(&mut self, name: &str) -> u32 {
-        let hash = xxh3_64(name.as_bytes());
-        if let Some(number) = self.numbers.find(hash, |&number| self.name(number) == name) {
-            return *number;
+        if let Some(number) = self.find(name) {
+            return number;
         }
         let number = self.ends.len() as u32;
         self.text.push_str(name);
@@ -244,7 +288,7 @@ impl Names {
             let from = place.checked_sub(1).map_or(0, |before| ends[before]);
             xxh3_64(&text.as_bytes()[from..ends[place]])
         };
-        self.numbers.insert_unique(hash, number, hash_of);
+        self.numbers.insert_unique(xxh3_64(name.as_bytes()), number, hash_of);
         number
     }
 }

@@ -146,7 +146,9 @@ impl HoldSummary {
         if self.other_us.is_some() || self.maybe_extended_us.is_some() {
             return None;
         }
-        let held = self.hold.acknowledged(history)?.expires_at_ms?.get();
+        let grant = self.hold.acknowledged(history)?;
+        let postponed = Some(history.postponed_to_ms(grant.hold)).filter(|&ms| ms < u64::MAX)?;
+        let held = grant.expires_at_ms?.get().max(postponed);
         let extended = self.extensions.iter().filter_map(|&place| {
             history.calls()[place as usize].expires_at_ms.map(std::num::NonZeroU64::get)
         });

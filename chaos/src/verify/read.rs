@@ -129,9 +129,9 @@ fn take(history: &mut History, number: usize, bytes: &[u8]) -> Result<(), Wrong>
         return Ok(());
     }
     if number == 1
-        && let Some(complete) = header(bytes)?
+        && let Some(flags) = header(bytes)?
     {
-        history.complete = complete;
+        (history.complete, history.deadlines_move) = flags;
         return Ok(());
     }
     if history.calls().len() == MAX_CALLS {
@@ -145,11 +145,14 @@ fn take(history: &mut History, number: usize, bytes: &[u8]) -> Result<(), Wrong>
         Err(error) => return Err(why(bytes, &error)),
     };
     history.add(number as u32, &raw.check()?);
+    if let Some(until_ms @ 1..) = raw.postponed_to_ms {
+        history.postpone(&raw.hold, until_ms);
+    }
     Ok(())
 }
 
-/// Parses a header's `complete` flag; `None` if the line is not a header.
-fn header(bytes: &[u8]) -> Result<Option<bool>, Wrong> {
+/// Parses a header's `complete` and `deadlines_move`; `None` if the line is not a header.
+fn header(bytes: &[u8]) -> Result<Option<(bool, bool)>, Wrong> {
     let Ok(line) = serde_json::from_slice::<Map<String, Value>>(bytes) else { return Ok(None) };
     let Some(format) = line.get("history").filter(|_| !line.contains_key("kind")) else {
         return Ok(None);
@@ -157,9 +160,13 @@ fn header(bytes: &[u8]) -> Result<Option<bool>, Wrong> {
     if format.as_u64() != Some(FORMAT.into()) {
         return Err(("history", format!("is {}; expected {FORMAT}", shown(format))));
     }
-    let complete = line.get("complete").unwrap_or(&Value::Bool(false));
-    let wrong = || ("complete", format!("is {}; expected true or false", shown(complete)));
-    complete.as_bool().map(Some).ok_or_else(wrong)
+    let flag = |name: &'static str| {
+        let value = line.get(name).unwrap_or(&Value::Bool(false));
+        value
+            .as_bool()
+            .ok_or_else(|| (name, format!("is {}; expected true or false", shown(value))))
+    };
+    Ok(Some((flag("complete")?, flag("deadlines_move")?)))
 }
 
 /// An unvalidated line. Unknown fields are ignored.
@@ -196,6 +203,8 @@ struct RawLine<'a> {
     expires_at_ms: Option<u64>,
     #[serde(default)]
     at_ms: Option<u64>,
+    #[serde(default)]
+    postponed_to_ms: Option<u64>,
 }
 
 impl RawLine<'_> {
@@ -291,7 +300,7 @@ impl<'de> Visitor<'de> for SeatVisitor {
 }
 
 /// Each field's name, expected values and whether it is required.
-const FIELDS: [(&str, &str, bool); 17] = [
+const FIELDS: [(&str, &str, bool); 18] = [
     ("kind", "one of hold, confirm, release, extend, cancel, other", true),
     ("outcome", "one of ok, refused, failed, unknown, defect", true),
     ("trip", "a string", true),
@@ -309,6 +318,7 @@ const FIELDS: [(&str, &str, bool); 17] = [
     ("fence", "a non-negative integer", false),
     ("expires_at_ms", "a non-negative integer", false),
     ("at_ms", "a non-negative integer", false),
+    ("postponed_to_ms", "a non-negative integer", false),
 ];
 
 /// Finds the field that made a line fail to parse.

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use actors::clock::Clock as _;
 use actors::ids::{CommandId, ShardId, TripId};
 use actors::request::{Answer, AnswerSink, CommandRequest, Waiter};
-use actors::seat_map::{Command, CommandBody, Outcome, SeatMap};
+use actors::seat_map::{Command, CommandBody, Outcome, ReplyStatus, SeatMap};
+use actors::shard::ShardHandle;
 use client_sdk::simulation::Failure;
 use client_sdk::{Error, Lost};
 use node::simulation::{failure_problem, read_problem};
@@ -15,6 +16,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::service::{Service, SimNode, attempt_deadline, hint};
+use crate::invariant::Admission;
 use crate::oracle::Asked;
 use crate::sim::network::{CLIENTS, Incarnation};
 use crate::sim::node::World;
@@ -70,6 +72,27 @@ impl Client {
     #[must_use]
     pub fn shard(&self, trip: &TripId) -> ShardId {
         ring::shard_of(trip, self.world.shards)
+    }
+
+    /// Makes a call to the presumed leader of a shard, with the SDK's retries.
+    pub(super) async fn on_leader<T, F>(
+        &self,
+        shard: ShardId,
+        work: impl Fn(ShardHandle) -> F,
+    ) -> Option<T>
+    where
+        F: Future<Output = Result<T, Failure>>,
+    {
+        let (work, deadline) = (&work, Instant::now() + self.service.options().deadline);
+        let attempt = |node: Arc<SimNode>, _| async move {
+            let until = attempt_deadline(&self.service, deadline);
+            let result =
+                tokio::time::timeout_at(until, unary(&self.world, node.number, shard, work)).await;
+            let result = result.unwrap_or(Err(Failure::Lost(Lost::TimedOut))).flatten();
+            node.note(&result);
+            result
+        };
+        self.service.attempts(shard, deadline, attempt).await.ok()
     }
 
     /// A new id.
@@ -138,19 +161,15 @@ impl Client {
     /// Reads a trip from its leader and returns its version; `None` on failure.
     pub async fn read(&mut self, trip: &TripId) -> Option<u64> {
         let shard = self.shard(trip);
-        let asked = Arc::new(self.world.oracle.asked(trip, None, false));
-        let deadline = Instant::now() + self.service.options().deadline;
-        let attempt = |node: Arc<SimNode>, _| {
-            let (world, asked) = (self.world.clone(), Arc::clone(&asked));
-            let until = attempt_deadline(&self.service, deadline);
-            async move {
-                let read = tokio::time::timeout_at(until, look(&world, node.number, shard, &asked));
-                let read = read.await.unwrap_or(Err(Failure::Lost(Lost::TimedOut)));
-                node.note(&read);
-                read
-            }
+        let asked = self.world.oracle.asked(trip, None, false);
+        let read = |handle: ShardHandle| async move {
+            let look = |map: &SeatMap| (map.position(), map.version(), map.digest());
+            let read = handle.read(trip.clone(), false, look).await;
+            Ok(read.map_err(|failure| read_problem(failure, |leader| hint(shard.get(), leader)))?)
         };
-        self.service.attempts(shard, deadline, attempt).await.ok()
+        let (position, version, digest) = self.on_leader(shard, read).await?;
+        self.world.oracle.read(shard, &asked, position, digest);
+        Some(version)
     }
 }
 
@@ -177,26 +196,26 @@ async fn first_answer(
     })
 }
 
-/// One attempt at a read.
-async fn look(world: &World, node: u64, shard: ShardId, asked: &Asked) -> Result<u64, Failure> {
+/// One request to a replica and its response, either of which the network may lose.
+pub(super) async fn unary<F: Future>(
+    world: &World,
+    node: u64,
+    shard: ShardId,
+    work: impl FnOnce(ShardHandle) -> F,
+) -> Result<F::Output, Failure> {
     let broken = || Failure::Lost(Lost::Broken);
     let &there = world.network.send(CLIENTS, node).first().ok_or_else(broken)?;
     tokio::time::sleep_until(there).await;
     world.network.awake(node).await;
     let (life, shown) = world.network.at(node).ok_or(Failure::Lost(Lost::NotSent))?;
-    let handle = &shown.shards[shard.get() as usize];
-    let look = |map: &SeatMap| (map.position(), map.version(), map.digest());
-    let read = handle.read(asked.trip.clone(), false, look).await;
+    let response = work(shown.shards[shard.get() as usize].clone()).await;
     world.network.awake(node).await;
     if !life.goes_on() {
         return Err(broken());
     }
     let &back = world.network.send(node, CLIENTS).first().ok_or_else(broken)?;
     tokio::time::sleep_until(back).await;
-    let hint = |leader| hint(shard.get(), leader);
-    let (position, version, digest) = read.map_err(|failure| read_problem(failure, hint))?;
-    world.oracle.read(shard, asked, position, digest);
-    Ok(version)
+    Ok(response)
 }
 
 /// One in-flight copy of a request.
@@ -234,7 +253,8 @@ impl Request {
         let (trip, resent) = (self.asked.trip.clone(), self.resent);
         let (left, clock) = (until.saturating_duration_since(Instant::now()), &shown.clock);
         let wanted_until_ms = clock.monotonic_ms() + left.as_millis() as u64;
-        let sink = Arc::new(Reply { request: self, life });
+        let admission = self.world.oracle.admitted(self.shard, &trip, command.id);
+        let sink = Arc::new(Reply { request: self, life, admission });
         let waiter = Waiter { sink, tag: 0 };
         handle.admit(vec![CommandRequest { trip, command, waiter, resent, wanted_until_ms }]);
     }
@@ -244,14 +264,20 @@ impl Request {
 struct Reply {
     request: Request,
     life: Incarnation,
+    admission: Admission,
 }
 
 impl AnswerSink for Reply {
-    fn answer(&self, _tag: u32, answer: Answer) {
+    fn answer(&self, tag: u32, answer: Answer) {
+        self.answer_with_status(tag, answer, Box::default());
+    }
+
+    fn answer_with_status(&self, _tag: u32, answer: Answer, status: Box<ReplyStatus>) {
         if !self.life.goes_on() {
             return;
         }
         let Request { world, asked, shard, node, answers, .. } = &self.request;
+        world.oracle.replied(asked, self.admission, &answer, &status);
         let (world, asked, answers) = (world.clone(), asked.clone(), answers.clone());
         let (shard, node, life) = (*shard, *node, self.life.clone());
         tokio::spawn(async move {

@@ -1,7 +1,10 @@
-//! The simulated workload: buyers that hold, confirm, release, extend and swap seats.
+//! The simulated workload: buyers that hold, confirm, release, extend and swap seats, a manager
+//! that changes and deletes trips, and consumers of the change feed.
 
 mod buyer;
 mod call;
+mod consumer;
+mod manager;
 mod misuse;
 mod service;
 mod subscriber;
@@ -9,5 +12,7 @@ mod trips;
 
 pub use buyer::{Buyer, PERSONAS, Persona, Tally};
 pub use call::{Called, Client, MAX_COPIES};
+pub(crate) use consumer::Consumer;
+pub(crate) use manager::{Manager, is_managed};
 pub use service::{Service, start_service};
 pub use trips::{HOLD_CAP_MS, TTL_DEFAULT_MS, coach, trip_id};

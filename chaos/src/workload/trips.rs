@@ -1,5 +1,6 @@
 //! Trips of the simulated workload.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use actors::ids::TripId;
@@ -45,8 +46,37 @@ pub fn trip_id(number: u64) -> TripId {
 /// Never: the layout is valid.
 #[must_use]
 pub fn coach(number: u64) -> Open {
+    let stop = |n: u16| Stop {
+        name: format!("stop {n}").into(),
+        arrives_at: None,
+        departs_at: None,
+        boarding: true,
+        alighting: true,
+    };
+    let late = if number.is_multiple_of(2) { LatePolicy::Reacquire } else { LatePolicy::Refuse };
+    Open {
+        title: format!("coach {number}").into(),
+        stops: (0..=LEGS).map(stop).collect(),
+        layout: vehicle(0..SEATS / 4),
+        rules: Rules {
+            ttl_min_ms: TTL_MIN_MS,
+            ttl_default_ms: TTL_DEFAULT_MS,
+            ttl_max_ms: 10_000,
+            payment_window_ms: 8_000,
+            hold_cap_ms: HOLD_CAP_MS,
+            max_seats_per_hold: 8,
+            max_seats_per_buyer: if number.is_multiple_of(3) { 6 } else { 0 },
+            late,
+            ..Rules::default()
+        },
+    }
+}
+
+/// The layout of a coach with these rows. A seat has the same name in every vehicle.
+pub(super) fn vehicle(rows: Range<u32>) -> Arc<Layout> {
+    let seats = 4 * (rows.end - rows.start);
     let seat = |n: u32| SeatSpec {
-        name: format!("{}{}", n / 4 + 1, char::from(b'A' + (n % 4) as u8)).into(),
+        name: format!("{}{}", rows.start + n / 4 + 1, char::from(b'A' + (n % 4) as u8)).into(),
         zone: ZoneNo::new(0),
         deck: 0,
         attributes: Default::default(),
@@ -61,31 +91,8 @@ pub fn coach(number: u64) -> Open {
             ZoneSpec { name: "seats".into(), kind: ZoneKind::Numbered },
             ZoneSpec { name: "standing".into(), kind: standing },
         ],
-        seats: (0..SEATS).map(seat).collect(),
-        rows: (0..SEATS).step_by(4).map(row).collect(),
+        seats: (0..seats).map(seat).collect(),
+        rows: (0..seats).step_by(4).map(row).collect(),
     };
-    let stop = |n: u16| Stop {
-        name: format!("stop {n}").into(),
-        arrives_at: None,
-        departs_at: None,
-        boarding: true,
-        alighting: true,
-    };
-    let late = if number.is_multiple_of(2) { LatePolicy::Reacquire } else { LatePolicy::Refuse };
-    Open {
-        title: format!("coach {number}").into(),
-        stops: (0..=LEGS).map(stop).collect(),
-        layout: Arc::new(Layout::new(spec).expect("the coach is a valid layout")),
-        rules: Rules {
-            ttl_min_ms: TTL_MIN_MS,
-            ttl_default_ms: TTL_DEFAULT_MS,
-            ttl_max_ms: 10_000,
-            payment_window_ms: 8_000,
-            hold_cap_ms: HOLD_CAP_MS,
-            max_seats_per_hold: 8,
-            max_seats_per_buyer: if number.is_multiple_of(3) { 6 } else { 0 },
-            late,
-            ..Rules::default()
-        },
-    }
+    Arc::new(Layout::new(spec).expect("the coach is a valid layout"))
 }

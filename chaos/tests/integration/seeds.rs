@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use seatgrid_chaos::sim::failover::Scenario;
 use seatgrid_chaos::sim::fault::Fault;
 use seatgrid_chaos::sim::run::simulate_scenario;
+use seatgrid_chaos::sim::scenario::Scenario;
 use seatgrid_chaos::sim::{Plan, Report, RunMode, simulate};
 
 use crate::sweep;
@@ -53,7 +53,7 @@ fn without_faults_every_call_is_answered() {
     assert!(report.buyers.yes > 20, "{:?}", report.buyers);
 }
 
-fn assert_fails_over(scenario: Scenario) {
+fn assert_scenario_passes(scenario: Scenario) {
     let plan = Plan { nodes: 3, shards: 1, ..Plan::lasting(11, 0) };
     let violations = simulate_scenario(&plan, scenario).violations;
     assert!(violations.is_empty(), "{violations:#?}");
@@ -61,12 +61,27 @@ fn assert_fails_over(scenario: Scenario) {
 
 #[test]
 fn default_settings_elect_and_keep_a_leader_on_slow_disks() {
-    assert_fails_over(Scenario::Slow { fsync_ms: 500, round_trip_ms: 0 });
+    assert_scenario_passes(Scenario::Slow { fsync_ms: 500, round_trip_ms: 0 });
 }
 
 #[test]
 fn default_settings_elect_and_keep_a_leader_on_slow_links() {
-    assert_fails_over(Scenario::Slow { fsync_ms: 1, round_trip_ms: 100 });
+    assert_scenario_passes(Scenario::Slow { fsync_ms: 1, round_trip_ms: 100 });
+}
+
+#[test]
+fn a_cluster_outage_keeps_log_time_and_holds() {
+    assert_scenario_passes(Scenario::ClusterOutage);
+}
+
+#[test]
+fn a_majority_outage_keeps_log_time_and_holds() {
+    assert_scenario_passes(Scenario::MajorityOutage);
+}
+
+#[test]
+fn late_retries_are_not_executed_again_with_little_memory() {
+    assert_scenario_passes(Scenario::RetriesWithLittleMemory);
 }
 
 #[test]

@@ -229,6 +229,31 @@ fn the_states_of_a_hold_follow_each_other() {
 }
 
 #[test]
+fn an_outage_postpones_a_deadline_only_as_far_as_stated() {
+    let calls = |postponed_to_ms: u64| {
+        granted("a", "10-20", 10, 5_000)
+            + &granted("z", "30-40", 11, 7_000)
+                .replace("\"position\"", "\"legs\":[2,3] \"position\"")
+            + "hold!SEAT_TAKEN b 50-60 \"position\":11\n"
+            + &format!("release a 70-80 \"position\":12 \"postponed_to_ms\":{postponed_to_ms}\n")
+    };
+    fine(&calls(7_001));
+    for postponed_to_ms in [0, 7_000] {
+        wrong(&calls(postponed_to_ms), &["lifecycle", "refusals", "linearizable"]);
+    }
+}
+
+#[test]
+fn the_header_can_leave_postponed_deadlines_open() {
+    let calls = line(&granted("a", "10-20", 10, 5_000)) + &line("confirm a 30-40 \"at_ms\":9000");
+    for deadlines_move in [true, false] {
+        let text = format!("{{\"history\":1,\"deadlines_move\":{deadlines_move}}}\n{calls}");
+        let history = read::read(Path::new("story"), text.as_bytes()).unwrap();
+        assert_eq!(verify(&history).contradictions.is_empty(), deadlines_move);
+    }
+}
+
+#[test]
 fn seat_taken_requires_a_possible_owner() {
     let refused = "hold!SEAT_TAKEN b 50-60 \"position\":11\n";
     wrong(refused, &["refusals: trip t: hold b (line 2) was refused at position 11"]);

@@ -6,15 +6,18 @@
 use actors::seat_map::codec::{
     Layouts, decode_command, decode_state, encode_command, encode_state,
 };
-use actors::seat_map::{Command, invariants};
+use actors::seat_map::{ClusterVersion, Command, SeatMap, invariants};
 
-use crate::{Seed, world};
+use crate::{Seed, managed, trip_state, world};
 
 /// Reads a command, writes it, and applies it.
 pub fn run(bytes: &[u8]) {
     let Ok(command) = decode_command(bytes, &world::find) else { return };
     comes_back(&command);
-    apply(&command);
+    if command.body.min_version() < ClusterVersion::V3 {
+        apply(world::busy(), ClusterVersion::V2, &command);
+    }
+    apply(managed::trip(), ClusterVersion::V3, &command);
 }
 
 /// Asserts that a command round-trips.
@@ -24,11 +27,12 @@ pub(crate) fn comes_back(command: &Command) {
     assert_eq!(again.as_ref(), Ok(command), "the command must round-trip");
 }
 
-fn apply(command: &Command) {
-    let mut map = world::busy();
+fn apply(mut map: SeatMap, version: ClusterVersion, command: &Command) {
     let (at, position) = (map.next_deadline().unwrap_or_default(), world::position(1_000));
     let restored = decode_state(&encode_state(&map), &world::find);
     let mut restored = restored.expect("encoded state decodes");
+    map.configure(version.into());
+    restored.configure(version.into());
     let outcome = map.apply(at, position, command);
     invariants::check(&map).expect("invariants hold after any command");
     assert_eq!(
@@ -37,10 +41,11 @@ fn apply(command: &Command) {
         "a restored trip has the same outcome"
     );
     assert_eq!(restored.digest(), map.digest());
+    trip_state::is_sound(&map);
 }
 
 /// A command of every kind.
 pub fn seeds() -> Vec<Seed> {
-    let commands = world::commands().into_iter();
+    let commands = world::commands().into_iter().chain(managed::commands());
     commands.map(|(name, command)| (name, encode_command(&command, Layouts::Inline))).collect()
 }

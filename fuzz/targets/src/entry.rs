@@ -41,6 +41,7 @@ pub fn seeds() -> Vec<Seed> {
     vec![
         ("audit", fuzzing::audit_entry(at, 7)),
         ("empty", fuzzing::entry(at, 7, &[])),
+        ("settings", fuzzing::entry_with_settings(at)),
         ("two", fuzzing::entry(at, 7, &commands[..2])),
         ("every-kind", fuzzing::entry(at, 7, &commands)),
     ]

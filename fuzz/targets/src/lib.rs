@@ -9,9 +9,12 @@ pub mod cluster_toml;
 pub mod command;
 pub mod edge_text;
 pub mod entry;
+pub mod feed_page;
+pub mod gtfs_records;
 pub mod history;
 pub mod identity;
 pub mod layout_file;
+mod managed;
 pub mod manifest;
 pub mod operator;
 pub mod peer_frame;
@@ -68,6 +71,8 @@ pub const TARGETS: &[Target] = targets![
     command,
     edge_text,
     entry,
+    feed_page,
+    gtfs_records,
     history,
     identity,
     layout_file,

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use chaos::real::plan::Plan;
+use chaos::real::plan::PlanFile;
 use toml::{Table, Value};
 
 use crate::Seed;
@@ -23,12 +23,13 @@ const ZERO_IS_ABSENT: [&str; 6] =
 /// Reads a plan.
 pub fn run(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
-    let parse = |text| Plan::parse(Path::new("plan.toml"), text);
+    let parse = |text| PlanFile::parse(Path::new("plan.toml"), text);
     match parse(text) {
         Ok(plan) => {
             let written = written(&plan);
             let again = parse(&written).unwrap_or_else(|error| panic!("{error}\n{written}"));
             assert_eq!(format!("{again:?}"), format!("{plan:?}"), "{written}");
+            let PlanFile { plan, .. } = plan;
             let schedule = plan.schedule(7);
             assert!(schedule.is_sorted_by_key(|step| step.at_ms));
             assert!(schedule.iter().all(|step| step.at_ms <= plan.duration_s * 1_000));
@@ -43,7 +44,7 @@ pub fn run(bytes: &[u8]) {
 }
 
 /// Serialises a plan with explicit defaults.
-fn written(plan: &Plan) -> String {
+fn written(plan: &PlanFile) -> String {
     let mut file = Table::try_from(plan).expect("a plan is a table");
     for (name, keys) in TABLES {
         let moved = keys.iter().filter_map(|&key| Some((key.to_owned(), file.remove(key)?)));

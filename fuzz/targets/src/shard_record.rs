@@ -6,7 +6,7 @@
 use actors::fuzzing::{self, Read, Record};
 use actors::seat_map::codec::encode_page;
 
-use crate::{Seed, trip_state, world};
+use crate::{Seed, managed, trip_state, world};
 
 /// Reads a record and writes it again.
 pub fn run(bytes: &[u8]) {
@@ -31,10 +31,18 @@ pub fn run(bytes: &[u8]) {
 pub fn seeds() -> Vec<Seed> {
     let trip = world::trip_id();
     let [map, layout, shard] = fuzzing::records(&trip, &world::busy(), world::at(4_000));
+    let [managed, ranked, _] = fuzzing::records(&trip, &managed::trip(), world::at(4_000));
     let fenced = fuzzing::fenced(&trip, "a panic without a message");
-    [("trip", map), ("layout", layout), ("shard", shard), ("fenced", fenced)]
-        .map(|(name, record)| (name, joined(record)))
-        .into()
+    [
+        ("trip", map),
+        ("layout", layout),
+        ("shard", shard),
+        ("fenced", fenced),
+        ("managed", managed),
+        ("ranked", ranked),
+    ]
+    .map(|(name, record)| (name, joined(record)))
+    .into()
 }
 
 fn joined((key, value): Record) -> Vec<u8> {

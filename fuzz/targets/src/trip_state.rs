@@ -7,7 +7,7 @@ use actors::ids::Timestamp;
 use actors::seat_map::codec::{decode_state, encode_state, layout_of_state};
 use actors::seat_map::{CommandBody, SeatMap, invariants};
 
-use crate::{Seed, world};
+use crate::{Seed, managed, world};
 
 /// Decodes a state, checks it, re-encodes it and expires its holds.
 pub fn run(bytes: &[u8]) {
@@ -19,8 +19,9 @@ pub fn run(bytes: &[u8]) {
 /// Asserts that a state round-trips and satisfies the invariants before and after expiry.
 pub(crate) fn is_sound(map: &SeatMap) {
     invariants::check(map).expect("decoded state satisfies the invariants");
+    map.view().live().iter().for_each(|hold| drop(map.history(hold.id)));
     let encoded = encode_state(map);
-    let again = decode_state(&encoded, &|_| Some(map.trip().layout.clone()));
+    let again = decode_state(&encoded, &world::find_with(map));
     let again = again.expect("encoded state decodes");
     assert_eq!(encode_state(&again), encoded, "a state has one encoding");
     assert_eq!(again.digest(), map.digest());
@@ -34,7 +35,7 @@ pub(crate) fn is_sound(map: &SeatMap) {
     }
 }
 
-/// A busy trip.
+/// A busy trip before and after management commands.
 pub fn seeds() -> Vec<Seed> {
-    vec![("busy", encode_state(&world::busy()))]
+    vec![("busy", encode_state(&world::busy())), ("managed", encode_state(&managed::trip()))]
 }

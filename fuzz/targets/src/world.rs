@@ -31,9 +31,21 @@ pub(crate) fn open() -> Arc<Open> {
     Arc::clone(&OPEN)
 }
 
-/// Finds the layout of the trip.
+/// Finds a layout of the trip.
 pub(crate) fn find(digest: LayoutDigest) -> Option<Arc<Layout>> {
-    (digest == OPEN.layout.digest()).then(|| Arc::clone(&OPEN.layout))
+    [&OPEN.layout, &*crate::managed::LAYOUT]
+        .into_iter()
+        .find(|layout| layout.digest() == digest)
+        .cloned()
+}
+
+/// Also finds the layout that the input gave to `map`.
+pub(crate) fn find_with(map: &SeatMap) -> impl Fn(LayoutDigest) -> Option<Arc<Layout>> {
+    |digest| {
+        Some(Arc::clone(&map.trip().layout))
+            .filter(|own| own.digest() == digest)
+            .or_else(|| find(digest))
+    }
 }
 
 pub(crate) fn busy() -> SeatMap {
@@ -109,11 +121,11 @@ fn one(seat: u32) -> Seats {
     Seats::Numbers(InlineVec::one(SeatNo::new(seat)))
 }
 
-fn names(names: &[&str]) -> Seats {
+pub(crate) fn names(names: &[&str]) -> Seats {
     Seats::Names(names.iter().map(|name| Box::from(*name)).collect())
 }
 
-fn hold(seats: Seats) -> CommandBody {
+pub(crate) fn hold(seats: Seats) -> CommandBody {
     CommandBody::Hold(Hold { buyer: buyer(), seats, legs: span(), ttl_ms: 60_000 })
 }
 

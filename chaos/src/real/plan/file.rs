@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::{CALM_MS, Plan, Random, Step};
+use super::{CALM_MS, Hardware, Plan, PlanFile, Random, Step};
 use crate::real::fault::{Fault, Target};
 
 /// Maximum plan duration; use `--times` for longer tests.
@@ -117,7 +117,7 @@ fn within<T: Copy + PartialOrd + fmt::Display>(
 
 impl File {
     /// Validates the file and applies defaults.
-    pub(super) fn check(self) -> Result<Plan, Invalid> {
+    pub(super) fn check(self) -> Result<PlanFile, Invalid> {
         let Self { proves, duration_s, failover_within_ms, cluster, load, step, random } = self;
         if proves.get_ref().trim().is_empty() {
             return Err(wrong(&proves, "proves is empty; describe what the plan tests"));
@@ -131,12 +131,6 @@ impl File {
             shards: within(cluster.shards.as_ref(), "cluster.shards", 3, 1..=64)?,
             snapshot_after_mib: within(snapshot_after, "cluster.snapshot_after_mib", 4, 1..=1_024)?,
             disk_mib: within(cluster.disk_mib.as_ref(), "cluster.disk_mib", 256, 64..=65_536)?,
-            fsync_delay_ms: within(
-                cluster.fsync_delay_ms.as_ref(),
-                "cluster.fsync_delay_ms",
-                0,
-                0..=1_000,
-            )?,
             trips: within(load.trips.as_ref(), "load.trips", 12, 1..=1_000)?,
             seats: within(load.seats.as_ref(), "load.seats", 120, 1..=2_000)?,
             legs: within(load.legs.as_ref(), "load.legs", 3, 1..=64)?,
@@ -173,7 +167,9 @@ impl File {
             let reason = "the plan has no faults: add [[step]] or [random]".to_owned();
             return Err(Invalid { at: None, reason });
         }
-        Ok(plan)
+        let fsync_delay_ms =
+            within(cluster.fsync_delay_ms.as_ref(), "cluster.fsync_delay_ms", 0, 0..=1_000)?;
+        Ok(PlanFile { plan, hardware: Hardware { fsync_delay_ms } })
     }
 }
 

@@ -45,6 +45,26 @@ impl fmt::Display for PlanError {
 
 impl std::error::Error for PlanError {}
 
+/// The contents of a plan file: a plan and the hardware to run it on.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct PlanFile {
+    /// The cluster, load and faults.
+    #[serde(flatten)]
+    pub plan: Plan,
+    /// The emulated hardware.
+    #[serde(flatten)]
+    pub hardware: Hardware,
+}
+
+/// Hardware that all nodes emulate for a whole run. The default is the host's own.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Hardware {
+    /// Delay added to every fdatasync, in milliseconds. Needs strace.
+    pub fsync_delay_ms: u64,
+}
+
 /// A validated plan.
 #[derive(Clone, Debug, Serialize)]
 pub struct Plan {
@@ -58,8 +78,6 @@ pub struct Plan {
     pub snapshot_after_mib: u64,
     /// Size of each node's volume in MiB, if the plan needs volumes.
     pub disk_mib: u64,
-    /// Delay added to every fdatasync of every node, in milliseconds. Needs strace.
-    pub fsync_delay_ms: u64,
     /// Trips.
     pub trips: u64,
     /// Seats of a trip.
@@ -122,7 +140,7 @@ pub struct Random {
     pub for_ms: (u64, u64),
 }
 
-impl Plan {
+impl PlanFile {
     /// Reads and checks a file.
     ///
     /// # Errors
@@ -140,7 +158,7 @@ impl Plan {
     /// Parses and checks the text of a file.
     ///
     /// # Errors
-    /// As [`Plan::read`].
+    /// As [`PlanFile::read`].
     pub fn parse(path: &Path, text: &str) -> Result<Self, PlanError> {
         let error = |line, reason| PlanError { path: path.to_owned(), line, reason };
         let line = |at: usize| 1 + text.bytes().take(at).filter(|&byte| byte == b'\n').count();
@@ -148,6 +166,24 @@ impl Plan {
             error(e.span().map_or(0, |span| line(span.start)), e.message().to_owned())
         })?;
         file.check().map_err(|wrong| error(wrong.at.map_or(0, line), wrong.reason))
+    }
+}
+
+impl Plan {
+    /// Reads the plan of a file, without its [`Hardware`].
+    ///
+    /// # Errors
+    /// As [`PlanFile::read`].
+    pub fn read(path: &Path) -> Result<Self, PlanError> {
+        PlanFile::read(path).map(|file| file.plan)
+    }
+
+    /// Parses the plan in the text of a file, without its [`Hardware`].
+    ///
+    /// # Errors
+    /// As [`PlanFile::read`].
+    pub fn parse(path: &Path, text: &str) -> Result<Self, PlanError> {
+        PlanFile::parse(path, text).map(|file| file.plan)
     }
 
     /// The kinds of its faults.
@@ -214,6 +250,13 @@ mod tests {
 
     fn parse(text: &str) -> Result<Plan, String> {
         Plan::parse(Path::new("p.toml"), &format!("{HEAD}{text}")).map_err(|e| e.to_string())
+    }
+
+    #[test]
+    fn a_file_sets_the_fsync_delay() {
+        let text = crate::real::shipped::text("failover-with-slow-fsyncs").unwrap();
+        let file = PlanFile::parse(Path::new("p.toml"), text).unwrap();
+        assert_eq!(file.hardware.fsync_delay_ms, 200);
     }
 
     #[test]

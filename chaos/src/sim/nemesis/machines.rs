@@ -38,12 +38,15 @@ impl Nemesis {
                 let node = self.rng.between(1, nodes);
                 let jump = self.rng.below(7_200_000).cast_signed() - 3_600_000;
                 self.cluster.machines.get(&node)?.clock.jump(jump);
+                self.cluster.world.oracle.note_time(|timeline, now| timeline.clock_jumped(now));
                 Some(format!("{node}: {jump} ms"))
             }
             Fault::ClockRate => {
                 let node = self.rng.between(1, nodes);
                 let rate = self.rng.between(500, 3_000);
                 self.cluster.machines.get(&node)?.clock.run_at(rate);
+                let oracle = &self.cluster.world.oracle;
+                oracle.note_time(|timeline, now| timeline.clock_drifts(now..now + ms));
                 self.plan(ms, Task::HealClock(node));
                 Some(format!("{node}: {rate} per mille"))
             }

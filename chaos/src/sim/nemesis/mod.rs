@@ -46,6 +46,7 @@ const MAX_RECORDED: usize = 1_000;
 enum Task {
     Fault(Event),
     Restart(u64),
+    Upgrade(u64),
     Crash(u64, End),
     Resume(u64),
     HealLinks(Vec<(u64, u64)>),
@@ -127,10 +128,15 @@ impl Nemesis {
         &self.struck
     }
 
-    /// Schedules the plan's faults.
+    /// Schedules the plan's faults, and the rolling upgrade if there is one.
     pub fn begin(&mut self) {
         for event in std::mem::take(&mut self.events) {
             self.plan(event.at_ms, Task::Fault(event));
+        }
+        if let Some(at_ms) = self.cluster.world.variant.upgrade_at_ms {
+            for node in 1..=self.cluster.world.nodes {
+                self.plan(at_ms + at_ms * node / 10, Task::Upgrade(node));
+            }
         }
     }
 
@@ -222,6 +228,7 @@ impl Nemesis {
             Task::Fault(event) => self.fire(event).await,
             Task::Restart(node) => self.restart(node).await,
             Task::Crash(node, how) => self.crash(node, how, OUTAGE_MS),
+            Task::Upgrade(node) => self.crash(node, End::Kill, SOON_MS),
             Task::Resume(node) => self.resume(node),
             Task::HealLinks(links) => world.network.mend_ways(&links),
             Task::ResetLinks(node) => {

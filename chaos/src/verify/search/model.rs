@@ -37,6 +37,8 @@ pub(super) struct Wanted {
     pub(super) seats: Vec<u32>,
     /// Its legs.
     pub(super) legs: Legs,
+    /// The latest deadline that an outage may have given it.
+    pub(super) postponed_to_ms: u64,
 }
 
 impl Wanted {
@@ -53,7 +55,7 @@ impl Wanted {
 pub(super) enum Until {
     /// Unknown: the hold may or may not still own its seats.
     Uncertain,
-    /// This log time, in Unix milliseconds.
+    /// This log time, in Unix milliseconds, unless an outage postpones it.
     At(u64),
     /// It is a booking.
     Booked,
@@ -150,7 +152,8 @@ impl State {
     /// Whether this state can justify a `SEAT_TAKEN` refusal.
     pub(super) fn is_taken(&self, wanted: &Wanted, holds: &impl Holds) -> bool {
         let mut others = self.overlapping(wanted, holds);
-        others.any(|(_, until)| self.may_have(until)) || holds.may_be_booked(wanted)
+        others.any(|(hold, until)| self.may_have(holds.wanted(hold), until))
+            || holds.may_be_booked(wanted)
     }
 
     /// Marks a hold's or booking's ownership as uncertain.
@@ -200,10 +203,10 @@ impl State {
         })
     }
 
-    /// Whether a hold could still cause a refusal.
-    fn may_have(&self, until: Until) -> bool {
+    /// Whether a hold may still have its seats.
+    fn may_have(&self, hold: &Wanted, until: Until) -> bool {
         match until {
-            Until::At(until_ms) => until_ms > self.clock_ms,
+            Until::At(until_ms) => until_ms.max(hold.postponed_to_ms) > self.clock_ms,
             Until::Uncertain | Until::Booked => true,
         }
     }
@@ -212,7 +215,7 @@ impl State {
     fn live(&self, hold: u32, holds: &impl Holds) -> Result<Until, u32> {
         match self.until(hold) {
             _ if holds.uncertainty(hold).may_be_another => Ok(Until::Uncertain),
-            Some(Until::At(until_ms)) if until_ms <= self.clock_ms => Err(hold),
+            Some(until) if !self.may_have(holds.wanted(hold), until) => Err(hold),
             Some(Until::Booked) | None => Err(hold),
             Some(until) => Ok(until),
         }

@@ -198,7 +198,12 @@ fn wanted(facts: &Facts<'_>, call: &Call, seats: &[u32]) -> Wanted {
     let mut own: Vec<u32> = facts.history.seats(call).to_vec();
     own.retain(|seat| seats.contains(seat));
     own.sort_unstable();
-    Wanted { hold: call.hold, seats: own, legs: call.legs }
+    Wanted {
+        hold: call.hold,
+        seats: own,
+        legs: call.legs,
+        postponed_to_ms: facts.history.postponed_to_ms(call.hold),
+    }
 }
 
 fn op(action: Action, invoked_us: u64, call: &Call) -> Op {

@@ -1,7 +1,12 @@
-//! Failover scenarios that run under load once the random faults have healed.
+//! Scenarios that run under load once the random faults have healed.
 //!
 //! Random faults overlap, so no deadline can be put on an election among them. A scenario has the
 //! cluster to itself, and requires that the default settings elect a leader and keep it.
+
+mod failover;
+mod outage;
+mod retries;
+mod script;
 
 use std::time::Duration;
 
@@ -9,7 +14,10 @@ use tokio::time::Instant;
 
 use super::nemesis::Nemesis;
 use super::node::End;
+use super::plan::AMPLE_MEMORY_BYTES;
+use super::rng::SeededRng;
 use super::timing::Timing;
+use script::Script;
 
 /// Time allowed for every shard to elect a leader.
 const ELECTION_DEADLINE: Duration = Duration::from_secs(15);
@@ -19,7 +27,7 @@ const STABLE_PERIOD: Duration = Duration::from_secs(5);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The conditions under which a leader fails.
+/// A scripted sequence of faults and requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Scenario {
@@ -34,10 +42,18 @@ pub enum Scenario {
         /// The latency added to a round trip between nodes.
         round_trip_ms: u64,
     },
+    /// All nodes are down for longer than a hold lasts, and afterwards each leader is killed.
+    ClusterOutage,
+    /// The same with a majority of the nodes.
+    MajorityOutage,
+    /// Commands are retried late on a trip that exceeds a tiny idempotency budget.
+    RetriesWithLittleMemory,
+    /// Commands are retried after 33,000 other holds on their trip.
+    RetriesAfterRush,
 }
 
 impl Scenario {
-    /// The scenario of a seed; half of the seeds have one.
+    /// The scenario of a seed, if it has one.
     pub(super) fn of(seed: u64) -> Option<Self> {
         let slow = |fsync_ms, round_trip_ms| Some(Self::Slow { fsync_ms, round_trip_ms });
         match seed % 12 {
@@ -47,55 +63,54 @@ impl Scenario {
             4 => slow(500, 0),
             5 => slow(1, 100),
             6 => slow(seed % 499, seed % 101),
+            7 => Some(Self::ClusterOutage),
+            8 => Some(Self::MajorityOutage),
+            // A rush takes as long to simulate as several other seeds.
+            9 if seed % 96 == 21 => Some(Self::RetriesAfterRush),
+            9 => Some(Self::RetriesWithLittleMemory),
             _ => None,
         }
     }
 
+    /// Whether a seed omits clock faults, so that log time can be compared with true time after its
+    /// outage. Half of the seeds with an outage do.
+    pub(super) fn needs_right_clocks(seed: u64) -> bool {
+        matches!(Self::of(seed), Some(Self::ClusterOutage | Self::MajorityOutage))
+            && seed % 24 >= 12
+    }
+
     /// Runs the scenario on a healthy cluster. The caller heals the cluster afterwards.
-    pub(super) async fn run(self, nemesis: &mut Nemesis) {
+    pub(super) async fn run(self, nemesis: &mut Nemesis, rng: SeededRng) {
         let world = nemesis.cluster.world.clone();
         world.trace.line(format_args!("SCENARIO {self:?}"));
-        match self.fail_over(nemesis).await {
+        // Scripts rely on their holds not being shed. Every scenario begins with a restart.
+        nemesis.cluster.world.storage.remember_bytes = AMPLE_MEMORY_BYTES;
+        let script = || Script::new(&world, rng);
+        let result = match self {
+            Self::LowerTimeoutsThenIsolate => failover::lower_then_isolate(nemesis).await,
+            Self::IsolateThenLowerTimeouts => failover::isolate_then_lower(nemesis).await,
+            Self::Slow { fsync_ms, round_trip_ms } => {
+                failover::slow(nemesis, fsync_ms, round_trip_ms).await
+            }
+            Self::ClusterOutage => outage::run(nemesis, script(), world.nodes).await,
+            Self::MajorityOutage => outage::run(nemesis, script(), world.nodes / 2 + 1).await,
+            Self::RetriesWithLittleMemory => retries::with_little_memory(nemesis, script()).await,
+            Self::RetriesAfterRush => retries::after_rush(nemesis, script()).await,
+        };
+        match result {
             Ok(()) => world.oracle.came_about(),
             Err(why) => world.oracle.stuck(&format!("{self:?}: {why}")),
         }
     }
+}
 
-    async fn fail_over(self, nemesis: &mut Nemesis) -> Result<(), String> {
-        let nodes: Vec<u64> = nemesis.cluster.machines.keys().copied().collect();
-        let network = nemesis.cluster.world.network.clone();
-        let defaults = Timing::production();
-        let initial = if matches!(self, Self::Slow { .. }) { defaults } else { Timing::LONG };
-        restart(nemesis, &nodes, initial).await?;
-        let leader = wait_for_stable_leaders(nemesis, None).await?;
-        let followers: Vec<u64> = nodes.iter().copied().filter(|&node| node != leader).collect();
-        let isolate = || {
-            for &follower in &followers {
-                network.cut(leader, follower);
-                network.cut(follower, leader);
-            }
-        };
-        match self {
-            Self::LowerTimeoutsThenIsolate => {
-                restart(nemesis, &followers, defaults).await?;
-                wait_for_stable_leaders(nemesis, None).await?;
-                isolate();
-            }
-            Self::IsolateThenLowerTimeouts => {
-                isolate();
-                restart(nemesis, &followers, defaults).await?;
-            }
-            Self::Slow { fsync_ms, round_trip_ms } => {
-                for (&from, machine) in &nemesis.cluster.machines {
-                    machine.spindle.slow((fsync_ms, fsync_ms));
-                    nodes.iter().for_each(|&to| network.clog(from, to, round_trip_ms / 2));
-                }
-                nemesis.work_until(Instant::now() + Duration::from_secs(1)).await;
-                nemesis.cluster.end(leader, End::Kill);
-            }
-        }
-        wait_for_stable_leaders(nemesis, Some(leader)).await.map(drop)
-    }
+/// Restarts all nodes, and returns the leader and the followers of shard 0.
+async fn restart_all(nemesis: &mut Nemesis, timing: Timing) -> Result<(u64, Vec<u64>), String> {
+    let mut nodes: Vec<u64> = nemesis.cluster.machines.keys().copied().collect();
+    restart(nemesis, &nodes, timing).await?;
+    let leader = wait_for_stable_leaders(nemesis, None).await?;
+    nodes.retain(|&node| node != leader);
+    Ok((leader, nodes))
 }
 
 async fn restart(nemesis: &mut Nemesis, nodes: &[u64], timing: Timing) -> Result<(), String> {

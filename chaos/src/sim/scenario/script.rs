@@ -1,0 +1,73 @@
+//! The client of a scenario. It uses trips of its own, so buyers never take its places.
+
+use std::sync::Arc;
+
+use actors::ids::{BuyerId, HoldId, TripId};
+use actors::seat_map::{Command, CommandBody, Confirm, HoldQuantity, LatePolicy, Span, ZoneRef};
+
+use crate::sim::node::World;
+use crate::sim::rng::SeededRng;
+use crate::workload::{Called, Client, coach, start_service, trip_id};
+
+/// Above the trip numbers of any plan. Its coach has no per-buyer limit.
+const FIRST_TRIP: u64 = 1_000;
+
+pub(super) struct Script {
+    /// Sends each request once.
+    pub(super) client: Client,
+    /// Marks each request as a retry, so that refusals reach the log too.
+    resender: Client,
+}
+
+impl Script {
+    pub(super) fn new(world: &World, mut rng: SeededRng) -> Self {
+        let service = start_service(world, rng.fork("service"));
+        let client = Client::new(Arc::clone(&service), world.clone(), rng.fork("client"), 0);
+        Self { client, resender: Client::new(service, world.clone(), rng.fork("resender"), 1_000) }
+    }
+
+    /// Opens the scenario's trip on `shard`.
+    pub(super) async fn open(&mut self, shard: u32) -> Result<TripId, String> {
+        let trip =
+            (FIRST_TRIP..u64::MAX).map(trip_id).find(|trip| self.client.shard(trip).get() == shard);
+        let trip = trip.expect("trip ids hash to every shard");
+        self.execute(&trip, CommandBody::Open(Arc::new(coach(FIRST_TRIP)))).await?;
+        Ok(trip)
+    }
+
+    /// Gives `body` a new id.
+    pub(super) fn command(&mut self, body: CommandBody) -> Command {
+        Command { id: self.client.new_id(), body }
+    }
+
+    /// Sends a command that must succeed, and returns it for retries.
+    pub(super) async fn execute(
+        &mut self,
+        trip: &TripId,
+        body: CommandBody,
+    ) -> Result<Command, String> {
+        let command = self.command(body);
+        match self.client.call_with(trip, command.clone()).await {
+            Called::Decided(Ok(_)) => Ok(command),
+            called => Err(format!("{} on trip {trip} failed: {called:?}", command.id)),
+        }
+    }
+
+    /// Sends a command as a retry. The invariants check its outcome.
+    pub(super) async fn resend(&mut self, trip: &TripId, command: &Command) -> Result<(), String> {
+        match self.resender.call_with(trip, command.clone()).await {
+            Called::Decided(_) => Ok(()),
+            called => Err(format!("{} on trip {trip} was not answered: {called:?}", command.id)),
+        }
+    }
+}
+
+/// A hold of standing places.
+pub(super) fn hold(quantity: u32, ttl_ms: u64) -> CommandBody {
+    let (buyer, zone) = (BuyerId::default(), ZoneRef::Name("standing".into()));
+    CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs: Span::Whole, ttl_ms })
+}
+
+pub(super) fn confirm(hold: HoldId, late: LatePolicy) -> CommandBody {
+    CommandBody::Confirm(Confirm { hold, fence: None, late: Some(late) })
+}

@@ -1,0 +1,75 @@
+//! Settings and workloads that a plan's seed selects.
+
+use std::time::Duration;
+
+use actors::seat_map::ClusterVersion;
+use actors::seat_map::limits::MIN_REMEMBER_MS;
+use actors::shard::Retention;
+
+use super::plan::Plan;
+use super::rng::SeededRng;
+
+/// The longest idempotency window of a simulated node. The shortest is the least that
+/// `cluster.toml` allows.
+pub(super) const MAX_WINDOW_MS: u64 = MIN_REMEMBER_MS + 15_000;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Variant {
+    seed: u64,
+    /// Processes that start before this time support only cluster version 1.
+    pub(super) upgrade_at_ms: Option<u64>,
+    pub(super) has_manager: bool,
+    pub(super) has_consumers: bool,
+    /// Whether changes leave the feed during the run.
+    pub(crate) has_short_feed: bool,
+    /// The longest pause of a snapshot after each trip.
+    snapshot_pause_ms: u64,
+}
+
+impl Variant {
+    pub(super) fn of(plan: &Plan) -> Self {
+        let mut rng = SeededRng::new(plan.seed).fork("variant");
+        let upgrade_at_ms = rng.between(10_000, 50_000).min(plan.faults_ms / 2);
+        Self {
+            seed: rng.draw(),
+            upgrade_at_ms: (plan.seed.is_multiple_of(5) && !plan.events.is_empty())
+                .then_some(upgrade_at_ms),
+            // Some seeds have neither, so that shards also fall idle.
+            has_manager: rng.per_mille(700),
+            has_consumers: rng.per_mille(500),
+            has_short_feed: rng.per_mille(300),
+            snapshot_pause_ms: if rng.per_mille(300) {
+                1_500
+            } else {
+                plan.storage.snapshot_step_ms
+            },
+        }
+    }
+
+    /// The highest cluster version of a process that starts now.
+    pub(super) fn version(self, now_ms: u64) -> ClusterVersion {
+        match self.upgrade_at_ms {
+            Some(at_ms) if now_ms < at_ms => ClusterVersion::V1,
+            _ => ClusterVersion::LATEST,
+        }
+    }
+
+    /// The retention settings of one process incarnation.
+    pub(super) fn retention(self, process: u64) -> Retention {
+        let (mut rng, mut retention) = (self.rng(process, "retention"), Retention::default());
+        retention.idempotency_window_ms = rng.between(MIN_REMEMBER_MS, MAX_WINDOW_MS);
+        if self.has_short_feed {
+            retention.feed_ms = rng.between(5_000, 90_000);
+            retention.feed_bytes = rng.below(8) as usize * (8 << 10);
+        }
+        retention
+    }
+
+    pub(super) fn snapshot_pause(self, process: u64) -> Duration {
+        Duration::from_millis(self.rng(process, "snapshots").between(0, self.snapshot_pause_ms))
+    }
+
+    fn rng(self, process: u64, part: &str) -> SeededRng {
+        SeededRng::new(self.seed ^ process).fork(part)
+    }
+}

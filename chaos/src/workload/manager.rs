@@ -1,0 +1,210 @@
+//! An operator that sells on its own trips while it updates, cancels, deletes and reopens them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::ids::{BuyerId, Timestamp, TripId};
+use actors::seat_map::{
+    Channel, Command, CommandBody, Confirm, Grant, Hold, HoldOptions, HoldQuantity, Manage,
+    Refusal, Release, Reply, Seats, Span, Transfer, TripPolicy, Update, ZoneRef, derived_id,
+};
+
+use super::call::{Called, Client};
+use super::trips::{STANDING, TTL_MIN_MS, coach, vehicle};
+
+const PREFIX: &str = "managed-";
+
+const TRIPS: u64 = 3;
+
+/// No vehicle has more rows.
+const ROWS: u64 = 4;
+
+const CHANNEL: &str = "agent";
+
+const MAX_PAUSE_MS: u64 = 1_200;
+
+/// Retries and commands on earlier holds choose among this many.
+const RECENT: usize = 16;
+
+/// Whether a trip belongs to the manager.
+pub(crate) fn is_managed(trip: &TripId) -> bool {
+    trip.as_str().starts_with(PREFIX)
+}
+
+/// Sends random commands. The invariants check their outcomes.
+pub(crate) struct Manager {
+    client: Client,
+    sent: Vec<(TripId, Command)>,
+    grants: Vec<(TripId, Grant)>,
+}
+
+impl Manager {
+    pub(crate) fn new(client: Client) -> Self {
+        Self { client, sent: Vec::new(), grants: Vec::new() }
+    }
+
+    /// Works while `open` returns true.
+    pub(crate) async fn run(mut self, open: impl Fn() -> bool) {
+        while open() {
+            let trip = TripId::new(&format!("{PREFIX}{}", self.below(TRIPS)));
+            self.step(&trip.expect("a short word is a trip id")).await;
+            tokio::time::sleep(Duration::from_millis(self.below(MAX_PAUSE_MS))).await;
+        }
+    }
+
+    async fn step(&mut self, trip: &TripId) {
+        let command = match self.below(40) {
+            0..14 => return self.sell(trip).await,
+            14..16 => return self.release_early(trip).await,
+            16..21 => return self.retry().await,
+            21..26 => return self.revisit_hold().await,
+            26..33 => Manage::Update(Box::new(self.update(trip))),
+            33..36 => Manage::SetChannel(self.channel(trip)),
+            36 => Manage::CancelTrip,
+            _ => Manage::Delete { archive: self.below(2) == 0, force: self.below(4) > 0 },
+        };
+        self.call(trip, command.into()).await;
+    }
+
+    /// Holds places and usually confirms them. Opens the trip instead if it is missing.
+    async fn sell(&mut self, trip: &TripId) {
+        let hold = self.hold();
+        let next = match self.call(trip, hold).await {
+            Called::Decided(Ok(Reply::Held(grant))) => {
+                self.grants.push((trip.clone(), grant.clone()));
+                if self.below(3) == 0 {
+                    return;
+                }
+                confirm(&grant)
+            }
+            Called::Decided(Err(Refusal::TripNotFound)) => {
+                let mut policy = TripPolicy::default();
+                policy.archive_after_ms = 1 + self.below(8_000);
+                Manage::Open(Arc::new(coach(self.below(4))), policy).into()
+            }
+            _ => return,
+        };
+        self.call(trip, next).await;
+    }
+
+    /// Sends a release without an id of its own, both before and after its hold.
+    async fn release_early(&mut self, trip: &TripId) {
+        let hold = Command { id: self.client.new_id(), body: self.hold() };
+        let body = CommandBody::Release(Release { hold: hold.id.into() });
+        let release =
+            Command { id: derived_id::of(&body).expect("a release has a derived id"), body };
+        for command in [&release, &hold, &release, &hold] {
+            self.client.call_with(trip, command.clone()).await;
+        }
+    }
+
+    /// Repeats a command. Its trip may have been updated or reopened since.
+    async fn retry(&mut self) {
+        if let Some((trip, command)) = self.client.rng().pick(recent(&self.sent)) {
+            self.client.call_with(trip, command.clone()).await;
+        }
+    }
+
+    /// Confirms or transfers an earlier hold.
+    async fn revisit_hold(&mut self) {
+        let Some((trip, grant)) = self.client.rng().pick(recent(&self.grants)).cloned() else {
+            return;
+        };
+        let body = match self.below(2) {
+            0 => confirm(&grant),
+            _ => Manage::Transfer(Transfer::new(grant.hold, self.buyer())).into(),
+        };
+        self.call(&trip, body).await;
+    }
+
+    fn hold(&mut self) -> CommandBody {
+        let (buyer, legs, ttl_ms) = (self.buyer(), Span::Whole, TTL_MIN_MS + self.below(4_000));
+        let body = if self.below(3) == 0 {
+            let (zone, quantity) = (ZoneRef::Number(STANDING), 1 + self.below(3) as u32);
+            CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms })
+        } else {
+            let seats = Seats::Names(self.seats().into_iter().map(Into::into).collect());
+            CommandBody::Hold(Hold { buyer, seats, legs, ttl_ms })
+        };
+        let mut options = HoldOptions::default();
+        if self.below(5) == 0 {
+            options.channel = CHANNEL.to_owned();
+        }
+        body.with_options(options).expect("a hold with a short channel name")
+    }
+
+    fn update(&mut self, trip: &TripId) -> Update {
+        let (mut update, mut stops) = (Update::default(), coach(0).stops.into_vec());
+        update.force = self.below(2) == 0;
+        match self.below(8) {
+            0 => update.title = Some(format!("service {}", self.below(100)).into()),
+            1 => update.capacities = vec![("standing".into(), 1 + self.below(12) as u32)],
+            2 => {
+                stops.remove(self.below(stops.len() as u64) as usize);
+                update.stops = Some(stops.into());
+            }
+            // With an arrival time, the trip's policy archives it soon.
+            3 => {
+                stops.last_mut().expect("a coach has stops").arrives_at = self.last_deadline(trip);
+                update.stops = Some(stops.into());
+            }
+            _ => {
+                let first = self.below(2);
+                let end = self.client.rng().between(first + 1, ROWS);
+                update.layout = Some(vehicle(first as u32..end as u32));
+            }
+        }
+        update
+    }
+
+    fn channel(&mut self, trip: &TripId) -> Channel {
+        let mut channel = Channel::default();
+        channel.name = CHANNEL.to_owned();
+        match self.below(5) {
+            // A channel without places is removed.
+            0 => return channel,
+            1 | 2 => channel.seats = self.seats(),
+            _ => (channel.zone, channel.quota) = ("standing".to_owned(), 1 + self.below(6) as u32),
+        }
+        channel.release_at_ms =
+            self.last_deadline(trip).map_or(0, |at| at.as_unix_ms() + self.below(20_000));
+        channel
+    }
+
+    /// A time near the trip's log time, which clock faults move far from true time.
+    fn last_deadline(&self, trip: &TripId) -> Option<Timestamp> {
+        self.grants.iter().rfind(|(of, _)| of == trip).map(|(_, grant)| grant.expires_at)
+    }
+
+    /// One seat, or two in a row.
+    fn seats(&mut self) -> Vec<String> {
+        let (row, first, count) = (1 + self.below(ROWS), self.below(4), 1 + self.below(2));
+        ('A'..='D')
+            .skip(first as usize)
+            .take(count as usize)
+            .map(|letter| format!("{row}{letter}"))
+            .collect()
+    }
+
+    fn buyer(&mut self) -> BuyerId {
+        BuyerId::new(&format!("guest-{}", self.below(3))).expect("a short word is a buyer id")
+    }
+
+    fn below(&mut self, end: u64) -> u64 {
+        self.client.rng().below(end)
+    }
+
+    async fn call(&mut self, trip: &TripId, body: CommandBody) -> Called {
+        let command = Command { id: self.client.new_id(), body };
+        self.sent.push((trip.clone(), command.clone()));
+        self.client.call_with(trip, command).await
+    }
+}
+
+fn confirm(grant: &Grant) -> CommandBody {
+    CommandBody::Confirm(Confirm { hold: grant.hold, fence: Some(grant.fence), late: None })
+}
+
+fn recent<T>(all: &[T]) -> &[T] {
+    &all[all.len().saturating_sub(RECENT)..]
+}

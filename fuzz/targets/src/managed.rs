@@ -1,0 +1,86 @@
+//! The fixture's trip and commands under cluster version 3.
+
+use std::sync::{Arc, LazyLock};
+
+use actors::ids::BuyerId;
+use actors::seat_map::{
+    Attributes, Channel, ClusterVersion, Command, CommandBody, EntrySettings, HoldOptions, Layout,
+    Manage, Rules, SeatMap, Transfer, TripPolicy, Update,
+};
+
+use crate::world;
+
+/// A ranked layout with other seat numbers.
+pub(crate) static LAYOUT: LazyLock<Arc<Layout>> = LazyLock::new(|| {
+    let mut spec = world::open().layout.spec().clone();
+    spec.seats.reverse();
+    Arc::new(Layout::ranked(spec, vec![300, 0, 1]).expect("the layout is valid"))
+});
+
+static TRIP: LazyLock<SeatMap> = LazyLock::new(|| {
+    let (mut map, mut settings) = (world::busy(), EntrySettings::from(ClusterVersion::V3));
+    (settings.outage_ms, settings.idempotency_window_ms) = (700, 60_000);
+    map.configure(settings);
+    let spill = CommandBody::Forget { before: map.clock() };
+    for (number, body) in (500..).zip([spill, update(&LAYOUT), quota(), transfer("bob")]) {
+        let command = world::command(number.into(), body);
+        map.apply(map.clock(), world::position(number), &command).expect("the command is valid");
+    }
+    map
+});
+
+/// A trip with a revision, a policy, a channel, a history, outage credit and spilled entries.
+pub(crate) fn trip() -> SeatMap {
+    TRIP.clone()
+}
+
+/// A command of every kind, and a name for each.
+pub(crate) fn commands() -> Vec<(&'static str, Command)> {
+    let mut seats = Channel::default();
+    (seats.name, seats.seats, seats.release_at_ms) = ("office".into(), vec!["1A".into()], 9);
+    let mut options = HoldOptions::default();
+    (options.channel, options.entitlements) = ("agent".into(), Attributes::KEPT.bits());
+    let hold = world::hold(world::names(&["1A"])).with_options(options);
+    let bodies = [
+        ("open-policy", Manage::Open(world::open(), policy()).into()),
+        ("update", update(&world::open().layout)),
+        ("update-ranked", update(&LAYOUT)),
+        ("channel-quota", quota()),
+        ("channel-seats", Manage::SetChannel(seats).into()),
+        ("hold-channel", hold.expect("the options are valid")),
+        ("transfer", transfer("eve")),
+        ("archive-if-due", Manage::ArchiveIfDue.into()),
+        ("cancel-trip", Manage::CancelTrip.into()),
+        ("delete", Manage::Delete { archive: true, force: true }.into()),
+    ];
+    (601..).zip(bodies).map(|(number, (name, body))| (name, world::command(number, body))).collect()
+}
+
+fn policy() -> TripPolicy {
+    let mut policy = TripPolicy::default();
+    (policy.close_at_departure, policy.close_offset_ms) = (true, 900_000);
+    (policy.entitlements, policy.companion_needs_accessible) = (Attributes::KEPT.bits(), true);
+    policy.archive_after_ms = 50_000;
+    policy
+}
+
+fn update(layout: &Arc<Layout>) -> CommandBody {
+    let mut update = Box::<Update>::default();
+    (update.title, update.source, update.force) = (Some("Delayed".into()), Some(7), true);
+    update.stops = Some(world::open().stops.clone());
+    update.rules = Some((Rules::default(), policy()));
+    update.capacities = vec![("floor".into(), 300)];
+    update.layout = Some(Arc::clone(layout));
+    Manage::Update(update).into()
+}
+
+fn quota() -> CommandBody {
+    let mut channel = Channel::default();
+    (channel.name, channel.zone, channel.quota) = ("agent".into(), "floor".into(), 5);
+    Manage::SetChannel(channel).into()
+}
+
+fn transfer(buyer: &str) -> CommandBody {
+    let buyer = BuyerId::new(buyer).expect("it is a valid name");
+    Manage::Transfer(Transfer::new(world::hold_id(1), buyer)).into()
+}
