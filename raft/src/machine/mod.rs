@@ -173,6 +173,8 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
         meta: &SnapshotMeta,
         snapshot: OpenSnapshot,
     ) -> Result<(), io::Error> {
+        // Entries that are still being applied may read records of the old snapshot.
+        self.machine.settle().await.map_err(io::Error::other)?;
         let committed = self.snapshots.adopt(&snapshot).await.map_err(io::Error::other)?;
         self.machine.restore(Some(committed)).await.map_err(io::Error::other)?;
         let membership = meta.last_membership.clone();
