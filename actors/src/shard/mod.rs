@@ -251,6 +251,9 @@ struct Applied {
     outage_ms: u64,
 }
 
+// Never sent to another node, so it needs no serialization.
+impl ractor::Message for ShardMessage {}
+
 /// The ractor actor of a shard.
 pub(crate) struct ShardActor;
 
