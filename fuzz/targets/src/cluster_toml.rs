@@ -27,7 +27,8 @@ pub fn run(bytes: &[u8]) {
 
 /// A small file, and the repository's file without comments, so that editing them keeps the seed.
 pub fn seeds() -> Vec<Seed> {
-    let lines = include_str!("../../../cluster.toml").lines().filter(|line| !line.starts_with('#'));
+    let lines =
+        include_str!("../linked/cluster.toml").lines().filter(|line| !line.starts_with('#'));
     let whole = lines.flat_map(|line| [line, "\n"]).collect::<String>().into_bytes();
     let small = "[cluster]\nid = \"a\"\nshards = 3\n[[cluster.nodes]]\nid = 1\nclient = \"[::1]:1\"\n\
                  peer = \"127.0.0.1:2\"\nadmin = \"127.0.0.1:3\"\n[raft]\nheartbeat_ms = 50\n\

@@ -3,7 +3,7 @@
 //! Any input splits into records with increasing line numbers, and a quoted value round-trips.
 
 // The CLI has no library target.
-#[path = "../../../cli/src/gtfs/records.rs"]
+#[path = "../linked/records.rs"]
 mod records;
 
 use self::records::{Quoting, Reader, Record};

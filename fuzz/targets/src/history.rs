@@ -82,7 +82,7 @@ fn line<'a>(history: &'a History, call: &Call) -> Line<'a> {
 
 /// The example of the format's documentation, and a history with every kind, outcome and field.
 pub fn seeds() -> Vec<Seed> {
-    let page = include_str!("../../../chaos/HISTORY.md").lines();
+    let page = include_str!("../linked/HISTORY.md").lines();
     let example =
         page.filter_map(|line| line.strip_prefix("    {")).flat_map(|line| ["{", line, "\n"]);
     let every_kind = r#"{"history":1}

@@ -44,9 +44,9 @@ pub fn seeds() -> Vec<Seed> {
         bytes.to_vec()
     };
     vec![
-        ("minibus", sample(include_bytes!("../../../samples/layouts/minibus.txt"))),
-        ("coach-50", sample(include_bytes!("../../../samples/layouts/coach-50.json"))),
-        ("sleeper", sample(include_bytes!("../../../samples/layouts/night-train-sleeper.json"))),
+        ("minibus", sample(include_bytes!("../linked/layouts/minibus.txt"))),
+        ("coach-50", sample(include_bytes!("../linked/layouts/coach-50.json"))),
+        ("sleeper", sample(include_bytes!("../linked/layouts/night-train-sleeper.json"))),
         ("standing", standing.into()),
         ("decks", decks.into()),
         ("pretix", pretix.into()),

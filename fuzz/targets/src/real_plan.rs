@@ -70,8 +70,8 @@ pub fn seeds() -> Vec<Seed> {
         for_ms = 900\nevery_ms = 250\ndelay_ms = 40\nbytes_per_s = 4000\nper_mille = 300\n\
         jump_ms = -3600000\nrate_percent = 300\n[random]\nfaults = [\"kill\", \"pause\"]\ntarget = \"follower\"\n\
         every_ms = [1200, 2200]\nfor_ms = [200, 1800]\n";
-    let random = include_bytes!("../../../chaos/plans/anything-at-any-time.toml");
-    let clocks = include_bytes!("../../../chaos/plans/leader-whose-clock-jumps.toml");
+    let random = include_bytes!("../linked/plans/anything-at-any-time.toml");
+    let clocks = include_bytes!("../linked/plans/leader-whose-clock-jumps.toml");
     vec![
         ("every-key", every_key.into()),
         ("anything-at-any-time", random.to_vec()),

@@ -46,8 +46,8 @@ pub fn run(bytes: &[u8]) {
 
 /// A small plan, and two that were shrunk.
 pub fn seeds() -> Vec<Seed> {
-    let stopped = include_bytes!("../../../chaos/tests/fixtures/stopped-in-an-install.toml");
-    let written = include_bytes!("../../../chaos/tests/fixtures/written-over-an-install.toml");
+    let stopped = include_bytes!("../linked/fixtures/stopped-in-an-install.toml");
+    let written = include_bytes!("../linked/fixtures/written-over-an-install.toml");
     vec![
         ("small", SMALL.into()),
         ("stopped-in-an-install", stopped.to_vec()),

@@ -28,7 +28,7 @@ struct Sample {
 const CONCERT: Sample = Sample {
     id: "concert-1",
     title: "Evening concert",
-    layout: include_str!("../../../../samples/layouts/hall-1000.json"),
+    layout: include_str!("../../../layouts/hall-1000.json"),
     days_ahead: 21,
     stops: &[("doors", 1170), ("end", 1320)],
     prices: &[
@@ -45,7 +45,7 @@ const SAMPLES: [Sample; 5] = [
     Sample {
         id: "coach-101",
         title: "Coach 101 to the coast",
-        layout: include_str!("../../../../samples/layouts/coach-50.json"),
+        layout: include_str!("../../../layouts/coach-50.json"),
         days_ahead: 7,
         stops: &[("Central", 510), ("Riverside", 585), ("Coast", 700)],
         prices: &[("Standard", 690, 600)],
@@ -55,7 +55,7 @@ const SAMPLES: [Sample; 5] = [
     Sample {
         id: "express-20",
         title: "Double-decker express 20",
-        layout: include_str!("../../../../samples/layouts/double-deck-coach.json"),
+        layout: include_str!("../../../layouts/double-deck-coach.json"),
         days_ahead: 8,
         stops: &[("Central", 840), ("Airport", 885), ("Lakes", 1010)],
         prices: &[("Standard", 890, 700), ("Panorama", 1490, 700)],
@@ -65,7 +65,7 @@ const SAMPLES: [Sample; 5] = [
     Sample {
         id: "night-7",
         title: "Night train 7",
-        layout: include_str!("../../../../samples/layouts/night-train-sleeper.json"),
+        layout: include_str!("../../../layouts/night-train-sleeper.json"),
         days_ahead: 14,
         stops: &[
             ("North", 1265),

@@ -1,0 +1,1 @@
+../../../cli/src/gtfs/records.rs
