@@ -57,6 +57,10 @@ pub trait AnswerSink: Send + Sync + 'static {
         self.answer(tag, answer);
     }
 
+    /// Reports that a request was proposed in an entry of `commands` commands. Called only while
+    /// [tracing](proto::trace) is on.
+    fn proposed(&self, _commands: usize) {}
+
     /// Delivers a batch of tagged replies. Must consume the whole iterator.
     fn answer_all(&self, answers: &mut dyn Iterator<Item = (u32, Answer)>) {
         answers.for_each(|(tag, answer)| self.answer(tag, answer));

@@ -94,6 +94,10 @@ pub(crate) enum Command {
     /// Inspect and operate the cluster.
     #[command(subcommand)]
     Cluster(cluster::ClusterCommand),
+    /// Show nodes, shards, rates, latency and hot trips, updated live.
+    ///
+    /// Prints one sample with --once, with `-o json`, or if the output is not a terminal.
+    Top(crate::top::Args),
     /// Inject faults into a staging cluster.
     Fault(fault::Args),
     /// Generate load and report throughput and latency.
@@ -137,6 +141,8 @@ pub(crate) enum Command {
     ApiKey(api_key::ApiKeyCommand),
     /// Print a shell completion script.
     Completions(completions::Args),
+    /// Write a man page for every command.
+    Man(crate::commands::man::Args),
 }
 
 #[derive(Debug, Subcommand)]

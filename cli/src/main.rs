@@ -14,6 +14,8 @@ mod memory;
 mod output;
 #[cfg(test)]
 mod reference;
+mod telemetry;
+mod top;
 mod value;
 
 use std::ffi::{OsStr, OsString};

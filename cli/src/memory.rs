@@ -11,15 +11,15 @@ use std::time::Duration;
 use std::{array, io, mem, thread};
 
 use libmimalloc_sys::{mi_option_set, mi_option_t};
+use node::Config;
+use rustix::param::page_size;
+use tracing::{info, warn};
 
 /// `mi_option_purge_delay` in mimalloc.h: milliseconds before freed memory is returned to the OS.
 const PURGE_DELAY: mi_option_t = 15;
 
 /// Allocation size for the reserve: small enough to pack densely, large enough to be fast.
 const BLOCK_BYTES: usize = 64 << 10;
-
-/// The smallest page size, used as the stride for prefaulting.
-const PAGE_BYTES: usize = 4 << 10;
 
 /// Size of one margin step. mimalloc claims 32 MiB at a time for similar-sized blocks, so an
 /// allocation just below that lands in the region it will use next.
@@ -36,6 +36,21 @@ const MARGIN_NICENESS: i32 = 19;
 
 /// Smallest reserve that enables the margin. An idle node with a margin uses about this much.
 const MARGIN_FROM_MIB: u32 = 256;
+
+/// Fits the unset memory settings to the process's limit, and returns the reserve in MiB.
+pub(crate) fn fit(config: &mut Config, reserve_mib: Option<u32>) -> u32 {
+    let limit = node::memory::limit_bytes().unwrap_or(u64::MAX);
+    node::memory::fit_defaults(config, limit);
+    let reserve_mib = reserve_mib.unwrap_or(*config.memory.reserve_mib.get_ref());
+    let remember_mib = *config.memory.remember_mib.get_ref();
+    let (log_cache_mib, limit_mib) = (*config.storage.log_cache_mib.get_ref(), limit >> 20);
+    info!(limit_mib, reserve_mib, remember_mib, log_cache_mib, "memory settings");
+    // The reserve is reused for the other two.
+    if u64::from(reserve_mib.max(remember_mib + log_cache_mib)) > limit_mib {
+        warn!("the memory settings exceed the limit; lower them, or remove them to use what fits");
+    }
+    reserve_mib
+}
 
 /// Prefaults `mib` MiB and retains freed memory, unless `mib` is 0. Reserves of at least
 /// [`MARGIN_FROM_MIB`] also start the margin thread.
@@ -94,7 +109,7 @@ impl Margin {
 
 /// Touches every page of the block's capacity.
 fn touched(mut block: Vec<u8>) -> Vec<u8> {
-    for byte in block.spare_capacity_mut().iter_mut().step_by(PAGE_BYTES) {
+    for byte in block.spare_capacity_mut().iter_mut().step_by(page_size()) {
         byte.write(1);
     }
     black_box(block)
@@ -141,7 +156,7 @@ mod tests {
     // A single test, because allocator state is process-wide.
     #[test]
     fn reserve_stays_resident_and_margin_avoids_page_faults() {
-        let resident = || field("/proc/self/statm", 1) * PAGE_BYTES;
+        let resident = || field("/proc/self/statm", 1) * page_size();
         let before = resident();
         prefault(64);
         thread::sleep(Duration::from_millis(300));

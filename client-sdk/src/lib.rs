@@ -23,6 +23,7 @@
 //! - [`FeedTail`] and [`Consumer`] read the durable change feed of all trips.
 //! - [`Lane`] keeps thousands of commands in flight from one task.
 //! - [`layout`] parses layout files.
+//! - [`trace`] continues the caller's distributed trace on the nodes.
 //! - [`Faults`] injects faults into a staging cluster.
 //!
 //! See the `examples` directory for complete programs.
@@ -48,7 +49,7 @@ mod watch;
 
 pub use proto::pipeline::hold_end::{Ending, HoldEnd};
 pub use proto::pipeline::seat_hold::{SeatHold, pack_seats};
-pub use proto::{code, ids, pb};
+pub use proto::{code, ids, pb, trace};
 
 /// The retry loop without a transport, for simulators that supply their own nodes and randomness.
 #[doc(hidden)]

@@ -1,14 +1,67 @@
-//! The SDK's tracing span for holds. See [`proto::spans`].
+//! The SDK's spans: for distributed traces ([`proto::trace`]), and for following a hold through the
+//! log ([`proto::spans`]).
 
 use proto::code::meaning;
 use proto::ids::{HoldId, ShardId, TripId};
 use proto::pb::pipeline_command::Command;
 use proto::spans::{SDK_HOLD, TARGET};
+use proto::trace;
 use tracing::field::Empty;
-use tracing::{Level, Span, span_enabled, trace_span};
+use tracing::{Level, Span, info_span, span_enabled, trace_span};
 
 use crate::error::Error;
 use crate::pipeline::{CommandRef, Sendable};
+
+/// The client span of a pipelined command, including its retries.
+#[inline]
+pub(crate) fn command(shard: ShardId, command: &Command) -> Span {
+    trace::child(|| client_span(shard, span_name(command)))
+}
+
+/// The client span of a unary call, including its retries.
+pub(crate) fn call(shard: ShardId) -> Span {
+    trace::child(|| client_span(shard, "sdk.call"))
+}
+
+#[cold]
+fn client_span(shard: ShardId, name: &str) -> Span {
+    info_span!(
+        target: trace::TARGET, "sdk",
+        otel.name = name, otel.kind = "client", otel.status_code = Empty, rpc.system = "grpc",
+        seatgrid.shard = i64::from(shard.get()), seatgrid.outcome = Empty,
+    )
+}
+
+fn span_name(command: &Command) -> &'static str {
+    match command {
+        Command::Hold(_) => "sdk.hold",
+        Command::HoldBest(_) => "sdk.hold_best",
+        Command::HoldQuantity(_) => "sdk.hold_quantity",
+        Command::Extend(_) => "sdk.extend",
+        Command::BeginPayment(_) => "sdk.begin_payment",
+        Command::Confirm(_) => "sdk.confirm",
+        Command::Release(_) => "sdk.release",
+        Command::Cancel(_) => "sdk.cancel",
+        Command::Swap(_) => "sdk.swap",
+        Command::Block(_) => "sdk.block",
+        Command::Unblock(_) => "sdk.unblock",
+        Command::SetSale(_) => "sdk.set_sale",
+        Command::OpenTrip(_) => "sdk.open",
+        Command::Batch(_) => "sdk.batch",
+    }
+}
+
+/// Records the outcome on a client span. A refusal is not an error of the system.
+#[inline]
+pub(crate) fn record_result<T>(span: &Span, answer: &Result<T, Error>) {
+    if !span.is_disabled() {
+        let error = answer.as_ref().err();
+        span.record("seatgrid.outcome", error.map_or("OK", |e| meaning(e.code()).name));
+        if error.is_some_and(|error| !matches!(error, Error::Refused(_))) {
+            span.record("otel.status_code", "error");
+        }
+    }
+}
 
 /// Starts a span that lasts until the hold's reply arrives.
 pub(crate) fn start_hold(shard: impl FnOnce() -> ShardId, trip: &TripId, hold: HoldId) -> Span {

@@ -197,6 +197,9 @@ impl From<client_sdk::ids::InvalidId> for Error {
 
 impl From<sqlx::Error> for Error {
     fn from(error: sqlx::Error) -> Self {
+        if matches!(error, sqlx::Error::PoolTimedOut) {
+            metrics::counter!("db_pool_timeouts_total").increment(1);
+        }
         match error {
             sqlx::Error::Io(_) | sqlx::Error::Tls(_) | sqlx::Error::PoolTimedOut => {
                 Self::unavailable("the database", error)

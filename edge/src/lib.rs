@@ -26,6 +26,7 @@ mod operator;
 mod payments;
 mod server;
 mod sinks;
+mod spans;
 mod store;
 mod time;
 mod validate;

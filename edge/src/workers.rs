@@ -7,6 +7,7 @@ use governor::{Quota, RateLimiter};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
+use tracing::Instrument as _;
 
 use crate::app::App;
 use crate::catalog::follower;
@@ -14,6 +15,7 @@ use crate::checkout::{reconcile, saga};
 use crate::error::{Error, Result};
 use crate::notifications::{self, Channel};
 use crate::sinks::consumer;
+use crate::spans;
 use crate::store::jobs::{self, Job, JobKind, JobState, Progress};
 use crate::store::maintenance;
 use crate::time::Time;
@@ -98,7 +100,8 @@ async fn work(app: App, kind: JobKind, quota: Option<Quota>) {
             Ok(Some(job)) => {
                 let app = app.clone();
                 tokio::spawn(async move {
-                    if let Err(error) = attempt(&app, &job).await {
+                    let span = spans::job(&app.store, &job).await;
+                    if let Err(error) = attempt(&app, &job).instrument(span).await {
                         tracing::warn!(job = job.id, %error, "cannot record the job's result");
                     }
                     drop(slot);
@@ -118,8 +121,10 @@ async fn attempt(app: &App, job: &Job) -> Result<()> {
     let settings = &app.config.saga;
     let step_timeout = Duration::from_millis(settings.step_timeout_ms.get().into());
     let result = timeout(step_timeout, run(app, job)).await;
+    let result = result.unwrap_or_else(|_| Err(Error::timed_out()));
+    spans::record_failure(&result);
     let (store, now) = (&app.store, Time::now());
-    match result.unwrap_or_else(|_| Err(Error::timed_out())) {
+    match result {
         Ok(Progress::Done) => job.complete(store).await,
         Ok(Progress::Waiting) => {
             job.reschedule(store, JobState::Pending, now.plus_s(PROVIDER_POLL_S), None).await

@@ -12,6 +12,7 @@ mod faults;
 #[doc(hidden)]
 pub mod fuzzing;
 mod lifecycle;
+pub mod memory;
 mod net;
 mod node;
 mod options;

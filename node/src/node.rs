@@ -390,6 +390,7 @@ fn client_services(
         .add_service(inventory_server(state.clone()).accept_compressed(Gzip))
         .add_service(management_server(state.clone()).accept_compressed(Gzip))
         .add_service(feed_server(state.clone()).accept_compressed(Gzip))
+        .add_service(crate::telemetry::activity::server(state.clone()).accept_compressed(Gzip))
         .add_service(changes.accept_compressed(Gzip))
         .add_service(cluster.accept_compressed(Gzip))
         .add_service(faults.accept_compressed(Gzip))

@@ -18,11 +18,13 @@ pub struct StartOptions {
     pub max_cluster_version: Option<u32>,
     /// The `[retention]` section of the configuration file.
     pub retention: RetentionOptions,
+    /// The `[tracing]` section. The program that embeds the node installs the exporter.
+    pub tracing: crate::telemetry::TracingOptions,
 }
 
 impl StartOptions {
     /// The sections of the file that belong to this type.
-    pub(crate) const SECTIONS: [&str; 1] = ["retention"];
+    pub(crate) const SECTIONS: [&str; 2] = ["retention", "tracing"];
 
     /// Reads the options from a configuration file.
     ///

@@ -7,10 +7,11 @@ use std::{env, fs, path::PathBuf};
 use prost::Message as _;
 use protox::prost_reflect::DescriptorPool;
 
-const FILES: [&str; 8] = [
+const FILES: &[&str] = &[
     "seatgrid/v1/types.proto",
     "seatgrid/v1/inventory.proto",
     "seatgrid/v1/changes.proto",
+    "seatgrid/v1/monitoring.proto",
     "seatgrid/v1/management.proto",
     "seatgrid/v1/feed.proto",
     "seatgrid/v1/cluster.proto",

@@ -8,6 +8,7 @@
 //! - [`codec`]: server-side decoding with a memory limit.
 //! - [`pipeline`]: incremental encoding and decoding for the `Pipeline` RPC.
 //! - [`spans`]: names of the tracing spans along a hold's path.
+//! - [`trace`]: propagation of distributed traces.
 
 #![warn(missing_docs)]
 
@@ -22,6 +23,7 @@ pub mod pipeline;
 pub mod problem;
 pub mod ring;
 pub mod spans;
+pub mod trace;
 
 #[allow(deprecated)]
 pub use self::deprecated::{fields, hold_end, line, replies, seat_hold, shape};

@@ -89,7 +89,7 @@ fn hold(n: usize, seats: usize) -> pb::PipelineCommand {
         tag: n as u32,
         command: Some(Command::Hold(hold)),
         timeout_ms: 1_000,
-        resent: false,
+        ..Default::default()
     }
 }
 

@@ -314,6 +314,13 @@ impl Sequencer {
     pub(crate) fn in_flight(&self) -> usize {
         self.in_flight.len()
     }
+
+    /// Tells the waiters of the newest entry that it is being proposed.
+    pub(crate) fn announce_proposal(&self) {
+        let Some(entry) = self.in_flight.back() else { return };
+        let waiters = &entry.proposed.waiters;
+        waiters.iter().flatten().for_each(|waiter| waiter.sink.proposed(waiters.len()));
+    }
 }
 
 #[cfg(test)]

@@ -96,6 +96,9 @@ impl Shard {
     }
 
     fn admit_one(&mut self, context: &AdmitContext, request: CommandRequest, number: Option<u32>) {
+        if let Some(number) = number {
+            self.hot_trips.count(number);
+        }
         let decision = if request.wanted_until_ms <= context.monotonic_ms {
             Decision::Answer(Answer::Failed(Failure::Late).into())
         } else {

@@ -63,6 +63,7 @@ use crate::request::{CommandRequest, Failure};
 use crate::seat_map::limits::REMEMBER_MS;
 use crate::seat_map::{ClusterVersion, Journal};
 use crate::shard::reply_batch::ReplyBatch;
+use crate::telemetry::hot_trips::HotTrips;
 use crate::telemetry::metrics::ShardMetrics;
 use crate::telemetry::spans;
 use crate::trips::audit::Audit;
@@ -239,6 +240,7 @@ pub(crate) struct Shard {
     read_limiter: Arc<ReadLimiter>,
     read_queue: ReadQueue,
     metrics: Box<ShardMetrics>,
+    hot_trips: HotTrips,
     /// The last leader that was known.
     leader: Option<u64>,
     awaiting_leader: AwaitingLeader,
@@ -288,6 +290,7 @@ impl Actor for ShardActor {
             removals_written: 0,
             replies: ReplyBatch::default(),
             batch_timer_set: false,
+            hot_trips: HotTrips::default(),
             lease_backoff: LeaseBackoff::default(),
             expiry: Expiry::default(),
             expiring: false,
@@ -392,6 +395,9 @@ impl Shard {
         {
             if spans::is_followed() {
                 self.trace_proposal(&payload);
+            }
+            if proto::trace::is_enabled() {
+                self.sequencer.announce_proposal();
             }
             let actor = self.myself.clone();
             let failed = move |error| {

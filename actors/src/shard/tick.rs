@@ -23,6 +23,18 @@ impl Shard {
         self.catch_watchers_up();
         self.scan_trips(leadership.leads);
         self.enforce_retention();
+        self.report_hot_trips();
+    }
+
+    fn report_hot_trips(&mut self) {
+        let cells = self.directory.cells();
+        let id_of = |number: u32| {
+            let cell = cells.get(number as usize)?;
+            (!matches!(cell.slot, Slot::Vacant)).then(|| cell.id.clone())
+        };
+        if let Some(hot_trips) = self.hot_trips.rotate(self.clock.monotonic_ms(), id_of) {
+            self.metrics.hot_trips = hot_trips;
+        }
     }
 
     /// Counts leader changes, excluding the first leader.

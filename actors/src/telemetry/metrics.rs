@@ -1,5 +1,6 @@
 //! Shard metrics: plain integers that the actor owns and copies on request.
 
+use super::hot_trips::HotTrip;
 use crate::feed::FeedInfo;
 use crate::request::{Answer, Failure};
 use crate::seat_map::{CODES, ClusterVersion, CommandBody, Manage};
@@ -165,6 +166,20 @@ pub struct ShardMetrics {
     pub spilled_bytes: usize,
     /// The current state of the change feed.
     pub feed: FeedInfo,
+    /// The busiest trips of the last few seconds, busiest first.
+    pub hot_trips: Vec<HotTrip>,
+}
+
+/// Reply counts of all commands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Totals {
+    /// Commands that succeeded.
+    pub succeeded: u64,
+    /// Commands that the seat map refused.
+    pub refused: u64,
+    /// Commands without an outcome, excluding redirects to the leader.
+    pub failed: u64,
 }
 
 impl Default for ShardMetrics {
@@ -180,6 +195,7 @@ impl Default for ShardMetrics {
             shed_commands: 0,
             spilled_bytes: 0,
             feed: FeedInfo::default(),
+            hot_trips: Vec::new(),
             cluster_version: ClusterVersion::V1,
         }
     }
@@ -207,6 +223,20 @@ impl ShardMetrics {
             let counts = row.iter().enumerate().filter(|&(_, &count)| count > 0);
             counts.map(move |(number, &count)| (command, outcome_code(number), count))
         })
+    }
+
+    /// Reply counts by class of outcome.
+    #[must_use]
+    pub fn totals(&self) -> Totals {
+        let sum = |outcomes: std::ops::Range<usize>| -> u64 {
+            self.answers.iter().flat_map(|row| &row[outcomes.clone()]).sum()
+        };
+        let not_leader = outcome(&Answer::Failed(Failure::NotLeader { leader: None }));
+        Totals {
+            succeeded: sum(0..1),
+            refused: sum(1..1 + CODES.len()),
+            failed: sum(1 + CODES.len()..OUTCOMES) - sum(not_leader..not_leader + 1),
+        }
     }
 
     /// Merges another shard's metrics into these.

@@ -5,11 +5,13 @@ use std::path::{Path, PathBuf};
 
 use client_sdk::Client;
 use edge::{Config, Database, Operator, Server};
+use node::telemetry::TracingOptions;
 use serde_json::json;
 
 use super::node::raise_open_file_limit;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::telemetry::{self, Service};
 
 const DEFAULT_FILE: &str = "cluster.toml";
 const MAX_FILE_BYTES: u64 = 1 << 20;
@@ -62,7 +64,9 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let config = read_config(args.config.path())?;
     // A file that also configures nodes sets the log format for the edge.
     let nodes = args.config.path().and_then(|path| node::Config::read(path).ok());
-    node::telemetry::start_logging(&nodes.map(|nodes| nodes.telemetry).unwrap_or_default());
+    let logs = nodes.map(|nodes| nodes.telemetry).unwrap_or_default();
+    let tracing = args.config.path().map(read_tracing).transpose()?.unwrap_or_default();
+    let _flush = telemetry::start(Service::Edge, &logs, None, &tracing);
     let listener = bind(args.listen.unwrap_or(config.listen))
         .map_err(|failure| failure.hint("choose another address with --listen"))?;
     let client = connect(context, &config).await?;
@@ -71,6 +75,19 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     context.output.done(&message, &json!({ "url": server.url() }))?;
     server.run(node::shutdown_signal(false)).await;
     Ok(())
+}
+
+/// Reads the `[tracing]` section, which the edge shares with the nodes.
+fn read_tracing(path: &Path) -> Result<TracingOptions, Failure> {
+    #[derive(serde::Deserialize)]
+    struct File {
+        #[serde(default)]
+        tracing: TracingOptions,
+    }
+    let invalid = |reason: String| Failure::usage(format!("{}: {reason}", path.display()));
+    let text = node::text_file::read(path, MAX_FILE_BYTES).map_err(|e| invalid(e.to_string()))?;
+    let file: File = toml::from_str(&text).map_err(|e| invalid(e.message().to_owned()))?;
+    Ok(file.tracing)
 }
 
 pub(super) fn bind(address: SocketAddr) -> Result<tokio::net::TcpListener, Failure> {

@@ -17,6 +17,7 @@ pub(crate) mod holds;
 pub(crate) mod import;
 pub(crate) mod layout;
 pub(crate) mod lifecycle;
+pub(crate) mod man;
 pub(crate) mod manifest;
 pub(crate) mod node;
 pub(crate) mod outcome;
@@ -77,6 +78,8 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::BenchNullServer { .. } => unreachable!("handled before the runtime starts"),
         Command::Check(args) => crate::check::run(context, args).await,
         Command::Completions(args) => completions::run(context, args),
+        Command::Man(args) => man::run(context, args),
+        Command::Top(args) => crate::top::run(context, args).await,
         Command::Dev(args) => dev::run(context, args).await,
         Command::Node(args) => node::run(context, args).await,
         Command::Edge(args) => edge::run(context, args).await,

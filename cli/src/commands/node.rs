@@ -11,6 +11,7 @@ use crate::context::Context;
 use crate::cpu_idle::disable_idle_states;
 use crate::failure::{Exit, Failure};
 use crate::memory;
+use crate::telemetry::{self, Service};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -52,21 +53,20 @@ pub(super) fn raise_open_file_limit() {
 }
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
-    let config = read_config(&args.config)?;
+    let mut config = read_config(&args.config)?;
+    let mut options = StartOptions::read(&args.config).map_err(config_failure)?;
     raise_open_file_limit();
-    node::telemetry::start_logging(&config.telemetry);
-    memory::reserve(args.reserve_mib.unwrap_or(*config.memory.reserve_mib.get_ref())).map_err(
-        |error| {
-            let failure = Failure::with_exit(
-                Exit::Failed,
-                format!("memory.reserve_mib: cannot spawn a thread: {error}"),
-            );
-            failure.hint("raise the thread limit; see `ulimit -u`")
-        },
-    )?;
+    let _flush =
+        telemetry::start(Service::Node(args.id), &config.telemetry, None, &options.tracing);
+    memory::reserve(memory::fit(&mut config, args.reserve_mib)).map_err(|error| {
+        let failure = Failure::with_exit(
+            Exit::Failed,
+            format!("memory.reserve_mib: cannot spawn a thread: {error}"),
+        );
+        failure.hint("raise the thread limit; see `ulimit -u`")
+    })?;
     let awake = *config.processor.awake.get_ref();
     let _awake = awake.then(|| disable_idle_states("processor.awake")).transpose()?;
-    let mut options = StartOptions::read(&args.config).map_err(config_failure)?;
     options.max_cluster_version = args.max_cluster_version;
     let started = Node::start_with(&config, args.id, &args.data_dir, options).await;
     let mut running = started.map_err(|error| {

@@ -59,6 +59,8 @@ cluster shards
 cluster snapshot
 cluster transfer-leader 0
 completions bash
+man pages
+top --interval 100ms
 bench --systems null --loads 1x1 --rounds 1 --duration 50ms --trips 3 --trip-seats 40 --save r.json
 bench --save r.json --only-report --markdown r.md";
 

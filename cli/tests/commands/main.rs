@@ -25,3 +25,4 @@ mod replays;
 mod scratch;
 mod sdk_feed;
 mod shop;
+mod top;

@@ -10,12 +10,14 @@ use proto::pb::pipeline_reply::Reply;
 use proto::pipeline::replies::Answer;
 use tokio::time::Instant;
 use tonic::transport::Channel;
+use tracing::Instrument as _;
 
 use crate::error::Error;
 use crate::pipeline::{Lost, SubmitError};
 use crate::retry;
 use crate::retry::attempt::{Failure, throttled, too_large};
 use crate::retry::unanswered::TrackedCall;
+use crate::spans;
 use crate::topology::node::Node;
 
 /// State shared by all clones of a client.
@@ -30,7 +32,10 @@ impl Shared {
         let attempt =
             |node, resent| send(node, &tracked, resent, deadline.min(Instant::now() + timeout));
         let is_retry = tracked.is_retry();
-        let answer = self.further_attempts(is_retry, shard, deadline, attempt).await;
+        let span = spans::command(shard, command);
+        let attempts = self.further_attempts(is_retry, shard, deadline, attempt);
+        let answer = attempts.instrument(span.clone()).await;
+        spans::record_result(&span, &answer);
         if !answer.as_ref().is_err_and(Error::may_have_executed) {
             tracked.answered();
         }
@@ -97,7 +102,10 @@ impl Shared {
             let left = until.saturating_duration_since(Instant::now());
             bounded(call(node.clone(), left, resent), node, until)
         };
-        self.attempts(shard, deadline, attempt).await
+        let span = spans::call(shard);
+        let answer = self.attempts(shard, deadline, attempt).instrument(span.clone()).await;
+        spans::record_result(&span, &answer);
+        answer
     }
 }
 
@@ -136,6 +144,7 @@ pub(crate) fn timed<T>(message: T, timeout: Duration) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);
     request.set_timeout(timeout);
     proto::metadata::disable_forwarding(request.metadata_mut());
+    proto::trace::inject(request.metadata_mut());
     request
 }
 

@@ -44,6 +44,13 @@ impl Client {
         self.call_node(&node, cluster.get_status(pb::GetStatusRequest {})).await
     }
 
+    /// Returns the counters and the busiest trips of the node at `endpoint`.
+    pub async fn activity(&self, endpoint: &str) -> Result<pb::GetActivityResponse, Error> {
+        let node = self.node(endpoint)?;
+        let mut monitoring = pb::monitoring_client::MonitoringClient::new(node.channel.clone());
+        self.call_node(&node, monitoring.get_activity(pb::GetActivityRequest {})).await
+    }
+
     /// Transfers leadership of a shard to `to`, or to any other voter if `None`.
     pub async fn transfer_leader(&self, shard: ShardId, to: Option<NodeId>) -> Result<(), Error> {
         let to_node = to.map_or(0, NodeId::get);

@@ -82,6 +82,7 @@ impl Sendable<'_> {
             CommandRef::Any(command) => SCRATCH.with_borrow_mut(|bytes| {
                 bytes.clear();
                 command.encode(bytes);
+                proto::trace::inject_into_command(bytes);
                 work(Body::Encoded(bytes))
             }),
         }
@@ -195,6 +196,7 @@ mod tests {
             timeout_ms: 300,
             resent: tag == 1,
             command: Some(command),
+            ..Default::default()
         });
         assert_eq!(read.commands, expected);
     }

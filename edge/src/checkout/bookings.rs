@@ -51,9 +51,11 @@ pub(crate) struct Booking {
     pub(super) payment_id: Option<String>,
     pub(super) expires_at: Time,
     pub(super) created_at: Time,
+    /// The trace context of the reservation, if it was sampled.
+    pub(super) traceparent: Option<String>,
 }
 row!(Booking: id, user_id, show_id, fingerprint, fence, seats, zone, quantity, from_stop, to_stop,
-    former_stops, amount, currency, status, payment_id, expires_at, created_at);
+    former_stops, amount, currency, status, payment_id, expires_at, created_at, traceparent);
 stored_as!([Stop; 2], String, to_json, from_json);
 
 impl Booking {

@@ -2,6 +2,7 @@
 
 use axum::extract::State;
 use serde::Deserialize;
+use tracing::Instrument as _;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
@@ -15,6 +16,7 @@ use crate::http::{Accepted, Created, Data, Empty, Json, Path, Routes};
 use crate::payments::Provider;
 use crate::payments::records::{self as payments, Payment};
 use crate::payments::sandbox::SandboxOutcome;
+use crate::spans;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -52,7 +54,8 @@ async fn create_payment(
 ) -> Result<Created<Payment>> {
     let booking = bookings::get_if(&app.store, &body.booking_id, |owner| user.id == owner).await?;
     let booking = deadlines::refresh(&app, booking).await?;
-    saga::start_payment(&app, &booking).await.map(Created)
+    let span = spans::start_payment(booking.traceparent.as_deref());
+    saga::start_payment(&app, &booking).instrument(span).await.map(Created)
 }
 
 /// Start paying for a reservation (alias of /api/v1/payments)

@@ -154,6 +154,7 @@ async fn hold(
         payment_id: None,
         expires_at: Time(held.expires_at_ms.cast_signed()),
         created_at: Time::now(),
+        traceparent: client_sdk::trace::current(),
     };
     Ok((booking, held.replayed))
 }

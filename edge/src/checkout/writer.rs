@@ -8,6 +8,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::bookings::Booking;
 use crate::error::{Error, Result};
+use crate::spans;
 use crate::store::{Statement, Store};
 
 const MAX_QUEUED: usize = 16_384;
@@ -15,7 +16,7 @@ const MAX_BATCH: usize = 1024;
 /// Statements have a power of two of rows up to this, so that few need to be prepared.
 const MAX_STATEMENT_ROWS: usize = 128;
 const COLUMNS: &str = "id, user_id, show_id, fingerprint, fence, seats, zone, quantity, from_stop, \
-    to_stop, amount, currency, expires_at, created_at";
+    to_stop, amount, currency, expires_at, created_at, traceparent";
 
 type Queued = (Arc<Booking>, oneshot::Sender<Result<bool>>);
 
@@ -40,6 +41,7 @@ impl Slot<'_> {
     /// Completes when the row is durable. Returns false if its id existed.
     pub(super) async fn insert(self, booking: Arc<Booking>) -> Result<bool> {
         let (reply, inserted) = oneshot::channel();
+        let _span = spans::insert_booking();
         self.0.send((booking, reply));
         inserted.await.map_err(Error::internal)?
     }
@@ -91,6 +93,7 @@ fn bind(insert: Statement, row: &Booking) -> Statement {
         .bind(&row.currency)
         .bind(&row.expires_at)
         .bind(&row.created_at)
+        .bind(&row.traceparent)
 }
 
 /// SQLite looks numbered parameters up in linear time, so it gets anonymous ones.

@@ -13,6 +13,7 @@ use client_sdk::pb;
 use futures::StreamExt as _;
 use ipnet::IpNet;
 use tokio::time::timeout;
+use tracing::Instrument as _;
 
 use super::envelope::Cause;
 use super::headers::{REQUEST_ID, SecurityHeaders};
@@ -21,6 +22,7 @@ use super::telemetry::RequestMetrics;
 use super::{client_address, header};
 use crate::app::App;
 use crate::error::{Code, Error, Result};
+use crate::spans;
 
 const MAX_REQUEST_ID_BYTES: usize = 128;
 
@@ -42,8 +44,12 @@ pub(super) async fn handle(
     let (id, method) = (request_id(request.headers()), request.method().clone());
     let matched = request.extensions().get::<MatchedPath>().cloned();
     let route = matched.as_ref().map_or("unmatched", MatchedPath::as_str);
-    let mut response = gateway.run(peer.ip(), route, request, next).await.into_response();
+    let span = spans::request(&request, route, &id);
+    let response = gateway.run(peer.ip(), route, request, next).instrument(span.clone());
+    let mut response = response.await.into_response();
     let status = response.status().as_u16();
+    spans::record_status(&span, status);
+    let _entered = span.enter();
     match response.extensions().get() {
         Some(Cause(cause)) => {
             tracing::warn!(request_id = ?id, %method, route, status, cause, "request failed");

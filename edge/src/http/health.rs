@@ -12,7 +12,7 @@ use crate::checkout::bookings;
 use crate::error::{Code, Error, Result};
 use crate::store::jobs::{self, JobState};
 use crate::store::sql;
-use crate::{auth, ids, sinks};
+use crate::{auth, ids, sinks, waiting_room};
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(healthz)).routes(routes!(readyz)).routes(routes!(get_metrics))
@@ -55,6 +55,7 @@ async fn get_metrics(State(app): State<App>, headers: HeaderMap) -> Result<Strin
 async fn update_gauges(app: &App) -> Result<()> {
     gauge!("upstream_watches").set(app.watches.len() as f64);
     gauge!("active_reservations").set(bookings::count_active(&app.store).await? as f64);
+    gauge!("waiting_room_depth").set(waiting_room::depth(&app.store).await? as f64);
     gauge!("dlq_size").set(jobs::count_due(&app.store, JobState::Dead).await? as f64);
     let lag = jobs::count_due(&app.store, JobState::Pending).await? as f64;
     gauge!("outbox_lag").set(lag);

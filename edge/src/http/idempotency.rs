@@ -71,7 +71,8 @@ pub(super) async fn replay(
     };
     let Some(id) = id else { return Ok(next.run(request).await) };
     // A task of its own records the response even if the client disconnects.
-    tokio::spawn(run_once(app, id.to_string(), request, next)).await.map_err(Error::internal)?
+    let task = tracing::Instrument::in_current_span(run_once(app, id.to_string(), request, next));
+    tokio::spawn(task).await.map_err(Error::internal)?
 }
 
 async fn run_once(app: App, id: String, request: Request, next: Next) -> Result<Response> {

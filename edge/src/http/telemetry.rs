@@ -38,6 +38,8 @@ fn describe() {
     describe_counter!("booking_reservations_total", "Reservations granted");
     describe_counter!("booking_reservation_failures", "Reservations refused or failed");
     describe_counter!("circuit_breaker_rejections_total", "Calls rejected by an open breaker");
+    describe_counter!("db_pool_timeouts_total", "Statements that got no database connection");
+    describe_gauge!("waiting_room_depth", "Users in the waiting rooms of all shows");
     describe_gauge!("active_reservations", "Unpaid reservations that have not expired");
     describe_gauge!("outbox_lag", "Jobs that are due and not running");
     describe_gauge!("kafka_consumer_lag", "Alias of outbox_lag");
@@ -52,6 +54,7 @@ fn describe() {
     counter!("booking_reservations_total").increment(0);
     counter!("booking_reservation_failures", "code" => "SEAT_TAKEN").increment(0);
     counter!("circuit_breaker_rejections_total").increment(0);
+    counter!("db_pool_timeouts_total").increment(0);
     metrics::gauge!("reconciliation_unresolved").set(0);
 }
 

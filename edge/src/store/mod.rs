@@ -26,10 +26,11 @@ use crate::error::{Error, Result};
 pub(crate) type Transaction = sqlx::Transaction<'static, sqlx::Any>;
 
 /// Applied in order. A released migration is never edited.
-const MIGRATIONS: [(&str, &str); 3] = [
+const MIGRATIONS: [(&str, &str); 4] = [
     ("initial", include_str!("../../migrations/0001_initial.sql")),
     ("trip changes", include_str!("../../migrations/0002_trip_changes.sql")),
     ("dead letters", include_str!("../../migrations/0003_dead_letters.sql")),
+    ("booking traces", include_str!("../../migrations/0004_booking_traces.sql")),
 ];
 
 /// `synchronous = FULL` makes commits survive a power cut in WAL mode.

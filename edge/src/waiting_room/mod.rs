@@ -5,4 +5,5 @@ pub(crate) mod pass;
 mod queue;
 mod routes;
 
+pub(crate) use self::queue::depth;
 pub(crate) use self::routes::routes;

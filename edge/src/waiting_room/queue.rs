@@ -63,6 +63,13 @@ pub(super) async fn leave(store: &Store, show: &str, user: &str) -> Result<()> {
     delete.execute(&store.writer).await.map(drop)
 }
 
+/// The number of users in open queues. Users who left are counted until their turn has passed.
+pub(crate) async fn depth(store: &Store) -> Result<i64> {
+    let select = "SELECT CAST(COALESCE(SUM(last_ticket - admitted_through), 0) AS BIGINT)
+        FROM queues WHERE status = 'waiting'";
+    sql!(select).count(&store.reader).await
+}
+
 pub(super) async fn place(app: &App, show: &str, user: &str) -> Result<QueuePlace> {
     let select = "SELECT ticket, admitted_at, expires_at, admitted_through, status
         FROM queue_entries JOIN queues USING (show_id) WHERE show_id = $1 AND user_id = $2";

@@ -15,6 +15,7 @@ use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tower::{Layer, Service};
+use tracing::Instrument as _;
 
 /// How much earlier than tonic's own timer a call expires. tokio's timers have 1 ms resolution.
 const DEADLINE_MARGIN: Duration = Duration::from_millis(2);
@@ -59,7 +60,8 @@ where
         if let Some(deadline) = deadline {
             request.extensions_mut().insert(Deadline(deadline));
         }
-        let response = self.0.call(request);
+        let span = crate::telemetry::traces::call(&request);
+        let response = self.0.call(request).instrument(span);
         Box::pin(async move {
             let Some(deadline) = deadline else { return response.await.map(with_typed_error) };
             match timeout_at(deadline, response).await {

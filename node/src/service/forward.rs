@@ -197,6 +197,7 @@ impl Call {
         let mut request = Request::new(message);
         request.set_timeout(self.remaining());
         disable_forwarding(request.metadata_mut());
+        proto::trace::inject(request.metadata_mut());
         if self.resent {
             mark_resent(request.metadata_mut());
         }

@@ -12,7 +12,7 @@ use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 use crate::state::{NodeState, closed};
 
 /// Known service names, which share one status. The empty name stands for the whole node.
-const SERVICES: [&str; 7] = [
+const SERVICES: [&str; 8] = [
     "",
     "seatgrid.v1.Inventory",
     "seatgrid.v1.Management",
@@ -20,6 +20,7 @@ const SERVICES: [&str; 7] = [
     "seatgrid.v1.Changes",
     "seatgrid.v1.Cluster",
     "seatgrid.v1.Faults",
+    "seatgrid.v1.Monitoring",
 ];
 
 /// How often a watch polls readiness.

@@ -15,6 +15,7 @@ use super::reply_sinks::{Answered, UnarySink};
 use super::spans;
 use crate::faults::{self, Injection, LOST_REPLY_TIMEOUT};
 use crate::state::NodeState;
+use crate::telemetry::traces;
 use crate::wire::query::{self, Query, ReadFn};
 use crate::wire::{self, Routed};
 
@@ -37,7 +38,7 @@ impl NodeState {
             spans::routed(hold, &routed, shard.handle.shard());
         }
         let (sink, answer) = UnarySink::new();
-        let waiter = Waiter { sink, tag: 0 };
+        let waiter = Waiter { sink: traces::unary(sink, &routed, shard.handle.shard()), tag: 0 };
         let (trip, command) = (routed.trip, routed.command);
         // The gRPC deadline is enforced by dropping this future.
         let wanted_until_ms = NEVER;

@@ -27,6 +27,7 @@ use super::spans;
 use crate::faults::{Faults, Injection, Late, overloaded};
 use crate::shards::Shards;
 use crate::state::{NodeState, closed};
+use crate::telemetry::traces;
 use crate::telemetry::traffic::{OpenPipeline, Timed, Traffic};
 use crate::wire::{Incoming, Routed};
 
@@ -181,15 +182,18 @@ impl Reader {
 
     /// Adds a command to its shard's batch, or rejects it.
     fn take(&self, command: Incoming, admission: &mut Admission) {
-        let Incoming { tag, timeout_ms, resent, routed } = command;
+        let Incoming { tag, timeout_ms, resent, traceparent, routed } = command;
         let routed = match routed {
             Ok(routed) => routed,
             Err(problem) => return admission.refuse(tag, problem),
         };
-        let (shard, waiter) = match self.try_admit(tag, &routed, admission) {
+        let (shard, mut waiter) = match self.try_admit(tag, &routed, admission) {
             Ok(try_admit) => try_admit,
             Err(problem) => return admission.refuse(tag, problem),
         };
+        if let Some(traceparent) = traceparent {
+            waiter.sink = traces::pipelined(waiter.sink, &routed, shard, &traceparent);
+        }
         let wanted_until_ms =
             if timeout_ms > 0 { admission.now_ms.saturating_add(timeout_ms.into()) } else { NEVER };
         let asks = admission

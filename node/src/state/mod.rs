@@ -99,7 +99,7 @@ impl NodeState {
             draining: *self.draining.borrow(),
             replicas,
             log: Some(self.log()),
-            resident_bytes: resident_bytes(),
+            resident_bytes: crate::memory::resident_bytes(),
         }
     }
 
@@ -132,12 +132,4 @@ impl NodeState {
             flush_us_max: micros(stats.flush_time_max),
         }
     }
-}
-
-/// Resident memory of the process, or 0 if unavailable.
-pub(crate) fn resident_bytes() -> u64 {
-    let statm = std::fs::read_to_string("/proc/self/statm").unwrap_or_default();
-    let pages = statm.split(' ').nth(1).and_then(|pages| pages.parse::<u64>().ok());
-    // Assumes 4 KiB pages.
-    pages.unwrap_or(0) * 4_096
 }

@@ -10,6 +10,7 @@ use proto::pb;
 use raft::wal::WalStats;
 
 use super::histogram::HistogramText;
+use crate::memory;
 use crate::telemetry::traffic::Traffic;
 
 /// Microseconds per second.
@@ -49,6 +50,7 @@ impl Reading {
         let version = self.status.version.clone();
         gauge!("seatgrid_build_info", "version" => version).set(1.0);
         gauge!("seatgrid_resident_bytes").set(self.status.resident_bytes as f64);
+        gauge!("seatgrid_memory_limit_bytes").set(memory::limit_bytes().unwrap_or(0) as f64);
         gauge!("seatgrid_ready").set(f64::from(u8::from(self.ready)));
         gauge!("seatgrid_faults_ordered").set(self.faults as f64);
         counter!("seatgrid_forwarded_calls_total").absolute(traffic.forwarded_calls());
@@ -63,6 +65,7 @@ impl Reading {
                 gauge!(name, "shard" => shard.clone()).set(value as f64);
             };
             put("seatgrid_shard_leads", u64::from(replica.role == "leader"));
+            put("seatgrid_shard_has_leader", replica.has_live_leader().into());
             put("seatgrid_shard_cluster_version", replica.cluster_version.into());
             put("seatgrid_shard_term", replica.term);
             put("seatgrid_shard_last_log_index", replica.last_log_index);
@@ -174,6 +177,7 @@ impl Reading {
 pub(crate) fn describe() {
     describe_gauge!("seatgrid_build_info", "Seatgrid version.");
     describe_gauge!("seatgrid_resident_bytes", "Resident memory of the process.");
+    describe_gauge!("seatgrid_memory_limit_bytes", "Memory limit of the cgroup or the machine.");
     describe_gauge!("seatgrid_ready", "1 if the node is ready to serve.");
     describe_counter!("seatgrid_forwarded_calls_total", "Attempts to forward a unary call.");
     describe_gauge!("seatgrid_faults_ordered", "Active injected faults.");
@@ -185,6 +189,7 @@ pub(crate) fn describe() {
         "Commands and reads rejected because a queue was full."
     );
     describe_gauge!("seatgrid_shard_leads", "1 if this replica is the leader.");
+    describe_gauge!("seatgrid_shard_has_leader", "1 if the replica has a live leader.");
     describe_gauge!("seatgrid_shard_cluster_version", "Active cluster version of the shard.");
     describe_gauge!("seatgrid_shard_term", "Raft term of the shard.");
     describe_gauge!("seatgrid_shard_last_log_index", "Index of the last log entry.");

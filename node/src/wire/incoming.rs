@@ -15,6 +15,8 @@ pub(crate) struct Incoming {
     pub(crate) tag: u32,
     pub(crate) timeout_ms: u32,
     pub(crate) resent: bool,
+    /// Set only if the command is sampled and tracing is on.
+    pub(crate) traceparent: Option<Box<str>>,
     /// The problem is boxed because it is larger than a command and would make every move costlier.
     pub(crate) routed: Result<Routed, Box<Problem>>,
 }
@@ -26,7 +28,13 @@ impl Incoming {
             && let Some(routed) = seat_hold(&hold)
         {
             let SeatHold { tag, timeout_ms, resent, .. } = hold;
-            return Ok(take(Self { tag, timeout_ms, resent, routed: Ok(routed) }));
+            return Ok(take(Self {
+                tag,
+                timeout_ms,
+                resent,
+                traceparent: None,
+                routed: Ok(routed),
+            }));
         }
         Self::decode(command).map(take)
     }
@@ -38,12 +46,21 @@ impl Incoming {
             && let Ok(trip) = TripId::new(end.trip_id)
             && let Ok(command) = hold_end(&end)
         {
-            return Ok(Self { tag, timeout_ms, resent, routed: Ok(Routed { trip, command }) });
+            return Ok(Self {
+                tag,
+                timeout_ms,
+                resent,
+                traceparent: None,
+                routed: Ok(Routed { trip, command }),
+            });
         }
-        let PipelineCommand { tag, timeout_ms, resent, command } =
+        let PipelineCommand { tag, timeout_ms, resent, command, traceparent } =
             PipelineCommand::decode(command)?;
         let command = command.ok_or_else(|| Problem::invalid("command", "a command is required"));
-        Ok(Self { tag, timeout_ms, resent, routed: command.and_then(route).map_err(Box::new) })
+        let is_traced = !traceparent.is_empty() && proto::trace::is_enabled();
+        let traceparent = is_traced.then(|| traceparent.into());
+        let routed = command.and_then(route).map_err(Box::new);
+        Ok(Self { tag, timeout_ms, resent, traceparent, routed })
     }
 }
 

@@ -20,7 +20,7 @@ check_fields! {
     // `Elements` and `Envelope`. `Elements` skips unknown fields instead of falling back.
     PipelineRequest { commands };
     PipelineResponse { replies };
-    PipelineCommand { tag, command, timeout_ms, resent };
+    PipelineCommand { tag, command, timeout_ms, resent } prost_only { traceparent };
 
     // `SeatHold` and `HoldEnd`.
     HoldRequest { trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms }

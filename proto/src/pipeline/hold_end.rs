@@ -152,6 +152,7 @@ mod tests {
             timeout_ms: n / 2 * 5_000,
             resent: n % 2 == 1,
             command: Some(command),
+            ..Default::default()
         };
         (0..).zip(commands).map(whole).collect()
     }

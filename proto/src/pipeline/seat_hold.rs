@@ -135,7 +135,13 @@ mod tests {
             ..Default::default()
         };
         let command = Some(Command::Hold(hold));
-        PipelineCommand { tag: 300, timeout_ms: 5_000, resent: ttl_ms == 0, command }
+        PipelineCommand {
+            tag: 300,
+            timeout_ms: 5_000,
+            resent: ttl_ms == 0,
+            command,
+            ..Default::default()
+        }
     }
 
     fn commands() -> Vec<PipelineCommand> {
@@ -161,7 +167,13 @@ mod tests {
             ..Default::default()
         };
         let (tag, timeout_ms, resent) = (hold.tag, hold.timeout_ms, hold.resent);
-        PipelineCommand { tag, timeout_ms, resent, command: Some(Command::Hold(request)) }
+        PipelineCommand {
+            tag,
+            timeout_ms,
+            resent,
+            command: Some(Command::Hold(request)),
+            ..Default::default()
+        }
     }
 
     #[test]

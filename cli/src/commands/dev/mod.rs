@@ -103,6 +103,7 @@ async fn serve(
     let options = Options::default().deadline(READY_TIMEOUT);
     let client = Client::connect(&endpoints, options).await?;
     let trips = if args.no_samples { Vec::new() } else { samples::open(&client).await? };
+    let _flush = listener.is_some().then(|| shop::start_telemetry(&args.dir)).transpose()?;
     let shop = match listener {
         Some(listener) => Some(shop::start(&args.dir, &endpoints, listener, &trips).await?),
         None => None,

@@ -10,13 +10,13 @@ use edge::{Database, Password, Role, Scope, Server, User};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use proto::ids::TripId;
 use tokio::net::TcpListener;
-use tracing_subscriber::EnvFilter;
 
 use super::banner::ShopInfo;
 use super::samples;
 use crate::commands::edge::{bind, read_config};
 use crate::commands::user::generate_password;
 use crate::failure::Failure;
+use crate::telemetry::{self, Flush, Service};
 
 const DEFAULT_PORT: u16 = 8080;
 const ADMIN_EMAIL: &str = "admin@seatgrid.test";
@@ -37,7 +37,6 @@ pub(super) async fn start(
     listener: TcpListener,
     trips: &[TripId],
 ) -> Result<(Server, ShopInfo), Failure> {
-    start_logging(&dir.join("edge.log"))?;
     let file = dir.join("edge.toml");
     fs::write(&file, config_text(&fs::canonicalize(dir)?, endpoints))?;
     let client = Client::connect(endpoints, Options::default()).await?;
@@ -58,11 +57,10 @@ pub(super) async fn start(
     Ok((server, info))
 }
 
-fn start_logging(path: &Path) -> Result<(), Failure> {
-    let log = fs::File::options().create(true).append(true).open(path)?;
-    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
-    tracing_subscriber::fmt().with_env_filter(filter).with_ansi(false).with_writer(log).init();
-    Ok(())
+/// Logs to `edge.log`. Like the nodes, the shop exports traces if `OTEL_*` variables say so.
+pub(super) fn start_telemetry(dir: &Path) -> Result<Flush, Failure> {
+    let log = fs::File::options().create(true).append(true).open(dir.join("edge.log"))?;
+    Ok(telemetry::start(Service::Edge, &Default::default(), Some(log), &Default::default()))
 }
 
 fn config_text(dir: &Path, endpoints: &[String]) -> String {

@@ -1,0 +1,39 @@
+//! `seatgrid top` reports what the cluster is doing.
+
+use std::time::{Duration, Instant};
+
+use crate::scratch::Scratch;
+
+#[test]
+fn top_finds_the_hot_trip_and_prints_one_sample_without_a_terminal() {
+    let scratch = Scratch::new();
+    let _node = scratch.start_node(1, 1);
+    for trip in ["busy", "quiet"] {
+        scratch.json(&format!("trip open {trip} --layout samples/layouts/minibus.txt"), 0);
+    }
+    scratch.json("hold busy 1A", 0);
+
+    let deadline = Instant::now() + Duration::from_secs(120);
+    let sample = loop {
+        let sample = std::thread::scope(|scope| {
+            let top = scope.spawn(|| scratch.json("top --interval 500ms", 0));
+            while !top.is_finished() {
+                scratch.json("hold busy 1A", 4);
+            }
+            top.join().unwrap()
+        });
+        if sample["refused_per_s"].as_f64() > Some(0.0) && sample["hot_trips"][0].is_object() {
+            break sample;
+        }
+        assert!(Instant::now() < deadline, "{sample}");
+    };
+    assert_eq!(sample["hot_trips"].as_array().unwrap().len(), 1, "{sample}");
+    assert_eq!(sample["hot_trips"][0]["trip"], "busy");
+    assert_eq!((&sample["succeeded_per_s"], &sample["failed_per_s"]), (&0.0.into(), &0.0.into()));
+    let shard = &sample["shards"][0];
+    assert_eq!([&shard["leader"], &shard["trips"], &shard["live_holds"]], [1, 2, 1]);
+
+    let text = scratch.command("top --interval 10ms --timeout 30s").output().unwrap();
+    let text = String::from_utf8(text.stdout).unwrap();
+    assert!(text.starts_with("test: 0 ok/s") && text.contains("COMMIT P99"), "{text}");
+}

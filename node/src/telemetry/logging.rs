@@ -1,0 +1,100 @@
+//! Log output, with the ids of the current trace.
+
+use std::fmt;
+use std::fs::File;
+use std::io::IsTerminal as _;
+
+use proto::trace;
+use tracing::level_filters::LevelFilter;
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::filter::{FilterExt as _, filter_fn};
+use tracing_subscriber::fmt::format::{FmtSpan, Writer};
+use tracing_subscriber::fmt::writer::BoxMakeWriter;
+use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
+use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::registry::LookupSpan;
+use tracing_subscriber::util::SubscriberInitExt as _;
+use tracing_subscriber::{EnvFilter, Layer, Registry};
+
+use crate::config::{LogFormat, Telemetry};
+
+/// A layer that receives the spans of [`proto::trace`], and warnings and errors.
+pub type SpanExport = Box<dyn Layer<Registry> + Send + Sync>;
+
+/// Starts logging to stderr, unless a global subscriber is already installed.
+pub fn start_logging(settings: &Telemetry) {
+    start_logging_with(settings, None, None);
+}
+
+/// Like [`start_logging`], optionally to a file and with a layer that exports traces.
+pub fn start_logging_with(settings: &Telemetry, file: Option<File>, export: Option<SpanExport>) {
+    let filter =
+        EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(&settings.log_filter));
+    let lines = lines(settings.log_format, file);
+    // Tests with several nodes in one process initialize logging repeatedly.
+    let _ = match export {
+        None => Registry::default().with(lines).with(filter).try_init(),
+        Some(export) => {
+            // The log filter must not affect traces, and their spans must not appear in the log.
+            let logged = filter_fn(|site| site.target() != trace::TARGET);
+            let logged = logged.with_max_level_hint(LevelFilter::TRACE).and(filter);
+            let exported = filter_fn(|site| {
+                site.target() == trace::TARGET || site.is_event() && *site.level() <= Level::WARN
+            });
+            let export = export.with_filter(exported.with_max_level_hint(LevelFilter::INFO));
+            Registry::default().with(lines.with_filter(logged).and_then(export)).try_init()
+        }
+    };
+}
+
+fn lines(format: LogFormat, file: Option<File>) -> Box<dyn Layer<Registry> + Send + Sync> {
+    // Hold tracing uses spans as point events, so log their creation.
+    let lines = tracing_subscriber::fmt::layer::<Registry>()
+        .with_span_events(FmtSpan::NEW)
+        .with_ansi(file.is_none() && std::io::stderr().is_terminal())
+        .with_writer(file.map_or_else(|| BoxMakeWriter::new(std::io::stderr), BoxMakeWriter::new));
+    match format {
+        LogFormat::Text => {
+            lines.with_target(false).map_event_format(|inner| WithIds { inner, format }).boxed()
+        }
+        LogFormat::Json => {
+            let lines = lines.json().flatten_event(true);
+            lines.map_event_format(|inner| WithIds { inner, format }).boxed()
+        }
+    }
+}
+
+/// Appends `trace_id` and `span_id` to the lines that are logged within a sampled trace.
+struct WithIds<F> {
+    inner: F,
+    format: LogFormat,
+}
+
+impl<S, N, F> FormatEvent<S, N> for WithIds<F>
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    N: for<'a> FormatFields<'a> + 'static,
+    F: FormatEvent<S, N>,
+{
+    fn format_event(
+        &self,
+        context: &FmtContext<'_, S, N>,
+        mut writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> fmt::Result {
+        let traceparent = trace::current();
+        let ids = traceparent.as_ref().and_then(|value| value.get(3..35).zip(value.get(36..52)));
+        let Some((trace, span)) = ids else {
+            return self.inner.format_event(context, writer, event);
+        };
+        let mut line = String::new();
+        self.inner.format_event(context, Writer::new(&mut line), event)?;
+        let line = line.trim_end();
+        match (self.format, line.strip_suffix('}')) {
+            (LogFormat::Json, Some(fields)) => {
+                writeln!(writer, r#"{fields},"trace_id":"{trace}","span_id":"{span}"}}"#)
+            }
+            _ => writeln!(writer, "{line} trace_id={trace} span_id={span}"),
+        }
+    }
+}
