@@ -1,0 +1,118 @@
+{{- define "seatgrid.labels" -}}
+app.kubernetes.io/name: seatgrid
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{/* Takes the root context and a component. */}}
+{{- define "seatgrid.selector" -}}
+app.kubernetes.io/name: seatgrid
+app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+app.kubernetes.io/component: {{ last . }}
+{{- end }}
+
+{{/* The DNS name of a node. Takes the root context and the node id, which is the pod's ordinal. */}}
+{{- define "seatgrid.host" -}}
+{{- $release := (first .).Release -}}
+{{ $release.Name }}-node-{{ last . }}.{{ $release.Name }}-node.{{ $release.Namespace }}.svc.{{ (first .).Values.cluster.domain }}
+{{- end }}
+
+{{- define "seatgrid.endpoints" -}}
+{{- $urls := list -}}
+{{- range until (int .Values.node.replicas) -}}
+{{- $host := include "seatgrid.host" (list $ (add1 .)) -}}
+{{- $urls = append $urls (printf "%s://%s:7001" (ternary "https" "http" $.Values.tls.enabled) $host) -}}
+{{- end -}}
+{{ join "," $urls }}
+{{- end }}
+
+{{- define "seatgrid.edgeSecret" -}}
+{{ .Values.edge.secret | default (printf "%s-edge" .Release.Name) }}
+{{- end }}
+
+{{/* Pod settings of nodes and edges. Takes the root context and the component's values. */}}
+{{- define "seatgrid.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+terminationGracePeriodSeconds: 45
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+imagePullSecrets: {{ toJson (first .).Values.image.pullSecrets }}
+nodeSelector: {{ toJson (last .).nodeSelector }}
+tolerations: {{ toJson (last .).tolerations }}
+{{- end }}
+
+{{- define "seatgrid.container" -}}
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* The sections that nodes and edges share. */}}
+{{- define "seatgrid.sharedConfig" -}}
+[cluster]
+id = "{{ .Release.Name }}.{{ .Release.Namespace }}"
+shards = {{ int .Values.cluster.shards }}
+{{- range until (int .Values.node.replicas) }}
+{{- $host := include "seatgrid.host" (list $ (add1 .)) }}
+
+[[cluster.nodes]]
+id = {{ add1 . }}
+client = "{{ $host }}:7001"
+peer = "{{ $host }}:7101"
+admin = "0.0.0.0:7201"
+client_listen = "0.0.0.0:7001"
+peer_listen = "0.0.0.0:7101"
+{{- end }}
+
+[telemetry]
+log_format = "json"
+{{- with .Values.tracing.endpoint }}
+
+[tracing]
+endpoint = {{ quote . }}
+sample_ratio = {{ $.Values.tracing.sampleRatio }}
+{{- end }}
+{{- end }}
+
+{{- define "seatgrid.nodeConfig" -}}
+{{ include "seatgrid.sharedConfig" . }}
+
+[membership]
+replication_factor = {{ int .Values.cluster.replicationFactor }}
+{{- if .Values.tls.enabled }}
+
+[tls]
+ca_file = "/etc/seatgrid/tls/ca.crt"
+cert_file = "/etc/seatgrid/tls/node-{id}.crt"
+key_file = "/etc/seatgrid/tls/node-{id}.key"
+{{- if .Values.tls.auth }}
+
+[auth]
+enabled = true
+{{- end }}
+{{- end }}
+
+{{ .Values.node.extraConfig }}
+{{- end }}
+
+{{- define "seatgrid.edgeConfig" -}}
+{{ include "seatgrid.sharedConfig" . }}
+
+[edge]
+listen = "0.0.0.0:8080"
+http.trusted_proxies = {{ toJson .Values.edge.trustedProxies }}
+{{- with .Values.edge.publicUrl }}
+public_url = {{ quote . }}
+{{- end }}
+{{ .Values.edge.extraConfig }}
+{{- end }}

@@ -1,0 +1,153 @@
+{{- if .Values.edge.enabled }}
+{{- $name := printf "%s-edge" .Release.Name }}
+{{- $selector := include "seatgrid.selector" (list . "edge") }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  labels: {{- include "seatgrid.labels" . | nindent 4 }}
+data:
+  cluster.toml: |
+    {{- include "seatgrid.edgeConfig" . | trim | nindent 4 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels: {{- include "seatgrid.labels" . | nindent 4 }}
+spec:
+  selector: {{- $selector | nindent 4 }}
+  ports:
+    - {name: http, port: 80, targetPort: http}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{- include "seatgrid.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata:
+  name: {{ $name }}
+  labels: {{- include "seatgrid.labels" . | nindent 4 }}
+spec:
+  scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: {{ $name }}}
+  minReplicas: {{ int .Values.edge.autoscaling.minReplicas }}
+  maxReplicas: {{ int .Values.edge.autoscaling.maxReplicas }}
+  metrics:
+    - type: Resource
+      resource:
+        name: cpu
+        target:
+          type: Utilization
+          averageUtilization: {{ int .Values.edge.autoscaling.targetCpuPercent }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  labels: {{- include "seatgrid.labels" . | nindent 4 }}
+spec:
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- $selector | nindent 8 }}
+      annotations:
+        checksum/config: {{ include "seatgrid.edgeConfig" . | sha256sum }}
+    spec:
+      {{- include "seatgrid.pod" (list . .Values.edge) | nindent 6 }}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- $selector | nindent 14 }}
+      containers:
+        - name: edge
+          {{- include "seatgrid.container" . | nindent 10 }}
+          args: [edge]
+          env:
+            - {name: SEATGRID_CONFIG, value: /etc/seatgrid/config/cluster.toml}
+            - {name: SEATGRID_ENDPOINTS, value: {{ include "seatgrid.endpoints" . | quote }}}
+            - name: SEATGRID_EDGE__DATABASE_URL
+              valueFrom:
+                secretKeyRef: {name: {{ include "seatgrid.edgeSecret" . }}, key: database-url}
+            - name: SEATGRID_EDGE__HTTP__METRICS_TOKEN
+              valueFrom:
+                secretKeyRef: {name: {{ include "seatgrid.edgeSecret" . }}, key: metrics-token}
+            {{- if .Values.tls.enabled }}
+            - {name: SEATGRID_TLS_CA, value: /etc/seatgrid/tls/ca.crt}
+            - {name: SEATGRID_TLS_CERT, value: /etc/seatgrid/tls/edge.crt}
+            - {name: SEATGRID_TLS_KEY, value: /etc/seatgrid/tls/edge.key}
+            {{- end }}
+            {{- range .Values.edge.env }}
+            - {{ toJson . }}
+            {{- end }}
+          ports:
+            - {name: http, containerPort: 8080}
+          startupProbe:
+            httpGet: {path: /healthz, port: http}
+            periodSeconds: 2
+            failureThreshold: 150
+          livenessProbe:
+            httpGet: {path: /healthz, port: http}
+            timeoutSeconds: 5
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          # Keeps the listener open until the service has dropped this pod.
+          lifecycle:
+            preStop:
+              sleep: {seconds: 5}
+          resources: {{ toJson .Values.edge.resources }}
+          volumeMounts:
+            - {name: config, mountPath: /etc/seatgrid/config, readOnly: true}
+            {{- if .Values.tls.enabled }}
+            - {name: tls, mountPath: /etc/seatgrid/tls, readOnly: true}
+            {{- end }}
+      volumes:
+        - name: config
+          configMap: {name: {{ $name }}}
+        {{- if .Values.tls.enabled }}
+        - name: tls
+          secret:
+            secretName: {{ .Values.tls.edgeSecret | default (printf "%s-tls" $name) }}
+            defaultMode: 0440
+        {{- end }}
+{{- with .Values.edge.ingress }}
+{{- if .host }}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: {{ $name }}
+  labels: {{- include "seatgrid.labels" $ | nindent 4 }}
+  annotations: {{ toJson .annotations }}
+spec:
+  {{- with .className }}
+  ingressClassName: {{ quote . }}
+  {{- end }}
+  {{- if .tlsSecret }}
+  tls:
+    - {hosts: [{{ quote .host }}], secretName: {{ quote .tlsSecret }}}
+  {{- end }}
+  rules:
+    - host: {{ quote .host }}
+      http:
+        paths:
+          - path: /
+            pathType: Prefix
+            backend:
+              service:
+                name: {{ $name }}
+                port: {name: http}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,142 @@
+{{- $name := printf "%s-node" .Release.Name }}
+{{- $selector := include "seatgrid.selector" (list . "node") }}
+{{- $scheme := ternary "HTTPS" "HTTP" .Values.tls.enabled }}
+{{- if lt (int .Values.node.replicas) (int .Values.cluster.replicationFactor) }}
+{{- fail "node.replicas must be at least cluster.replicationFactor" }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  labels: {{- include "seatgrid.labels" . | nindent 4 }}
+data:
+  cluster.toml: |
+    {{- include "seatgrid.nodeConfig" . | trim | nindent 4 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels: {{- include "seatgrid.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  # Nodes must find each other to become ready.
+  publishNotReadyAddresses: true
+  selector: {{- $selector | nindent 4 }}
+  ports:
+    - {name: grpc, port: 7001}
+    - {name: peer, port: 7101}
+    - {name: admin, port: 7201}
+---
+# For plain gRPC clients: any ready node forwards a call to its leader.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "seatgrid.labels" . | nindent 4 }}
+spec:
+  selector: {{- $selector | nindent 4 }}
+  ports:
+    - {name: grpc, port: 7001}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{- include "seatgrid.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{- include "seatgrid.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ $name }}
+  replicas: {{ int .Values.node.replicas }}
+  # The ordinal is the node id.
+  ordinals: {start: 1}
+  # No node of a new cluster is ready before all are running. Updates still replace one at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- $selector | nindent 8 }}
+      annotations:
+        checksum/config: {{ include "seatgrid.nodeConfig" . | sha256sum }}
+    spec:
+      {{- include "seatgrid.pod" (list . .Values.node) | nindent 6 }}
+      {{- if .Values.node.antiAffinity }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{- $selector | nindent 18 }}
+      {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- $selector | nindent 14 }}
+      containers:
+        - name: node
+          {{- include "seatgrid.container" . | nindent 10 }}
+          args: [node, "--id=$(NODE_ID)", --data-dir=/var/lib/seatgrid/data]
+          env:
+            - name: NODE_ID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+            - {name: SEATGRID_CONFIG, value: /etc/seatgrid/config/cluster.toml}
+            {{- range .Values.node.env }}
+            - {{ toJson . }}
+            {{- end }}
+          ports:
+            - {name: grpc, containerPort: 7001}
+            - {name: peer, containerPort: 7101}
+            - {name: admin, containerPort: 7201}
+          # Allows ten minutes for replaying the log.
+          startupProbe:
+            httpGet: {path: /healthz, port: admin, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: {path: /healthz, port: admin, scheme: {{ $scheme }}}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz/node, port: admin, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources: {{ toJson .Values.node.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/seatgrid}
+            - {name: config, mountPath: /etc/seatgrid/config, readOnly: true}
+            {{- if .Values.tls.enabled }}
+            - {name: tls, mountPath: /etc/seatgrid/tls, readOnly: true}
+            {{- end }}
+      volumes:
+        - name: config
+          configMap: {name: {{ $name }}}
+        {{- if .Values.tls.enabled }}
+        - name: tls
+          secret:
+            secretName: {{ .Values.tls.nodeSecret | default (printf "%s-tls" $name) }}
+            defaultMode: 0440
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.node.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ quote .Values.node.storage.size }}}

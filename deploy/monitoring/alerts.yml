@@ -1,0 +1,1 @@
+../helm/seatgrid/files/alerts.yml

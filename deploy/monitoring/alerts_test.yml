@@ -1,0 +1,155 @@
+# Run with `promtool test rules alerts_test.yml`. Each case has series on both sides of a threshold,
+# and lists all alerts that fire.
+rule_files: [alerts.yml]
+evaluation_interval: 15s
+tests:
+  - name: a target is down after three failed scrapes
+    interval: 15s
+    input_series:
+      - {series: 'up{job="seatgrid-node", instance="down"}', values: 1 0 0 0}
+      - {series: 'up{job="seatgrid-edge", instance="restarted"}', values: 1 0 0 1}
+      - {series: 'up{job="other", instance="down"}', values: 0 0 0 0}
+    alert_rule_test:
+      - {alertname: SeatgridTargetDown, eval_time: 30s, exp_alerts: []}
+      - alertname: SeatgridTargetDown
+        eval_time: 45s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: seatgrid-node, instance: down}
+            exp_annotations:
+              summary: down does not respond to scrapes
+              runbook_url: docs/OPERATIONS.md#node-down
+
+  - name: shards
+    interval: 1m
+    input_series:
+      - {series: 'seatgrid_shard_has_leader{instance="a", shard="0"}', values: 0x10}
+      - {series: 'seatgrid_shard_has_leader{instance="b", shard="0"}', values: 1x10}
+      - {series: 'seatgrid_shard_has_leader{instance="a", shard="1"}', values: 0x10}
+      - {series: 'seatgrid_shard_has_leader{instance="b", shard="1"}', values: 1 0x9}
+      - {series: 'seatgrid_under_replicated_shards{job="bad"}', values: 2x10}
+      - {series: 'seatgrid_under_replicated_shards{job="restart"}', values: 0x7 2x2}
+      - {series: 'seatgrid_audit_alarm{shard="0"}', values: 0x10}
+      - {series: 'seatgrid_audit_alarm{shard="1"}', values: 0x9 1}
+      - {series: 'seatgrid_shard_fenced_trips{shard="0"}', values: 0x9 1}
+      - {series: 'seatgrid_shard_fenced_trips{shard="1"}', values: 0x10}
+      - {series: 'seatgrid_feed_group_lag{group="bad", shard="0"}', values: 6000x10}
+      - {series: 'seatgrid_feed_group_lag{group="bad", shard="1"}', values: 6000x10}
+      - {series: 'seatgrid_feed_group_lag{group="good", shard="0", instance="a"}', values: 6000x10}
+      - {series: 'seatgrid_feed_group_lag{group="good", shard="0", instance="b"}', values: 6000x10}
+    promql_expr_test:
+      - expr: &firing sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="SeatgridShardLeaderless", shard="1"}', value: 1}
+          - {labels: '{alertname="SeatgridShardsUnderReplicated", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridAuditAlarm", shard="1"}', value: 1}
+          - {labels: '{alertname="SeatgridTripFenced", shard="0"}', value: 1}
+          - {labels: '{alertname="SeatgridFeedLag", group="bad"}', value: 1}
+
+  - name: nodes
+    interval: 1m
+    input_series:
+      - {series: 'seatgrid_node_ready{job="bad"}', values: 0x10}
+      - {series: 'seatgrid_node_ready{job="restart"}', values: 1x7 0x2}
+      - {series: 'seatgrid_resident_bytes{job="bad"}', values: 81x10}
+      - {series: 'seatgrid_memory_limit_bytes{job="bad"}', values: 100x10}
+      - {series: 'seatgrid_resident_bytes{job="good"}', values: 79x10}
+      - {series: 'seatgrid_memory_limit_bytes{job="good"}', values: 100x10}
+      - {series: 'seatgrid_resident_bytes{job="unknown"}', values: 79x10}
+      - {series: 'seatgrid_memory_limit_bytes{job="unknown"}', values: 0x10}
+      - {series: 'seatgrid_shard_mailbox_commands{job="bad"}', values: 30000x10}
+      - {series: 'seatgrid_shard_waiting_commands{job="bad"}', values: 20001x10}
+      - {series: 'seatgrid_shard_mailbox_commands{job="good"}', values: 30000x10}
+      - {series: 'seatgrid_shard_waiting_commands{job="good"}', values: 20000x10}
+      - {series: 'seatgrid_wal_flush_seconds_bucket{job="bad", le="0.13"}', values: 0+98x10}
+      - {series: 'seatgrid_wal_flush_seconds_bucket{job="bad", le="+Inf"}', values: 0+100x10}
+      - {series: 'seatgrid_wal_flush_seconds_bucket{job="good", le="0.06"}', values: 0+100x10}
+      - {series: 'seatgrid_wal_flush_seconds_bucket{job="good", le="+Inf"}', values: 0+100x10}
+      - {series: 'seatgrid_answer_seconds_bucket{job="bad", le="0.52"}', values: 0+98x10}
+      - {series: 'seatgrid_answer_seconds_bucket{job="bad", le="+Inf"}', values: 0+100x10}
+      - {series: 'seatgrid_answer_seconds_bucket{job="good", le="0.26"}', values: 0+100x10}
+      - {series: 'seatgrid_answer_seconds_bucket{job="good", le="+Inf"}', values: 0+100x10}
+      - {series: 'seatgrid_commands_total{job="bad", outcome="OK"}', values: 0+98x10}
+      - {series: 'seatgrid_commands_total{job="bad", outcome="OVERLOADED"}', values: 0+2x10}
+      - {series: 'seatgrid_commands_total{job="good", outcome="SEAT_TAKEN"}', values: 0+200x10}
+      - {series: 'seatgrid_commands_total{job="good", outcome="OVERLOADED"}', values: 0+1x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="SeatgridNodeNotReady", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridMemoryHigh", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridCommandQueueDeep", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridSlowDisk", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridLatencyHigh", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridCommandErrors", job="bad"}', value: 1}
+
+  - name: certificates that expire in 15, 13 and 2 days
+    interval: 1m
+    input_series:
+      - {series: 'seatgrid_tls_certificate_expiry_timestamp_seconds{job="15"}', values: 1296000x1}
+      - {series: 'seatgrid_tls_certificate_expiry_timestamp_seconds{job="13"}', values: 1123200x1}
+      - {series: 'seatgrid_edge_tls_certificate_expiry_timestamp_seconds{job="2"}', values: 172800x1}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="SeatgridCertificateExpiring", job="13"}', value: 1}
+          - {labels: '{alertname="SeatgridCertificateExpiring", job="2"}', value: 1}
+          - {labels: '{alertname="SeatgridCertificateExpiryImminent", job="2"}', value: 1}
+
+  - name: edge requests
+    interval: 1m
+    input_series:
+      - series: http_requests_total{job="seatgrid-edge", route="/api/v1/shows", status="200"}
+        values: 0+98x10
+      - series: http_requests_total{job="seatgrid-edge", route="/api/v1/shows", status="503"}
+        values: 0+2x10
+      - series: http_requests_total{job="seatgrid-edge-good", route="/v1/orders", status="409"}
+        values: 0+50x10
+      - series: http_requests_total{job="seatgrid-edge-good", route="/readyz", status="503"}
+        values: 0+50x10
+      - series: http_request_duration_seconds_bucket{job="seatgrid-edge", route="/v1/inventory/lock", le="15"}
+        values: 0+98x10
+      - series: http_request_duration_seconds_bucket{job="seatgrid-edge", route="/v1/inventory/lock", le="+Inf"}
+        values: 0+100x10
+      - series: http_request_duration_seconds_bucket{job="seatgrid-edge-slow", route="/v1/inventory/lock", le="5"}
+        values: 0+100x10
+      - series: http_request_duration_seconds_bucket{job="seatgrid-edge-slow", route="/v1/inventory/lock", le="+Inf"}
+        values: 0+100x10
+      - series: http_request_duration_seconds_bucket{job="seatgrid-edge-good", route="/v1/inventory/lock", le="0.5"}
+        values: 0+100x10
+      - series: http_request_duration_seconds_bucket{job="seatgrid-edge-good", route="/v1/inventory/lock", le="+Inf"}
+        values: 0+100x10
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="SeatgridHttpErrors", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridHttpLatencyHigh", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridHttpLatencyHigh", job="seatgrid-edge-slow"}', value: 1}
+          - {labels: '{alertname="SeatgridBookingLatencyCritical", job="seatgrid-edge"}', value: 1}
+
+  - name: edge dependencies and backlogs
+    interval: 15s
+    input_series:
+      - {series: 'circuit_breaker_rejections_total{job="seatgrid-edge"}', values: 0+1x40}
+      - {series: 'circuit_breaker_rejections_total{job="seatgrid-edge-good"}', values: 0x30 1+1x9}
+      - {series: 'db_pool_timeouts_total{job="seatgrid-edge"}', values: 0x39 1}
+      - {series: 'db_pool_timeouts_total{job="seatgrid-edge-good"}', values: 7x40}
+      - {series: 'waiting_room_depth{job="seatgrid-edge"}', values: 50001x40}
+      - {series: 'waiting_room_depth{job="seatgrid-edge-good", instance="a"}', values: 50000x40}
+      - {series: 'waiting_room_depth{job="seatgrid-edge-good", instance="b"}', values: 50000x40}
+      - {series: 'outbox_lag{job="seatgrid-edge"}', values: 10001x40}
+      - {series: 'outbox_lag{job="seatgrid-edge-good"}', values: 10000x40}
+      - {series: 'dlq_size{job="seatgrid-edge"}', values: 1x40}
+      - {series: 'dlq_size{job="other"}', values: 1x40}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="SeatgridCircuitBreakerOpen", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridDatabasePoolExhausted", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridWaitingRoomDeep", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridOutboxLag", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridDeadJobs", job="seatgrid-edge"}', value: 1}

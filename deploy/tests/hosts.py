@@ -1,0 +1,69 @@
+"""Runs the command of a container with the real binary, on a host of its own.
+
+A host is a network namespace with a DNS name. The container's directories are moved below a
+temporary one. No image is involved.
+"""
+
+import re
+import ssl
+from collections.abc import Iterable, Mapping
+from contextlib import ExitStack
+from pathlib import Path
+
+from harness import SEATGRID, background, http, run, until
+
+
+class Hosts:
+    def __init__(self, stack: ExitStack, directory: Path, names: list[str]) -> None:
+        self.stack, self.directory = stack, directory
+        self.numbers = {name: number for number, name in enumerate(names, 1)}
+        lines = [f"10.99.0.{number} {name}\n" for name, number in self.numbers.items()]
+        (directory / "hosts").write_text("".join(lines))
+        self._mount("--bind", directory / "hosts", "/etc/hosts")
+        self._mount("-t", "tmpfs", "none", "/run")
+        run("ip", "link", "add", "bridge0", "up", "type", "bridge")
+        stack.callback(run, "ip", "link", "delete", "bridge0")
+        run("ip", "address", "add", "10.99.0.254/24", "dev", "bridge0")
+        for number in self.numbers.values():
+            host, link = f"host{number}", f"veth{number}"
+            run("ip", "netns", "add", host)
+            run("ip", "link", "add", link, "type", "veth", "peer", "eth0", "netns", host)
+            stack.callback(run, "ip", "link", "delete", link)
+            run("ip", "link", "set", link, "master", "bridge0", "up")
+            run("ip", "-n", host, "address", "add", f"10.99.0.{number}/24", "dev", "eth0")
+            for device in ["lo", "eth0"]:
+                run("ip", "-n", host, "link", "set", device, "up")
+
+    def _mount(self, *words: object) -> None:
+        run("mount", *words)
+        self.stack.callback(run, "umount", "--lazy", words[-1])
+
+    def start(
+        self, name: str, args: Iterable[str], env: Mapping[str, str], files: Mapping[str, str]
+    ) -> list[str]:
+        """Starts a server, and returns the command line for further commands on its host."""
+        root = self.directory / name
+        root.mkdir()
+
+        def moved(text: str) -> str:
+            return re.sub(r"/(etc|var/lib)/seatgrid", lambda found: f"{root}{found[0]}", text)
+
+        for path, text in files.items():
+            Path(moved(path)).parent.mkdir(parents=True, exist_ok=True)
+            Path(moved(path)).write_text(moved(text))
+        env = {**env, "SEATGRID_RESERVE_MIB": "0", "SEATGRID_WORKERS": "1"}
+        if "SEATGRID_EDGE__DATABASE_URL" in env:
+            env["SEATGRID_EDGE__DATABASE_URL"] = f"sqlite://{root}/edge.db"
+        command = ["ip", "netns", "exec", f"host{self.numbers[name]}", "env"]
+        command += [*(f"{key}={moved(value)}" for key, value in env.items()), SEATGRID]
+        self.stack.enter_context(background(root / "log", *command, *map(moved, args)))
+        return [*command, "--timeout=30s", "-ojson"]
+
+    def await_ready(self, name: str, url: str, tls: ssl.SSLContext | None = None) -> None:
+        """Requests a probe's URL, in which 127.0.0.1 stands for the host."""
+        until(lambda: http(url.replace("127.0.0.1", name), tls=tls))
+
+
+def put_on_sale(seatgrid: list[str], layout: Path) -> None:
+    run(*seatgrid, "trip", "open", "coach-101", "--layout", layout)
+    run(*seatgrid, "trip", "publish", "coach-101", "--currency=EUR", "--price=10")

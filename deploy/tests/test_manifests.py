@@ -1,0 +1,147 @@
+"""The systemd units, the Compose file and the Helm chart. No container is run."""
+
+import json
+import shutil
+import ssl
+import subprocess
+import tomllib
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from harness import DEPLOY, ROOT, SEATGRID, Buyer, http, run
+from hosts import Hosts, put_on_sale
+
+CHART = DEPLOY / "helm/seatgrid"
+LAYOUT = ROOT / "samples/layouts/coach-50.json"
+NODES = [f"sg-node-{n}.sg-node.shop.svc.cluster.local" for n in (1, 2, 3)]
+EVERYTHING = (
+    "monitoring.podMonitors=true,monitoring.rules=true,monitoring.dashboard=true,"
+    "edge.ingress.host=shop.test,edge.ingress.tlsSecret=shop,tracing.endpoint=http://127.0.0.1:1,"
+    'edge.extraConfig=payments.provider = "sandbox",cluster.shards=2'
+)
+
+
+@pytest.mark.parametrize("unit", ["seatgrid-node@.service", "seatgrid-edge.service"])
+def test_units_are_valid_and_sandboxed(unit: str, tmp_path: Path) -> None:
+    text = (DEPLOY / "systemd" / unit).read_text()
+    (tmp_path / unit).write_text(text.replace("/usr/local/bin/seatgrid", SEATGRID))
+    instance = tmp_path / unit.replace("@", "@1")
+    run(SEATGRID, "man", tmp_path / "man1")
+    # Unknown keys are only warnings.
+    verify = 'systemd-analyze verify --recursive-errors=no "$0" 2>&1'
+    assert run("sh", "-c", verify, instance, env={"MANPATH": str(tmp_path)}) == ""
+    run("systemd-analyze", "security", "--offline=true", "--threshold=20", instance)
+    run("systemd-sysusers", "--dry-run", f"--root={tmp_path}", DEPLOY / "systemd/sysusers.conf")
+
+
+def test_the_compose_services_sell_a_ticket(tmp_path: Path) -> None:
+    compose = ["docker-compose", "-f", DEPLOY / "compose/compose.yaml", "config", "--format=json"]
+    project = json.loads(run(*compose, env={"POSTGRES_PASSWORD": "a", "GRAFANA_PASSWORD": "b"}))
+    services = project["services"]
+    volumes = [volume for service in services.values() for volume in service.get("volumes", [])]
+    assert all(Path(volume["source"]).is_file() for volume in volumes if volume["type"] == "bind")
+    for file in [DEPLOY / "compose/prometheus.yml", DEPLOY / "monitoring/alerts.yml"]:
+        shutil.copy(file, tmp_path)
+    run("promtool", "check", "config", tmp_path / "prometheus.yml")
+
+    with ExitStack() as stack:
+        hosts = Hosts(stack, tmp_path, ["node-1", "node-2", "node-3", "edge", "jaeger"])
+        config = Path(project["configs"]["cluster"]["file"]).read_text()
+        for names in [["node-1", "node-2", "node-3"], ["edge"]]:
+            for name in names:
+                service = services[name]
+                files = {service["configs"][0]["target"]: config}
+                seatgrid = hosts.start(name, service["command"], service["environment"], files)
+            for name in names:
+                hosts.await_ready(name, services[name]["healthcheck"]["test"][-1])
+        # No collector listens, which must not affect sales.
+        put_on_sale(seatgrid, LAYOUT)
+        Buyer("http://edge:8080").buy("1A")
+
+
+def render(settings: str) -> dict[tuple[str, str], Any]:
+    run("helm", "lint", "--strict", CHART, "--set", settings)
+    text = run("helm", "template", "sg", CHART, "--namespace=shop", "--set", settings)
+    return {(it["kind"], it["metadata"]["name"]): it for it in yaml.safe_load_all(text) if it}
+
+
+def test_the_chart_renders_with_and_without_its_options() -> None:
+    objects = render(EVERYTHING)
+    assert len(objects["PrometheusRule", "sg"]["spec"]["groups"]) == 2
+    assert json.loads(objects["ConfigMap", "sg-dashboard"]["data"]["seatgrid.json"])["panels"]
+    objects = render("tls.enabled=false,edge.enabled=false,node.replicas=5")
+    config = tomllib.loads(objects["ConfigMap", "sg-node"]["data"]["cluster.toml"])
+    assert (len(config["cluster"]["nodes"]), "tls" in config) == (5, False)
+    assert ("Deployment", "sg-edge") not in objects
+    too_few = ["helm", "template", str(CHART), "--set", "node.replicas=2"]
+    assert b"at least" in subprocess.run(too_few, capture_output=True).stderr
+
+
+class Release:
+    """Does for a rendered pod what the kubelet would."""
+
+    def __init__(self, hosts: Hosts, certs: Path) -> None:
+        self.hosts, self.objects = hosts, render(EVERYTHING)
+        self.tls = ssl.create_default_context(cafile=certs / "ca.crt")
+
+        def secret(name: str) -> dict[str, str]:
+            return {f.name: f.read_text() for f in [certs / "ca.crt", *certs.glob(f"{name}*")]}
+
+        self.secrets = {
+            "sg-node-tls": secret("node-"),
+            "sg-edge-tls": secret("edge."),
+            "sg-edge": {"database-url": "postgres://", "metrics-token": "token"},
+        }
+
+    def start(self, host: str, kind: str, name: str, ordinal: int = 0) -> list[str]:
+        pod = self.objects[kind, name]["spec"]["template"]["spec"]
+        [container] = pod["containers"]
+        env = {}
+        for variable in container["env"]:
+            source = variable.get("valueFrom", {}).get("secretKeyRef")
+            value = self.secrets[source["name"]][source["key"]] if source else variable.get("value")
+            env[variable["name"]] = value or str(ordinal)
+        mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
+        files: dict[str, str] = {}
+        for volume in pod["volumes"]:
+            if "secret" in volume:
+                data = self.secrets[volume["secret"]["secretName"]]
+            else:
+                data = self.objects["ConfigMap", volume["configMap"]["name"]]["data"]
+            files |= {f"{mounts[volume['name']]}/{key}": text for key, text in data.items()}
+        args = [word.replace("$(NODE_ID)", env.get("NODE_ID", "")) for word in container["args"]]
+        return self.hosts.start(host, args, env, files)
+
+    def probe(self, host: str, kind: str, name: str) -> None:
+        [container] = self.objects[kind, name]["spec"]["template"]["spec"]["containers"]
+        ports = {port["name"]: port["containerPort"] for port in container["ports"]}
+        for probe in ["startupProbe", "livenessProbe", "readinessProbe"]:
+            get = container[probe]["httpGet"]
+            url = f"{get.get('scheme', 'http').lower()}://{host}:{ports[get['port']]}{get['path']}"
+            self.hosts.await_ready(host, url, self.tls)
+
+
+def test_the_pods_of_the_chart_sell_a_ticket(tmp_path: Path) -> None:
+    certs, service = tmp_path / "certs", "sg.shop.svc.cluster.local"
+    names = [f"--node={n}={host},{service}" for n, host in enumerate(NODES, 1)]
+    run(SEATGRID, "certs", "init", "--dir", certs, *names)
+    with ExitStack() as stack:
+        release = Release(Hosts(stack, tmp_path, [*NODES, "edge"]), certs)
+        first = release.objects["StatefulSet", "sg-node"]["spec"]["ordinals"]["start"]
+        for ordinal, host in enumerate(NODES, first):
+            release.start(host, "StatefulSet", "sg-node", ordinal)
+        for host in NODES:
+            release.probe(host, "StatefulSet", "sg-node")
+        seatgrid = release.start("edge", "Deployment", "sg-edge")
+        release.probe("edge", "Deployment", "sg-edge")
+        put_on_sale(seatgrid, LAYOUT)
+        Buyer("http://edge:8080").buy("1A")
+
+        release.tls.load_cert_chain(certs / "monitor.crt", certs / "monitor.key")
+        assert "seatgrid_ready 1" in http(f"https://{NODES[0]}:7201/metrics", tls=release.tls)
+        token = {"Authorization": "Bearer token"}
+        assert "outbox_lag" in http("http://edge:8080/metrics", headers=token)
