@@ -45,6 +45,8 @@ pub(crate) struct Global {
     /// Timeout for each request, including retries.
     #[arg(long, global = true, value_parser = value::positive_duration, default_value = "5s")]
     pub(crate) timeout: Duration,
+    #[command(flatten)]
+    pub(crate) connection: crate::connection::ConnectionArgs,
 }
 
 #[derive(Debug, Subcommand)]
@@ -98,6 +100,8 @@ pub(crate) enum Command {
     ///
     /// Prints one sample with --once, with `-o json`, or if the output is not a terminal.
     Top(crate::top::Args),
+    /// Create and renew TLS certificates.
+    Certs(crate::commands::certs::Args),
     /// Inject faults into a staging cluster.
     Fault(fault::Args),
     /// Generate load and report throughput and latency.

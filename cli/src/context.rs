@@ -7,6 +7,7 @@ use client_sdk::{Client, Options};
 use serde::Serialize;
 
 use crate::args::Global;
+use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
 use crate::health::Health;
 use crate::output::{Output, Show};
@@ -22,17 +23,18 @@ pub(crate) struct Context {
     pub(crate) endpoints_given: bool,
     pub(crate) output: Output,
     pub(crate) timeout: Duration,
+    pub(crate) connection: ConnectionArgs,
     /// The first client that connected, kept for [`Self::diagnose`].
     pub(crate) connected: Arc<OnceLock<Client>>,
 }
 
 impl From<Global> for Context {
-    fn from(Global { mut endpoints, output, timeout }: Global) -> Self {
+    fn from(Global { mut endpoints, output, timeout, connection }: Global) -> Self {
         let endpoints_given = !endpoints.is_empty();
         if !endpoints_given {
             endpoints.extend((7001..=7003).map(|port| format!("http://127.0.0.1:{port}")));
         }
-        Self { endpoints, endpoints_given, output, timeout, connected: Arc::default() }
+        Self { endpoints, endpoints_given, output, timeout, connection, connected: Arc::default() }
     }
 }
 
@@ -44,13 +46,15 @@ impl Context {
 
     /// Connects with `options`, overriding the deadline with `--timeout`.
     pub(crate) async fn client_with(&self, options: Options) -> Result<Client, Failure> {
-        let client = Client::connect(&self.endpoints, options.deadline(self.timeout)).await;
+        let (options, credentials) =
+            (options.deadline(self.timeout), self.connection.credentials()?);
+        let client = Client::connect_with(&self.endpoints, options, &credentials).await;
         if let Ok(client) = &client {
             self.connected.get_or_init(|| client.clone());
         }
         client.map_err(|error| {
-            let tried = format!("tried {}", self.endpoints.join(", "));
-            Failure::from(error).hint(format!("{tried}; is a cluster running? see --endpoints"))
+            let hint = self.connection.hint(&error, &self.endpoints);
+            Failure::from(error).hint(hint)
         })
     }
 

@@ -3,6 +3,7 @@
 mod args;
 mod check;
 mod commands;
+mod connection;
 mod context;
 mod cpu_idle;
 mod escape;

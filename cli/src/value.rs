@@ -63,10 +63,10 @@ pub(crate) fn state_text(state: pb::HoldState) -> String {
 /// Validates a node address such as `http://127.0.0.1:7001`. The scheme is optional.
 pub(crate) fn endpoint(text: &str) -> Result<String, String> {
     const TRY: &str = "try http://127.0.0.1:7001";
-    let address = text.strip_prefix("http://").unwrap_or(text);
+    let address = text.strip_prefix("http://").or(text.strip_prefix("https://")).unwrap_or(text);
     let address = address.strip_suffix('/').unwrap_or(address);
     if address.contains('/') {
-        return Err(format!("only http://HOST:PORT is supported; {TRY}"));
+        return Err(format!("only http://HOST:PORT or https://HOST:PORT is supported; {TRY}"));
     }
     let Some((host, port)) = address.rsplit_once(':') else {
         return Err(format!("missing port; {TRY}"));

@@ -17,6 +17,7 @@
 //! request's id so that the cluster can deduplicate them. [`Error`] tells whether a failed call may
 //! have executed.
 //!
+//! - [`Credentials`] sets up TLS and authentication.
 //! - [`HoldGuard`] releases a hold on drop.
 //! - [`Watch`] streams a trip's changes, and [`SeatMapView`] applies them.
 //! - [`Outcome`] tells whether a result was replayed, and whether it still applies.
@@ -33,6 +34,7 @@
 
 mod client;
 mod clock;
+mod credentials;
 mod deprecated;
 mod error;
 mod feed;
@@ -68,6 +70,7 @@ pub use self::client::guard::HoldGuard;
 pub use self::client::lane::{Advice, Answer, Completion, Lane, Lost, Sendable, Taken};
 pub use self::client::operation::Operation;
 pub use self::client::reads::TripView;
+pub use self::credentials::Credentials;
 #[allow(deprecated)]
 pub use self::deprecated::SNAPSHOT_PATIENCE;
 pub use self::error::{Error, Invalid, Refusal};

@@ -1,6 +1,6 @@
 //! The state shared by handlers and background workers.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use client_sdk::Client;
 use tokio_util::sync::CancellationToken;
@@ -32,6 +32,8 @@ pub(crate) struct Services {
     pub(crate) provider: Option<Provider>,
     pub(crate) notifier: Notifier,
     pub(crate) sinks: Vec<Arc<Sink>>,
+    /// The listener's certificate, if it uses TLS. Only a server sets it.
+    pub(crate) certificate: OnceLock<Arc<tls::CertStore>>,
     /// Ends change streams and job workers.
     pub(crate) shutdown: CancellationToken,
 }
@@ -49,6 +51,7 @@ impl Services {
             provider: Provider::new(&config, &store)?,
             notifier: Notifier::new(&config)?,
             sinks: Sink::all(&config, &store)?,
+            certificate: OnceLock::new(),
             shutdown: CancellationToken::new(),
             config,
             store,

@@ -39,7 +39,7 @@ pub use self::auth::users::{Role, User};
 pub use self::catalog::pricing::Price;
 pub use self::catalog::shows::Offer;
 pub use self::checkout::reconcile::Reconciliation;
-pub use self::config::Config;
+pub use self::config::{ClusterAccess, Config};
 pub use self::error::Error;
 pub use self::operator::{Database, Operator};
 pub use self::server::Server;

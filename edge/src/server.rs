@@ -5,18 +5,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::ConnectInfo;
-use axum::serve::Listener;
 use client_sdk::Client;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
+use tls::{Acceptor, CertStore, Clients, Listener, Protocol};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::Semaphore;
 use tower::ServiceExt as _;
 
 use crate::app::{App, Services};
-use crate::config::{Config, ProviderName};
+use crate::config::{Config, ProviderName, Tls};
 use crate::error::{Error, Result};
 use crate::operator::Operator;
 use crate::{http, workers};
@@ -32,7 +32,7 @@ const LISTEN_BACKLOG: u32 = 4096;
 pub struct Server {
     app: App,
     router: axum::Router,
-    listener: TcpListener,
+    listener: Listener,
 }
 
 impl Server {
@@ -63,14 +63,22 @@ impl Server {
         if config.email.is_none() {
             tracing::warn!("[edge.email] is not set; confirmations and resets are not sent");
         }
+        let open = |it: &Tls| CertStore::open(None, Some((&it.cert_file, &it.key_file)));
+        let store = config.tls.as_ref().map(open).transpose();
+        let store = store.map_err(|error| Error::invalid("edge.tls", error.to_string()))?;
         let app = Services::new(config, client).await?;
+        let acceptor = store.map(|store| {
+            let store = Arc::clone(app.certificate.get_or_init(|| store));
+            Acceptor::new(store, Protocol::Http1, Clients::Anonymous)
+        });
+        let listener = Listener::new(listener, acceptor);
         Ok(Self { router: http::router(&app)?, app, listener })
     }
 
     /// The URL of the listening socket.
     #[must_use]
     pub fn url(&self) -> String {
-        format!("http://{}", self.app.config.listen)
+        self.app.config.listen_url()
     }
 
     /// Administrative access to this server's database and cluster.
@@ -103,7 +111,7 @@ impl Server {
         http.timer(TokioTimer::new()).header_read_timeout(settings.timeout());
         http.max_buf_size(MAX_HEADER_BYTES);
         while let Ok(slot) = slots.clone().acquire_owned().await {
-            let (stream, peer) = Listener::accept(&mut self.listener).await;
+            let (stream, peer) = self.listener.accept().await;
             let router = self.router.clone();
             let service = service_fn(move |mut request: hyper::Request<_>| {
                 request.extensions_mut().insert(ConnectInfo(peer));

@@ -15,7 +15,7 @@ use proto::limits::{CONNECTION_WINDOW_BYTES, FRAME_BYTES, STREAM_WINDOW_BYTES};
 use proto::{pb, ring};
 use ractor::{Actor as _, ActorCell};
 use raft::disk::RealDisk;
-use raft::network::grpc::{GrpcTransport, PeerService};
+use raft::network::grpc::PeerService;
 use raft::wal::DEFAULT_SPARE_SEGMENTS;
 use raft::{OpenError, RaftConfig, RaftNode};
 use thiserror::Error;
@@ -35,10 +35,12 @@ use crate::faults::{Faults, Token};
 use crate::lifecycle::drain;
 use crate::lifecycle::identity::{self, Identity};
 use crate::lifecycle::supervisor::Supervisor;
+use crate::net::connection::Connection;
 use crate::net::dial_overrides::DialOverrides;
 use crate::net::listener::{Address, serve, serve_admin};
 use crate::replication::threads::ReplicationThreads;
 use crate::replication::{membership, snapshots};
+use crate::security::{self, NodeTls};
 use crate::service::{
     CallLimitsLayer, ChangesService, ClusterService, FaultsService, HealthService, feed_server,
     inventory_server, management_server,
@@ -87,6 +89,9 @@ pub enum StartError {
     /// The fault injection token is unreadable or invalid.
     #[error("invalid faults.token_file: {0}")]
     FaultsToken(String),
+    /// A certificate or key is unreadable or unsuitable.
+    #[error("invalid [tls] files: {0}")]
+    Tls(String),
     /// A service could not be built.
     #[error("cannot build a gRPC service: {0}")]
     Service(String),
@@ -105,6 +110,7 @@ impl StartError {
             Self::FaultsToken(_) => {
                 Some("create one with `head -c 32 /dev/urandom | base64 > FILE`")
             }
+            Self::Tls(_) => Some("`seatgrid certs` creates and renews them"),
             Self::Identity(_) | Self::Threads(_) | Self::Actor(_) | Self::Service(_) => None,
         }
     }
@@ -168,15 +174,17 @@ impl Node {
         }
         .claim(data_dir)
         .map_err(StartError::Identity)?;
+        security::data_dir::make_private(data_dir);
         // Fail on a bad token or address before the slow WAL recovery.
         let faults = Arc::new(faults(config)?);
         let [peer, client, admin] = [&member.peer, &member.client, &member.admin]
             .map(|address| Address::reserve(*address.get_ref()));
-        let (peer, client, admin) = (peer?, client?, admin?);
+        let tls = NodeTls::open(options.tls.as_ref(), id)?;
+        let [peer, client, admin] = tls.protect([peer?, client?, admin?]);
         let (raft, recovery) = RaftNode::open(
             raft_config(config, id, data_dir),
             Arc::new(RealDisk::new()),
-            Arc::new(DialOverrides::new(GrpcTransport::default(), config.dial_overrides())),
+            Arc::new(DialOverrides::new(tls.transport(), config.dial_overrides())),
         )?;
         let version = options.max_cluster_version.unwrap_or(u32::MAX);
         let raft = raft.with_supported_version(version.clamp(1, ClusterVersion::LATEST.get()));
@@ -192,7 +200,14 @@ impl Node {
             .max_frame_size(FRAME_BYTES)
             .add_service(PeerService::server(raft.peers()));
         let threads = ReplicationThreads::start(raft.wal().clone()).map_err(StartError::Threads)?;
-        serve(&mut servers, threads.handle(), peers, peer, closed_signal.clone())?;
+        serve(
+            &mut servers,
+            threads.handle(),
+            peers,
+            peer,
+            Connection::from_peer,
+            closed_signal.clone(),
+        )?;
 
         let (supervisor, _) = Supervisor::spawn(None, Supervisor, failed.clone()).await?;
         let supervisor = supervisor.get_cell();
@@ -233,6 +248,7 @@ impl Node {
             traffic: Arc::default(),
             clock,
             faults,
+            tls,
             started: Instant::now(),
             draining: drains,
             closing: closed_signal,
@@ -260,7 +276,14 @@ impl Node {
     /// Starts the client and admin listeners.
     fn listen(&mut self, client: Address, admin: Address) -> Result<(), StartError> {
         let (clients, closing) = (client_services(&self.state)?, self.closing.subscribe());
-        serve(&mut self.servers, &Handle::current(), clients, client, closing.clone())?;
+        serve(
+            &mut self.servers,
+            &Handle::current(),
+            clients,
+            client,
+            Connection::new,
+            closing.clone(),
+        )?;
         serve_admin(&mut self.servers, self.state.clone(), admin, closing)
     }
 

@@ -20,11 +20,13 @@ pub struct StartOptions {
     pub retention: RetentionOptions,
     /// The `[tracing]` section. The program that embeds the node installs the exporter.
     pub tracing: crate::telemetry::TracingOptions,
+    /// The `[tls]` section. Without it, all ports are plaintext.
+    pub tls: Option<crate::TlsOptions>,
 }
 
 impl StartOptions {
     /// The sections of the file that belong to this type.
-    pub(crate) const SECTIONS: [&str; 2] = ["retention", "tracing"];
+    pub(crate) const SECTIONS: [&str; 3] = ["retention", "tracing", "tls"];
 
     /// Reads the options from a configuration file.
     ///
@@ -36,8 +38,10 @@ impl StartOptions {
 
     /// Like [`StartOptions::read`], for the text of the file.
     pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
-        toml::from_str(text)
-            .map_err(|e| ConfigError::at(path, text, e.span(), e.message().to_owned()))
+        let mut options: Self = toml::from_str(text)
+            .map_err(|e| ConfigError::at(path, text, e.span(), e.message().to_owned()))?;
+        options.tls.iter_mut().for_each(|tls| tls.resolve(path));
+        Ok(options)
     }
 }
 

@@ -36,6 +36,9 @@ fn documented() -> BTreeMap<String, String> {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/OBSERVABILITY.md");
     let text = std::fs::read_to_string(path).unwrap();
     let rows = text.lines().filter(|line| line.starts_with("| `seatgrid_"));
+    // The tests of secure clusters cover the metrics that only those export.
+    let secure = ["| `seatgrid_tls_", "| `seatgrid_auth_", "| `seatgrid_tenant_"];
+    let rows = rows.filter(|row| !secure.iter().any(|prefix| row.starts_with(prefix)));
     rows.map(|row| {
         let cells: Vec<&str> = row.split('|').map(|cell| cell.trim().trim_matches('`')).collect();
         (cells[1].to_owned(), cells[2].to_owned())

@@ -20,6 +20,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {
+    /// Write the configuration and certificates of a new, secure cluster.
+    Init(super::cluster_init::Args),
     /// Show the status of each node.
     Status,
     /// Show each shard's leader and replication progress.
@@ -37,8 +39,12 @@ pub(crate) enum ClusterCommand {
 }
 
 pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<(), Failure> {
+    if let ClusterCommand::Init(args) = &command {
+        return super::cluster_init::run(context, args);
+    }
     let client = context.client().await?;
     match command {
+        ClusterCommand::Init(_) => unreachable!("handled without a client"),
         ClusterCommand::Status => {
             let status = Status::new(&Health::read(&client, context.timeout).await?);
             let down = status.nodes.iter().filter(|node| node.error.is_some()).count();

@@ -108,9 +108,17 @@ pub(super) fn read_config(path: Option<&Path>) -> Result<Config, Failure> {
     })
 }
 
+/// Options on the command line take precedence over the edge's configuration.
 async fn connect(context: &Context, config: &Config) -> Result<Client, Failure> {
-    if context.endpoints_given || config.endpoints.is_empty() {
-        return context.client().await;
+    let mut context = context.clone();
+    if !context.endpoints_given && !config.endpoints.is_empty() {
+        context.endpoints.clone_from(&config.endpoints);
     }
-    Context { endpoints: config.endpoints.clone(), ..context.clone() }.client().await
+    let (given, file) = (&mut context.connection, config.cluster.clone());
+    given.tls_ca = given.tls_ca.take().or(file.ca_file);
+    if given.tls_cert.is_none() && given.auth_token_file.is_none() {
+        (given.tls_cert, given.tls_key) = (file.cert_file, file.key_file);
+        given.auth_token_file = file.token_file;
+    }
+    context.client().await
 }

@@ -5,8 +5,10 @@ pub(crate) mod bench;
 pub(crate) mod block;
 pub(crate) mod booking;
 pub(crate) mod capacity;
+pub(crate) mod certs;
 pub(crate) mod channel;
 pub(crate) mod cluster;
+pub(crate) mod cluster_init;
 pub(crate) mod completions;
 pub(crate) mod dev;
 pub(crate) mod edge;
@@ -72,6 +74,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Sale(args) => sale::run(context, args).await,
         Command::Seat(args) => seat::run(context, args).await,
         Command::Cluster(args) => cluster::run(context, args).await,
+        Command::Certs(args) => certs::run(context, args),
         Command::Fault(args) => fault::run(context, args).await,
         Command::Bench(args) => bench::run(context, *args).await,
         Command::Capacity(args) => capacity::run(context, args).await,

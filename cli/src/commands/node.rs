@@ -56,6 +56,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let mut config = read_config(&args.config)?;
     let mut options = StartOptions::read(&args.config).map_err(config_failure)?;
     raise_open_file_limit();
+    crate::connection::create_private_files();
     let _flush =
         telemetry::start(Service::Node(args.id), &config.telemetry, None, &options.tracing);
     memory::reserve(memory::fit(&mut config, args.reserve_mib)).map_err(|error| {

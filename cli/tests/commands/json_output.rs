@@ -61,6 +61,12 @@ cluster transfer-leader 0
 completions bash
 man pages
 top --interval 100ms
+cluster init 127.0.0.1 --dir new
+certs init
+certs node 4 --host localhost
+certs client shop --role booking
+certs rotate
+certs list
 bench --systems null --loads 1x1 --rounds 1 --duration 50ms --trips 3 --trip-seats 40 --save r.json
 bench --save r.json --only-report --markdown r.md";
 

@@ -24,5 +24,6 @@ mod operator;
 mod replays;
 mod scratch;
 mod sdk_feed;
+mod secure;
 mod shop;
 mod top;

@@ -9,9 +9,9 @@ use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pipeline::replies::Answer;
 use tokio::time::Instant;
-use tonic::transport::Channel;
 use tracing::Instrument as _;
 
+use crate::credentials::Channel;
 use crate::error::Error;
 use crate::pipeline::{Lost, SubmitError};
 use crate::retry;

@@ -7,13 +7,13 @@ use std::time::Duration;
 use proto::ids::{NodeId, ShardId};
 use proto::pb;
 use proto::pb::cluster_client::ClusterClient;
-use tonic::transport::Channel;
 
 use crate::client::Client;
 use crate::client::call::timed;
+use crate::credentials::Channel;
 use crate::error::Error;
 use crate::retry::attempt::{Attempts, Failure, Verdict};
-use crate::topology::node::{Node, with_scheme};
+use crate::topology::node::{Node, address};
 use crate::topology::refresh;
 
 /// The timeout of [`Client::snapshot_now`].
@@ -96,11 +96,10 @@ impl Client {
 
     /// Returns the known node at `endpoint`, or creates a new connection.
     pub(crate) fn node(&self, endpoint: &str) -> Result<Arc<Node>, Error> {
-        let wanted = with_scheme(endpoint);
         let known = self.shared.topology.nodes();
-        match known.into_iter().find(|node| node.endpoint == wanted) {
+        match known.into_iter().find(|node| address(&node.endpoint) == address(endpoint)) {
             Some(node) => Ok(node),
-            None => Ok(Arc::new(Node::new(&wanted, &self.shared.options)?)),
+            None => Ok(Arc::new(Node::new(endpoint, &self.shared.topology.setting)?)),
         }
     }
 

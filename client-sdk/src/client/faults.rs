@@ -7,10 +7,10 @@ use proto::ids::{HoldId, TripId};
 use proto::pb;
 use proto::pb::faults_client::FaultsClient;
 use tonic::metadata::{Ascii, MetadataValue};
-use tonic::transport::Channel;
 
 use crate::client::Client;
 use crate::client::call::timed;
+use crate::credentials::{Channel, bearer};
 use crate::error::Error;
 use crate::topology::node::Node;
 
@@ -30,12 +30,7 @@ impl Faults {
     /// # Errors
     /// Returns [`Error::Invalid`] if the token is not a valid header value.
     pub fn new(client: &Client, token: &str) -> Result<Self, Error> {
-        let bearer = format!("Bearer {}", token.trim()).parse();
-        let mut bearer: MetadataValue<Ascii> = bearer.map_err(|_| {
-            Error::invalid("token", "token contains characters that cannot be sent in a header")
-        })?;
-        bearer.set_sensitive(true);
-        Ok(Self { client: client.clone(), bearer })
+        Ok(Self { client: client.clone(), bearer: bearer(token)? })
     }
 
     /// Starts a fault on the node at `endpoint`.

@@ -6,10 +6,10 @@ use proto::ids::{Fence, ShardId, TripId};
 use proto::limits::MAX_RESPONSE_BYTES;
 use proto::pb::management_client::ManagementClient;
 use proto::pb::{self, Code, Problem};
-use tonic::transport::Channel;
 
 use crate::client::Client;
 use crate::client::operation::Operation;
+use crate::credentials::Channel;
 use crate::error::Error;
 use crate::reply::Transferred;
 use crate::reply::outcome::Outcome;

@@ -18,6 +18,7 @@ use proto::ids::{ShardId, TripId};
 
 use crate::client::call::Shared;
 use crate::client::lane::Lane;
+use crate::credentials::{Credentials, Dialer};
 use crate::error::Error;
 use crate::options::Options;
 use crate::topology::refresh;
@@ -37,10 +38,23 @@ impl Client {
         endpoints: impl IntoIterator<Item = E>,
         options: Options,
     ) -> Result<Self, Error> {
+        Self::connect_with(endpoints, options, &Credentials::default()).await
+    }
+
+    /// Like [`Client::connect`], for a cluster with TLS.
+    ///
+    /// # Errors
+    /// Also fails if a file is invalid or the cluster rejects the credentials.
+    pub async fn connect_with<E: AsRef<str>>(
+        endpoints: impl IntoIterator<Item = E>,
+        options: Options,
+        credentials: &Credentials,
+    ) -> Result<Self, Error> {
         let options = options.bounded();
+        let dialer = Dialer::new(options.clone(), credentials)?;
         let endpoints: Vec<String> =
             endpoints.into_iter().map(|endpoint| endpoint.as_ref().to_owned()).collect();
-        let shared = Shared::new(&endpoints, options.clone(), options, rand::random)?;
+        let shared = Shared::new(&endpoints, dialer, options, rand::random)?;
         let deadline = Instant::now() + shared.options.deadline;
         while let Err(error) = refresh::read(&shared).await {
             let pause = shared.options.backoff_cap;

@@ -9,10 +9,10 @@ use proto::limits::{MAX_PAGE_SIZE, MAX_RESPONSE_BYTES};
 use proto::pb;
 use proto::pb::inventory_client::InventoryClient;
 use tokio::time::Instant;
-use tonic::transport::Channel;
 
 use crate::client::Client;
 use crate::client::call::timed;
+use crate::credentials::Channel;
 use crate::error::Error;
 use crate::topology::node::Node;
 

@@ -9,12 +9,12 @@ mod tail;
 
 use proto::limits::MAX_RESPONSE_BYTES;
 use proto::pb::feed_client::FeedClient;
-use tonic::transport::Channel;
 
 pub use self::consumer::{Consumer, GroupOptions};
 pub use self::lease::Delivery;
 pub use self::read::{FeedBatch, FeedStart};
 pub use self::tail::FeedTail;
+use crate::credentials::Channel;
 
 fn service(channel: Channel) -> FeedClient<Channel> {
     FeedClient::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES)

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::pipeline::Replies;
 use tonic::codegen::http::uri::PathAndQuery;
-use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
 
 use super::stream::Pipe;
 use super::wire::PipelineCodec;
+use crate::credentials::Channel;
 use crate::retry::backoff::Backoff;
 use crate::topology::health::Health;
 

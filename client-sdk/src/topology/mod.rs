@@ -18,11 +18,11 @@ use tokio::sync::Notify;
 
 use crate::error::Error;
 use crate::topology::member::Member;
-use crate::topology::node::with_scheme;
+use crate::topology::node::{address, with_scheme};
 
 /// The cached topology, and a connection to every node in it.
 pub(crate) struct Topology<N: Member> {
-    setting: N::Setting,
+    pub(crate) setting: N::Setting,
     state: RwLock<State<N>>,
     /// The shard count, or 0 until it is known. It never changes afterwards.
     shard_count: AtomicU32,
@@ -232,11 +232,11 @@ impl<N: Member> State<N> {
     /// Returns the index of the node at `endpoint`, adding it if it is new.
     fn node(&mut self, endpoint: &str, setting: &N::Setting) -> Result<usize, Error> {
         let endpoint = with_scheme(endpoint);
-        if let Some(&at) = self.by_endpoint.get(&endpoint) {
+        if let Some(&at) = self.by_endpoint.get(address(&endpoint)) {
             return Ok(at);
         }
         self.nodes.push(Arc::new(N::open(&endpoint, setting)?));
-        self.by_endpoint.insert(endpoint, self.nodes.len() - 1);
+        self.by_endpoint.insert(address(&endpoint).to_owned(), self.nodes.len() - 1);
         Ok(self.nodes.len() - 1)
     }
 }
@@ -244,7 +244,7 @@ impl<N: Member> State<N> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::options::Options;
+    use crate::credentials::Dialer;
     use crate::topology::node::Node;
     use proto::pb::{NodeInfo, ShardInfo};
 
@@ -278,7 +278,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_newest_view_of_each_shard_wins() {
-        let topology = Topology::new(&[endpoint(1)], Options::default()).unwrap();
+        let topology = Topology::new(&[endpoint(1)], Dialer::default()).unwrap();
         topology.merge(&view(&[(2, 5), (3, 7)])).unwrap();
         assert_eq!((leader(&topology, 0), leader(&topology, 1)), (endpoint(2), endpoint(3)));
         topology.merge(&view(&[(1, 4), (1, 8)])).unwrap();
@@ -289,7 +289,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_hint_updates_the_leader_and_wakes_waiters() {
-        let topology = Topology::new(&[endpoint(1)], Options::default()).unwrap();
+        let topology = Topology::new(&[endpoint(1)], Dialer::default()).unwrap();
         topology.merge(&view(&[(2, 5)])).unwrap();
         let route = topology.route(ShardId::new(0), 0);
         let hint = LeaderHint { shard: 0, node_id: 3, endpoint: endpoint(3) };
@@ -302,7 +302,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_leader_change_invalidates_the_cache() {
-        let topology = Topology::new(&[endpoint(1)], Options::default()).unwrap();
+        let topology = Topology::new(&[endpoint(1)], Dialer::default()).unwrap();
         let mut known = KnownLeaders::default();
         let mut leader = |topology: &Topology, shard| {
             known.of(topology, ShardId::new(shard)).map(|node| node.endpoint.clone())
@@ -322,7 +322,7 @@ mod tests {
 
     #[tokio::test]
     async fn another_cluster_is_refused() {
-        let topology = Topology::new(&[endpoint(1)], Options::default()).unwrap();
+        let topology = Topology::new(&[endpoint(1)], Dialer::default()).unwrap();
         topology.merge(&view(&[(2, 5)])).unwrap();
         let other = GetTopologyResponse { cluster_id: "d".into(), ..view(&[(2, 5)]) };
         assert!(topology.merge(&other).is_err());

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use proto::limits::{CONNECTION_WINDOW_BYTES, FRAME_BYTES, STREAM_WINDOW_BYTES};
 use proto::pb::GetTopologyResponse;
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::Endpoint;
 
+use crate::credentials::{Channel, Dialer};
 use crate::error::Error;
-use crate::options::Options;
 use crate::pipeline::{Pipe, drive};
 use crate::topology::health::Health;
 use crate::topology::member::Member;
@@ -34,8 +34,8 @@ pub(crate) struct Node {
 
 impl Node {
     /// Creates the connections, which open lazily on first use.
-    pub(crate) fn new(endpoint: &str, options: &Options) -> Result<Self, Error> {
-        let uri = with_scheme(endpoint);
+    pub(crate) fn new(endpoint: &str, dialer: &Dialer) -> Result<Self, Error> {
+        let (uri, options) = (dialer.uri(with_scheme(endpoint))?, &dialer.options);
         let target = Endpoint::from_shared(uri.clone())
             .map_err(|error| Error::invalid("endpoint", format!("{endpoint}: {error}")))?
             .connect_timeout(options.connect_timeout)
@@ -51,13 +51,13 @@ impl Node {
         let pipes = (0..options.streams_per_node)
             .map(|_| {
                 let pipe = Arc::new(Pipe::new(options.window));
-                tokio::spawn(drive(pipe.clone(), target.connect_lazy(), health.clone()));
+                tokio::spawn(drive(pipe.clone(), dialer.channel(&target), health.clone()));
                 pipe
             })
             .collect();
         Ok(Self {
             endpoint: uri,
-            channel: target.connect_lazy(),
+            channel: dialer.channel(&target),
             health,
             pipes,
             next: AtomicUsize::new(0),
@@ -76,10 +76,10 @@ impl Node {
 }
 
 impl Member for Node {
-    type Setting = Options;
+    type Setting = Dialer;
 
-    fn open(endpoint: &str, options: &Options) -> Result<Self, Error> {
-        Self::new(endpoint, options)
+    fn open(endpoint: &str, dialer: &Dialer) -> Result<Self, Error> {
+        Self::new(endpoint, dialer)
     }
 
     fn health(&self) -> &Health {
@@ -101,6 +101,12 @@ impl Drop for Node {
 pub(crate) fn with_scheme(endpoint: &str) -> String {
     let endpoint = endpoint.trim().trim_end_matches('/');
     if endpoint.contains("://") { endpoint.to_owned() } else { format!("http://{endpoint}") }
+}
+
+/// The host and port, which identify a node whether or not it is reached with TLS.
+pub(crate) fn address(endpoint: &str) -> &str {
+    let endpoint = endpoint.trim().trim_end_matches('/');
+    endpoint.split_once("://").map_or(endpoint, |(_, address)| address)
 }
 
 #[cfg(test)]

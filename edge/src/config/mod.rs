@@ -5,6 +5,7 @@ pub(crate) mod sinks;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
 use jiff::tz::TimeZone;
 use secrecy::SecretString;
@@ -34,6 +35,9 @@ pub struct Config {
     pub listen: SocketAddr,
     /// URLs of cluster nodes.
     pub endpoints: Vec<String>,
+    /// How to connect to a cluster that uses TLS.
+    pub cluster: ClusterAccess,
+    pub(crate) tls: Option<Tls>,
     public_url: Option<String>,
     time_zone: String,
     pub(crate) database_url: SecretString,
@@ -59,6 +63,8 @@ impl Default for Config {
         Self {
             listen: ([127, 0, 0, 1], 8080).into(),
             endpoints: Vec::new(),
+            cluster: ClusterAccess::default(),
+            tls: None,
             public_url: None,
             time_zone: "UTC".into(),
             database_url: "sqlite://seatgrid-data/edge.db".into(),
@@ -79,6 +85,29 @@ impl Default for Config {
             sinks: BTreeMap::new(),
         }
     }
+}
+
+/// `[edge.cluster]`
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ClusterAccess {
+    /// The cluster's CA certificates.
+    pub ca_file: Option<PathBuf>,
+    /// The edge's client certificate.
+    pub cert_file: Option<PathBuf>,
+    /// The key of that certificate.
+    pub key_file: Option<PathBuf>,
+    /// A file with a bearer token, instead of a certificate.
+    pub token_file: Option<PathBuf>,
+}
+
+/// `[edge.tls]`
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Tls {
+    pub(crate) cert_file: PathBuf,
+    pub(crate) key_file: PathBuf,
 }
 
 /// The parts of `cluster.toml` that the edge reads.
@@ -136,8 +165,12 @@ impl Config {
     pub(crate) fn public_url(&self) -> String {
         match &self.public_url {
             Some(url) => url.trim_end_matches('/').to_owned(),
-            None => format!("http://{}", self.listen),
+            None => self.listen_url(),
         }
+    }
+
+    pub(crate) fn listen_url(&self) -> String {
+        format!("{}://{}", if self.tls.is_some() { "https" } else { "http" }, self.listen)
     }
 
     pub(crate) fn time_zone(&self) -> Result<TimeZone> {

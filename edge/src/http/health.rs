@@ -53,6 +53,10 @@ async fn get_metrics(State(app): State<App>, headers: HeaderMap) -> Result<Strin
 }
 
 async fn update_gauges(app: &App) -> Result<()> {
+    if let Some(own) = app.certificate.get().and_then(|store| store.stats().certificate) {
+        gauge!("seatgrid_edge_tls_certificate_expiry_timestamp_seconds")
+            .set(own.expires_at_s as f64);
+    }
     gauge!("upstream_watches").set(app.watches.len() as f64);
     gauge!("active_reservations").set(bookings::count_active(&app.store).await? as f64);
     gauge!("waiting_room_depth").set(waiting_room::depth(&app.store).await? as f64);

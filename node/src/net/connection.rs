@@ -11,21 +11,31 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll, ready};
 
+use raft::network::grpc::Sender;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::Request;
 use tonic::transport::server::Connected;
 
-/// A socket that coalesces writes.
-pub(crate) struct Connection<S> {
+/// A socket that coalesces writes. With TLS it wraps the encrypting stream, so that coalesced
+/// replies also share a record.
+pub(crate) struct Connection<S, I> {
     socket: S,
     calls: OpenCalls,
+    /// The extension that each request gets.
+    info: I,
     /// Whether the task has yielded since the last write.
     has_yielded: bool,
 }
 
-/// The number of in-flight calls on a connection, passed to handlers as a request extension.
+/// The number of in-flight calls on a connection.
 #[derive(Clone, Default)]
-pub(crate) struct OpenCalls(Arc<AtomicUsize>);
+struct OpenCalls(Arc<AtomicUsize>);
+
+/// The request extension of the client port.
+#[derive(Clone, Default)]
+pub(crate) struct ClientInfo {
+    calls: OpenCalls,
+}
 
 /// Guard that counts a call as in flight.
 pub(crate) struct OpenCall(OpenCalls);
@@ -33,7 +43,7 @@ pub(crate) struct OpenCall(OpenCalls);
 impl OpenCall {
     /// Registers the request. Returns `None` if it did not arrive over a [`Connection`].
     pub(crate) fn of<T>(request: &mut Request<T>) -> Option<Self> {
-        let calls: OpenCalls = request.extensions_mut().remove()?;
+        let ClientInfo { calls, .. } = request.extensions_mut().remove()?;
         calls.0.fetch_add(1, Ordering::Relaxed);
         Some(Self(calls))
     }
@@ -45,11 +55,21 @@ impl Drop for OpenCall {
     }
 }
 
-impl<S> Connection<S> {
+impl<S> Connection<S, ClientInfo> {
     pub(crate) fn new(socket: S) -> Self {
-        Self { socket, calls: OpenCalls::default(), has_yielded: false }
+        let info = ClientInfo::default();
+        Self { socket, calls: info.calls.clone(), info, has_yielded: false }
     }
+}
 
+impl Connection<tls::Stream, Sender> {
+    pub(crate) fn from_peer(socket: tls::Stream) -> Self {
+        let info = Sender::new(socket.certificate().and_then(|it| it.node()));
+        Self { socket, calls: OpenCalls::default(), info, has_yielded: false }
+    }
+}
+
+impl<S, I> Connection<S, I> {
     /// Yields once per write while calls are in flight.
     fn poll_yield(&mut self, cx: &Context<'_>) -> Poll<()> {
         if self.has_yielded || self.calls.0.load(Ordering::Relaxed) == 0 {
@@ -62,15 +82,15 @@ impl<S> Connection<S> {
     }
 }
 
-impl<S> Connected for Connection<S> {
-    type ConnectInfo = OpenCalls;
+impl<S, I: Clone + Send + Sync + 'static> Connected for Connection<S, I> {
+    type ConnectInfo = I;
 
-    fn connect_info(&self) -> OpenCalls {
-        self.calls.clone()
+    fn connect_info(&self) -> I {
+        self.info.clone()
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Connection<S> {
+impl<S: AsyncRead + Unpin, I: Unpin> AsyncRead for Connection<S, I> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -80,7 +100,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Connection<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Connection<S> {
+impl<S: AsyncWrite + Unpin, I: Unpin> AsyncWrite for Connection<S, I> {
     fn poll_write(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -133,14 +153,16 @@ mod tests {
         }
     }
 
-    fn call<S>(connection: &Connection<S>) -> OpenCall {
+    fn call<S>(connection: &Connection<S, ClientInfo>) -> OpenCall {
         let mut request = Request::new(());
         request.extensions_mut().insert(connection.connect_info());
         OpenCall::of(&mut request).unwrap()
     }
 
     /// Polls a one-byte write. Returns whether it completed and whether the task woke itself.
-    fn try_write<S: AsyncWrite + Unpin>(connection: &mut Connection<S>) -> (bool, bool) {
+    fn try_write<S: AsyncWrite + Unpin>(
+        connection: &mut Connection<S, ClientInfo>,
+    ) -> (bool, bool) {
         let wakes = Arc::new(Wakes::default());
         let waker = Waker::from(Arc::clone(&wakes));
         let written = Pin::new(connection).poll_write(&mut Context::from_waker(&waker), b"x");

@@ -3,15 +3,15 @@
 use std::convert::Infallible;
 use std::net::SocketAddr;
 
-use futures::TryStreamExt as _;
-use tokio::net::{TcpListener, TcpSocket};
+use tls::{Acceptor, Listener, Stream};
+use tokio::net::TcpSocket;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tonic::service::Routes;
-use tonic::transport::server::{Router, TcpIncoming};
+use tonic::transport::server::Router;
 use tower::{Layer, Service};
 use tracing::warn;
 
@@ -28,6 +28,7 @@ const BACKLOG: u32 = 1_024;
 pub(crate) struct Address {
     address: SocketAddr,
     socket: TcpSocket,
+    acceptor: Option<Acceptor>,
 }
 
 impl Address {
@@ -40,22 +41,34 @@ impl Address {
             Ok(socket)
         };
         let socket = reserve().map_err(|source| StartError::Listen { address, source })?;
-        Ok(Self { address, socket })
+        Ok(Self { address, socket, acceptor: None })
+    }
+
+    pub(crate) fn with_tls(self, acceptor: Option<Acceptor>) -> Self {
+        Self { acceptor, ..self }
+    }
+
+    pub(crate) fn is_loopback(&self) -> bool {
+        self.address.ip().is_loopback()
     }
 
     /// Starts listening on the current runtime.
-    fn listen(self) -> Result<TcpListener, StartError> {
+    fn listen(self) -> Result<Listener, StartError> {
         let address = self.address;
-        self.socket.listen(BACKLOG).map_err(|source| StartError::Listen { address, source })
+        let socket = self.socket.listen(BACKLOG);
+        let socket = socket.map_err(|source| StartError::Listen { address, source })?;
+        Ok(Listener::new(socket, self.acceptor))
     }
 }
 
-/// Starts a gRPC server on the runtime `on`.
-pub(crate) fn serve<L>(
+/// Starts a gRPC server on the runtime `on`. `connection` decides what handlers learn about the
+/// caller.
+pub(crate) fn serve<L, I: Clone + Send + Sync + Unpin + 'static>(
     tasks: &mut JoinSet<()>,
     on: &Handle,
     services: Router<L>,
     at: Address,
+    connection: fn(Stream) -> Connection<Stream, I>,
     closing: watch::Receiver<bool>,
 ) -> Result<(), StartError>
 where
@@ -68,8 +81,10 @@ where
 {
     let address = at.address;
     let _entered = on.enter();
-    // `Server::tcp_nodelay` does not apply to a custom incoming stream.
-    let incoming = TcpIncoming::from(at.listen()?).with_nodelay(Some(true)).map_ok(Connection::new);
+    let incoming = futures::stream::unfold(at.listen()?, move |mut listener| async move {
+        let (stream, _) = listener.accept().await;
+        Some((Ok::<_, Infallible>(connection(stream)), listener))
+    });
     let served = async move {
         let served = services.serve_with_incoming_shutdown(incoming, closed(closing)).await;
         if let Err(error) = served {
@@ -87,7 +102,7 @@ pub(crate) fn serve_admin(
     closing: watch::Receiver<bool>,
 ) -> Result<(), StartError> {
     let address = at.address;
-    let listener = at.listen()?;
+    let listener = AdminListener(at.listen()?);
     let router = admin::router(state);
     tasks.spawn(async move {
         let served = axum::serve(listener, router).with_graceful_shutdown(closed(closing)).await;
@@ -96,4 +111,19 @@ pub(crate) fn serve_admin(
         }
     });
     Ok(())
+}
+
+struct AdminListener(Listener);
+
+impl axum::serve::Listener for AdminListener {
+    type Io = Stream;
+    type Addr = SocketAddr;
+
+    async fn accept(&mut self) -> (Stream, SocketAddr) {
+        self.0.accept().await
+    }
+
+    fn local_addr(&self) -> std::io::Result<SocketAddr> {
+        self.0.local_addr()
+    }
 }

@@ -23,6 +23,7 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{ConnectError, Request, Response, Status};
 
 use super::call_limits::{Deadline, deadline_exceeded};
+use crate::security::NodeTls;
 use crate::state::NodeState;
 use crate::wire;
 
@@ -99,7 +100,9 @@ pub(super) struct Forwarder {
 impl Forwarder {
     pub(super) fn new(node: NodeState) -> Self {
         let others = node.shards.endpoints().iter().filter(|(id, _)| **id != node.id);
-        let clients = others.filter_map(|(&id, endpoint)| Some((id, connect(endpoint)?))).collect();
+        let clients = others
+            .filter_map(|(&id, endpoint)| Some((id, connect(&node.tls, id, endpoint)?)))
+            .collect();
         Self { node, clients, pending_bytes: Semaphore::new(MAX_PENDING_BYTES) }
     }
 
@@ -247,17 +250,16 @@ fn is_connect_error(status: &Status) -> bool {
 }
 
 /// Returns `None` if the endpoint is not a valid URI.
-fn connect(endpoint: &str) -> Option<Client> {
-    let channel = Endpoint::from_shared(endpoint.to_owned())
+fn connect(tls: &NodeTls, node: u64, endpoint: &str) -> Option<Client> {
+    let endpoint = Endpoint::from_shared(endpoint.to_owned())
         .ok()?
         .connect_timeout(CONNECT_TIMEOUT)
         .http2_keep_alive_interval(KEEPALIVE)
         .keep_alive_timeout(KEEPALIVE)
         .http2_max_header_list_size(MAX_TRAILER_BYTES)
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
-        .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
-        .connect_lazy();
-    Some(Client(channel))
+        .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
+    Some(Client(tls.channel(&endpoint, node)))
 }
 
 #[cfg(test)]
@@ -275,7 +277,8 @@ mod tests {
     }
 
     async fn forward_hold(address: SocketAddr) -> Code {
-        let mut client = connect(&format!("http://{address}")).unwrap().inventory();
+        let mut client =
+            connect(&NodeTls::default(), 1, &format!("http://{address}")).unwrap().inventory();
         let call = call(CallKind::Command);
         let response = client.hold(call.request(HoldRequest::default()));
         call.outcome(LeaderHint::default(), response).await.unwrap_err().code()

@@ -28,6 +28,7 @@ pub(crate) struct NodeState {
     pub(crate) clock: Arc<dyn Clock>,
     /// Active injected faults.
     pub(crate) faults: Arc<Faults>,
+    pub(crate) tls: crate::security::NodeTls,
     pub(crate) started: Instant,
     /// Set when the node starts transferring leadership for shutdown.
     pub(crate) draining: watch::Receiver<bool>,

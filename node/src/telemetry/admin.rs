@@ -43,6 +43,7 @@ async fn metrics_text(State(admin): State<Admin>) -> String {
     metrics::with_local_recorder(&*admin.recorder, || {
         reading.publish(traffic);
         reading.overloads(traffic);
+        admin.node.tls.publish();
     });
     let mut text = admin.recorder.handle().render();
     reading.write_histograms(traffic, &mut text);

@@ -25,4 +25,5 @@ mod idempotency;
 mod malformed;
 mod management;
 mod outage;
+mod security;
 mod upgrade;

@@ -1,7 +1,9 @@
 //! The transport over tonic.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::fmt;
+use std::future::ready;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::StreamExt as _;
@@ -10,11 +12,12 @@ use futures::stream::BoxStream;
 use parking_lot::Mutex;
 use proto::limits::{CONNECTION_WINDOW_BYTES, MAX_PEER_MESSAGE_BYTES, STREAM_WINDOW_BYTES};
 use proto::pb;
+use proto::pb::install_snapshot_request::Part;
 use proto::pb::peer_client::PeerClient;
 use proto::pb::peer_server::{Peer, PeerServer};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::{Channel, Endpoint, Uri};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::peer::PeerHandler;
@@ -27,21 +30,73 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// Interval and timeout of HTTP/2 keep-alive pings.
 const KEEP_ALIVE: Duration = Duration::from_secs(2);
 
+/// Opens connections to peers, for example with TLS.
+pub trait Dialer: Send + Sync + fmt::Debug + 'static {
+    /// Returns a channel that connects on first use. A dialer that authenticates peers accepts only
+    /// `node`, or sets `node` on the first connection if it is empty.
+    fn dial(&self, endpoint: &Endpoint, node: Arc<OnceLock<u64>>) -> Channel;
+}
+
 /// Calls peers over tonic, two connections each: one for replication, one for everything else, so
-/// that a snapshot does not delay entries and votes.
-#[derive(Debug, Default)]
+/// that a snapshot does not delay entries and votes. Clones share the latter.
+#[derive(Clone, Debug, Default)]
 pub struct GrpcTransport {
-    channels: Mutex<HashMap<String, Channel>>,
+    /// By address and node id.
+    channels: Arc<Mutex<HashMap<(String, u64), Channel>>>,
+    dialer: Option<Arc<dyn Dialer>>,
+    origin: Uri,
 }
 
 impl GrpcTransport {
-    fn client(&self, addr: &str) -> Result<PeerClient<Channel>, LinkError> {
-        if let Some(channel) = self.channels.lock().get(addr) {
-            return Ok(sized(channel.clone()));
+    /// A transport that connects through `dialer` instead of in plaintext.
+    #[must_use]
+    pub fn with_dialer(dialer: Arc<dyn Dialer>) -> Self {
+        Self { dialer: Some(dialer), ..Self::default() }
+    }
+
+    /// Prepends `prefix`, which starts with a slash, to the path of every Raft RPC.
+    #[must_use]
+    pub fn with_path_prefix(self, prefix: &'static str) -> Self {
+        Self { origin: Uri::from_static(prefix), ..self }
+    }
+
+    /// The shared connection to the peer port of `node`, or of any node if that is 0.
+    ///
+    /// # Errors
+    /// If `addr` is not a URL.
+    pub fn channel(&self, addr: &str, node: u64) -> Result<Channel, LinkError> {
+        let key = (addr.to_owned(), node);
+        if let Some(channel) = self.channels.lock().get(&key) {
+            return Ok(channel.clone());
         }
-        let channel = endpoint(addr)?.connect_lazy();
-        self.channels.lock().insert(addr.to_owned(), channel.clone());
-        Ok(sized(channel))
+        let channel =
+            self.dial(addr, if node == 0 { Arc::default() } else { Arc::new(node.into()) })?;
+        self.channels.lock().insert(key, channel.clone());
+        Ok(channel)
+    }
+
+    fn dial(&self, addr: &str, node: Arc<OnceLock<u64>>) -> Result<Channel, LinkError> {
+        let endpoint = endpoint(addr)?;
+        Ok(match &self.dialer {
+            Some(dialer) => dialer.dial(&endpoint, node),
+            None => endpoint.connect_lazy(),
+        })
+    }
+
+    /// A client for the receiver that `envelope` names.
+    fn client(
+        &self,
+        addr: &str,
+        envelope: Option<&pb::Envelope>,
+    ) -> Result<PeerClient<Channel>, LinkError> {
+        let channel = self.channel(addr, envelope.map_or(0, |envelope| envelope.to))?;
+        Ok(self.sized(channel))
+    }
+
+    fn sized(&self, channel: Channel) -> PeerClient<Channel> {
+        PeerClient::with_origin(channel, self.origin.clone())
+            .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES)
+            .max_encoding_message_size(MAX_PEER_MESSAGE_BYTES)
     }
 }
 
@@ -58,12 +113,6 @@ fn endpoint(addr: &str) -> Result<Endpoint, LinkError> {
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES))
 }
 
-fn sized(channel: Channel) -> PeerClient<Channel> {
-    PeerClient::new(channel)
-        .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES)
-        .max_encoding_message_size(MAX_PEER_MESSAGE_BYTES)
-}
-
 fn failed(status: &Status) -> LinkError {
     LinkError(format!("{:?}: {}", status.code(), status.message()))
 }
@@ -74,7 +123,9 @@ impl Transport for GrpcTransport {
         addr: &str,
         out: mpsc::Receiver<pb::ReplicateRequest>,
     ) -> BoxFuture<'static, Result<Inbound<pb::ReplicateResponse>, LinkError>> {
-        Box::pin(replicate(endpoint(addr), out))
+        let node = Arc::new(OnceLock::new());
+        let client = self.dial(addr, Arc::clone(&node)).map(|channel| self.sized(channel));
+        Box::pin(replicate(client, node, out))
     }
 
     fn vote(
@@ -82,7 +133,7 @@ impl Transport for GrpcTransport {
         addr: &str,
         request: pb::VoteRequest,
     ) -> BoxFuture<'static, Result<pb::VoteResponse, LinkError>> {
-        let client = self.client(addr);
+        let client = self.client(addr, request.envelope.as_ref());
         Box::pin(async move {
             let answer = client?.vote(request).await.map_err(|e| failed(&e))?;
             Ok(answer.into_inner())
@@ -94,7 +145,7 @@ impl Transport for GrpcTransport {
         addr: &str,
         request: pb::HandOverRequest,
     ) -> BoxFuture<'static, Result<pb::HandOverResponse, LinkError>> {
-        let client = self.client(addr);
+        let client = self.client(addr, request.envelope.as_ref());
         Box::pin(async move {
             let answer = client?.hand_over(request).await.map_err(|e| failed(&e))?;
             Ok(answer.into_inner())
@@ -106,7 +157,7 @@ impl Transport for GrpcTransport {
         addr: &str,
         request: pb::RecallRequest,
     ) -> BoxFuture<'static, Result<pb::RecallResponse, LinkError>> {
-        let client = self.client(addr);
+        let client = self.client(addr, request.envelope.as_ref());
         Box::pin(async move {
             let answer = client?.recall(request).await.map_err(|e| failed(&e))?;
             Ok(answer.into_inner())
@@ -118,27 +169,93 @@ impl Transport for GrpcTransport {
         addr: &str,
         parts: mpsc::Receiver<pb::InstallSnapshotRequest>,
     ) -> BoxFuture<'static, Result<pb::InstallSnapshotResponse, LinkError>> {
-        Box::pin(install_snapshot(self.client(addr), parts))
+        Box::pin(install_snapshot(self.clone(), addr.to_owned(), parts))
     }
 }
 
+/// The stream opens before its first frame names the receiver, so each frame is checked against
+/// the `node` that the dialer has authenticated.
 async fn replicate(
-    endpoint: Result<Endpoint, LinkError>,
+    client: Result<PeerClient<Channel>, LinkError>,
+    node: Arc<OnceLock<u64>>,
     out: mpsc::Receiver<pb::ReplicateRequest>,
 ) -> Result<Inbound<pb::ReplicateResponse>, LinkError> {
-    let channel = endpoint?.connect().await.map_err(|e| LinkError(e.to_string()))?;
-    let answers =
-        sized(channel).replicate(ReceiverStream::new(out)).await.map_err(|e| failed(&e))?;
+    let frames = ReceiverStream::new(out).take_while(move |frame| {
+        ready(frame.envelope.as_ref().zip(node.get()).is_none_or(|(it, node)| it.to == *node))
+    });
+    let answers = client?.replicate(frames).await.map_err(|e| failed(&e))?;
     Ok(inbound(answers.into_inner()))
 }
 
 async fn install_snapshot(
-    client: Result<PeerClient<Channel>, LinkError>,
-    parts: mpsc::Receiver<pb::InstallSnapshotRequest>,
+    transport: GrpcTransport,
+    addr: String,
+    mut parts: mpsc::Receiver<pb::InstallSnapshotRequest>,
 ) -> Result<pb::InstallSnapshotResponse, LinkError> {
-    let answer = client?.install_snapshot(ReceiverStream::new(parts)).await;
-    let answer = answer.map_err(|e| failed(&e))?;
+    let first = parts.recv().await;
+    let mut client = transport.client(&addr, first.as_ref().and_then(snapshot_envelope))?;
+    let parts = futures::stream::iter(first).chain(ReceiverStream::new(parts));
+    let answer = client.install_snapshot(parts).await.map_err(|e| failed(&e))?;
     Ok(answer.into_inner())
+}
+
+fn snapshot_envelope(part: &pb::InstallSnapshotRequest) -> Option<&pb::Envelope> {
+    match &part.part {
+        Some(Part::Header(header)) => header.envelope.as_ref(),
+        _ => None,
+    }
+}
+
+/// A request extension with the node id from the caller's certificate, if it has one.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Sender(Option<u64>);
+
+impl Sender {
+    /// `node` is `None` for a plaintext connection.
+    #[must_use]
+    pub fn new(node: Option<u64>) -> Self {
+        Self(node)
+    }
+
+    /// The sender of a request.
+    #[must_use]
+    pub fn of<T>(request: &Request<T>) -> Self {
+        request.extensions().get().copied().unwrap_or_default()
+    }
+
+    /// Checks the sender that a message names.
+    ///
+    /// # Errors
+    /// If the certificate is for another node.
+    pub fn check(self, from: u64) -> Result<(), Status> {
+        match self.0 {
+            Some(node) if node != from => Err(Status::permission_denied(format!(
+                "the message is from node {from}, but the certificate is for node {node}"
+            ))),
+            _ => Ok(()),
+        }
+    }
+
+    /// The handler rejects a message that lacks a required envelope.
+    fn check_envelope(self, envelope: Option<&pb::Envelope>) -> Result<(), Status> {
+        envelope.map_or(Ok(()), |envelope| self.check(envelope.from))
+    }
+}
+
+/// The message of a request, if its envelope names the sender.
+fn checked<T>(request: Request<T>, envelope: fn(&T) -> Option<&pb::Envelope>) -> Result<T, Status> {
+    Sender::of(&request).check_envelope(envelope(request.get_ref()))?;
+    Ok(request.into_inner())
+}
+
+/// Like [`checked`], for every message of a stream.
+fn checked_stream<T: Send + 'static>(
+    request: Request<Streaming<T>>,
+    envelope: fn(&T) -> Option<&pb::Envelope>,
+) -> Inbound<T> {
+    let sender = Sender::of(&request);
+    let check = move |message: T| sender.check_envelope(envelope(&message)).map(|()| message);
+    request.into_inner().map(move |item| item.and_then(check).map_err(|e| failed(&e))).boxed()
 }
 
 /// The tonic service of a [`PeerHandler`].
@@ -169,7 +286,7 @@ impl<M: Machine> Peer for PeerService<M> {
         &self,
         request: Request<Streaming<pb::ReplicateRequest>>,
     ) -> Result<Response<Self::ReplicateStream>, Status> {
-        let answers = self.0.replicate(inbound(request.into_inner()));
+        let answers = self.0.replicate(checked_stream(request, |it| it.envelope.as_ref()));
         Ok(Response::new(answers.map(Ok).boxed()))
     }
 
@@ -177,28 +294,31 @@ impl<M: Machine> Peer for PeerService<M> {
         &self,
         request: Request<pb::VoteRequest>,
     ) -> Result<Response<pb::VoteResponse>, Status> {
-        self.0.vote(request.into_inner()).await.map(Response::new).map_err(refused)
+        let request = checked(request, |it| it.envelope.as_ref())?;
+        self.0.vote(request).await.map(Response::new).map_err(refused)
     }
 
     async fn hand_over(
         &self,
         request: Request<pb::HandOverRequest>,
     ) -> Result<Response<pb::HandOverResponse>, Status> {
-        self.0.hand_over(request.into_inner()).await.map(Response::new).map_err(refused)
+        let request = checked(request, |it| it.envelope.as_ref())?;
+        self.0.hand_over(request).await.map(Response::new).map_err(refused)
     }
 
     async fn recall(
         &self,
         request: Request<pb::RecallRequest>,
     ) -> Result<Response<pb::RecallResponse>, Status> {
-        self.0.recall(&request.into_inner()).map(Response::new).map_err(refused)
+        let request = checked(request, |it| it.envelope.as_ref())?;
+        self.0.recall(&request).map(Response::new).map_err(refused)
     }
 
     async fn install_snapshot(
         &self,
         request: Request<Streaming<pb::InstallSnapshotRequest>>,
     ) -> Result<Response<pb::InstallSnapshotResponse>, Status> {
-        let parts = inbound(request.into_inner());
+        let parts = checked_stream(request, snapshot_envelope);
         self.0.install_snapshot(parts).await.map(Response::new).map_err(refused)
     }
 }

@@ -4,10 +4,7 @@ use serde::Serialize;
 
 use crate::output::Show;
 
-const FOOTER: &str = "
-Try it in another terminal:
-
-  seatgrid trip show coach-101
+const FOOTER: &str = "  seatgrid trip show coach-101
   seatgrid hold coach-101 1A 1B --buyer alice
 
 Ctrl-C stops the nodes and keeps the data.";
@@ -18,6 +15,9 @@ pub(super) struct Banner {
     pub(super) nodes: Vec<NodeInfo>,
     pub(super) trips: Vec<String>,
     pub(super) shop: Option<ShopInfo>,
+    /// The script that sets the credentials for a secure cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) env_file: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -41,7 +41,7 @@ pub(super) struct ShopInfo {
 
 impl Show for Banner {
     fn text(&self) -> String {
-        let Self { dir, nodes, trips, shop } = self;
+        let Self { dir, nodes, trips, shop, env_file } = self;
         let mut lines =
             vec![format!("A cluster of {} nodes is up. Its data is in {dir}.\n", nodes.len())];
         for NodeInfo { node, endpoint, metrics, log } in nodes {
@@ -63,6 +63,8 @@ impl Show for Banner {
                 format!("           saved in {}", shop.credentials_file),
             ]);
         }
+        lines.push("\nTry it in another terminal:\n".to_owned());
+        lines.extend(env_file.iter().map(|file| format!("  source {file}")));
         lines.push(FOOTER.to_owned());
         lines.join("\n")
     }

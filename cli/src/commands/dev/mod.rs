@@ -2,6 +2,7 @@
 
 mod banner;
 mod samples;
+mod secure;
 mod shop;
 
 use std::fmt::Write as _;
@@ -11,13 +12,14 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use client_sdk::{Client, Options};
+use client_sdk::{Client, Credentials, Options};
 use proto::ids::TripId;
 use tokio::net::TcpListener;
 use tokio::process::{Child, Command};
 use tokio::task::JoinSet;
 
 use self::banner::{Banner, NodeInfo};
+use crate::connection::{ConnectionArgs, create_private_files};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 
@@ -57,6 +59,9 @@ pub(crate) struct Args {
     /// Enable `seatgrid fault` and write its token to `faults.token` in --dir.
     #[arg(long)]
     faults: bool,
+    /// Use TLS on every port, with a new CA in --dir.
+    #[arg(long)]
+    secure: bool,
     /// Memory each node reserves at startup, in MiB. More avoids page faults under load.
     #[arg(long, default_value_t = 64)]
     reserve_mib: u32,
@@ -68,9 +73,33 @@ pub(crate) struct Args {
     no_restart: bool,
 }
 
+impl Args {
+    fn scheme(&self) -> &'static str {
+        if self.secure { "https" } else { "http" }
+    }
+
+    fn endpoints(&self) -> Vec<String> {
+        let scheme = self.scheme();
+        (0..self.nodes).map(|n| format!("{scheme}://127.0.0.1:{}", self.port + n)).collect()
+    }
+
+    /// Connects as the client `name`.
+    async fn client(&self, name: &str, options: Options) -> Result<Client, Failure> {
+        let credentials = match self.secure {
+            true => ConnectionArgs::of(&secure::certs_dir(&self.dir), name).credentials()?,
+            false => Credentials::default(),
+        };
+        Ok(Client::connect_with(self.endpoints(), options, &credentials).await?)
+    }
+}
+
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let listener = (!args.no_edge).then(|| shop::listen(args.http_port)).transpose()?;
+    create_private_files();
     let config = write_config(&args)?;
+    if args.secure {
+        secure::prepare(&args.dir, args.nodes, &args.endpoints())?;
+    }
     let mut nodes = JoinSet::new();
     // The nodes share this machine, so divide the cores between them.
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
@@ -98,21 +127,18 @@ async fn serve(
     args: &Args,
     listener: Option<TcpListener>,
 ) -> Result<(), Failure> {
-    let endpoints: Vec<String> =
-        (0..args.nodes).map(|n| format!("http://127.0.0.1:{}", args.port + n)).collect();
-    let options = Options::default().deadline(READY_TIMEOUT);
-    let client = Client::connect(&endpoints, options).await?;
+    let client = args.client("admin", Options::default().deadline(READY_TIMEOUT)).await?;
     let trips = if args.no_samples { Vec::new() } else { samples::open(&client).await? };
     let _flush = listener.is_some().then(|| shop::start_telemetry(&args.dir)).transpose()?;
     let shop = match listener {
-        Some(listener) => Some(shop::start(&args.dir, &endpoints, listener, &trips).await?),
+        Some(listener) => Some(shop::start(args, listener, &trips).await?),
         None => None,
     };
     let (server, shop) = shop.unzip();
-    let nodes = (1..).zip(endpoints).map(|(node, endpoint)| NodeInfo {
+    let nodes = (1..).zip(args.endpoints()).map(|(node, endpoint)| NodeInfo {
         node,
         endpoint,
-        metrics: format!("http://127.0.0.1:{}/metrics", args.port + 199 + node),
+        metrics: format!("{}://127.0.0.1:{}/metrics", args.scheme(), args.port + 199 + node),
         log: log_path(&args.dir, node).display().to_string(),
     });
     context.print(&Banner {
@@ -120,6 +146,7 @@ async fn serve(
         nodes: nodes.collect(),
         trips: trips.iter().map(TripId::to_string).collect(),
         shop,
+        env_file: args.secure.then(|| args.dir.join(secure::ENV_FILE).display().to_string()),
     })?;
     if let Some(server) = server {
         server.run(std::future::pending()).await;
@@ -144,6 +171,9 @@ fn write_config(args: &Args) -> Result<PathBuf, Failure> {
     }
     if let Some(seconds) = args.passivate_after_s {
         let _ = write!(text, "\n[trips]\npassivate_after_s = {seconds}\n");
+    }
+    if args.secure {
+        text += super::cluster_init::SECURE_SECTIONS;
     }
     if args.faults {
         let token = args.dir.join("faults.token");

@@ -5,14 +5,14 @@ use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
-use client_sdk::{Client, Options};
+use client_sdk::Options;
 use edge::{Database, Password, Role, Scope, Server, User};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use proto::ids::TripId;
 use tokio::net::TcpListener;
 
 use super::banner::ShopInfo;
-use super::samples;
+use super::{Args, samples};
 use crate::commands::edge::{bind, read_config};
 use crate::commands::user::generate_password;
 use crate::failure::Failure;
@@ -32,14 +32,14 @@ pub(super) fn listen(port: Option<u16>) -> Result<TcpListener, Failure> {
 
 /// Sets the shop up, and returns its server and its part of the banner.
 pub(super) async fn start(
-    dir: &Path,
-    endpoints: &[String],
+    args: &Args,
     listener: TcpListener,
     trips: &[TripId],
 ) -> Result<(Server, ShopInfo), Failure> {
+    let dir = &args.dir;
     let file = dir.join("edge.toml");
-    fs::write(&file, config_text(&fs::canonicalize(dir)?, endpoints))?;
-    let client = Client::connect(endpoints, Options::default()).await?;
+    fs::write(&file, config_text(&fs::canonicalize(dir)?, args))?;
+    let client = args.client("edge", Options::default()).await?;
     let server = Server::new(read_config(Some(&file))?, client, listener).await?;
     let (operator, url) = (server.operator(), server.url());
     let file = dir.join("credentials.env");
@@ -63,11 +63,11 @@ pub(super) fn start_telemetry(dir: &Path) -> Result<Flush, Failure> {
     Ok(telemetry::start(Service::Edge, &Default::default(), Some(log), &Default::default()))
 }
 
-fn config_text(dir: &Path, endpoints: &[String]) -> String {
+fn config_text(dir: &Path, args: &Args) -> String {
     let dir = dir.to_string_lossy();
     let database_url = format!("sqlite://{}/edge.db", utf8_percent_encode(&dir, URL_SYNTAX));
-    let (directory, endpoints) = (format!("{dir}/mail"), endpoints.to_vec());
-    let table = toml::toml! {
+    let (directory, endpoints) = (format!("{dir}/mail"), args.endpoints());
+    let mut table = toml::toml! {
         [edge]
         endpoints = endpoints
         database_url = database_url
@@ -76,6 +76,20 @@ fn config_text(dir: &Path, endpoints: &[String]) -> String {
         email.from = "Seatgrid <shop@seatgrid.test>"
         email.directory = directory
     };
+    if args.secure
+        && let Some(edge) = table.get_mut("edge").and_then(toml::Value::as_table_mut)
+    {
+        let [ca, cert, key, shop_cert, shop_key] =
+            ["ca.crt", "edge.crt", "edge.key", "shop.crt", "shop.key"]
+                .map(|file| format!("{dir}/certs/{file}"));
+        edge.extend(toml::toml! {
+            cluster.ca_file = ca
+            cluster.cert_file = cert
+            cluster.key_file = key
+            tls.cert_file = shop_cert
+            tls.key_file = shop_key
+        });
+    }
     format!("# Rewritten by `seatgrid dev`. Override with SEATGRID_EDGE__* variables.\n{table}")
 }
 

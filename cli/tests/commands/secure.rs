@@ -1,0 +1,76 @@
+//! `dev --secure`, `cluster init` and `certs`.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+
+use crate::scratch::Scratch;
+
+fn assert_private(path: &Path) {
+    let mode = path.metadata().unwrap().permissions().mode() & 0o777;
+    assert_eq!(mode, if path.is_dir() { 0o700 } else { 0o600 }, "{}", path.display());
+    for entry in path.read_dir().into_iter().flatten() {
+        assert_private(&entry.unwrap().path());
+    }
+}
+
+fn stderr(scratch: &Scratch, line: &str, code: i32) -> String {
+    let output = scratch.command(line).output().unwrap();
+    assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
+    String::from_utf8(output.stderr).unwrap()
+}
+
+#[tokio::test]
+async fn a_secure_dev_cluster_sells_a_seat_and_serves_its_shop_over_https() {
+    let scratch = Scratch::new();
+    let port = scratch.ports.first;
+    let _dev = scratch.start(&format!("dev --secure --port {port} --http-port 0 --shards 1"));
+    let admin = "--tls-ca seatgrid-data/certs/ca.crt --tls-cert seatgrid-data/certs/admin.crt";
+    let held = scratch.json(&format!("hold coach-101 1A {admin}"), 0);
+    scratch.json(&format!("confirm coach-101 {} {admin}", held["hold"].as_str().unwrap()), 0);
+    scratch.json(&format!("cluster snapshot {admin}"), 0);
+    scratch.json("saga reconcile --config seatgrid-data/edge.toml", 0);
+    let error = stderr(&scratch, "trip list --timeout 1s", 5);
+    assert!(error.contains("--tls-ca"), "{error}");
+
+    let data = scratch.path("seatgrid-data");
+    let saved = std::fs::read_to_string(data.join("credentials.env")).unwrap();
+    let url = saved.lines().find_map(|line| line.strip_prefix("SEATGRID_URL=")).unwrap();
+    assert!(url.starts_with("https://"), "{url}");
+    let ca = reqwest::Certificate::from_pem(&std::fs::read(data.join("certs/ca.crt")).unwrap());
+    let http = reqwest::Client::builder().no_proxy().tls_certs_only([ca.unwrap()]).build().unwrap();
+    let metrics = http.get(format!("{url}/metrics")).send().await.unwrap().text().await.unwrap();
+    assert!(metrics.contains("seatgrid_edge_tls_certificate_expiry_timestamp_seconds "));
+    http.get(url.replace("https", "http")).send().await.unwrap_err();
+    assert_private(&data);
+}
+
+#[test]
+fn cluster_init_writes_a_configuration_that_starts() {
+    let scratch = Scratch::new();
+    scratch.json(&format!("cluster init 127.0.0.1 --shards 1 --port {}", scratch.ports.first), 0);
+    let _node = scratch.start("node --id 1 --reserve-mib 0");
+    let status = "cluster snapshot --tls-ca certs/ca.crt --tls-cert certs/admin.crt";
+    scratch.json(status, 0);
+    let serial = |listing: serde_json::Value| listing["certificates"][1]["serial"].clone();
+    let before = serial(scratch.json("certs list", 0));
+    assert_ne!(serial(scratch.json("certs rotate", 0)), before);
+    scratch.json(status, 0);
+    for key in ["ca", "node-1", "admin"] {
+        assert_private(&scratch.path(&format!("certs/{key}.key")));
+    }
+    for (line, code, cause) in [
+        ("cluster init 127.0.0.1", 2, "already exists"),
+        ("cluster init a/b --dir other", 2, "not a DNS name"),
+        ("certs init", 1, "already has a CA"),
+        ("certs client ca --role ops", 1, "reserved"),
+        ("certs client ../x --role ops", 1, "a name has"),
+        ("certs client admin --role ops", 2, "already exists"),
+        ("certs client x --role ops --tenant a", 2, "a tenant cannot"),
+        ("certs rotate --ca switch", 1, "add one first"),
+        ("certs list --dir none", 2, "has no CA"),
+        ("trip list --tls-cert certs/admin.crt", 2, "--tls-ca"),
+    ] {
+        let error = stderr(&scratch, line, code);
+        assert!(error.contains(cause), "{line}: {error}");
+    }
+}

@@ -1,0 +1,148 @@
+//! How a client verifies the cluster and identifies itself.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use tls::{CertStore, Connector};
+use tonic::metadata::{Ascii, MetadataValue};
+use tonic::service::Interceptor;
+use tonic::service::interceptor::InterceptedService;
+use tonic::transport::Endpoint;
+use tonic::{Request, Status};
+
+use crate::error::Error;
+use crate::options::Options;
+
+/// TLS settings and credentials for [`Client::connect_with`](crate::Client::connect_with).
+///
+/// The default is plaintext. With a CA, every connection uses TLS 1.3, whatever scheme the nodes
+/// advertise. New connections pick up replaced files.
+///
+/// ```
+/// # use seatgrid_client_sdk::Credentials;
+/// let credentials = Credentials::tls("certs/ca.crt").certificate("shop.crt", "shop.key");
+/// ```
+#[derive(Clone, Default)]
+pub struct Credentials {
+    ca_file: Option<PathBuf>,
+    certificate: Option<(PathBuf, PathBuf)>,
+    token: Option<String>,
+}
+
+impl Credentials {
+    /// Trusts the CA certificates in a PEM file.
+    #[must_use]
+    pub fn tls(ca_file: impl Into<PathBuf>) -> Self {
+        Self { ca_file: Some(ca_file.into()), ..Self::default() }
+    }
+
+    /// Presents a client certificate. Both files are in PEM format.
+    #[must_use]
+    pub fn certificate(mut self, cert: impl Into<PathBuf>, key: impl Into<PathBuf>) -> Self {
+        self.certificate = Some((cert.into(), key.into()));
+        self
+    }
+
+    /// Sends a bearer token with every call. It takes precedence over a certificate.
+    #[must_use]
+    pub fn token(mut self, token: impl Into<String>) -> Self {
+        self.token = Some(token.into());
+        self
+    }
+}
+
+impl fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Credentials")
+            .field("ca_file", &self.ca_file)
+            .field("certificate", &self.certificate)
+            .field("token", &self.token.as_ref().map(|_| ".."))
+            .finish()
+    }
+}
+
+/// A connection that adds the client's token to each call.
+pub(crate) type Channel = InterceptedService<tonic::transport::Channel, Bearer>;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Bearer(Option<MetadataValue<Ascii>>);
+
+impl Interceptor for Bearer {
+    fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
+        // A fault injection call brings its own token.
+        if let Some(value) = &self.0
+            && !request.metadata().contains_key("authorization")
+        {
+            request.metadata_mut().insert("authorization", value.clone());
+        }
+        Ok(request)
+    }
+}
+
+/// The `authorization` value for a token, which `Debug` does not show.
+pub(crate) fn bearer(token: &str) -> Result<MetadataValue<Ascii>, Error> {
+    let mut value: MetadataValue<Ascii> =
+        format!("Bearer {}", token.trim()).parse().map_err(|_| {
+            Error::invalid("token", "token contains characters that cannot be sent in a header")
+        })?;
+    value.set_sensitive(true);
+    Ok(value)
+}
+
+/// Everything that is needed to connect to a node.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Dialer {
+    pub(crate) options: Options,
+    tls: Option<Connector>,
+    bearer: Bearer,
+}
+
+impl Dialer {
+    pub(crate) fn new(options: Options, credentials: &Credentials) -> Result<Self, Error> {
+        let Credentials { ca_file, certificate, token } = credentials;
+        let Some(ca_file) = ca_file else {
+            if certificate.is_some() || token.is_some() {
+                return Err(Error::invalid("", "credentials need TLS, but no CA file is set"));
+            }
+            return Ok(Self { options, ..Self::default() });
+        };
+        let own = certificate.as_ref().map(|(cert, key)| (cert.as_path(), key.as_path()));
+        let store = CertStore::open(Some(ca_file), own);
+        let store = store.map_err(|error| Error::invalid("", error.to_string()))?;
+        let bearer = Bearer(token.as_deref().map(bearer).transpose()?);
+        Ok(Self { options, tls: Some(Connector::new(store)), bearer })
+    }
+
+    /// Gives `uri` the scheme that this client will use.
+    pub(crate) fn uri(&self, uri: String) -> Result<String, Error> {
+        match (&self.tls, uri.split_once("://")) {
+            (Some(_), Some(("http", address))) => Ok(format!("https://{address}")),
+            (None, Some(("https", _))) => {
+                Err(Error::invalid("", format!("{uri} needs TLS, but no CA file is set")))
+            }
+            _ => Ok(uri),
+        }
+    }
+
+    /// A channel that connects on first use.
+    pub(crate) fn channel(&self, endpoint: &Endpoint) -> Channel {
+        let channel = match &self.tls {
+            Some(tls) => tls.channel(endpoint),
+            None => endpoint.connect_lazy(),
+        };
+        InterceptedService::new(channel, self.bearer.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_token_is_neither_printed_nor_sent_in_plaintext() {
+        let credentials = Credentials::default().token("hidden");
+        assert!(!format!("{credentials:?} {:?}", bearer("hidden")).contains("hidden"));
+        let error = Dialer::new(Options::default(), &credentials).unwrap_err();
+        assert!(error.to_string().contains("need TLS"), "{error}");
+    }
+}

@@ -1,0 +1,4 @@
+//! Clusters with TLS and access control.
+
+mod rig;
+mod transport;

@@ -1,0 +1,142 @@
+//! The fields of an X.509 certificate that Seatgrid uses.
+
+use std::net::IpAddr;
+use std::path::Path;
+
+use x509_parser::extensions::GeneralName;
+
+use crate::role::Role;
+use crate::store::{FileError, PemFile};
+
+/// Identities are URI subject alternative names, which other tools can issue too.
+pub(crate) const NODE_URN: &str = "urn:seatgrid:node:";
+pub(crate) const ROLE_URN: &str = "urn:seatgrid:role:";
+pub(crate) const TENANT_URN: &str = "urn:seatgrid:tenant:";
+
+/// The holder of a certificate.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Identity {
+    /// The node with this id.
+    Node(u64),
+    /// Any other holder.
+    Client {
+        /// What it may do.
+        roles: Vec<Role>,
+        /// The tenant to which it is confined.
+        tenant: Option<String>,
+    },
+}
+
+/// A parsed certificate. Parsing does not verify it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Certificate {
+    /// The subject's common name.
+    pub name: String,
+    /// The serial number in lower-case hexadecimal.
+    pub serial: String,
+    /// The holder.
+    pub identity: Identity,
+    /// The DNS names and IP addresses for which it is valid.
+    pub hosts: Vec<String>,
+    /// The end of its validity, in Unix seconds.
+    pub expires_at_s: i64,
+    /// Whether it belongs to a certificate authority.
+    pub is_ca: bool,
+}
+
+impl Certificate {
+    /// Reads the certificates of a PEM file, of which there is at least one.
+    ///
+    /// # Errors
+    /// If the file is unreadable or malformed.
+    pub fn read_all(path: &Path) -> Result<Vec<Self>, FileError> {
+        let all = PemFile::read(path)?.certificates()?;
+        all.iter().map(|der| Self::parse(der).map_err(|why| FileError::new(path, why))).collect()
+    }
+
+    /// The node's id, for a node certificate.
+    #[must_use]
+    pub fn node(&self) -> Option<u64> {
+        match self.identity {
+            Identity::Node(id) => Some(id),
+            Identity::Client { .. } => None,
+        }
+    }
+
+    pub(crate) fn parse(der: &[u8]) -> Result<Self, String> {
+        let malformed = |error: &dyn std::fmt::Display| format!("malformed certificate: {error}");
+        let (_, parsed) = x509_parser::parse_x509_certificate(der).map_err(|e| malformed(&e))?;
+        let names = parsed.subject_alternative_name().map_err(|e| malformed(&e))?;
+        let (mut uris, mut hosts) = (Vec::new(), Vec::new());
+        for name in names.iter().flat_map(|names| &names.value.general_names) {
+            match name {
+                GeneralName::URI(uri) => uris.push(*uri),
+                GeneralName::DNSName(host) => hosts.push((*host).to_owned()),
+                GeneralName::IPAddress(bytes) => hosts.extend(ip(bytes).map(|ip| ip.to_string())),
+                _ => {}
+            }
+        }
+        let name = parsed.subject().iter_common_name().find_map(|name| name.as_str().ok());
+        Ok(Self {
+            name: name.unwrap_or_default().to_owned(),
+            serial: hex::encode(parsed.serial.to_bytes_be()),
+            identity: identity(&uris)?,
+            hosts,
+            expires_at_s: parsed.validity().not_after.timestamp(),
+            is_ca: parsed.is_ca(),
+        })
+    }
+}
+
+fn ip(bytes: &[u8]) -> Option<IpAddr> {
+    let v4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
+    v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
+}
+
+/// Rejects anything unclear: ignoring a misspelt tenant would grant access to all trips.
+fn identity(uris: &[&str]) -> Result<Identity, String> {
+    let (mut nodes, mut roles, mut tenants) = (Vec::new(), Vec::new(), Vec::new());
+    for uri in uris.iter().filter(|uri| uri.to_ascii_lowercase().starts_with("urn:seatgrid:")) {
+        if let Some(id) = uri.strip_prefix(NODE_URN).and_then(|id| id.parse::<u64>().ok()) {
+            nodes.push(id);
+        } else if let Some(role) = uri.strip_prefix(ROLE_URN).and_then(|role| role.parse().ok()) {
+            roles.push(role);
+        } else if let Some(tenant) = uri.strip_prefix(TENANT_URN).filter(|name| !name.is_empty()) {
+            tenants.push(tenant.to_owned());
+        } else {
+            return Err(format!("the certificate has the unknown name {uri:?}"));
+        }
+    }
+    match nodes[..] {
+        [id] if roles.is_empty() && tenants.is_empty() => Ok(Identity::Node(id)),
+        [] if tenants.len() <= 1 => Ok(Identity::Client { roles, tenant: tenants.pop() }),
+        _ => Err("a certificate must name either one node, or roles and at most one tenant".into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_ambiguous_or_misspelt_identity_is_rejected() {
+        assert_eq!(identity(&["spiffe://a/b", "urn:seatgrid:node:3"]), Ok(Identity::Node(3)));
+        assert_eq!(
+            identity(&["urn:seatgrid:role:booking", "urn:seatgrid:tenant:a"]),
+            Ok(Identity::Client { roles: vec![Role::Booking], tenant: Some("a".into()) })
+        );
+        for uris in [
+            &["urn:seatgrid:node:1", "urn:seatgrid:node:2"][..],
+            &["urn:seatgrid:node:1", "urn:seatgrid:tenant:a"],
+            &["urn:seatgrid:tenant:a", "urn:seatgrid:tenant:b"],
+            &["urn:seatgrid:role:booking", "urn:seatgrid:tennant:a"],
+            &["URN:seatgrid:tenant:a"],
+            &["urn:seatgrid:role:root"],
+            &["urn:seatgrid:tenant:"],
+        ] {
+            assert!(identity(uris).is_err(), "{uris:?}");
+        }
+    }
+}
