@@ -152,6 +152,16 @@ mutants! {
     RepeatsFeedOnReplay = "repeats-feed-on-replay",
     /// A deleted trip stays in the snapshot store.
     KeepsDeletedTrips = "keeps-deleted-trips",
+    /// Recovery takes its quorum from the initial voters instead of the current membership.
+    RecoversFromInitialVoters = "recovers-from-initial-voters",
+    /// Recovery ignores the new voters of a joint configuration.
+    RecoversFromOldVotersOnly = "recovers-from-old-voters-only",
+    /// The read lease ignores the new voters of a joint configuration.
+    LeasesFromOldVotersOnly = "leases-from-old-voters-only",
+    /// A learner becomes a voter before it has caught up.
+    PromotesEmptyLearners = "promotes-empty-learners",
+    /// A removed replica stays marked as intact, so it votes when it is started again empty.
+    RemovalKeepsTheMarker = "removal-keeps-the-marker",
 }
 
 /// Whether a defect is planted on this thread.

@@ -17,7 +17,8 @@ pub struct RaftConfig {
     pub cluster_id: String,
     /// This node's id.
     pub node_id: u64,
-    /// Addresses of the other nodes, by id.
+    /// Addresses of the other nodes, by id: the first address book. If it is empty, a damaged WAL
+    /// is an error instead of being quarantined. No quorum is derived from it.
     pub peers: BTreeMap<u64, String>,
     /// Number of shards. Shard ids start at 0.
     pub shards: u32,

@@ -44,7 +44,7 @@ pub fn seeds() -> Vec<Seed> {
     let envelope =
         Some(pb::Envelope { cluster_id: "a".into(), from: 2, to: 1, ..Default::default() });
     let samples = fuzzing::samples();
-    let recall = pb::RecallResponse { blank: false, whole: true, term: 3, last_index: 8 };
+    let recall = pb::RecallResponse { whole: true, term: 3, last_index: 8, ..Default::default() };
     let replicate = pb::ReplicateRequest {
         envelope: envelope.clone(),
         session: 1,

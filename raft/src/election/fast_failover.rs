@@ -48,14 +48,20 @@ impl FailoverTiming {
     }
 }
 
-/// Campaigns whenever the leader disconnects. Runs until the node's links are dropped.
+/// Campaigns whenever the leader disconnects. Runs until the replica stops or the node's links
+/// are dropped.
 pub(crate) async fn campaign_on_disconnect<M: Machine>(
     replica: Replica<M>,
     mut disconnects: Receiver<Disconnect>,
     timing: FailoverTiming,
 ) {
     loop {
-        match disconnects.recv().await {
+        let received = tokio::select! {
+            biased;
+            received = disconnects.recv() => received,
+            () = replica.stopping() => return,
+        };
+        match received {
             Ok(disconnect) => campaign(&replica, disconnect, timing).await,
             Err(RecvError::Lagged(_)) => {}
             Err(RecvError::Closed) => return,

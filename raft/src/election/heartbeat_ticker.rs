@@ -68,6 +68,10 @@ pub(crate) async fn tick_heartbeats<M: Machine>(
     while !replica.has_stopped() {
         let since_last = started_at.elapsed().as_nanos() % interval.as_nanos();
         tokio::time::sleep(interval - Duration::from_nanos(since_last as u64)).await;
+        if replica.is_superseded() {
+            return replica.stop().await;
+        }
+        replica.follow_membership();
         let (leadership, heartbeats) = (replica.leadership(), replica.heartbeats());
         let sends = leadership.leads && heartbeats.sending.load(Ordering::Relaxed);
         let shortest = replica.grants().shortest_timeout(leadership.term).filter(|_| sends);

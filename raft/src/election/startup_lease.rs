@@ -27,17 +27,21 @@ impl StartupLease {
     pub(crate) fn open(
         log: &LogStore,
         config: &RaftConfig,
+        is_sole_voter: bool,
         started_at: Instant,
     ) -> Result<Self, FlushFailed> {
-        if config.peers.is_empty() {
-            return Ok(Self(None));
-        }
         log.raise_granted_timeout(config.election_timeout_max)?;
         let timeout = match planted(Mutant::ShortensLeaseOnRestart) {
             true => config.election_timeout_max,
             false => log.granted_timeout(),
         };
-        Ok(Self(log.has_voted().then(|| started_at + timeout)))
+        // `is_sole_voter` may lag behind the log, but a vote is durable before a lease is granted.
+        let may_have_granted = match log.vote() {
+            Ok(Some(vote)) => !is_sole_voter || vote.leader_id.node_id != config.node_id,
+            Ok(None) => false,
+            Err(_) => true,
+        };
+        Ok(Self(may_have_granted.then(|| started_at + timeout)))
     }
 
     /// Whether the lease may still be in force.
@@ -50,7 +54,7 @@ impl StartupLease {
 pub(crate) async fn release<M: Machine>(replica: Replica<M>, timing: FailoverTiming) {
     let Some(until) = replica.startup_lease().0 else { return };
     tokio::time::sleep_until(until).await;
-    replica.log().lower_granted_timeout(timing.lease);
+    replica.unless_stopping(|| replica.log().lower_granted_timeout(timing.lease));
     tokio::time::sleep(timing.step * campaign_rank(&replica, None).unwrap_or(0)).await;
     replica.enable_elections();
 }

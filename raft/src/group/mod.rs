@@ -1,11 +1,14 @@
 //! The handle to this node's replica of one Raft group.
 
+pub(crate) mod epoch;
+pub(crate) mod membership;
 pub(crate) mod recovery;
 pub(crate) mod shard_log;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::marker::PhantomData;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -15,27 +18,32 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::{ClientWriteError, ForwardReason};
 use openraft::type_config::TypeConfigExt as _;
 use openraft::{BasicNode, Raft, RaftMetrics, ServerState};
+use parking_lot::Mutex;
+use tokio::sync::watch;
 
 use crate::config::RaftConfig;
 use crate::election::heartbeat_ticker::HeartbeatState;
 use crate::election::lease::LeaseGrants;
 use crate::election::startup_lease::StartupLease;
 use crate::election::successor::{self, Candidate};
+use crate::group::epoch::{EpochFence, SUPERSEDED};
+use crate::group::membership::MemberLinks;
+use crate::group::recovery::RecoveryState;
 use crate::group::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};
 use crate::log::store::LogStore;
 use crate::machine::{Machine, StateMachine};
-use crate::mutant::{Mutant, planted};
-use crate::network::client::Links;
+use crate::network::client::{GroupNetwork, Links};
+use crate::network::thrifty_replication::ThriftyQuorum;
 use crate::network::version::BASE_VERSION;
 use crate::snapshot::ShardSnapshots;
-use crate::types::{LeaderId, LogId, OnComplete, TypeConfig, WriteResult};
+use crate::types::{LeaderId, OnComplete, TypeConfig, WriteResult};
 use crate::wal::GroupId;
 
 /// Lease periods without contact after which a leader is presumed gone. Elections have begun by
 /// then.
 const LEADER_TIMEOUT_LEASES: u32 = 4;
 
-type Group<M> = Raft<TypeConfig, StateMachine<M>>;
+pub(crate) type Group = Raft<TypeConfig, StateMachine>;
 
 /// Replica state for status output and metrics.
 #[derive(Clone, Debug, Default)]
@@ -60,25 +68,29 @@ pub struct ReplicaStatus {
 
 /// One replica of one shard.
 pub struct Replica<M: Machine> {
-    inner: Arc<Inner<M>>,
+    inner: Arc<Inner>,
+    machine: PhantomData<fn() -> M>,
 }
 
-struct Inner<M: Machine> {
+struct Inner {
     group: GroupId,
     node_id: u64,
-    raft: Group<M>,
+    raft: Group,
     log: LogStore,
     snapshots: ShardSnapshots,
     snapshots_written: AtomicU64,
     lease: Duration,
     grants: Arc<LeaseGrants>,
-    /// The longest election timeout that a leader reported while this replica was recovering.
-    leader_timeout_ms: AtomicU64,
+    thrifty_quorum: Arc<ThriftyQuorum>,
+    fence: Arc<EpochFence>,
     /// The term in which a leadership transfer began. Lease reads are disabled in that term.
     handing_over: AtomicU64,
-    may_vote: AtomicBool,
-    /// Leaders of earlier terms are rejected; see [`recovery`].
-    min_leader_term: AtomicU64,
+    recovery: RecoveryState,
+    /// Empty unless this node is one of them.
+    initial_voters: BTreeSet<u64>,
+    member_links: Mutex<MemberLinks>,
+    /// Set by [`Replica::stop`].
+    stopping: watch::Sender<bool>,
     heartbeats: HeartbeatState,
     startup_lease: StartupLease,
     /// Weak, because the failover task holds the replica until the links are dropped.
@@ -87,20 +99,22 @@ struct Inner<M: Machine> {
     supported_version: u32,
 }
 
-/// What a new replica shares with its node and its peer clients.
-pub(crate) struct NodeContext<'a> {
-    pub(crate) config: &'a RaftConfig,
-    pub(crate) links: &'a Arc<Links>,
-    pub(crate) grants: Arc<LeaseGrants>,
+/// What a node prepares for a new replica.
+pub(crate) struct ReplicaParts {
+    pub(crate) group: GroupId,
+    pub(crate) network: GroupNetwork,
+    pub(crate) member_links: MemberLinks,
+    pub(crate) stopping: watch::Sender<bool>,
+    pub(crate) snapshots: ShardSnapshots,
+    pub(crate) initial_voters: BTreeSet<u64>,
+    pub(crate) may_vote: bool,
+    pub(crate) startup_lease: StartupLease,
     pub(crate) supported_version: u32,
 }
 
-/// The `min_leader_term` that rejects every leader.
-const REJECT_ALL_TERMS: u64 = u64::MAX;
-
 impl<M: Machine> Clone for Replica<M> {
     fn clone(&self) -> Self {
-        Self { inner: Arc::clone(&self.inner) }
+        Self { inner: Arc::clone(&self.inner), machine: PhantomData }
     }
 }
 
@@ -111,40 +125,29 @@ impl<M: Machine> fmt::Debug for Replica<M> {
 }
 
 impl<M: Machine> Replica<M> {
-    pub(crate) fn new(
-        group: GroupId,
-        raft: Group<M>,
-        log: LogStore,
-        snapshots: ShardSnapshots,
-        node: NodeContext<'_>,
-        may_vote: bool,
-        startup_lease: StartupLease,
-    ) -> Self {
-        let (node_id, lease) = (node.config.node_id, node.config.lease());
-        let handing_over = AtomicU64::new(0);
-        let may_vote = may_vote || planted(Mutant::VotesWithoutMemory);
-        let min_leader_term = AtomicU64::new(if may_vote { 0 } else { REJECT_ALL_TERMS });
-        let may_vote = AtomicBool::new(may_vote);
-        Self {
-            inner: Arc::new(Inner {
-                group,
-                node_id,
-                raft,
-                log,
-                snapshots,
-                snapshots_written: AtomicU64::new(0),
-                lease,
-                grants: node.grants,
-                leader_timeout_ms: AtomicU64::new(0),
-                handing_over,
-                may_vote,
-                min_leader_term,
-                heartbeats: HeartbeatState::new(),
-                startup_lease,
-                links: Arc::downgrade(node.links),
-                supported_version: node.supported_version,
-            }),
-        }
+    pub(crate) fn new(raft: Group, config: &RaftConfig, parts: ReplicaParts) -> Self {
+        let inner = Inner {
+            group: parts.group,
+            node_id: config.node_id,
+            raft,
+            log: parts.network.log,
+            snapshots: parts.snapshots,
+            snapshots_written: AtomicU64::new(0),
+            lease: config.lease(),
+            grants: parts.network.grants,
+            thrifty_quorum: parts.network.quorum,
+            fence: parts.network.fence,
+            handing_over: AtomicU64::new(0),
+            recovery: RecoveryState::new(parts.may_vote),
+            initial_voters: parts.initial_voters,
+            member_links: Mutex::new(parts.member_links),
+            stopping: parts.stopping,
+            heartbeats: HeartbeatState::new(),
+            startup_lease: parts.startup_lease,
+            links: Arc::downgrade(&parts.network.links),
+            supported_version: parts.supported_version,
+        };
+        Self { inner: Arc::new(inner), machine: PhantomData }
     }
 
     /// The shard's number.
@@ -157,7 +160,7 @@ impl<M: Machine> Replica<M> {
         self.inner.node_id
     }
 
-    pub(crate) fn raft(&self) -> &Group<M> {
+    pub(crate) fn raft(&self) -> &Group {
         &self.inner.raft
     }
 
@@ -175,63 +178,13 @@ impl<M: Machine> Replica<M> {
         &self.inner.snapshots
     }
 
-    /// Whether the replica takes part in elections. False while it recovers from data loss.
-    #[must_use]
-    pub fn may_vote(&self) -> bool {
-        self.inner.may_vote.load(Ordering::Acquire)
+    pub(crate) fn initial_voters(&self) -> &BTreeSet<u64> {
+        &self.inner.initial_voters
     }
 
-    /// Whether the replica accepts requests from a leader of `term`.
-    pub(crate) fn accepts_term(&self, term: u64) -> bool {
-        let min_leader_term = self.inner.min_leader_term.load(Ordering::Acquire);
-        min_leader_term != REJECT_ALL_TERMS && min_leader_term <= term
-            || planted(Mutant::ListensToADeposedLeader)
-    }
-
-    pub(crate) fn rejects_all_leaders(&self) -> bool {
-        self.inner.min_leader_term.load(Ordering::Acquire) == REJECT_ALL_TERMS
-    }
-
-    /// Accepts leaders of `term` and later.
-    pub(crate) fn accept_terms_from(&self, term: u64) {
-        self.inner.min_leader_term.store(term, Ordering::Release);
-    }
-
-    /// Records a leader's election timeout for [`recovery`].
-    pub(crate) fn note_leader_timeout(&self, ms: u64) {
-        if !self.may_vote() {
-            self.inner.leader_timeout_ms.fetch_max(ms, Ordering::AcqRel);
-        }
-    }
-
-    pub(crate) fn leader_timeout(&self) -> Duration {
-        Duration::from_millis(self.inner.leader_timeout_ms.load(Ordering::Acquire))
-    }
-
-    /// The current term and the last log index.
-    pub(crate) fn term_and_last_index(&self) -> (u64, u64) {
-        let metrics = self.inner.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        (metrics.vote.leader_id.term, metrics.last_log_index.unwrap_or(0))
-    }
-
-    /// Whether the log has never held more than the initial membership entry.
-    pub(crate) fn is_blank(&self) -> bool {
-        if self.inner.log.has_lost() {
-            return false;
-        }
-        let metrics = self.inner.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        metrics.last_log_index.is_none_or(|last| last == 0) && metrics.snapshot.is_none()
-    }
-
-    /// Whether the replica has applied index `upto` and an entry of the current leader's term.
-    pub(crate) fn has_caught_up(&self, upto: u64) -> bool {
-        let metrics = self.inner.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let own_term = |id: &LogId| id.leader_id == metrics.vote.leader_id;
-        metrics.vote.committed
-            && metrics.last_applied.is_some_and(|id| own_term(&id) && id.index >= upto)
+    /// How long a peer may be silent before it is presumed gone.
+    fn contact_timeout(&self) -> Duration {
+        LEADER_TIMEOUT_LEASES * self.inner.lease
     }
 
     /// Whether this replica was recently acknowledged by a quorum (as leader) or contacted by its
@@ -239,7 +192,7 @@ impl<M: Machine> Replica<M> {
     /// leader has failed.
     #[must_use]
     pub fn has_live_leader(&self) -> bool {
-        let (leadership, lately) = (self.leadership(), LEADER_TIMEOUT_LEASES * self.inner.lease);
+        let (leadership, lately) = (self.leadership(), self.contact_timeout());
         match leadership.leads {
             true => is_confirmed(&self.inner.raft.metrics().borrow_watched(), lately),
             false => {
@@ -252,10 +205,24 @@ impl<M: Machine> Replica<M> {
         self.inner.raft.metrics().borrow_watched().running_state.is_err()
     }
 
-    pub(crate) fn allow_votes(&self) {
-        self.accept_terms_from(0);
-        self.inner.may_vote.store(true, Ordering::Release);
-        self.enable_elections();
+    /// Completes once [`Replica::stop`] has been called.
+    pub(crate) async fn stopping(&self) {
+        // Cannot fail, because the replica holds the sender.
+        let _ = self.inner.stopping.subscribe().wait_for(|&stopping| stopping).await;
+    }
+
+    /// Runs `work` unless [`Replica::stop`] has been called, and delays that call meanwhile. Keeps
+    /// background tasks from writing to the log of a removed replica.
+    pub(crate) fn unless_stopping(&self, work: impl FnOnce()) {
+        let stopping = self.inner.stopping.borrow();
+        if !*stopping {
+            work();
+        }
+    }
+
+    /// Whether an unsafe recovery has replaced this replica's history; see [`epoch`].
+    pub(crate) fn is_superseded(&self) -> bool {
+        self.inner.fence.is_superseded()
     }
 
     /// The lease that this replica may have granted before it restarted.
@@ -322,12 +289,14 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// Initializes the group with `voters`. Does nothing if it is already initialized.
+    /// Initializes the group with `voters`. Does nothing if it is already initialized, or if this
+    /// node is not an initial voter.
     ///
     /// # Errors
     /// When the replica has stopped.
     pub async fn initialize(&self, voters: BTreeMap<u64, String>) -> Result<(), Stopped> {
-        if self.inner.raft.is_initialized().await.map_err(|_| Stopped)? {
+        let is_initialized = self.inner.raft.is_initialized().await.map_err(|_| Stopped)?;
+        if is_initialized || self.inner.initial_voters.is_empty() {
             return Ok(());
         }
         let voters: BTreeMap<u64, BasicNode> =
@@ -369,7 +338,8 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Writes a snapshot and returns its index. The log is purged only up to the previous snapshot,
-    /// which therefore remains usable as a fallback.
+    /// which therefore remains usable as a fallback. While that one is pinned, nothing is written and
+    /// the index of the newest snapshot is returned.
     ///
     /// # Errors
     /// When the replica has stopped or `timeout` expires.
@@ -380,7 +350,7 @@ impl<M: Machine> Replica<M> {
             let metrics = metrics.borrow_watched();
             (metrics.snapshot.map(|id| id.index), metrics.last_applied.map(|id| id.index))
         };
-        if applied.is_none() || before >= applied {
+        if applied.is_none() || before >= applied || self.inner.snapshots.would_evict_pinned() {
             return Ok(before.unwrap_or(0));
         }
         raft.trigger().snapshot().await.map_err(|_| Stopped)?;
@@ -398,7 +368,7 @@ impl<M: Machine> Replica<M> {
     pub async fn failed(&self) -> String {
         tokio::select! {
             biased;
-            why = self.core_failed() => why,
+            why = self.core_failed() => if self.is_superseded() { SUPERSEDED.to_owned() } else { why },
             why = self.inner.snapshots.stopped() => why,
         }
     }
@@ -424,6 +394,8 @@ impl<M: Machine> Replica<M> {
 
     /// Stops the replica.
     pub async fn stop(&self) {
+        self.inner.stopping.send_replace(true);
+        *self.inner.member_links.lock() = MemberLinks::default();
         // The tasks end regardless, and a panic in one has already been logged.
         let _ = self.inner.raft.shutdown().await;
     }

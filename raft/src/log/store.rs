@@ -16,7 +16,7 @@ use crate::election::backoff::ElectionBackoff;
 use crate::group::recovery::RecoveryMarker;
 use crate::log::codec;
 use crate::mutant::{Mutant, planted};
-use crate::types::{Entry, EntryPayload, LogId, TypeConfig, Vote};
+use crate::types::{Entry, EntryPayload, LogId, Membership, TypeConfig, Vote};
 use crate::wal::{FlushFailed, GroupId, Op, Wal};
 
 /// Slots of a group's metadata in the write-ahead log.
@@ -32,6 +32,9 @@ pub(crate) mod slot {
     /// The longest election timeout that a leader may rely on: milliseconds, as a little-endian
     /// `u64`. See [`crate::election::startup_lease`].
     pub(crate) const GRANTED_TIMEOUT: u8 = 4;
+    /// 1 while this node is the only voter, 0 afterwards; absent if it never was. It tells whether
+    /// there is a peer to rebuild from when the membership itself is unreadable.
+    pub(crate) const SOLE_VOTER: u8 = 5;
 }
 
 /// Maximum bytes read for one replication request.
@@ -60,9 +63,31 @@ impl LogStore {
         &self.backoff
     }
 
-    /// Whether a vote was ever saved, including by following a leader.
-    pub(crate) fn has_voted(&self) -> bool {
-        self.wal.meta(self.group, slot::VOTE).is_some()
+    /// The saved vote. Following a leader saves one too.
+    pub(crate) fn vote(&self) -> io::Result<Option<Vote>> {
+        let bytes = self.wal.meta(self.group, slot::VOTE);
+        bytes.map(|bytes| codec::decode_vote(&bytes)).transpose().map_err(io::Error::other)
+    }
+
+    /// The id of the last entry, which may have been purged.
+    pub(crate) fn last_log_id(&self) -> io::Result<Option<LogId>> {
+        match self.wal.first_last(self.group) {
+            Some((_, last)) => Ok(self.read(last, last + 1, usize::MAX)?.first().map(|e| e.log_id)),
+            None => self.log_id_slot(slot::PURGED),
+        }
+    }
+
+    /// The value of [`slot::SOLE_VOTER`].
+    pub(crate) fn is_sole_voter(&self) -> Option<bool> {
+        self.wal.meta(self.group, slot::SOLE_VOTER).map(|value| value[..] == [1])
+    }
+
+    /// Updates [`slot::SOLE_VOTER`] without waiting.
+    pub(crate) fn set_sole_voter(&self, is_sole: bool) {
+        if self.is_sole_voter().unwrap_or(false) != is_sole {
+            let data = Bytes::copy_from_slice(&[u8::from(is_sole)]);
+            self.queue(vec![Op::Meta { slot: slot::SOLE_VOTER, data }]);
+        }
     }
 
     /// The value of [`slot::GRANTED_TIMEOUT`], or zero.
@@ -86,9 +111,9 @@ impl LogStore {
         }
     }
 
-    /// Whether the replica is known to have lost data.
-    pub(crate) fn has_lost(&self) -> bool {
-        RecoveryMarker::of(&self.wal, self.group).has_lost()
+    /// Whether the group is known to have existed before this replica's log began.
+    pub(crate) fn has_past(&self) -> bool {
+        RecoveryMarker::of(&self.wal, self.group).has_past()
     }
 
     /// Truncates entries that conflict with a stored snapshot. A crash between installing a
@@ -137,6 +162,18 @@ impl LogStore {
         Ok(None)
     }
 
+    /// The newest membership among the entries from index `since` on.
+    pub(crate) fn newest_membership(&self, since: u64) -> io::Result<Option<Membership>> {
+        let Some((first, last)) = self.wal.first_last(self.group) else { return Ok(None) };
+        for index in (first.max(since)..=last).rev() {
+            let entry = self.read(index, index + 1, usize::MAX)?.pop();
+            if let Some(Entry { payload: EntryPayload::Membership(membership), .. }) = entry {
+                return Ok(Some(membership));
+            }
+        }
+        Ok(None)
+    }
+
     fn log_id_slot(&self, slot: u8) -> io::Result<Option<LogId>> {
         let bytes = self.wal.meta(self.group, slot);
         bytes.map(|bytes| codec::decode_log_id(&bytes)).transpose().map_err(io::Error::other)
@@ -165,7 +202,7 @@ impl LogStore {
     }
 }
 
-fn granted_timeout_op(timeout: Duration) -> Op {
+pub(crate) fn granted_timeout_op(timeout: Duration) -> Op {
     let data = Bytes::copy_from_slice(&millis(timeout).to_le_bytes());
     Op::Meta { slot: slot::GRANTED_TIMEOUT, data }
 }
@@ -189,8 +226,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
-        let bytes = self.wal.meta(self.group, slot::VOTE);
-        bytes.map(|bytes| codec::decode_vote(&bytes)).transpose().map_err(io::Error::other)
+        self.vote()
     }
 
     async fn limited_get_log_entries(
@@ -207,11 +243,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, io::Error> {
         let last_purged_log_id = self.log_id_slot(slot::PURGED)?;
-        let last_log_id = match self.wal.first_last(self.group) {
-            Some((_, last)) => self.read(last, last + 1, usize::MAX)?.first().map(|e| e.log_id),
-            None => last_purged_log_id,
-        };
-        Ok(LogState { last_purged_log_id, last_log_id })
+        Ok(LogState { last_purged_log_id, last_log_id: self.last_log_id()? })
     }
 
     async fn get_log_reader(&mut self) -> Self {

@@ -43,17 +43,15 @@ impl Machine for Nothing {
 
 struct Builder;
 
-impl StoreBuilder<TypeConfig, LogStore, StateMachine<Nothing>, TempDir> for Builder {
-    async fn build(
-        &self,
-    ) -> Result<(TempDir, LogStore, StateMachine<Nothing>), StorageError<TypeConfig>> {
+impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for Builder {
+    async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), StorageError<TypeConfig>> {
         let dir = tempfile::tempdir().expect("a temporary directory can be made");
         let (log, machine) = open(dir.path());
         Ok((dir, log, machine))
     }
 }
 
-fn open(dir: &Path) -> (LogStore, StateMachine<Nothing>) {
+fn open(dir: &Path) -> (LogStore, StateMachine) {
     let (log, snapshots) = open_stores(dir);
     (log, StateMachine::new(Arc::new(Nothing), snapshots))
 }

@@ -1,5 +1,7 @@
 //! The state machine trait and its openraft adapter.
 
+mod erased;
+
 use std::fmt;
 use std::future::Future;
 use std::io;
@@ -10,6 +12,7 @@ use futures::{Stream, StreamExt as _};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::type_config::alias::SnapshotOf;
 use parking_lot::Mutex;
+use tokio::sync::watch;
 
 use crate::log::codec;
 use crate::mutant::{Mutant, planted};
@@ -87,16 +90,22 @@ struct AppliedState {
 pub(crate) type OpenSnapshot = Box<SnapshotView>;
 
 /// Adapts a [`Machine`] and its snapshot store to openraft.
-pub(crate) struct StateMachine<M> {
-    machine: Arc<M>,
+pub(crate) struct StateMachine {
+    machine: Arc<dyn erased::ErasedMachine>,
     snapshots: ShardSnapshots,
     state: Arc<Mutex<AppliedState>>,
+    stopping: watch::Sender<bool>,
 }
 
-impl<M: Machine> StateMachine<M> {
+impl StateMachine {
     /// Starts from the newest snapshot, which openraft asks to install before it replays the log.
-    pub(crate) fn new(machine: Arc<M>, snapshots: ShardSnapshots) -> Self {
-        Self { machine, snapshots, state: Arc::default() }
+    pub(crate) fn new<M: Machine>(machine: Arc<M>, snapshots: ShardSnapshots) -> Self {
+        Self { machine, snapshots, state: Arc::default(), stopping: watch::Sender::new(false) }
+    }
+
+    /// The flag that the replica sets when it stops. No snapshot begins after that.
+    pub(crate) fn stopping(&self) -> watch::Sender<bool> {
+        self.stopping.clone()
     }
 
     async fn flush(&self, batch: &mut Vec<Committed>) -> io::Result<()> {
@@ -107,9 +116,9 @@ impl<M: Machine> StateMachine<M> {
     }
 }
 
-impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
+impl RaftStateMachine<TypeConfig> for StateMachine {
     type SnapshotData = OpenSnapshot;
-    type SnapshotBuilder = SnapshotBuilder<M>;
+    type SnapshotBuilder = SnapshotBuilder;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), io::Error> {
         let state = self.state.lock();
@@ -165,6 +174,7 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
             machine: Arc::clone(&self.machine),
             snapshots: self.snapshots.clone(),
             state: Arc::clone(&self.state),
+            stopping: self.stopping.subscribe(),
         }
     }
 
@@ -192,17 +202,22 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
 }
 
 /// Writes a snapshot while the machine keeps running.
-pub(crate) struct SnapshotBuilder<M> {
-    machine: Arc<M>,
+pub(crate) struct SnapshotBuilder {
+    machine: Arc<dyn erased::ErasedMachine>,
     snapshots: ShardSnapshots,
     state: Arc<Mutex<AppliedState>>,
+    stopping: watch::Receiver<bool>,
 }
 
-impl<M: Machine> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<M> {
+impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     type SnapshotData = OpenSnapshot;
 
     async fn build_snapshot(&mut self) -> Result<SnapshotOf<TypeConfig, OpenSnapshot>, io::Error> {
         let writer = self.snapshots.begin().await.map_err(io::Error::other)?;
+        // openraft's worker outlives its core, and the shard's data may have been deleted since.
+        if *self.stopping.borrow() {
+            return Err(io::Error::other("the replica has stopped"));
+        }
         // Read first, so that records can be newer than the manifest but never older.
         let state = self.state.lock().clone();
         let written = self.write(writer, state).await;
@@ -211,7 +226,7 @@ impl<M: Machine> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<M> {
     }
 }
 
-impl<M: Machine> SnapshotBuilder<M> {
+impl SnapshotBuilder {
     async fn write(&self, writer: SnapshotWriter, state: AppliedState) -> io::Result<SnapshotView> {
         let AppliedState { applied, membership } = state;
         let writer = self.machine.write_snapshot(writer).await.map_err(io::Error::other)?;

@@ -1,6 +1,6 @@
 //! The sending side of peer RPCs: implements openraft's network traits.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,24 +18,22 @@ use openraft::raft::{
 };
 use openraft::type_config::alias::SnapshotOf;
 use openraft::{BasicNode, RPCTypes};
-use parking_lot::Mutex;
 use proto::pb;
 use proto::pb::replicate_response::Result as Answer;
-use tokio::sync::broadcast;
 use tokio::time::Instant;
 use tracing::warn;
 
 use super::commit_piggyback::CommitPiggyback;
 use super::lazy_timer::LazyTimer;
 use super::link::{Link, Session};
+pub use super::links::Links;
 use super::match_probe::MatchProbe;
-use super::settings::PeerSettings;
 use super::snapshot_sender::send_snapshot;
 use super::thrifty_replication::ThriftyQuorum;
-use super::version::{BASE_VERSION, PROTOCOL};
+use super::throttle::Throttle;
 use super::{LinkError, Transport};
-use crate::election::fast_failover::{DISCONNECT_QUEUE_LEN, Disconnect};
 use crate::election::lease::LeaseGrants;
+use crate::group::epoch::EpochFence;
 use crate::log::codec;
 use crate::log::store::LogStore;
 use crate::machine::OpenSnapshot;
@@ -53,100 +51,10 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 /// Timeout of a vote RPC, which includes the voter's fsync and any queued before it.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Timeout of a recall RPC.
-const RECALL_TIMEOUT: Duration = Duration::from_millis(500);
-
 type RpcError = RPCError<TypeConfig>;
 
-/// The links of a node, one per peer, shared by all groups.
-#[derive(Debug)]
-pub struct Links {
-    cluster_id: String,
-    node_id: u64,
-    settings: PeerSettings,
-    transport: Arc<dyn Transport>,
-    links: Mutex<BTreeMap<u64, Arc<Link>>>,
-    /// Broadcasts disconnects.
-    disconnects: broadcast::Sender<Disconnect>,
-}
-
-impl Links {
-    /// Creates an empty set. Each link connects on first use.
-    pub fn new(cluster_id: String, node_id: u64, transport: Arc<dyn Transport>) -> Arc<Self> {
-        Self::with_settings(cluster_id, node_id, transport, PeerSettings::default())
-    }
-
-    pub(crate) fn with_settings(
-        cluster_id: String,
-        node_id: u64,
-        transport: Arc<dyn Transport>,
-        settings: PeerSettings,
-    ) -> Arc<Self> {
-        let (links, disconnects) = (Mutex::default(), broadcast::Sender::new(DISCONNECT_QUEUE_LEN));
-        Arc::new(Self { cluster_id, node_id, settings, transport, links, disconnects })
-    }
-
-    /// Subscribes to disconnects.
-    pub(crate) fn disconnects(&self) -> broadcast::Receiver<Disconnect> {
-        self.disconnects.subscribe()
-    }
-
-    /// Queries a peer's log state for `group`. Returns `None` on error or timeout.
-    pub(crate) async fn recall(
-        &self,
-        group: GroupId,
-        peer: u64,
-        addr: &str,
-    ) -> Option<pb::RecallResponse> {
-        let envelope = Some(self.envelope(peer, group));
-        let nodes = self.settings.nodes.clone();
-        let asked = self.transport.recall(addr, pb::RecallRequest { envelope, nodes });
-        tokio::time::timeout(RECALL_TIMEOUT, asked).await.ok()?.ok()
-    }
-
-    /// Connects eagerly, so that a new leader can replicate immediately.
-    pub(crate) fn connect(&self, peers: &BTreeMap<u64, String>) {
-        for (&peer, addr) in peers {
-            self.link(peer, addr);
-        }
-    }
-
-    /// The cluster version that `peer` reported on its current connection, or 1.
-    pub(crate) fn supported_version(&self, peer: u64) -> u32 {
-        self.links.lock().get(&peer).map_or(BASE_VERSION, |link| link.supported_version())
-    }
-
-    fn envelope(&self, to: u64, group: GroupId) -> pb::Envelope {
-        let (cluster_id, from) = (self.cluster_id.clone(), self.node_id);
-        let PeerSettings { shards, election_timeout_ms, .. } = self.settings;
-        pb::Envelope {
-            cluster_id,
-            from,
-            to,
-            group,
-            protocol: Some(PROTOCOL),
-            shards,
-            election_timeout_ms,
-        }
-    }
-
-    fn link(&self, peer: u64, addr: &str) -> Arc<Link> {
-        let mut links = self.links.lock();
-        let start = || {
-            Link::start(
-                self.node_id,
-                peer,
-                addr,
-                self.settings.max_round_trip,
-                Arc::clone(&self.transport),
-                self.disconnects.clone(),
-            )
-        };
-        Arc::clone(links.entry(peer).or_insert_with(start))
-    }
-}
-
 /// Creates the peer clients of one group.
+#[derive(Clone)]
 pub struct GroupNetwork {
     /// The node's links.
     pub links: Arc<Links>,
@@ -159,6 +67,7 @@ pub struct GroupNetwork {
     /// The followers that receive entries without delay.
     pub(crate) quorum: Arc<ThriftyQuorum>,
     pub(crate) grants: Arc<LeaseGrants>,
+    pub(crate) fence: Arc<EpochFence>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
@@ -168,7 +77,8 @@ impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
         PeerClient {
             link: self.links.link(target, &node.addr),
             transport: Arc::clone(&self.links.transport),
-            addr: node.addr.clone(),
+            throttle: Arc::clone(&self.links.snapshot_throttle),
+            fence: Arc::clone(&self.fence),
             target,
             log: self.log.clone(),
             probe: MatchProbe::new(self.ack_reuse_window),
@@ -192,7 +102,8 @@ impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
 pub struct PeerClient {
     link: Arc<Link>,
     transport: Arc<dyn Transport>,
-    addr: String,
+    throttle: Arc<Throttle>,
+    fence: Arc<EpochFence>,
     target: u64,
     log: LogStore,
     probe: MatchProbe,
@@ -234,6 +145,7 @@ impl PeerClient {
         };
         if self.refusal.as_ref() != refusal {
             if let Some(why) = refusal {
+                self.fence.note_rejection(why);
                 warn!(
                     shard = self.envelope.group,
                     peer = self.target,
@@ -444,7 +356,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                 session = self.link.open_within(CONNECT_WAIT).await;
             }
             let Some(session) = session else {
-                return Err(unreachable(&LinkError(format!("{} is not connected", self.addr))));
+                let why = format!("{} is not connected", self.link.addr());
+                return Err(unreachable(&LinkError(why)));
             };
             let (piggyback, delayed_until, waiting) =
                 (CommitPiggyback::new(self.ack_reuse_window), None, VecDeque::new());
@@ -494,8 +407,11 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        let parts = send_snapshot(self.envelope.clone(), vote, *snapshot.snapshot);
-        let send = self.transport.install_snapshot(&self.addr, parts);
+        // Held until the response, because the peer then needs the log that follows the snapshot.
+        let pin = (*snapshot.snapshot).pin();
+        let parts =
+            send_snapshot(self.envelope.clone(), vote, pin.clone(), Arc::clone(&self.throttle));
+        let send = self.transport.install_snapshot(&self.link.addr(), parts);
         let answer = tokio::select! {
             biased;
             closed = cancel => return Err(StreamingError::Closed(closed)),
@@ -517,7 +433,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             last: request.last_log_id().copied().map(codec::log_id_to_wire),
             to: *request.to_node_id(),
         };
-        let answer = self.transport.hand_over(&self.addr, request).await;
+        let answer = self.transport.hand_over(&self.link.addr(), request).await;
         let refused = answer.map_err(|e| unreachable(&e))?.refused;
         if refused.is_empty() {
             return Ok(Ok(()));
@@ -546,7 +462,7 @@ impl PeerClient {
         };
         let timeout =
             if planted(Mutant::DropsSlowVotes) { option.hard_ttl() } else { VOTE_TIMEOUT };
-        let call = override_timeout(timeout, self.transport.vote(&self.addr, request));
+        let call = override_timeout(timeout, self.transport.vote(&self.link.addr(), request));
         let answer = call.await.map_err(|_| {
             RPCError::Timeout(Timeout {
                 action: RPCTypes::Vote,
@@ -555,6 +471,7 @@ impl PeerClient {
                 timeout,
             })
         })?;
+        let answer = answer.inspect_err(|e| self.fence.note_rejection(&e.0));
         let answer = answer.map_err(|e| unreachable(&e))?;
         let vote = answer.vote.map_or(rpc.vote, codec::vote_from_wire);
         let last = answer.last.map(codec::log_id_from_wire);

@@ -84,7 +84,7 @@ impl Transport for OfflineTransport {
         _: &str,
         _: pb::RecallRequest,
     ) -> BoxFuture<'static, Result<pb::RecallResponse, LinkError>> {
-        let answer = self.remembers;
+        let answer = self.remembers.clone();
         Box::pin(async move {
             match answer {
                 Some(answer) => Ok(answer),
@@ -120,8 +120,9 @@ async fn client_of(
     let opened = Wal::open(Arc::new(MemDisk::new()), Path::new("wal"), Options::default());
     let log = LogStore::new(opened.expect("a new log opens").0, 0);
     let grants = Arc::new(LeaseGrants::new(Duration::from_secs(1)));
+    let (ack_reuse_window, fence) = (Duration::ZERO, Arc::default());
     let mut network =
-        GroupNetwork { links, group: 0, log, ack_reuse_window: Duration::ZERO, quorum, grants };
+        GroupNetwork { links, group: 0, log, ack_reuse_window, quorum, grants, fence };
     network.new_client(peer, &BasicNode::new("nowhere")).await
 }
 

@@ -13,7 +13,7 @@ use futures::StreamExt as _;
 use parking_lot::Mutex;
 use proto::pb;
 use proto::pb::replicate_response::Result as Answer;
-use tokio::sync::{Notify, broadcast, mpsc};
+use tokio::sync::{Notify, broadcast, mpsc, watch};
 use tokio::time::Instant;
 use tracing::{debug, info, warn};
 
@@ -34,7 +34,7 @@ type Answers = mpsc::UnboundedSender<pb::ReplicateResponse>;
 pub struct Link {
     node_id: u64,
     peer: u64,
-    addr: String,
+    addr: watch::Sender<String>,
     /// Longer round trips cause a warning.
     max_round_trip: Option<Duration>,
     next_session: AtomicU64,
@@ -77,15 +77,27 @@ impl Link {
         let link = Arc::new(Self {
             node_id,
             peer,
-            addr: addr.to_owned(),
+            addr: watch::Sender::new(addr.to_owned()),
             max_round_trip,
             next_session: AtomicU64::new(1),
             connection: Mutex::new(None),
             came_up: Notify::new(),
             disconnects,
         });
-        tokio::spawn(keep_connected(Arc::downgrade(&link), transport));
+        tokio::spawn(keep_connected(Arc::downgrade(&link), link.addr.subscribe(), transport));
         link
+    }
+
+    /// The address that the link dials.
+    pub(super) fn addr(&self) -> String {
+        self.addr.borrow().clone()
+    }
+
+    /// Redials if `addr` differs from the current address.
+    pub(super) fn set_addr(&self, addr: &str) {
+        if *self.addr.borrow() != addr {
+            self.addr.send_replace(addr.to_owned());
+        }
     }
 
     /// Opens a session, or `None` while the peer cannot be reached.
@@ -118,7 +130,7 @@ impl Link {
     }
 
     fn connected(&self, out: mpsc::Sender<pb::ReplicateRequest>) {
-        info!(peer = self.peer, addr = self.addr, "connected to peer");
+        info!(peer = self.peer, addr = self.addr(), "connected to peer");
         *self.connection.lock() = Some(Connection {
             out,
             sessions: BTreeMap::new(),
@@ -152,7 +164,7 @@ impl Link {
 
     fn disconnected(&self, why: &str) {
         if self.connection.lock().take().is_some() {
-            info!(peer = self.peer, addr = self.addr, why, "lost the connection to peer");
+            info!(peer = self.peer, addr = self.addr(), why, "lost the connection to peer");
             // Fails only if there are no subscribers.
             let _ = self.disconnects.send(Disconnect { peer: self.peer, at: Instant::now() });
         }
@@ -160,22 +172,40 @@ impl Link {
 }
 
 /// Dispatches responses and reconnects until the link is dropped.
-async fn keep_connected(link: Weak<Link>, transport: Arc<dyn Transport>) {
-    while let Some(addr) = link.upgrade().map(|link| link.addr.clone()) {
-        let (out, frames) = mpsc::channel(LINK_QUEUE_FRAMES);
-        match transport.replicate(&addr, frames).await {
-            Ok(inbound) => {
-                if let Some(link) = link.upgrade() {
-                    link.connected(out);
-                }
-                let why = pass_answers(&link, inbound).await;
-                if let Some(link) = link.upgrade() {
-                    link.disconnected(&why);
-                }
-            }
-            Err(error) => debug!(addr, %error, "peer is unreachable"),
+async fn keep_connected(
+    link: Weak<Link>,
+    mut address: watch::Receiver<String>,
+    transport: Arc<dyn Transport>,
+) {
+    while link.strong_count() > 0 {
+        let addr = address.borrow_and_update().clone();
+        let why = tokio::select! {
+            biased;
+            why = connect(&link, &addr, &*transport) => why,
+            // Also completes when the link is dropped.
+            _ = address.changed() => "its address changed".to_owned(),
+        };
+        if let Some(link) = link.upgrade() {
+            link.disconnected(&why);
         }
         tokio::time::sleep(RECONNECT_PAUSE).await;
+    }
+}
+
+/// Runs one connection and returns why it ended.
+async fn connect(link: &Weak<Link>, addr: &str, transport: &dyn Transport) -> String {
+    let (out, frames) = mpsc::channel(LINK_QUEUE_FRAMES);
+    match transport.replicate(addr, frames).await {
+        Ok(inbound) => {
+            if let Some(link) = link.upgrade() {
+                link.connected(out);
+            }
+            pass_answers(link, inbound).await
+        }
+        Err(error) => {
+            debug!(addr, %error, "peer is unreachable");
+            error.0
+        }
     }
 }
 

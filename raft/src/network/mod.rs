@@ -13,6 +13,7 @@ pub mod grpc;
 mod heartbeat_ack;
 mod lazy_timer;
 pub mod link;
+mod links;
 pub(crate) mod match_probe;
 pub mod peer;
 #[cfg(test)]
@@ -21,6 +22,7 @@ mod round_trip;
 pub(crate) mod settings;
 mod snapshot_sender;
 pub(crate) mod thrifty_replication;
+mod throttle;
 pub(crate) mod version;
 
 use std::fmt;
@@ -48,7 +50,7 @@ impl std::error::Error for LinkError {}
 /// A stream of messages from a peer.
 pub type Inbound<T> = BoxStream<'static, Result<T, LinkError>>;
 
-/// Carries RPCs to peers. `addr` is the peer's address in the Raft membership.
+/// Carries RPCs to peers. `addr` is the peer's entry in the address book.
 pub trait Transport: Send + Sync + fmt::Debug + 'static {
     /// Opens a replication stream that sends the frames from `out` in order.
     fn replicate(

@@ -18,10 +18,11 @@ use tokio::time::Instant;
 use tokio_stream::wrappers::{ReceiverStream, UnboundedReceiverStream};
 use tracing::error;
 
-use super::settings::PeerSettings;
+use super::settings::{PeerSettings, check_nodes};
 use super::version::{self, BASE_VERSION, PROTOCOL};
 use super::{Inbound, LINK_QUEUE_FRAMES, LinkError, heartbeat_ack};
 use crate::group::Replica;
+use crate::group::shard_log::Stopped;
 use crate::log::codec;
 use crate::machine::{Machine, open_view};
 use crate::mutant::{Mutant, planted};
@@ -87,6 +88,14 @@ impl<M: Machine> PeerHandler<M> {
         self.groups.write().insert(replica.group(), replica);
     }
 
+    pub(crate) fn replica(&self, group: GroupId) -> Option<Replica<M>> {
+        self.groups.read().get(&group).cloned()
+    }
+
+    pub(crate) fn remove(&self, group: GroupId) {
+        self.groups.write().remove(&group);
+    }
+
     /// Finds the target replica. Messages for another node or cluster are rejected, so that a
     /// misconfigured address cannot disrupt this node.
     fn route(&self, envelope: Option<&pb::Envelope>) -> Result<Replica<M>, LinkError> {
@@ -100,9 +109,7 @@ impl<M: Machine> PeerHandler<M> {
         version::check((self.node_id, PROTOCOL), (envelope.from, envelope.protocol))
             .and_then(|()| self.settings.check_shards(envelope))
             .inspect_err(|error| self.log_incompatible(envelope.from, error))?;
-        let groups = self.groups.read();
-        let replica = groups.get(&envelope.group).cloned();
-        replica.ok_or_else(|| {
+        self.replica(envelope.group).ok_or_else(|| {
             LinkError(format!("shard {} is not running on this node", envelope.group))
         })
     }
@@ -170,13 +177,12 @@ impl<M: Machine> PeerHandler<M> {
                     }
                 },
             };
-            match read_request(frame) {
-                Ok(request) if !serving.replica.accepts_term(request.vote.leader_id.term) => {
-                    refuse(&answers, session, term_rejected()).await;
-                }
+            let request = read_request(frame).map_err(|error| LinkError(error.to_string()));
+            let admit = |it: AppendRequest| serving.replica.admit_leader(it.vote).map(|()| it);
+            match request.and_then(admit) {
                 // A session whose replica has gone ends by itself.
                 Ok(request) => drop(serving.requests.send(request)),
-                Err(error) => refuse(&answers, session, LinkError(error.to_string())).await,
+                Err(error) => refuse(&answers, session, error).await,
             }
         }
     }
@@ -187,6 +193,8 @@ impl<M: Machine> PeerHandler<M> {
     /// When the message is not for this node, or the replica may not vote.
     pub async fn vote(&self, request: pb::VoteRequest) -> Result<pb::VoteResponse, LinkError> {
         let replica = self.route(request.envelope.as_ref())?;
+        let vote = request.vote.ok_or_else(|| LinkError("the request has no vote".into()))?;
+        replica.admit_epoch(vote.term)?;
         if !replica.may_vote() {
             return Err(LinkError("the replica is being rebuilt and may not vote yet".into()));
         }
@@ -194,7 +202,6 @@ impl<M: Machine> PeerHandler<M> {
         if replica.startup_lease().is_active() && !request.leadership_transfer {
             return Err(LinkError("voting is disabled until the startup lease expires".into()));
         }
-        let vote = request.vote.ok_or_else(|| LinkError("the request has no vote".into()))?;
         let mut rpc = VoteRequest::new(
             codec::vote_from_wire(vote),
             request.last.map(codec::log_id_from_wire),
@@ -228,9 +235,7 @@ impl<M: Machine> PeerHandler<M> {
         let from =
             request.from_leader.ok_or_else(|| LinkError("the request has no vote".into()))?;
         let from = codec::vote_from_wire(from);
-        if !replica.accepts_term(from.leader_id.term) {
-            return Err(term_rejected());
-        }
+        replica.admit_leader(from)?;
         let last = request.last.map(codec::log_id_from_wire);
         let rpc = TransferLeaderRequest::new(from, request.to, last);
         let answer = replica.raft().handle_transfer_leader(rpc).await;
@@ -242,19 +247,27 @@ impl<M: Machine> PeerHandler<M> {
         Ok(pb::HandOverResponse { refused })
     }
 
-    /// Reports the local replica's log state to a recovering peer.
+    /// Reports the local replica's log state to a recovering peer, or to a leader that changes the
+    /// membership.
     ///
     /// # Errors
     /// When the message is not for this node, or the sender lists different nodes.
     pub fn recall(&self, request: &pb::RecallRequest) -> Result<pb::RecallResponse, LinkError> {
         let replica = self.route(request.envelope.as_ref())?;
         let peer = request.envelope.as_ref().map_or(0, |envelope| envelope.from);
-        self.settings
-            .check_nodes(&request.nodes)
-            .inspect_err(|e| self.log_incompatible(peer, e))?;
-        let (term, last_index) = replica.term_and_last_index();
-        let (blank, whole) = (replica.is_blank(), replica.may_vote());
-        Ok(pb::RecallResponse { blank, whole, term, last_index })
+        if replica.has_stopped() {
+            return Err(LinkError(Stopped.to_string()));
+        }
+        let state = replica.log_state().map_err(|e| LinkError(e.to_string()))?;
+        let ours: Vec<u64> = if state.blank {
+            replica.initial_voters().iter().copied().collect()
+        } else if request.reads_membership {
+            Vec::new()
+        } else {
+            replica.stored_membership().voter_ids().collect()
+        };
+        check_nodes(&ours, &request.nodes).inspect_err(|e| self.log_incompatible(peer, e))?;
+        Ok(pb::RecallResponse { supported_cluster_version: self.supported_version(), ..state })
     }
 
     /// Stages a peer's snapshot, which is committed when openraft installs it. openraft ignores a
@@ -273,10 +286,13 @@ impl<M: Machine> PeerHandler<M> {
         let replica = self.route(header.envelope.as_ref())?;
         let vote = header.vote.ok_or_else(|| LinkError("the snapshot has no vote".into()))?;
         let vote = codec::vote_from_wire(vote);
-        if !replica.accepts_term(vote.leader_id.term) {
-            return Err(term_rejected());
-        }
-        let view = staged_view(&replica, header, parts).await?;
+        replica.admit_leader(vote)?;
+        // A stopped replica must release the write lock, so that its data can be deleted.
+        let view = tokio::select! {
+            biased;
+            () = replica.stopping() => return Err(LinkError(Stopped.to_string())),
+            view = staged_view(&replica, header, parts) => view?,
+        };
         let snapshot = open_view(view).map_err(|e| LinkError(e.to_string()))?;
         let answer = replica.raft().install_full_snapshot(vote, snapshot);
         let answer = answer.await.map_err(|e| LinkError(e.to_string()))?;
@@ -288,10 +304,6 @@ impl<M: Machine> PeerHandler<M> {
 struct InboundSession<M: Machine> {
     replica: Replica<M>,
     requests: mpsc::UnboundedSender<AppendRequest>,
-}
-
-fn term_rejected() -> LinkError {
-    LinkError("the replica is being rebuilt and rejects leaders of this term".into())
 }
 
 /// Stages a peer's snapshot, or returns the local one if that is at least as new.

@@ -1,8 +1,8 @@
 //! Settings that peers compare.
 //!
 //! * A different shard count maps trips to different groups, so every request is rejected.
-//! * The node list determines the initial membership and the recovery quorum. Only `Recall`, which
-//!   precedes both, is rejected.
+//! * The initial voters determine the first membership, and an older release also takes its
+//!   recovery quorum from them. Only `Recall`, which precedes both, is rejected.
 //! * Election timeouts may differ; see [`crate::election::lease`].
 
 use std::time::Duration;
@@ -16,8 +16,6 @@ use crate::config::{RaftConfig, millis};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PeerSettings {
     pub(super) shards: u32,
-    /// All configured node ids, ascending.
-    pub(super) nodes: Vec<u64>,
     /// The maximum election timeout.
     pub(super) election_timeout_ms: u64,
     /// See [`RaftConfig::max_round_trip`]. Not sent to peers.
@@ -26,11 +24,9 @@ pub(crate) struct PeerSettings {
 
 impl PeerSettings {
     pub(crate) fn of(config: &RaftConfig) -> Self {
-        let mut nodes: Vec<u64> = config.peers.keys().copied().chain([config.node_id]).collect();
-        nodes.sort_unstable();
         let election_timeout_ms = millis(config.election_timeout_max);
         let max_round_trip = Some(config.max_round_trip());
-        Self { shards: config.shards, nodes, election_timeout_ms, max_round_trip }
+        Self { shards: config.shards, election_timeout_ms, max_round_trip }
     }
 
     pub(super) fn check_shards(&self, envelope: &pb::Envelope) -> Result<(), LinkError> {
@@ -43,17 +39,17 @@ impl PeerSettings {
              {ours} on node {to}"
         )))
     }
+}
 
-    pub(super) fn check_nodes(&self, theirs: &[u64]) -> Result<(), LinkError> {
-        if theirs.is_empty() || self.nodes.is_empty() || theirs == self.nodes {
-            return Ok(());
-        }
-        Err(LinkError(format!(
-            "cluster.nodes must list the same ids on all nodes, but has {theirs:?} on the sender \
-             and {:?} on the receiver",
-            self.nodes
-        )))
+/// Compares two ascending lists of voters. An empty one matches any.
+pub(super) fn check_nodes(ours: &[u64], theirs: &[u64]) -> Result<(), LinkError> {
+    if theirs.is_empty() || ours.is_empty() || theirs == ours {
+        return Ok(());
     }
+    Err(LinkError(format!(
+        "cluster.nodes must list the same ids on all nodes, but has {theirs:?} on the sender and \
+         {ours:?} on the receiver"
+    )))
 }
 
 #[cfg(test)]
@@ -66,7 +62,8 @@ mod tests {
         let (node, _replica) = start(&MemTransport::default(), 1, 1).await;
         let recall = |shards, nodes: &[u64]| {
             let envelope = Some(pb::Envelope { shards, ..envelope() });
-            node.peers().recall(&pb::RecallRequest { envelope, nodes: nodes.to_vec() })
+            let nodes = nodes.to_vec();
+            node.peers().recall(&pb::RecallRequest { envelope, nodes, ..Default::default() })
         };
         recall(1, &[1, 2, 3]).expect("the settings are equal");
         recall(0, &[]).expect("an older release reports none");

@@ -1,14 +1,19 @@
 //! Streams a snapshot to a peer in chunks.
 
+use std::sync::Arc;
+use std::time::Duration;
+
+use prost::Message as _;
 use proto::limits::MAX_DECODED_LIST_BYTES;
 use proto::pb;
 use proto::pb::install_snapshot_request::Part;
 use tokio::sync::mpsc;
 
+use super::throttle::Throttle;
 use crate::log::codec;
 use crate::mutant::{Mutant, planted};
 use crate::runtime;
-use crate::snapshot::{Item, SnapshotView, ViewIter};
+use crate::snapshot::{Item, SnapshotPin, SnapshotView, ViewIter};
 use crate::types::Vote;
 
 /// Target size of a chunk, in bytes of keys and values.
@@ -25,27 +30,38 @@ const _: () = {
 /// Parts of a snapshot read ahead of the network.
 const SNAPSHOT_PARTS_QUEUED: usize = 4;
 
+/// How often a throttled transfer renews its pin and checks whether it was cancelled.
+const THROTTLE_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
 /// Sends the header, then chunks of about [`SNAPSHOT_PART_BYTES`]. After a read error the stream
 /// ends without the `complete` flag, so the peer rejects it.
 pub(super) fn send_snapshot(
     envelope: pb::Envelope,
     vote: Vote,
-    view: SnapshotView,
+    pin: SnapshotPin,
+    throttle: Arc<Throttle>,
 ) -> mpsc::Receiver<pb::InstallSnapshotRequest> {
     let (parts, queue) = mpsc::channel(SNAPSHOT_PARTS_QUEUED);
-    let header = Part::Header(header(envelope, vote, &view));
-    let all = std::iter::once(header).chain(Parts { records: Some(view.records()) });
-    let mut all = all.map(|part| pb::InstallSnapshotRequest { part: Some(part) });
-    // Sending fails once the peer closes the stream; its response gives the reason.
-    if runtime::is_simulated() {
-        tokio::spawn(async move {
-            while let Some(part) = all.next()
-                && parts.send(part).await.is_ok()
-            {}
-        });
-    } else {
-        tokio::task::spawn_blocking(move || all.try_for_each(|part| parts.blocking_send(part)));
-    }
+    let header = Part::Header(header(envelope, vote, pin.view()));
+    let mut all = std::iter::once(header).chain(Parts { records: Some(pin.view().records()) });
+    tokio::spawn(async move {
+        while let Ok((Some(part), rest)) = runtime::blocking(move || (all.next(), all)).await {
+            all = rest;
+            let part = pb::InstallSnapshotRequest { part: Some(part) };
+            let mut delay = throttle.reserve(part.encoded_len());
+            while !delay.is_zero() && !parts.is_closed() {
+                let pause = delay.min(THROTTLE_POLL_INTERVAL);
+                tokio::time::sleep(pause).await;
+                pin.renew();
+                delay -= pause;
+            }
+            // Sending fails once the peer closes the stream; its response gives the reason.
+            if parts.send(part).await.is_err() {
+                return;
+            }
+            pin.renew();
+        }
+    });
     queue
 }
 

@@ -9,9 +9,11 @@
 //! The quorum consists of the followers that campaign first on failover, so those have the newest
 //! entries. Batching stops while any of them is unresponsive or lagging.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use parking_lot::RwLock;
 use tokio::time::Instant;
 
 use crate::config::MAX_REQUEST_ENTRIES;
@@ -32,8 +34,8 @@ const FULL_REQUEST_BYTES: usize = 32 << 10;
 #[derive(Debug)]
 pub(crate) struct ThriftyQuorum {
     started_at: Instant,
-    /// The followers that form a quorum with the leader.
-    first: Vec<Member>,
+    /// The followers that form a majority of every voter set with the leader, by ascending id.
+    first: RwLock<Vec<Member>>,
 }
 
 #[derive(Debug)]
@@ -46,30 +48,50 @@ struct Member {
 }
 
 impl ThriftyQuorum {
-    /// Selects the quorum from `peers`, the sorted ids of all other nodes.
+    pub(crate) fn new() -> Self {
+        Self { started_at: Instant::now(), first: RwLock::default() }
+    }
+
+    /// The quorum of a leader whose fellow voters are `peers`.
+    #[cfg(test)]
     pub(crate) fn of(group: GroupId, peers: &[u64]) -> Self {
-        let needed = peers.len().div_ceil(2) as u32;
-        let is_first =
-            |&peer: &u64| rank_among(peers, peer, group).is_some_and(|turn| turn < needed);
+        let quorum = Self::new();
+        quorum.select(group, 0, &[peers.iter().copied().chain([0]).collect()]);
+        quorum
+    }
+
+    /// Selects the quorum that `leader` needs in a membership with `voter_sets`.
+    pub(crate) fn select(&self, group: GroupId, leader: u64, voter_sets: &[BTreeSet<u64>]) {
+        let mut selected = BTreeSet::new();
+        for voters in voter_sets {
+            let peers: Vec<u64> = voters.iter().copied().filter(|&id| id != leader).collect();
+            let needed = (voters.len() / 2 + usize::from(!voters.contains(&leader))) as u32;
+            let is_first =
+                |&peer: &u64| rank_among(&peers, peer, group).is_some_and(|turn| turn < needed);
+            selected.extend(peers.iter().copied().filter(is_first));
+        }
         let member = |peer| Member {
             peer,
             answered_us: AtomicU64::new(0),
             is_behind: AtomicBool::new(false),
         };
-        let first = peers.iter().copied().filter(is_first).map(member).collect();
-        Self { started_at: Instant::now(), first }
+        let mut first = self.first.write();
+        if !first.iter().map(|member| &member.peer).eq(&selected) {
+            *first = selected.into_iter().map(member).collect();
+        }
     }
 
     /// Records an acknowledgement.
     pub(super) fn answered(&self, peer: u64) {
-        if let Some(member) = self.member(peer) {
+        if let Some(member) = self.first.read().iter().find(|member| member.peer == peer) {
             member.answered_us.store(self.now(), Ordering::Relaxed);
         }
     }
 
     /// The earliest time for the next request to `peer`, if it should be delayed.
     pub(super) fn delay_after(&self, request: &AppendRequest, peer: u64) -> Option<Instant> {
-        if let Some(member) = self.member(peer) {
+        let first = self.first.read();
+        if let Some(member) = first.iter().find(|member| member.peer == peer) {
             member.is_behind.store(is_full(request), Ordering::Relaxed);
             return None;
         }
@@ -79,11 +101,7 @@ impl ThriftyQuorum {
             answers && !member.is_behind.load(Ordering::Relaxed)
         };
         let delayed = !request.entries.is_empty() && !is_full(request);
-        (delayed && self.first.iter().all(keeps_up)).then(|| Instant::now() + BATCH_DELAY)
-    }
-
-    fn member(&self, peer: u64) -> Option<&Member> {
-        self.first.iter().find(|member| member.peer == peer)
+        (delayed && first.iter().all(keeps_up)).then(|| Instant::now() + BATCH_DELAY)
     }
 
     fn now(&self) -> u64 {
@@ -119,7 +137,7 @@ mod tests {
     }
 
     fn first(group: GroupId, peers: &[u64]) -> Vec<u64> {
-        ThriftyQuorum::of(group, peers).first.iter().map(|member| member.peer).collect()
+        ThriftyQuorum::of(group, peers).first.read().iter().map(|member| member.peer).collect()
     }
 
     #[test]
@@ -127,6 +145,13 @@ mod tests {
         assert_eq!((first(0, &[2, 3]), first(1, &[2, 3])), (vec![2], vec![3]));
         assert_eq!((first(0, &[1, 2, 4, 5]), first(3, &[1, 2, 4, 5])), (vec![1, 2], vec![1, 5]));
         assert_eq!((first(5, &[2]), first(0, &[])), (vec![2], vec![]));
+    }
+
+    #[test]
+    fn a_joint_quorum_has_a_majority_of_both_voter_sets() {
+        let quorum = ThriftyQuorum::new();
+        quorum.select(0, 1, &[BTreeSet::from([1, 2, 3]), BTreeSet::from([4, 5, 6])]);
+        assert!(quorum.first.read().iter().map(|member| member.peer).eq([2, 4, 5]));
     }
 
     #[tokio::test(start_paused = true)]

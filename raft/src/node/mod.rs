@@ -1,31 +1,29 @@
 //! Resources shared by a node's groups: the WAL, the snapshot store and the peer links.
 
+mod replicas;
+mod unsafe_recovery;
+
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+pub use replicas::ReplicaOrigin;
 use thiserror::Error;
 use tokio::time::Instant;
 use tracing::{info, warn};
+pub use unsafe_recovery::{RecoveryAction, RecoveryMode, RecoveryPlan};
 
 use crate::config::RaftConfig;
 use crate::disk::Disk;
-use crate::election::check_quorum::check_quorum;
-use crate::election::fast_failover::{FailoverTiming, campaign_on_disconnect};
-use crate::election::heartbeat_ticker::tick_heartbeats;
-use crate::election::lease::LeaseGrants;
-use crate::election::startup_lease::{self, StartupLease};
 use crate::group::recovery::RecoveryMarker;
-use crate::group::{NodeContext, Replica};
 use crate::log::codec;
 use crate::log::store::{LogStore, slot};
-use crate::machine::{Machine, StateMachine};
-use crate::mutant::{Mutant, planted};
+use crate::machine::Machine;
 use crate::network::Transport;
-use crate::network::client::{GroupNetwork, Links};
+use crate::network::client::Links;
 use crate::network::peer::PeerHandler;
 use crate::network::settings::PeerSettings;
-use crate::network::thrifty_replication::ThriftyQuorum;
-use crate::snapshot::{MemSnapshots, REBUILDING, ShardSnapshots, SnapshotError, SnapshotStore};
+use crate::snapshot::{MemSnapshots, ShardSnapshots, SnapshotError, SnapshotStore};
 use crate::wal::{Drive, FlushFailed, GroupId, Options, QUARANTINED, Recovery, Wal, WalError};
 
 /// Why a node's log could not be opened.
@@ -100,16 +98,36 @@ fn reaches(wal: &Wal, group: GroupId, snapshot: Option<u64>) -> bool {
     purged <= snapshot || first.is_some_and(|first| Some(first) <= snapshot)
 }
 
-/// The storage and peer links shared by all groups of a node.
+/// The storage and peer links shared by all groups of a node. Clones share them.
 pub struct RaftNode<M: Machine> {
-    config: RaftConfig,
+    config: Arc<RaftConfig>,
     wal: Wal,
     /// Indexed by shard id.
-    snapshots: Vec<ShardSnapshots>,
+    groups: Arc<[GroupSlot]>,
     links: Arc<Links>,
     handler: Arc<PeerHandler<M>>,
     /// When opening began. The heartbeats of all replicas are aligned to this instant.
     started_at: Instant,
+}
+
+/// What a node keeps for a group, whether or not it hosts a replica.
+struct GroupSlot {
+    snapshots: ShardSnapshots,
+    /// Held while the replica is started or removed.
+    lifecycle: tokio::sync::Mutex<()>,
+}
+
+impl<M: Machine> Clone for RaftNode<M> {
+    fn clone(&self) -> Self {
+        Self {
+            config: Arc::clone(&self.config),
+            wal: self.wal.clone(),
+            groups: Arc::clone(&self.groups),
+            links: Arc::clone(&self.links),
+            handler: Arc::clone(&self.handler),
+            started_at: self.started_at,
+        }
+    }
 }
 
 impl<M: Machine> RaftNode<M> {
@@ -182,11 +200,17 @@ impl<M: Machine> RaftNode<M> {
             let shards = 0..config.shards;
             shards.map(|group| store.shard(group, |last| reaches(&wal, group, last))).collect()
         })?;
+        for (group, snapshots) in (0..).zip(&snapshots) {
+            RecoveryMarker::of(&wal, group).complete_removal(snapshots)?;
+        }
+        let slot = |snapshots| GroupSlot { snapshots, lifecycle: tokio::sync::Mutex::default() };
+        let groups = snapshots.into_iter().map(slot).collect();
         let (cluster_id, settings) = (&config.cluster_id, PeerSettings::of(&config));
         let links =
             Links::with_settings(cluster_id.clone(), config.node_id, transport, settings.clone());
         let handler = PeerHandler::with_settings(cluster_id.clone(), config.node_id, settings);
-        Ok((Self { config, wal, snapshots, links, handler, started_at }, recovery))
+        links.set_addresses(config.peers.clone());
+        Ok((Self { config: Arc::new(config), wal, groups, links, handler, started_at }, recovery))
     }
 
     /// Sets the highest cluster version that this node supports; the default and minimum is 1.
@@ -196,6 +220,18 @@ impl<M: Machine> RaftNode<M> {
     pub fn with_supported_version(self, version: u32) -> Self {
         self.handler.set_supported_version(version);
         self
+    }
+
+    /// Replaces the address book, which starts as [`RaftConfig::peers`]. A link redials when its
+    /// peer's address changes. A member without an entry is dialled at the address that it had when
+    /// it joined the group.
+    pub fn set_addresses(&self, peers: BTreeMap<u64, String>) {
+        self.links.set_addresses(peers);
+    }
+
+    /// Limits the total rate at which this node sends snapshots. 0, the default, is unlimited.
+    pub fn set_snapshot_rate(&self, bytes_per_second: u64) {
+        self.links.snapshot_throttle.set_rate(bytes_per_second);
     }
 
     /// The handler to serve on the peer port.
@@ -216,80 +252,21 @@ impl<M: Machine> RaftNode<M> {
     /// When the node has no such shard; see [`RaftConfig::shards`].
     #[must_use]
     pub fn snapshots(&self, group: GroupId) -> ShardSnapshots {
-        self.snapshots[group as usize].clone()
+        self.groups[group as usize].snapshots.clone()
     }
 
-    /// Starts the replica of one shard. Before this returns, its machine is restored from the
-    /// newest valid snapshot and the log.
-    ///
-    /// A replica with a purged log and no usable snapshot starts empty. A replica that may have
-    /// lost acknowledged data does not vote until it has caught up.
-    ///
-    /// # Errors
-    /// When the log cannot be replayed, or a shard's only replica would start empty.
-    pub async fn start(
-        &self,
-        group: GroupId,
-        machine: Arc<M>,
-        snapshots: ShardSnapshots,
-    ) -> Result<Replica<M>, OpenError> {
-        let marker = RecoveryMarker::of(&self.wal, group);
-        if marker.needs_rebuild(&snapshots) {
-            if self.config.peers.is_empty() {
-                return Err(OpenError::Lost { group });
-            }
-            warn!(shard = group, "{REBUILDING}");
-            snapshots.clear()?;
-            marker.reset()?;
-        }
-        let may_vote = marker.is_intact() || planted(Mutant::VotesWithoutMemory);
-        let failed = |why: String| OpenError::Group { group, why };
-        let log = LogStore::new(self.wal.clone(), group);
-        let startup_lease = StartupLease::open(&log, &self.config, self.started_at)?;
-        let config = self.config.openraft(group, may_vote && !startup_lease.is_active()).validate();
-        let config = config.map_err(|e| failed(e.to_string()))?;
-        self.links.connect(&self.config.peers);
-        let (links, ack_reuse_window) = (Arc::clone(&self.links), self.config.ack_reuse_window());
-        let peers: Vec<u64> = self.config.peers.keys().copied().collect();
-        let quorum = Arc::new(ThriftyQuorum::of(group, &peers));
-        let timeout = self.config.election_timeout_max;
-        let grants = Arc::new(LeaseGrants::new(timeout));
-        let network = GroupNetwork {
-            links,
-            group,
-            log: log.clone(),
-            ack_reuse_window,
-            quorum,
-            grants: Arc::clone(&grants),
-        };
-        if let Some(last) = snapshots.current().and_then(|view| view.manifest().last) {
-            let agreed = log.reconcile_with_snapshot(codec::log_id_from_wire(last)).await;
-            agreed.map_err(|e| failed(e.to_string()))?;
-        }
-        let state_machine = StateMachine::new(machine, snapshots.clone());
-        let node_id = self.config.node_id;
-        let raft =
-            openraft::Raft::new(node_id, Arc::new(config), network, log.clone(), state_machine)
-                .await
-                .map_err(|e| failed(e.to_string()))?;
-        let timing = FailoverTiming::of(&self.config);
-        let supported_version = self.handler.supported_version();
-        let node =
-            NodeContext { config: &self.config, links: &self.links, grants, supported_version };
-        let replica = Replica::new(group, raft, log, snapshots, node, may_vote, startup_lease);
-        tokio::spawn(startup_lease::release(replica.clone(), timing));
-        if !may_vote {
-            let (links, peers) = (Arc::clone(&self.links), self.config.peers.clone());
-            tokio::spawn(marker.recover(replica.clone(), links, peers, timeout));
-        }
-        tokio::spawn(check_quorum(replica.clone(), timeout));
-        tokio::spawn(tick_heartbeats(replica.clone(), self.config.heartbeat, self.started_at));
-        tokio::spawn(campaign_on_disconnect(replica.clone(), self.links.disconnects(), timing));
-        self.handler.add(replica.clone());
-        Ok(replica)
+    /// The peers that have a link.
+    #[cfg(test)]
+    pub(crate) fn linked(&self) -> Vec<u64> {
+        self.links.linked()
     }
 
-    /// Ends the streams of peers, then flushes and closes the write-ahead log.
+    fn slot(&self, group: GroupId) -> Result<&GroupSlot, OpenError> {
+        let why = || format!("the cluster has {} shards", self.config.shards);
+        self.groups.get(group as usize).ok_or_else(|| OpenError::Group { group, why: why() })
+    }
+
+    /// Ends the streams of peers, then flushes and closes the write-ahead log, for all clones.
     pub fn close(self) {
         self.handler.close();
         self.wal.close();

@@ -29,6 +29,16 @@ pub(crate) type Member = (RaftNode<Number>, Replica<Number>);
 pub(crate) struct MemTransport(Arc<Mutex<BTreeMap<String, Arc<PeerHandler<Number>>>>>);
 
 impl MemTransport {
+    /// Serves `node` at `addr`.
+    pub(crate) fn listen(&self, addr: &str, node: &RaftNode<Number>) {
+        self.0.lock().insert(addr.to_owned(), node.peers());
+    }
+
+    /// Refuses new calls to `addr`.
+    pub(crate) fn unlisten(&self, addr: &str) {
+        self.0.lock().remove(addr);
+    }
+
     fn call<T, F>(
         &self,
         addr: &str,
@@ -106,7 +116,7 @@ pub(crate) async fn start_on(
         RaftNode::open_simulated(config, disk, Arc::new(network.clone()), MemSnapshots::new());
     let node = opened.expect("a new node opens").0.with_supported_version(version);
     tokio::spawn(drive(node.wal().clone()));
-    network.0.lock().insert(node_id.to_string(), node.peers());
+    network.listen(&node_id.to_string(), &node);
     let replica = node.start(0, Arc::default(), node.snapshots(0)).await.expect("it starts");
     (node, replica)
 }
@@ -153,7 +163,7 @@ pub(crate) async fn initialize(nodes: &[Member], voters: u64) {
 }
 
 pub(crate) async fn stop(network: &MemTransport, (node, replica): Member) {
-    network.0.lock().remove(&replica.node_id().to_string());
+    network.unlisten(&replica.node_id().to_string());
     replica.stop().await;
     node.close();
 }

@@ -139,8 +139,9 @@ async fn a_node_whose_log_was_damaged_does_not_take_its_shards_for_new_ones() {
         tokio::spawn(drive(node.wal().clone()));
         let replica = node.start(0, Arc::default(), node.snapshots(0)).await.expect("it starts");
         let envelope = envelope();
-        let asked =
-            node.peers().recall(&pb::RecallRequest { envelope: Some(envelope), nodes: vec![] });
+        let asked = node
+            .peers()
+            .recall(&pb::RecallRequest { envelope: Some(envelope), ..Default::default() });
         replica.stop().await;
         node.close();
         asked.expect("it answers")

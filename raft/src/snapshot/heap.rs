@@ -201,6 +201,12 @@ impl Heap {
         self.remove_unneeded()
     }
 
+    /// Deletes all files, including the one being appended to.
+    pub(super) fn clear(&self) -> io::Result<()> {
+        let files = std::mem::take(&mut *self.files.lock());
+        files.all.keys().try_for_each(|number| self.disk.remove(&path_of(&self.dir, *number)))
+    }
+
     /// Deletes files with no live values.
     pub(super) fn remove_unneeded(&self) -> io::Result<()> {
         let gone: Vec<u64> = {

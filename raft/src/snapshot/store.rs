@@ -14,6 +14,7 @@ use super::heap::Heap;
 use super::legacy::LegacyRecords;
 use super::mem::MemSnapshots;
 use super::parts::Part;
+use super::pin::Pins;
 use super::record::{self, Digest, Manifest, Value};
 use super::tree::{Db, Map, Tree};
 use super::view::{Item, ScanResult, SnapshotView};
@@ -71,6 +72,7 @@ impl SnapshotStore {
             garbage: Arc::default(),
             writing: Arc::default(),
             clean: Arc::new(AtomicBool::new(true)),
+            pins: Arc::default(),
             lost: false,
         };
         shard.choose_generation(log_reaches)?;
@@ -167,6 +169,7 @@ pub struct ShardSnapshots {
     writing: Arc<tokio::sync::Mutex<()>>,
     /// Whether all stored records belong to committed generations.
     pub(super) clean: Arc<AtomicBool>,
+    pub(super) pins: Arc<Pins>,
     lost: bool,
 }
 
@@ -282,6 +285,16 @@ impl ShardSnapshots {
         self.records.clear().map_err(|e| self.store.failed(e))?;
         self.found(ScanResult::default());
         self.store.sync(&self.records)
+    }
+
+    /// Like [`ShardSnapshots::clear`], after the current writer and off the async runtime.
+    pub(crate) async fn clear_exclusively(&self) -> Result<(), SnapshotError> {
+        let (write_lock, shard) = (Arc::clone(&self.writing).lock_owned().await, self.clone());
+        let clear = crate::runtime::blocking(move || {
+            let _write_lock = write_lock;
+            shard.clear()
+        });
+        clear.await.map_err(|_| SnapshotError::Panicked { path: self.store.path.to_path_buf() })?
     }
 
     /// Adopts the result of scanning the newest generation.

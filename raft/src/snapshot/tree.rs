@@ -119,7 +119,7 @@ impl Tree {
 
     pub(super) fn clear(&self) -> sled::Result<()> {
         self.heads.clear()?;
-        Ok(self.long.keep(&BTreeMap::new())?)
+        Ok(self.long.clear()?)
     }
 
     /// All keys with the heads of their versions, for [`Tree::whole`].

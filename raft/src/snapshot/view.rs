@@ -17,7 +17,7 @@ use crate::runtime;
 /// A snapshot: a manifest, and the records as they stood in its generation.
 #[derive(Clone, Debug)]
 pub struct SnapshotView {
-    shard: ShardSnapshots,
+    pub(super) shard: ShardSnapshots,
     generation: Generation,
     /// Set until the generation is committed.
     staged: Option<Arc<Staged>>,

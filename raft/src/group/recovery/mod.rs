@@ -1,0 +1,216 @@
+//! Recovery of a replica that may have lost acknowledged data.
+//!
+//! Raft assumes stable storage. A replica that lost its log could help elect a leader that lacks a
+//! committed entry. One that lost its vote could acknowledge a leader that it helped depose. A
+//! replica therefore stays in recovery, across restarts, while data may be missing:
+//!
+//! * It neither votes nor campaigns.
+//! * It rejects all leaders until it has queried its peers, and then those below the highest vote
+//!   reported. The responses must come from intact peers that intersect every quorum, so that one
+//!   of them has every entry that this replica helped commit; see [`quorum`].
+//!
+//! Recovery ends when either:
+//!
+//! * the replica has applied the newest entry those peers reported and an entry of the current
+//!   leader's term, and so has every committed entry it ever acknowledged; or
+//! * it is an initial voter and all initial voters report a blank shard. A new shard therefore
+//!   needs all of them up once.
+//!
+//! The replica has also lost the record of the lease that it granted. That lease is no longer than
+//! the leader's election timeout, so recovery lasts at least that long if its own is shorter.
+//!
+//! A new replica starts in recovery because it cannot tell a new disk from a wiped one. A replica
+//! that joined later, was removed before, or found a damaged log or snapshot never reports itself
+//! blank, which prevents the shard from being initialized again. With three voters, one recovering
+//! and one down, the shard is unavailable: the third alone does not know what was committed.
+
+mod marker;
+mod quorum;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+pub(crate) use marker::RecoveryMarker;
+use openraft::async_runtime::watch::WatchReceiver as _;
+use parking_lot::Mutex;
+use proto::pb::RecallResponse;
+use quorum::{Horizon, Responses};
+use tokio::time::Instant;
+use tracing::info;
+
+use crate::group::Replica;
+use crate::log::codec;
+use crate::machine::Machine;
+use crate::mutant::{Mutant, planted};
+use crate::network::LinkError;
+use crate::network::client::Links;
+use crate::types::{LogId, Membership, Vote};
+
+/// How often a recovering replica checks its progress.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The in-memory recovery state of one replica.
+#[derive(Debug, Default)]
+pub(super) struct RecoveryState {
+    may_vote: AtomicBool,
+    /// All leaders are rejected until it is known.
+    horizon: Mutex<Option<Horizon>>,
+    /// Whether a leader was rejected since the peers were last queried.
+    rejected_a_leader: AtomicBool,
+    /// The longest election timeout that a leader reported during recovery.
+    leader_timeout_ms: AtomicU64,
+}
+
+impl RecoveryState {
+    pub(super) fn new(may_vote: bool) -> Self {
+        Self { may_vote: AtomicBool::new(may_vote), ..Self::default() }
+    }
+}
+
+impl<M: Machine> Replica<M> {
+    /// Whether the replica takes part in elections. False while it recovers from data loss, and
+    /// until a new replica has caught up.
+    #[must_use]
+    pub fn may_vote(&self) -> bool {
+        self.inner.recovery.may_vote.load(Ordering::Acquire)
+    }
+
+    /// Checks whether the replica accepts requests from the leader of `vote`.
+    pub(crate) fn admit_leader(&self, vote: Vote) -> Result<(), LinkError> {
+        let recovery = &self.inner.recovery;
+        let is_admitted = self.may_vote()
+            || recovery.horizon.lock().is_some_and(|horizon| horizon.leader <= vote.leader_id)
+            || planted(Mutant::ListensToADeposedLeader);
+        if !is_admitted {
+            recovery.rejected_a_leader.store(true, Ordering::Release);
+            let why = "the replica is being rebuilt and rejects leaders of this term";
+            return Err(LinkError(why.to_owned()));
+        }
+        self.admit_epoch(vote.leader_id.term)
+    }
+
+    /// Checks that `term` belongs to this replica's history; see [`crate::group::epoch`].
+    pub(crate) fn admit_epoch(&self, term: u64) -> Result<(), LinkError> {
+        let is_empty =
+            || matches!(self.log().last_log_id(), Ok(None)) && self.snapshots().current().is_none();
+        self.inner.fence.admit(term, is_empty)
+    }
+
+    /// Records a leader's election timeout.
+    pub(crate) fn note_leader_timeout(&self, ms: u64) {
+        if !self.may_vote() {
+            self.inner.recovery.leader_timeout_ms.fetch_max(ms, Ordering::AcqRel);
+        }
+    }
+
+    /// The replica's part of a recall response.
+    pub(crate) fn log_state(&self) -> io::Result<RecallResponse> {
+        // Read first, so that `whole` never vouches for an earlier state.
+        let (whole, blank) = (self.may_vote(), self.is_blank());
+        // From the WAL, because openraft's metrics are empty until its core has started.
+        let (vote, last) = (self.log().vote()?, self.log().last_log_id()?);
+        let stored = self.stored_membership();
+        let membership = stored.log_id().map(|_| codec::encode_membership(stored.membership()));
+        Ok(RecallResponse {
+            blank,
+            whole: whole && (last.is_none() || membership.is_some()),
+            term: vote.map_or(0, |vote| vote.leader_id.term),
+            vote_node_id: vote.map_or(0, |vote| vote.leader_id.node_id),
+            last_index: last.map_or(0, |last| last.index),
+            last: last.map(codec::log_id_to_wire),
+            membership: membership.unwrap_or_default(),
+            ..RecallResponse::default()
+        })
+    }
+
+    /// Whether this is an initial voter whose log has never held more than the first entry.
+    fn is_blank(&self) -> bool {
+        !self.inner.initial_voters.is_empty()
+            && !self.log().has_past()
+            && self.log().last_log_id().is_ok_and(|last| last.is_none_or(|last| last.index == 0))
+            && self.snapshots().current().is_none()
+    }
+
+    /// Whether the replica has applied index `upto`, entry `last` or a newer one, and an entry of
+    /// the current leader's term.
+    pub(crate) fn has_caught_up(&self, upto: u64, last: Option<LogId>) -> bool {
+        let metrics = self.inner.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let own_term = |id: &LogId| id.leader_id == metrics.vote.leader_id;
+        metrics.vote.committed
+            && metrics.last_applied >= last
+            && metrics.last_applied.is_some_and(|id| own_term(&id) && id.index >= upto)
+    }
+
+    /// Queries every node in the address book, and the members that it lacks.
+    async fn query_peers(&self, links: &Links, reported: Option<&Membership>) -> Responses {
+        let own = self.stored_membership();
+        let members = own.nodes().chain(reported.into_iter().flat_map(Membership::nodes));
+        let mut peers: BTreeMap<_, _> = members.map(|(id, it)| (*id, it.addr.clone())).collect();
+        peers.extend(links.addresses());
+        let initial: Vec<u64> = self.inner.initial_voters.iter().copied().collect();
+        links.recall(self.group(), &peers, &initial).await
+    }
+}
+
+impl RecoveryMarker {
+    /// Runs recovery and then enables voting. Returns early if the replica stops.
+    pub(crate) async fn recover<M: Machine>(
+        self,
+        replica: Replica<M>,
+        links: Arc<Links>,
+        own_timeout: Duration,
+    ) {
+        let (started_at, shard) = (Instant::now(), replica.group());
+        let (state, initial) = (&replica.inner.recovery, replica.initial_voters());
+        let (mut horizon, mut reported) = (None::<Horizon>, None);
+        loop {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            if replica.has_stopped() {
+                return;
+            }
+            // The voter that reported the highest vote may have been removed since. Every horizon
+            // is sufficient by itself, so a later one may replace it.
+            let is_outdated = state.rejected_a_leader.load(Ordering::Acquire) || horizon.is_none();
+            if is_outdated || replica.is_blank() {
+                let responses = replica.query_peers(&links, reported.as_ref()).await;
+                if replica.is_blank()
+                    && quorum::is_new_group(replica.node_id(), initial, &responses)
+                {
+                    break;
+                }
+                reported = quorum::newest_membership(responses.values()).or(reported);
+                if is_outdated && let Some(found) = quorum::horizon(initial, &responses) {
+                    if horizon.replace(found).is_none() {
+                        let upto = found.last.map_or(0, |last| last.index).max(found.index);
+                        let term = found.leader.term;
+                        info!(
+                            shard,
+                            term, upto, "replica is catching up; voting is disabled until then"
+                        );
+                    }
+                    *state.horizon.lock() = horizon;
+                    state.rejected_a_leader.store(false, Ordering::Release);
+                }
+            }
+            let leader_timeout_ms = state.leader_timeout_ms.load(Ordering::Acquire);
+            if horizon.is_some_and(|horizon| replica.has_caught_up(horizon.index, horizon.last))
+                && Duration::from_millis(leader_timeout_ms) <= own_timeout.max(started_at.elapsed())
+            {
+                break;
+            }
+        }
+        let mut durable = None;
+        replica.unless_stopping(|| durable = Some(self.mark_intact()));
+        if let Some(durable) = durable
+            && durable.await.is_ok()
+        {
+            state.may_vote.store(true, Ordering::Release);
+            replica.enable_elections();
+            info!(shard, "replica is up to date; voting is enabled");
+        }
+    }
+}
