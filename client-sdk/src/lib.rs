@@ -64,6 +64,7 @@ pub mod simulation {
 }
 
 pub use self::client::Client;
+pub use self::client::backup::ShardExport;
 pub use self::client::cluster::SNAPSHOT_TIMEOUT;
 pub use self::client::faults::Faults;
 pub use self::client::guard::HoldGuard;

@@ -14,6 +14,7 @@ const FILES: &[&str] = &[
     "seatgrid/v1/monitoring.proto",
     "seatgrid/v1/management.proto",
     "seatgrid/v1/feed.proto",
+    "seatgrid/v1/backup.proto",
     "seatgrid/v1/cluster.proto",
     "seatgrid/v1/faults.proto",
     "seatgrid/v1/peer.proto",

@@ -7,6 +7,7 @@
 
 #![warn(missing_docs)]
 
+pub mod backup;
 pub mod config;
 mod deprecated;
 pub mod disk;

@@ -1,5 +1,6 @@
 //! [`Client`] and its methods, grouped by subject.
 
+pub(crate) mod backup;
 mod call;
 pub(crate) mod cluster;
 mod commands;

@@ -338,8 +338,7 @@ impl<M: Machine> Replica<M> {
     }
 
     /// Writes a snapshot and returns its index. The log is purged only up to the previous snapshot,
-    /// which therefore remains usable as a fallback. While that one is pinned, nothing is written and
-    /// the index of the newest snapshot is returned.
+    /// which therefore remains usable as a fallback. The log after a pinned snapshot is kept too.
     ///
     /// # Errors
     /// When the replica has stopped or `timeout` expires.
@@ -350,7 +349,7 @@ impl<M: Machine> Replica<M> {
             let metrics = metrics.borrow_watched();
             (metrics.snapshot.map(|id| id.index), metrics.last_applied.map(|id| id.index))
         };
-        if applied.is_none() || before >= applied || self.inner.snapshots.would_evict_pinned() {
+        if applied.is_none() || before >= applied {
             return Ok(before.unwrap_or(0));
         }
         raft.trigger().snapshot().await.map_err(|_| Stopped)?;
@@ -359,7 +358,9 @@ impl<M: Machine> Replica<M> {
         let metrics = metrics.map_err(|_| Stopped)?;
         self.inner.snapshots_written.fetch_add(1, Ordering::Relaxed);
         if let Some(before) = before {
-            raft.trigger().purge_log(before).await.map_err(|_| Stopped)?;
+            let upto =
+                self.inner.snapshots.pinned_index().map_or(before, |index| index.min(before));
+            raft.trigger().purge_log(upto).await.map_err(|_| Stopped)?;
         }
         Ok(metrics.snapshot.map_or(0, |id| id.index))
     }

@@ -11,6 +11,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
+use crate::backup::seed::SeedState;
 use crate::config::millis;
 use crate::election::backoff::ElectionBackoff;
 use crate::group::recovery::RecoveryMarker;
@@ -35,6 +36,9 @@ pub(crate) mod slot {
     /// 1 while this node is the only voter, 0 afterwards; absent if it never was. It tells whether
     /// there is a peer to rebuild from when the membership itself is unreadable.
     pub(crate) const SOLE_VOTER: u8 = 5;
+    /// The index of a restored state, as a little-endian `u64`, and its id. See
+    /// [`crate::backup::Seed`].
+    pub(crate) const SEED: u8 = 16;
 }
 
 /// Maximum bytes read for one replication request.
@@ -75,6 +79,16 @@ impl LogStore {
             Some((_, last)) => Ok(self.read(last, last + 1, usize::MAX)?.first().map(|e| e.log_id)),
             None => self.log_id_slot(slot::PURGED),
         }
+    }
+
+    /// The index of the oldest entry that is retained.
+    pub(crate) fn first_index(&self) -> Option<u64> {
+        self.wal.first_last(self.group).map(|(first, _)| first)
+    }
+
+    /// What the replica was restored from.
+    pub(crate) fn seed(&self) -> SeedState {
+        SeedState::read(&self.wal, self.group)
     }
 
     /// The value of [`slot::SOLE_VOTER`].
@@ -194,7 +208,7 @@ impl LogStore {
         self.wal.submit(self.group, ops, Box::new(|_| {}));
     }
 
-    fn read(&self, from: u64, to: u64, max_bytes: usize) -> io::Result<Vec<Entry>> {
+    pub(crate) fn read(&self, from: u64, to: u64, max_bytes: usize) -> io::Result<Vec<Entry>> {
         let entries =
             self.wal.entries(self.group, from..to, max_bytes).map_err(io::Error::other)?;
         let decode = |(index, bytes)| codec::decode_entry(index, &bytes);

@@ -13,8 +13,8 @@ const PIN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A snapshot that stays readable, together with the log that follows it.
 ///
-/// The store keeps two generations. While a pin exists, [`crate::Replica::write_snapshot`]
-/// postpones the generation that would evict the pinned one.
+/// Newer snapshots are written as usual. Only the deletion of the records and log entries that they
+/// replace waits for the pin.
 #[derive(Clone, Debug)]
 pub struct SnapshotPin {
     view: SnapshotView,
@@ -24,6 +24,8 @@ pub struct SnapshotPin {
 #[derive(Debug)]
 struct PinState {
     generation: u64,
+    /// The log after this index is kept.
+    last_index: u64,
     renewed_at: Mutex<Instant>,
 }
 
@@ -47,7 +49,8 @@ impl SnapshotPin {
 impl SnapshotView {
     pub(crate) fn pin(self) -> SnapshotPin {
         let renewed_at = Mutex::new(Instant::now());
-        let state = Arc::new(PinState { generation: self.generation(), renewed_at });
+        let last_index = self.manifest().last.map_or(0, |last| last.index);
+        let state = Arc::new(PinState { generation: self.generation(), last_index, renewed_at });
         let mut pins = self.shard.pins.0.lock();
         pins.retain(|pin| pin.strong_count() > 0);
         pins.push(Arc::downgrade(&state));
@@ -63,10 +66,20 @@ impl ShardSnapshots {
         self.current().map(SnapshotView::pin)
     }
 
-    /// Whether committing another generation would evict a pinned one.
-    pub(crate) fn would_evict_pinned(&self) -> bool {
-        let (newest, pins) = (self.newest_number(), self.pins.0.lock());
-        let mut live = pins.iter().filter_map(Weak::upgrade);
-        live.any(|pin| pin.generation < newest && pin.renewed_at.lock().elapsed() < PIN_TIMEOUT)
+    /// The oldest generation that a pin needs.
+    pub(super) fn pinned_generation(&self) -> Option<u64> {
+        self.oldest_pin().map(|pin| pin.generation)
+    }
+
+    /// The index after which a pin needs the log.
+    pub(crate) fn pinned_index(&self) -> Option<u64> {
+        self.oldest_pin().map(|pin| pin.last_index)
+    }
+
+    fn oldest_pin(&self) -> Option<Arc<PinState>> {
+        let pins = self.pins.0.lock();
+        let live = pins.iter().filter_map(Weak::upgrade);
+        live.filter(|pin| pin.renewed_at.lock().elapsed() < PIN_TIMEOUT)
+            .min_by_key(|pin| pin.generation)
     }
 }

@@ -163,8 +163,9 @@ pub struct ShardSnapshots {
     pub(super) newest: Arc<Mutex<Option<Generation>>>,
     /// The digest of all records, including uncommitted ones.
     pub(super) digest: Arc<Mutex<Digest>>,
-    /// Versions that only the previous generation needs.
-    pub(super) garbage: Arc<Mutex<Garbage>>,
+    /// Versions that only older generations need, by the generation that replaced them. There is
+    /// one entry unless an older generation is pinned.
+    pub(super) garbage: Arc<Mutex<BTreeMap<u64, Garbage>>>,
     /// Held by the one writer.
     writing: Arc<tokio::sync::Mutex<()>>,
     /// Whether all stored records belong to committed generations.
@@ -300,7 +301,7 @@ impl ShardSnapshots {
     /// Adopts the result of scanning the newest generation.
     fn found(&self, ScanResult { digest, garbage }: ScanResult) {
         *self.digest.lock() = digest;
-        *self.garbage.lock() = garbage;
+        *self.garbage.lock() = BTreeMap::from([(self.newest_number(), garbage)]);
     }
 
     /// Deletes obsolete versions. Tombstones go last, so that removed values never reappear. A key

@@ -54,7 +54,7 @@ fn is_found_late(path: &Path, db: &[u8]) -> bool {
 }
 
 /// A store in memory.
-pub(super) fn store(trees: &MemSnapshots, disk: &MemDisk) -> SnapshotStore {
+pub(crate) fn store(trees: &MemSnapshots, disk: &MemDisk) -> SnapshotStore {
     SnapshotStore::in_memory(trees.clone(), Arc::new(disk.clone()), Path::new("/snapshots"))
 }
 

@@ -55,8 +55,16 @@ impl SnapshotView {
         shard.clean.store(true, Ordering::Release);
         // Empty if this view was committed before.
         if let Some(garbage) = staged.garbage.lock().take() {
-            let garbage = std::mem::replace(&mut *shard.garbage.lock(), garbage);
-            shard.forget(&garbage).map_err(|e| shard.store.failed(e))?;
+            let first_kept = shard.pinned_generation().map_or(u64::MAX, |pinned| pinned + 1);
+            let unneeded = {
+                let mut all = shard.garbage.lock();
+                let mut kept = all.split_off(&first_kept);
+                kept.insert(generation.number, garbage);
+                std::mem::replace(&mut *all, kept)
+            };
+            for garbage in unneeded.values() {
+                shard.forget(garbage).map_err(|e| shard.store.failed(e))?;
+            }
         }
         shard.drop_old_manifests()?;
         Ok(Self::new(shard, generation))
@@ -81,7 +89,7 @@ impl SnapshotView {
 
     /// Iterates over verified records by key length, then key, each preceded by its parts. Ends
     /// with an error if records are missing, for example after two newer generations were
-    /// committed.
+    /// committed and it was not pinned.
     #[must_use]
     pub fn records(&self) -> ViewIter {
         ViewIter {

@@ -14,7 +14,7 @@
 //! * the replica has applied the newest entry those peers reported and an entry of the current
 //!   leader's term, and so has every committed entry it ever acknowledged; or
 //! * it is an initial voter and all initial voters report a blank shard. A new shard therefore
-//!   needs all of them up once.
+//!   needs all of them up once. So does a restored one; see [`crate::backup::seed`].
 //!
 //! The replica has also lost the record of the lease that it granted. That lease is no longer than
 //! the leader's election timeout, so recovery lasts at least that long if its own is shorter.
@@ -41,6 +41,7 @@ use quorum::{Horizon, Responses};
 use tokio::time::Instant;
 use tracing::info;
 
+use crate::backup::seed::SeedCheck;
 use crate::group::Replica;
 use crate::log::codec;
 use crate::machine::Machine;
@@ -114,7 +115,10 @@ impl<M: Machine> Replica<M> {
         let (vote, last) = (self.log().vote()?, self.log().last_log_id()?);
         let stored = self.stored_membership();
         let membership = stored.log_id().map(|_| codec::encode_membership(stored.membership()));
+        let seed = self.log().seed();
         Ok(RecallResponse {
+            seed: seed.id,
+            at_seed: seed.is_current,
             blank,
             whole: whole && (last.is_none() || membership.is_some()),
             term: vote.map_or(0, |vote| vote.leader_id.term),
@@ -167,6 +171,7 @@ impl RecoveryMarker {
         let (started_at, shard) = (Instant::now(), replica.group());
         let (state, initial) = (&replica.inner.recovery, replica.initial_voters());
         let (mut horizon, mut reported) = (None::<Horizon>, None);
+        let mut seeds = SeedCheck::default();
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
             if replica.has_stopped() {
@@ -175,8 +180,11 @@ impl RecoveryMarker {
             // The voter that reported the highest vote may have been removed since. Every horizon
             // is sufficient by itself, so a later one may replace it.
             let is_outdated = state.rejected_a_leader.load(Ordering::Acquire) || horizon.is_none();
-            if is_outdated || replica.is_blank() {
-                let responses = replica.query_peers(&links, reported.as_ref()).await;
+            if is_outdated || replica.is_blank() || replica.log().seed().is_current {
+                let mut responses = replica.query_peers(&links, reported.as_ref()).await;
+                if seeds.screen(&replica, &mut responses) {
+                    break;
+                }
                 if replica.is_blank()
                     && quorum::is_new_group(replica.node_id(), initial, &responses)
                 {

@@ -1,0 +1,133 @@
+//! The calls from which backups and log archives are made.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use proto::ids::ShardId;
+use proto::limits::MAX_PEER_MESSAGE_BYTES;
+use proto::pb;
+use proto::pb::backup_client::BackupClient;
+use proto::pb::export_shard_response::Part;
+use tonic::Streaming;
+
+use crate::client::Client;
+use crate::client::call::timed;
+use crate::error::Error;
+use crate::retry::attempt::Failure;
+use crate::topology::node::Node;
+
+/// The longest wait for a message of an export. The first one follows an audit of the shard.
+const MESSAGE_TIMEOUT: Duration = Duration::from_secs(180);
+
+/// A consistent copy of one shard, read in chunks: first the log, then the snapshot's records.
+#[derive(Debug)]
+pub struct ShardExport {
+    header: pb::ExportHeader,
+    /// `None` after the end mark.
+    stream: Option<Streaming<pb::ExportShardResponse>>,
+}
+
+impl ShardExport {
+    /// The range of the log, and the digest of the state at its end.
+    #[must_use]
+    pub fn header(&self) -> &pb::ExportHeader {
+        &self.header
+    }
+
+    /// The next chunk, or `None` once the copy is complete.
+    ///
+    /// # Errors
+    /// An export cannot be resumed. After an error, discard its chunks and start another.
+    pub async fn next(&mut self) -> Result<Option<pb::BackupChunk>, Error> {
+        let Some(stream) = &mut self.stream else { return Ok(None) };
+        match receive(stream).await? {
+            Part::Chunk(chunk) => Ok(Some(chunk)),
+            Part::End(_) => {
+                self.stream = None;
+                Ok(None)
+            }
+            Part::Header(_) => Err(Error::protocol("the export has a second header")),
+        }
+    }
+}
+
+impl Client {
+    /// Exports a shard from its leader. The copy has every command acknowledged before this call.
+    /// A rate of 0 means no limit.
+    pub async fn export_shard(
+        &self,
+        shard: ShardId,
+        max_mib_per_second: u32,
+    ) -> Result<ShardExport, Error> {
+        let request = pb::ExportShardRequest { shard: shard.get(), max_mib_per_second };
+        let call = move |node: Arc<Node>, left| async move {
+            // A record can be as large as in a snapshot transfer between nodes.
+            let mut backup = BackupClient::new(node.channel.clone())
+                .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES);
+            Ok(backup.export_shard(timed(request, left)).await?.into_inner())
+        };
+        let mut stream = self.shared.unary(shard, call).await?;
+        match receive(&mut stream).await? {
+            Part::Header(header) => Ok(ShardExport { header, stream: Some(stream) }),
+            _ => Err(Error::protocol("the export has no header")),
+        }
+    }
+
+    /// Reads committed entries of a shard, starting at `from_index`. If no replica that responds
+    /// has that entry any more, they start at the oldest one that was found.
+    pub async fn read_log(
+        &self,
+        shard: ShardId,
+        from_index: u64,
+    ) -> Result<pb::ReadLogResponse, Error> {
+        let request = pb::ReadLogRequest { shard: shard.get(), from_index };
+        let read = move |node: Arc<Node>, left| async move {
+            let mut backup = BackupClient::new(node.channel.clone())
+                .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES);
+            backup.read_log(timed(request, left)).await
+        };
+        let deadline = self.shared.options.deadline;
+        let mut best = self.shared.unary(shard, read).await?.into_inner();
+        let first_index = |log: &pb::ReadLogResponse| {
+            log.entries.first().map_or(log.applied_index + 1, |entry| entry.index)
+        };
+        // Nodes purge their logs at different times.
+        for node in self.shared.topology.nodes() {
+            if first_index(&best) <= from_index {
+                break;
+            }
+            if let Ok(other) = self.call_node(&node, read(node.clone(), deadline)).await
+                && !other.entries.is_empty()
+                && first_index(&other) < first_index(&best)
+            {
+                best = other;
+            }
+        }
+        Ok(best)
+    }
+
+    /// Returns the cluster's metadata without its nodes and placement, as opaque bytes.
+    pub async fn export_metadata(&self) -> Result<pb::ExportMetadataResponse, Error> {
+        let call = |node: Arc<Node>, left| async move {
+            let request = timed(pb::ExportMetadataRequest {}, left);
+            Ok(BackupClient::new(node.channel.clone()).export_metadata(request).await?.into_inner())
+        };
+        // Any node can answer; the shard only selects the first one to ask.
+        self.shared.unary_within(self.shared.options.deadline, ShardId::new(0), call).await
+    }
+}
+
+async fn receive(stream: &mut Streaming<pb::ExportShardResponse>) -> Result<Part, Error> {
+    let interrupted = |why: &str| Error::Unavailable { message: format!("the export {why}") };
+    match tokio::time::timeout(MESSAGE_TIMEOUT, stream.message()).await {
+        Ok(Ok(Some(message))) => {
+            message.part.ok_or_else(|| Error::protocol("an export message is empty"))
+        }
+        Ok(Ok(None)) => Err(interrupted("ended early")),
+        Ok(Err(status)) => Err(match Failure::from(status) {
+            Failure::Problem(problem) => Error::from(*problem),
+            Failure::Lost(_) => interrupted("lost its connection"),
+        }),
+        Err(_) => Err(interrupted("timed out")),
+    }
+}
