@@ -11,6 +11,7 @@ use crate::catalog::events::{self, EventRequest};
 use crate::catalog::publish;
 use crate::catalog::shows::Offer;
 use crate::checkout::reconcile::{self, Reconciliation};
+use crate::checkout::restore;
 use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::store::jobs::{self, Job, JobState};
@@ -115,5 +116,12 @@ impl Operator {
     /// Compares recent payments with the provider and the cluster, and repairs what it safely can.
     pub async fn reconcile(&self) -> Result<Reconciliation> {
         reconcile::run(&self.0).await
+    }
+
+    /// Like [`Self::reconcile`], after the cluster or the database was restored from a backup.
+    /// Paid bookings that the cluster lacks are booked again or refunded. With `refund_unknown`,
+    /// captured payments that the database lacks are refunded and their seats released.
+    pub async fn reconcile_after_restore(&self, refund_unknown: bool) -> Result<Reconciliation> {
+        restore::run(&self.0, refund_unknown).await
     }
 }

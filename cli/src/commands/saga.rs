@@ -39,7 +39,16 @@ enum SagaCommand {
     },
     /// Compare recent payments with the provider and the cluster. Exits with 1 if a difference
     /// needs manual action.
-    Reconcile,
+    Reconcile {
+        /// The cluster or the database was restored from a backup: book paid bookings that the
+        /// cluster lacks again or refund them, and free the seats of ended ones.
+        #[arg(long)]
+        after_restore: bool,
+        /// Also refund captured payments that the database lacks. Do not use this if another
+        /// Seatgrid shop shares the provider's account.
+        #[arg(long, requires = "after_restore")]
+        refund_unknown: bool,
+    },
 }
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
@@ -57,8 +66,13 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
             }
             context.print(&Retried { retried })
         }
-        SagaCommand::Reconcile => {
-            let report = args.config.operator(context).await?.0.reconcile().await?;
+        SagaCommand::Reconcile { after_restore, refund_unknown } => {
+            let operator = args.config.operator(context).await?.0;
+            let report = if after_restore {
+                operator.reconcile_after_restore(refund_unknown).await?
+            } else {
+                operator.reconcile().await?
+            };
             context.print(&report)?;
             if report.unresolved.is_empty() { Ok(()) } else { Err(Failure::silent(Exit::Failed)) }
         }

@@ -11,6 +11,7 @@ mod payment_routes;
 pub(crate) mod reconcile;
 pub(crate) mod reseat;
 mod reserve;
+pub(crate) mod restore;
 pub(crate) mod saga;
 mod transitions;
 pub(crate) mod writer;

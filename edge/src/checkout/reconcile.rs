@@ -35,8 +35,11 @@ impl Reconciliation {
     }
 
     fn record(&mut self, payment: &Payment, finding: Result<Finding>) {
-        let line =
-            |text: &str| format!("payment {}, booking {}: {text}", payment.id, payment.booking_id);
+        self.note(&format!("payment {}, booking {}", payment.id, payment.booking_id), finding);
+    }
+
+    pub(super) fn note(&mut self, subject: &str, finding: Result<Finding>) {
+        let line = |text: &str| format!("{subject}: {text}");
         match finding {
             Ok(Finding::Consistent) => {}
             Ok(Finding::Repaired(text)) => self.repaired.push(line(text)),
@@ -46,17 +49,21 @@ impl Reconciliation {
     }
 }
 
-enum Finding {
+pub(super) enum Finding {
     Consistent,
     Repaired(&'static str),
     Unresolved(&'static str),
 }
 
 pub(crate) async fn run(app: &App) -> Result<Reconciliation> {
+    extend(app, Reconciliation::default()).await
+}
+
+/// Adds the findings about recent payments to `report`.
+pub(super) async fn extend(app: &App, mut report: Reconciliation) -> Result<Reconciliation> {
     let provider = Provider::current(app)?;
     let since = Time::now().minus_s(app.config.saga.reconcile_window_s);
     let mut captures: HashMap<String, Capture> = provider.captures(since).await?;
-    let mut report = Reconciliation::default();
     let select = "SELECT * FROM payments WHERE provider = $1 AND (created_at, id) > ($2, $3)
         ORDER BY created_at, id LIMIT 500";
     let mut after = (since, String::new());

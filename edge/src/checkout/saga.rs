@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use client_sdk::ids::HoldId;
+use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::{HoldState, LatePolicy};
 use client_sdk::{BeginPayment, Cancel, Confirm, Release, new_command_id, pb};
 
@@ -142,7 +142,12 @@ pub(super) async fn cancel_booking(app: &App, id: HoldId) -> Result<()> {
 
 pub(crate) async fn release_seats(app: &App, id: HoldId) -> Result<()> {
     let show = app.shows.get(&bookings::get(&app.store, id).await?.show_id).await?;
-    let (cluster, trip) = (&app.cluster, &show.trip_id);
+    release_hold(app, &show.trip_id, id).await
+}
+
+/// Ends a hold or booking in the cluster, if it is still there.
+pub(super) async fn release_hold(app: &App, trip: &TripId, id: HoldId) -> Result<()> {
+    let cluster = &app.cluster;
     let freed = match cluster.find_hold(trip, id).await?.map(|hold| hold.state()) {
         Some(HoldState::Held | HoldState::Paying) => {
             cluster.call(trip, |client| client.release(Release::new(trip, id))).await.map(drop)

@@ -8,6 +8,8 @@ pub(crate) mod webhook;
 
 use std::collections::HashMap;
 
+use client_sdk::ids::HoldId;
+
 use self::records::Payment;
 use self::sandbox::Sandbox;
 use self::stripe::Stripe;
@@ -25,6 +27,8 @@ pub(crate) struct Intent {
     pub(crate) amount: i64,
     currency: String,
     pub(crate) state: IntentState,
+    /// The booking that it was created for, if the provider stores that.
+    pub(crate) booking: Option<HoldId>,
 }
 
 pub(crate) enum IntentState {

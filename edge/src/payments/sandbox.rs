@@ -71,7 +71,7 @@ impl Sandbox {
             Status::Declined => IntentState::Failed("The sandbox declined the payment.".into()),
             Status::Captured | Status::Refunded => IntentState::Captured,
         };
-        Ok(Intent { id, client_secret: None, amount, currency, state })
+        Ok(Intent { id, client_secret: None, amount, currency, state, booking: None })
     }
 
     pub(super) async fn refunded_amount(&self, id: &str) -> Result<i64> {

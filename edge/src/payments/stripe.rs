@@ -67,8 +67,10 @@ impl From<Object> for Intent {
             }
             _ => IntentState::Open,
         };
+        let booking =
+            object.metadata["seatgrid_booking_id"].as_str().and_then(|id| id.parse().ok());
         let Object { id, client_secret, amount, currency, .. } = object;
-        Self { id, client_secret, amount, currency, state }
+        Self { id, client_secret, amount, currency, state, booking }
     }
 }
 
