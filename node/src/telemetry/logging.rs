@@ -42,7 +42,9 @@ pub fn start_logging_with(settings: &Telemetry, file: Option<File>, export: Opti
                 site.target() == trace::TARGET || site.is_event() && *site.level() <= Level::WARN
             });
             let export = export.with_filter(exported.with_max_level_hint(LevelFilter::INFO));
-            Registry::default().with(lines.with_filter(logged).and_then(export)).try_init()
+            // `and_then` would apply the exporter's level to the log too.
+            let layers = vec![lines.with_filter(logged).boxed(), export.boxed()];
+            Registry::default().with(layers).try_init()
         }
     };
 }
