@@ -125,7 +125,9 @@ impl View {
 
         frame.render_widget(Line::styled(sample.summary(), Style::new().bold()), summary);
         self.draw_graph(frame, graph);
-        frame.render_widget(table(" Nodes ", NODE_HEADER, sample.node_rows()), nodes);
+        let spacing = if area.width >= SIDE_BY_SIDE_COLUMNS { 2 } else { 1 };
+        let node_table = table(" Nodes ", NODE_HEADER, sample.node_rows());
+        frame.render_widget(node_table.column_spacing(spacing), nodes);
         let mut rows = sample.shard_rows(self.busiest_first);
         let (count, visible) = (rows.len(), usize::from(shards.height).saturating_sub(TABLE_FRAME));
         self.scroll = self.scroll.min(count.saturating_sub(visible));
@@ -150,13 +152,14 @@ impl View {
 fn table<'a, const N: usize>(title: &'a str, header: [&'a str; N], rows: Vec<Row<N>>) -> Table<'a> {
     let widths: [_; N] = std::array::from_fn(|column| {
         let widest = rows.iter().map(|(cells, _)| cells[column].len()).max().unwrap_or(0);
-        if column + 1 == N { Fill(1) } else { Length(widest.max(header[column].len()) as u16 + 1) }
+        if column + 1 == N { Fill(1) } else { Length(widest.max(header[column].len()) as u16) }
     });
     let rows = rows.into_iter().map(|(cells, needs_attention)| {
         let style = if needs_attention { Style::new().red() } else { Style::new() };
         widgets::Row::new(cells.map(|cell| escape::inline(&cell))).style(style)
     });
     Table::new(rows, widths)
+        .column_spacing(2)
         .header(widgets::Row::new(header).style(Style::new().bold()))
         .block(Block::bordered().title(title))
 }
