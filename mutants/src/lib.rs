@@ -156,8 +156,8 @@ mutants! {
     RecoversFromInitialVoters = "recovers-from-initial-voters",
     /// Recovery ignores the new voters of a joint configuration.
     RecoversFromOldVotersOnly = "recovers-from-old-voters-only",
-    /// The read lease ignores the new voters of a joint configuration.
-    LeasesFromOldVotersOnly = "leases-from-old-voters-only",
+    /// The read lease ignores the old voters of a joint configuration.
+    LeasesFromNewVotersOnly = "leases-from-new-voters-only",
     /// A learner becomes a voter before it has caught up.
     PromotesEmptyLearners = "promotes-empty-learners",
     /// A removed replica stays marked as intact, so it votes when it is started again empty.

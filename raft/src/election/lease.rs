@@ -64,8 +64,8 @@ impl LeaseGrants {
             grant.term == leader.term && now < grant.sent_at + lease_for(grant.timeout)
         };
         let counts = |id: &&u64| **id == leader.node_id || grants.get(id).is_some_and(is_valid);
-        let sets = if planted(Mutant::LeasesFromOldVotersOnly) { 1 } else { usize::MAX };
-        let mut configs = membership.get_joint_config().iter().take(sets);
+        let sets = if planted(Mutant::LeasesFromNewVotersOnly) { 1 } else { usize::MAX };
+        let mut configs = membership.get_joint_config().iter().rev().take(sets);
         configs.all(|voters| voters.iter().filter(counts).count() > voters.len() / 2)
     }
 

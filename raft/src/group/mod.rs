@@ -32,6 +32,7 @@ use crate::group::recovery::RecoveryState;
 use crate::group::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};
 use crate::log::store::LogStore;
 use crate::machine::{Machine, StateMachine};
+use crate::mutant::{Mutant, planted};
 use crate::network::client::{GroupNetwork, Links};
 use crate::network::thrifty_replication::ThriftyQuorum;
 use crate::network::version::BASE_VERSION;
@@ -452,7 +453,8 @@ impl<M: Machine> ShardLog for Replica<M> {
             metrics.last_applied.is_some_and(|id| id.leader_id == metrics.vote.leader_id);
         let handing_over = leads && self.inner.handing_over.load(Ordering::Acquire) == term;
         let membership = metrics.membership_config.membership();
-        let has_lease = leads && confirmed && self.grants().has_quorum(metrics.vote, membership);
+        let is_acked = confirmed || planted(Mutant::LeasesFromNewVotersOnly);
+        let has_lease = leads && is_acked && self.grants().has_quorum(metrics.vote, membership);
         Leadership {
             leader: metrics.current_leader,
             term,

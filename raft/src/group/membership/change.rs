@@ -181,7 +181,7 @@ impl<M: Machine> Replica<M> {
         }
         let learners = &target.learners - &target.voters;
         if current.voter_sets == [target.voters.clone()] && current.learners == learners {
-            return Ok(MembershipStep::Done);
+            return Ok(self.confirm_done(current.log_index));
         }
         let links = self.inner.links.upgrade().ok_or(MembershipError::Stopped)?;
         let addresses = addresses(&stored, target, links.addresses())?;
@@ -191,6 +191,7 @@ impl<M: Machine> Replica<M> {
         let describe = |(node, response)| (node, self.peer(node, &response, &progress, last_index));
         let peers = responses.into_iter().map(describe).collect();
         match (Planner { leader: self.node_id(), current: &current, target, peers }).next()? {
+            Action::Wait(MembershipStep::Done) => Ok(self.confirm_done(current.log_index)),
             Action::Wait(step) => Ok(step),
             Action::Transfer(to) => {
                 let now = self.leadership();
@@ -212,6 +213,13 @@ impl<M: Machine> Replica<M> {
                 self.append_membership(&stored, next).await
             }
         }
+    }
+
+    /// `Done` permits deleting replicas, so a deposed leader must not report it for a membership
+    /// that its successor has replaced.
+    fn confirm_done(&self, log_index: u64) -> MembershipStep {
+        let is_current = self.leadership().may_answer && self.membership().log_index == log_index;
+        if is_current { MembershipStep::Done } else { MembershipStep::Committing }
     }
 
     fn peer(

@@ -54,7 +54,7 @@ pub(super) fn horizon(initial: &BTreeSet<u64>, responses: &Responses) -> Option<
     let mut intact: BTreeMap<_, _> = responses.iter().collect();
     intact.retain(|_, peer| peer.whole && epoch_of(peer.term) == epoch);
     let mut voter_sets = match newest_membership(intact.values().copied()) {
-        Some(membership) if !planted(Mutant::RecoversFromInitialVoters) => {
+        Some(membership) if !planted(Mutant::RecoversFromInitialVoters) || initial.is_empty() => {
             membership.get_joint_config().clone()
         }
         // The peers have empty logs, or run a release in which the membership never changes.
