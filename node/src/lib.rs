@@ -33,6 +33,7 @@ pub mod simulation {
 pub use config::{Config, ConfigError};
 pub use deprecated::*;
 pub use lifecycle::signals::shutdown_signal;
+pub use lifecycle::unsafe_recovery;
 #[doc(hidden)]
 pub use net::ports;
 pub use node::{Node, StartError};

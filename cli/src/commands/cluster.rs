@@ -36,14 +36,24 @@ pub(crate) enum ClusterCommand {
     },
     /// Write snapshots on every node now.
     Snapshot,
+    /// Bring back shards that have lost a majority of their replicas for good. May lose bookings.
+    ///
+    /// Stop all surviving nodes and run it on the data directory of each. It makes the survivors
+    /// the only voters of every shard without a quorum. Writes that only the lost nodes had are
+    /// gone, even if they were acknowledged. If a lost node can still be started, do that instead.
+    UnsafeRecover(super::unsafe_recover::Args),
 }
 
 pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<(), Failure> {
     if let ClusterCommand::Init(args) = &command {
         return super::cluster_init::run(context, args);
     }
+    if let ClusterCommand::UnsafeRecover(args) = &command {
+        return super::unsafe_recover::run(context, args);
+    }
     let client = context.client().await?;
     match command {
+        ClusterCommand::UnsafeRecover(_) => unreachable!("handled without a client"),
         ClusterCommand::Init(_) => unreachable!("handled without a client"),
         ClusterCommand::Status => {
             let status = Status::new(&Health::read(&client, context.timeout).await?);

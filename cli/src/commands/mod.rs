@@ -33,6 +33,7 @@ pub(crate) mod seat_drawing;
 pub(crate) mod show;
 pub(crate) mod stops;
 pub(crate) mod trip;
+mod unsafe_recover;
 pub(crate) mod update;
 pub(crate) mod user;
 pub(crate) mod watch;

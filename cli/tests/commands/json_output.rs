@@ -58,6 +58,7 @@ cluster status
 cluster shards
 cluster snapshot
 cluster transfer-leader 0
+cluster unsafe-recover --data-dir 1 --lost 2 --dry-run
 completions bash
 man pages
 top --interval 100ms

@@ -27,3 +27,4 @@ mod sdk_feed;
 mod secure;
 mod shop;
 mod top;
+mod unsafe_recover;

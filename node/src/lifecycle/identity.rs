@@ -65,6 +65,15 @@ impl Identity {
         }
     }
 
+    /// Reads the identity of an existing directory.
+    pub(crate) fn read(dir: &Path) -> Result<Self, String> {
+        let path = dir.join(FILE);
+        let shown = path.display();
+        let text = text_file::read(&path, MAX_BYTES).map_err(|e| format!("{shown}: {e}"))?;
+        let found = Self::parse(&text).map_err(|e| format!("{shown}: {e}"))?;
+        found.claim(dir).map(|()| found)
+    }
+
     /// Parses the file's contents.
     pub(crate) fn parse(text: &str) -> Result<Self, toml::de::Error> {
         toml::from_str(text)

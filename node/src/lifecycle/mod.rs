@@ -4,3 +4,4 @@ pub(crate) mod drain;
 pub(crate) mod identity;
 pub(crate) mod signals;
 pub(crate) mod supervisor;
+pub mod unsafe_recovery;
