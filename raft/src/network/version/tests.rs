@@ -115,7 +115,9 @@ async fn every_rpc_rejects_an_incompatible_peer() {
     for error in [
         handler.vote(vote).await.unwrap_err(),
         handler.hand_over(transfer).await.unwrap_err(),
-        handler.recall(&pb::RecallRequest { envelope: envelope(), nodes: vec![] }).unwrap_err(),
+        handler
+            .recall(&pb::RecallRequest { envelope: envelope(), ..Default::default() })
+            .unwrap_err(),
         handler.install_snapshot(snapshot.boxed()).await.unwrap_err(),
     ] {
         assert!(error.0.starts_with("incompatible peer protocol"), "{error}");
