@@ -37,7 +37,7 @@ pub const PACE_MICROS: u64 = 1_000;
 #[deprecated(note = "every hold is checked before it is proposed")]
 pub const DOUBTS_AFTER_A_NO: u8 = 16;
 
-/// Maximum commands queued for proposal per shard; further ones get `OVERLOADED`.
+/// Commands queued for proposal per shard at which ordinary ones get `OVERLOADED`.
 pub const MAX_WAITING_COMMANDS: usize = 65_536;
 
 /// Maximum replies per batch, sized to fit in L1. A batch is sent when it is full or the current
@@ -47,16 +47,29 @@ pub(crate) const MAX_BATCHED_REPLIES: usize = 64;
 /// Maximum bytes queued for proposal per shard.
 pub const MAX_WAITING_BYTES: usize = 64 << 20;
 
-/// Maximum commands in a shard's mailbox; further ones get `OVERLOADED`.
+/// Commands in a shard's mailbox at which ordinary ones get `OVERLOADED`.
 pub const MAX_MAILBOX_COMMANDS: usize = 65_536;
 
 /// Queueing delay of the oldest command at which new ones get `OVERLOADED`. This avoids work for
 /// clients that have already timed out.
 pub const MAX_WAIT_MS: u64 = 250;
 
-/// [`MAX_WAIT_MS`] for retries. It is higher so that clients can resolve unknown outcomes during
-/// overload.
+/// [`MAX_WAIT_MS`] for retries and checkouts. It is higher so that clients can resolve unknown
+/// outcomes and finish their holds during overload.
 pub const MAX_WAIT_AGAIN_MS: u64 = 2 * MAX_WAIT_MS;
+
+/// [`MAX_WAIT_MS`] for the other trips while a few trips or tenants send much of the load.
+pub const MAX_WAIT_QUIET_MS: u64 = MAX_WAIT_MS + MAX_WAIT_MS / 2;
+
+/// Delay of commands in the mailbox at which reads of trips get `OVERLOADED`.
+pub const MAX_WAIT_READS_MS: u64 = 200;
+
+/// The length at which a queue rejects a command that may wait for `max_wait_ms`. Commands with
+/// priority get up to a quarter more than `ordinary`, so that other commands cannot crowd them out.
+pub(crate) fn queue_limit(ordinary: usize, max_wait_ms: u64) -> usize {
+    let priority_ms = max_wait_ms.clamp(MAX_WAIT_MS, MAX_WAIT_AGAIN_MS) - MAX_WAIT_MS;
+    ordinary + ordinary * priority_ms as usize / (4 * MAX_WAIT_MS as usize)
+}
 
 /// Maximum queued reads, lists and new watches per shard; further ones get `OVERLOADED`. Separate
 /// from the command limits, and more than one connection delivers while a large entry is applied.
@@ -168,6 +181,7 @@ const _: () = {
     assert!(MAX_ENTRY_COMMANDS <= MAX_COMMANDS_PER_ENTRY);
     assert!(MAX_ENTRY_COMMANDS <= MAX_WAITING_COMMANDS);
     assert!(MAX_COMMAND_BYTES <= MAX_WAITING_BYTES);
-    assert!(MAX_WAIT_MS < MAX_WAIT_AGAIN_MS);
+    assert!(MAX_WAIT_READS_MS < MAX_WAIT_MS && MAX_WAIT_MS < MAX_WAIT_QUIET_MS);
+    assert!(MAX_WAIT_QUIET_MS < MAX_WAIT_AGAIN_MS);
     assert!(EXPIRY_RETRY_MS + EXPIRY_GRACE_MS <= FOLLOWER_EXPIRY_LAG_MS);
 };

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use crate::ids::{LogPosition, TripId};
-use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS};
 use crate::seat_map::{ClusterVersion, Command, Layout, Outcome, Refusal, ReplyStatus};
 
 /// A command addressed to a trip.
@@ -20,13 +19,6 @@ pub struct CommandRequest {
     /// The client's deadline in [`Clock::monotonic_ms`](crate::log::clock::Clock) time, or
     /// [`NEVER`].
     pub wanted_until_ms: u64,
-}
-
-impl CommandRequest {
-    /// Queueing delay at which this request is shed.
-    pub(crate) fn max_wait_ms(&self) -> u64 {
-        if self.resent { MAX_WAIT_AGAIN_MS } else { MAX_WAIT_MS }
-    }
 }
 
 /// No deadline.

@@ -10,7 +10,7 @@ use crate::ids::{Timestamp, TripId};
 use crate::limits::{
     BUSY_COMMANDS, LARGE_ENTRY_COMMANDS, MAX_COMMAND_BYTES, MAX_ENTRIES_IN_FLIGHT, MAX_ENTRY_BYTES,
     MAX_ENTRY_COMMANDS, MAX_WAITING_BYTES, MAX_WAITING_COMMANDS, MIN_FOLLOWING_COMMANDS,
-    PACE_MICROS,
+    PACE_MICROS, queue_limit,
 };
 use crate::log::entry::{self, EntryWriter};
 use crate::log::outage::Outage;
@@ -118,7 +118,7 @@ impl Sequencer {
             return Err((waiter, Failure::VersionInactive { required }));
         }
         let late = |oldest: &PendingEntry| oldest.arrival.since_ms + max_wait_ms <= now_ms;
-        if self.waiting >= MAX_WAITING_COMMANDS
+        if self.waiting >= queue_limit(MAX_WAITING_COMMANDS, max_wait_ms)
             || self.waiting_bytes >= MAX_WAITING_BYTES
             || waiter.is_some() && self.pending.front().is_some_and(late)
         {

@@ -72,6 +72,9 @@ impl Shard {
             return;
         }
         self.propose_upgrade();
+        if self.load.observe(&requests, &self.tenants) {
+            self.mailbox.hot.lock().clone_from(&self.load.hot);
+        }
         let context = AdmitContext {
             shedding: self.shedding(),
             now: self.now(),
@@ -113,7 +116,7 @@ impl Shard {
                 self.answer(kind(&request.command.body), request.waiter, answer);
             }
             Decision::Propose => {
-                let times = (context.monotonic_ms, request.max_wait_ms());
+                let times = (context.monotonic_ms, self.load.hot.max_wait_ms(&request));
                 let CommandRequest { ref trip, ref command, waiter, .. } = request;
                 let layouts = self.layouts_for(command);
                 let waiter = match self.answer_early(context.now, trip, command) {
@@ -124,6 +127,10 @@ impl Shard {
                     None => Some(waiter),
                 };
                 let pushed = self.sequencer.push(times, trip, command, layouts, waiter);
+                if pushed.is_ok() {
+                    let window_ms = self.sequencer.idempotency_window_ms;
+                    self.tenants.count(trip.as_str(), context.monotonic_ms, window_ms);
+                }
                 if let Err((Some(waiter), failure)) = pushed {
                     self.answer(kind(&command.body), waiter, Answer::Failed(failure));
                 }
@@ -207,7 +214,9 @@ impl Shard {
             Check::Refuse(refusal) if may_answer && !must_store_outcome(request) => {
                 Decision::Answer(decided(map, (map.position(), false), command, Err(refusal)))
             }
-            _ if context.shedding.rejects(&command.body, &check) => {
+            _ if context.shedding.rejects(&command.body, &check)
+                || self.tenants.shedding(request.trip.as_str()).rejects(&command.body, &check) =>
+            {
                 self.metrics.shed_commands += 1;
                 Decision::Answer(Answer::Failed(Failure::Overloaded).into())
             }

@@ -1,6 +1,7 @@
 //! The node's interface to a shard.
 
 use std::fmt;
+use std::ops::Bound;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -13,9 +14,12 @@ use tokio::sync::{mpsc, oneshot};
 use super::read_queue::{PendingQuery, Read, ReadLimiter};
 use super::{
     Counts, Mailbox, Page, Retention, Shard, ShardActor, ShardArgs, ShardMessage, Signals,
+    TenantLimits,
 };
 use crate::ids::{ShardId, TripId};
-use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS, TICK_MS, WATCH_QUEUE};
+use crate::limits::{
+    MAX_WAIT_AGAIN_MS, MAX_WAIT_MS, MAX_WAIT_QUIET_MS, MAX_WAIT_READS_MS, TICK_MS, WATCH_QUEUE,
+};
 use crate::log::clock::Clock;
 use crate::log::machine::ShardMachine;
 use crate::request::{Answer, CommandRequest, Failure};
@@ -144,12 +148,7 @@ impl ShardHandle {
     /// Submits commands. Each gets a reply, immediately or later.
     pub fn admit(&self, mut requests: Vec<CommandRequest>) {
         if !self.mailbox.enter(requests.len(), MAX_WAIT_MS) {
-            let (again, new) = requests.into_iter().partition(|request| request.resent);
-            self.reject_overloaded(new);
-            requests = again;
-            if !self.mailbox.enter(requests.len(), MAX_WAIT_AGAIN_MS) {
-                return self.reject_overloaded(requests);
-            }
+            requests = self.enter_with_priority(requests);
         }
         let count = requests.len();
         if count == 0 {
@@ -164,6 +163,39 @@ impl ShardHandle {
         }
     }
 
+    /// Sheds commands, lowest priority first, and returns those that have entered the mailbox.
+    fn enter_with_priority(&self, mut requests: Vec<CommandRequest>) -> Vec<CommandRequest> {
+        let hot = Arc::clone(&self.mailbox.hot.lock());
+        for max_wait_ms in [MAX_WAIT_QUIET_MS, MAX_WAIT_AGAIN_MS] {
+            let shed;
+            (requests, shed) =
+                requests.into_iter().partition(|it| hot.max_wait_ms(it) >= max_wait_ms);
+            self.reject_overloaded(shed);
+            if self.mailbox.enter(requests.len(), max_wait_ms) {
+                return requests;
+            }
+        }
+        self.reject_overloaded(requests);
+        Vec::new()
+    }
+
+    /// Replaces the tenants, which must be sorted and whose prefixes must not overlap.
+    pub fn set_tenants(&self, tenants: Arc<[TenantLimits]>) {
+        self.tell(ShardMessage::SetTenants(tenants));
+    }
+
+    /// The number of trips whose id starts with `prefix` and, if that is a tenant's, the idempotency
+    /// records that count towards its limit.
+    pub async fn usage(&self, prefix: String) -> Result<(u64, u64), ReadFailure> {
+        self.inspect(move |Shard { directory, tenants, .. }| {
+            let trips = directory.in_order(Bound::Included(&prefix));
+            let trips = trips.take_while(|cell| cell.id.as_str().starts_with(&prefix)).count();
+            let tenant = tenants.find(&prefix).filter(|&at| tenants.prefix(at) == prefix);
+            (trips as u64, tenant.map_or(0, |at| tenants.records(at)))
+        })
+        .await
+    }
+
     /// Reads a trip. With `stale` any replica serves its local state; otherwise only the leader
     /// does.
     ///
@@ -175,6 +207,10 @@ impl ShardHandle {
         stale: bool,
         query: impl FnOnce(&SeatMap) -> T + Send + 'static,
     ) -> Result<T, ReadFailure> {
+        if self.mailbox.is_late(MAX_WAIT_READS_MS) {
+            self.read_limiter.count_refusal();
+            return Err(ReadFailure::Overloaded);
+        }
         let read =
             |reply| Read::Trip { trip, stale, query: Box::new(PendingQuery { query, reply }) };
         self.submit_read(read).await?

@@ -1,8 +1,12 @@
 //! Backpressure on a shard's mailbox.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
-use crate::limits::MAX_MAILBOX_COMMANDS;
+use parking_lot::Mutex;
+
+use super::fairness::HotSet;
+use crate::limits::{MAX_MAILBOX_COMMANDS, queue_limit};
 
 /// Mailbox occupancy, shared between the actor and its handles.
 #[derive(Default)]
@@ -12,6 +16,8 @@ pub(crate) struct Mailbox {
     waited_ms: AtomicU64,
     /// Number of rejected commands.
     pub(super) refused: AtomicU64,
+    /// Published by the actor, and read only when commands have to be shed.
+    pub(super) hot: Mutex<Arc<HotSet>>,
 }
 
 impl Mailbox {
@@ -20,11 +26,17 @@ impl Mailbox {
     pub(super) fn enter(&self, commands: usize, max_wait_ms: u64) -> bool {
         let before = self.commands.fetch_add(commands, Ordering::Relaxed);
         let late = before > 0 && self.waited_ms.load(Ordering::Relaxed) >= max_wait_ms;
-        let enters = !late && before + commands <= MAX_MAILBOX_COMMANDS;
+        let enters = !late && before + commands <= queue_limit(MAX_MAILBOX_COMMANDS, max_wait_ms);
         if !enters {
             self.leave(commands);
         }
         enters
+    }
+
+    /// Whether commands are queued and their delay has reached `max_wait_ms`.
+    pub(super) fn is_late(&self, max_wait_ms: u64) -> bool {
+        self.waited_ms.load(Ordering::Relaxed) >= max_wait_ms
+            && self.commands.load(Ordering::Relaxed) > 0
     }
 
     /// Counts rejected commands.
@@ -61,6 +73,7 @@ mod tests {
         assert!(enter(1), "the queue is empty");
         mailbox.dequeued(1, 0);
         assert!(enter(MAX_MAILBOX_COMMANDS));
-        assert!(!enter(1) && !mailbox.enter(1, MAX_WAIT_AGAIN_MS));
+        assert!(!enter(1) && mailbox.enter(MAX_MAILBOX_COMMANDS / 4, MAX_WAIT_AGAIN_MS));
+        assert!(!mailbox.enter(1, MAX_WAIT_AGAIN_MS));
     }
 }

@@ -12,6 +12,7 @@ mod awaiting_leader;
 mod deletion;
 mod eviction;
 mod expire;
+mod fairness;
 mod feed;
 mod handle;
 mod lease_backoff;
@@ -23,6 +24,7 @@ mod read_queue;
 mod reply_batch;
 mod retention;
 mod snapshot;
+mod tenants;
 mod tick;
 mod trace;
 mod upgrade;
@@ -42,6 +44,7 @@ pub use handle::{ReadFailure, ShardHandle, ShardSettings};
 pub use read::Page;
 pub use retention::Retention;
 pub(crate) use snapshot::{Changed, RecordStep};
+pub use tenants::TenantLimits;
 
 use self::audit::Audits;
 use self::awaiting_leader::AwaitingLeader;
@@ -103,6 +106,8 @@ pub(crate) enum ShardMessage {
     Read(Read, ReadPermit),
     /// Serves queued reads.
     ReadStep,
+    /// Replaces the tenants.
+    SetTenants(Arc<[TenantLimits]>),
     /// Proposes a consumer group command.
     Group(GroupCommand, GroupReply),
     /// Proposes an audit mark and replies with its index.
@@ -211,6 +216,8 @@ pub(crate) struct Shard {
     /// Whether an expiry step is scheduled.
     expiring: bool,
     eviction: Eviction,
+    tenants: tenants::Tenants,
+    load: fairness::LoadSampler,
     /// The last changes of all trips.
     journal: Journal,
     feed: Feed,
@@ -295,6 +302,8 @@ impl Actor for ShardActor {
             expiry: Expiry::default(),
             expiring: false,
             eviction: Eviction::new(args.remember_bytes),
+            tenants: Default::default(),
+            load: Default::default(),
             journal: Journal::with_feed(MAX_JOURNAL_CHANGES),
             audits: Audits::default(),
             tick: 0,
@@ -347,6 +356,7 @@ impl Shard {
             ShardMessage::ExpiryStep => self.expiry_step(),
             ShardMessage::Read(read, permit) => self.enqueue_read(read, permit),
             ShardMessage::ReadStep => self.read_step(),
+            ShardMessage::SetTenants(tenants) => self.tenants.set(tenants),
             ShardMessage::Group(command, reply) => self.propose_group_command(command, reply),
             ShardMessage::StartAudit(reply) => self.start_audit(reply),
             ShardMessage::GetAudit(index, reply) => {

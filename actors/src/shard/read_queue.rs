@@ -89,8 +89,12 @@ impl ReadLimiter {
         if before < MAX_WAITING_READS {
             return Some(permit);
         }
-        self.refused.fetch_add(1, Ordering::Relaxed);
+        self.count_refusal();
         None
+    }
+
+    pub(super) fn count_refusal(&self) {
+        self.refused.fetch_add(1, Ordering::Relaxed);
     }
 
     pub(super) fn waiting(&self) -> usize {

@@ -23,6 +23,7 @@ impl Shard {
         self.catch_watchers_up();
         self.scan_trips(leadership.leads);
         self.enforce_retention();
+        self.tenants.expire(self.clock.monotonic_ms(), self.sequencer.idempotency_window_ms);
         self.report_hot_trips();
     }
 

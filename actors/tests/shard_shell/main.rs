@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod leadership;
+mod overload;
 mod reads;
 mod rig;
 

@@ -129,6 +129,15 @@ impl CommandBody {
         }
     }
 
+    /// Whether the command pays for or ends a hold or booking. These go first under overload.
+    #[must_use]
+    pub fn is_checkout(&self) -> bool {
+        matches!(
+            self,
+            Self::BeginPayment(_) | Self::Confirm(_) | Self::Release(_) | Self::Cancel(_)
+        )
+    }
+
     /// The lowest cluster version at which the command may be logged.
     pub fn min_version(&self) -> ClusterVersion {
         match self {
