@@ -232,7 +232,8 @@ impl From<Problem> for Error {
 
 /// Whether the request is invalid or unauthorized.
 fn is_callers_fault(grpc: tonic::Code) -> bool {
-    matches!(grpc, tonic::Code::InvalidArgument | tonic::Code::PermissionDenied)
+    use tonic::Code::{InvalidArgument, PermissionDenied, Unauthenticated};
+    matches!(grpc, InvalidArgument | PermissionDenied | Unauthenticated)
 }
 
 /// The problem's message. If the node sent none, builds one that lists the conflicting seats.

@@ -175,6 +175,10 @@ impl From<client_sdk::Error> for Error {
         let code = Code::from(error.code());
         match error {
             _ if code == Code::IDEMPOTENCY_MISMATCH => Self::key_reused(),
+            // The edge's own credential is at fault, not that of its caller.
+            _ if error.code() == client_sdk::pb::Code::Unauthenticated => {
+                Self::unavailable("the seat inventory", error)
+            }
             Refused(refusal) => code.error(&refusal.message).with_refusal(*refusal),
             Invalid(invalid) if invalid.field.is_empty() => code.error(invalid.message),
             Invalid(invalid) => code.error(invalid.message).detail("field", invalid.field),

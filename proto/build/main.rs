@@ -18,6 +18,7 @@ const FILES: &[&str] = &[
     "seatgrid/v1/cluster.proto",
     "seatgrid/v1/faults.proto",
     "seatgrid/v1/peer.proto",
+    "seatgrid/v1/security.proto",
 ];
 
 /// Large oneof variants. Boxing them keeps every element of a command or reply list small.

@@ -126,6 +126,8 @@ table! {
     Internal             "INTERNAL"               Internal           500 Never  Us;
     ShuttingDown         "SHUTTING_DOWN"          Unavailable        503 SameId Caller;
     PermissionDenied     "PERMISSION_DENIED"      PermissionDenied   403 Never  Caller;
+    Unauthenticated      "UNAUTHENTICATED"        Unauthenticated    401 Never  Caller;
+    QuotaExceeded        "QUOTA_EXCEEDED"         ResourceExhausted  409 Never  Caller;
 }
 
 #[cfg(test)]

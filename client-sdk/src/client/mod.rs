@@ -11,6 +11,7 @@ mod manage;
 mod open_trip;
 pub(crate) mod operation;
 pub(crate) mod reads;
+mod security;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -59,7 +60,7 @@ impl Client {
         let deadline = Instant::now() + shared.options.deadline;
         while let Err(error) = refresh::read(&shared).await {
             let pause = shared.options.backoff_cap;
-            if Instant::now() + pause >= deadline {
+            if matches!(error, Error::Invalid(_)) || Instant::now() + pause >= deadline {
                 return Err(error);
             }
             tokio::time::sleep(pause).await;

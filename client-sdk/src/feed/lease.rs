@@ -98,6 +98,14 @@ impl Lease {
                 _ = hand_over.wait_for(|&asked| asked) => return,
                 read = self.client.poll_feed(self.shard, offset, self.options.max_changes) => read,
             };
+            // The group has to pass other tenants' changes, or it would fall behind the retention.
+            if let Some(skipped) = read.as_ref().ok().filter(|batch| batch.changes.is_empty()) {
+                offset = skipped.next_offset;
+                if self.commit(offset, self.options.lease_ms()).await.is_err() {
+                    return;
+                }
+                continue;
+            }
             let (commits, mut committed) = mpsc::channel(1);
             let has_failed = read.is_err();
             if deliveries.send(read.map(|batch| Delivery { batch, commits })).await.is_err()

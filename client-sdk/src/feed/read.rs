@@ -90,7 +90,8 @@ impl Client {
         Ok(FeedBatch::new(shard, read.map_err(|error| feed_error(shard, error))?))
     }
 
-    /// Waits for changes from `offset` on, retrying indefinitely during outages.
+    /// Waits for changes from `offset` on, retrying indefinitely during outages. The batch is
+    /// empty if it skips only other tenants' changes.
     pub(super) async fn poll_feed(
         &self,
         shard: ShardId,
@@ -116,7 +117,7 @@ impl Client {
                 Some(batch) = hedge => Ok(batch),
             };
             match read {
-                Ok(batch) if batch.changes.is_empty() => {}
+                Ok(batch) if batch.changes.is_empty() && batch.next_offset <= offset => {}
                 Ok(batch) => return Ok(batch),
                 Err(error) if error.is_retryable() => {
                     tracing::warn!(%shard, %error, "failed to read the feed; retrying");

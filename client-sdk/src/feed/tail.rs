@@ -55,9 +55,13 @@ impl FeedTail {
     /// Fails with [`Error::CursorExpired`] if the tail falls behind the feed's retention.
     pub async fn next(&mut self) -> Result<FeedBatch, Error> {
         let no_shards = || Error::invalid("offsets", "the tail has no shards");
-        let batch = self.batches.recv().await.ok_or_else(no_shards)??;
-        self.offsets.insert(batch.shard, batch.next_offset);
-        Ok(batch)
+        loop {
+            let batch = self.batches.recv().await.ok_or_else(no_shards)??;
+            self.offsets.insert(batch.shard, batch.next_offset);
+            if !batch.changes.is_empty() {
+                return Ok(batch);
+            }
+        }
     }
 
     /// The next offset to be delivered, for each shard.

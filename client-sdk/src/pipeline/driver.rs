@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
+use proto::pb::Problem;
 use proto::pipeline::Replies;
+use proto::problem::PROBLEM_KEY;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::{Request, Status, Streaming};
 
@@ -28,12 +30,16 @@ pub(crate) async fn drive(pipe: Arc<Pipe>, channel: Channel, health: Arc<Health>
         if pipe.is_closed() {
             return pipe.fail(&mut wake);
         }
-        let answered = run(&pipe, &channel, &health).await;
+        let ending = run(&pipe, &channel, &health).await;
+        if ending == Ending::Rejected {
+            // Commands that have arrived since then belong to the next stream.
+            continue;
+        }
         pipe.fail(&mut wake);
         if pipe.is_closed() {
             return;
         }
-        if answered {
+        if ending == (Ending::Failed { answered: true }) {
             backoff.reset();
         }
         health.failure(Instant::now());
@@ -41,8 +47,17 @@ pub(crate) async fn drive(pipe: Arc<Pipe>, channel: Channel, health: Arc<Health>
     }
 }
 
-/// Runs one gRPC stream until it ends. Returns whether it received any reply.
-async fn run(pipe: &Arc<Pipe>, channel: &Channel, health: &Health) -> bool {
+#[derive(PartialEq, Eq)]
+enum Ending {
+    /// The node refused to open the stream, and its commands have that error.
+    Rejected,
+    Failed {
+        answered: bool,
+    },
+}
+
+/// Runs one gRPC stream until it ends.
+async fn run(pipe: &Arc<Pipe>, channel: &Channel, health: &Health) -> Ending {
     let mut wake = Vec::new();
     let mut answered = false;
     let mut sweep = tokio::time::interval(SWEEP);
@@ -53,13 +68,18 @@ async fn run(pipe: &Arc<Pipe>, channel: &Channel, health: &Health) -> bool {
         tokio::select! {
             opened = &mut opening => match opened {
                 Ok(replies) => break replies,
+                Err(status) if status.metadata().contains_key(PROBLEM_KEY) => {
+                    pipe.reject(&Problem::from_status(&status), &mut wake);
+                    health.success();
+                    return Ending::Rejected;
+                }
                 Err(status) => {
                     tracing::debug!(%status, "failed to open pipeline stream");
-                    return false;
+                    return Ending::Failed { answered: false };
                 }
             },
             _ = sweep.tick() => note_overdue(pipe.sweep(Instant::now(), &mut wake), health),
-            () = pipe.work.notified(), if pipe.is_closed() => return false,
+            () = pipe.work.notified(), if pipe.is_closed() => return Ending::Failed { answered: false },
         }
     };
     loop {
@@ -73,17 +93,17 @@ async fn run(pipe: &Arc<Pipe>, channel: &Channel, health: &Health) -> bool {
                     answered = true;
                     if let Err(error) = pipe.deliver(replies, &mut wake) {
                         tracing::debug!(%error, "failed to decode reply");
-                        return answered;
+                        return Ending::Failed { answered };
                     }
                 }
-                Ok(None) => return answered,
+                Ok(None) => return Ending::Failed { answered },
                 Err(status) => {
                     tracing::debug!(%status, "pipeline stream failed");
-                    return answered;
+                    return Ending::Failed { answered };
                 }
             },
             _ = sweep.tick() => note_overdue(pipe.sweep(Instant::now(), &mut wake), health),
-            () = pipe.work.notified() => if pipe.is_closed() { return answered },
+            () = pipe.work.notified() => if pipe.is_closed() { return Ending::Failed { answered } },
         }
     }
 }

@@ -219,8 +219,8 @@ impl Slots {
     }
 
     /// Fails every in-flight command.
-    pub(crate) fn fail_all(&mut self, lost: Lost, wake: &mut Vec<Waker>) {
-        self.fail_if(|_| true, lost, wake);
+    pub(crate) fn fail_all(&mut self, outcome: impl Fn() -> Outcome, wake: &mut Vec<Waker>) {
+        self.fail_if(|_| true, outcome, wake);
     }
 
     /// Fails the commands whose deadline has passed and returns their count.
@@ -228,7 +228,7 @@ impl Slots {
         if self.earliest.is_none_or(|earliest| now < earliest) {
             return 0;
         }
-        let failed = self.fail_if(|deadline| deadline <= now, Lost::TimedOut, wake);
+        let failed = self.fail_if(|deadline| deadline <= now, || Err(Lost::TimedOut), wake);
         let deadlines = self.entries.iter().filter_map(|entry| match entry.slot {
             Slot::Waiting { deadline, .. } => Some(deadline),
             _ => None,
@@ -240,14 +240,14 @@ impl Slots {
     fn fail_if(
         &mut self,
         due: impl Fn(Instant) -> bool,
-        lost: Lost,
+        outcome: impl Fn() -> Outcome,
         wake: &mut Vec<Waker>,
     ) -> usize {
         let before = self.in_flight;
         for number in 0..self.entries.len() {
             if matches!(&self.entries[number].slot, Slot::Waiting { deadline, .. } if due(*deadline))
             {
-                self.finish(number as u32, || Err(lost), wake);
+                self.finish(number as u32, &outcome, wake);
             }
         }
         self.lanes.flush(wake);
@@ -361,7 +361,7 @@ mod tests {
             })
             .collect();
         slots.complete(tags[2], reply, &mut wake);
-        slots.fail_all(Lost::Broken, &mut wake);
+        slots.fail_all(|| Err(Lost::Broken), &mut wake);
         let mut done = Vec::new();
         lane.drain(&mut done);
         let tokens: Vec<(u64, bool)> = done.iter().map(|c| (c.token, c.outcome.is_ok())).collect();

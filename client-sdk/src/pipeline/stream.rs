@@ -13,9 +13,9 @@ use parking_lot::Mutex;
 use prost::DecodeError;
 use proto::code::{Retry, meaning};
 use proto::limits::MAX_REQUEST_BYTES;
-use proto::pb::Code;
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
+use proto::pb::{Code, Problem};
 use proto::pipeline::fields::ROOM_BYTES;
 use proto::pipeline::replies::{Answer, read_reply_into};
 use proto::pipeline::{Envelope, Replies};
@@ -306,13 +306,22 @@ impl Pipe {
 
     /// Ends the current epoch and fails every in-flight command.
     pub(super) fn fail(&self, wake: &mut Vec<Waker>) {
+        self.end_epoch(Err, wake);
+    }
+
+    /// Like [`Self::fail`], for a stream that the node rejected without reading any command.
+    pub(super) fn reject(&self, problem: &Problem, wake: &mut Vec<Waker>) {
+        self.end_epoch(|_| Ok(Reply::Problem(problem.clone().into()).into()), wake);
+    }
+
+    fn end_epoch(&self, outcome: impl Fn(Lost) -> Outcome, wake: &mut Vec<Waker>) {
         let mut state = self.state.lock();
         state.epoch += 1;
         state.messages.clear();
         let sender = state.sender.take();
         let lost = if state.sent { Lost::Broken } else { Lost::NotSent };
         let failed = state.slots.in_flight();
-        state.slots.fail_all(lost, wake);
+        state.slots.fail_all(|| outcome(lost), wake);
         drop(state);
         wake.extend(sender);
         self.wake_all(failed, wake);

@@ -53,6 +53,15 @@ impl From<tonic::Status> for Failure {
     }
 }
 
+/// Whether a node has rejected the client's credential.
+pub(crate) fn is_access_denied(status: &tonic::Status) -> bool {
+    is_about_access(Problem::from_status(status).code())
+}
+
+fn is_about_access(code: Code) -> bool {
+    matches!(code, Code::Unauthenticated | Code::PermissionDenied)
+}
+
 /// The error for a command that exceeds the request size limit.
 pub(crate) fn too_large(bytes: usize) -> Problem {
     let message = format!("the command is {bytes} bytes; the limit is {MAX_REQUEST_BYTES}");
@@ -109,6 +118,11 @@ impl Attempts {
                     after: Duration::from_millis(problem.retry_after_ms),
                     leader: problem.leader.clone(),
                 }
+            }
+            // The node has not looked for the result of the earlier attempt.
+            Failure::Problem(problem) if self.maybe_done && is_about_access(problem.code()) => {
+                let message = format!("{}; an earlier attempt got no reply", problem.sentence());
+                Verdict::Final(Error::Unknown { message })
             }
             Failure::Problem(problem) => Verdict::Final(Error::from(Problem::clone(problem))),
         };
@@ -192,6 +206,12 @@ mod tests {
         let mut attempts = Attempts::new(true);
         attempts.classify(Failure::Lost(Lost::NotSent));
         assert!(matches!(attempts.give_up("late"), Error::Unknown { .. }));
+    }
+
+    #[test]
+    fn a_revoked_credential_does_not_settle_a_lost_attempt() {
+        let verdict = Attempts::new(true).classify(problem(Code::Unauthenticated));
+        assert!(matches!(verdict, Verdict::Final(Error::Unknown { .. })));
     }
 
     #[test]

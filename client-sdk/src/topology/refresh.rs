@@ -6,10 +6,11 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use proto::pb::cluster_client::ClusterClient;
-use proto::pb::{GetTopologyRequest, GetTopologyResponse};
+use proto::pb::{GetTopologyRequest, GetTopologyResponse, Problem};
 
 use crate::error::Error;
 use crate::retry::Shared;
+use crate::retry::attempt::is_access_denied;
 use crate::topology::member::Member;
 use crate::topology::node::Node;
 
@@ -54,6 +55,8 @@ pub async fn read<N: Member>(shared: &Arc<Shared<N>>) -> Result<(), Error> {
     while let Some(answer) = answers.next().await {
         match answer.and_then(|view| shared.topology.merge(&view)) {
             Ok(()) => outcome = Ok(()),
+            // A rejected credential says more than an unreachable node.
+            Err(_) if matches!(outcome, Err(Error::Invalid(_))) => {}
             Err(error) if outcome.is_err() => outcome = Err(error),
             Err(_) => {}
         }
@@ -67,6 +70,7 @@ pub(crate) async fn fetch(node: &Node) -> Result<GetTopologyResponse, Error> {
     let call = cluster.get_topology(GetTopologyRequest {});
     match tokio::time::timeout(TIMEOUT, call).await {
         Ok(Ok(view)) => Ok(view.into_inner()),
+        Ok(Err(status)) if is_access_denied(&status) => Err(Problem::from_status(&status).into()),
         Ok(Err(status)) => Err(Error::Unavailable {
             message: format!("{} is unreachable: {}", node.endpoint, describe(&status)),
         }),

@@ -1,0 +1,118 @@
+//! Tokens, revoked certificates, tenants and the audit log.
+
+use futures::future::try_join_all;
+use proto::ids::ShardId;
+use proto::pb;
+use proto::pb::security_client::SecurityClient;
+
+use crate::client::Client;
+use crate::error::Error;
+
+/// Calls a method with retries. Any node answers; a shard's leader is known to be up.
+macro_rules! call {
+    ($client:expr, $method:ident, $request:expr) => {
+        call!($client, $method, $request, 0)
+    };
+    ($client:expr, $method:ident, $request:expr, $shard:expr) => {
+        $client.shared.rpc(
+            $client.shared.options.deadline,
+            ShardId::new($shard),
+            $request,
+            |channel, request| async move { SecurityClient::new(channel).$method(request).await },
+        )
+    };
+}
+
+fn required<T>(field: Option<T>) -> Result<T, Error> {
+    field.ok_or_else(|| Error::protocol("the response is empty"))
+}
+
+impl Client {
+    /// Creates a bearer token and returns it with its secret. If a reply is lost, the retry leaves
+    /// a second token whose secret is unknown.
+    pub async fn create_token(
+        &self,
+        request: pb::CreateTokenRequest,
+    ) -> Result<(pb::Token, String), Error> {
+        let created = call!(self, create_token, request).await?;
+        Ok((required(created.token)?, created.secret))
+    }
+
+    /// Lists the tokens, including expired and revoked ones.
+    pub async fn tokens(&self) -> Result<Vec<pb::Token>, Error> {
+        Ok(call!(self, list_tokens, pb::ListTokensRequest {}).await?.tokens)
+    }
+
+    /// Revokes a token and ends its streams.
+    pub async fn revoke_token(&self, id: &str) -> Result<pb::Token, Error> {
+        let request = pb::RevokeTokenRequest { id: id.to_owned() };
+        required(call!(self, revoke_token, request).await?.token)
+    }
+
+    /// Revokes a client certificate and ends its streams.
+    pub async fn revoke_certificate(
+        &self,
+        certificate: pb::RevokedCertificate,
+    ) -> Result<pb::RevokedCertificate, Error> {
+        let request = pb::RevokeCertificateRequest { certificate: Some(certificate) };
+        required(call!(self, revoke_certificate, request).await?.certificate)
+    }
+
+    /// Lists the revoked certificates.
+    pub async fn revoked_certificates(&self) -> Result<Vec<pb::RevokedCertificate>, Error> {
+        let request = pb::ListRevokedCertificatesRequest {};
+        Ok(call!(self, list_revoked_certificates, request).await?.certificates)
+    }
+
+    /// Creates a tenant, unless an equal one exists.
+    pub async fn create_tenant(&self, tenant: pb::Tenant) -> Result<pb::Tenant, Error> {
+        let request = pb::CreateTenantRequest { tenant: Some(tenant) };
+        required(call!(self, create_tenant, request).await?.tenant)
+    }
+
+    /// Changes a tenant's limits.
+    pub async fn update_tenant(
+        &self,
+        request: pb::UpdateTenantRequest,
+    ) -> Result<pb::Tenant, Error> {
+        required(call!(self, update_tenant, request).await?.tenant)
+    }
+
+    /// Deletes a tenant but not its trips. Returns the number of tokens that this revoked.
+    pub async fn delete_tenant(&self, name: &str) -> Result<u32, Error> {
+        let request = pb::DeleteTenantRequest { name: name.to_owned() };
+        Ok(call!(self, delete_tenant, request).await?.revoked_tokens)
+    }
+
+    /// Lists the tenants.
+    pub async fn tenants(&self) -> Result<Vec<pb::Tenant>, Error> {
+        Ok(call!(self, list_tenants, pb::ListTenantsRequest {}).await?.tenants)
+    }
+
+    /// Sums what a trip id prefix uses over all shards.
+    pub async fn usage(&self, prefix: &str) -> Result<pb::GetUsageResponse, Error> {
+        let of_shard = |shard| {
+            call!(self, get_usage, pb::GetUsageRequest { shard, prefix: prefix.to_owned() }, shard)
+        };
+        let all = try_join_all((0..self.shard_count()).map(of_shard)).await?;
+        Ok(pb::GetUsageResponse {
+            trips: all.iter().map(|usage| usage.trips).sum(),
+            idempotency_records: all.iter().map(|usage| usage.idempotency_records).sum(),
+        })
+    }
+
+    /// Reads an audit log, oldest entry first, from the node at `endpoint` or from any node.
+    pub async fn audit_log(
+        &self,
+        log: pb::AuditLog,
+        endpoint: Option<&str>,
+    ) -> Result<Vec<pb::AuditLogEntry>, Error> {
+        let request = pb::ListAuditLogRequest { log: log.into() };
+        let Some(endpoint) = endpoint else {
+            return Ok(call!(self, list_audit_log, request).await?.entries);
+        };
+        let node = self.node(endpoint)?;
+        let mut security = SecurityClient::new(node.channel.clone());
+        Ok(self.call_node(&node, security.list_audit_log(request)).await?.entries)
+    }
+}
