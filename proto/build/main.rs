@@ -16,6 +16,8 @@ const FILES: &[&str] = &[
     "seatgrid/v1/feed.proto",
     "seatgrid/v1/backup.proto",
     "seatgrid/v1/cluster.proto",
+    "seatgrid/v1/membership.proto",
+    "seatgrid/v1/control.proto",
     "seatgrid/v1/faults.proto",
     "seatgrid/v1/peer.proto",
     "seatgrid/v1/security.proto",

@@ -58,6 +58,10 @@ impl Eviction {
         Self { limit, before, since: None, next: 0, pause_until }
     }
 
+    pub(super) fn set_limit(&mut self, limit: usize) {
+        self.limit = limit;
+    }
+
     /// Records older than this may have been evicted early.
     pub(super) fn before(&self) -> Timestamp {
         self.before

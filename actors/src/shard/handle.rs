@@ -289,6 +289,12 @@ impl ShardHandle {
         self.request(|reply| ShardMessage::InjectPanic(trip, reply)).await.unwrap_or(false)
     }
 
+    /// Replaces [`ShardSettings::remember_bytes`] and [`Retention::feed_bytes`], for a node whose
+    /// number of replicas has changed.
+    pub fn set_budgets(&self, remember_bytes: usize, feed_bytes: usize) {
+        self.tell(ShardMessage::SetBudgets(remember_bytes, feed_bytes));
+    }
+
     /// Current shard statistics.
     pub async fn count(&self) -> Counts {
         self.request(ShardMessage::Count).await.unwrap_or_default()

@@ -120,6 +120,8 @@ pub(crate) enum ShardMessage {
     Count(oneshot::Sender<Counts>),
     /// Requests statistics and metrics.
     Measure(oneshot::Sender<(Counts, Box<ShardMetrics>)>),
+    /// Replaces the limits of the idempotency records and of the feed, in bytes.
+    SetBudgets(usize, usize),
     /// Requests the next changed records for a snapshot.
     TakeRecords {
         /// The first trip to scan.
@@ -367,6 +369,10 @@ impl Shard {
                 self.schedule_audit_step();
             }
             ShardMessage::Count(reply) => drop(reply.send(self.count())),
+            ShardMessage::SetBudgets(remember_bytes, feed_bytes) => {
+                self.eviction.set_limit(remember_bytes);
+                self.retention.feed_bytes = feed_bytes;
+            }
             ShardMessage::Measure(reply) => {
                 self.metrics.feed = self.feed_info();
                 self.metrics.spilled_bytes = self.directory.spill.lock().usage().page_bytes;

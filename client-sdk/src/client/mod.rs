@@ -8,6 +8,7 @@ pub(crate) mod faults;
 pub(crate) mod guard;
 pub(crate) mod lane;
 mod manage;
+mod membership;
 mod open_trip;
 pub(crate) mod operation;
 pub(crate) mod reads;

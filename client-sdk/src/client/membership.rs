@@ -1,0 +1,56 @@
+//! Members and rebalancing. Changes return the revision of the cluster map that contains them.
+
+use proto::ids::ShardId;
+use proto::pb;
+use proto::pb::membership_client::MembershipClient;
+
+use crate::client::Client;
+use crate::error::Error;
+
+/// Calls a method with retries. Any node answers; the leader of shard 0 is known to be up.
+macro_rules! call {
+    ($client:expr, $method:ident, $request:expr) => {
+        $client.shared.rpc(
+            $client.shared.options.deadline,
+            ShardId::new(0),
+            $request,
+            |channel, request| async move { MembershipClient::new(channel).$method(request).await },
+        )
+    };
+}
+
+impl Client {
+    /// Lists the members with their state and load.
+    pub async fn members(&self) -> Result<pb::ListMembersResponse, Error> {
+        call!(self, list_members, pb::ListMembersRequest {}).await
+    }
+
+    /// Admits a node, which receives replicas once it has connected.
+    pub async fn add_member(&self, member: pb::Member) -> Result<u64, Error> {
+        let request = pb::AddMemberRequest { member: Some(member) };
+        Ok(call!(self, add_member, request).await?.revision)
+    }
+
+    /// Changes a member's zone or weight, or starts or ends its drain.
+    pub async fn update_member(&self, request: pb::UpdateMemberRequest) -> Result<u64, Error> {
+        Ok(call!(self, update_member, request).await?.revision)
+    }
+
+    /// Starts to remove or replace a member. [`Client::rebalance_status`] shows the progress.
+    pub async fn remove_member(&self, request: pb::RemoveMemberRequest) -> Result<u64, Error> {
+        Ok(call!(self, remove_member, request).await?.revision)
+    }
+
+    /// Returns the running and planned moves and leadership transfers.
+    pub async fn rebalance_status(
+        &self,
+        request: pb::GetRebalanceRequest,
+    ) -> Result<pb::GetRebalanceResponse, Error> {
+        call!(self, get_rebalance, request).await
+    }
+
+    /// Spreads the leaders now, pauses or resumes the rebalancer, or sets the replication factor.
+    pub async fn rebalance(&self, request: pb::RebalanceRequest) -> Result<u64, Error> {
+        Ok(call!(self, rebalance, request).await?.revision)
+    }
+}
