@@ -5,6 +5,7 @@
 
 #![warn(missing_docs)]
 
+pub mod audit;
 pub mod config;
 mod deprecated;
 mod faults;
@@ -37,6 +38,6 @@ pub use lifecycle::unsafe_recovery;
 #[doc(hidden)]
 pub use net::ports;
 pub use node::{Node, StartError};
-pub use options::{RetentionOptions, StartOptions};
+pub use options::{AuditOptions, RetentionOptions, StartOptions};
 pub use security::{TlsMode, TlsOptions};
 pub use state::{clock, shards};

@@ -1,5 +1,6 @@
 //! Node startup and shutdown.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -30,7 +31,7 @@ use tracing::{info, warn};
 
 use crate::StartOptions;
 use crate::clock::SystemClock;
-use crate::config::Config;
+use crate::config::{Config, NodeSpec};
 use crate::faults::{Faults, Token};
 use crate::lifecycle::drain;
 use crate::lifecycle::identity::{self, Identity};
@@ -45,8 +46,9 @@ use crate::service::{
     CallLimitsLayer, ChangesService, ClusterService, FaultsService, HealthService, feed_server,
     inventory_server, management_server,
 };
-use crate::shards::{Shard, Shards};
+use crate::shards::Shard;
 use crate::state::NodeState;
+use crate::state::table::{Routing, ShardTable};
 
 /// HTTP/2 stream limit. Each pipeline and each unary call uses one stream.
 const MAX_STREAMS_PER_CONNECTION: u32 = 16_384;
@@ -72,6 +74,9 @@ pub enum StartError {
     /// The log or the snapshots could not be opened.
     #[error(transparent)]
     Open(#[from] OpenError),
+    /// An address of this node cannot be resolved.
+    #[error("{0}")]
+    Address(String),
     /// Binding or listening failed.
     #[error("cannot listen on {address}: {source}")]
     Listen {
@@ -104,8 +109,10 @@ impl StartError {
         match self {
             Self::UnknownNode(_) => Some("use an id listed under [[cluster.nodes]]"),
             Self::Open(error) => error.hint(),
+            Self::Address(_) => Some("check the name, or set `client_listen` and `peer_listen`"),
             Self::Listen { .. } => Some(
-                "check whether the node is already running, or change its configured addresses",
+                "check whether the node is already running, or change its configured addresses; \
+                 if they are not local, set `client_listen` and `peer_listen`",
             ),
             Self::FaultsToken(_) => {
                 Some("create one with `head -c 32 /dev/urandom | base64 > FILE`")
@@ -163,7 +170,8 @@ impl Node {
         data_dir: &Path,
         options: StartOptions,
     ) -> Result<Self, StartError> {
-        let member = config.member(id).ok_or(StartError::UnknownNode(id))?;
+        let nodes = options.nodes(config).map_err(StartError::Address)?;
+        let member = nodes.get(&id).ok_or(StartError::UnknownNode(id))?;
         let shard_count = *config.cluster.shards.get_ref();
         let cluster_id = config.cluster.id.clone();
         Identity {
@@ -177,14 +185,15 @@ impl Node {
         security::data_dir::make_private(data_dir);
         // Fail on a bad token or address before the slow WAL recovery.
         let faults = Arc::new(faults(config)?);
-        let [peer, client, admin] = [&member.peer, &member.client, &member.admin]
-            .map(|address| Address::reserve(*address.get_ref()));
         let tls = NodeTls::open(options.tls.as_ref(), id)?;
-        let [peer, client, admin] = tls.protect([peer?, client?, admin?]);
+        let [peer, client, admin] = tls.protect(bind(member).await?);
+        let peer_urls: BTreeMap<_, _> = nodes.iter().map(|(&id, it)| (id, it.peer.url())).collect();
+        let vias =
+            nodes.values().filter_map(|it| Some((it.peer.url(), it.peer_via.as_ref()?.url())));
         let (raft, recovery) = RaftNode::open(
-            raft_config(config, id, data_dir),
+            raft_config(config, id, data_dir, &peer_urls),
             Arc::new(RealDisk::new()),
-            Arc::new(DialOverrides::new(tls.transport(), config.dial_overrides())),
+            Arc::new(DialOverrides::new(tls.transport(), vias.collect())),
         )?;
         let version = options.max_cluster_version.unwrap_or(u32::MAX);
         let raft = raft.with_supported_version(version.clamp(1, ClusterVersion::LATEST.get()));
@@ -212,7 +221,10 @@ impl Node {
         let (supervisor, _) = Supervisor::spawn(None, Supervisor, failed.clone()).await?;
         let supervisor = supervisor.get_cell();
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::start());
-        let mut shards = Vec::new();
+        let shards = ShardTable::new(id, shard_count, Routing::default());
+        shards.set_routing(Routing::everywhere(
+            nodes.iter().map(|(&id, it)| (id, it.endpoint())).collect(),
+        ));
         for number in 0..shard_count {
             let passivate_after = config.passivate_after();
             let snapshots = raft.snapshots(number);
@@ -235,16 +247,18 @@ impl Node {
             handle.attach(Arc::new(replica.clone()));
             // This task wakes several times per entry, so it runs on the runtime that wakes it.
             tasks.spawn_on(watch_replica(replica.clone(), failed.clone()), threads.handle());
-            shards.push(Shard { handle, replica });
+            shards.insert(Shard { handle, replica });
         }
-        let shards = Shards::new(id, shards, config.endpoints());
-        bootstrap_preferred_shards(config, id, &shards, &mut tasks);
+        bootstrap_preferred_shards(&peer_urls, id, &shards, &mut tasks);
 
         let state = NodeState {
             id,
             cluster_id: cluster_id.into(),
             shards: shards.clone(),
+            peers: Arc::default(),
             wal: raft.wal().clone(),
+            recent_flushes: Arc::default(),
+            audits: Arc::default(),
             traffic: Arc::default(),
             clock,
             faults,
@@ -254,11 +268,11 @@ impl Node {
             closing: closed_signal,
         };
         let after = u64::from(*config.storage.snapshot_after_mib.get_ref()) << 20;
-        let nodes = config.endpoints();
         let schedule = snapshots::Schedule {
             rank: nodes.range(..id).count() as u64,
             nodes: nodes.len() as u64,
         };
+        state.spawn_tasks(&options, &mut tasks);
         tasks.spawn(membership::warn_about_non_members(id, shards.clone()));
         tasks.spawn(snapshots::run(shards, raft.wal().clone(), after, schedule));
         stop_when_the_log_fails(&raft, failed);
@@ -295,7 +309,9 @@ impl Node {
 
     /// Makes the next command on a trip panic on this node: see [`ShardHandle::inject_panic`].
     pub async fn inject_panic(&self, trip: &TripId) -> bool {
-        self.state.shards.of(trip).handle.inject_panic(trip.clone()).await
+        let shards = &self.state.shards;
+        let Some(shard) = shards.get(shards.shard_of(trip).get()) else { return false };
+        shard.handle.inject_panic(trip.clone()).await
     }
 
     /// Transfers leadership, lets in-flight calls finish and stops. All acknowledged commands are
@@ -316,14 +332,28 @@ impl Node {
             self.servers.shutdown().await;
         }
         self.tasks.shutdown().await;
-        for shard in self.state.shards.iter() {
-            shard.replica.stop().await;
+        for shard in self.state.shards.ids() {
+            self.state.shards.remove(shard.get()).await;
         }
         self.supervisor.stop_children(None);
         self.supervisor.stop(None);
         self.raft.close();
         info!(node = self.state.id, "stopped");
     }
+}
+
+/// Reserves the peer, client and admin ports.
+async fn bind(node: &NodeSpec) -> Result<[Address; 3], StartError> {
+    if node.advertises_only_loopback() {
+        warn!(
+            endpoint = node.endpoint(),
+            "the advertised address works only on this machine; set `client` to a reachable \
+             address and `client_listen` to the wildcard"
+        );
+    }
+    let peer = Address::bind(&node.peer_listen).await?;
+    let client = Address::bind(&node.client_listen).await?;
+    Ok([peer, client, Address::bind(&node.admin_listen).await?])
 }
 
 /// Sets up fault injection if the configuration enables it.
@@ -336,14 +366,19 @@ fn faults(config: &Config) -> Result<Faults, StartError> {
     Token::read(file).map(Faults::enabled).map_err(StartError::FaultsToken)
 }
 
-fn raft_config(config: &Config, id: u64, data_dir: &Path) -> RaftConfig {
+fn raft_config(
+    config: &Config,
+    id: u64,
+    data_dir: &Path,
+    peers: &BTreeMap<u64, String>,
+) -> RaftConfig {
     let mib = |value: u32| u64::from(value) << 20;
     let segment = mib(*config.storage.segment_mib.get_ref()).min(u64::from(u32::MAX));
     let freed_segments = mib(*config.storage.snapshot_after_mib.get_ref()).div_ceil(segment);
     RaftConfig {
         cluster_id: config.cluster.id.clone(),
         node_id: id,
-        peers: config.peers().into_iter().filter(|&(peer, _)| peer != id).collect(),
+        peers: peers.clone().into_iter().filter(|&(peer, _)| peer != id).collect(),
         shards: *config.cluster.shards.get_ref(),
         data_dir: PathBuf::from(data_dir),
         heartbeat: Duration::from_millis(*config.raft.heartbeat_ms.get_ref()),
@@ -358,10 +393,14 @@ fn raft_config(config: &Config, id: u64, data_dir: &Path) -> RaftConfig {
 
 /// Bootstraps the shards that prefer this node, which spreads the initial leaders. Each replica
 /// first waits for recovery to establish whether the shard already exists.
-fn bootstrap_preferred_shards(config: &Config, id: u64, shards: &Shards, tasks: &mut JoinSet<()>) {
-    let peers = config.peers();
+fn bootstrap_preferred_shards(
+    peers: &BTreeMap<u64, String>,
+    id: u64,
+    shards: &ShardTable,
+    tasks: &mut JoinSet<()>,
+) {
     let nodes: Vec<NodeId> = peers.keys().map(|&id| NodeId::new(id)).collect();
-    for shard in shards.iter() {
+    for shard in shards.local() {
         if ring::preference(shard.handle.shard(), &nodes)[0].get() != id {
             continue;
         }
@@ -434,7 +473,7 @@ mod tests {
             let text =
                 format!("[cluster]\nid = \"a\"\n[[cluster.nodes]]\n{node}\n[storage]\n{storage}");
             let config = Config::parse(Path::new("cluster.toml"), &text).unwrap();
-            raft_config(&config, 1, Path::new("data")).wal_spare_segments
+            raft_config(&config, 1, Path::new("data"), &config.peers()).wal_spare_segments
         };
         assert_eq!(spare("segment_mib = 64\nsnapshot_after_mib = 512"), 8 + DEFAULT_SPARE_SEGMENTS);
         assert_eq!(spare("segment_mib = 64\nsnapshot_after_mib = 65"), 2 + DEFAULT_SPARE_SEGMENTS);

@@ -6,7 +6,7 @@ use actors::shard::Retention;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-use crate::config::{self, Config, ConfigError};
+use crate::config::{self, Config, ConfigError, NodeTables};
 
 /// Further settings of a node.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -22,11 +22,15 @@ pub struct StartOptions {
     pub tracing: crate::telemetry::TracingOptions,
     /// The `[tls]` section. Without it, all ports are plaintext.
     pub tls: Option<crate::TlsOptions>,
+    /// The `[audit]` section of the configuration file.
+    pub audit: AuditOptions,
+    /// See [`StartOptions::nodes`].
+    pub(crate) cluster: NodeTables,
 }
 
 impl StartOptions {
     /// The sections of the file that belong to this type.
-    pub(crate) const SECTIONS: [&str; 3] = ["retention", "tracing", "tls"];
+    pub(crate) const SECTIONS: [&str; 4] = ["retention", "tracing", "tls", "audit"];
 
     /// Reads the options from a configuration file.
     ///
@@ -42,6 +46,22 @@ impl StartOptions {
             .map_err(|e| ConfigError::at(path, text, e.span(), e.message().to_owned()))?;
         options.tls.iter_mut().for_each(|tls| tls.resolve(path));
         Ok(options)
+    }
+}
+
+/// `[audit]`
+#[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct AuditOptions {
+    /// Time between audits of a shard. 0 turns the periodic audit off.
+    #[serde(deserialize_with = "within::<_, 0, 2_592_000>")]
+    pub interval_s: u32,
+}
+
+impl Default for AuditOptions {
+    fn default() -> Self {
+        Self { interval_s: 900 }
     }
 }
 
@@ -86,7 +106,7 @@ impl RetentionOptions {
     }
 }
 
-fn within<'de, D: Deserializer<'de>, const MIN: u32, const MAX: u32>(
+pub(crate) fn within<'de, D: Deserializer<'de>, const MIN: u32, const MAX: u32>(
     value: D,
 ) -> Result<u32, D::Error> {
     let found = u32::deserialize(value)?;
@@ -105,6 +125,7 @@ mod tests {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster.toml");
         let retention = StartOptions::read(&path).unwrap().retention;
         assert_eq!(retention, RetentionOptions::default());
+        assert_eq!(StartOptions::read(&path).unwrap().audit, AuditOptions::default());
         assert_eq!(retention.per_shard(&Config::read(&path).unwrap()), Retention::default());
     }
 

@@ -10,17 +10,10 @@ use std::time::{Duration, Instant};
 use proto::ids::TripId;
 use seatgrid_client_sdk::{Client, Confirm, Hold, Options};
 use support::{Cluster, DEADLINE};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
 
 /// Scrapes a node's `/metrics`.
 async fn scrape(cluster: &Cluster, id: u64) -> String {
-    let address = cluster.config.member(id).unwrap().admin.get_ref();
-    let mut stream = TcpStream::connect(address).await.unwrap();
-    let request = "GET /metrics HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n";
-    stream.write_all(request.as_bytes()).await.unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.unwrap();
+    let answer = cluster.admin_get(id, "/metrics").await;
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
     answer
 }

@@ -2,11 +2,17 @@
 
 use tonic::metadata::{MetadataMap, MetadataValue};
 
+use crate::ids::ShardId;
+
 /// Marks a retry of a command whose outcome is unknown.
 pub const RESENT_KEY: &str = "seatgrid-resent";
 
 /// Makes a node that is not the leader reply `NOT_LEADER` instead of forwarding the call.
 pub const NO_FORWARD_KEY: &str = "seatgrid-no-forward";
+
+/// Limits a call that spans all shards to the node's own replicas of some. The value is a bitmap in
+/// which shard `n` is bit `n % 8` of byte `n / 8`.
+pub const SHARDS_KEY: &str = "seatgrid-shards-bin";
 
 /// Set by gRPC libraries on automatic retries. The C core strips it if the application sets it.
 const ATTEMPTS_KEY: &str = "grpc-previous-rpc-attempts";
@@ -33,6 +39,26 @@ pub fn allows_forwarding(metadata: &MetadataMap) -> bool {
 /// Sets [`NO_FORWARD_KEY`].
 pub fn disable_forwarding(metadata: &mut MetadataMap) {
     metadata.insert(NO_FORWARD_KEY, MetadataValue::from_static("1"));
+}
+
+/// Sets [`SHARDS_KEY`]. Nodes that predate it answer for all shards.
+pub fn select_shards(metadata: &mut MetadataMap, shards: &[ShardId]) {
+    let mut bitmap = Vec::new();
+    for shard in shards.iter().map(|shard| shard.get() as usize) {
+        bitmap.resize(bitmap.len().max(shard / 8 + 1), 0_u8);
+        bitmap[shard / 8] |= 1 << (shard % 8);
+    }
+    metadata.insert_bin(SHARDS_KEY, MetadataValue::from_bytes(&bitmap));
+}
+
+/// The shards below `count` that [`SHARDS_KEY`] selects, or `None` for a call to all shards.
+#[must_use]
+pub fn selected_shards(metadata: &MetadataMap, count: u32) -> Option<Vec<ShardId>> {
+    let bitmap = metadata.get_bin(SHARDS_KEY)?.to_bytes().ok()?;
+    let is_selected = |shard: &u32| {
+        bitmap.get(*shard as usize / 8).is_some_and(|byte| byte >> (shard % 8) & 1 == 1)
+    };
+    Some((0..count).filter(is_selected).map(ShardId::new).collect())
 }
 
 fn is_set(metadata: &MetadataMap, key: &str) -> bool {

@@ -301,6 +301,11 @@ impl Sequencer {
         self.pending.drain(..).map(|pending| pending.waiters).collect()
     }
 
+    /// Forgets all proposed entries and returns their waiters.
+    pub(crate) fn drain_in_flight(&mut self) -> Vec<Waiters> {
+        self.in_flight.drain(..).map(|entry| entry.proposed.waiters).collect()
+    }
+
     /// Whether an entry or audit mark is pending.
     pub(crate) fn has_pending(&self) -> bool {
         !self.pending.is_empty() || !self.marks.is_empty()

@@ -256,6 +256,18 @@ impl Shard {
         }
     }
 
+    /// Answers every waiting command once the replica has stopped. Later ones are redirected.
+    pub(super) fn detach(&mut self) {
+        self.log = None;
+        self.stop_waiting();
+        for waiters in self.sequencer.drain_in_flight() {
+            self.fail_waiters(waiters, Failure::Unknown);
+        }
+        for waiters in self.sequencer.drain_pending() {
+            self.fail_waiters(waiters, Failure::NotLeader { leader: None });
+        }
+    }
+
     fn fail_waiters(&mut self, waiters: Waiters, failure: Failure) {
         for waiter in waiters.into_iter().flatten() {
             self.answer(UNKNOWN, waiter, Answer::Failed(failure));

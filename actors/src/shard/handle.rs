@@ -145,6 +145,13 @@ impl ShardHandle {
         self.tell(ShardMessage::Attach(log));
     }
 
+    /// Stops the actor after its replica has stopped. Every command still gets a reply.
+    pub async fn stop(&self) {
+        self.tell(ShardMessage::Detach);
+        // This fails only if the actor has already stopped.
+        let _ = self.actor.drain_and_wait(None).await;
+    }
+
     /// Submits commands. Each gets a reply, immediately or later.
     pub fn admit(&self, mut requests: Vec<CommandRequest>) {
         if !self.mailbox.enter(requests.len(), MAX_WAIT_MS) {

@@ -77,6 +77,8 @@ use crate::trips::expiry::Expiry;
 pub(crate) enum ShardMessage {
     /// Provides the log once the replica is running.
     Attach(Arc<dyn ShardLog>),
+    /// Takes the log away after the replica has stopped.
+    Detach,
     /// Client commands and their enqueue time in monotonic milliseconds.
     Admit(Vec<CommandRequest>, u64),
     /// Committed entries and a permit that is held until they are applied.
@@ -343,6 +345,7 @@ impl Shard {
     fn dispatch(&mut self, message: ShardMessage) -> Result<(), MachineFailed> {
         match message {
             ShardMessage::Attach(log) => self.log = Some(log),
+            ShardMessage::Detach => self.detach(),
             ShardMessage::Admit(requests, since_ms) => self.receive(requests, since_ms),
             ShardMessage::Apply(entries, _permit) => self.apply(&entries)?,
             ShardMessage::Settle(reply) => drop(reply.send(())),

@@ -1,6 +1,5 @@
 //! Compares the replicas of each shard at one log index and checks their seat totals.
 
-use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use client_sdk::ids::ShardId;
@@ -11,6 +10,9 @@ use crate::health::Health;
 
 /// Polling interval while a replica catches up to the audit entry.
 const POLL: Duration = Duration::from_millis(50);
+
+/// How often the voters are read again while an audit waits for a replica.
+const VOTERS_POLL: Duration = Duration::from_secs(1);
 
 /// Audit result for one shard.
 #[derive(Debug, Default, Serialize)]
@@ -54,25 +56,45 @@ impl From<&pb::GetAuditResponse> for Counts {
 
 /// Audits all shards sequentially.
 pub(crate) async fn audit(client: &Client, wait: Duration) -> Result<Vec<ShardAudit>, Error> {
-    let health = Health::read(client, client.options().deadline).await?;
-    let endpoints: HashMap<u64, String> =
-        health.topology.nodes.iter().map(|node| (node.node_id, node.endpoint.clone())).collect();
+    let mut health = Health::read(client, client.options().deadline).await?;
     let mut audits = Vec::new();
-    for shard in &health.topology.shards {
-        let mut audit = audit_shard(client, shard, &endpoints, wait).await;
-        audit.violations.extend(health.under_replication(shard));
+    while let Some(shard) = health.topology.shards.get(audits.len()) {
+        let mut audit = tokio::select! {
+            audit = audit_shard(client, shard, &health.topology.nodes, wait) => audit,
+            // A replica that has moved away would never report.
+            newer = voters_changed(client, shard) => {
+                health = newer;
+                continue;
+            }
+        };
+        audit.violations.extend(health.under_replication(shard).map(|it| it.to_string()));
         if audit.replicas == 0 {
-            audit.unchecked.extend(health.missing_leader(shard));
+            audit.unchecked.extend(health.missing_leader(shard).map(|it| it.to_string()));
         }
         audits.push(audit);
     }
     Ok(audits)
 }
 
+/// Waits until a leader reports other voters than those of `shard`.
+async fn voters_changed(client: &Client, shard: &pb::ShardInfo) -> Health {
+    let has_changed = |now: &pb::ShardInfo| {
+        now.shard == shard.shard && now.leader != 0 && now.voters != shard.voters
+    };
+    loop {
+        tokio::time::sleep(VOTERS_POLL).await;
+        if let Ok(health) = Health::read(client, client.options().deadline).await
+            && health.topology.shards.iter().any(has_changed)
+        {
+            return health;
+        }
+    }
+}
+
 async fn audit_shard(
     client: &Client,
     shard: &pb::ShardInfo,
-    endpoints: &HashMap<u64, String>,
+    nodes: &[pb::NodeInfo],
     wait: Duration,
 ) -> ShardAudit {
     let number = ShardId::new(shard.shard);
@@ -89,7 +111,7 @@ async fn audit_shard(
         unchecked.push("the members were not known yet; run the check again".to_owned());
     }
     for &node in &shard.voters {
-        let Some(endpoint) = endpoints.get(&node) else {
+        let Some(pb::NodeInfo { endpoint, .. }) = nodes.iter().find(|it| it.node_id == node) else {
             unchecked.push(format!("node {node} has no address"));
             continue;
         };
@@ -125,33 +147,10 @@ async fn wait_for_audit(
 /// Compares the replicas' results for one audit entry.
 fn compare(shard: u32, index: u64, answers: &[(u64, pb::GetAuditResponse)]) -> ShardAudit {
     let mut audit = ShardAudit { shard, index, replicas: answers.len(), ..ShardAudit::default() };
-    let Some((first_node, first)) = answers.first() else { return audit };
-    audit.digest = first.digest;
-    audit.counts = Counts::from(first);
-    let found = &mut audit.violations;
-    for (node, answer) in answers {
-        let counts = Counts::from(answer);
-        let parts = counts.free + counts.held + counts.sold + counts.blocked;
-        if parts != counts.capacity {
-            let Counts { capacity, free, held, sold, blocked, .. } = counts;
-            found.push(format!(
-                "node {node}: {free} free + {held} held + {sold} sold + {blocked} blocked = {parts}, \
-                 not the capacity of {capacity}"
-            ));
-        }
-        if answer.fenced_trips > 0 {
-            found.push(format!("node {node}: {} trips are fenced", answer.fenced_trips));
-        }
-        found.extend(answer.violations.iter().map(|what| format!("node {node}: {what}")));
-        if answer.digest != first.digest {
-            found.push(format!(
-                "node {node} has digest {:016x}, node {first_node} has {:016x}",
-                answer.digest, first.digest
-            ));
-        } else if counts != Counts::from(first) {
-            found.push(format!("nodes {first_node} and {node} report different seat totals"));
-        }
+    if let Some((_, first)) = answers.first() {
+        (audit.digest, audit.counts) = (first.digest, Counts::from(first));
     }
+    audit.violations = node::audit::violations(answers);
     audit
 }
 

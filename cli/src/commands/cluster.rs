@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::task::JoinSet;
 
+use super::cluster_health;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::health::Health;
@@ -24,6 +25,11 @@ pub(crate) enum ClusterCommand {
     Init(super::cluster_init::Args),
     /// Show the status of each node.
     Status,
+    /// Look for problems and say what to do about them.
+    ///
+    /// Exits with 5 if a node is unreachable or a shard lacks a leader or replicas, and with 1 after
+    /// a failed audit. Lag, slow disks and clock skew are warnings.
+    Health(cluster_health::Args),
     /// Show each shard's leader and replication progress.
     Shards,
     /// Transfer leadership of a shard.
@@ -65,6 +71,7 @@ pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<()
                 Ok(())
             }
         }
+        ClusterCommand::Health(args) => cluster_health::run(context, &client, args).await,
         ClusterCommand::Shards => {
             context.print(&Shards::new(Health::read(&client, context.timeout).await?))
         }
@@ -127,6 +134,7 @@ async fn snapshot_indexes(client: &Client, nodes: &[String]) -> BTreeMap<(String
 struct Status {
     cluster: String,
     shards: u32,
+    replication_factor: usize,
     nodes: Vec<NodeStatus>,
     leaderless_shards: Vec<u32>,
     warnings: Vec<String>,
@@ -141,7 +149,7 @@ struct NodeStatus {
     version: String,
     uptime_ms: u64,
     draining: bool,
-    /// False if the node is configured but is a voter of no shard.
+    /// False if the node is configured but is not in the cluster.
     member: bool,
     replicas: usize,
     leads: usize,
@@ -159,18 +167,20 @@ impl Status {
         let pb::GetTopologyResponse { cluster_id, shard_count, nodes, shards } = &health.topology;
         let node = |pb::NodeInfo { node_id, endpoint }| {
             let status = NodeStatus::new(node_id, endpoint, health.statuses[&node_id].clone());
-            let member = shards.iter().any(|shard| !health.non_members(shard).contains(&node_id));
+            let member = !health.non_members.contains(&node_id);
             NodeStatus { member, replicas: if member { status.replicas } else { 0 }, ..status }
         };
         let leaderless = shards.iter().filter(|shard| shard.leader == 0);
         Self {
             cluster: cluster_id.clone(),
             shards: *shard_count,
+            replication_factor: health.replication_factor,
             nodes: nodes.iter().cloned().map(node).collect(),
             leaderless_shards: leaderless.map(|shard| shard.shard).collect(),
             warnings: [
                 health.warnings(Health::missing_leader),
                 health.warnings(Health::under_replication),
+                Vec::from_iter(health.spare_nodes().map(|spare| spare.to_string())),
             ]
             .concat(),
         }
@@ -244,7 +254,9 @@ impl Show for Status {
                 node.state(),
             ]);
         }
-        let title = format!("cluster {}, {} shards", self.cluster, self.shards);
+        let Self { cluster, shards, replication_factor, .. } = self;
+        let title =
+            format!("cluster {cluster}, {shards} shards, replication factor {replication_factor}");
         let mut blocks = vec![title, table_text(&table)];
         blocks.extend(self.warnings.iter().map(|warning| format!("warning: {warning}")));
         blocks.join("\n\n")
@@ -275,10 +287,11 @@ struct Replica {
     last: u64,
     snapshot: u64,
     cluster_version: u32,
+    catching_up: bool,
 }
 
 impl Shards {
-    fn new(Health { topology, statuses }: Health) -> Self {
+    fn new(Health { topology, statuses, .. }: Health) -> Self {
         let mut shards: Vec<Shard> = topology.shards.into_iter().map(Shard::new).collect();
         for (node_id, status) in statuses {
             let Ok(status) = status else { continue };
@@ -309,6 +322,7 @@ impl Shard {
             last: replica.last_log_index,
             snapshot: replica.snapshot_index,
             cluster_version: replica.cluster_version.max(1),
+            catching_up: replica.catching_up,
         });
     }
 }
@@ -332,7 +346,9 @@ impl Show for Shards {
             let applied: Vec<String> = shard
                 .replicas
                 .iter()
-                .map(|replica| format!("{}:{}", replica.node, replica.applied))
+                .map(|Replica { node, applied, catching_up, .. }| {
+                    format!("{node}:{applied}{}", if *catching_up { "(joining)" } else { "" })
+                })
                 .collect();
             let version = shard.replicas.iter().map(|replica| replica.cluster_version).max();
             table.add_row([

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use client_sdk::Client;
 use edge::{Config, Database, Operator, Server};
+use node::config::{HostPort, NodeSpec};
 use node::telemetry::TracingOptions;
 use serde_json::json;
 
@@ -102,10 +103,25 @@ pub(super) fn read_config(path: Option<&Path>) -> Result<Config, Failure> {
     let text = text.map_err(|error| Failure::usage(format!("{source}: {error}")))?;
     let env = std::env::vars_os()
         .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    Config::parse(&text.unwrap_or_default(), env).map_err(|error| {
+    let mut config = Config::parse(&text.unwrap_or_default(), env).map_err(|error| {
         Failure::usage(format!("{source}: {error}"))
             .hint("docs/EDGE.md lists every key; SEATGRID_EDGE__* variables override the file")
-    })
+    })?;
+    // The edge takes the nodes' `client` keys as they are, and a wildcard cannot be dialled.
+    let is_wildcard = |endpoint: &String| {
+        endpoint.trim_start_matches("http://").parse().is_ok_and(|it: HostPort| it.is_wildcard())
+    };
+    if config.endpoints.iter().any(is_wildcard)
+        && let Some(endpoints) = path.and_then(advertised_endpoints)
+    {
+        config.endpoints = endpoints;
+    }
+    Ok(config)
+}
+
+fn advertised_endpoints(path: &Path) -> Option<Vec<String>> {
+    let nodes = node::StartOptions::read(path).ok()?.nodes(&node::Config::read(path).ok()?).ok()?;
+    Some(nodes.values().map(NodeSpec::endpoint).collect())
 }
 
 /// Options on the command line take precedence over the edge's configuration.

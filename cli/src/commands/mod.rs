@@ -8,6 +8,7 @@ pub(crate) mod capacity;
 pub(crate) mod certs;
 pub(crate) mod channel;
 pub(crate) mod cluster;
+mod cluster_health;
 pub(crate) mod cluster_init;
 pub(crate) mod completions;
 pub(crate) mod dev;

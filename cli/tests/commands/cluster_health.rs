@@ -40,6 +40,7 @@ fn nodes_added_to_the_configuration_are_reported_as_non_members() {
         let via = format!("--endpoints http://127.0.0.1:{port}");
         let status = wait_for(finding, || printed(&scratch, &format!("cluster status {via}")));
         assert_eq!(status.matches("up, not a member").count(), 2, "{status}");
+        assert!(status.contains("run `seatgrid member add 2`"), "{status}");
         let check = scratch.json(&format!("check {via}"), 1);
         assert!(check["shards"][0]["violations"].to_string().contains(finding), "{check}");
     }
@@ -52,11 +53,21 @@ fn status_and_commands_explain_a_missing_leader() {
     scratch.json(OPEN, 0);
     // Waits until every replica has the trip.
     scratch.json("check", 0);
-    drop((second, third));
+    wait_for(": healthy (3/3 nodes up", || printed(&scratch, "cluster health --max-fsync 1m"));
+    let slow = "cluster health --max-fsync 0ms";
+    wait_for("warning: node 1: slow disk", || printed(&scratch, slow));
+    assert_eq!(scratch.json(&format!("{slow} --strict"), 1)["status"], "warning");
+
+    drop(third);
+    let finding = "error: shard 0: under-replicated: 2 of 3 replicas; node 3 is down";
+    wait_for(finding, || printed(&scratch, "cluster health"));
+    assert!(scratch.json("cluster health", 5)["findings"].to_string().contains("unreachable"));
+    drop(second);
 
     let finding = "shard 0: no leader: no majority with 1 of 3 voters up; start nodes 2, 3";
     for line in ["cluster status", "hold t 1A --timeout 500ms", "trip show t --timeout 500ms"] {
         wait_for(finding, || printed(&scratch, line));
     }
     assert_eq!(scratch.json("cluster status", 5)["leaderless_shards"][0], 0);
+    assert_eq!(scratch.json("cluster health", 5)["findings"][0]["kind"], "no_leader");
 }

@@ -55,6 +55,7 @@ trip open t --layout samples/layouts/minibus.txt
 trip delete t
 trip open t --layout samples/layouts/minibus.txt
 cluster status
+cluster health
 cluster shards
 cluster snapshot
 cluster transfer-leader 0
@@ -71,8 +72,11 @@ certs list
 bench --systems null --loads 1x1 --rounds 1 --duration 50ms --trips 3 --trip-seats 40 --save r.json
 bench --save r.json --only-report --markdown r.md";
 
-const STREAMS: [&str; 2] =
-    ["trip watch t", "edge --config seatgrid-data/edge.toml --listen 127.0.0.1:0"];
+const STREAMS: [&str; 3] = [
+    "trip watch t",
+    "cluster health --watch",
+    "edge --config seatgrid-data/edge.toml --listen 127.0.0.1:0",
+];
 
 /// The runnable commands under `parent` according to its help, each with a trailing space.
 fn commands(scratch: &Scratch, parent: &str) -> Vec<String> {

@@ -25,7 +25,7 @@ impl Client {
     /// Returns the topology reported by the first node that responds.
     pub async fn topology(&self) -> Result<pb::GetTopologyResponse, Error> {
         let mut last = Error::Unavailable { message: "no known nodes".into() };
-        for node in self.shared.topology.nodes() {
+        for node in self.shared.topology.sources() {
             match refresh::fetch(&node).await {
                 Ok(view) => {
                     self.shared.topology.merge(&view)?;

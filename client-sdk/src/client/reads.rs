@@ -1,11 +1,13 @@
 //! Queries for trips, holds and seat history.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use proto::ids::{HoldId, Legs, Timestamp, TripId};
+use futures::future::{join_all, select_ok};
+use proto::ids::{HoldId, Legs, ShardId, Timestamp, TripId};
 use proto::limits::{MAX_PAGE_SIZE, MAX_RESPONSE_BYTES};
+use proto::metadata::select_shards;
 use proto::pb;
 use proto::pb::inventory_client::InventoryClient;
 use tokio::time::Instant;
@@ -117,10 +119,10 @@ impl Client {
     }
 
     /// Lists up to `limit` trips whose id starts with `prefix`, sorted by id. Merges results from
-    /// all reachable nodes, so a shard with no reachable replica is omitted.
+    /// all reachable replicas.
     ///
     /// # Errors
-    /// Fails if no node responds.
+    /// Fails if a shard has no reachable replica.
     pub async fn list_trips(
         &self,
         prefix: &str,
@@ -136,28 +138,33 @@ impl Client {
         after: &str,
         limit: usize,
     ) -> Result<Vec<pb::TripSummary>, Error> {
-        let mut found: BTreeMap<String, pb::TripSummary> = BTreeMap::new();
-        let mut outcome = Err(Error::Unavailable { message: "no node responded".into() });
-        for node in self.shared.topology.nodes() {
-            match self.list_node(&node, prefix, after, limit).await {
-                Ok(trips) => {
-                    outcome = Ok(());
-                    for trip in trips {
-                        let seen =
-                            found.entry(trip.trip_id.clone()).or_insert_with(|| trip.clone());
-                        seen.active |= trip.active;
-                    }
-                }
-                Err(error) if outcome.is_err() => outcome = Err(error),
-                Err(_) => {}
-            }
+        let (topology, nodes) = (&self.shared.topology, self.shared.topology.nodes());
+        let hosts = nodes.iter().map(|node| (node, topology.shards_on(node)));
+        let lists =
+            hosts.filter(|(_, shards)| !shards.is_empty()).map(|(node, shards)| async move {
+                let trips = self.list_node(node, Some(&shards), prefix, after, limit).await;
+                trips.map(|trips| (shards, trips))
+            });
+        let (shards, mut lists): (Vec<_>, Vec<_>) =
+            join_all(lists).await.into_iter().flatten().unzip();
+        if BTreeSet::from_iter(shards.concat()).len() < self.shard_count() as usize {
+            // Replicas have moved or are down. A node finds them, or says which shard it cannot.
+            let of_all_shards = |node| Box::pin(self.list_node(node, None, prefix, after, limit));
+            lists.push(select_ok(nodes.iter().map(of_all_shards)).await?.0);
         }
-        outcome.map(|()| found.into_values().take(limit).collect())
+        let mut found = BTreeMap::<String, pb::TripSummary>::new();
+        for trip in lists.into_iter().flatten() {
+            let active = trip.active;
+            found.entry(trip.trip_id.clone()).or_insert(trip).active |= active;
+        }
+        Ok(found.into_values().take(limit).collect())
     }
 
+    /// Lists the trips of the node's own replicas of `shards`, or else those of all shards.
     async fn list_node(
         &self,
         node: &Arc<Node>,
+        shards: Option<&[ShardId]>,
         prefix: &str,
         after: &str,
         limit: usize,
@@ -171,7 +178,7 @@ impl Client {
                 page_token,
                 prefix: prefix.to_owned(),
             };
-            let page = self.list_page(node, request).await?;
+            let page = self.list_page(node, shards, request).await?;
             trips.extend(page.trips);
             page_token = page.next_page_token;
             if page_token.is_empty() {
@@ -185,12 +192,16 @@ impl Client {
     async fn list_page(
         &self,
         node: &Arc<Node>,
+        shards: Option<&[ShardId]>,
         request: pb::ListTripsRequest,
     ) -> Result<pb::ListTripsResponse, Error> {
         let deadline = Instant::now() + self.options().deadline;
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            let call = timed(request.clone(), left);
+            let mut call = timed(request.clone(), left);
+            if let Some(shards) = shards {
+                select_shards(call.metadata_mut(), shards);
+            }
             let page = self.call_node_within(left, node, inventory(node).list_trips(call)).await;
             match page {
                 Err(Error::Overloaded { retry_after, .. })

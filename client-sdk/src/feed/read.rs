@@ -12,6 +12,7 @@ use tokio::time::sleep;
 
 use super::service;
 use crate::client::Client;
+use crate::client::call::timed;
 use crate::error::Error;
 use crate::topology::node::Node;
 
@@ -137,6 +138,7 @@ impl Client {
         let mut nodes = self.shared.topology.nodes();
         nodes.retain(|node| !Arc::ptr_eq(node, leader));
         let read = |node: Arc<Node>| async move {
+            let request = timed(request, self.options().deadline);
             self.call_node(&node, service(node.channel.clone()).read_feed(request)).await
         };
         let mut reads: FuturesUnordered<_> = nodes.into_iter().map(read).collect();

@@ -6,7 +6,7 @@ pub(crate) mod member;
 pub(crate) mod node;
 pub(crate) mod refresh;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
@@ -36,19 +36,36 @@ pub(crate) struct Topology<N: Member> {
 
 struct State<N> {
     cluster_id: String,
-    /// In discovery order.
+    /// The nodes that calls are routed to, in discovery order. Never empty.
     nodes: Vec<Arc<N>>,
-    by_endpoint: HashMap<String, usize>,
-    shards: Vec<Shard>,
+    /// The configured endpoints. They are asked for the topology even after they have left `nodes`,
+    /// because a DNS name or a load balancer may lead to other nodes later.
+    seeds: Vec<Arc<N>>,
+    /// Has `nodes` and `seeds`.
+    by_endpoint: HashMap<String, Arc<N>>,
+    shards: Vec<Shard<N>>,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
-struct Shard {
-    /// The leader's index in `State::nodes`.
-    leader: Option<usize>,
+struct Shard<N> {
+    leader: Option<Arc<N>>,
+    voters: Vec<Arc<N>>,
     term: u64,
     /// Counts changes of the leader.
     moves: u64,
+}
+
+impl<N> Shard<N> {
+    /// Returns whether the leader changed.
+    fn set_leader(&mut self, leader: Option<&Arc<N>>) -> bool {
+        let moved = self.leader.as_ref().map(Arc::as_ptr) != leader.map(Arc::as_ptr);
+        self.leader = leader.cloned();
+        self.moves += u64::from(moved);
+        moved
+    }
+}
+
+fn contains<N>(nodes: &[Arc<N>], node: &Arc<N>) -> bool {
+    nodes.iter().any(|other| Arc::ptr_eq(other, node))
 }
 
 /// The destination of a request to a shard.
@@ -65,12 +82,14 @@ impl<N: Member> Topology<N> {
         let mut state = State {
             cluster_id: String::new(),
             nodes: Vec::new(),
+            seeds: Vec::new(),
             by_endpoint: HashMap::new(),
             shards: Vec::new(),
         };
         for endpoint in endpoints {
             state.node(endpoint, &setting)?;
         }
+        state.seeds = state.nodes.clone();
         if state.nodes.is_empty() {
             return Err(Error::invalid("endpoints", "at least one endpoint is required"));
         }
@@ -104,19 +123,32 @@ impl<N: Member> Topology<N> {
         self.state.read().nodes.clone()
     }
 
+    /// The nodes to ask for the topology.
+    pub(crate) fn sources(&self) -> Vec<Arc<N>> {
+        let state = self.state.read();
+        let former = state.seeds.iter().filter(|seed| !contains(&state.nodes, seed));
+        state.nodes.iter().chain(former).cloned().collect()
+    }
+
+    /// The shards of which `node` is a voter.
+    pub(crate) fn shards_on(&self, node: &Arc<N>) -> Vec<ShardId> {
+        let state = self.state.read();
+        let hosted = (0..).zip(&state.shards).filter(|(_, shard)| contains(&shard.voters, node));
+        hosted.map(|(number, _)| ShardId::new(number)).collect()
+    }
+
     /// Routes to the shard's leader. If it is unknown, `turn` selects a node to get a hint from.
     pub(crate) fn route(&self, shard: ShardId, turn: usize) -> Route<N> {
         let state = self.state.read();
-        let known = state.shards.get(shard.get() as usize).copied().unwrap_or_default();
-        let at = known.leader.unwrap_or(turn % state.nodes.len());
-        Route { shard, node: state.nodes[at].clone(), moves: known.moves }
+        let known = state.shards.get(shard.get() as usize);
+        let leader = known.and_then(|known| known.leader.as_ref());
+        let node = leader.unwrap_or_else(|| &state.nodes[turn % state.nodes.len()]).clone();
+        Route { shard, node, moves: known.map_or(0, |known| known.moves) }
     }
 
     /// The shard's leader, if known.
     fn leader(&self, shard: ShardId) -> Option<Arc<N>> {
-        let state = self.state.read();
-        let leader = state.shards.get(shard.get() as usize)?.leader?;
-        Some(state.nodes[leader].clone())
+        self.state.read().shards.get(shard.get() as usize)?.leader.clone()
     }
 
     /// Picks a node other than `not` to get a leader hint from.
@@ -133,16 +165,19 @@ impl<N: Member> Topology<N> {
             return false;
         }
         let mut state = self.state.write();
-        let Ok(at) = state.node(&hint.endpoint, &self.setting) else { return false };
+        let Ok(node) = state.node(&hint.endpoint, &self.setting) else { return false };
         let Some(shard) = state.shards.get_mut(hint.shard as usize) else { return false };
-        if shard.leader == Some(at) {
-            return false;
-        }
-        *shard = Shard { leader: Some(at), term: shard.term, moves: shard.moves + 1 };
+        let moved = shard.set_leader(Some(&node));
         drop(state);
-        self.version.fetch_add(1, Ordering::Release);
-        self.moved.notify_waiters();
-        true
+        self.announce(moved);
+        moved
+    }
+
+    fn announce(&self, moved: bool) {
+        if moved {
+            self.version.fetch_add(1, Ordering::Release);
+            self.moved.notify_waiters();
+        }
     }
 
     /// Merges a node's view, ignoring leaders from older terms.
@@ -153,7 +188,8 @@ impl<N: Member> Topology<N> {
         }
         let mut state = self.state.write();
         if state.shards.is_empty() {
-            state.shards = vec![Shard::default(); count as usize];
+            let unknown = || Shard { leader: None, voters: Vec::new(), term: 0, moves: 0 };
+            state.shards.resize_with(count as usize, unknown);
             state.cluster_id.clone_from(&view.cluster_id);
             self.shard_count.store(count, Ordering::Relaxed);
         } else if state.shards.len() != count as usize || state.cluster_id != view.cluster_id {
@@ -165,20 +201,55 @@ impl<N: Member> Topology<N> {
         }
         let mut moved = false;
         for seen in &view.shards {
-            let leader = places.get(&seen.leader).copied();
             let Some(shard) = state.shards.get_mut(seen.shard as usize) else { continue };
-            if leader.is_some() && seen.term >= shard.term {
-                moved |= shard.leader != leader;
-                let moves = shard.moves + u64::from(shard.leader != leader);
-                *shard = Shard { leader, term: seen.term, moves };
+            if seen.term < shard.term {
+                continue;
+            }
+            if !seen.voters.is_empty() {
+                shard.voters =
+                    seen.voters.iter().filter_map(|id| places.get(id).cloned()).collect();
+            }
+            if let Some(leader) = places.get(&seen.leader) {
+                moved |= shard.set_leader(Some(leader));
+                shard.term = seen.term;
             }
         }
         drop(state);
-        if moved {
-            self.version.fetch_add(1, Ordering::Release);
-            self.moved.notify_waiters();
-        }
+        self.announce(moved);
         Ok(())
+    }
+
+    /// Ends a refresh. A node that is `silent` and at none of the `listed` addresses has left the
+    /// cluster or changed its address, and is forgotten.
+    pub(crate) fn prune(&self, responded: &[Arc<N>], silent: &[Arc<N>], listed: &HashSet<String>) {
+        let mut state = self.state.write();
+        let State { nodes, seeds, by_endpoint, shards, .. } = &mut *state;
+        for seed in seeds.iter().filter(|seed| contains(responded, seed)) {
+            if !contains(nodes, seed) {
+                nodes.push(seed.clone());
+            }
+        }
+        let has_left = |(endpoint, node): &(&String, &Arc<N>)| {
+            contains(silent, node) && !listed.contains(*endpoint)
+        };
+        let left: Vec<_> =
+            by_endpoint.iter().filter(has_left).map(|(_, node)| node.clone()).collect();
+        // During an outage nothing is listed, and every node may come back.
+        if !nodes.iter().any(|node| contains(responded, node)) {
+            return;
+        }
+        nodes.retain(|node| !contains(&left, node));
+        by_endpoint.retain(|_, node| !contains(&left, node) || contains(seeds, node));
+        let mut moved = false;
+        for shard in shards {
+            shard.voters.retain(|node| !contains(&left, node));
+            if shard.leader.as_ref().is_some_and(|leader| contains(&left, leader)) {
+                moved |= shard.set_leader(None);
+                shard.term = 0;
+            }
+        }
+        drop(state);
+        self.announce(moved);
     }
 
     /// Waits for a leader change after `route` was chosen.
@@ -229,15 +300,18 @@ impl<N: Member> KnownLeaders<N> {
 }
 
 impl<N: Member> State<N> {
-    /// Returns the index of the node at `endpoint`, adding it if it is new.
-    fn node(&mut self, endpoint: &str, setting: &N::Setting) -> Result<usize, Error> {
+    /// Returns the node at `endpoint`, adding it if it is new.
+    fn node(&mut self, endpoint: &str, setting: &N::Setting) -> Result<Arc<N>, Error> {
         let endpoint = with_scheme(endpoint);
-        if let Some(&at) = self.by_endpoint.get(address(&endpoint)) {
-            return Ok(at);
+        let node = match self.by_endpoint.get(address(&endpoint)) {
+            Some(node) => node.clone(),
+            None => Arc::new(N::open(&endpoint, setting)?),
+        };
+        if !contains(&self.nodes, &node) {
+            self.nodes.push(node.clone());
+            self.by_endpoint.insert(address(&endpoint).to_owned(), node.clone());
         }
-        self.nodes.push(Arc::new(N::open(&endpoint, setting)?));
-        self.by_endpoint.insert(address(&endpoint).to_owned(), self.nodes.len() - 1);
-        Ok(self.nodes.len() - 1)
+        Ok(node)
     }
 }
 
@@ -318,6 +392,29 @@ mod tests {
             (Some(endpoint(1)), Some(endpoint(1)))
         );
         assert_eq!(leader(&topology, u32::MAX), None);
+    }
+
+    #[tokio::test]
+    async fn nodes_that_have_left_are_forgotten_but_seeds_are_still_asked() {
+        let endpoints =
+            |nodes: Vec<Arc<Node>>| Vec::from_iter(nodes.iter().map(|it| it.endpoint.clone()));
+        let topology = Topology::new(&[endpoint(1)], Dialer::default()).unwrap();
+        topology.merge(&view(&[(2, 5)])).unwrap();
+        let nodes = topology.nodes();
+        topology.prune(&[], &nodes, &HashSet::new());
+        assert_eq!(topology.nodes().len(), 3, "an outage removes nothing");
+
+        topology.prune(
+            &nodes[2..],
+            &nodes[..2],
+            &HashSet::from([address(&endpoint(3)).to_owned()]),
+        );
+        assert_eq!(endpoints(topology.nodes()), [endpoint(3)]);
+        assert_eq!(endpoints(topology.sources()), [endpoint(3), endpoint(1)]);
+        assert_eq!(leader(&topology, 0), endpoint(3));
+
+        topology.prune(&nodes[..1], &nodes[2..], &HashSet::new());
+        assert_eq!(endpoints(topology.nodes()), [endpoint(1)]);
     }
 
     #[tokio::test]

@@ -1,5 +1,6 @@
 //! The background task that refreshes the topology.
 
+use std::collections::HashSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use crate::error::Error;
 use crate::retry::Shared;
 use crate::retry::attempt::is_access_denied;
 use crate::topology::member::Member;
-use crate::topology::node::Node;
+use crate::topology::node::{Node, address};
 
 /// Minimum time between refreshes, so that a burst of failures triggers only one.
 const MIN_INTERVAL: Duration = Duration::from_millis(50);
@@ -49,18 +50,27 @@ pub async fn keep_fresh<N: Member>(shared: Weak<Shared<N>>) {
 
 /// Queries all nodes concurrently and merges their views. Fails if none responds.
 pub async fn read<N: Member>(shared: &Arc<Shared<N>>) -> Result<(), Error> {
-    let nodes = shared.topology.nodes();
-    let mut answers: FuturesUnordered<_> = nodes.iter().map(|node| node.view()).collect();
+    let ask = |node: Arc<N>| async move { (node.view().await, node) };
+    let mut answers: FuturesUnordered<_> = shared.topology.sources().into_iter().map(ask).collect();
     let mut outcome = Err(Error::Unavailable { message: "no node responded".into() });
-    while let Some(answer) = answers.next().await {
-        match answer.and_then(|view| shared.topology.merge(&view)) {
-            Ok(()) => outcome = Ok(()),
-            // A rejected credential says more than an unreachable node.
-            Err(_) if matches!(outcome, Err(Error::Invalid(_))) => {}
-            Err(error) if outcome.is_err() => outcome = Err(error),
-            Err(_) => {}
+    let (mut responded, mut silent, mut listed) = (Vec::new(), Vec::new(), HashSet::new());
+    while let Some((answer, node)) = answers.next().await {
+        match answer.and_then(|view| shared.topology.merge(&view).map(|()| view)) {
+            Ok(view) => {
+                listed.extend(view.nodes.iter().map(|node| address(&node.endpoint).to_owned()));
+                responded.push(node);
+                outcome = Ok(());
+            }
+            Err(error) => {
+                silent.push(node);
+                // A rejected credential says more than an unreachable node.
+                if !matches!(outcome, Ok(()) | Err(Error::Invalid(_))) {
+                    outcome = Err(error);
+                }
+            }
         }
     }
+    shared.topology.prune(&responded, &silent, &listed);
     outcome
 }
 

@@ -118,11 +118,13 @@ impl Watch {
                 }
             }
         }
-        let request = pb::WatchRequest {
+        let mut request = tonic::Request::new(pb::WatchRequest {
             trip_id: self.trip.as_str().to_owned(),
             from_version: self.sequence.last,
             incarnation: self.sequence.incarnation,
-        };
+        });
+        // A node without a replica then redirects the watch instead of relaying it.
+        proto::metadata::disable_forwarding(request.metadata_mut());
         let mut changes = ChangesClient::new(route.node.channel.clone())
             .max_decoding_message_size(MAX_RESPONSE_BYTES);
         let timeout = shared.options.attempt_timeout + shared.options.connect_timeout;

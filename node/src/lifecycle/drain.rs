@@ -6,7 +6,8 @@ use actors::machine::ShardMachine;
 use futures::future::join_all;
 use raft::{Replica, ShardLog as _};
 
-use crate::shards::{Shard, Shards};
+use crate::shards::Shard;
+use crate::state::table::ShardTable;
 
 /// Time limit for transferring all shards.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -15,8 +16,9 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 const TRANSFER_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// Transfers every shard that this node leads. On timeout, a shard falls back to an election.
-pub(crate) async fn transfer_leadership(shards: &Shards) {
-    let all = join_all(shards.iter().map(hand_over));
+pub(crate) async fn transfer_leadership(shards: &ShardTable) {
+    let local = shards.local();
+    let all = join_all(local.iter().map(|shard| hand_over(shard)));
     let _ = tokio::time::timeout(DRAIN_TIMEOUT, all).await;
 }
 

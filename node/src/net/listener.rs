@@ -16,6 +16,7 @@ use tower::{Layer, Service};
 use tracing::warn;
 
 use crate::StartError;
+use crate::config::HostPort;
 use crate::net::connection::Connection;
 use crate::state::{NodeState, closed};
 use crate::telemetry::admin;
@@ -32,7 +33,16 @@ pub(crate) struct Address {
 }
 
 impl Address {
-    pub(crate) fn reserve(address: SocketAddr) -> Result<Self, StartError> {
+    /// Resolves and binds an address. Of a name's addresses it prefers IPv4; clients try them all.
+    pub(crate) async fn bind(address: &HostPort) -> Result<Self, StartError> {
+        let found = tokio::net::lookup_host(address.to_string()).await.and_then(|found| {
+            found.min_by_key(SocketAddr::is_ipv6).ok_or(std::io::ErrorKind::NotFound.into())
+        });
+        let unresolved = |error| StartError::Address(format!("cannot resolve {address}: {error}"));
+        Self::reserve(found.map_err(unresolved)?)
+    }
+
+    fn reserve(address: SocketAddr) -> Result<Self, StartError> {
         let reserve = || {
             let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
             // Otherwise the previous process's TIME_WAIT sockets block the port for a minute.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use raft::wal::Wal;
 use tracing::{info, warn};
 
-use crate::shards::Shards;
+use crate::state::table::ShardTable;
 
 /// How often the WAL position is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -35,17 +35,18 @@ impl Schedule {
 }
 
 /// Snapshots all shards every `after_bytes` of WAL, and any that asks in between. Never returns.
-pub(crate) async fn run(shards: Shards, wal: Wal, after_bytes: u64, schedule: Schedule) {
+pub(crate) async fn run(shards: ShardTable, wal: Wal, after_bytes: u64, schedule: Schedule) {
     let mut next = schedule.next(after_bytes, wal.stats().position);
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         let position = wal.stats().position;
         let is_due = position >= next;
         next = schedule.next(after_bytes, position);
-        for shard in shards.iter().filter(|shard| is_due || shard.handle.wants_snapshot()) {
+        for shard in shards.local().iter().filter(|it| is_due || it.handle.wants_snapshot()) {
             let number = shard.handle.shard();
             match shard.replica.write_snapshot(TIMEOUT).await {
                 Ok(index) => info!(shard = %number, index, "wrote a snapshot"),
+                Err(_) if shard.is_removed() => {}
                 Err(_) => warn!(shard = %number, "snapshot timed out"),
             }
         }

@@ -5,48 +5,75 @@ use actors::ids::TripId;
 use actors::seat_map::{ChangeKind, SeatMap, Span};
 use actors::shard::{ReadFailure, ShardHandle};
 use actors::watch::WatchEvent;
-use futures::StreamExt as _;
-use futures::stream::BoxStream;
+use futures::stream::{self, BoxStream};
+use futures::{StreamExt as _, TryStreamExt as _};
 use proto::ids::ShardId;
 use proto::pb::changes_server::Changes;
 use proto::pb::watch_response::Event;
-use proto::pb::{self, Problem};
+use proto::pb::{self, Code, Problem};
+use proto::problem::PROBLEM_KEY;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
+use super::forward::{CallKind, Forwarder};
+use super::local::respond;
+use crate::state::peers::Client;
 use crate::state::{NodeState, closed};
 use crate::wire;
+
+type Events = BoxStream<'static, Result<pb::WatchResponse, Status>>;
 
 /// Serves `seatgrid.v1.Changes`.
 pub(crate) struct ChangesService {
     node: NodeState,
+    forwarder: Forwarder,
 }
 
 impl ChangesService {
     pub(crate) fn new(node: NodeState) -> Self {
-        Self { node }
+        Self { forwarder: Forwarder::new(node.clone()), node }
+    }
+
+    async fn watch_local(&self, request: pb::WatchRequest) -> Result<Events, Problem> {
+        let (table, trip) = (self.node.shards.clone(), wire::trip_id(&request.trip_id)?);
+        let shard = table.shard_of(&trip);
+        let local = table.readable(shard)?;
+        let events = subscribe(&local.handle, &trip, &request).await;
+        let events = events.map_err(|failure| table.read_problem(shard, failure))?;
+        // Removing the shard ends the events, and a plain end would mean that the trip is gone.
+        let moved = async move { local.is_removed().then(|| table.not_here(shard).into_status()) };
+        let moved = stream::once(moved).flat_map(stream::iter).map(Err);
+        Ok(events.map(move |event| encode(event, &trip, shard)).chain(moved).boxed())
     }
 }
 
 #[tonic::async_trait]
 impl Changes for ChangesService {
-    type WatchStream = BoxStream<'static, Result<pb::WatchResponse, Status>>;
+    type WatchStream = Events;
 
-    async fn watch(
-        &self,
-        request: Request<pb::WatchRequest>,
-    ) -> Result<Response<Self::WatchStream>, Status> {
-        let request = request.into_inner();
-        let trip = wire::trip_id(&request.trip_id).map_err(Problem::into_status)?;
-        let handle = &self.node.shards.of(&trip).handle;
-        let shard = handle.shard();
-        let events = subscribe(handle, &trip, &request).await;
-        let events =
-            events.map_err(|failure| self.node.read_problem(shard, failure).into_status())?;
-        let events = events.map(move |event| encode(event, &trip, shard));
+    async fn watch(&self, request: Request<pb::WatchRequest>) -> Result<Response<Events>, Status> {
+        let call =
+            self.forwarder.call(CallKind::StaleRead, &request.get_ref().trip_id, &request)?;
+        let local = |body| self.watch_local(body);
+        let events = self.forwarder.run(call, request.into_inner(), local, watch_remote).await;
         let closing = closed(self.node.closing.clone());
-        Ok(Response::new(events.take_until(closing).boxed()))
+        respond(events.map(|events| events.take_until(closing).boxed()))
     }
+}
+
+/// Relays the watch of another node.
+async fn watch_remote(
+    to: Client,
+    request: Request<pb::WatchRequest>,
+) -> Result<Response<Events>, Status> {
+    let retryable = |status: Status| {
+        if status.metadata().contains_key(PROBLEM_KEY) {
+            return Problem::from_status(&status).into_status();
+        }
+        let message = "lost the connection to the trip's replica; resume from the last version";
+        Problem::new(Code::Unavailable, message).into_status()
+    };
+    Ok(to.changes().watch(request).await?.map(|events| events.map_err(retryable).boxed()))
 }
 
 /// Starts the watch. Changes that have left the shard's journal are taken from the feed.
@@ -71,7 +98,7 @@ async fn subscribe(
             .map(|change| WatchEvent::Change(change, map.trip().layout.clone()))
             .collect();
     }
-    Ok(futures::stream::iter(first).chain(ReceiverStream::new(events)).boxed())
+    Ok(stream::iter(first).chain(ReceiverStream::new(events)).boxed())
 }
 
 fn encode(event: WatchEvent, trip: &TripId, shard: ShardId) -> Result<pb::WatchResponse, Status> {

@@ -12,9 +12,12 @@ use raft::ShardLog as _;
 use tonic::{Request, Response, Status};
 use tracing::warn;
 
+use super::forward::{CallKind, Forwarder};
+use super::local::respond;
 use super::reply_sinks::{UnarySink, encode};
 use crate::faults::targets_shard;
 use crate::state::NodeState;
+use crate::state::peers::Client;
 use crate::wire;
 
 /// Prefix of the `authorization` metadata value.
@@ -23,11 +26,12 @@ const BEARER: &str = "Bearer ";
 /// Serves `seatgrid.v1.Faults`.
 pub(crate) struct FaultsService {
     node: NodeState,
+    forwarder: Forwarder,
 }
 
 impl FaultsService {
     pub(crate) fn new(node: NodeState) -> Self {
-        Self { node }
+        Self { forwarder: Forwarder::new(node.clone()), node }
     }
 
     fn authorize<T>(&self, request: Request<T>) -> Result<T, Status> {
@@ -35,6 +39,34 @@ impl FaultsService {
         let presented = presented.and_then(|value| value.to_str().ok()?.strip_prefix(BEARER));
         self.node.faults.authorize(presented).map_err(Problem::into_status)?;
         Ok(request.into_inner())
+    }
+
+    async fn expire(
+        &self,
+        request: pb::ExpireNowRequest,
+    ) -> Result<pb::ExpireNowResponse, Problem> {
+        let trip = wire::trip_id(&request.trip_id)?;
+        let named = (!request.hold_id.is_empty()).then(|| wire::hold_id(&request.hold_id));
+        let hold = named.transpose()?;
+        warn!(%trip, ?hold, "forcing hold expiry");
+        let shard = self.node.shards.shard_of(&trip);
+        let (sink, answer) = UnarySink::new();
+        let body = CommandBody::ExpireNow(ExpireNow { hold });
+        let command = Command { id: wire::new_command_id(), body };
+        let waiter = Waiter { sink, tag: 0 };
+        let request =
+            CommandRequest { trip, command, waiter, resent: true, wanted_until_ms: NEVER };
+        self.node.shards.admit(shard, vec![request]);
+        let stopped = |_| Problem::new(Code::ShuttingDown, "the node is stopping");
+        match answer.await.map_err(stopped)? {
+            (Answer::Decided { outcome: Ok(Reply::Expired { count }), .. }, _) => {
+                Ok(pb::ExpireNowResponse { expired: count })
+            }
+            answer => match encode(&self.node.shards, shard, answer, true) {
+                Wire::Problem(problem) => Err(*problem),
+                _ => Err(super::inventory::reply_mismatch()),
+            },
+        }
     }
 }
 
@@ -78,33 +110,17 @@ impl Service for FaultsService {
         &self,
         request: Request<pb::ExpireNowRequest>,
     ) -> Result<Response<pb::ExpireNowResponse>, Status> {
-        let request = self.authorize(request)?;
-        let trip = wire::trip_id(&request.trip_id).map_err(Problem::into_status)?;
-        let named = (!request.hold_id.is_empty()).then(|| wire::hold_id(&request.hold_id));
-        let hold = named.transpose().map_err(Problem::into_status)?;
-        warn!(%trip, ?hold, "forcing hold expiry");
-        let shard = self.node.shards.of(&trip);
-        let (sink, answer) = UnarySink::new();
-        let body = CommandBody::ExpireNow(ExpireNow { hold });
-        let command = Command { id: wire::new_command_id(), body };
-        let waiter = Waiter { sink, tag: 0 };
-        shard.handle.admit(vec![CommandRequest {
-            trip,
-            command,
-            waiter,
-            resent: true,
-            wanted_until_ms: NEVER,
-        }]);
-        let stopped = || Problem::new(Code::ShuttingDown, "the node is stopping").into_status();
-        match answer.await.map_err(|_| stopped())? {
-            (Answer::Decided { outcome: Ok(Reply::Expired { count }), .. }, _) => {
-                Ok(Response::new(pb::ExpireNowResponse { expired: count }))
+        let token = request.metadata().get("authorization").cloned();
+        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request);
+        let (body, call) = (self.authorize(request)?, call?);
+        // The leader checks the token again, because it may have fault injection disabled.
+        let remote = |to: Client, mut request: Request<pb::ExpireNowRequest>| {
+            if let Some(token) = &token {
+                request.metadata_mut().insert("authorization", token.clone());
             }
-            answer => match encode(&self.node.shards, shard.handle.shard(), answer, true) {
-                Wire::Problem(problem) => Err((*problem).into_status()),
-                _ => Err(super::inventory::reply_mismatch().into_status()),
-            },
-        }
+            async move { to.faults().expire_now(request).await }
+        };
+        respond(self.forwarder.run(call, body, |body| self.expire(body), remote).await)
     }
 }
 
@@ -112,9 +128,8 @@ impl Service for FaultsService {
 async fn change_leaders(node: NodeState, fault: u64) {
     let mut rotation = 0;
     while let Some(order) = node.faults.leaders_to_change(fault) {
-        let shards = u32::try_from(node.shards.count()).unwrap_or(u32::MAX);
-        for shard in node.shards.iter().filter(|s| targets_shard(&order, s.handle.shard(), shards))
-        {
+        let (shards, count) = (node.shards.local(), node.shards.count());
+        for shard in shards.iter().filter(|it| targets_shard(&order, it.handle.shard(), count)) {
             let leads = shard.replica.leadership().leads;
             if let Some(to) = shard.replica.successor(rotation).filter(|_| leads) {
                 // This fails only if the replica has stopped.

@@ -1,16 +1,20 @@
 //! `Feed`: reading changes, and consumer groups.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use actors::feed::{Cursor, FeedBatch, GroupAction};
 use actors::shard::ShardHandle;
+use proto::ids::ShardId;
 use proto::pb::feed_server::{Feed, FeedServer};
 use proto::pb::{self, Problem};
 use tokio::time::sleep;
 use tonic::{Request, Response, Status};
 
-use super::forward::{Call, CallKind, Client, Forwarder};
+use super::forward::{CallKind, Forwarder};
 use super::local::respond;
+use crate::state::peers::Client;
+use crate::state::table::LocalShard;
 use crate::state::{NodeState, closed};
 use crate::wire::feed;
 
@@ -29,12 +33,6 @@ pub(crate) fn server(node: NodeState) -> FeedServer<FeedService> {
 }
 
 impl FeedService {
-    fn shard(&self, number: u32) -> Result<&ShardHandle, Problem> {
-        let invalid =
-            || Problem::invalid("shard", format!("must be below {}", self.node.shards.count()));
-        Ok(&self.node.shards.get(number).ok_or_else(invalid)?.handle)
-    }
-
     async fn read(
         &self,
         shard: &ShardHandle,
@@ -48,7 +46,8 @@ impl FeedService {
     }
 
     async fn poll(&self, request: pb::ReadFeedRequest) -> Result<pb::ReadFeedResponse, Problem> {
-        let shard = self.shard(request.shard)?;
+        let local = self.node.shards.readable(ShardId::new(request.shard))?;
+        let shard = &local.handle;
         let max = match request.max_changes {
             0 => DEFAULT_CHANGES,
             max => max.min(MAX_CHANGES),
@@ -59,6 +58,7 @@ impl FeedService {
             tokio::select! {
                 () = shard.feed_reaches(next) => {}
                 () = sleep(Duration::from_millis(request.wait_ms.min(MAX_WAIT_MS).into())) => {}
+                () = local.removed() => return Ok(feed::batch(batch, shard.shard())),
                 () = closed(self.node.closing.clone()) => {}
             }
             batch = self.read(shard, Cursor::Offset(next), max).await?;
@@ -70,8 +70,10 @@ impl FeedService {
         &self,
         request: pb::UpdateGroupRequest,
     ) -> Result<pb::UpdateGroupResponse, Problem> {
-        let (shard, cursor) = (self.shard(request.shard)?, feed::cursor(request.cursor));
+        let (shard, cursor) = (ShardId::new(request.shard), feed::cursor(request.cursor));
         let mut command = feed::group_command(request)?;
+        let local = self.node.shards.readable(shard)?;
+        let shard = &local.handle;
         command.offset = match (command.action(), cursor) {
             (GroupAction::Delete, _) => 0,
             (GroupAction::Commit | GroupAction::Claim, Cursor::Offset(offset)) => offset,
@@ -85,6 +87,19 @@ impl FeedService {
             shard.update_group(command).await.map_err(|error| feed::group_problem(error, hint))?;
         Ok(pb::UpdateGroupResponse { group: group.map(feed::group) })
     }
+
+    async fn describe(
+        &self,
+        local: Vec<Arc<LocalShard>>,
+    ) -> Result<pb::DescribeFeedResponse, Problem> {
+        let mut shards = Vec::new();
+        for local in local {
+            let (info, shard) = (local.handle.feed_info().await, local.handle.shard());
+            let info = info.map_err(|failure| self.node.shards.read_problem(shard, failure))?;
+            shards.push(feed::info(info, shard));
+        }
+        Ok(pb::DescribeFeedResponse { shards })
+    }
 }
 
 #[tonic::async_trait]
@@ -93,15 +108,20 @@ impl Feed for FeedService {
         &self,
         request: Request<pb::ReadFeedRequest>,
     ) -> Result<Response<pb::ReadFeedResponse>, Status> {
-        respond(self.poll(request.into_inner()).await)
+        let call =
+            self.forwarder.shard_call(CallKind::StaleRead, request.get_ref().shard, &request)?;
+        let remote = |to: Client, request| async move { to.feed().read_feed(request).await };
+        respond(
+            self.forwarder.run(call, request.into_inner(), |body| self.poll(body), remote).await,
+        )
     }
 
     async fn update_group(
         &self,
         request: Request<pb::UpdateGroupRequest>,
     ) -> Result<Response<pb::UpdateGroupResponse>, Status> {
-        let shard = self.shard(request.get_ref().shard).map_err(Problem::into_status)?.shard();
-        let call = Call::new(CallKind::Command, shard, &request);
+        let call =
+            self.forwarder.shard_call(CallKind::Command, request.get_ref().shard, &request)?;
         let remote = |to: Client, request| async move { to.feed().update_group(request).await };
         respond(
             self.forwarder.run(call, request.into_inner(), |body| self.update(body), remote).await,
@@ -110,16 +130,14 @@ impl Feed for FeedService {
 
     async fn describe_feed(
         &self,
-        _request: Request<pb::DescribeFeedRequest>,
+        request: Request<pb::DescribeFeedRequest>,
     ) -> Result<Response<pb::DescribeFeedResponse>, Status> {
-        let mut shards = Vec::new();
-        for shard in self.node.shards.iter() {
-            let (info, shard) = (shard.handle.feed_info().await, shard.handle.shard());
-            shards.push(feed::info(
-                info.map_err(|failure| self.node.read_problem(shard, failure).into_status())?,
-                shard,
-            ));
-        }
-        Ok(Response::new(pb::DescribeFeedResponse { shards }))
+        let remote = |to: Client, request| async move { to.feed().describe_feed(request).await };
+        let parts = self.forwarder.fan_out(request, |_, local| self.describe(local), remote).await;
+        respond(parts.map(|parts| {
+            let mut shards: Vec<_> = parts.into_iter().flat_map(|part| part.shards).collect();
+            shards.sort_unstable_by_key(|feed| feed.shard);
+            pb::DescribeFeedResponse { shards }
+        }))
     }
 }

@@ -1,69 +1,38 @@
-//! Forwards unary calls to the shard's leader.
+//! Forwards unary calls to the shard's leader, or for a stale read to any replica.
 //!
 //! A forwarded call disables further forwarding, so it takes one hop at most. An attempt is
 //! repeated only after `NOT_LEADER`, which always means that nothing was executed.
 
-use std::collections::BTreeMap;
 use std::error::Error;
 use std::time::Duration;
 
 use actors::limits::OVERLOAD_RETRY_MS;
 use prost::Message;
 use proto::ids::ShardId;
-use proto::limits::{CONNECTION_WINDOW_BYTES, MAX_RESPONSE_BYTES, STREAM_WINDOW_BYTES};
 use proto::metadata::{allows_forwarding, disable_forwarding, is_resent, mark_resent};
-use proto::pb::feed_client::FeedClient;
-use proto::pb::inventory_client::InventoryClient;
-use proto::pb::management_client::ManagementClient;
 use proto::pb::{Code, LeaderHint, Problem, ReadMode};
 use proto::problem::PROBLEM_KEY;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout_at};
-use tonic::transport::{Channel, Endpoint};
 use tonic::{ConnectError, Request, Response, Status};
 
 use super::call_limits::{Deadline, deadline_exceeded};
-use crate::security::NodeTls;
 use crate::state::NodeState;
+use crate::state::peers::Client;
 use crate::wire;
 
 /// Maximum time that a call waits for a reachable leader.
 const LEADER_WAIT: Duration = Duration::from_secs(2);
-const RETRY_INTERVAL: Duration = Duration::from_millis(25);
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(25);
 
-/// Timeout of a forwarded call that has no deadline.
-const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// Interval and timeout of the pings that detect a dead connection while calls are open.
-const KEEPALIVE: Duration = Duration::from_secs(5);
+/// Timeout of a forwarded call that has no deadline. It exceeds the longest wait of `ReadFeed`.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(35);
 
 /// Total size of the calls that are being forwarded or are waiting for a leader.
 const MAX_PENDING_BYTES: usize = 64 << 20;
 
 /// The least that a call counts towards [`MAX_PENDING_BYTES`], which allows 8,192 calls.
 const MIN_CALL_BYTES: usize = 8 << 10;
-
-/// Older leaders send errors above hyper's default limit of 16 KiB.
-const MAX_TRAILER_BYTES: u32 = 64 << 10;
-
-/// A connection to another node.
-#[derive(Clone)]
-pub(super) struct Client(Channel);
-
-impl Client {
-    pub(super) fn inventory(self) -> InventoryClient<Channel> {
-        InventoryClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
-    }
-
-    pub(super) fn management(self) -> ManagementClient<Channel> {
-        ManagementClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
-    }
-
-    pub(super) fn feed(self) -> FeedClient<Channel> {
-        FeedClient::new(self.0)
-    }
-}
 
 /// What a call does, which decides where it may run and whether it may be repeated.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -83,7 +52,7 @@ impl From<ReadMode> for CallKind {
 #[derive(Clone, Copy)]
 pub(super) struct Call {
     kind: CallKind,
-    shard: ShardId,
+    pub(super) shard: ShardId,
     deadline: Instant,
     may_forward: bool,
     pub(super) resent: bool,
@@ -91,19 +60,13 @@ pub(super) struct Call {
 
 /// Runs calls on the local shard or on its leader.
 pub(super) struct Forwarder {
-    node: NodeState,
-    /// Lazily connected clients by node id.
-    clients: BTreeMap<u64, Client>,
+    pub(super) node: NodeState,
     pending_bytes: Semaphore,
 }
 
 impl Forwarder {
     pub(super) fn new(node: NodeState) -> Self {
-        let others = node.shards.endpoints().iter().filter(|(id, _)| **id != node.id);
-        let clients = others
-            .filter_map(|(&id, endpoint)| Some((id, connect(&node.tls, id, endpoint)?)))
-            .collect();
-        Self { node, clients, pending_bytes: Semaphore::new(MAX_PENDING_BYTES) }
+        Self { node, pending_bytes: Semaphore::new(MAX_PENDING_BYTES) }
     }
 
     /// Reads the routing parameters of a request for `trip`.
@@ -114,10 +77,20 @@ impl Forwarder {
         request: &Request<M>,
     ) -> Result<Call, Status> {
         let trip = wire::trip_id(trip).map_err(Problem::into_status)?;
-        Ok(Call::new(kind, self.node.shards.of(&trip).handle.shard(), request))
+        Ok(Call::new(kind, self.node.shards.shard_of(&trip), request))
     }
 
-    /// Passes `message` to `remote` if another node leads the shard, and otherwise to `local`.
+    /// Like [`Self::call`], for a request that names its shard.
+    pub(super) fn shard_call<M>(
+        &self,
+        kind: CallKind,
+        shard: u32,
+        request: &Request<M>,
+    ) -> Result<Call, Status> {
+        Ok(Call::new(kind, self.node.shards.id(shard).map_err(Problem::into_status)?, request))
+    }
+
+    /// Passes `message` to `remote` if another node has to run the call, and otherwise to `local`.
     pub(super) async fn run<M, T, L, R>(
         &self,
         call: Call,
@@ -133,45 +106,81 @@ impl Forwarder {
         if !call.may_forward {
             return local(message).await;
         }
-        // Stop well before the deadline: `NOT_LEADER` is a definite outcome and a timeout is not.
-        let retry_until = Instant::now() + LEADER_WAIT.min(call.remaining() / 2);
+        let (table, retry_until) = (&self.node.shards, call.retry_until());
+        // The nodes that have replied `NOT_LEADER` since the last pause, and the last one's hint.
+        let (mut tried, mut hinted) = (Vec::new(), None);
         loop {
-            let result = match self.remote_leader(call.shard) {
+            let target = self.target(call, &tried, hinted.take());
+            let result = match target {
                 None => local(message.clone()).await,
-                Some((leader, client)) => {
-                    let _permit = self.reserve(message.encoded_len())?;
-                    self.node.traffic.forwarded();
-                    // Boxed to keep the future of a local call small.
-                    let response = Box::pin(remote(client, call.request(message.clone())));
-                    call.outcome(leader, response).await
-                }
+                // Boxed to keep the future of a local call small.
+                Some(node) => Box::pin(self.send(call, node, &message, &remote)).await,
             };
             let problem = match result {
                 Err(problem) if problem.code() == Code::NotLeader => problem,
                 result => return result,
             };
-            if Instant::now() + RETRY_INTERVAL > retry_until || *self.node.closing.borrow() {
-                let has_leader = self.has_live_leader(call.shard);
+            if let Some(node) = target.filter(|_| table.serving(call.shard).is_none()) {
+                tried.push(node);
+                hinted = problem.leader.map(|hint| hint.node_id).filter(|&id| id != node);
+                if let Some(leader) = hinted {
+                    table.cache().redirect(call.shard, leader);
+                }
+                table.cache().request_refresh();
+                continue;
+            }
+            if self.is_out_of_time(retry_until) {
+                let has_leader = table.live_leader(call.shard).is_some();
                 return Err(if has_leader { problem } else { wire::not_leader(None) });
             }
             let _permit = self.reserve(message.encoded_len())?;
+            tried.clear();
             sleep(RETRY_INTERVAL).await;
         }
     }
 
-    fn remote_leader(&self, shard: ShardId) -> Option<(LeaderHint, Client)> {
-        let leader = self.node.shards.hint(shard, None)?;
-        let client = self.clients.get(&leader.node_id)?;
-        self.has_live_leader(shard).then(|| (leader, client.clone()))
+    /// The node to send the call to. `None` means this node, if only to produce the error.
+    fn target(&self, call: Call, tried: &[u64], hinted: Option<u64>) -> Option<u64> {
+        let table = &self.node.shards;
+        let is_other = |node: &u64| *node != self.node.id && table.endpoint(*node).is_some();
+        if table.serving(call.shard).is_none() {
+            let mut nodes = hinted.into_iter().chain(table.candidates(call.shard));
+            return nodes.find(|node| is_other(node) && !tried.contains(node));
+        }
+        match call.kind {
+            CallKind::StaleRead => None,
+            CallKind::Command | CallKind::Read => table.live_leader(call.shard).filter(is_other),
+        }
     }
 
-    /// A follower remembers its leader's id long after that leader has failed.
-    fn has_live_leader(&self, shard: ShardId) -> bool {
-        self.node.shards.get(shard.get()).is_some_and(|shard| shard.replica.has_live_leader())
+    /// Makes one attempt at another node.
+    pub(super) async fn send<M, T, R>(
+        &self,
+        call: Call,
+        node_id: u64,
+        message: &M,
+        remote: impl FnOnce(Client, Request<M>) -> R,
+    ) -> Result<T, Problem>
+    where
+        M: Message + Clone,
+        R: Future<Output = Result<Response<T>, Status>>,
+    {
+        let target = self.node.shards.hint(call.shard, Some(node_id));
+        let (Some(target), Some(client)) = (target, self.node.client(node_id)) else {
+            return Err(wire::not_leader(None));
+        };
+        let _permit = self.reserve(message.encoded_len())?;
+        self.node.traffic.forwarded();
+        call.outcome(target, remote(client, call.request(message.clone()))).await
+    }
+
+    pub(super) fn is_out_of_time(&self, retry_until: Instant) -> bool {
+        Instant::now() + RETRY_INTERVAL > retry_until || *self.node.closing.borrow()
     }
 
     fn reserve(&self, bytes: usize) -> Result<SemaphorePermit<'_>, Problem> {
-        let bytes = u32::try_from(bytes.max(MIN_CALL_BYTES)).expect("the message size is bounded");
+        let bytes =
+            u32::try_from(bytes.clamp(MIN_CALL_BYTES, MAX_PENDING_BYTES)).expect("it is clamped");
         self.pending_bytes.try_acquire_many(bytes).map_err(|_| Problem {
             retry_after_ms: OVERLOAD_RETRY_MS,
             ..Problem::new(Code::Overloaded, "too many calls are waiting for the leader")
@@ -186,9 +195,14 @@ impl Call {
             kind,
             shard,
             deadline: deadline.map_or_else(|| Instant::now() + DEFAULT_TIMEOUT, |at| at.0),
-            may_forward: kind != CallKind::StaleRead && allows_forwarding(request.metadata()),
+            may_forward: allows_forwarding(request.metadata()),
             resent: is_resent(request.metadata()),
         }
+    }
+
+    /// Retries stop well before the deadline: `NOT_LEADER` is a definite outcome and a timeout is not.
+    pub(super) fn retry_until(self) -> Instant {
+        Instant::now() + LEADER_WAIT.min(self.remaining() / 2)
     }
 
     fn remaining(self) -> Duration {
@@ -249,19 +263,6 @@ fn is_connect_error(status: &Status) -> bool {
         .any(|error| error.is::<ConnectError>())
 }
 
-/// Returns `None` if the endpoint is not a valid URI.
-fn connect(tls: &NodeTls, node: u64, endpoint: &str) -> Option<Client> {
-    let endpoint = Endpoint::from_shared(endpoint.to_owned())
-        .ok()?
-        .connect_timeout(CONNECT_TIMEOUT)
-        .http2_keep_alive_interval(KEEPALIVE)
-        .keep_alive_timeout(KEEPALIVE)
-        .http2_max_header_list_size(MAX_TRAILER_BYTES)
-        .initial_stream_window_size(STREAM_WINDOW_BYTES)
-        .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-    Some(Client(tls.channel(&endpoint, node)))
-}
-
 #[cfg(test)]
 mod tests {
     use std::net::SocketAddr;
@@ -270,6 +271,7 @@ mod tests {
     use tokio::net::{TcpListener, TcpSocket};
 
     use super::*;
+    use crate::state::peers::Peers;
 
     fn call(kind: CallKind) -> Call {
         let deadline = Instant::now() + DEFAULT_TIMEOUT;
@@ -277,8 +279,10 @@ mod tests {
     }
 
     async fn forward_hold(address: SocketAddr) -> Code {
-        let mut client =
-            connect(&NodeTls::default(), 1, &format!("http://{address}")).unwrap().inventory();
+        let mut client = Peers::default()
+            .client(&Default::default(), 1, &format!("http://{address}"))
+            .unwrap()
+            .inventory();
         let call = call(CallKind::Command);
         let response = client.hold(call.request(HoldRequest::default()));
         call.outcome(LeaderHint::default(), response).await.unwrap_err().code()

@@ -1,4 +1,5 @@
-//! `grpc.health.v1.Health`: readiness for load balancers, equivalent to `/readyz`.
+//! `grpc.health.v1.Health`: readiness for load balancers, equivalent to `/readyz` and
+//! `/readyz/node`.
 
 use std::time::Duration;
 
@@ -11,7 +12,10 @@ use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 
 use crate::state::{NodeState, closed};
 
-/// Known service names, which share one status. The empty name stands for the whole node.
+/// The service name whose status is that of `/readyz/node`.
+const THIS_NODE: &str = "seatgrid.node";
+
+/// The service names whose status is that of `/readyz`. The empty name stands for all services.
 const SERVICES: [&str; 8] = [
     "",
     "seatgrid.v1.Inventory",
@@ -29,6 +33,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Consecutive failed polls before a watch reports `NOT_SERVING`. Every node observes an election,
 /// so reporting it at once would leave balancers with no backend for the healthy shards.
 const UNREADY_POLLS: u32 = 10;
+
+/// Tells whether a service is ready.
+type Probe = fn(&NodeState) -> bool;
 
 /// Serves `grpc.health.v1.Health`.
 pub(crate) struct HealthService {
@@ -49,10 +56,8 @@ impl Health for HealthService {
         &self,
         request: Request<HealthCheckRequest>,
     ) -> Result<Response<HealthCheckResponse>, Status> {
-        if !is_known(request.get_ref()) {
-            return Err(Status::not_found("unknown service"));
-        }
-        Ok(Response::new(response(now(&self.node))))
+        let probe = probe(request.get_ref()).ok_or_else(|| Status::not_found("unknown service"))?;
+        Ok(Response::new(response(now(&self.node, probe))))
     }
 
     async fn watch(
@@ -60,9 +65,9 @@ impl Health for HealthService {
         request: Request<HealthCheckRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
         let node = self.node.clone();
-        let statuses = if is_known(request.get_ref()) {
-            let next = |(node, previous)| async move {
-                let status = next(&node, previous).await?;
+        let statuses = if let Some(probe) = probe(request.get_ref()) {
+            let next = move |(node, previous)| async move {
+                let status = next(&node, probe, previous).await?;
                 Some((status, (node, Some(status))))
             };
             stream::unfold((node, None), next).boxed()
@@ -75,44 +80,52 @@ impl Health for HealthService {
     }
 }
 
-fn is_known(request: &HealthCheckRequest) -> bool {
-    SERVICES.contains(&request.service.as_str())
+fn probe(request: &HealthCheckRequest) -> Option<Probe> {
+    match request.service.as_str() {
+        THIS_NODE => Some(NodeState::can_serve),
+        name if SERVICES.contains(&name) => Some(NodeState::is_ready),
+        _ => None,
+    }
 }
 
 fn response(status: ServingStatus) -> HealthCheckResponse {
     HealthCheckResponse { status: status.into() }
 }
 
-fn now(node: &NodeState) -> ServingStatus {
-    if node.is_ready() { ServingStatus::Serving } else { ServingStatus::NotServing }
+fn now(node: &NodeState, probe: Probe) -> ServingStatus {
+    if probe(node) { ServingStatus::Serving } else { ServingStatus::NotServing }
 }
 
 /// Waits for the status that follows `previous`, or returns `None` at shutdown. `NOT_SERVING` is
 /// always sent before the stream ends.
-async fn next(node: &NodeState, previous: Option<ServingStatus>) -> Option<ServingStatus> {
+async fn next(
+    node: &NodeState,
+    probe: Probe,
+    previous: Option<ServingStatus>,
+) -> Option<ServingStatus> {
     match previous {
-        None => Some(now(node)),
+        None => Some(now(node, probe)),
         Some(ServingStatus::Serving) => {
             let mut draining = node.draining.clone();
             tokio::select! {
                 // An error means that the node was dropped.
                 _ = draining.wait_for(|&draining| draining) => {}
-                () = wait_for_readiness(node, false, UNREADY_POLLS) => {}
+                () = wait_for_readiness(node, probe, false, UNREADY_POLLS) => {}
             }
             Some(ServingStatus::NotServing)
         }
         Some(_) => tokio::select! {
             () = closed(node.closing.clone()) => None,
-            () = wait_for_readiness(node, true, 1) => Some(ServingStatus::Serving),
+            () = wait_for_readiness(node, probe, true, 1) => Some(ServingStatus::Serving),
         },
     }
 }
 
 /// Waits until readiness equals `ready` for `polls` consecutive polls.
-async fn wait_for_readiness(node: &NodeState, ready: bool, polls: u32) {
+async fn wait_for_readiness(node: &NodeState, probe: Probe, ready: bool, polls: u32) {
     let mut seen = 0;
     while seen < polls {
         tokio::time::sleep(POLL_INTERVAL).await;
-        seen = if node.is_ready() == ready { seen + 1 } else { 0 };
+        seen = if probe(node) == ready { seen + 1 } else { 0 };
     }
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
-use proto::metadata::is_resent;
 use proto::pb::inventory_server::Inventory;
 use proto::pb::pipeline_command::Command as Wire;
 use proto::pb::pipeline_reply::Reply;
@@ -13,12 +12,14 @@ use proto::pb::{self, Code, Problem};
 use proto::pipeline::{Commands, Replies};
 use tonic::{Request, Response, Status, Streaming};
 
-use super::forward::{CallKind, Client, Forwarder};
+use super::forward::{CallKind, Forwarder};
+use super::listing::merge_trips;
 use super::local::respond;
 use super::pipeline;
 use super::reply_sinks::encode;
 use crate::net::connection::OpenCall;
 use crate::state::NodeState;
+use crate::state::peers::Client;
 use crate::wire::query;
 use crate::wire::{self, TripParts};
 
@@ -106,12 +107,21 @@ impl Inventory for InventoryService {
         &self,
         request: Request<Streaming<pb::OpenTripStreamRequest>>,
     ) -> Result<Response<pb::OpenTripStreamResponse>, Status> {
-        let resent = is_resent(request.metadata());
-        let trip = Wire::OpenTrip(gather_trip(request.into_inner()).await?.into());
-        respond(self.execute(trip, resent).await.and_then(|reply| match reply {
-            Reply::Opened(opened) => Ok(pb::OpenTripStreamResponse { opened: Some(opened) }),
-            _ => Err(reply_mismatch()),
-        }))
+        let (metadata, extensions, stream) = request.into_parts();
+        let (trip, parts) = gather_trip(stream).await?;
+        let request = Request::from_parts(metadata, extensions, ());
+        let call = self.forwarder.call(CallKind::Command, &trip.trip_id, &request)?;
+        let local = |trip: pb::OpenTripRequest| async move {
+            match self.execute(Wire::OpenTrip(trip.into()), call.resent).await? {
+                Reply::Opened(opened) => Ok(pb::OpenTripStreamResponse { opened: Some(opened) }),
+                _ => Err(reply_mismatch()),
+            }
+        };
+        let remote = |to: Client, request: Request<pb::OpenTripRequest>| {
+            let request = request.map(|_| futures::stream::iter(parts.clone()));
+            async move { to.inventory().open_trip_stream(request).await }
+        };
+        respond(self.forwarder.run(call, trip, local, remote).await)
     }
 
     async fn pipeline(
@@ -147,16 +157,11 @@ impl Inventory for InventoryService {
         &self,
         request: Request<pb::ListTripsRequest>,
     ) -> Result<Response<pb::ListTripsResponse>, Status> {
-        let request = request.into_inner();
-        let page = self.node.list_trips(
-            &request.page_token,
-            &request.prefix,
-            query::page_size(request.page_size),
-        );
-        let (found, more) = page.await.map_err(Problem::into_status)?;
-        let last = found.last().filter(|_| more);
-        let next_page_token = last.map_or_else(String::new, |trip| trip.trip_id.clone());
-        Ok(Response::new(pb::ListTripsResponse { trips: found, next_page_token }))
+        let size = query::page_size(request.get_ref().page_size);
+        let local = |body, shards: Vec<_>| async move { self.node.list_trips(body, &shards).await };
+        let remote = |to: Client, request| async move { to.inventory().list_trips(request).await };
+        let pages = self.forwarder.fan_out(request, local, remote).await;
+        respond(pages.map(|pages| merge_trips(pages, size)))
     }
 
     async fn explain_seat(
@@ -172,18 +177,23 @@ impl Inventory for InventoryService {
     }
 }
 
-/// Reassembles a streamed trip.
+/// Reassembles a streamed trip. Also returns its parts, for forwarding.
 async fn gather_trip(
     mut stream: Streaming<pb::OpenTripStreamRequest>,
-) -> Result<pb::OpenTripRequest, Status> {
-    let mut parts = TripParts::default();
+) -> Result<(pb::OpenTripRequest, Vec<pb::OpenTripStreamRequest>), Status> {
+    use pb::open_trip_stream_request::Part;
+    let (mut parts, mut received) = (TripParts::default(), Vec::new());
     while let Some(part) = stream.next().await.transpose()? {
+        // Empty parts count towards no limit.
+        if !matches!(&part.part, Some(Part::Rows(rows)) if rows.rows.is_empty()) {
+            received.push(part.clone());
+        }
         parts.take(part).map_err(Problem::into_status)?;
     }
     // tonic reports a cancelled stream as a normal end. Yielding lets hyper see the reset and drop
     // this call, which would otherwise open a trip with part of its rows.
     tokio::task::yield_now().await;
-    parts.whole().map_err(Problem::into_status)
+    Ok((parts.whole().map_err(Problem::into_status)?, received))
 }
 
 /// Builds the service with its message size limits.

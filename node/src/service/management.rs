@@ -2,21 +2,19 @@
 
 use actors::request::Answer;
 use actors::seat_map::Reply;
-use prost::Message as _;
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::pb::management_server::{Management, ManagementServer};
-use proto::pb::{self, Code, Problem, pipeline_reply};
+use proto::pb::{self, Problem, pipeline_reply};
 use tonic::{Request, Response, Status};
 
-use super::forward::{Call, CallKind, Client, Forwarder};
+use super::forward::{Call, CallKind, Forwarder};
 use super::inventory::reply_mismatch;
+use super::listing::merge_holds;
 use super::local::respond;
 use super::reply_sinks::encode;
 use crate::state::NodeState;
-use crate::wire::{self, Origin, Routed, holds, manage, query};
-
-/// Trips that one call searches for holds.
-const MAX_SEARCHED_TRIPS: usize = 1_000;
+use crate::state::peers::Client;
+use crate::wire::{Origin, Routed, holds, manage, query};
 
 /// Serves `seatgrid.v1.Management`.
 pub(crate) struct ManagementService {
@@ -46,69 +44,6 @@ impl ManagementService {
                 pipeline_reply::Reply::Problem(problem) => Err(*problem),
                 _ => Err(reply_mismatch()),
             },
-        }
-    }
-
-    /// Lists holds of many trips. A page token is the last finished trip, a space, and the token within
-    /// the next trip.
-    async fn search(
-        &self,
-        request: pb::ListHoldsRequest,
-    ) -> Result<pb::ListHoldsResponse, Problem> {
-        let (mut finished, token) =
-            request.page_token.split_once(' ').unwrap_or(("", &request.page_token));
-        let filter =
-            holds::filter(&pb::ListHoldsRequest { page_token: token.into(), ..request.clone() })?;
-        let wants_ended = filter.states.iter().any(|state| state.class().is_none());
-        let (trips, more) =
-            self.node.list_trips(finished, &request.trip_prefix, MAX_SEARCHED_TRIPS).await?;
-        let (mut page, mut bytes) = (pb::ListHoldsResponse::default(), 0);
-        for summary in &trips {
-            let room = query::page_size(request.page_size) - page.holds.len();
-            if room == 0 || bytes > holds::PAGE_BYTES {
-                return Ok(pb::ListHoldsResponse {
-                    next_page_token: format!("{finished} "),
-                    ..page
-                });
-            }
-            let one = pb::ListHoldsRequest {
-                trip_id: summary.trip_id.clone(),
-                page_size: room as u32,
-                page_token: token.into(),
-                mode: pb::ReadMode::Stale.into(),
-                ..request.clone()
-            };
-            let found = self.search_trip(&one, wants_ended).await?;
-            bytes += found.encoded_len();
-            page.holds.extend(found.holds);
-            if !found.next_page_token.is_empty() {
-                return Ok(pb::ListHoldsResponse {
-                    next_page_token: format!("{finished} {}", found.next_page_token),
-                    ..page
-                });
-            }
-            finished = &summary.trip_id;
-        }
-        if more {
-            page.next_page_token = format!("{finished} ");
-        }
-        Ok(page)
-    }
-
-    /// Skips a passive trip without bookings, and a trip that has just been removed.
-    async fn search_trip(
-        &self,
-        request: &pb::ListHoldsRequest,
-        wants_ended: bool,
-    ) -> Result<pb::ListHoldsResponse, Problem> {
-        let trip = wire::trip_id(&request.trip_id)?;
-        if !wants_ended && self.node.shards.of(&trip).handle.may_have_holds(trip).await == Ok(false)
-        {
-            return Ok(Default::default());
-        }
-        match self.node.run_query(holds::list(request)).await {
-            Err(problem) if problem.code() == Code::TripNotFound => Ok(Default::default()),
-            result => result,
         }
     }
 }
@@ -201,12 +136,16 @@ impl Management for ManagementService {
         request: Request<pb::ListHoldsRequest>,
     ) -> Result<Response<pb::ListHoldsResponse>, Status> {
         let body = request.get_ref();
+        let remote = |to: Client, request| async move { to.management().list_holds(request).await };
         if body.trip_id.is_empty() {
-            return respond(self.search(request.into_inner()).await);
+            let size = query::page_size(body.page_size);
+            let local =
+                |body, shards: Vec<_>| async move { self.node.search_holds(body, &shards).await };
+            let pages = self.forwarder.fan_out(request, local, remote).await;
+            return respond(pages.and_then(|pages| merge_holds(pages, size)));
         }
         let call = self.forwarder.call(body.mode().into(), &body.trip_id, &request)?;
         let local = |body| self.node.run_query(holds::list(&body));
-        let remote = |to: Client, request| async move { to.management().list_holds(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }
 }

@@ -3,11 +3,13 @@
 mod call_limits;
 mod changes;
 mod cluster;
+mod fan_out;
 mod faults;
 mod feed;
 mod forward;
 mod health;
 mod inventory;
+mod listing;
 mod local;
 mod management;
 mod pipeline;

@@ -25,7 +25,7 @@ use super::call_limits::decoding_problem;
 use super::reply_sinks::{Queue, StreamSink, put, tagged};
 use super::spans;
 use crate::faults::{Faults, Injection, Late, overloaded};
-use crate::shards::Shards;
+use crate::state::table::ShardTable;
 use crate::state::{NodeState, closed};
 use crate::telemetry::traces;
 use crate::telemetry::traffic::{OpenPipeline, Timed, Traffic};
@@ -51,7 +51,7 @@ pub(super) fn serve(node: &NodeState, requests: Streaming<Commands>) -> Outbound
     let in_flight = Arc::new(Window::default());
     let (refusals, refused) = mpsc::channel(REFUSALS_QUEUED);
     let reader = Reader {
-        sinks: (0..shards.count()).map(|n| queue.sink(shard_id(n))).collect(),
+        sinks: shards.ids().map(|shard| queue.sink(shard)).collect(),
         queue: Arc::clone(&queue),
         shards: shards.clone(),
         in_flight: Arc::clone(&in_flight),
@@ -70,10 +70,6 @@ pub(super) fn serve(node: &NodeState, requests: Streaming<Commands>) -> Outbound
         writer.next().await.map(|message| (message, writer))
     })
     .boxed()
-}
-
-fn shard_id(number: usize) -> ShardId {
-    ShardId::new(u32::try_from(number).expect("shards are bounded by the config"))
 }
 
 /// Counts a stream's in-flight commands, up to [`PIPELINE_WINDOW`]. Only the reader increments it,
@@ -101,7 +97,7 @@ impl Window {
 }
 
 struct Reader {
-    shards: Shards,
+    shards: ShardTable,
     sinks: Vec<Arc<StreamSink>>,
     queue: Arc<Queue>,
     in_flight: Arc<Window>,
@@ -162,7 +158,7 @@ impl Reader {
             now_ms: self.clock.monotonic_ms(),
             sample: Some(Instant::now()),
             // The window bounds the preallocation.
-            size_hint: commands.usual_count().min(PIPELINE_WINDOW) / self.shards.count().max(1),
+            size_hint: commands.usual_count().min(PIPELINE_WINDOW) / self.sinks.len().max(1),
             count: 0,
             by_shard: BTreeMap::new(),
             refused: Vec::new(),
@@ -173,9 +169,7 @@ impl Reader {
         read.map_err(|error| unreadable(&error).into_status())?;
         self.in_flight.enter(admission.count);
         for (shard, asks) in admission.by_shard {
-            if let Some(shard) = self.shards.get(shard.get()) {
-                shard.handle.admit(asks);
-            }
+            self.shards.admit(shard, asks);
         }
         Ok(admission.refused)
     }
@@ -235,7 +229,7 @@ impl Reader {
             }));
         }
         admission.count += 1;
-        let shard = self.shards.of(&routed.trip).handle.shard();
+        let shard = self.shards.shard_of(&routed.trip);
         if let Some(hold) = hold {
             spans::routed(hold, routed, shard);
             self.queue.traced.add(tag, hold);
@@ -271,7 +265,7 @@ impl AnswerSink for Lost {
 }
 
 struct Writer {
-    shards: Shards,
+    shards: ShardTable,
     queue: Arc<Queue>,
     in_flight: Arc<Window>,
     refused: mpsc::Receiver<Refused>,
@@ -341,7 +335,7 @@ mod tests {
         });
         let (refusals, mut refused) = mpsc::channel(REFUSALS_QUEUED);
         let reader = Reader {
-            shards: Shards::new(1, Vec::new(), Default::default()),
+            shards: ShardTable::new(1, 0, Default::default()),
             sinks: Vec::new(),
             queue: Arc::default(),
             in_flight: Arc::default(),

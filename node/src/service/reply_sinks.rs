@@ -11,7 +11,7 @@ use proto::pipeline::replies::ReplyWriter;
 use tokio::sync::{Notify, oneshot};
 
 use super::spans::TracedHolds;
-use crate::shards::Shards;
+use crate::state::table::ShardTable;
 use crate::wire::{self, Origin};
 
 /// An answer and, unless the answer implies it, its status.
@@ -134,7 +134,7 @@ impl StreamSink {
 
 /// Converts a reply to protobuf. `verbose` adds a message even to the high-volume refusals.
 pub(super) fn encode(
-    shards: &Shards,
+    shards: &ShardTable,
     shard: ShardId,
     (answer, status): Answered,
     verbose: bool,
@@ -152,15 +152,12 @@ pub(super) fn encode(
                 ..problem
             }))
         }
-        Answer::Failed(failure) => {
-            let problem = wire::failure_problem(failure, |leader| shards.hint(shard, leader));
-            Reply::Problem(Box::new(problem))
-        }
+        Answer::Failed(failure) => Reply::Problem(Box::new(shards.failure_problem(shard, failure))),
     }
 }
 
 /// Encodes a pipeline reply. Common kinds are written without building a protobuf message.
-pub(super) fn put(into: &mut ReplyWriter, shards: &Shards, (shard, tag, answer): Tagged) {
+pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, (shard, tag, answer): Tagged) {
     match &answer.0 {
         _ if answer.1.is_some() => into.push(&tagged(tag, encode(shards, shard, answer, false))),
         Answer::Decided { outcome: Ok(seat_map::Reply::Held(grant)), position, layout: None } => {
@@ -220,7 +217,7 @@ mod tests {
 
     /// Asserts that the fast and general encoders produce the same bytes.
     fn check(outcome: Result<seat_map::Reply, Refusal>, layout: Option<Arc<Layout>>) {
-        let shards = Shards::new(1, Vec::new(), Default::default());
+        let shards = ShardTable::new(1, 0, Default::default());
         let position = LogPosition::new(LogIndex::new(7), 3);
         let (shard, answer) =
             (ShardId::new(2), (Answer::Decided { outcome, position, layout }, None));

@@ -1,19 +1,27 @@
-//! State shared by the services, and the status reports built from it.
+//! State shared by the services.
 
 pub mod clock;
+mod leader_cache;
+pub(crate) mod peers;
+mod recent_flushes;
 pub mod shards;
+mod status;
+pub(crate) mod table;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actors::clock::Clock;
-use proto::pb;
 use raft::wal::Wal;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 
+use self::peers::{Client, Peers};
+use self::recent_flushes::RecentFlushes;
+use self::table::ShardTable;
+use crate::StartOptions;
+use crate::audit::periodic::{self, SharedOutcomes};
 use crate::faults::Faults;
-use crate::shards::Shards;
-use crate::telemetry::Reading;
 use crate::telemetry::traffic::Traffic;
 
 /// A cheaply cloneable handle to the node's components.
@@ -21,8 +29,11 @@ use crate::telemetry::traffic::Traffic;
 pub(crate) struct NodeState {
     pub(crate) id: u64,
     pub(crate) cluster_id: Arc<str>,
-    pub(crate) shards: Shards,
+    pub(crate) shards: ShardTable,
+    pub(crate) peers: Arc<Peers>,
     pub(crate) wal: Wal,
+    pub(crate) recent_flushes: Arc<RecentFlushes>,
+    pub(crate) audits: Arc<SharedOutcomes>,
     pub(crate) traffic: Arc<Traffic>,
     /// The clock of the shards.
     pub(crate) clock: Arc<dyn Clock>,
@@ -42,95 +53,18 @@ pub(crate) async fn closed(mut closing: watch::Receiver<bool>) {
 }
 
 impl NodeState {
-    /// Whether every shard has a live leader and the node is not draining.
-    pub(crate) fn is_ready(&self) -> bool {
-        let led = |shard: &crate::shards::Shard| shard.replica.has_live_leader();
-        !*self.draining.borrow() && self.shards.iter().all(led)
-    }
-
-    pub(crate) fn topology(&self) -> pb::GetTopologyResponse {
-        let node = |(&node_id, endpoint): (&u64, &String)| pb::NodeInfo {
-            node_id,
-            endpoint: endpoint.clone(),
-        };
-        let shard = |shard: &crate::shards::Shard| {
-            let status = shard.replica.status();
-            pb::ShardInfo {
-                shard: shard.handle.shard().get(),
-                leader: status.leadership.leader.unwrap_or(0),
-                term: status.leadership.term,
-                voters: status.voters.into_keys().collect(),
-            }
-        };
-        pb::GetTopologyResponse {
-            cluster_id: self.cluster_id.to_string(),
-            shard_count: u32::try_from(self.shards.count()).unwrap_or(u32::MAX),
-            nodes: self.shards.endpoints().iter().map(node).collect(),
-            shards: self.shards.iter().map(shard).collect(),
+    /// Starts the tasks that keep this state current.
+    pub(crate) fn spawn_tasks(&self, options: &StartOptions, tasks: &mut JoinSet<()>) {
+        tasks.spawn(leader_cache::keep_fresh(self.clone()));
+        tasks.spawn(recent_flushes::sample(self.clone()));
+        if options.audit.interval_s > 0 {
+            let interval = Duration::from_secs(options.audit.interval_s.into());
+            tasks.spawn(periodic::run(self.clone(), interval));
         }
     }
 
-    pub(crate) async fn status(&self) -> pb::GetStatusResponse {
-        let mut replicas = Vec::with_capacity(self.shards.count());
-        for shard in self.shards.iter() {
-            let status = shard.replica.status();
-            let (counts, metrics) = shard.handle.measure().await.unwrap_or_default();
-            replicas.push(pb::ReplicaStatus {
-                shard: shard.handle.shard().get(),
-                role: status.role.to_owned(),
-                leader: status.leadership.leader.unwrap_or(0),
-                term: status.leadership.term,
-                last_log_index: status.last_log_index,
-                applied_index: status.applied_index,
-                snapshot_index: status.snapshot_index,
-                purged_index: status.purged_index,
-                trips: counts.trips as u64,
-                active_trips: counts.active as u64,
-                live_holds: counts.live_holds as u64,
-                fenced_trips: counts.fenced as u64,
-                cluster_version: metrics.cluster_version.get(),
-                has_live_leader: Some(shard.replica.has_live_leader()),
-                voters: status.voters.into_keys().collect(),
-            });
-        }
-        pb::GetStatusResponse {
-            node_id: self.id,
-            version: env!("CARGO_PKG_VERSION").to_owned(),
-            uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
-            draining: *self.draining.borrow(),
-            replicas,
-            log: Some(self.log()),
-            resident_bytes: crate::memory::resident_bytes(),
-        }
-    }
-
-    /// Collects the values for a metrics scrape, skipping stopped shards.
-    pub(crate) async fn reading(&self) -> Reading {
-        let mut shards = Vec::with_capacity(self.shards.count());
-        for shard in self.shards.iter() {
-            let number = shard.handle.shard().get();
-            let measured = shard.handle.measure().await;
-            shards.extend(measured.map(|(counts, measures)| (number, counts, measures)));
-        }
-        Reading {
-            status: self.status().await,
-            ready: self.is_ready(),
-            wal: self.wal.stats(),
-            snapshots: self.shards.iter().map(|it| it.replica.status().snapshots_written).sum(),
-            faults: self.faults.list().len(),
-            shards,
-        }
-    }
-
-    fn log(&self) -> pb::LogStatus {
-        let stats = self.wal.stats();
-        let micros = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
-        pb::LogStatus {
-            flushes: stats.flushes,
-            appended_bytes: stats.bytes_appended,
-            segments: stats.segments as u64,
-            flush_us_mean: micros(stats.flush_time_sum).checked_div(stats.flushes).unwrap_or(0),
-            flush_us_max: micros(stats.flush_time_max),
-        }
+    /// A client for another node, if its address is known.
+    pub(crate) fn client(&self, node: u64) -> Option<Client> {
+        self.peers.client(&self.tls, node, &self.shards.endpoint(node)?)
     }
 }

@@ -1,4 +1,4 @@
-//! Routing from trips to shards, and from shards to their leaders.
+//! A shard on this node, and a fixed table of shards for programs that assemble their own.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +19,8 @@ pub struct Shard {
     pub replica: Replica<ShardMachine>,
 }
 
-/// The node's shards, indexed by shard id.
+/// A fixed table of all shards, indexed by shard id. A [`Node`](crate::Node) does not use it,
+/// because its shards change while it runs.
 #[derive(Clone, Debug)]
 pub struct Shards {
     /// The local node id.

@@ -1,51 +1,53 @@
 //! The admin HTTP server: liveness, readiness and metrics.
 
-use std::sync::Arc;
-
 use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::routing::get;
-use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusRecorder};
+use metrics_exporter_prometheus::PrometheusBuilder;
 
 use crate::state::NodeState;
 use crate::telemetry;
 
-/// State shared by the handlers.
-#[derive(Clone)]
-struct Admin {
-    node: NodeState,
-    recorder: Arc<PrometheusRecorder>,
-}
-
-/// Routes `/healthz` (liveness), `/readyz` (readiness) and `/metrics` (Prometheus text).
+/// Routes `/healthz` (liveness), `/readyz` (every shard has a leader), `/readyz/node` (this node
+/// can serve) and `/metrics` (Prometheus text).
 pub(crate) fn router(node: NodeState) -> Router {
-    let recorder = Arc::new(PrometheusBuilder::new().build_recorder());
-    metrics::with_local_recorder(&*recorder, telemetry::describe);
     Router::new()
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
+        .route("/readyz/node", get(node_ready))
         .route("/metrics", get(metrics_text))
-        .with_state(Admin { node, recorder })
+        .with_state(node)
 }
 
-async fn ready(State(admin): State<Admin>) -> (StatusCode, &'static str) {
-    if admin.node.is_ready() {
+async fn ready(State(node): State<NodeState>) -> (StatusCode, &'static str) {
+    readiness(node.is_ready(), "not ready: draining, or a shard has no leader\n")
+}
+
+async fn node_ready(State(node): State<NodeState>) -> (StatusCode, &'static str) {
+    readiness(node.can_serve(), "not ready: draining, or not in touch with any leader\n")
+}
+
+fn readiness(is_ready: bool, otherwise: &'static str) -> (StatusCode, &'static str) {
+    if is_ready {
         (StatusCode::OK, "ready\n")
     } else {
-        (StatusCode::SERVICE_UNAVAILABLE, "not ready: draining, or a shard has no leader\n")
+        (StatusCode::SERVICE_UNAVAILABLE, otherwise)
     }
 }
 
-/// Collects the metrics from their components at scrape time.
-async fn metrics_text(State(admin): State<Admin>) -> String {
-    let (reading, traffic) = (admin.node.reading().await, &admin.node.traffic);
-    metrics::with_local_recorder(&*admin.recorder, || {
+/// Collects the metrics from their components at scrape time. Each scrape has its own recorder,
+/// because a shared one would keep the series of shards that have moved away.
+async fn metrics_text(State(node): State<NodeState>) -> String {
+    let (reading, traffic) = (node.reading().await, &node.traffic);
+    let recorder = PrometheusBuilder::new().build_recorder();
+    metrics::with_local_recorder(&recorder, || {
+        telemetry::describe();
         reading.publish(traffic);
         reading.overloads(traffic);
         admin.node.tls.publish();
     });
-    let mut text = admin.recorder.handle().render();
+    let mut text = recorder.handle().render();
     reading.write_histograms(traffic, &mut text);
     reading.write_group_lag(&mut text);
     text

@@ -10,20 +10,41 @@ use proto::pb;
 use raft::wal::WalStats;
 
 use super::histogram::HistogramText;
+use crate::audit::periodic::Outcomes;
 use crate::memory;
 use crate::telemetry::traffic::Traffic;
 
 /// Microseconds per second.
 const MICROS: f64 = 1e6;
 
+/// Counters summed over shards.
+#[derive(Clone, Default)]
+pub(crate) struct Totals {
+    metrics: Box<ShardMetrics>,
+    mailbox_refused: u64,
+    refused_reads: u64,
+    snapshots: u64,
+}
+
+impl Totals {
+    pub(crate) fn add(&mut self, counts: &Counts, metrics: &ShardMetrics, snapshots: u64) {
+        self.metrics.add_all(metrics);
+        self.mailbox_refused += counts.mailbox_refused;
+        self.refused_reads += counts.refused_reads;
+        self.snapshots += snapshots;
+    }
+}
+
 /// The values collected for one scrape.
 pub(crate) struct Reading {
     /// The node's `GetStatus` response.
     pub(crate) status: pb::GetStatusResponse,
     pub(crate) ready: bool,
+    pub(crate) can_serve: bool,
+    pub(crate) audits: Outcomes,
     pub(crate) wal: WalStats,
-    /// Snapshots written by all local replicas.
-    pub(crate) snapshots: u64,
+    /// Covers all shards that this node has hosted since it started.
+    pub(crate) totals: Totals,
     /// Number of active injected faults.
     pub(crate) faults: usize,
     /// Metrics by shard id.
@@ -37,6 +58,7 @@ impl Reading {
         self.replicas();
         self.shards();
         self.answers();
+        self.audits();
         let wal = &self.wal;
         counter!("seatgrid_wal_records_total").absolute(wal.records);
         counter!("seatgrid_wal_appended_bytes_total").absolute(wal.bytes_appended);
@@ -52,10 +74,30 @@ impl Reading {
         gauge!("seatgrid_resident_bytes").set(self.status.resident_bytes as f64);
         gauge!("seatgrid_memory_limit_bytes").set(memory::limit_bytes().unwrap_or(0) as f64);
         gauge!("seatgrid_ready").set(f64::from(u8::from(self.ready)));
+        gauge!("seatgrid_node_ready").set(f64::from(u8::from(self.can_serve)));
+        let under_replicated = self.status.replicas.iter().filter(|replica| {
+            replica.role == "leader"
+                && replica.voters.len() < self.status.replication_factor as usize
+        });
+        gauge!("seatgrid_under_replicated_shards").set(under_replicated.count() as f64);
         gauge!("seatgrid_faults_ordered").set(self.faults as f64);
         counter!("seatgrid_forwarded_calls_total").absolute(traffic.forwarded_calls());
         gauge!("seatgrid_pipelines_open").set(traffic.pipelines() as f64);
-        counter!("seatgrid_snapshots_written_total").absolute(self.snapshots);
+        counter!("seatgrid_snapshots_written_total").absolute(self.totals.snapshots);
+    }
+
+    fn audits(&self) {
+        let Outcomes { completed, alarms, passed_at_ms } = &self.audits;
+        counter!("seatgrid_audits_total").absolute(*completed);
+        let hosted = self.status.replicas.iter().map(|replica| &replica.shard);
+        for shard in hosted.chain(alarms.keys()) {
+            let put = |name: &'static str, value: f64| {
+                gauge!(name, "shard" => shard.to_string()).set(value);
+            };
+            put("seatgrid_audit_alarm", f64::from(u8::from(alarms.contains_key(shard))));
+            let passed_at_s = passed_at_ms.get(shard).map_or(0, |at_ms| at_ms / 1_000);
+            put("seatgrid_audit_last_success_timestamp_seconds", passed_at_s as f64);
+        }
     }
 
     fn replicas(&self) {
@@ -106,7 +148,7 @@ impl Reading {
     }
 
     fn answers(&self) {
-        let all = self.total();
+        let all = &self.totals.metrics;
         for (command, outcome, count) in all.answers() {
             let answers = counter!(
                 "seatgrid_commands_total",
@@ -128,20 +170,16 @@ impl Reading {
             counter!("seatgrid_overload_refusals_total", "queue" => queue).absolute(count);
         };
         queue("stream", traffic.window_refusals());
-        queue("mailbox", self.shards.iter().map(|(_, counts, _)| counts.mailbox_refused).sum());
+        queue("mailbox", self.totals.mailbox_refused);
         let overloaded = |(_, outcome, _): &(&str, &str, u64)| *outcome == "OVERLOADED";
-        queue("reads", self.shards.iter().map(|(_, counts, _)| counts.refused_reads).sum());
-        queue("entry", self.total().answers().filter(overloaded).map(|(.., count)| count).sum());
+        queue("reads", self.totals.refused_reads);
+        queue(
+            "entry",
+            self.totals.metrics.answers().filter(overloaded).map(|(.., count)| count).sum(),
+        );
     }
 
-    /// Sums the metrics of all shards.
-    fn total(&self) -> ShardMetrics {
-        let mut all = ShardMetrics::default();
-        self.shards.iter().for_each(|(_, _, measures)| all.add_all(measures));
-        all
-    }
-
-    /// Appends the lag of each consumer group. The recorder would keep the series of deleted groups.
+    /// Appends the lag of each consumer group.
     pub(crate) fn write_group_lag(&self, text: &mut String) {
         let name = "seatgrid_feed_group_lag";
         *text += &format!("# HELP {name} Changes not yet committed.\n# TYPE {name} gauge\n");
@@ -155,7 +193,7 @@ impl Reading {
 
     /// Appends the histograms in Prometheus text format.
     pub(crate) fn write_histograms(&self, traffic: &Traffic, text: &mut String) {
-        let (all, answer_micros) = (self.total(), traffic.answer_micros());
+        let (all, answer_micros) = (&self.totals.metrics, traffic.answer_micros());
         let answer = ("seatgrid_answer_seconds", "Command latency from arrival to reply.");
         HistogramText::of(answer, &answer_micros, MICROS).write(text);
         let commit = ("seatgrid_commit_seconds", "Time from proposing an entry to applying it.");
@@ -178,7 +216,18 @@ pub(crate) fn describe() {
     describe_gauge!("seatgrid_build_info", "Seatgrid version.");
     describe_gauge!("seatgrid_resident_bytes", "Resident memory of the process.");
     describe_gauge!("seatgrid_memory_limit_bytes", "Memory limit of the cgroup or the machine.");
-    describe_gauge!("seatgrid_ready", "1 if the node is ready to serve.");
+    describe_gauge!(
+        "seatgrid_ready",
+        "1 if every shard has a leader and the node is not draining."
+    );
+    describe_gauge!("seatgrid_node_ready", "1 if this node can serve.");
+    describe_gauge!("seatgrid_under_replicated_shards", "Shards led here with too few voters.");
+    describe_counter!("seatgrid_audits_total", "Periodic audits that this node has run.");
+    describe_gauge!("seatgrid_audit_alarm", "1 if this node's audit of the shard failed.");
+    describe_gauge!(
+        "seatgrid_audit_last_success_timestamp_seconds",
+        "When this node last found all replicas of the shard equal, or 0."
+    );
     describe_counter!("seatgrid_forwarded_calls_total", "Attempts to forward a unary call.");
     describe_gauge!("seatgrid_faults_ordered", "Active injected faults.");
     describe_gauge!("seatgrid_pipelines_open", "Open pipeline streams.");

@@ -9,5 +9,5 @@ pub(crate) mod traces;
 pub(crate) mod traffic;
 
 pub use self::logging::{SpanExport, start_logging, start_logging_with};
-pub(crate) use self::metrics::{Reading, describe};
+pub(crate) use self::metrics::{Reading, Totals, describe};
 pub use self::traces::TracingOptions;

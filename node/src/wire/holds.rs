@@ -101,7 +101,7 @@ pub(crate) fn filter(request: &pb::ListHoldsRequest) -> Result<HoldFilter, Probl
     Ok(filter)
 }
 
-pub(super) fn invalid_page_token() -> Problem {
+pub(crate) fn invalid_page_token() -> Problem {
     Problem::invalid("page_token", "must be a response's next_page_token")
 }
 
@@ -127,7 +127,7 @@ pub(crate) fn list(
 }
 
 /// Takes items until they exceed [`PAGE_BYTES`].
-pub(super) fn fill_page<M: Message>(items: impl Iterator<Item = M>) -> Vec<M> {
+pub(crate) fn fill_page<M: Message>(items: impl Iterator<Item = M>) -> Vec<M> {
     let mut bytes = 0;
     items
         .take_while(|item| {

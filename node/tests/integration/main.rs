@@ -9,6 +9,7 @@ mod support;
 #[macro_use]
 mod calls;
 
+mod addresses;
 mod bad_input;
 mod call_limits;
 mod cluster;
@@ -25,5 +26,7 @@ mod idempotency;
 mod malformed;
 mod management;
 mod outage;
+mod periodic_audit;
+mod rolling_restart;
 mod security;
 mod upgrade;

@@ -12,6 +12,8 @@ use proto::pb::{self, Code, Problem};
 use proto::ring::shard_of;
 use seatgrid_node::ports::Ports;
 use seatgrid_node::{Config, Node, StartError, StartOptions};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 use tokio::runtime::{Builder, Runtime};
 use tonic::transport::Channel;
 use tonic::{Code as GrpcCode, Status};
@@ -173,6 +175,17 @@ impl Cluster {
 
     pub(crate) fn endpoint(&self, id: u64) -> String {
         format!("http://{}", self.config.member(id).unwrap().client.get_ref())
+    }
+
+    /// The whole HTTP response of a node's admin port.
+    pub(crate) async fn admin_get(&self, id: u64, path: &str) -> String {
+        let address = self.config.member(id).unwrap().admin.get_ref();
+        let mut stream = TcpStream::connect(address).await.unwrap();
+        let request = format!("GET {path} HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n");
+        stream.write_all(request.as_bytes()).await.unwrap();
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).await.unwrap();
+        answer
     }
 
     pub(crate) async fn channel(&self, id: u64) -> Channel {

@@ -1,6 +1,9 @@
 //! Parses and validates `cluster.toml`. Only the cluster id and the nodes are required. Unknown
 //! keys and inconsistent settings are reported with their line number.
 
+mod host_port;
+mod nodes;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
@@ -12,6 +15,9 @@ use proto::ring::MAX_SHARDS;
 use serde::Deserialize;
 use toml::Spanned;
 
+pub use self::host_port::HostPort;
+pub use self::nodes::NodeSpec;
+pub(crate) use self::nodes::NodeTables;
 use crate::{StartOptions, text_file};
 
 /// Maximum file size, enough for thousands of nodes.
@@ -100,7 +106,8 @@ pub struct Cluster {
     pub nodes: Vec<Member>,
 }
 
-/// `[[cluster.nodes]]`
+/// `[[cluster.nodes]]`. A DNS name appears here as an unusable address with the same port, except
+/// that `localhost` is `127.0.0.1`. [`StartOptions::nodes`] has the names and the other keys.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Member {
@@ -285,7 +292,7 @@ impl Config {
     /// See [`Config::read`].
     pub fn parse(path: &Path, text: &str) -> Result<Self, ConfigError> {
         let error = |span, reason| ConfigError::at(path, text, span, reason);
-        StartOptions::parse(path, text)?;
+        let options = StartOptions::parse(path, text)?;
         let mut config = toml::de::DeTable::parse(text)
             .and_then(|mut table| {
                 // `seatgrid edge` reads and validates its own section.
@@ -293,12 +300,13 @@ impl Config {
                 for section in StartOptions::SECTIONS {
                     table.get_mut().remove(section);
                 }
+                nodes::reduce_to_members(table.get_mut());
                 Self::deserialize(toml::de::Deserializer::from(table))
             })
             .map_err(|e| error(e.span(), e.message().to_owned()))?;
         config.raft.fit_default_minimum();
-        let checked = config.check().map_err(|(span, reason)| error(Some(span), reason));
-        checked.map(|()| config)
+        let checked = config.check().and_then(|()| options.check_addresses(&config));
+        checked.map(|()| config).map_err(|(span, reason)| error(Some(span), reason))
     }
 
     /// Looks up a member by node id.
@@ -307,14 +315,14 @@ impl Config {
         self.cluster.nodes.iter().find(|node| *node.id.get_ref() == id)
     }
 
-    /// The peer addresses of all nodes.
+    /// The peer addresses of all nodes, if they are IP addresses. See [`StartOptions::nodes`].
     #[must_use]
     pub fn peers(&self) -> BTreeMap<u64, String> {
         let peer = |node: &Member| (*node.id.get_ref(), format!("http://{}", node.peer.get_ref()));
         self.cluster.nodes.iter().map(peer).collect()
     }
 
-    /// The advertised client endpoints, by node id.
+    /// The client endpoints by node id, if they are IP addresses. See [`StartOptions::nodes`].
     #[must_use]
     pub fn endpoints(&self) -> BTreeMap<u64, String> {
         let endpoint = |node: &Member| {
@@ -402,7 +410,6 @@ impl Config {
             return Err((0..0, "cluster.nodes must list at least one node".into()));
         }
         let mut ids = BTreeMap::new();
-        let mut addresses = BTreeMap::new();
         for node in &self.cluster.nodes {
             let id = *node.id.get_ref();
             if id == 0 {
@@ -410,12 +417,6 @@ impl Config {
             }
             if ids.insert(id, ()).is_some() {
                 return Err((node.id.span(), format!("node id {id} is used twice")));
-            }
-            for address in [&node.client, &node.peer, &node.admin] {
-                if addresses.insert(*address.get_ref(), ()).is_some() {
-                    let reason = format!("address {} is used twice", address.get_ref());
-                    return Err((address.span(), reason));
-                }
             }
         }
         Ok(())

@@ -1,0 +1,120 @@
+//! `seatgrid cluster health`: problems with a hint for each, once or as they change.
+
+use std::time::Duration;
+
+use client_sdk::Client;
+use serde::Serialize;
+
+use crate::context::Context;
+use crate::failure::{Exit, Failure};
+use crate::health::Health;
+use crate::health::findings::{Finding, Kind, Limits, Severity};
+use crate::output::{Show, try_line, unix_ms_text};
+use crate::{escape, value};
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Keep checking, and print a report whenever the findings change.
+    #[arg(long)]
+    watch: bool,
+    /// Time between checks with --watch.
+    #[arg(long, default_value = "2s", value_parser = value::positive_duration, requires = "watch")]
+    interval: Duration,
+    /// Exit with 1 if there are warnings.
+    #[arg(long, conflicts_with = "watch")]
+    strict: bool,
+    #[command(flatten)]
+    limits: Limits,
+}
+
+#[derive(Debug, Serialize)]
+struct Report {
+    cluster: String,
+    /// "healthy", "warning" or "unhealthy".
+    status: &'static str,
+    checked_at_ms: u64,
+    nodes: usize,
+    nodes_up: usize,
+    shards: u32,
+    shards_with_leader: usize,
+    findings: Vec<Finding>,
+}
+
+pub(super) async fn run(context: &Context, client: &Client, args: Args) -> Result<(), Failure> {
+    if !args.watch {
+        let report = Report::read(client, context.timeout, args.limits).await;
+        context.print(&report)?;
+        return report.exit(args.strict).map_or(Ok(()), |exit| Err(Failure::silent(exit)));
+    }
+    let mut printed: Option<Report> = None;
+    loop {
+        let report = Report::read(client, context.timeout, args.limits).await;
+        if printed.as_ref().is_none_or(|last| !last.subjects().eq(report.subjects())) {
+            if !try_line(&context.output.render(&report)?)? {
+                return Ok(());
+            }
+            printed = Some(report);
+        }
+        tokio::time::sleep(args.interval).await;
+    }
+}
+
+impl Report {
+    async fn read(client: &Client, timeout: Duration, limits: Limits) -> Self {
+        let health = Health::read(client, timeout).await;
+        let findings = match &health {
+            Ok(health) => health.findings(limits),
+            Err(error) => {
+                let hint = "start the nodes, or check the network and --endpoints";
+                vec![Finding::new(Kind::Unreachable, format!("no node responds: {error}"), hint)]
+            }
+        };
+        let status = match findings.iter().any(|finding| finding.severity == Severity::Error) {
+            true => "unhealthy",
+            false if findings.is_empty() => "healthy",
+            false => "warning",
+        };
+        let count = |of: fn(&Health) -> usize| health.as_ref().map(of).ok();
+        let led = count(|it| it.topology.shards.iter().filter(|shard| shard.leader != 0).count());
+        Self {
+            cluster: client.cluster_id(),
+            status,
+            checked_at_ms: value::unix_ms(jiff::Timestamp::now()),
+            nodes: count(|it| it.statuses.len()).unwrap_or_else(|| client.endpoints().len()),
+            nodes_up: count(|it| it.statuses.values().flatten().count()).unwrap_or(0),
+            shards: client.shard_count(),
+            shards_with_leader: led.unwrap_or(0),
+            findings,
+        }
+    }
+
+    /// What the findings are about, without the measurements that differ in every check.
+    fn subjects(&self) -> impl Iterator<Item = (Kind, &[u64], &[u64])> {
+        self.findings.iter().map(|finding| (finding.kind, &finding.nodes[..], &finding.shards[..]))
+    }
+
+    fn exit(&self, strict: bool) -> Option<Exit> {
+        let worst = self.findings.first()?;
+        match (worst.kind, worst.severity) {
+            (Kind::AuditAlarm, _) => Some(Exit::Failed),
+            (_, Severity::Error) => Some(Exit::Unavailable),
+            (_, Severity::Warning) => strict.then_some(Exit::Failed),
+        }
+    }
+}
+
+impl Show for Report {
+    fn text(&self) -> String {
+        let Self { status, nodes, nodes_up, shards, shards_with_leader, .. } = self;
+        let (at, cluster) = (unix_ms_text(self.checked_at_ms), escape::inline(&self.cluster));
+        let mut text = format!(
+            "{at} cluster {cluster}: {status} ({nodes_up}/{nodes} nodes up, \
+             {shards_with_leader}/{shards} shards with a leader)"
+        );
+        for Finding { severity, message, hint, .. } in &self.findings {
+            let label = if *severity == Severity::Error { "error" } else { "warning" };
+            text += &format!("\n{label}: {}\n  hint: {hint}", escape::inline(message));
+        }
+        text
+    }
+}

@@ -1,0 +1,333 @@
+//! Turns the status of all nodes into a list of problems, each with a hint.
+
+use std::time::Duration;
+
+use client_sdk::pb;
+use serde::Serialize;
+
+use super::{Check, Diagnosis, Health, list};
+use crate::output::unix_ms_text;
+use crate::value;
+
+/// A disk is not judged by fewer writes. An idle node can have only one slow write at startup.
+const MIN_FLUSHES: u64 = 5;
+
+/// The limits above which a measurement is a finding.
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub(crate) struct Limits {
+    /// Warn if a replica has applied this many log entries fewer than its leader.
+    #[arg(long, value_name = "ENTRIES", default_value_t = 2_000)]
+    max_lag: u64,
+    /// Warn if the mean or p99 fsync latency of the last minute is higher.
+    #[arg(long, value_name = "DURATION", default_value = "100ms", value_parser = value::duration)]
+    max_fsync: Duration,
+    /// Warn if a node's clock differs from the others' by more.
+    #[arg(long, value_name = "DURATION", default_value = "500ms", value_parser = value::duration)]
+    max_clock_skew: Duration,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Kind {
+    AuditAlarm,
+    NoLeader,
+    Unreachable,
+    UnderReplicated,
+    FencedTrips,
+    NotMember,
+    Lag,
+    SlowDisk,
+    ClockSkew,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Severity {
+    /// Data or availability is lost, or at risk.
+    Error,
+    Warning,
+}
+
+#[derive(Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct Finding {
+    pub(crate) kind: Kind,
+    pub(crate) severity: Severity,
+    pub(crate) nodes: Vec<u64>,
+    pub(crate) shards: Vec<u64>,
+    pub(crate) message: String,
+    pub(crate) hint: String,
+}
+
+impl Finding {
+    pub(crate) fn new(kind: Kind, message: String, hint: &str) -> Self {
+        let severity = match kind {
+            Kind::AuditAlarm | Kind::NoLeader | Kind::Unreachable | Kind::UnderReplicated => {
+                Severity::Error
+            }
+            _ => Severity::Warning,
+        };
+        let (nodes, shards) = (Vec::new(), Vec::new());
+        Self { kind, severity, nodes, shards, message, hint: hint.to_owned() }
+    }
+
+    fn of_node(kind: Kind, node: u64, problem: &str, hint: &str) -> Self {
+        Self { nodes: vec![node], ..Self::new(kind, format!("node {node}: {problem}"), hint) }
+    }
+
+    fn of_shards(kind: Kind, shards: Vec<u64>, problem: &str, hint: &str) -> Self {
+        let message = format!("{}: {problem}", list("shard", &shards));
+        Self { shards, ..Self::new(kind, message, hint) }
+    }
+}
+
+impl Health {
+    /// Every problem, the most serious first.
+    pub(crate) fn findings(&self, limits: Limits) -> Vec<Finding> {
+        let mut findings = self.audit_alarms();
+        findings.extend(self.of_shards(Kind::NoLeader, Self::missing_leader));
+        findings.extend(self.unreachable_nodes());
+        findings.extend(self.of_shards(Kind::UnderReplicated, Self::under_replication));
+        findings.extend(self.of_shards(Kind::UnderReplicated, Self::idle_voters));
+        findings.extend(self.spare_nodes().map(|Diagnosis { problem, hint }| Finding {
+            nodes: self.non_members.iter().copied().collect(),
+            ..Finding::new(Kind::NotMember, problem, &hint)
+        }));
+        for (node, status) in self.responses() {
+            findings.extend(fenced_trips(node, status));
+            findings.extend(self.lag(node, status, limits.max_lag));
+            findings.extend(slow_disk(node, status, limits.max_fsync));
+        }
+        findings.extend(self.clock_skew(limits.max_clock_skew));
+        findings
+    }
+
+    fn responses(&self) -> impl Iterator<Item = (u64, &pb::GetStatusResponse)> {
+        self.statuses.iter().filter_map(|(&node, status)| Some((node, status.as_ref().ok()?)))
+    }
+
+    fn of_shards(&self, kind: Kind, check: Check) -> impl Iterator<Item = Finding> + use<> {
+        let found = self.by_diagnosis(check).into_iter();
+        found.map(move |(it, shards)| Finding::of_shards(kind, shards, &it.problem, &it.hint))
+    }
+
+    /// Several nodes may have an alarm for one shard. The newest audit is reported.
+    fn audit_alarms(&self) -> Vec<Finding> {
+        let mut alarms: Vec<_> = self.responses().flat_map(|(_, it)| &it.audit_alarms).collect();
+        alarms.sort_by_key(|alarm| (alarm.shard, std::cmp::Reverse(alarm.index)));
+        alarms.dedup_by_key(|alarm| alarm.shard);
+        let hint = "confirm with `seatgrid check`; if one replica differs, stop its node, keep its \
+                    data directory for a bug report and start it with an empty one";
+        let finding = |alarm: &pb::AuditAlarm| {
+            let (since, found) = (unix_ms_text(alarm.since_ms), alarm.violations.join("; "));
+            let problem = format!("audit alarm since {since}: {found}");
+            Finding::of_shards(Kind::AuditAlarm, vec![alarm.shard.into()], &problem, hint)
+        };
+        alarms.into_iter().map(finding).collect()
+    }
+
+    fn unreachable_nodes(&self) -> impl Iterator<Item = Finding> {
+        let members =
+            self.topology.nodes.iter().filter(|it| !self.non_members.contains(&it.node_id));
+        members.filter_map(|pb::NodeInfo { node_id, endpoint }| {
+            let error = self.statuses.get(node_id)?.as_ref().err()?;
+            let hint = "start it or check the network; if it is lost for good, see \
+                        `seatgrid member replace --help`";
+            let problem = format!("unreachable at {endpoint}: {error}");
+            Some(Finding::of_node(Kind::Unreachable, *node_id, &problem, hint))
+        })
+    }
+
+    /// Explains why too few voters of a shard that has a leader take part in replication.
+    fn idle_voters(&self, shard: &pb::ShardInfo) -> Option<Diagnosis> {
+        let why_idle = |&node: &u64| {
+            let why = match self.replica(node, shard.shard) {
+                None if self.is_down(node) => "is down",
+                None => "has no replica",
+                Some(replica) if replica.catching_up => "is catching up",
+                Some(replica) if replica.has_live_leader == Some(false) => "has lost the leader",
+                Some(_) => return None,
+            };
+            Some(format!("node {node} {why}"))
+        };
+        let idle: Vec<String> = shard.voters.iter().filter_map(why_idle).collect();
+        let (working, wanted) = (shard.voters.len() - idle.len(), self.replication_factor);
+        (shard.leader != 0 && !idle.is_empty() && working < wanted).then(|| Diagnosis {
+            problem: format!(
+                "under-replicated: {working} of {wanted} replicas; {}",
+                idle.join(", ")
+            ),
+            hint:
+                "stop no other node; start those that are down, check the links between the peer \
+                   ports, and let replicas catch up"
+                    .to_owned(),
+        })
+    }
+
+    fn lag(&self, node: u64, status: &pb::GetStatusResponse, max: u64) -> Option<Finding> {
+        let behind = |replica: &pb::ReplicaStatus| {
+            let shard = self.topology.shards.get(replica.shard as usize)?;
+            let leader = self.replica(shard.leader, shard.shard)?;
+            let entries = leader.applied_index.saturating_sub(replica.applied_index);
+            (entries > max && shard.voters.contains(&node)).then_some((shard.shard.into(), entries))
+        };
+        let (shards, entries): (Vec<u64>, Vec<u64>) =
+            status.replicas.iter().filter_map(behind).unzip();
+        let most = entries.into_iter().max()?;
+        let problem = format!("lags by up to {most} log entries on {}", list("shard", &shards));
+        let hint = "this passes after a restart; otherwise check the node's CPU, disk and network";
+        Some(Finding { shards, ..Finding::of_node(Kind::Lag, node, &problem, hint) })
+    }
+
+    /// Compares each clock with the median, and allows for the round trips of both requests.
+    fn clock_skew(&self, max: Duration) -> Vec<Finding> {
+        let mut clocks: Vec<_> = self.clocks.values().collect();
+        clocks.sort_by_key(|clock| clock.unix_ms);
+        let Some(median) = clocks.get(clocks.len() / 2) else { return Vec::new() };
+        let skewed = self.clocks.iter().filter_map(|(&node, clock)| {
+            let skew_ms = clock.unix_ms.abs_diff(median.unix_ms);
+            let certain_ms = skew_ms.saturating_sub(clock.uncertainty_ms + median.uncertainty_ms);
+            let direction = if clock.unix_ms > median.unix_ms { "ahead of" } else { "behind" };
+            let problem = format!("clock is {skew_ms} ms {direction} the other nodes'");
+            let hint =
+                "run NTP on every node; hold deadlines and sale windows follow the leader's clock";
+            let finding = Finding::of_node(Kind::ClockSkew, node, &problem, hint);
+            (Duration::from_millis(certain_ms) > max).then_some(finding)
+        });
+        skewed.collect()
+    }
+}
+
+fn fenced_trips(node: u64, status: &pb::GetStatusResponse) -> Option<Finding> {
+    let fenced = || status.replicas.iter().filter(|replica| replica.fenced_trips > 0);
+    let trips: u64 = fenced().map(|replica| replica.fenced_trips).sum();
+    let problem = format!("{trips} trips are fenced after an internal error");
+    let hint = "search its log for `trip is fenced` and report the bug";
+    (trips > 0).then(|| Finding {
+        shards: fenced().map(|replica| replica.shard.into()).collect(),
+        ..Finding::of_node(Kind::FencedTrips, node, &problem, hint)
+    })
+}
+
+fn slow_disk(node: u64, status: &pb::GetStatusResponse, max: Duration) -> Option<Finding> {
+    let log = status.log.filter(|log| log.recent_flushes >= MIN_FLUSHES)?;
+    // In a smaller sample the p99 is the maximum, and one slow write does not make a slow disk.
+    let p99_us = if log.recent_flushes >= 100 { log.recent_flush_us_p99 } else { 0 };
+    let problem = format!(
+        "slow disk: fsyncs of the last minute took {:.1} ms on average, and 1 % at least {:.1} ms",
+        log.recent_flush_us_mean as f64 / 1e3,
+        log.recent_flush_us_p99 as f64 / 1e3
+    );
+    let hint = "look for other I/O on that disk, or move the data directory to a local SSD";
+    (Duration::from_micros(log.recent_flush_us_mean.max(p99_us)) > max)
+        .then(|| Finding::of_node(Kind::SlowDisk, node, &problem, hint))
+}
+
+#[cfg(test)]
+mod tests {
+    use client_sdk::Error;
+
+    use super::super::{Clock, Statuses};
+    use super::*;
+
+    const LIMITS: Limits = Limits {
+        max_lag: 2_000,
+        max_fsync: Duration::from_millis(100),
+        max_clock_skew: Duration::from_millis(500),
+    };
+
+    /// Four healthy nodes after `change`. Nodes 1 to 3 hold the only shard.
+    fn health(change: impl FnOnce(&mut Vec<pb::GetStatusResponse>)) -> Health {
+        let status = |node_id| {
+            let replica = pb::ReplicaStatus {
+                leader: 1,
+                applied_index: 9_000,
+                has_live_leader: Some(true),
+                voters: vec![1, 2, 3],
+                ..Default::default()
+            };
+            let replicas = Vec::from_iter((node_id < 4).then_some(replica));
+            pb::GetStatusResponse { node_id, replicas, replication_factor: 3, ..Default::default() }
+        };
+        let mut responses: Vec<_> = (1..=4).map(status).collect();
+        change(&mut responses);
+        let down = |id| (id, Err(Error::Unavailable { message: "refused".into() }));
+        let mut statuses: Statuses = (1..=4).map(down).collect();
+        statuses.extend(responses.into_iter().map(|status| (status.node_id, Ok(status))));
+        let nodes = (1..=4).map(|node_id| pb::NodeInfo { node_id, endpoint: "n".into() }).collect();
+        let shards = vec![pb::ShardInfo::default()];
+        Health::new(pb::GetTopologyResponse { nodes, shards, ..Default::default() }, statuses)
+    }
+
+    fn messages(health: &Health) -> Vec<String> {
+        health.findings(LIMITS).into_iter().map(|finding| finding.message).collect()
+    }
+
+    #[test]
+    fn a_member_without_replicas_is_healthy_and_a_non_member_is_named() {
+        assert_eq!(health(|_| {}).findings(LIMITS), []);
+        let [spare] = &health(|nodes| nodes[0].non_members = vec![4]).findings(LIMITS)[..] else {
+            panic!("one finding is expected");
+        };
+        assert_eq!(
+            (spare.severity, &*spare.hint),
+            (Severity::Warning, "run `seatgrid member add 4`")
+        );
+    }
+
+    #[test]
+    fn replicas_count_only_while_they_work() {
+        assert_eq!(
+            messages(&health(|nodes| drop(nodes.remove(1)))),
+            [
+                "node 2: unreachable at n: the cluster is unavailable: refused",
+                "shard 0: under-replicated: 2 of 3 replicas; node 2 is down"
+            ]
+        );
+        let rebuilding = health(|nodes| {
+            (nodes[2].replicas[0].catching_up, nodes[2].replicas[0].applied_index) = (true, 10);
+        });
+        assert_eq!(
+            messages(&rebuilding),
+            [
+                "shard 0: under-replicated: 2 of 3 replicas; node 3 is catching up",
+                "node 3: lags by up to 8990 log entries on shard 0"
+            ]
+        );
+    }
+
+    #[test]
+    fn a_disk_is_judged_by_its_recent_writes() {
+        let is_slow = |recent_flushes, recent_flush_us_mean, recent_flush_us_p99| {
+            let log = pb::LogStatus {
+                flush_us_max: 9_000_000,
+                recent_flushes,
+                recent_flush_us_mean,
+                recent_flush_us_p99,
+                ..Default::default()
+            };
+            !health(|nodes| nodes[0].log = Some(log)).findings(LIMITS).is_empty()
+        };
+        assert!(is_slow(20, 150_000, 131_072) && is_slow(1_000, 9_000, 262_144));
+        assert!(!is_slow(1_000, 900, 4_096) && !is_slow(20, 9_000, 131_072));
+    }
+
+    #[test]
+    fn a_slow_response_is_not_clock_skew() {
+        let mut health = health(|_| {});
+        let clock = |(unix_ms, uncertainty_ms)| Clock { unix_ms, uncertainty_ms };
+        let clocks = [(10_000, 1), (10_002, 1), (12_000, 1_900), (7_002, 1)];
+        health.clocks = (1..).zip(clocks.map(clock)).collect();
+        assert_eq!(messages(&health), ["node 4: clock is 3000 ms behind the other nodes'"]);
+    }
+
+    #[test]
+    fn an_alarm_is_reported_once_with_its_newest_audit() {
+        let alarm = |index, what: &str| {
+            vec![pb::AuditAlarm { shard: 0, index, since_ms: 0, violations: vec![what.into()] }]
+        };
+        let alarmed = health(|nodes| {
+            (nodes[0].audit_alarms, nodes[1].audit_alarms) = (alarm(5, "old"), alarm(8, "new"));
+        });
+        assert_eq!(messages(&alarmed), ["shard 0: audit alarm since 1970-01-01T00:00:00Z: new"]);
+    }
+}

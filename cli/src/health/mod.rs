@@ -1,0 +1,229 @@
+//! Combines the status of all nodes to find shards that lack a leader or replicas.
+
+pub(crate) mod findings;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use client_sdk::{Client, Error, pb};
+use tokio::task::JoinSet;
+
+/// The cluster as its nodes report it.
+pub(crate) struct Health {
+    /// Has each shard's newest known voters, and a leader only if that leader is alive.
+    pub(crate) topology: pb::GetTopologyResponse,
+    /// The response of each known node.
+    pub(crate) statuses: Statuses,
+    /// The clocks of the nodes that report one.
+    clocks: BTreeMap<u64, Clock>,
+    /// The number of voters that each shard should have.
+    pub(crate) replication_factor: usize,
+    /// Configured nodes that are not members.
+    pub(crate) non_members: BTreeSet<u64>,
+}
+
+/// A node's wall clock at the moment when the query of all nodes began.
+#[derive(Clone, Copy)]
+struct Clock {
+    unix_ms: u64,
+    /// Half of the request's round trip.
+    uncertainty_ms: u64,
+}
+
+/// What is wrong with a shard, and what to do.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Diagnosis {
+    problem: String,
+    hint: String,
+}
+
+impl std::fmt::Display for Diagnosis {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}; {}", self.problem, self.hint)
+    }
+}
+
+type Check = fn(&Health, &pb::ShardInfo) -> Option<Diagnosis>;
+
+type Statuses = BTreeMap<u64, Result<pb::GetStatusResponse, Error>>;
+
+impl Health {
+    /// Queries all nodes concurrently, allowing each one `timeout`.
+    pub(crate) async fn read(client: &Client, timeout: Duration) -> Result<Self, Error> {
+        let topology = client.topology().await?;
+        let (mut calls, started) = (JoinSet::new(), Instant::now());
+        for pb::NodeInfo { node_id, endpoint } in topology.nodes.clone() {
+            let client = client.clone();
+            calls.spawn(async move {
+                let status = tokio::time::timeout(timeout, client.status(&endpoint)).await;
+                let timed_out = |_| Err(Error::Unavailable { message: "request timed out".into() });
+                (node_id, status.unwrap_or_else(timed_out), started.elapsed())
+            });
+        }
+        let (mut statuses, mut clocks) = (Statuses::new(), BTreeMap::new());
+        for (node, status, elapsed) in calls.join_all().await {
+            let uncertainty_ms = u64::try_from(elapsed.as_millis() / 2).unwrap_or(u64::MAX);
+            if let Ok(status) = &status
+                && status.wall_clock_ms > 0
+            {
+                let unix_ms = status.wall_clock_ms.saturating_sub(uncertainty_ms);
+                clocks.insert(node, Clock { unix_ms, uncertainty_ms });
+            }
+            statuses.insert(node, status);
+        }
+        Ok(Self { clocks, ..Self::new(topology, statuses) })
+    }
+
+    /// Corrects `topology`, which comes from one node that may be isolated or not a member.
+    fn new(mut topology: pb::GetTopologyResponse, statuses: Statuses) -> Self {
+        let mut by_shard: BTreeMap<u32, Vec<&pb::ReplicaStatus>> = BTreeMap::new();
+        for replica in statuses.values().flatten().flat_map(|status| &status.replicas) {
+            by_shard.entry(replica.shard).or_default().push(replica);
+        }
+        for shard in &mut topology.shards {
+            let replicas = by_shard.entry(shard.shard).or_default();
+            replicas.sort_by_key(|replica| (replica.term, replica.last_log_index));
+            shard.leader = 0;
+            for replica in replicas {
+                if !replica.voters.is_empty() {
+                    shard.voters.clone_from(&replica.voters);
+                }
+                if replica.has_live_leader.unwrap_or(replica.role == "leader") {
+                    (shard.leader, shard.term) = (replica.leader, replica.term);
+                }
+            }
+        }
+        let reports = || statuses.values().flatten();
+        // Older nodes report no replication factor: every configured node holds every shard.
+        let reported = reports().map(|status| status.replication_factor as usize).max();
+        let (replication_factor, mut non_members): (_, BTreeSet<u64>) = match reported {
+            Some(factor @ 1..) => {
+                (factor, reports().flat_map(|it| &it.non_members).copied().collect())
+            }
+            _ => (statuses.len(), statuses.keys().copied().collect()),
+        };
+        non_members.retain(|node| {
+            topology.shards.iter().all(|it| !it.voters.is_empty() && !it.voters.contains(node))
+        });
+        Self { topology, statuses, clocks: BTreeMap::new(), replication_factor, non_members }
+    }
+
+    /// The status of a node's replica, if the node responded and has one.
+    fn replica(&self, node: u64, shard: u32) -> Option<&pb::ReplicaStatus> {
+        let status = self.statuses.get(&node)?.as_ref().ok()?;
+        status.replicas.iter().find(|replica| replica.shard == shard)
+    }
+
+    fn is_down(&self, node: u64) -> bool {
+        !self.statuses.get(&node).is_some_and(Result::is_ok)
+    }
+
+    /// Explains why `shard` has fewer voters than the replication factor.
+    pub(crate) fn under_replication(&self, shard: &pb::ShardInfo) -> Option<Diagnosis> {
+        let (voters, wanted) = (shard.voters.len(), self.replication_factor);
+        if voters == 0 || voters >= wanted {
+            return None;
+        }
+        Some(if self.non_members.is_empty() {
+            Diagnosis {
+                problem: format!("under-replicated: {voters} of {wanted} replicas"),
+                hint: "follow the repair with `seatgrid cluster rebalance`".to_owned(),
+            }
+        } else {
+            let nodes = list("node", &Vec::from_iter(self.non_members.iter().copied()));
+            let problem = format!("under-replicated: no replica on {nodes} (not in the cluster)");
+            Diagnosis { problem, hint: self.how_to_add() }
+        })
+    }
+
+    /// The commands that make the configured nodes members.
+    fn how_to_add(&self) -> String {
+        let add = |node| format!("`seatgrid member add {node}`");
+        format!("run {}", Vec::from_iter(self.non_members.iter().map(add)).join(" and "))
+    }
+
+    /// Names the configured nodes that are not members, unless [`Self::under_replication`] does.
+    pub(crate) fn spare_nodes(&self) -> Option<Diagnosis> {
+        let is_named = self.topology.shards.iter().any(|it| self.under_replication(it).is_some());
+        (!self.non_members.is_empty() && !is_named).then(|| {
+            let nodes = list("node", &Vec::from_iter(self.non_members.iter().copied()));
+            let problem = format!("{nodes}: configured, but not in the cluster");
+            Diagnosis { problem, hint: self.how_to_add() }
+        })
+    }
+
+    /// Explains why `shard` has no leader and what to do.
+    pub(crate) fn missing_leader(&self, shard: &pb::ShardInfo) -> Option<Diagnosis> {
+        if shard.leader != 0 {
+            return None;
+        }
+        let down: Vec<u64> = shard.voters.iter().copied().filter(|&id| self.is_down(id)).collect();
+        let (voters, up) = (shard.voters.len(), shard.voters.len() - down.len());
+        let (why, hint) = if voters == 0 {
+            let hint = "start and connect all configured nodes";
+            ("no responding node is a member yet".to_owned(), hint.to_owned())
+        } else if up <= voters / 2 {
+            let hint = format!(
+                "start {}, or if that data is lost, see `seatgrid cluster unsafe-recover --help`",
+                list("node", &down)
+            );
+            (format!("no majority with {up} of {voters} voters up"), hint)
+        } else {
+            let hint = "if this persists, check the links between the peer ports, disk latency, \
+                        and the logs for replicas that are catching up";
+            ("a majority is up but has not elected one".to_owned(), hint.to_owned())
+        };
+        Some(Diagnosis { problem: format!("no leader: {why}"), hint })
+    }
+
+    /// Runs `check` on every shard and groups the shards by their diagnosis.
+    fn by_diagnosis(&self, check: Check) -> BTreeMap<Diagnosis, Vec<u64>> {
+        let mut found: BTreeMap<Diagnosis, Vec<u64>> = BTreeMap::new();
+        for shard in &self.topology.shards {
+            if let Some(diagnosis) = check(self, shard) {
+                found.entry(diagnosis).or_default().push(shard.shard.into());
+            }
+        }
+        found
+    }
+
+    /// Runs `check` on every shard and merges equal findings into one line.
+    pub(crate) fn warnings(&self, check: Check) -> Vec<String> {
+        let line = |(text, ids): (Diagnosis, Vec<u64>)| format!("{}: {text}", list("shard", &ids));
+        self.by_diagnosis(check).into_iter().map(line).collect()
+    }
+}
+
+/// Formats "node 1" or "nodes 1, 2".
+fn list(noun: &str, ids: &[u64]) -> String {
+    let plural = if ids.len() == 1 { "" } else { "s" };
+    format!("{noun}{plural} {}", Vec::from_iter(ids.iter().map(u64::to_string)).join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The warnings when the first `up` of three nodes respond and all name node 1 as the leader.
+    fn warnings(up: u64, has_live_leader: Option<bool>) -> Vec<String> {
+        let shard = pb::ShardInfo { shard: 0, leader: 1, term: 1, voters: vec![1, 2, 3] };
+        let status = |id| {
+            let role = if id == 1 { "leader" } else { "follower" }.to_owned();
+            let replica =
+                pb::ReplicaStatus { role, leader: 1, has_live_leader, ..Default::default() };
+            let status = pb::GetStatusResponse { replicas: vec![replica], ..Default::default() };
+            (id, if id <= up { Ok(status) } else { Err(Error::Unavailable { message: "".into() }) })
+        };
+        let topology = pb::GetTopologyResponse { shards: vec![shard], ..Default::default() };
+        Health::new(topology, (1..=3).map(status).collect()).warnings(Health::missing_leader)
+    }
+
+    #[test]
+    fn a_leader_counts_only_while_it_has_a_majority() {
+        assert!(warnings(2, Some(true)).is_empty());
+        assert!(warnings(3, None).is_empty(), "older nodes report only their role");
+        let no_majority = "shard 0: no leader: no majority with 1 of 3 voters up; start nodes 2, 3";
+        assert!(warnings(1, Some(false))[0].starts_with(no_majority));
+        assert!(warnings(3, Some(false))[0].starts_with("shard 0: no leader: a majority is up"));
+    }
+}

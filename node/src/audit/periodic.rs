@@ -1,0 +1,146 @@
+//! The periodic audit and its alarms.
+//!
+//! Each shard has a slot in the interval on the wall clock, so the schedule survives restarts and
+//! leader changes. The node that leads the shard at that time starts the audit. A node that raises
+//! an alarm repeats the audit until it passes, also after it has lost the leadership.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures::future::join_all;
+use parking_lot::Mutex;
+use proto::ids::ShardId;
+use proto::pb;
+use tokio::time::{sleep, timeout};
+use tracing::{debug, error, info};
+
+use crate::state::NodeState;
+
+const TICK: Duration = Duration::from_millis(250);
+
+/// The longest time between audits of a shard that has an alarm.
+const ALARM_INTERVAL_MS: u64 = 60_000;
+
+const START_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a replica may take to reach the audit entry and check its trips.
+const RESULT_TIMEOUT: Duration = Duration::from_secs(60);
+const RESULT_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Violations that an alarm keeps.
+const MAX_VIOLATIONS: usize = 10;
+
+/// The outcomes of the audits that this node has run.
+#[derive(Clone, Default)]
+pub(crate) struct Outcomes {
+    pub(crate) completed: u64,
+    pub(crate) alarms: BTreeMap<u32, pb::AuditAlarm>,
+    /// By shard, when all voters last agreed, in Unix milliseconds.
+    pub(crate) passed_at_ms: BTreeMap<u32, u64>,
+}
+
+pub(crate) type SharedOutcomes = Mutex<Outcomes>;
+
+/// Audits one shard at a time. Never returns.
+pub(crate) async fn run(node: NodeState, interval: Duration) {
+    let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX);
+    // By shard, the time up to which its slots have been handled.
+    let mut handled_ms = vec![node.clock.wall_ms(); node.shards.count() as usize];
+    loop {
+        sleep(TICK).await;
+        for (shard, handled_ms) in node.shards.ids().zip(&mut handled_ms) {
+            let has_alarm = node.audits.lock().alarms.contains_key(&shard.get());
+            let every_ms = if has_alarm { interval_ms.min(ALARM_INTERVAL_MS) } else { interval_ms };
+            let now_ms = node.clock.wall_ms();
+            let round = |at_ms| round(at_ms, every_ms, shard.get(), node.shards.count());
+            if round(now_ms) == round(*handled_ms) || *node.draining.borrow() {
+                continue;
+            }
+            let Some(leader) = node.shards.live_leader(shard) else { continue };
+            if leader == node.id || has_alarm {
+                let Some(index) = start(&node, shard, leader).await else { continue };
+                compare(&node, shard, index).await;
+            }
+            *handled_ms = now_ms;
+        }
+    }
+}
+
+/// Counts a shard's slots up to a time. The shards' slots are spread evenly over the interval.
+fn round(at_ms: u64, interval_ms: u64, shard: u32, shards: u32) -> u64 {
+    (at_ms + interval_ms * u64::from(shard) / u64::from(shards)) / interval_ms
+}
+
+/// Returns the index of a new audit entry.
+async fn start(node: &NodeState, shard: ShardId, leader: u64) -> Option<u64> {
+    let started = async {
+        if leader == node.id {
+            return node.shards.get(shard.get())?.handle.start_audit().await.ok();
+        }
+        let request = pb::StartAuditRequest { shard: shard.get() };
+        Some(node.client(leader)?.cluster().start_audit(request).await.ok()?.get_ref().index)
+    };
+    timeout(START_TIMEOUT, started).await.ok()?
+}
+
+/// Collects the voters' results, and raises or clears the shard's alarm.
+async fn compare(node: &NodeState, shard: ShardId, index: u64) {
+    let voters = node.shards.info(shard).voters;
+    let fetch = |&voter: &u64| async move {
+        Some((voter, timeout(RESULT_TIMEOUT, result(node, voter, shard, index)).await.ok()??))
+    };
+    let results: Vec<_> = join_all(voters.iter().map(fetch)).await.into_iter().flatten().collect();
+    let mut violations = super::violations(&results);
+    violations.truncate(MAX_VIOLATIONS);
+    let (shard, now_ms) = (shard.get(), node.clock.wall_ms());
+    let mut outcomes = node.audits.lock();
+    outcomes.completed += 1;
+    if !violations.is_empty() {
+        error!(shard, index, ?violations, "audit failed; see `seatgrid cluster health`");
+        let since_ms = outcomes.alarms.get(&shard).map_or(now_ms, |alarm| alarm.since_ms);
+        outcomes.alarms.insert(shard, pb::AuditAlarm { shard, index, since_ms, violations });
+    } else if results.is_empty() || results.len() < voters.len() {
+        // The replica that did not answer may be the one that differs, so an alarm stays.
+        debug!(shard, index, replicas = results.len(), "not every replica was audited");
+    } else {
+        outcomes.passed_at_ms.insert(shard, now_ms);
+        if outcomes.alarms.remove(&shard).is_some() {
+            info!(shard, index, "audit passed; the alarm is cleared");
+        }
+    }
+}
+
+/// Waits for a replica's result. Returns `None` if the replica cannot be reached.
+async fn result(
+    node: &NodeState,
+    voter: u64,
+    shard: ShardId,
+    index: u64,
+) -> Option<pb::GetAuditResponse> {
+    loop {
+        let result = if voter == node.id {
+            node.audit_result(shard, index).await.ok()?
+        } else {
+            let request = pb::GetAuditRequest { shard: shard.get(), index };
+            node.client(voter)?.cluster().get_audit(request).await.ok()?.into_inner()
+        };
+        if result.ready {
+            return Some(result);
+        }
+        sleep(RESULT_POLL_INTERVAL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_shard_has_its_own_slot_once_per_interval() {
+        let slots = |shard| {
+            let is_slot = |at: &u64| round(*at, 100, shard, 4) != round(at - 1, 100, shard, 4);
+            (1..=200).filter(is_slot).collect::<Vec<u64>>()
+        };
+        assert_eq!([0, 1, 2, 3].map(slots), [[100, 200], [75, 175], [50, 150], [25, 125]]);
+    }
+}

@@ -1,0 +1,89 @@
+//! Connections to the client ports of the other nodes.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use proto::limits::{CONNECTION_WINDOW_BYTES, MAX_RESPONSE_BYTES, STREAM_WINDOW_BYTES};
+use proto::pb::changes_client::ChangesClient;
+use proto::pb::cluster_client::ClusterClient;
+use proto::pb::faults_client::FaultsClient;
+use proto::pb::feed_client::FeedClient;
+use proto::pb::inventory_client::InventoryClient;
+use proto::pb::management_client::ManagementClient;
+use tonic::transport::{Channel, Endpoint};
+
+use crate::security::NodeTls;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Interval and timeout of the pings that detect a dead connection while calls are open.
+const KEEPALIVE: Duration = Duration::from_secs(5);
+
+/// Older leaders send errors above hyper's default limit of 16 KiB.
+const MAX_TRAILER_BYTES: u32 = 64 << 10;
+
+/// A connection to another node.
+#[derive(Clone)]
+pub(crate) struct Client(Channel);
+
+impl Client {
+    pub(crate) fn inventory(self) -> InventoryClient<Channel> {
+        InventoryClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
+    }
+
+    pub(crate) fn management(self) -> ManagementClient<Channel> {
+        ManagementClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
+    }
+
+    pub(crate) fn changes(self) -> ChangesClient<Channel> {
+        ChangesClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
+    }
+
+    pub(crate) fn feed(self) -> FeedClient<Channel> {
+        FeedClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
+    }
+
+    pub(crate) fn cluster(self) -> ClusterClient<Channel> {
+        ClusterClient::new(self.0)
+    }
+
+    pub(crate) fn faults(self) -> FaultsClient<Channel> {
+        FaultsClient::new(self.0)
+    }
+}
+
+/// Lazily connected clients, with the endpoint that each one dials.
+#[derive(Default)]
+pub(crate) struct Peers(Mutex<BTreeMap<u64, (String, Client)>>);
+
+impl Peers {
+    /// The client for `node` at `endpoint`, or `None` if that is not a valid URI.
+    pub(crate) fn client(&self, tls: &NodeTls, node: u64, endpoint: &str) -> Option<Client> {
+        let mut clients = self.0.lock();
+        if let Some((_, client)) = clients.get(&node).filter(|(dials, _)| dials == endpoint) {
+            return Some(client.clone());
+        }
+        let client = connect(tls, node, endpoint)?;
+        clients.insert(node, (endpoint.to_owned(), client.clone()));
+        Some(client)
+    }
+
+    /// Closes the connections to nodes that have left.
+    pub(super) fn retain(&self, endpoints: &BTreeMap<u64, String>) {
+        self.0.lock().retain(|node, _| endpoints.contains_key(node));
+    }
+}
+
+/// A DNS name is resolved whenever the channel reconnects.
+fn connect(tls: &NodeTls, node: u64, endpoint: &str) -> Option<Client> {
+    let endpoint = Endpoint::from_shared(endpoint.to_owned())
+        .ok()?
+        .connect_timeout(CONNECT_TIMEOUT)
+        .http2_keep_alive_interval(KEEPALIVE)
+        .keep_alive_timeout(KEEPALIVE)
+        .http2_max_header_list_size(MAX_TRAILER_BYTES)
+        .initial_stream_window_size(STREAM_WINDOW_BYTES)
+        .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
+    Some(Client(tls.channel(&endpoint, node)))
+}

@@ -1,0 +1,367 @@
+//! The shards that this node hosts, and routing to all shards. Both change while the node runs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
+use std::sync::Arc;
+
+use actors::request::{Answer, CommandRequest, Failure};
+use actors::shard::ReadFailure;
+use arc_swap::{ArcSwap, ArcSwapOption};
+use parking_lot::Mutex;
+use proto::ids::{ShardId, TripId};
+use proto::pb::{self, LeaderHint, Problem};
+use proto::ring;
+use raft::ShardLog as _;
+use tokio::sync::watch;
+
+use super::leader_cache::LeaderCache;
+use crate::shards::Shard;
+use crate::telemetry::Totals;
+use crate::wire;
+
+/// Where the nodes and the replicas are.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Routing {
+    /// The advertised client URL of every known node.
+    pub(crate) endpoints: BTreeMap<u64, String>,
+    /// By shard, the nodes that hold a replica. Empty if every node is meant to hold every shard.
+    pub(crate) placement: Vec<Vec<u64>>,
+    /// The number of voters that each shard should have.
+    pub(crate) replication_factor: u32,
+    /// Nodes in `endpoints` that are configured but are not members.
+    pub(crate) non_members: BTreeSet<u64>,
+}
+
+impl Routing {
+    /// Every node holds every shard.
+    pub(crate) fn everywhere(endpoints: BTreeMap<u64, String>) -> Self {
+        let replication_factor = u32::try_from(endpoints.len()).unwrap_or(u32::MAX);
+        Self { endpoints, replication_factor, ..Self::default() }
+    }
+
+    fn holders(&self, shard: ShardId) -> Vec<u64> {
+        let placed = self.placement.get(shard.get() as usize).cloned();
+        placed.unwrap_or_else(|| self.endpoints.keys().copied().collect())
+    }
+}
+
+/// A shard that this node hosts, or did until recently.
+#[derive(Debug)]
+pub(crate) struct LocalShard {
+    shard: Shard,
+    node: u64,
+    removed: watch::Sender<bool>,
+}
+
+impl Deref for LocalShard {
+    type Target = Shard;
+
+    fn deref(&self) -> &Shard {
+        &self.shard
+    }
+}
+
+impl LocalShard {
+    /// Whether the replica is a voter with all the data that it has acknowledged. A learner or a
+    /// replica that is being rebuilt may lack whole trips, so it must not serve even stale reads.
+    pub(crate) fn is_serving(&self) -> bool {
+        let is_voter = || self.replica.status().voters.contains_key(&self.node);
+        self.replica.leadership().leads || self.replica.may_vote() && is_voter()
+    }
+
+    pub(crate) fn is_removed(&self) -> bool {
+        *self.removed.borrow()
+    }
+
+    /// Waits until the shard is removed from this node.
+    pub(crate) async fn removed(&self) {
+        // `self` owns the sender, so the channel cannot close.
+        let _ = self.removed.subscribe().wait_for(|&removed| removed).await;
+    }
+
+    fn info(&self) -> pb::ShardInfo {
+        let status = self.replica.status();
+        pb::ShardInfo {
+            shard: self.handle.shard().get(),
+            leader: status.leadership.leader.unwrap_or(0),
+            term: status.leadership.term,
+            voters: status.voters.into_keys().collect(),
+        }
+    }
+
+    /// The replica's view, with a leader only if that leader is alive.
+    pub(super) fn live_info(&self) -> pb::ShardInfo {
+        let info = self.info();
+        pb::ShardInfo {
+            leader: if self.replica.has_live_leader() { info.leader } else { 0 },
+            ..info
+        }
+    }
+}
+
+/// A cheaply cloneable handle to the table. Lookups of local shards take no lock.
+#[derive(Clone)]
+pub(crate) struct ShardTable(Arc<Inner>);
+
+struct Inner {
+    /// The local node id.
+    node: u64,
+    /// Indexed by shard id.
+    local: Box<[ArcSwapOption<LocalShard>]>,
+    routing: ArcSwap<Routing>,
+    cache: LeaderCache,
+    /// The counters of removed shards, so that the node's totals never decrease.
+    removed_totals: Mutex<Totals>,
+}
+
+impl ShardTable {
+    /// Creates the table of `node`, with no local shards.
+    pub(crate) fn new(node: u64, shard_count: u32, routing: Routing) -> Self {
+        Self(Arc::new(Inner {
+            node,
+            local: (0..shard_count).map(|_| ArcSwapOption::empty()).collect(),
+            routing: ArcSwap::from_pointee(routing),
+            cache: LeaderCache::default(),
+            removed_totals: Mutex::default(),
+        }))
+    }
+
+    pub(crate) fn routing(&self) -> Arc<Routing> {
+        self.0.routing.load_full()
+    }
+
+    pub(crate) fn set_routing(&self, routing: Routing) {
+        if **self.0.routing.load() != routing {
+            self.0.routing.store(Arc::new(routing));
+            self.0.cache.request_refresh();
+        }
+    }
+
+    /// What other nodes have reported about the shards.
+    pub(crate) fn cache(&self) -> &LeaderCache {
+        &self.0.cache
+    }
+
+    /// Starts routing calls to a shard whose replica is attached.
+    pub(crate) fn insert(&self, shard: Shard) {
+        let slot = &self.0.local[shard.handle.shard().get() as usize];
+        let local = LocalShard { shard, node: self.0.node, removed: watch::Sender::new(false) };
+        let previous = slot.swap(Some(Arc::new(local)));
+        debug_assert!(previous.is_none(), "a node has one replica of a shard");
+    }
+
+    /// Stops a shard's replica and actor. Every call in flight ends with a retryable error.
+    pub(crate) async fn remove(&self, shard: u32) -> Option<Shard> {
+        let slot = self.0.local.get(shard as usize)?;
+        let measured = slot.load_full()?.handle.measure().await;
+        let local = slot.swap(None)?;
+        if let Some((counts, metrics)) = measured {
+            let snapshots = local.replica.status().snapshots_written;
+            self.0.removed_totals.lock().add(&counts, &metrics, snapshots);
+        }
+        let last_view = local.live_info();
+        if last_view.leader != self.0.node {
+            self.0.cache.record(last_view);
+        }
+        self.0.cache.request_refresh();
+        local.removed.send_replace(true);
+        local.replica.stop().await;
+        local.handle.stop().await;
+        Some(local.shard.clone())
+    }
+
+    pub(crate) fn removed_totals(&self) -> Totals {
+        self.0.removed_totals.lock().clone()
+    }
+
+    /// The number of shards in the cluster.
+    pub(crate) fn count(&self) -> u32 {
+        u32::try_from(self.0.local.len()).expect("the table was created from a u32")
+    }
+
+    /// Every shard of the cluster.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = ShardId> + use<> {
+        (0..self.count()).map(ShardId::new)
+    }
+
+    pub(crate) fn shard_of(&self, trip: &TripId) -> ShardId {
+        ring::shard_of(trip, self.count())
+    }
+
+    /// Validates the `shard` field of a request.
+    pub(crate) fn id(&self, shard: u32) -> Result<ShardId, Problem> {
+        let count = self.count();
+        if shard >= count {
+            let why = format!("must be below {count}, the shard count");
+            return Err(Problem::invalid("shard", why));
+        }
+        Ok(ShardId::new(shard))
+    }
+
+    /// The shard, if this node hosts it.
+    pub(crate) fn get(&self, shard: u32) -> Option<Arc<LocalShard>> {
+        self.0.local.get(shard as usize)?.load_full()
+    }
+
+    /// The shards that this node hosts.
+    pub(crate) fn local(&self) -> Vec<Arc<LocalShard>> {
+        self.0.local.iter().filter_map(ArcSwapOption::load_full).collect()
+    }
+
+    /// The shard, if its local replica [is serving](LocalShard::is_serving).
+    pub(crate) fn serving(&self, shard: ShardId) -> Option<Arc<LocalShard>> {
+        self.get(shard.get()).filter(|local| local.is_serving())
+    }
+
+    /// Like [`Self::serving`], with the error that redirects the caller.
+    pub(crate) fn readable(&self, shard: ShardId) -> Result<Arc<LocalShard>, Problem> {
+        self.serving(shard).ok_or_else(|| self.not_here(shard))
+    }
+
+    /// Submits commands to a shard. If this node does not host it, each is redirected.
+    pub(crate) fn admit(&self, shard: ShardId, requests: Vec<CommandRequest>) {
+        if let Some(local) = &*self.0.local[shard.get() as usize].load() {
+            return local.handle.admit(requests);
+        }
+        let failure = Failure::NotLeader { leader: self.0.cache.leader(shard) };
+        for CommandRequest { waiter, .. } in requests {
+            waiter.sink.answer(waiter.tag, Answer::Failed(failure));
+        }
+    }
+
+    /// The shard's leader, if it was alive a moment ago.
+    pub(crate) fn live_leader(&self, shard: ShardId) -> Option<u64> {
+        match self.get(shard.get()) {
+            Some(local) if local.replica.has_live_leader() => local.replica.leadership().leader,
+            Some(local) if local.is_serving() => None,
+            _ => self.0.cache.leader(shard),
+        }
+    }
+
+    /// The shard's last known leader, term and voters.
+    pub(crate) fn info(&self, shard: ShardId) -> pb::ShardInfo {
+        if let Some(local) = self.serving(shard) {
+            return local.info();
+        }
+        let local = || Some(self.get(shard.get())?.info());
+        let mut info = self.0.cache.info(shard).or_else(local).unwrap_or_default();
+        if info.voters.is_empty() {
+            let routing = self.0.routing.load();
+            info.voters = routing.placement.get(shard.get() as usize).cloned().unwrap_or_default();
+        }
+        pb::ShardInfo { shard: shard.get(), ..info }
+    }
+
+    /// The other nodes that may serve the shard, starting with its leader. Nodes that did not
+    /// answer the last poll are left out.
+    pub(crate) fn candidates(&self, shard: ShardId) -> Vec<u64> {
+        let mut others = self.0.cache.info(shard).map(|info| info.voters).unwrap_or_default();
+        others.extend(self.0.routing.load().holders(shard));
+        others.retain(|&node| self.0.cache.is_reachable(node));
+        let mut seen = BTreeSet::from([self.0.node]);
+        self.live_leader(shard)
+            .into_iter()
+            .chain(others)
+            .filter(|&node| seen.insert(node))
+            .collect()
+    }
+
+    /// The client endpoint of a node.
+    pub(crate) fn endpoint(&self, node: u64) -> Option<String> {
+        self.0.routing.load().endpoints.get(&node).cloned()
+    }
+
+    /// Builds a hint for `leader`, or else for the last known leader. It never points at this node,
+    /// which would cause a redirect loop.
+    pub(crate) fn hint(&self, shard: ShardId, leader: Option<u64>) -> Option<LeaderHint> {
+        let known = || match self.serving(shard) {
+            Some(local) => local.replica.leadership().leader,
+            None => self.live_leader(shard),
+        };
+        let Some(node_id) = leader.or_else(known) else {
+            self.0.cache.request_refresh();
+            return None;
+        };
+        let endpoint = self.endpoint(node_id).filter(|_| node_id != self.0.node)?;
+        Some(LeaderHint { shard: shard.get(), node_id, endpoint })
+    }
+
+    /// The error for a call that needs a replica which this node does not have.
+    pub(crate) fn not_here(&self, shard: ShardId) -> Problem {
+        let problem = wire::not_leader(self.hint(shard, None));
+        let (node, leader) = (self.0.node, &problem.message);
+        let message = format!("node {node} has no up-to-date replica of shard {shard}; {leader}");
+        Problem { message, ..problem }
+    }
+
+    /// Converts the failure of a command that has not been executed.
+    pub(crate) fn failure_problem(&self, shard: ShardId, failure: Failure) -> Problem {
+        match failure {
+            Failure::Stopped if self.get(shard.get()).is_none() => self.not_here(shard),
+            failure => wire::failure_problem(failure, |leader| self.hint(shard, leader)),
+        }
+    }
+
+    pub(crate) fn read_problem(&self, shard: ShardId, failure: ReadFailure) -> Problem {
+        match failure {
+            ReadFailure::Stopped => self.failure_problem(shard, Failure::Stopped),
+            failure => wire::read_problem(failure, |leader| self.hint(shard, leader)),
+        }
+    }
+
+    /// The configured nodes that are not members.
+    pub(crate) fn non_members(&self) -> BTreeSet<u64> {
+        let routing = self.routing();
+        if !routing.placement.is_empty() {
+            return routing.non_members.clone();
+        }
+        let mut nodes: BTreeSet<u64> = routing.endpoints.keys().copied().collect();
+        for shard in self.ids() {
+            let voters = self.info(shard).voters;
+            nodes.retain(|node| !voters.is_empty() && !voters.contains(node));
+        }
+        nodes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::pb::Code;
+
+    use super::*;
+
+    const SHARD: ShardId = ShardId::new(0);
+
+    /// Node 4 of five, which does not hold the only shard.
+    fn table() -> ShardTable {
+        let endpoints = (1..=5).map(|id| (id, format!("http://n{id}"))).collect();
+        let routing = Routing { placement: vec![vec![1, 2, 3]], ..Routing::everywhere(endpoints) };
+        ShardTable::new(4, 1, routing)
+    }
+
+    #[test]
+    fn a_remote_shard_is_found_from_placement_and_reports() {
+        let table = table();
+        assert_eq!(table.candidates(SHARD), [1, 2, 3]);
+        assert_eq!(table.info(SHARD).voters, [1, 2, 3]);
+        assert_eq!(table.hint(SHARD, None), None);
+
+        // The shard has moved, and this node's placement is outdated.
+        table.cache().record(pb::ShardInfo { shard: 0, leader: 3, term: 2, voters: vec![2, 3, 5] });
+        table.cache().set_reachable(1, false);
+        assert_eq!(table.candidates(SHARD), [3, 2, 5]);
+        let problem = table.readable(SHARD).unwrap_err();
+        assert_eq!(problem.code(), Code::NotLeader);
+        assert_eq!(problem.leader.unwrap().endpoint, "http://n3");
+    }
+
+    #[test]
+    fn hints_follow_a_changed_address() {
+        let table = table();
+        let mut routing = Routing::clone(&table.routing());
+        routing.endpoints.insert(2, "http://moved".into());
+        table.set_routing(routing);
+        assert_eq!(table.hint(SHARD, Some(2)).unwrap().endpoint, "http://moved");
+        assert_eq!(table.hint(SHARD, Some(4)), None, "a node never redirects to itself");
+    }
+}
