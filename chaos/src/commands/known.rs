@@ -23,6 +23,11 @@ const KNOWN: &[(Mutant, u64)] = &[
     (Mutant::ListensToADeposedLeader, 15),
     (Mutant::IgnoresFollowerTimeouts, 2),
     (Mutant::ShortensLeaseOnRestart, 3),
+    (Mutant::RecoversFromInitialVoters, 10),
+    (Mutant::RecoversFromOldVotersOnly, 10),
+    (Mutant::LeasesFromNewVotersOnly, 10),
+    (Mutant::PromotesEmptyLearners, 10),
+    (Mutant::RemovalKeepsTheMarker, 10),
 ];
 
 /// The seed known to detect `mutant`.

@@ -1,4 +1,6 @@
 //! An entry is applied only after a majority has appended it.
+//!
+//! While the membership changes, this requires a majority of the smallest one seen.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +15,7 @@ pub(super) struct Quorum {
 
 #[derive(Default)]
 struct Shard {
-    /// Number of voters.
+    /// The fewest voters in any membership; 0 until one is known.
     voters: usize,
     /// Highest log index that each node has ever had.
     reached: BTreeMap<u64, u64>,
@@ -36,7 +38,8 @@ impl Invariant for Quorum {
         match event {
             Event::Stands(status) => {
                 let shard = self.shards.entry(status.shard).or_default();
-                shard.voters = shard.voters.max(status.voters);
+                let known = [shard.voters, status.voters].into_iter().filter(|&voters| voters > 0);
+                shard.voters = known.min().unwrap_or(0);
                 let reached = shard.reached.entry(status.node).or_default();
                 *reached = (*reached).max(status.last);
             }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use raft::ShardLog as _;
 
 use super::node::{End, Hardware, Process, World};
+use super::placement::MIN_VOTERS;
 use super::rng::SeededRng;
 
 /// The cluster.
@@ -52,7 +53,7 @@ impl Cluster {
         }
         self.lives += 1;
         // The first shards of a process can vote while its others are still starting.
-        if self.running.len() as u64 >= self.world.nodes / 2 {
+        if self.running.len() as u64 >= self.most_without_quorum() {
             self.world.oracle.note_time(|timeline, now_ms| timeline.quorum_restored(now_ms));
         }
         match Process::start(&self.world, hardware, self.lives).await {
@@ -80,11 +81,34 @@ impl Cluster {
         let Some(hardware) = self.machines.get_mut(&node) else { return false };
         self.world.trace.line(format_args!("node {node} stopped: {how:?}"));
         process.end(&self.world, hardware, how);
-        if self.running.len() as u64 <= self.world.nodes / 2 {
+        if self.running.len() as u64 <= self.most_without_quorum() {
             let lease_ms = self.longest_lease_ms();
             self.world.oracle.note_time(|timeline, now_ms| timeline.quorum_lost(now_ms + lease_ms));
         }
         true
+    }
+
+    /// The most running nodes with which certainly no shard has a quorum.
+    fn most_without_quorum(&self) -> u64 {
+        if self.world.placement.is_partial() { MIN_VOTERS / 2 } else { self.world.nodes / 2 }
+    }
+
+    /// Picks up the replicas that processes have replaced.
+    pub(super) fn refresh(&mut self) {
+        for (node, process) in &mut self.running {
+            process.refresh(&self.world, *node);
+        }
+    }
+
+    /// Whether every replica of a running node may vote, or is known to be outside its group.
+    fn is_intact(&self, node: u64) -> bool {
+        let is_outside = |shard: usize| {
+            let leader = self.leader(shard).filter(|_| self.world.placement.is_partial());
+            let membership = leader.map(|it| self.running[&it].shards[shard].1.membership());
+            membership.is_some_and(|it| it.committed && !it.contains(node))
+        };
+        let mut shards = self.running[&node].shards.iter().enumerate();
+        shards.all(|(shard, (_, replica))| replica.may_vote() || is_outside(shard))
     }
 
     /// How long a running leader may still answer after losing its quorum.
@@ -130,8 +154,7 @@ impl Cluster {
     pub fn notice_repairs(&mut self) {
         let Some(damaged) = self.damaged else { return };
         let Some(process) = self.running.get(&damaged.node) else { return };
-        let whole = process.shards.iter().all(|(_, replica)| replica.may_vote());
-        if process.number > damaged.lives && whole {
+        if process.number > damaged.lives && self.is_intact(damaged.node) {
             self.damaged = None;
         }
     }
@@ -157,11 +180,11 @@ impl Cluster {
         self.running.values().for_each(Process::write_snapshots);
     }
 
-    /// Whether a node may safely lose data: all nodes are running and allowed to vote.
+    /// Whether a node may safely lose data: all nodes are running and all members may vote.
     #[must_use]
     pub fn can_bear_damage(&self) -> bool {
         self.damaged.is_none()
             && self.running.len() as u64 == self.world.nodes
-            && self.running.values().flat_map(|p| &p.shards).all(|(_, r)| r.may_vote())
+            && self.running.keys().all(|node| self.is_intact(*node))
     }
 }

@@ -5,22 +5,24 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::ids::ShardId;
-use actors::shard::{ShardHandle, ShardSettings};
+use actors::shard::ShardHandle;
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SupervisionEvent};
 use raft::disk::{Fault, MemDisk, PowerCut};
 use raft::network::peer::PeerHandler;
 use raft::runtime::Gate;
 use raft::snapshot::MemSnapshots;
 use raft::wal::{DEFAULT_SPARE_SEGMENTS, Wal};
-use raft::{Leadership, OpenError, RaftConfig, RaftNode, Replica, ShardLog as _};
+use raft::{OpenError, RaftConfig, RaftNode, Replica};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::clock::NodeClock;
 use super::disk::DiskLatency;
+use super::launcher::Launcher;
 use super::network::{Arrival, CLIENTS, Incarnation, KEEP_ALIVE};
+use super::placement::{MIN_VOTERS, Placement};
 use super::plan::{Plan, Storage};
+use super::rebalancer::Rebalancer;
 use super::rng::SeededRng;
 use super::timing::Timing;
 use super::trace::Trace;
@@ -76,6 +78,7 @@ pub struct World {
     /// The initial timing of all nodes.
     timing: Timing,
     pub(crate) variant: Variant,
+    pub(crate) placement: Placement,
     /// Fatal errors of processes: node, incarnation and reason.
     pub exits: mpsc::Sender<(u64, u64, String)>,
 }
@@ -90,7 +93,22 @@ impl World {
         let (exits, told) = mpsc::channel(EXITS_QUEUED);
         let Plan { nodes, shards, storage, .. } = *plan;
         let (timing, variant) = (Timing::of(plan), Variant::of(plan));
-        (Self { network, trace, oracle, nodes, shards, storage, timing, variant, exits }, told)
+        let placement = Placement::new(variant.has_moves);
+        (
+            Self {
+                network,
+                trace,
+                oracle,
+                nodes,
+                shards,
+                storage,
+                timing,
+                variant,
+                placement,
+                exits,
+            },
+            told,
+        )
     }
 
     /// Opens a client stream to a node; `None` if it is down or times out.
@@ -111,6 +129,12 @@ impl World {
         self.network.arrived(node, CLIENTS, at).await;
         let arrives = self.network.passable(node, CLIENTS).await && life.goes_on();
         arrives.then_some(at)
+    }
+
+    /// The voters with which every shard is created, and their addresses.
+    pub(super) fn initial_voters(&self) -> BTreeMap<u64, String> {
+        let voters = if self.variant.has_moves { MIN_VOTERS } else { self.nodes };
+        self.peers().into_iter().take(voters as usize).collect()
     }
 
     fn peers(&self) -> BTreeMap<u64, String> {
@@ -248,42 +272,22 @@ impl Process {
         let supervisor = Supervisor::spawn(None, Supervisor, exits.clone()).await;
         let (supervisor, _) = supervisor.expect("the supervisor's start does not fail");
         let supervisor = supervisor.get_cell();
-        let mut shards = Vec::new();
-        for shard in 0..world.shards {
-            let snapshots = raft.snapshots(shard);
-            let settings = ShardSettings {
-                shard: ShardId::new(shard),
-                clock: hardware.clock.clone(),
-                snapshots: snapshots.clone(),
-                first_proposal: hardware.rng.draw(),
-                passivate_after: Duration::from_millis(world.storage.passivate_after_ms),
-                remember_bytes: world.storage.remember_bytes,
-            };
-            let retention = world.variant.retention(number);
-            let handle = ShardHandle::spawn_with(settings, retention, supervisor.clone()).await;
-            let handle = handle.expect("the supervisor was just started");
-            let machine = Arc::new(Witness {
-                machine: handle.machine().with_snapshot_pause(world.variant.snapshot_pause(number)),
-                world: world.clone(),
-                spindle: Arc::clone(&hardware.spindle),
-                node,
-                shard: ShardId::new(shard),
-                life: life.clone(),
-                life_number: number,
-            });
-            // Tasks that openraft spawns during startup inherit the gate, as do their children.
-            let replica = gate.guard(raft.start(shard, machine, snapshots)).await?;
-            handle.attach(Arc::new(replica.clone()));
-            let (watched, exits) = (replica.clone(), exits.clone());
-            tasks.spawn(async move {
-                exits.tell(&format!("shard {shard} stopped: {}", watched.failed().await));
-            });
-            tasks.spawn(trace_leadership(world.clone(), (node, number), replica.clone()));
-            shards.push((handle, replica));
-        }
+        let launcher = Launcher {
+            world: world.clone(),
+            raft: raft.clone(),
+            node,
+            number,
+            life: life.clone(),
+            gate: gate.clone(),
+            clock: Arc::clone(&hardware.clock),
+            spindle: Arc::clone(&hardware.spindle),
+            supervisor: supervisor.clone(),
+            exits,
+        };
+        let shards = start_shards(&launcher, &mut hardware.rng, &mut tasks).await?;
         found_preferred(world, node, &shards, &mut tasks);
         let after_bytes = world.storage.snapshot_after_bytes;
-        tasks.spawn(gate.guard(keep_writing(shards.clone(), raft.wal().clone(), after_bytes)));
+        tasks.spawn(gate.guard(keep_writing(world.clone(), node, raft.wal().clone(), after_bytes)));
         let endpoint = Endpoint {
             number,
             peers: raft.peers(),
@@ -299,6 +303,7 @@ impl Process {
     /// Ends the process. It loses disk and network access immediately, and its tasks stop in the
     /// background.
     pub fn end(mut self, world: &World, hardware: &mut Hardware, how: End) {
+        self.refresh(world, hardware.node);
         let stood = (hardware.node, self.number);
         self.shards.iter().for_each(|(_, replica)| world.look_at(stood, replica));
         self.life.end();
@@ -335,6 +340,16 @@ impl Process {
         });
     }
 
+    /// Picks up the replicas that the process has replaced.
+    pub(super) fn refresh(&mut self, world: &World, node: u64) {
+        if world.variant.has_moves
+            && let Some((_, endpoint)) = world.network.at(node)
+        {
+            let (handles, replicas) = (endpoint.shards.iter(), endpoint.replicas.iter());
+            self.shards = handles.cloned().zip(replicas.cloned()).collect();
+        }
+    }
+
     /// Makes every replica write a snapshot, in the background.
     pub fn write_snapshots(&self) {
         for (_, replica) in &self.shards {
@@ -345,6 +360,39 @@ impl Process {
             }));
         }
     }
+}
+
+async fn start_shards(
+    launcher: &Launcher,
+    rng: &mut SeededRng,
+    tasks: &mut JoinSet<()>,
+) -> Result<Vec<(ShardHandle, Replica<Witness>)>, OpenError> {
+    let (world, wal, mut shards) = (&launcher.world, launcher.raft.wal(), Vec::new());
+    for shard in 0..world.shards {
+        // A joining replica waits for a write. The nemesis waits for the start, so it could not
+        // heal a hung disk meanwhile.
+        let flush = async {
+            loop {
+                wal.queued().await;
+                while wal.step() {}
+            }
+        };
+        let (handle, replica) = tokio::select! {
+            biased;
+            started = launcher.start(shard, launcher.number, rng.draw()) => started?,
+            never = flush, if world.variant.has_moves => never,
+        };
+        shards.push((handle.clone(), replica.clone()));
+        if world.variant.has_moves {
+            let (launcher, mut monitors) = (launcher.clone(), JoinSet::new());
+            launcher.monitor(&replica, &mut monitors);
+            let (gate, rng) = (launcher.gate.clone(), rng.fork("rebalancer"));
+            tasks.spawn(gate.guard(Rebalancer { launcher, handle, replica, monitors, rng }.run()));
+        } else {
+            launcher.monitor(&replica, tasks);
+        }
+    }
+    Ok(shards)
 }
 
 fn config(world: &World, node: u64, timing: Timing) -> RaftConfig {
@@ -363,27 +411,6 @@ fn config(world: &World, node: u64, timing: Timing) -> RaftConfig {
     }
 }
 
-/// Traces a replica's view of leadership.
-async fn trace_leadership(world: World, (node, life): (u64, u64), replica: Replica<Witness>) {
-    let shard = replica.group();
-    let mut before = Leadership::default();
-    loop {
-        let changes = replica.changes();
-        let now = replica.leadership();
-        world.look_at((node, life), &replica);
-        if (now.leader, now.term, now.leads) != (before.leader, before.term, before.leads) {
-            let (leader, term) = (now.leader.unwrap_or(0), now.term);
-            let line = format_args!("node {node} shard {shard}: {leader} leads in term {term}");
-            world.trace.line(line);
-            world.oracle.believes(node, shard, now.leads);
-            before = now;
-        }
-        if !changes.await {
-            return;
-        }
-    }
-}
-
 /// Bootstraps the shards that prefer this node, once it is known that they have no earlier state.
 fn found_preferred(
     world: &World,
@@ -391,11 +418,12 @@ fn found_preferred(
     shards: &[(ShardHandle, Replica<Witness>)],
     tasks: &mut JoinSet<()>,
 ) {
+    let voters = world.initial_voters();
     for (handle, replica) in shards {
-        if u64::from(handle.shard().get()) % world.nodes + 1 != node {
+        if u64::from(handle.shard().get()) % voters.len() as u64 + 1 != node {
             continue;
         }
-        let (replica, peers) = (replica.clone(), world.peers());
+        let (replica, peers) = (replica.clone(), voters.clone());
         tasks.spawn(async move {
             while !replica.may_vote() {
                 tokio::time::sleep(FOUND_AFTER).await;
@@ -407,7 +435,7 @@ fn found_preferred(
 }
 
 /// Writes snapshots after every `after_bytes` of new log, and when a shard asks for one.
-async fn keep_writing(shards: Vec<(ShardHandle, Replica<Witness>)>, wal: Wal, after_bytes: u64) {
+async fn keep_writing(world: World, node: u64, wal: Wal, after_bytes: u64) {
     let mut written_at = 0;
     loop {
         tokio::time::sleep(SNAPSHOT_LOOK).await;
@@ -416,7 +444,12 @@ async fn keep_writing(shards: Vec<(ShardHandle, Replica<Witness>)>, wal: Wal, af
         if is_due {
             written_at = appended;
         }
-        for (_, replica) in shards.iter().filter(|(handle, _)| is_due || handle.wants_snapshot()) {
+        for shard in 0..world.shards as usize {
+            let Some((_, endpoint)) = world.network.at(node) else { return };
+            if !is_due && !endpoint.shards[shard].wants_snapshot() {
+                continue;
+            }
+            let replica = &endpoint.replicas[shard];
             // A snapshot that times out is written later.
             let _ = replica.write_snapshot(SNAPSHOT_TIMEOUT).await;
         }
@@ -425,7 +458,7 @@ async fn keep_writing(shards: Vec<(ShardHandle, Replica<Witness>)>, wal: Wal, af
 
 /// Reports a process's fatal errors.
 #[derive(Clone)]
-struct Exits {
+pub(super) struct Exits {
     world: World,
     node: u64,
     life: Incarnation,
@@ -433,7 +466,7 @@ struct Exits {
 }
 
 impl Exits {
-    fn tell(&self, why: &str) {
+    pub(super) fn tell(&self, why: &str) {
         if self.life.goes_on() {
             // If the queue is full, other errors are already pending.
             let _ = self.world.exits.try_send((self.node, self.number, why.to_owned()));

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize, de};
 use super::fault::{ALL_FAULTS, Fault};
 use super::rng::SeededRng;
 use super::scenario::Scenario;
+use super::variant::{MOVING_NODES, has_moves};
 use crate::workload::{PERSONAS, Persona};
 
 /// The plan of one simulation.
@@ -176,7 +177,7 @@ impl Plan {
         Self {
             seed,
             faults_ms,
-            nodes: if rng.per_mille(150) { 5 } else { 3 },
+            nodes: if rng.per_mille(150) || has_moves(seed) { MOVING_NODES } else { 3 },
             shards: rng.between(1, 3) as u32,
             trips: rng.between(1, 6),
             buyers,

@@ -15,7 +15,7 @@ impl World {
         let Leadership { leader, term, leads, .. } = status.leadership;
         self.oracle.stands(&ReplicaStatus {
             node,
-            life,
+            life: self.placement.replica_life(life, replica.group()),
             shard: ShardId::new(replica.group()),
             term,
             leader,

@@ -14,11 +14,12 @@ use tokio::time::Instant;
 use super::cluster::Cluster;
 use super::nemesis::Nemesis;
 use super::node::{End, World};
+use super::placement::keep_moving;
 use super::plan::{AMPLE_MEMORY_BYTES, Plan};
 use super::recording::Recording;
 use super::report::{Report, invalid};
 use super::rng::SeededRng;
-use super::scenario::Scenario;
+use super::scenario::{Scenario, membership};
 use super::trace::Trace;
 use super::transport::Network;
 use super::{final_state, network};
@@ -209,8 +210,18 @@ impl Simulation {
         let auditing = tokio::spawn(keep_auditing(self.world.clone(), Arc::clone(&self.audits)));
         self.nemesis.begin();
         let end = Instant::now() + Duration::from_millis(self.plan.faults_ms);
+        let moving = self.world.variant.has_moves.then(|| {
+            let rng = SeededRng::new(self.plan.seed).fork("moves");
+            tokio::spawn(keep_moving(self.world.clone(), rng))
+        });
         self.nemesis.work_until(end).await;
         auditing.abort();
+        if let Some(moving) = moving {
+            moving.abort();
+            if let Err(why) = membership::run(&mut self.nemesis).await {
+                return self.world.oracle.stuck(&format!("membership changes: {why}"));
+            }
+        }
         self.heal().await;
     }
 

@@ -13,11 +13,22 @@ use super::rng::SeededRng;
 /// `cluster.toml` allows.
 pub(super) const MAX_WINDOW_MS: u64 = MIN_REMEMBER_MS + 15_000;
 
+/// The nodes that a seed with membership changes needs.
+pub(super) const MOVING_NODES: u64 = 5;
+
+/// Whether a seed has membership changes. They end with scenarios of their own, so these seeds have
+/// no other.
+pub(super) fn has_moves(seed: u64) -> bool {
+    matches!(seed % 12, 0 | 10)
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Variant {
     seed: u64,
     /// Processes that start before this time support only cluster version 1.
     pub(super) upgrade_at_ms: Option<u64>,
+    /// Whether shards begin on three of the nodes and move between all of them.
+    pub(super) has_moves: bool,
     pub(super) has_manager: bool,
     pub(super) has_consumers: bool,
     /// Whether changes leave the feed during the run.
@@ -34,6 +45,9 @@ impl Variant {
             seed: rng.draw(),
             upgrade_at_ms: (plan.seed.is_multiple_of(5) && !plan.events.is_empty())
                 .then_some(upgrade_at_ms),
+            has_moves: has_moves(plan.seed)
+                && plan.nodes >= MOVING_NODES
+                && !plan.events.is_empty(),
             // Some seeds have neither, so that shards also fall idle.
             has_manager: rng.per_mille(700),
             has_consumers: rng.per_mille(500),

@@ -80,7 +80,7 @@ impl Nemesis {
     }
 
     /// All links between `apart` and the other nodes, in both directions.
-    pub(super) fn links_between(&self, apart: &[u64]) -> Vec<(u64, u64)> {
+    pub(in crate::sim) fn links_between(&self, apart: &[u64]) -> Vec<(u64, u64)> {
         let nodes = self.cluster.world.nodes;
         let all = (1..=nodes).flat_map(|a| (1..=nodes).map(move |b| (a, b)));
         all.filter(|(a, b)| apart.contains(a) != apart.contains(b)).collect()

@@ -73,6 +73,9 @@ impl Nemesis {
         let leader = self.cluster.leader(shard)?;
         let to = self.rng.between(1, self.cluster.world.nodes);
         let replica = self.cluster.running.get(&leader)?.shards[shard].1.clone();
+        if !replica.status().voters.contains_key(&to) {
+            return None;
+        }
         // Do not wait for the result: the replica may be stopped or paused.
         tokio::spawn(async move { replica.transfer_leadership(to).await });
         Some(format!("shard {shard}: {leader} to {to}"))

@@ -159,6 +159,7 @@ impl Nemesis {
                     self.on_snapshot_received(*snapshots.borrow_and_update());
                 }
                 () = tokio::time::sleep_until(wake) => {
+                    self.cluster.refresh();
                     if wake == end {
                         return;
                     }

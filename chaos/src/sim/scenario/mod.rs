@@ -4,6 +4,7 @@
 //! cluster to itself, and requires that the default settings elect a leader and keep it.
 
 mod failover;
+pub(super) mod membership;
 mod outage;
 mod retries;
 mod script;

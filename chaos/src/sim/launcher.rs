@@ -1,0 +1,103 @@
+//! Starts the shards of a simulated process.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::ids::ShardId;
+use actors::shard::{ShardHandle, ShardSettings};
+use ractor::ActorCell;
+use raft::runtime::Gate;
+use raft::{Leadership, OpenError, RaftNode, Replica, ReplicaOrigin, ShardLog as _};
+use tokio::task::JoinSet;
+
+use super::clock::NodeClock;
+use super::disk::DiskLatency;
+use super::network::Incarnation;
+use super::node::{Exits, World};
+use crate::oracle::Witness;
+
+/// What the shards of one process share.
+#[derive(Clone)]
+pub(super) struct Launcher {
+    pub(super) world: World,
+    pub(super) raft: RaftNode<Witness>,
+    pub(super) node: u64,
+    /// The process's incarnation number.
+    pub(super) number: u64,
+    pub(super) life: Incarnation,
+    pub(super) gate: Gate,
+    pub(super) clock: Arc<NodeClock>,
+    pub(super) spindle: Arc<DiskLatency>,
+    pub(super) supervisor: ActorCell,
+    pub(super) exits: Exits,
+}
+
+impl Launcher {
+    /// Starts a shard's actor and replica. The invariants know the replica as `life_number`.
+    pub(super) async fn start(
+        &self,
+        shard: u32,
+        life_number: u64,
+        first_proposal: u64,
+    ) -> Result<(ShardHandle, Replica<Witness>), OpenError> {
+        let Self { world, raft, number, .. } = self;
+        let settings = ShardSettings {
+            shard: ShardId::new(shard),
+            clock: self.clock.clone(),
+            snapshots: raft.snapshots(shard),
+            first_proposal,
+            passivate_after: Duration::from_millis(world.storage.passivate_after_ms),
+            remember_bytes: world.storage.remember_bytes,
+        };
+        let retention = world.variant.retention(*number);
+        let handle = ShardHandle::spawn_with(settings, retention, self.supervisor.clone()).await;
+        let handle = handle.expect("the supervisor runs as long as the process");
+        let machine = Arc::new(Witness {
+            machine: handle.machine().with_snapshot_pause(world.variant.snapshot_pause(*number)),
+            world: world.clone(),
+            spindle: Arc::clone(&self.spindle),
+            node: self.node,
+            shard: ShardId::new(shard),
+            life: self.life.clone(),
+            life_number,
+        });
+        // A real node knows from its metadata when a shard exists. Here Raft alone must keep the
+        // initial voters from creating it again.
+        let origin = ReplicaOrigin::Initial(world.initial_voters().into_keys().collect());
+        // Tasks that openraft spawns during startup inherit the gate, as do their children.
+        let replica = self.gate.guard(raft.start_replica(shard, machine, origin)).await?;
+        handle.attach(Arc::new(replica.clone()));
+        Ok((handle, replica))
+    }
+
+    /// Spawns the tasks that report a replica's failure and trace its leadership.
+    pub(super) fn monitor(&self, replica: &Replica<Witness>, tasks: &mut JoinSet<()>) {
+        let (watched, exits, shard) = (replica.clone(), self.exits.clone(), replica.group());
+        tasks.spawn(async move {
+            exits.tell(&format!("shard {shard} stopped: {}", watched.failed().await));
+        });
+        let process = (self.node, self.number);
+        tasks.spawn(trace_leadership(self.world.clone(), process, replica.clone()));
+    }
+}
+
+/// Traces a replica's view of leadership.
+async fn trace_leadership(world: World, (node, life): (u64, u64), replica: Replica<Witness>) {
+    let shard = replica.group();
+    let mut before = Leadership::default();
+    loop {
+        let changes = replica.changes();
+        let now = replica.leadership();
+        world.look_at((node, life), &replica);
+        if (now.leader, now.term, now.leads) != (before.leader, before.term, before.leads) {
+            let (leader, term) = (now.leader.unwrap_or(0), now.term);
+            let line = format_args!("node {node} shard {shard}: {leader} leads in term {term}");
+            world.trace.line(line);
+            world.oracle.believes(node, shard, now.leads);
+            before = now;
+        }
+        if !changes.await {
+            return;
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! The voters that each shard should have, in seeds with membership changes.
+//!
+//! This stands in for the metadata group, and is always consistent and available. The changes
+//! themselves are production code; see [`super::rebalancer`].
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
+use raft::MembershipStatus;
+
+use super::node::World;
+use super::rng::SeededRng;
+
+/// The number of initial voters, and the fewest that a shard ever has.
+pub(super) const MIN_VOTERS: u64 = 3;
+
+/// Range of the pause between two random moves, in milliseconds.
+const MOVE_EVERY_MS: (u64, u64) = (100, 6_000);
+
+/// A change of one shard's voters.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Move {
+    pub(super) voters: BTreeSet<u64>,
+    /// Whether the replicas that leave are deleted. Otherwise they keep running with stale data.
+    pub(super) deletes: bool,
+    /// How long a leader rests in the joint configuration, so that faults can interrupt it.
+    pub(super) joint_pause: Duration,
+    /// Whether a leader has reported it as complete.
+    pub(super) is_done: bool,
+}
+
+/// Clones share state.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Placement(Arc<Mutex<State>>);
+
+#[derive(Debug, Default)]
+pub(super) struct State {
+    /// The latest move of each shard.
+    pub(super) moves: BTreeMap<u32, Move>,
+    /// Whether some nodes may not be voters of every shard.
+    pub(super) is_partial: bool,
+    /// How often each process has replaced its replica of a shard.
+    replaced: BTreeMap<(u64, u32), u64>,
+    /// The voter sets of committed memberships, by shard and log index.
+    committed: BTreeMap<(u32, u64), Vec<BTreeSet<u64>>>,
+}
+
+impl Placement {
+    pub(super) fn new(is_partial: bool) -> Self {
+        Self(Arc::new(Mutex::new(State { is_partial, ..State::default() })))
+    }
+
+    pub(super) fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock()
+    }
+
+    pub(super) fn is_partial(&self) -> bool {
+        self.lock().is_partial
+    }
+
+    pub(super) fn is_done(&self) -> bool {
+        self.lock().moves.values().all(|it| it.is_done)
+    }
+
+    /// Identifies a replica to the invariants. A replaced replica begins a new life, as it does in
+    /// a new process.
+    pub(super) fn replica_life(&self, process: u64, shard: u32) -> u64 {
+        process + (self.lock().replaced.get(&(process, shard)).unwrap_or(&0) << u32::BITS)
+    }
+
+    pub(super) fn note_replaced(&self, process: u64, shard: u32) {
+        *self.lock().replaced.entry((process, shard)).or_default() += 1;
+    }
+
+    /// Checks that replicas commit the same membership at an index.
+    pub(super) fn check(&self, shard: u32, status: &MembershipStatus) -> Result<(), String> {
+        if !status.committed {
+            return Ok(());
+        }
+        let (mut state, index, voters) = (self.lock(), status.log_index, &status.voter_sets);
+        let first = state.committed.entry((shard, index)).or_insert_with(|| voters.clone());
+        if first == voters {
+            return Ok(());
+        }
+        Err(format!("shard {shard}: both {first:?} and {voters:?} were committed at {index}"))
+    }
+}
+
+impl World {
+    /// Starts a move, which replaces any unfinished one of that shard.
+    pub(super) fn begin_move(&self, shard: u32, next: Move) {
+        self.trace.line(format_args!("MOVE shard {shard} to {:?}", next.voters));
+        self.placement.lock().moves.insert(shard, next);
+    }
+}
+
+/// Grows, shrinks and replaces the voters of random shards, often before the last move is done.
+pub(super) async fn keep_moving(world: World, mut rng: SeededRng) {
+    loop {
+        let pause = rng.between(MOVE_EVERY_MS.0, MOVE_EVERY_MS.1);
+        tokio::time::sleep(Duration::from_millis(pause)).await;
+        let size =
+            if rng.per_mille(600) { MIN_VOTERS } else { rng.between(MIN_VOTERS, world.nodes) };
+        let mut voters = BTreeSet::new();
+        while (voters.len() as u64) < size {
+            voters.insert(rng.between(1, world.nodes));
+        }
+        let joint_pause = Duration::from_millis(rng.skewed(4_000));
+        let next = Move { voters, deletes: rng.per_mille(600), joint_pause, is_done: false };
+        world.begin_move(rng.below(world.shards.into()) as u32, next);
+    }
+}
