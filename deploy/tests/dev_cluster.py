@@ -1,5 +1,6 @@
-"""`seatgrid dev`, exporting its traces."""
+"""`seatgrid dev --secure`, exporting its traces."""
 
+import ssl
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -14,13 +15,16 @@ class DevCluster:
             "OTEL_BSP_SCHEDULE_DELAY": "100",
             "RUST_LOG": "warn,seatgrid_edge=debug",
         }
-        command = [SEATGRID, "dev", "-ojson", "--dir", self.data, "--reserve-mib=0"]
+        command = [SEATGRID, "dev", "--secure", "-ojson", "--dir", self.data, "--reserve-mib=0"]
         stack.enter_context(background(log, *command, env=env))
         started = banner(log)
         self.nodes, self.shop = started["nodes"], started["shop"]["url"]
+        self.certs = self.data / "certs"
 
     def cli(self, *words: str) -> str:
-        return run(SEATGRID, "--timeout=30s", *words)
+        tls = f"--tls-ca={self.certs}/ca.crt", f"--tls-cert={self.certs}/admin.crt"
+        endpoint = f"--endpoints={self.nodes[0]['endpoint']}"
+        return run(SEATGRID, "--timeout=30s", endpoint, *tls, *words)
 
     def buyer(self) -> Buyer:
-        return Buyer(self.shop)
+        return Buyer(self.shop, ssl.create_default_context(cafile=self.certs / "ca.crt"))

@@ -73,9 +73,10 @@ def test_the_chart_renders_with_and_without_its_options() -> None:
     objects = render(EVERYTHING)
     assert len(objects["PrometheusRule", "sg"]["spec"]["groups"]) == 2
     assert json.loads(objects["ConfigMap", "sg-dashboard"]["data"]["seatgrid.json"])["panels"]
-    objects = render("tls.enabled=false,edge.enabled=false,node.replicas=5")
+    objects = render("tls.enabled=false,edge.enabled=false,node.replicas=4,node.firstId=2")
     config = tomllib.loads(objects["ConfigMap", "sg-node"]["data"]["cluster.toml"])
-    assert (len(config["cluster"]["nodes"]), "tls" in config) == (5, False)
+    assert [node["id"] for node in config["cluster"]["nodes"]] == [2, 3, 4, 5]
+    assert "tls" not in config
     assert ("Deployment", "sg-edge") not in objects
     too_few = ["helm", "template", str(CHART), "--set", "node.replicas=2"]
     assert b"at least" in subprocess.run(too_few, capture_output=True).stderr

@@ -87,9 +87,11 @@ def test_a_forwarded_call_stays_in_its_trace(
         hold = b"".join(bytes([n << 3 | 2, len(value)]) + value for n, value in fields.items())
         (tmp_path / "hold").write_bytes(len(hold).to_bytes(5) + hold)
         run(
-            *("curl", "-sS", "--noproxy", "*", "--http2-prior-knowledge", "-o", tmp_path / "reply"),
+            *("curl", "-sS", "--noproxy", "*", "--http2", "-o", tmp_path / "reply"),
+            *("--cacert", "ca.crt", "--cert", "edge.crt", "--key", "edge.key"),
             *("-H", "content-type: application/grpc", "-H", f"traceparent: 00-{trace}-{CALLER}-01"),
             *("--data-binary", f"@{tmp_path}/hold", f"{node['endpoint']}/{method}"),
+            cwd=dev.certs,
         )
     await_paths(collector, trace, {f"{method} > {method} > shard.hold > raft.commit"})
 
@@ -102,6 +104,9 @@ def prometheus(dev: DevCluster, tmp_path: Path) -> Iterator[str]:
     nodes, edge = config["scrape_configs"]
     for job, urls in [(nodes, [node["metrics"] for node in dev.nodes]), (edge, [dev.shop])]:
         job["static_configs"] = [{"targets": [urlsplit(url).netloc for url in urls]}]
+        files = {"ca_file": "ca.crt", "cert_file": "monitor.crt", "key_file": "monitor.key"}
+        job["tls_config"] = {key: str(dev.certs / name) for key, name in files.items()}
+        job["scheme"] = "https"
     (tmp_path / "prometheus.yml").write_text(yaml.safe_dump(config))
     flags = "--config.file=prometheus.yml", "--storage.tsdb.path=data"
     listen = "--web.listen-address=127.0.0.1:9090"

@@ -26,8 +26,9 @@ tls:
   monitorSecret: ""
 
 node:
-  # See docs/INSTALL.md before changing this in a running cluster.
+  # Nodes have consecutive ids. See docs/INSTALL.md before changing these in a running cluster.
   replicas: 3
+  firstId: 1
   storage:
     size: 20Gi
     # Default: the cluster's default class. fsync latency determines the latency of holds.

@@ -18,10 +18,15 @@ app.kubernetes.io/component: {{ last . }}
 {{ $release.Name }}-node-{{ last . }}.{{ $release.Name }}-node.{{ $release.Namespace }}.svc.{{ (first .).Values.cluster.domain }}
 {{- end }}
 
+{{- define "seatgrid.nodeIds" -}}
+{{- $first := int .Values.node.firstId -}}
+{{ untilStep $first (add $first .Values.node.replicas | int) 1 | join " " }}
+{{- end }}
+
 {{- define "seatgrid.endpoints" -}}
 {{- $urls := list -}}
-{{- range until (int .Values.node.replicas) -}}
-{{- $host := include "seatgrid.host" (list $ (add1 .)) -}}
+{{- range include "seatgrid.nodeIds" . | splitList " " -}}
+{{- $host := include "seatgrid.host" (list $ .) -}}
 {{- $urls = append $urls (printf "%s://%s:7001" (ternary "https" "http" $.Values.tls.enabled) $host) -}}
 {{- end -}}
 {{ join "," $urls }}
@@ -62,11 +67,11 @@ securityContext:
 [cluster]
 id = "{{ .Release.Name }}.{{ .Release.Namespace }}"
 shards = {{ int .Values.cluster.shards }}
-{{- range until (int .Values.node.replicas) }}
-{{- $host := include "seatgrid.host" (list $ (add1 .)) }}
+{{- range include "seatgrid.nodeIds" . | splitList " " }}
+{{- $host := include "seatgrid.host" (list $ .) }}
 
 [[cluster.nodes]]
-id = {{ add1 . }}
+id = {{ . }}
 client = "{{ $host }}:7001"
 peer = "{{ $host }}:7101"
 admin = "0.0.0.0:7201"

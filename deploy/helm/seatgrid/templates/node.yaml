@@ -58,7 +58,7 @@ spec:
   serviceName: {{ $name }}
   replicas: {{ int .Values.node.replicas }}
   # The ordinal is the node id.
-  ordinals: {start: 1}
+  ordinals: {start: {{ int .Values.node.firstId }}}
   # No node of a new cluster is ready before all are running. Updates still replace one at a time.
   podManagementPolicy: Parallel
   minReadySeconds: 10
