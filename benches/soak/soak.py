@@ -11,6 +11,7 @@ from typing import Any
 
 from reflect import Inventory
 
+from moves import move_cost
 from nodes import CLIENT, IDS, Nodes, cluster, wait_for
 
 MIB = 1 << 20
@@ -175,7 +176,7 @@ def archiving(binary: Path) -> None:
 if __name__ == "__main__":
     runs = {
         run.__name__.replace("_", "-"): run
-        for run in (rush, consumer, feed_cost, listing, archiving)
+        for run in (rush, consumer, feed_cost, listing, archiving, move_cost)
     }
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(runs):
         sys.exit(f"usage: benches/soak/run BINARY [{' | '.join(runs)}]...")

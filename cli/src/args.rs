@@ -6,8 +6,8 @@ use clap::{Args, Parser, Subcommand};
 
 use crate::commands::{
     api_key, bench, block, booking, capacity, channel, cluster, completions, dev, edge, fault,
-    feed, hold, holds, import, layout, lifecycle, manifest, node, publish, saga, sale, seat, show,
-    trip, update, user, watch,
+    feed, hold, holds, import, layout, lifecycle, manifest, member, node, publish, saga, sale,
+    seat, show, trip, update, user, watch,
 };
 use crate::output::Output;
 use crate::{check, load, value};
@@ -102,6 +102,9 @@ pub(crate) enum Command {
     Top(crate::top::Args),
     /// Create and renew TLS certificates.
     Certs(crate::commands::certs::Args),
+    /// List, add, drain, remove and replace the nodes of the cluster.
+    #[command(subcommand)]
+    Member(member::MemberCommand),
     /// Inject faults into a staging cluster.
     Fault(fault::Args),
     /// Generate load and report throughput and latency.

@@ -7,6 +7,7 @@
 
 pub mod audit;
 pub mod config;
+mod control;
 mod deprecated;
 mod faults;
 #[cfg(feature = "fuzzing")]
@@ -14,9 +15,11 @@ mod faults;
 pub mod fuzzing;
 mod lifecycle;
 pub mod memory;
+mod metadata;
 mod net;
 mod node;
 mod options;
+mod placement;
 mod replication;
 mod security;
 mod service;
@@ -32,9 +35,13 @@ pub mod simulation {
 }
 
 pub use config::{Config, ConfigError};
+pub use control::directory::initial_voters;
+pub use control::join::identify_cluster;
+pub use control::options::MembershipOptions;
 pub use deprecated::*;
 pub use lifecycle::signals::shutdown_signal;
 pub use lifecycle::unsafe_recovery;
+pub use metadata::seed::seed_metadata;
 #[doc(hidden)]
 pub use net::ports;
 pub use node::{Node, StartError};

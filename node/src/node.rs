@@ -6,18 +6,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::clock::Clock;
 use actors::machine::ShardMachine;
 use actors::seat_map::ClusterVersion;
-use actors::shard::{ShardHandle, ShardSettings};
 use futures::future::BoxFuture;
-use proto::ids::{NodeId, ShardId, TripId};
+use proto::ids::TripId;
 use proto::limits::{CONNECTION_WINDOW_BYTES, FRAME_BYTES, STREAM_WINDOW_BYTES};
-use proto::{pb, ring};
+use proto::pb;
 use ractor::{Actor as _, ActorCell};
 use raft::disk::RealDisk;
 use raft::network::grpc::PeerService;
-use raft::wal::DEFAULT_SPARE_SEGMENTS;
+use raft::wal::{DEFAULT_SPARE_SEGMENTS, Wal};
 use raft::{OpenError, RaftConfig, RaftNode};
 use thiserror::Error;
 use tokio::runtime::Handle;
@@ -27,37 +25,37 @@ use tonic::codec::CompressionEncoding::Gzip;
 use tonic::transport::{Server, server::Router};
 use tonic_health::pb::health_server::HealthServer;
 use tower::layer::util::{Identity as NoLayer, Stack};
-use tracing::{info, warn};
+use tracing::info;
 
 use crate::StartOptions;
 use crate::clock::SystemClock;
-use crate::config::{Config, NodeSpec};
-use crate::faults::{Faults, Token};
+use crate::config::Config;
+use crate::control::discovery::Discovery;
+use crate::control::service::ControlService;
+use crate::control::{self, Control};
 use crate::lifecycle::drain;
-use crate::lifecycle::identity::{self, Identity};
+use crate::lifecycle::startup::{Prepared, prepare};
 use crate::lifecycle::supervisor::Supervisor;
+use crate::metadata::adoption;
+use crate::metadata::group::MetadataGroup;
 use crate::net::connection::Connection;
-use crate::net::dial_overrides::DialOverrides;
 use crate::net::listener::{Address, serve, serve_admin};
+use crate::placement::map;
+use crate::replication::host::{Host, Resources};
 use crate::replication::threads::ReplicationThreads;
 use crate::replication::{membership, snapshots};
-use crate::security::{self, NodeTls};
 use crate::service::{
     CallLimitsLayer, ChangesService, ClusterService, FaultsService, HealthService, feed_server,
-    inventory_server, management_server,
+    inventory_server, management_server, membership_server,
 };
-use crate::shards::Shard;
 use crate::state::NodeState;
-use crate::state::table::{Routing, ShardTable};
+use crate::state::table::ShardTable;
 
 /// HTTP/2 stream limit. Each pipeline and each unary call uses one stream.
 const MAX_STREAMS_PER_CONNECTION: u32 = 16_384;
 
 /// Grace period for in-flight calls after draining.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// How often a node checks whether it may bootstrap a shard.
-const BOOTSTRAP_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Capacity of the fatal error queue.
 const FAILURES_QUEUED: usize = 16;
@@ -97,6 +95,9 @@ pub enum StartError {
     /// A certificate or key is unreadable or unsuitable.
     #[error("invalid [tls] files: {0}")]
     Tls(String),
+    /// The node could not join its cluster, or was removed from it.
+    #[error("{0}")]
+    Membership(String),
     /// A service could not be built.
     #[error("cannot build a gRPC service: {0}")]
     Service(String),
@@ -118,7 +119,11 @@ impl StartError {
                 Some("create one with `head -c 32 /dev/urandom | base64 > FILE`")
             }
             Self::Tls(_) => Some("`seatgrid certs` creates and renews them"),
-            Self::Identity(_) | Self::Threads(_) | Self::Actor(_) | Self::Service(_) => None,
+            Self::Identity(_)
+            | Self::Membership(_)
+            | Self::Threads(_)
+            | Self::Actor(_)
+            | Self::Service(_) => None,
         }
     }
 }
@@ -127,6 +132,8 @@ impl StartError {
 pub struct Node {
     state: NodeState,
     raft: RaftNode<ShardMachine>,
+    /// Absent under a maximum cluster version that has no metadata group.
+    metadata: Option<MetadataGroup>,
     supervisor: ActorCell,
     /// Listener tasks. They exit when `closing` is set.
     servers: JoinSet<()>,
@@ -136,11 +143,11 @@ pub struct Node {
     draining: watch::Sender<bool>,
     closing: watch::Sender<bool>,
     /// Declared last so that it is dropped after everything that runs on it.
-    _threads: ReplicationThreads,
+    threads: ReplicationThreads,
 }
 
 impl Node {
-    /// Opens the data directory, starts every shard and listens.
+    /// Opens the data directory, starts the node's replicas and listens.
     ///
     /// # Errors
     /// See [`StartError`].
@@ -170,121 +177,129 @@ impl Node {
         data_dir: &Path,
         options: StartOptions,
     ) -> Result<Self, StartError> {
-        let nodes = options.nodes(config).map_err(StartError::Address)?;
-        let member = nodes.get(&id).ok_or(StartError::UnknownNode(id))?;
-        let shard_count = *config.cluster.shards.get_ref();
-        let cluster_id = config.cluster.id.clone();
-        Identity {
-            format: identity::FORMAT,
-            cluster_id: cluster_id.clone(),
-            node_id: id,
-            shards: shard_count,
-        }
-        .claim(data_dir)
-        .map_err(StartError::Identity)?;
-        security::data_dir::make_private(data_dir);
         // Fail on a bad token or address before the slow WAL recovery.
-        let faults = Arc::new(faults(config)?);
-        let tls = NodeTls::open(options.tls.as_ref(), id)?;
-        let [peer, client, admin] = tls.protect(bind(member).await?);
-        let peer_urls: BTreeMap<_, _> = nodes.iter().map(|(&id, it)| (id, it.peer.url())).collect();
-        let vias =
-            nodes.values().filter_map(|it| Some((it.peer.url(), it.peer_via.as_ref()?.url())));
-        let (raft, recovery) = RaftNode::open(
-            raft_config(config, id, data_dir, &peer_urls),
-            Arc::new(RealDisk::new()),
-            Arc::new(DialOverrides::new(tls.transport(), vias.collect())),
-        )?;
+        let Prepared { directory, faults, tls, ports } =
+            prepare(config, id, data_dir, &options).await?;
+        let raft_config = raft_config(config, id, data_dir, &directory.addresses());
+        let (disk, transport) = (Arc::new(RealDisk::new()), directory.raft_transport(None));
+        let (raft, recovery) = RaftNode::open(raft_config.clone(), disk, transport)?;
         let version = options.max_cluster_version.unwrap_or(u32::MAX);
         let raft = raft.with_supported_version(version.clamp(1, ClusterVersion::LATEST.get()));
+        raft.set_snapshot_rate(u64::from(options.membership.snapshot_mib_per_s) << 20);
         info!(node = id, ?recovery, "opened the write-ahead log");
+        let threads = ReplicationThreads::start(raft.wal().clone()).map_err(StartError::Threads)?;
+
+        let control = Control::new(Arc::clone(&directory), options.membership.clone());
+        // Like a cluster version, an adopted metadata group cannot be turned off again.
+        let has_metadata = options.allows_metadata() || map::is_adopted(&directory.map());
+        let open = || MetadataGroup::open(control.metadata.clone(), &raft_config, threads.handle());
+        let metadata = has_metadata.then(open).transpose()?;
 
         let (draining, drains) = watch::channel(false);
         let (closing, closed_signal) = watch::channel(false);
         let (failed, failures) = mpsc::channel(FAILURES_QUEUED);
-        let (mut servers, mut tasks) = (JoinSet::new(), JoinSet::new());
-        let peers = Server::builder()
-            .initial_stream_window_size(STREAM_WINDOW_BYTES)
-            .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
-            .max_frame_size(FRAME_BYTES)
-            .add_service(PeerService::server(raft.peers()));
-        let threads = ReplicationThreads::start(raft.wal().clone()).map_err(StartError::Threads)?;
-        serve(
-            &mut servers,
-            threads.handle(),
-            peers,
-            peer,
-            Connection::from_peer,
-            closed_signal.clone(),
-        )?;
-
         let (supervisor, _) = Supervisor::spawn(None, Supervisor, failed.clone()).await?;
-        let supervisor = supervisor.get_cell();
-        let clock: Arc<dyn Clock> = Arc::new(SystemClock::start());
-        let shards = ShardTable::new(id, shard_count, Routing::default());
-        shards.set_routing(Routing::everywhere(
-            nodes.iter().map(|(&id, it)| (id, it.endpoint())).collect(),
-        ));
-        for number in 0..shard_count {
-            let passivate_after = config.passivate_after();
-            let snapshots = raft.snapshots(number);
-            let settings = ShardSettings {
-                shard: ShardId::new(number),
-                clock: Arc::clone(&clock),
-                snapshots: snapshots.clone(),
-                first_proposal: rand::random(),
-                passivate_after,
-                remember_bytes: config.remember_bytes() / shard_count as usize,
-            };
-            let handle = ShardHandle::spawn_with(
-                settings,
-                options.retention.per_shard(config),
-                supervisor.clone(),
-            )
-            .await?;
-            let start = raft.start(number, Arc::new(handle.machine()), snapshots);
-            let replica = threads.within(start).await?;
-            handle.attach(Arc::new(replica.clone()));
-            // This task wakes several times per entry, so it runs on the runtime that wakes it.
-            tasks.spawn_on(watch_replica(replica.clone(), failed.clone()), threads.handle());
-            shards.insert(Shard { handle, replica });
-        }
-        bootstrap_preferred_shards(&peer_urls, id, &shards, &mut tasks);
-
         let state = NodeState {
             id,
-            cluster_id: cluster_id.into(),
-            shards: shards.clone(),
+            cluster_id: config.cluster.id.as_str().into(),
+            shards: ShardTable::new(id, directory.shard_count, directory.routing()),
+            metadata: control.metadata.clone(),
+            control,
             peers: Arc::default(),
             wal: raft.wal().clone(),
             recent_flushes: Arc::default(),
             audits: Arc::default(),
             traffic: Arc::default(),
-            clock,
+            clock: Arc::new(SystemClock::start()),
             faults,
             tls,
             started: Instant::now(),
             draining: drains,
             closing: closed_signal,
         };
-        let after = u64::from(*config.storage.snapshot_after_mib.get_ref()) << 20;
-        let schedule = snapshots::Schedule {
-            rank: nodes.range(..id).count() as u64,
-            nodes: nodes.len() as u64,
+        let (servers, tasks, supervisor) = (JoinSet::new(), JoinSet::new(), supervisor.get_cell());
+        let mut node = Self {
+            state,
+            raft,
+            metadata,
+            supervisor,
+            servers,
+            tasks,
+            failures,
+            draining,
+            closing,
+            threads,
         };
-        state.spawn_tasks(&options, &mut tasks);
-        tasks.spawn(membership::warn_about_non_members(id, shards.clone()));
-        tasks.spawn(snapshots::run(shards, raft.wal().clone(), after, schedule));
-        stop_when_the_log_fails(&raft, failed);
-        let _threads = threads;
-        let mut node =
-            Self { state, raft, supervisor, servers, tasks, failures, draining, closing, _threads };
-        if let Err(error) = node.listen(client, admin) {
+        if let Err(error) = node.run(config, &options, data_dir, ports, failed).await {
             // Otherwise replicas and actors keep running, and a retry finds the WAL locked.
             node.stop().await;
             return Err(error);
         }
         Ok(node)
+    }
+
+    /// Starts the replicas, the background tasks and the listeners.
+    async fn run(
+        &mut self,
+        config: &Config,
+        options: &StartOptions,
+        data_dir: &Path,
+        [peer, client, admin]: [Address; 3],
+        failed: mpsc::Sender<String>,
+    ) -> Result<(), StartError> {
+        self.listen_for_peers(peer)?;
+        stop_when_the_log_fails(self.raft.wal(), failed.clone());
+        let (state, stored) = (self.state.clone(), self.raft.stored_groups());
+        if let Some(group) = self.metadata.clone() {
+            stop_when_the_log_fails(group.raft.wal(), failed.clone());
+            group.resume().await?;
+            self.tasks.spawn(group.maintain());
+            let factor = options.membership.replication_factor;
+            let (metadata, shards) = (state.metadata.clone(), state.shards.clone());
+            self.tasks.spawn(adoption::run(metadata, shards, factor, data_dir.to_owned()));
+        }
+        let (control, group) = (Arc::clone(&state.control), self.metadata.clone());
+        let discovery = Discovery::start(control, group, options.join.clone(), stored.len()).await;
+        let (mut host, handle) = Host::new(Resources {
+            node: state.clone(),
+            raft: self.raft.clone(),
+            metadata: self.metadata.clone(),
+            supervisor: self.supervisor.clone(),
+            replication: self.threads.handle().clone(),
+            failed,
+            passivate_after: config.passivate_after(),
+            retention: options.retention.per_node(),
+            remember_bytes: config.remember_bytes(),
+        });
+        host.follow_map(&stored).await?;
+        // Not among the tasks, because aborting it could leave a replica half started.
+        self.servers.spawn(host.run(self.closing.clone()));
+
+        let after = u64::from(*config.storage.snapshot_after_mib.get_ref()) << 20;
+        let nodes = state.control.directory.addresses();
+        let schedule = snapshots::Schedule {
+            rank: nodes.range(..state.id).count() as u64,
+            nodes: nodes.len().max(1) as u64,
+        };
+        self.tasks.spawn(discovery.run());
+        control::spawn_tasks(&state, handle, &mut self.tasks);
+        state.spawn_tasks(options, &mut self.tasks);
+        self.tasks.spawn(membership::warn_about_non_members(state.id, state.shards.clone()));
+        self.tasks.spawn(snapshots::run(state.shards.clone(), state.wal.clone(), after, schedule));
+        self.listen(client, admin)
+    }
+
+    fn listen_for_peers(&mut self, at: Address) -> Result<(), StartError> {
+        let control = Arc::clone(&self.state.control);
+        let services = Server::builder()
+            .initial_stream_window_size(STREAM_WINDOW_BYTES)
+            .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+            .max_frame_size(FRAME_BYTES)
+            .add_service(PeerService::server(self.raft.peers()))
+            .add_service(ControlService::server(control, self.metadata.is_some()))
+            .add_optional_service(self.metadata.as_ref().map(MetadataGroup::service));
+        let (on, closing) = (self.threads.handle(), self.closing.subscribe());
+        serve(&mut self.servers, on, services, at, Connection::from_peer, closing)
     }
 
     /// Starts the client and admin listeners.
@@ -307,7 +322,15 @@ impl Node {
         failure.unwrap_or_else(|| "the node has stopped".to_owned())
     }
 
-    /// Makes the next command on a trip panic on this node: see [`ShardHandle::inject_panic`].
+    /// Whether the node was removed from its cluster. It then stops serving, and [`Node::failed`]
+    /// returns.
+    #[must_use]
+    pub fn is_removed(&self) -> bool {
+        map::state_of(&self.state.control.directory.map(), self.state.id)
+            == pb::MemberState::Removed
+    }
+
+    /// Makes the next command on a trip panic on this node: see [`actors::shard::ShardHandle::inject_panic`].
     pub async fn inject_panic(&self, trip: &TripId) -> bool {
         let shards = &self.state.shards;
         let Some(shard) = shards.get(shards.shard_of(trip).get()) else { return false };
@@ -319,7 +342,8 @@ impl Node {
     pub async fn drain_and_stop(self) {
         self.draining.send_replace(true);
         info!(node = self.state.id, "draining");
-        drain::transfer_leadership(&self.state.shards).await;
+        let shards = drain::transfer_leadership(&self.state.shards);
+        futures::future::join(shards, drain::transfer_metadata(&self.state.control)).await;
         self.stop().await;
     }
 
@@ -327,6 +351,7 @@ impl Node {
         // The send fails only if the servers have already exited.
         let _ = self.closing.send(true);
         self.raft.peers().close();
+        self.metadata.iter().for_each(|group| group.raft.peers().close());
         let closing = async { while self.servers.join_next().await.is_some() {} };
         if tokio::time::timeout(CLOSE_TIMEOUT, closing).await.is_err() {
             self.servers.shutdown().await;
@@ -337,33 +362,12 @@ impl Node {
         }
         self.supervisor.stop_children(None);
         self.supervisor.stop(None);
+        if let Some(group) = self.metadata {
+            group.close().await;
+        }
         self.raft.close();
         info!(node = self.state.id, "stopped");
     }
-}
-
-/// Reserves the peer, client and admin ports.
-async fn bind(node: &NodeSpec) -> Result<[Address; 3], StartError> {
-    if node.advertises_only_loopback() {
-        warn!(
-            endpoint = node.endpoint(),
-            "the advertised address works only on this machine; set `client` to a reachable \
-             address and `client_listen` to the wildcard"
-        );
-    }
-    let peer = Address::bind(&node.peer_listen).await?;
-    let client = Address::bind(&node.client_listen).await?;
-    Ok([peer, client, Address::bind(&node.admin_listen).await?])
-}
-
-/// Sets up fault injection if the configuration enables it.
-fn faults(config: &Config) -> Result<Faults, StartError> {
-    let Some(file) = config.faults.token_file.as_ref().filter(|_| *config.faults.enabled.get_ref())
-    else {
-        return Ok(Faults::default());
-    };
-    warn!("fault injection is enabled on this node");
-    Token::read(file).map(Faults::enabled).map_err(StartError::FaultsToken)
 }
 
 fn raft_config(
@@ -391,40 +395,9 @@ fn raft_config(
     }
 }
 
-/// Bootstraps the shards that prefer this node, which spreads the initial leaders. Each replica
-/// first waits for recovery to establish whether the shard already exists.
-fn bootstrap_preferred_shards(
-    peers: &BTreeMap<u64, String>,
-    id: u64,
-    shards: &ShardTable,
-    tasks: &mut JoinSet<()>,
-) {
-    let nodes: Vec<NodeId> = peers.keys().map(|&id| NodeId::new(id)).collect();
-    for shard in shards.local() {
-        if ring::preference(shard.handle.shard(), &nodes)[0].get() != id {
-            continue;
-        }
-        let (replica, peers) = (shard.replica.clone(), peers.clone());
-        tasks.spawn(async move {
-            while !replica.may_vote() {
-                tokio::time::sleep(BOOTSTRAP_POLL_INTERVAL).await;
-            }
-            if replica.initialize(peers).await.is_err() {
-                warn!(shard = replica.group(), "failed to bootstrap a shard");
-            }
-        });
-    }
-}
-
-async fn watch_replica(replica: raft::Replica<ShardMachine>, failed: mpsc::Sender<String>) {
-    let why = replica.failed().await;
-    // The send fails only if the node is already stopping.
-    let _ = failed.send(format!("the replica of shard {} stopped: {why}", replica.group())).await;
-}
-
 /// A failed fsync leaves the disk contents unknown, so it is fatal and never retried.
-fn stop_when_the_log_fails(raft: &RaftNode<ShardMachine>, failed: mpsc::Sender<String>) {
-    raft.wal().on_failure(move |error| {
+fn stop_when_the_log_fails(wal: &Wal, failed: mpsc::Sender<String>) {
+    wal.on_failure(move |error| {
         // When the queue is full, the node is about to stop for an earlier failure.
         let _ = failed.try_send(format!("the write-ahead log failed: {error}"));
     });
@@ -455,6 +428,7 @@ fn client_services(
         .add_service(crate::telemetry::activity::server(state.clone()).accept_compressed(Gzip))
         .add_service(changes.accept_compressed(Gzip))
         .add_service(cluster.accept_compressed(Gzip))
+        .add_service(membership_server(state.clone()).accept_compressed(Gzip))
         .add_service(faults.accept_compressed(Gzip))
         .add_service(HealthServer::new(HealthService::new(state.clone())).accept_compressed(Gzip))
         .add_service(reflection().build_v1().map_err(failed)?.accept_compressed(Gzip))

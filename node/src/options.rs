@@ -1,4 +1,4 @@
-//! Settings that [`Config`] does not have, because callers may construct that type field by field.
+//! Settings that [`crate::Config`] lacks, because callers may construct that type field by field.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use actors::shard::Retention;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-use crate::config::{self, Config, ConfigError, NodeTables};
+use crate::config::{self, ConfigError, NodeTables};
 
 /// Further settings of a node.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -16,6 +16,11 @@ pub struct StartOptions {
     /// Keeps shards from activating a higher cluster version, so that a rollback stays possible.
     #[serde(skip)]
     pub max_cluster_version: Option<u32>,
+    /// Peer addresses of a running cluster that this node joins, instead of creating one.
+    #[serde(skip)]
+    pub join: Vec<config::HostPort>,
+    /// The `[membership]` section of the configuration file.
+    pub membership: crate::MembershipOptions,
     /// The `[retention]` section of the configuration file.
     pub retention: RetentionOptions,
     /// The `[tracing]` section. The program that embeds the node installs the exporter.
@@ -30,12 +35,17 @@ pub struct StartOptions {
 
 impl StartOptions {
     /// The sections of the file that belong to this type.
-    pub(crate) const SECTIONS: [&str; 4] = ["retention", "tracing", "tls", "audit"];
+    pub(crate) const SECTIONS: [&str; 5] = ["membership", "retention", "tracing", "tls", "audit"];
+
+    /// Whether the maximum cluster version has a metadata group.
+    pub(crate) fn allows_metadata(&self) -> bool {
+        self.max_cluster_version.is_none_or(|max| max >= crate::metadata::group::VERSION.get())
+    }
 
     /// Reads the options from a configuration file.
     ///
     /// # Errors
-    /// See [`Config::read`].
+    /// See [`crate::Config::read`].
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         Self::parse(path, &config::read_text(path)?)
     }
@@ -79,7 +89,7 @@ pub struct RetentionOptions {
     /// Age at which changes leave the feed.
     #[serde(deserialize_with = "within::<_, 1, { u32::MAX }>")]
     pub feed_s: u32,
-    /// Size of the feed, split evenly between shards.
+    /// Size of the feed, split evenly between the node's replicas.
     pub feed_mib: u32,
 }
 
@@ -95,13 +105,13 @@ impl Default for RetentionOptions {
 }
 
 impl RetentionOptions {
-    pub(crate) fn per_shard(&self, config: &Config) -> Retention {
+    /// The retention of a replica that has the node's whole feed size.
+    pub(crate) fn per_node(&self) -> Retention {
         let mut retention = Retention::default();
         retention.idempotency_window_ms = u64::from(self.idempotency_window_s) * 1_000;
         retention.max_outage_credit_ms = u64::from(self.max_outage_credit_s) * 1_000;
         retention.feed_ms = u64::from(self.feed_s) * 1_000;
-        retention.feed_bytes =
-            ((self.feed_mib as usize) << 20) / *config.cluster.shards.get_ref() as usize;
+        retention.feed_bytes = (self.feed_mib as usize) << 20;
         retention
     }
 }
@@ -126,7 +136,9 @@ mod tests {
         let retention = StartOptions::read(&path).unwrap().retention;
         assert_eq!(retention, RetentionOptions::default());
         assert_eq!(StartOptions::read(&path).unwrap().audit, AuditOptions::default());
-        assert_eq!(retention.per_shard(&Config::read(&path).unwrap()), Retention::default());
+        let mut one_of_eight = retention.per_node();
+        one_of_eight.feed_bytes /= 8;
+        assert_eq!(one_of_eight, Retention::default());
     }
 
     #[test]

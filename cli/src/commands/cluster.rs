@@ -40,6 +40,10 @@ pub(crate) enum ClusterCommand {
         #[arg(long, value_name = "NODE")]
         to: Option<u64>,
     },
+    /// Follow the moves of replicas until the cluster is balanced, and spread the leaders.
+    ///
+    /// Replicas move by themselves after each change of the members, unless that is paused.
+    Rebalance(super::rebalance::Args),
     /// Write snapshots on every node now.
     Snapshot,
     /// Bring back shards that have lost a majority of their replicas for good. May lose bookings.
@@ -80,6 +84,7 @@ pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<()
             let message = format!("transferred leadership of shard {shard}");
             context.output.done(&message, &json!({ "shard": shard, "to": to }))
         }
+        ClusterCommand::Rebalance(args) => super::rebalance::run(context, &client, args).await,
         ClusterCommand::Snapshot => {
             let replicas = snapshot(&client).await?;
             let message = format!("snapshots of {replicas} replicas are up to date");

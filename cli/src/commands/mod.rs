@@ -18,13 +18,16 @@ pub(crate) mod feed;
 pub(crate) mod hold;
 pub(crate) mod holds;
 pub(crate) mod import;
+mod join;
 pub(crate) mod layout;
 pub(crate) mod lifecycle;
 pub(crate) mod man;
 pub(crate) mod manifest;
+pub(crate) mod member;
 pub(crate) mod node;
 pub(crate) mod outcome;
 pub(crate) mod publish;
+pub(crate) mod rebalance;
 pub(crate) mod rules;
 pub(crate) mod saga;
 pub(crate) mod sale;
@@ -77,6 +80,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Seat(args) => seat::run(context, args).await,
         Command::Cluster(args) => cluster::run(context, args).await,
         Command::Certs(args) => certs::run(context, args),
+        Command::Member(args) => member::run(context, args).await,
         Command::Fault(args) => fault::run(context, args).await,
         Command::Bench(args) => bench::run(context, *args).await,
         Command::Capacity(args) => capacity::run(context, args).await,

@@ -3,20 +3,23 @@
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-use node::{Config, ConfigError, Node, StartOptions};
+use node::{Config, ConfigError, Node, StartError};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
 
+use super::join::JoinArgs;
 use crate::context::Context;
 use crate::cpu_idle::disable_idle_states;
 use crate::failure::{Exit, Failure};
 use crate::memory;
 use crate::telemetry::{self, Service};
 
+pub(super) const DEFAULT_CONFIG: &str = "cluster.toml";
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Cluster configuration file, shared by all nodes.
-    #[arg(long, default_value = "cluster.toml", env = "SEATGRID_CONFIG")]
+    #[arg(long, default_value = DEFAULT_CONFIG, env = "SEATGRID_CONFIG")]
     config: PathBuf,
     /// This node's id in the configuration.
     #[arg(long)]
@@ -36,6 +39,8 @@ pub(crate) struct Args {
     /// Also stop when stdin closes, so that the node does not outlive its parent.
     #[arg(long, hide = true)]
     until_stdin_ends: bool,
+    #[command(flatten)]
+    joining: JoinArgs,
 }
 
 impl Args {
@@ -53,8 +58,8 @@ pub(super) fn raise_open_file_limit() {
 }
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
-    let mut config = read_config(&args.config)?;
-    let mut options = StartOptions::read(&args.config).map_err(config_failure)?;
+    let configured = args.joining.configure(context, &args.config, args.id, &args.data_dir).await;
+    let (mut config, mut options) = configured?;
     raise_open_file_limit();
     crate::connection::create_private_files();
     let _flush =
@@ -70,17 +75,15 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let _awake = awake.then(|| disable_idle_states("processor.awake")).transpose()?;
     options.max_cluster_version = args.max_cluster_version;
     let started = Node::start_with(&config, args.id, &args.data_dir, options).await;
-    let mut running = started.map_err(|error| {
-        let failure = Failure::with_exit(Exit::Failed, error.to_string());
-        match error.hint() {
-            Some(hint) => failure.hint(hint),
-            None => failure,
-        }
-    })?;
+    let mut running = started.map_err(start_failure)?;
     let message = format!("node {} is up; press Ctrl-C to stop it", args.id);
     context.output.done(&message, &json!({ "node": args.id }))?;
     tokio::select! {
         why = running.failed() => {
+            if running.is_removed() {
+                running.drain_and_stop().await;
+                return context.output.done(&why, &json!({ "node": args.id, "removed": true }));
+            }
             let failure = Failure::with_exit(Exit::Failed, why);
             return Err(failure.hint("restart the node; acknowledged commands are on disk"));
         }
@@ -94,7 +97,15 @@ pub(crate) fn read_config(path: &Path) -> Result<Config, Failure> {
     Config::read(path).map_err(config_failure)
 }
 
-fn config_failure(error: ConfigError) -> Failure {
+pub(super) fn start_failure(error: StartError) -> Failure {
+    let failure = Failure::with_exit(Exit::Failed, error.to_string());
+    match error.hint() {
+        Some(hint) => failure.hint(hint),
+        None => failure,
+    }
+}
+
+pub(super) fn config_failure(error: ConfigError) -> Failure {
     Failure::with_exit(Exit::Usage, error.to_string())
         .hint("cluster.toml in the repository documents every key")
 }

@@ -30,6 +30,8 @@ fn nodes_added_to_the_configuration_are_reported_as_non_members() {
     let scratch = Scratch::new();
     let alone = scratch.start_node(1, 1);
     scratch.json(OPEN, 0);
+    // Waits for the metadata group, which would otherwise adopt all configured nodes.
+    scratch.json("member list", 0);
     drop(alone);
     let _nodes = [1, 2, 3].map(|id| scratch.start_node(id, 3));
     let log = wait_for("configured nodes are not members", || scratch.log());
@@ -44,6 +46,12 @@ fn nodes_added_to_the_configuration_are_reported_as_non_members() {
         let check = scratch.json(&format!("check {via}"), 1);
         assert!(check["shards"][0]["violations"].to_string().contains(finding), "{check}");
     }
+
+    for id in [2, 3] {
+        scratch.json(&format!("member add {id}"), 0);
+    }
+    wait_for("1,2,3", || printed(&scratch, "cluster shards"));
+    scratch.json("check", 0);
 }
 
 #[test]

@@ -59,6 +59,16 @@ cluster health
 cluster shards
 cluster snapshot
 cluster transfer-leader 0
+cluster rebalance --dry-run
+cluster rebalance pause
+cluster rebalance resume
+member list
+member add 8
+member set 8 --zone east
+member replace 8 --with 9
+member remove 9
+member drain 3 --no-wait
+member undrain 3 --no-wait
 cluster unsafe-recover --data-dir 1 --lost 2 --dry-run
 completions bash
 man pages

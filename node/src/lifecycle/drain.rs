@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use actors::machine::ShardMachine;
 use futures::future::join_all;
-use raft::{Replica, ShardLog as _};
+use raft::{Machine, Replica, ShardLog as _};
 
+use crate::control::Control;
 use crate::shards::Shard;
 use crate::state::table::ShardTable;
 
@@ -20,6 +20,16 @@ pub(crate) async fn transfer_leadership(shards: &ShardTable) {
     let local = shards.local();
     let all = join_all(local.iter().map(|shard| hand_over(shard)));
     let _ = tokio::time::timeout(DRAIN_TIMEOUT, all).await;
+}
+
+/// Makes one attempt to transfer the metadata group, whose elections delay no sale.
+pub(crate) async fn transfer_metadata(control: &Control) {
+    if let Some(replica) = control.metadata.replica().filter(|it| it.leadership().confirmed)
+        && let Some(to) = replica.successor(0).filter(|&to| control.survey().is_up(to))
+        && replica.transfer_leadership(to).await.is_ok()
+    {
+        let _ = tokio::time::timeout(TRANSFER_TIMEOUT, wait_for_new_leader(replica)).await;
+    }
 }
 
 async fn hand_over(shard: &Shard) {
@@ -42,7 +52,7 @@ async fn hand_over(shard: &Shard) {
 }
 
 /// Waits until the new leader is known, so that waiting clients can be redirected to it.
-async fn wait_for_new_leader(replica: &Replica<ShardMachine>) {
+async fn wait_for_new_leader<M: Machine>(replica: &Replica<M>) {
     loop {
         let moves = replica.leadership_moves();
         let leadership = replica.leadership();

@@ -37,41 +37,36 @@ impl Identity {
     pub(crate) fn claim(&self, dir: &Path) -> Result<(), String> {
         let path = dir.join(FILE);
         let shown = path.display();
-        match text_file::read(&path, MAX_BYTES) {
-            Ok(text) => {
-                let found = Self::parse(&text).map_err(|e| format!("{shown}: {e}"))?;
-                if found.format != FORMAT {
-                    let found = found.format;
-                    return Err(format!("{shown}: unsupported format {found}; upgrade this node"));
-                }
-                if found == *self {
-                    return Ok(());
-                }
-                Err(format!(
-                    "{shown} says node {} of cluster {:?} with {} shards, but the \
-                     configuration is for node {} of cluster {:?} with {} shards",
-                    found.node_id,
-                    found.cluster_id,
-                    found.shards,
-                    self.node_id,
-                    self.cluster_id,
-                    self.shards
-                ))
-            }
-            Err(e) if e.kind() == std::io::ErrorKind::NotFound => {
-                self.write(dir, &path).map_err(|e| format!("{shown}: {e}"))
-            }
-            Err(e) => Err(format!("{shown}: {e}")),
+        match Self::read(dir)? {
+            None => self.write(dir, &path).map_err(|e| format!("{shown}: {e}")),
+            Some(found) if found == *self => Ok(()),
+            Some(found) => Err(format!(
+                "{shown} says node {} of cluster {:?} with {} shards, but the \
+                 configuration is for node {} of cluster {:?} with {} shards",
+                found.node_id,
+                found.cluster_id,
+                found.shards,
+                self.node_id,
+                self.cluster_id,
+                self.shards
+            )),
         }
     }
 
-    /// Reads the identity of an existing directory.
-    pub(crate) fn read(dir: &Path) -> Result<Self, String> {
+    /// The owner of a directory, if it has one.
+    pub(crate) fn read(dir: &Path) -> Result<Option<Self>, String> {
         let path = dir.join(FILE);
         let shown = path.display();
-        let text = text_file::read(&path, MAX_BYTES).map_err(|e| format!("{shown}: {e}"))?;
-        let found = Self::parse(&text).map_err(|e| format!("{shown}: {e}"))?;
-        found.claim(dir).map(|()| found)
+        let text = match text_file::read(&path, MAX_BYTES) {
+            Err(e) if e.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+            read => read.map_err(|e| format!("{shown}: {e}"))?,
+        };
+        match Self::parse(&text).map_err(|e| format!("{shown}: {e}"))? {
+            found if found.format == FORMAT => Ok(Some(found)),
+            Self { format, .. } => {
+                Err(format!("{shown}: unsupported format {format}; upgrade this node"))
+            }
+        }
     }
 
     /// Parses the file's contents.

@@ -1,5 +1,6 @@
-//! The runtime and the snapshot schedule of the local Raft replicas.
+//! The local Raft replicas: which ones run, their runtime and their snapshot schedule.
 
+pub(crate) mod host;
 pub(crate) mod membership;
 pub(crate) mod snapshots;
 pub(crate) mod threads;

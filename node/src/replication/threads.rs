@@ -63,16 +63,16 @@ impl ReplicationThreads {
     pub(crate) fn handle(&self) -> &Handle {
         &self.handle
     }
+}
 
-    /// Polls `work` in this runtime's context, so that the tasks it spawns run here.
-    pub(crate) async fn within<T>(&self, work: impl Future<Output = T>) -> T {
-        let mut work = pin!(work);
-        std::future::poll_fn(|cx| -> Poll<T> {
-            let _here = self.handle.enter();
-            work.as_mut().poll(cx)
-        })
-        .await
-    }
+/// Polls `work` in the context of `runtime`, so that the tasks it spawns run there.
+pub(crate) async fn within<T>(runtime: &Handle, work: impl Future<Output = T>) -> T {
+    let mut work = pin!(work);
+    std::future::poll_fn(|cx| -> Poll<T> {
+        let _there = runtime.enter();
+        work.as_mut().poll(cx)
+    })
+    .await
 }
 
 impl Drop for RuntimeGuard {

@@ -30,6 +30,8 @@ pub(crate) struct NodeState {
     pub(crate) id: u64,
     pub(crate) cluster_id: Arc<str>,
     pub(crate) shards: ShardTable,
+    pub(crate) control: Arc<crate::control::Control>,
+    pub(crate) metadata: crate::metadata::Metadata,
     pub(crate) peers: Arc<Peers>,
     pub(crate) wal: Wal,
     pub(crate) recent_flushes: Arc<RecentFlushes>,

@@ -40,11 +40,13 @@ fn readiness(is_ready: bool, otherwise: &'static str) -> (StatusCode, &'static s
 /// because a shared one would keep the series of shards that have moved away.
 async fn metrics_text(State(node): State<NodeState>) -> String {
     let (reading, traffic) = (node.reading().await, &node.traffic);
+    let targets = node.control.targets(&node.control.directory.map()).await;
     let recorder = PrometheusBuilder::new().build_recorder();
     metrics::with_local_recorder(&recorder, || {
         telemetry::describe();
         reading.publish(traffic);
         reading.overloads(traffic);
+        super::membership::publish(&node.control, &targets);
         admin.node.tls.publish();
     });
     let mut text = recorder.handle().render();

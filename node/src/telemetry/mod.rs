@@ -4,6 +4,7 @@ pub(crate) mod activity;
 pub(crate) mod admin;
 mod histogram;
 mod logging;
+mod membership;
 mod metrics;
 pub(crate) mod traces;
 pub(crate) mod traffic;

@@ -13,6 +13,7 @@ mod addresses;
 mod bad_input;
 mod call_limits;
 mod cluster;
+mod control_links;
 mod corruption;
 mod decode_limits;
 mod exactly_once;

@@ -1,0 +1,212 @@
+//! `seatgrid cluster rebalance`: shows, follows, pauses and resumes the rebalancer.
+
+use std::time::{Duration, Instant};
+
+use client_sdk::{Client, pb};
+use serde::Serialize;
+use serde_json::json;
+
+use crate::context::Context;
+use crate::escape;
+use crate::failure::{Exit, Failure};
+use crate::output::{Show, progress, table, table_text};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// How long the rebalancer may be blocked before a command stops waiting, unless `--timeout` is
+/// longer. Elections and restarts take less.
+const BLOCKED_TIMEOUT: Duration = Duration::from_secs(15);
+
+#[derive(Debug, clap::Args)]
+#[command(args_conflicts_with_subcommands = true)]
+pub(crate) struct Args {
+    #[command(subcommand)]
+    action: Option<Action>,
+    /// Only show the moves and leadership transfers.
+    #[arg(long)]
+    dry_run: bool,
+    /// Change the number of replicas per shard.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=9))]
+    replication_factor: Option<u32>,
+    #[command(flatten)]
+    wait: Wait,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Action {
+    /// Start no further moves or transfers, not even to replace lost replicas. Running moves finish.
+    Pause,
+    /// Continue after a pause.
+    Resume,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Wait {
+    /// Return at once instead of following the moves, which continue either way.
+    #[arg(long)]
+    no_wait: bool,
+}
+
+pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Result<(), Failure> {
+    let replication_factor = args.replication_factor.unwrap_or(0);
+    if let Some(action) = args.action {
+        let paused = matches!(action, Action::Pause);
+        client.rebalance(pb::RebalanceRequest { paused: Some(paused), replication_factor }).await?;
+        let message = match action {
+            Action::Pause => "rebalancing is paused; running moves finish",
+            Action::Resume => "rebalancing has resumed; `seatgrid cluster rebalance` follows it",
+        };
+        return context.output.done(message, &json!({ "paused": paused }));
+    }
+    if !args.dry_run {
+        let request = pb::RebalanceRequest { paused: None, replication_factor };
+        follow(context, client, client.rebalance(request).await?, &args.wait).await?;
+    }
+    let status = client.rebalance_status(pb::GetRebalanceRequest { replication_factor }).await?;
+    context.print(&Plan::from(status))
+}
+
+/// Shows progress until the rebalancer has finished the work that `revision` of the map gave it.
+pub(super) async fn follow(
+    context: &Context,
+    client: &Client,
+    revision: u64,
+    wait: &Wait,
+) -> Result<(), Failure> {
+    if wait.no_wait {
+        return Ok(());
+    }
+    let bar = progress(0, "{bar:30} {pos}/{len} moves  {elapsed}  {wide_msg}");
+    let (mut total, mut unblocked_at) = (0, Instant::now());
+    let finished = loop {
+        let status = match client.rebalance_status(pb::GetRebalanceRequest::default()).await {
+            Ok(status) => status,
+            Err(error) => break Err(error.into()),
+        };
+        let is_current = status.revision >= revision;
+        if is_current && status.settled {
+            break Ok(());
+        }
+        let is_running = status.moves.iter().any(|planned| planned.running && !planned.blocked);
+        if is_current && status.paused && !is_running {
+            let failure = Failure::with_exit(Exit::Refused, "rebalancing is paused");
+            break Err(
+                failure.hint("the change is recorded; run `seatgrid cluster rebalance resume`")
+            );
+        }
+        if status.blockers.is_empty() || status.moves.iter().any(|planned| !planned.blocked) {
+            unblocked_at = Instant::now();
+        } else if unblocked_at.elapsed() >= BLOCKED_TIMEOUT.max(context.timeout) {
+            let why = format!("rebalancing is blocked: {}", status.blockers.join("; "));
+            break Err(Failure::with_exit(Exit::Unavailable, escape::inline(&why))
+                .hint("it continues by itself once that is resolved; see `seatgrid member list`"));
+        }
+        let left = status.moves.len() as u64;
+        total = left.max(total);
+        bar.set_length(total);
+        bar.set_position(total - left);
+        bar.set_message(escape::inline(&activity(&status)));
+        tokio::time::sleep(POLL_INTERVAL).await;
+    };
+    bar.finish_and_clear();
+    finished
+}
+
+/// What the rebalancer is doing or waiting for.
+fn activity(status: &pb::GetRebalanceResponse) -> String {
+    let running = status.moves.iter().find(|planned| planned.running && !planned.detail.is_empty());
+    match (running, status.blockers.first()) {
+        (Some(planned), _) => format!("shard {}: {}", planned.shard, planned.detail),
+        (None, Some(blocker)) => blocker.clone(),
+        _ if !status.moves.is_empty() => String::new(),
+        _ if !status.leaving.is_empty() => format!("removing node {}", ids(&status.leaving)),
+        _ => "spreading leaders".to_owned(),
+    }
+}
+
+pub(super) fn ids(ids: &[impl ToString]) -> String {
+    Vec::from_iter(ids.iter().map(ToString::to_string)).join(",")
+}
+
+#[derive(Debug, Serialize)]
+struct Plan {
+    replication_factor: u32,
+    paused: bool,
+    moves: Vec<Move>,
+    leader_transfers: Vec<Transfer>,
+    blockers: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct Move {
+    shard: u32,
+    from: Vec<u64>,
+    to: Vec<u64>,
+    state: &'static str,
+    detail: String,
+}
+
+#[derive(Debug, Serialize)]
+struct Transfer {
+    shard: u32,
+    from: u64,
+    to: u64,
+}
+
+impl From<pb::GetRebalanceResponse> for Plan {
+    fn from(status: pb::GetRebalanceResponse) -> Self {
+        let planned = |pb::ShardMove { shard, from, to, running, blocked, detail }| {
+            let state = match (blocked, running) {
+                (true, _) => "blocked",
+                (false, true) => "running",
+                (false, false) => "waiting",
+            };
+            Move { shard, from, to, state, detail }
+        };
+        let transfer = |pb::LeaderTransfer { shard, from, to }| Transfer { shard, from, to };
+        Self {
+            replication_factor: status.replication_factor,
+            paused: status.paused,
+            moves: status.moves.into_iter().map(planned).collect(),
+            leader_transfers: status.leader_transfers.into_iter().map(transfer).collect(),
+            blockers: status.blockers,
+        }
+    }
+}
+
+impl Show for Plan {
+    fn text(&self) -> String {
+        let mut table = table(["SHARD", "MOVES", "FROM", "TO", "STATE", "DETAIL"]);
+        for Move { shard, from, to, state, detail } in &self.moves {
+            table.add_row([
+                shard.to_string(),
+                "replicas".into(),
+                ids(from),
+                ids(to),
+                (*state).into(),
+                detail.clone(),
+            ]);
+        }
+        // The moves change which transfers are needed.
+        for Transfer { shard, from, to } in
+            self.leader_transfers.iter().filter(|_| self.moves.is_empty())
+        {
+            table.add_row([
+                shard.to_string(),
+                "leader".into(),
+                from.to_string(),
+                to.to_string(),
+                "waiting".into(),
+            ]);
+        }
+        let factor = self.replication_factor;
+        let mut blocks = vec![match table.is_empty() {
+            true => format!("replicas and leaders are balanced; replication factor {factor}"),
+            false => table_text(&table),
+        }];
+        let paused = self.paused.then_some("rebalancing is paused");
+        let warnings = self.blockers.iter().map(String::as_str).chain(paused);
+        blocks.extend(warnings.map(|warning| format!("warning: {}", escape::inline(warning))));
+        blocks.join("\n\n")
+    }
+}

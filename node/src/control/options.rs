@@ -1,0 +1,51 @@
+//! The `[membership]` section of the configuration file.
+
+use serde::Deserialize;
+
+use crate::options::within;
+use crate::placement::members::MAX_REPLICATION_FACTOR;
+
+/// `[membership]`. The rebalancer uses the values of the node that leads the metadata group.
+#[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct MembershipOptions {
+    /// Replicas per shard of a new cluster.
+    #[serde(deserialize_with = "within::<_, 1, MAX_REPLICATION_FACTOR>")]
+    pub replication_factor: u32,
+    /// Time after which the replicas of an unreachable node are rebuilt elsewhere. 0 means never.
+    pub rebuild_after_s: u32,
+    /// Time without a leader change after which uneven leaders are spread. 0 means never.
+    pub spread_leaders_after_s: u32,
+    /// Shards that move at the same time.
+    #[serde(deserialize_with = "within::<_, 1, 64>")]
+    pub max_moves: u32,
+    /// Rate at which a node sends snapshots. 0 means unlimited.
+    pub snapshot_mib_per_s: u32,
+}
+
+impl Default for MembershipOptions {
+    fn default() -> Self {
+        Self {
+            replication_factor: 3,
+            rebuild_after_s: 600,
+            spread_leaders_after_s: 300,
+            max_moves: 2,
+            snapshot_mib_per_s: 64,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::StartOptions;
+
+    #[test]
+    fn the_file_in_the_repository_states_the_defaults() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster.toml");
+        assert_eq!(StartOptions::read(&path).unwrap().membership, MembershipOptions::default());
+    }
+}

@@ -1,0 +1,78 @@
+//! Sends this node's load report to every node. The reports also keep the links alive.
+
+use std::time::Duration;
+
+use proto::pb::MembershipEntry;
+use raft::ShardLog as _;
+
+use super::message::Body;
+use crate::placement::survey::{LedShard, Report};
+use crate::replication::host::HostHandle;
+use crate::state::NodeState;
+use crate::state::table::LocalShard;
+
+/// How long a report waits for busy shards to count their trips. It then repeats the last totals.
+const COUNT_TIMEOUT: Duration = Duration::from_millis(500);
+
+pub(super) async fn run(node: NodeState, mut host: HostHandle) {
+    let control = &node.control;
+    let (mut totals, mut draining) = ((0, 0), node.draining.clone());
+    loop {
+        totals = tokio::time::timeout(COUNT_TIMEOUT, count(&node)).await.unwrap_or(totals);
+        // Read before the replicas, which then reflect at least this revision.
+        let revision = *host.revision.borrow_and_update();
+        let local = node.shards.local();
+        let number = |shard: &LocalShard| shard.handle.shard().get();
+        let recovering = local.iter().filter(|shard| !shard.replica.may_vote());
+        let report = Report {
+            node: node.id,
+            revision,
+            stopping: *draining.borrow_and_update(),
+            hosted: local.iter().map(|shard| number(shard)).collect(),
+            recovering: recovering.map(|shard| number(shard)).collect(),
+            led: local.iter().filter_map(|shard| led(&node, shard)).collect(),
+            trips: totals.0,
+            live_holds: totals.1,
+            peer: control.directory.own_member().peer,
+        };
+        control.links.broadcast(&Body::Report(report));
+        tokio::select! {
+            () = tokio::time::sleep(control.interval()) => {}
+            () = control.links.connected.notified() => {}
+            Ok(()) = host.revision.changed() => {}
+            Ok(()) = draining.changed() => {}
+        }
+    }
+}
+
+/// The trips and the live holds of all local replicas.
+async fn count(node: &NodeState) -> (u64, u64) {
+    let (mut trips, mut live_holds) = (0, 0);
+    for shard in node.shards.local() {
+        let counts = shard.handle.count().await;
+        trips += counts.trips as u64;
+        live_holds += counts.live_holds as u64;
+    }
+    (trips, live_holds)
+}
+
+fn led(node: &NodeState, shard: &LocalShard) -> Option<LedShard> {
+    let leadership = shard.replica.leadership();
+    if !leadership.leads || !shard.replica.has_live_leader() {
+        return None;
+    }
+    let (number, membership) = (shard.handle.shard().get(), shard.replica.membership());
+    // Without the lease, another leader may have changed the membership since.
+    let is_final = leadership.may_answer && membership.committed && !membership.is_joint();
+    Some(LedShard {
+        shard: number,
+        term: leadership.term,
+        voters: membership.voters().into_iter().filter(|_| is_final).collect(),
+        transitional: membership.is_joint() || !membership.learners.is_empty(),
+        entry: MembershipEntry {
+            recovery_epoch: membership.recovery_epoch,
+            log_index: membership.log_index,
+        },
+        step: node.control.steps.lock().get(&number).cloned().unwrap_or_default(),
+    })
+}

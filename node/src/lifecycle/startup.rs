@@ -1,0 +1,84 @@
+//! The checks and the join that precede opening the data directory.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use tracing::warn;
+
+use super::identity::{self, Identity};
+use crate::config::{Config, NodeSpec};
+use crate::control::directory::Directory;
+use crate::control::join::join;
+use crate::faults::{Faults, Token};
+use crate::net::listener::Address;
+use crate::security::{self, NodeTls};
+use crate::{StartError, StartOptions};
+
+/// A node that owns its data directory and its ports.
+pub(crate) struct Prepared {
+    pub(crate) directory: Arc<Directory>,
+    pub(crate) faults: Arc<Faults>,
+    pub(crate) tls: NodeTls,
+    /// The peer, client and admin ports.
+    pub(crate) ports: [Address; 3],
+}
+
+pub(crate) async fn prepare(
+    config: &Config,
+    id: u64,
+    data_dir: &Path,
+    options: &StartOptions,
+) -> Result<Prepared, StartError> {
+    let nodes = options.nodes(config).map_err(StartError::Address)?;
+    let own = nodes.get(&id).ok_or(StartError::UnknownNode(id))?;
+    let identity = Identity {
+        format: identity::FORMAT,
+        cluster_id: config.cluster.id.clone(),
+        node_id: id,
+        shards: *config.cluster.shards.get_ref(),
+    };
+    // A node with data starts without waiting for the cluster.
+    let must_join = !options.join.is_empty() && !data_dir.join("wal").exists();
+    if must_join && !options.allows_metadata() {
+        let why = "--join needs cluster version 3; remove --max-cluster-version";
+        return Err(StartError::Membership(why.to_owned()));
+    }
+    // A join that is refused must not tie an empty directory to this id.
+    if !must_join || Identity::read(data_dir).map_err(StartError::Identity)?.is_some() {
+        identity.claim(data_dir).map_err(StartError::Identity)?;
+    }
+    let faults = Arc::new(faults(config)?);
+    let ports = bind(own).await?;
+    let tls = NodeTls::open(options.tls.as_ref(), id)?;
+    let directory = Directory::open(config, id, nodes, data_dir, tls.transport());
+    if must_join {
+        join(&directory, &tls.transport(), &options.join).await?;
+        identity.claim(data_dir).map_err(StartError::Identity)?;
+    }
+    security::data_dir::make_private(data_dir);
+    Ok(Prepared { directory, faults, ports: tls.protect(ports), tls })
+}
+
+/// Reserves the peer, client and admin ports.
+async fn bind(node: &NodeSpec) -> Result<[Address; 3], StartError> {
+    if node.advertises_only_loopback() {
+        warn!(
+            endpoint = node.endpoint(),
+            "the advertised address works only on this machine; set `client` to a reachable \
+             address and `client_listen` to the wildcard"
+        );
+    }
+    let peer = Address::bind(&node.peer_listen).await?;
+    let client = Address::bind(&node.client_listen).await?;
+    Ok([peer, client, Address::bind(&node.admin_listen).await?])
+}
+
+/// Sets up fault injection if the configuration enables it.
+fn faults(config: &Config) -> Result<Faults, StartError> {
+    let Some(file) = config.faults.token_file.as_ref().filter(|_| *config.faults.enabled.get_ref())
+    else {
+        return Ok(Faults::default());
+    };
+    warn!("fault injection is enabled on this node");
+    Token::read(file).map(Faults::enabled).map_err(StartError::FaultsToken)
+}

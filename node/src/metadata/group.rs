@@ -1,0 +1,160 @@
+//! Runs the local replica of the metadata group, and keeps the group's membership in line with the
+//! map: three or five voters, and all other members as learners.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::seat_map::ClusterVersion;
+use proto::pb::peer_server::PeerServer;
+use raft::disk::RealDisk;
+use raft::network::grpc::PeerService;
+use raft::{
+    MembershipTarget, OpenError, RaftConfig, RaftNode, Replica, ReplicaOrigin, ShardLog as _,
+};
+use tokio::runtime::Handle;
+use tracing::{debug, error, warn};
+
+use super::Metadata;
+use super::machine::MetadataMachine;
+use super::mount::{self, Mounted};
+use crate::placement::map;
+use crate::replication::{host, threads};
+
+/// The group's directory within the data directory.
+pub(super) const DIRECTORY: &str = "metadata";
+
+/// The cluster version that every node must support before the group is created.
+pub(crate) const VERSION: ClusterVersion = ClusterVersion::V3;
+
+/// The group's heartbeat and election timeouts are this multiple of the shards'. It is mostly idle,
+/// and no sale waits for its elections.
+const SLOWDOWN: u32 = 5;
+
+const SEGMENT_BYTES: u32 = 1 << 20;
+
+/// Log entries between snapshots.
+const SNAPSHOT_AFTER_ENTRIES: u64 = 256;
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(30);
+
+const MAINTENANCE_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The group's storage and transport on this node.
+#[derive(Clone)]
+pub(crate) struct MetadataGroup {
+    pub(crate) raft: RaftNode<MetadataMachine>,
+    metadata: Metadata,
+    replication: Handle,
+}
+
+impl MetadataGroup {
+    /// `shards` is the configuration of the shards' Raft node.
+    pub(crate) fn open(
+        metadata: Metadata,
+        shards: &RaftConfig,
+        replication: &Handle,
+    ) -> Result<Self, OpenError> {
+        let config = RaftConfig {
+            cluster_id: format!("{}/metadata", shards.cluster_id),
+            shards: 1,
+            data_dir: shards.data_dir.join(DIRECTORY),
+            heartbeat: shards.heartbeat * SLOWDOWN,
+            election_timeout_min: shards.election_timeout_min * SLOWDOWN,
+            election_timeout_max: shards.election_timeout_max * SLOWDOWN,
+            wal_segment_bytes: SEGMENT_BYTES,
+            wal_cache_bytes: SEGMENT_BYTES as usize,
+            wal_spare_segments: 1,
+            ..shards.clone()
+        };
+        let transport = metadata.directory.raft_transport(Some(mount::PREFIX));
+        let (raft, _) = RaftNode::open(config, Arc::new(RealDisk::new()), transport)?;
+        let raft = raft.with_supported_version(ClusterVersion::LATEST.get());
+        Ok(Self { raft, metadata, replication: replication.clone() })
+    }
+
+    /// The service for the peer port.
+    pub(crate) fn service(&self) -> Mounted<PeerServer<PeerService<MetadataMachine>>> {
+        Mounted(PeerService::server(self.raft.peers()))
+    }
+
+    /// Starts the replica if this node has run it before.
+    pub(crate) async fn resume(&self) -> Result<(), OpenError> {
+        if self.raft.stored_groups().is_empty() {
+            return Ok(());
+        }
+        self.start(map::is_adopted(&self.metadata.directory.map())).await
+    }
+
+    /// Starts the replica. Unless the group `exists`, it is created once all members have done so.
+    pub(crate) async fn start(&self, exists: bool) -> Result<(), OpenError> {
+        let origin = match exists {
+            true => ReplicaOrigin::Joining,
+            false => ReplicaOrigin::Initial(self.metadata.directory.founders()),
+        };
+        let start = self.raft.start_replica(0, Arc::clone(&self.metadata.machine), origin);
+        let replica = threads::within(&self.replication, start).await?;
+        self.metadata.replica.get_or_init(|| replica);
+        Ok(())
+    }
+
+    /// Runs until the replica fails. The node then keeps selling with the map that it has.
+    pub(crate) async fn maintain(self) {
+        let replica = loop {
+            match self.metadata.replica() {
+                Some(replica) => break replica,
+                None => tokio::time::sleep(MAINTENANCE_INTERVAL).await,
+            }
+        };
+        let directory = &self.metadata.directory;
+        let bootstrap = async {
+            let founders = directory.founders();
+            if founders.first() == Some(&directory.id) {
+                host::bootstrap(replica.clone(), directory.addresses_of(&founders)).await;
+            }
+        };
+        let tend = async {
+            loop {
+                tokio::time::sleep(MAINTENANCE_INTERVAL).await;
+                snapshot_if_due(replica).await;
+                self.follow_map(replica).await;
+            }
+        };
+        tokio::select! {
+            why = replica.failed() => error!(why, "the metadata replica stopped; restart this node"),
+            _ = futures::future::join(bootstrap, tend) => {}
+        }
+    }
+
+    /// On the leader, takes one step towards the membership that the map calls for.
+    async fn follow_map(&self, replica: &Replica<MetadataMachine>) {
+        let cluster = self.metadata.directory.map();
+        if !replica.leadership().leads || !map::is_adopted(&cluster) {
+            return;
+        }
+        // In a joint configuration, the last set is the one that was chosen.
+        let current = replica.membership().voter_sets.pop().unwrap_or_default();
+        let voters = map::metadata_voters(&cluster, current.into_iter().collect());
+        let members: BTreeSet<u64> = map::present(&cluster).map(|it| it.node_id).collect();
+        let target = MembershipTarget::new(voters.into_iter().collect(), VERSION.get());
+        if let Err(error) = replica.step_membership(&target.with_learners(members)).await {
+            debug!(%error, "the membership of the metadata group cannot change yet");
+        }
+    }
+
+    /// Stops the replica and closes its storage.
+    pub(crate) async fn close(self) {
+        if let Some(replica) = self.metadata.replica() {
+            replica.stop().await;
+        }
+        self.raft.close();
+    }
+}
+
+async fn snapshot_if_due(replica: &Replica<MetadataMachine>) {
+    let status = replica.status();
+    if status.applied_index >= status.snapshot_index + SNAPSHOT_AFTER_ENTRIES
+        && replica.write_snapshot(SNAPSHOT_TIMEOUT).await.is_err()
+    {
+        warn!("the snapshot of the metadata group timed out");
+    }
+}

@@ -1,0 +1,203 @@
+//! The metadata group: a Raft group of its own, in `<data-dir>/metadata/`, that stores the cluster
+//! map and a small key-value space. Every member has a replica. Selling does not depend on it.
+
+pub(crate) mod adoption;
+pub(crate) mod group;
+mod machine;
+mod mount;
+pub(crate) mod seed;
+mod state;
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use bytes::Bytes;
+use prost::Message as _;
+use proto::pb::{self, ClusterMap, Code, Problem};
+use raft::{Replica, ShardLog as _};
+use thiserror::Error;
+use tokio::sync::{oneshot, watch};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use self::machine::MetadataMachine;
+use self::state::{Command, Entry, MapChange};
+pub(crate) use self::state::{State, Transaction};
+use crate::control::directory::Directory;
+use crate::placement::map;
+
+/// Largest log entry. A WAL record must fit in half a segment.
+const MAX_ENTRY_BYTES: usize = 448 << 10;
+
+/// Time limit for a proposal with its retries. Below the SDK's default deadline, so that callers
+/// see the reason.
+const PROPOSE_TIMEOUT: Duration = Duration::from_secs(4);
+
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_millis(25);
+
+/// Why a proposal had no effect, or may have had none.
+#[derive(Clone, Debug, Error, PartialEq, Eq)]
+pub(crate) enum ProposeError {
+    /// The state is not the expected one. Read it again and retry.
+    #[error("the metadata was changed concurrently")]
+    Conflict,
+    #[error("{0}")]
+    Invalid(String),
+    /// The outcome is unknown.
+    #[error("the metadata group is unavailable: {0}")]
+    Unavailable(String),
+}
+
+impl From<ProposeError> for Problem {
+    fn from(error: ProposeError) -> Self {
+        let is_invalid = matches!(error, ProposeError::Invalid(_));
+        Self::new(if is_invalid { Code::TooLarge } else { Code::Unavailable }, error.to_string())
+    }
+}
+
+/// A cheaply cloneable handle to the local replica, which may not be running.
+#[derive(Clone)]
+pub(crate) struct Metadata {
+    machine: Arc<MetadataMachine>,
+    replica: Arc<OnceLock<Replica<MetadataMachine>>>,
+    directory: Arc<Directory>,
+}
+
+impl Metadata {
+    pub(crate) fn new(directory: Arc<Directory>) -> Self {
+        let machine = Arc::new(MetadataMachine::new(Arc::clone(&directory)));
+        Self { machine, replica: Arc::default(), directory }
+    }
+
+    /// The locally applied state, which may lag.
+    pub(crate) fn state(&self) -> Arc<State> {
+        self.machine.state.borrow().clone()
+    }
+
+    pub(crate) fn watch(&self) -> watch::Receiver<Arc<State>> {
+        self.machine.state.subscribe()
+    }
+
+    pub(crate) fn replica(&self) -> Option<&Replica<MetadataMachine>> {
+        self.replica.get()
+    }
+
+    /// The leader, if it was in contact a moment ago.
+    pub(crate) fn live_leader(&self) -> Option<u64> {
+        self.replica().filter(|replica| replica.has_live_leader())?.leadership().leader
+    }
+
+    /// The group's voters, ascending; empty if they are not known.
+    pub(crate) fn voters(&self) -> Vec<u64> {
+        self.replica().into_iter().flat_map(|replica| replica.membership().voters()).collect()
+    }
+
+    /// Writes to the key-value space. Like every proposal it works on any member, takes effect at
+    /// most once, and returns when the local state includes it.
+    pub(crate) async fn transact(&self, transaction: Transaction) -> Result<(), ProposeError> {
+        self.propose(Command::Transact(transaction)).await
+    }
+
+    /// Stores `new` as the revision after `old`, unless they are equal.
+    pub(crate) async fn replace_map(
+        &self,
+        old: &ClusterMap,
+        new: ClusterMap,
+    ) -> Result<(), ProposeError> {
+        let Some(change) = MapChange::between(old, new) else { return Ok(()) };
+        self.propose(Command::ChangeMap(change)).await
+    }
+
+    /// Applies `edit` to the current map, again after each conflict, and returns the result.
+    pub(crate) async fn change_map(
+        &self,
+        edit: impl Fn(&mut ClusterMap) -> Result<(), Problem>,
+    ) -> Result<Arc<ClusterMap>, Problem> {
+        adopted(self.directory.map())?;
+        // An edit that fails or changes nothing is never proposed, so it must see a current map.
+        self.transact(Transaction::default()).await?;
+        let deadline = Instant::now() + PROPOSE_TIMEOUT;
+        loop {
+            let old = self.directory.map();
+            let mut new = ClusterMap::clone(&old);
+            edit(&mut new)?;
+            match self.replace_map(&old, new).await {
+                Ok(()) => return Ok(self.directory.map()),
+                Err(ProposeError::Conflict) if Instant::now() < deadline => {
+                    sleep(RETRY_DELAY).await
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+    }
+
+    async fn propose(&self, command: Command) -> Result<(), ProposeError> {
+        let entry = Entry { proposal: rand::random(), command: Some(command) };
+        let entry = Bytes::from(entry.encode_to_vec());
+        let deadline = Instant::now() + PROPOSE_TIMEOUT;
+        let outcome = loop {
+            let until = deadline.min(Instant::now() + ATTEMPT_TIMEOUT);
+            let attempt = timeout_at(until, self.send_to_leader(entry.clone())).await;
+            match attempt.unwrap_or_else(|_| Err("its leader does not respond".to_owned())) {
+                Ok(outcome) => break outcome,
+                Err(why) if Instant::now() + RETRY_DELAY >= deadline => {
+                    return Err(ProposeError::Unavailable(why));
+                }
+                Err(_) => sleep(RETRY_DELAY).await,
+            }
+        };
+        let mut state = self.watch();
+        // The outcome stands even if the local replica lags.
+        drop(timeout(ATTEMPT_TIMEOUT, state.wait_for(|state| state.index >= outcome.index)).await);
+        match outcome {
+            outcome if outcome.conflict => Err(ProposeError::Conflict),
+            outcome if outcome.invalid.is_empty() => Ok(()),
+            outcome => Err(ProposeError::Invalid(outcome.invalid)),
+        }
+    }
+
+    async fn send_to_leader(&self, entry: Bytes) -> Result<pb::ProposeMetadataResponse, String> {
+        let leader = self.live_leader().ok_or("it has no leader; start a majority of the nodes")?;
+        if leader == self.directory.id {
+            return self.append(entry).await;
+        }
+        let request =
+            pb::ProposeMetadataRequest { cluster_id: self.directory.cluster_id.clone(), entry };
+        let response = self.directory.client_of(leader)?.propose_metadata(request).await;
+        response.map(tonic::Response::into_inner).map_err(|status| status.message().to_owned())
+    }
+
+    /// On the leader, appends an encoded entry and waits for its outcome.
+    pub(crate) async fn append(&self, entry: Bytes) -> Result<pb::ProposeMetadataResponse, String> {
+        // An entry that cannot be stored or applied would stop every replica.
+        let proposal = match machine::decode(entry.clone()) {
+            Ok((proposal, _)) if entry.len() <= MAX_ENTRY_BYTES => proposal,
+            decoded => {
+                let too_large =
+                    || format!("a metadata entry is limited to {MAX_ENTRY_BYTES} bytes");
+                let invalid = decoded.err().unwrap_or_else(too_large);
+                return Ok(pb::ProposeMetadataResponse { invalid, ..Default::default() });
+            }
+        };
+        let changed = || "its leader has changed".to_owned();
+        let replica = self.replica().ok_or_else(changed)?;
+        let outcome = self.machine.outcome_of(proposal);
+        let (fail, failed) = oneshot::channel();
+        let on_failure = Box::new(move |error| drop(fail.send(error)));
+        replica
+            .propose(replica.leadership().term, entry, on_failure)
+            .await
+            .map_err(|_| changed())?;
+        tokio::select! {
+            outcome = outcome => outcome.ok_or_else(changed),
+            Ok(_) = failed => Err(changed()),
+        }
+    }
+}
+
+/// Passes a map that comes from the metadata group.
+pub(crate) fn adopted(map: Arc<ClusterMap>) -> Result<Arc<ClusterMap>, Problem> {
+    let why = "the cluster has no metadata group yet; it is created once all configured nodes run \
+               this release without --max-cluster-version";
+    if map::is_adopted(&map) { Ok(map) } else { Err(Problem::new(Code::Unavailable, why)) }
+}

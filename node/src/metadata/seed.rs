@@ -1,0 +1,66 @@
+//! Carries the key-value space through a backup. A restored cluster gets its own map and cookie.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use bytes::Bytes;
+use prost::Message as _;
+
+use super::{Metadata, ProposeError, Transaction, group};
+use crate::lifecycle::durable_file;
+
+/// Keys that record which parts of a seed are loaded, since every restored node has the seed.
+const LOADED_PREFIX: &str = "seed/";
+
+/// Size at which a part ends.
+const PART_BYTES: usize = 128 << 10;
+
+fn path(data_dir: &Path) -> PathBuf {
+    data_dir.join(group::DIRECTORY).join("SEED")
+}
+
+/// Stores exported metadata in the data directory of a cluster that has not started yet.
+///
+/// # Errors
+/// If `exported` is malformed or cannot be written.
+pub fn seed_metadata(data_dir: &Path, exported: &[u8]) -> io::Result<()> {
+    Transaction::decode(exported)?;
+    fs::create_dir_all(data_dir.join(group::DIRECTORY))?;
+    durable_file::replace(&path(data_dir), exported)
+}
+
+impl Metadata {
+    /// The key-value space, for [`seed_metadata`].
+    pub(crate) fn export(&self) -> Bytes {
+        let state = self.state();
+        let values = state.scan("").filter(|(key, _)| !key.starts_with(LOADED_PREFIX));
+        let all = values.fold(Transaction::default(), |all, (key, it)| all.put(key, it.clone()));
+        all.encode_to_vec().into()
+    }
+
+    /// Writes the seed of a restored data directory to the group, and deletes it.
+    pub(super) async fn load_seed(&self, data_dir: &Path) -> io::Result<()> {
+        let exported = match fs::read(path(data_dir)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            read => read?,
+        };
+        let mut writes = Transaction::decode(&exported[..])?.writes.into_iter().peekable();
+        for number in 0_u32.. {
+            if writes.peek().is_none() {
+                break;
+            }
+            let marker = format!("{LOADED_PREFIX}{number}");
+            let mut part = Transaction::default().expect(&marker, None).put(&marker, Bytes::new());
+            let mut bytes = 0;
+            while let Some(write) = writes.next_if(|_| bytes < PART_BYTES) {
+                bytes += write.encoded_len();
+                part.writes.push(write);
+            }
+            match self.transact(part).await {
+                Ok(()) | Err(ProposeError::Conflict) => {}
+                Err(error) => return Err(io::Error::other(error)),
+            }
+        }
+        fs::remove_file(path(data_dir))
+    }
+}

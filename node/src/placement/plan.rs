@@ -1,0 +1,143 @@
+//! Compares the map and the reports with the wanted placement.
+
+use std::collections::BTreeSet;
+
+use proto::pb::{ClusterMap, LeaderTransfer, MemberState, Placement, ShardMove};
+
+use super::leaders::{self, Led};
+use super::map::{self, name_nodes};
+use super::survey::{LedShard, Survey};
+
+/// The work that remains.
+#[derive(Debug, Default)]
+pub(crate) struct Plan {
+    /// Running and waiting moves. Those that restore a missing replica come first.
+    pub(crate) moves: Vec<ShardMove>,
+    pub(crate) transfers: Vec<LeaderTransfer>,
+    /// Whether a node runs a replica that the map does not assign to it.
+    pub(crate) has_surplus: bool,
+    /// Those of these replicas whose removal is committed, as node and shard.
+    pub(crate) leftovers: Vec<(u64, u32)>,
+    /// Shards for which no node reports a leader.
+    pub(crate) leaderless: Vec<u32>,
+}
+
+impl Plan {
+    /// `targets` is the result of [`map::targets`].
+    pub(crate) fn new(map: &ClusterMap, targets: &[Vec<u64>], survey: &Survey) -> Self {
+        let (leaders, mut plan, mut led) = (survey.leaders(), Self::default(), Vec::new());
+        for (placement, target) in map.placements.iter().zip(targets) {
+            let shard = placement.shard;
+            let leader = leaders.get(&shard);
+            plan.moves.extend(shard_move(placement, target, leader.map(|found| found.1), survey));
+            let Some((report, view)) = leader else {
+                plan.leaderless.push(shard);
+                continue;
+            };
+            let should_lead = |&id: &u64| {
+                map::state_of(map, id) == MemberState::Active && survey.votes(id, shard)
+            };
+            let candidates = placement.voters.iter().copied().filter(should_lead).collect();
+            led.push(Led { shard, leader: report.node, candidates });
+            let surplus = survey.reports.values().filter(|other| {
+                !map::is_assigned(placement, other.node)
+                    && other.hosted.binary_search(&shard).is_ok()
+            });
+            plan.has_surplus |= surplus.clone().next().is_some();
+            if placement.target.is_empty() && view.has_settled_on(&placement.voters) {
+                plan.leftovers.extend(surplus.map(|other| (other.node, shard)));
+            }
+        }
+        plan.moves.sort_by_key(|planned| planned.from.len() - survey.down(&planned.from).len());
+        plan.transfers = leaders::spread(&led);
+        plan
+    }
+
+    /// Whether a move is running or could start.
+    pub(crate) fn is_moving(&self) -> bool {
+        self.moves.iter().any(|planned| !planned.blocked)
+    }
+
+    /// The conditions that only an operator or a returning node can end.
+    pub(crate) fn blockers(&self, map: &ClusterMap) -> Vec<String> {
+        let blocked = self.moves.iter().filter(|planned| planned.blocked);
+        let mut blockers: BTreeSet<String> = blocked.map(|stuck| stuck.detail.clone()).collect();
+        if !self.leaderless.is_empty() {
+            blockers.insert(NO_LEADER.to_owned());
+        }
+        for member in map.members.iter().filter(|member| member.state() == MemberState::Leaving) {
+            let (id, replacement) = (member.node_id, member.replaced_by);
+            let holds = map.placements.iter().any(|placement| placement.voters.contains(&id));
+            if map::state_of(map, replacement) == MemberState::Joining {
+                blockers.insert(format!("waiting for node {replacement} to connect"));
+            } else if holds && self.moves.is_empty() {
+                blockers.insert(format!("no other node can take the replicas of node {id}"));
+            }
+        }
+        blockers.into_iter().collect()
+    }
+}
+
+const NO_LEADER: &str = "waiting for a shard to elect a leader";
+
+/// The running or next move of a shard.
+fn shard_move(
+    placement: &Placement,
+    target: &[u64],
+    leader: Option<&LedShard>,
+    survey: &Survey,
+) -> Option<ShardMove> {
+    let (from, running) = (&placement.voters, !placement.target.is_empty());
+    let to = if running { &placement.target[..] } else { target };
+    // A move to the same voters clears what an abandoned one left behind.
+    let is_needed = to != from || leader.is_some_and(|led| led.transitional);
+    if !running && (!is_needed || to.is_empty()) {
+        return None;
+    }
+    let (kept, added): (Vec<u64>, Vec<u64>) = to.iter().partition(|id| from.contains(id));
+    let is_repair = to.len() > from.len() || survey.down(from).iter().any(|id| !to.contains(id));
+    // While a voter is down, the shard has no redundancy to spare for a move that can wait.
+    let mut down = survey.down(&added);
+    down.extend(if is_repair { Vec::new() } else { survey.down(&kept) });
+    let (blocked, detail) = match leader.filter(|_| placement.observed.is_some()) {
+        _ if !down.is_empty() => (true, format!("waiting for {} to come up", name_nodes(&down))),
+        None => (true, NO_LEADER.to_owned()),
+        Some(led) => (false, led.step.clone()),
+    };
+    let (shard, from, to) = (placement.shard, from.clone(), to.to_vec());
+    Some(ShardMove { shard, from, to, running, blocked, detail })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::placement::map::tests::{active, cluster};
+    use crate::placement::survey::tests::survey;
+
+    fn plan(map: &ClusterMap, up: &[u64]) -> Plan {
+        Plan::new(map, &map::targets(map), &survey(map, up))
+    }
+
+    #[test]
+    fn a_healthy_replica_stays_while_another_one_of_its_shard_is_down() {
+        let mut map = cluster(3);
+        map.members.push(active(4));
+        assert!(plan(&map, &[1, 2, 3, 4]).moves.iter().all(|planned| !planned.blocked));
+        let degraded = plan(&map, &[1, 2, 4]);
+        assert_eq!(degraded.moves.len(), 6);
+        for planned in &degraded.moves {
+            assert_eq!(planned.blocked, planned.to.contains(&3), "{planned:?}");
+        }
+        assert_eq!(degraded.blockers(&map), ["waiting for node 3 to come up"]);
+    }
+
+    #[test]
+    fn a_replica_is_left_over_only_once_its_leader_confirms_the_placement() {
+        let mut map = cluster(3);
+        let mut reports = survey(&map, &[1, 2, 3]);
+        map.placements[0].voters = vec![1, 2];
+        assert_eq!(Plan::new(&map, &map::targets(&map), &reports).leftovers, []);
+        reports.reports.extend(survey(&map, &[1]).reports);
+        assert_eq!(Plan::new(&map, &map::targets(&map), &reports).leftovers, [(3, 0)]);
+    }
+}

@@ -1,0 +1,122 @@
+//! The changes that the rebalancer makes to the map.
+
+use proto::pb::{ClusterMap, MemberState, MembershipEntry};
+
+use super::plan::Plan;
+use super::survey::Survey;
+use super::{map, members};
+
+/// Copies the committed Raft memberships into the map, and ends the moves that have reached their
+/// target. Returns the shards of those moves.
+pub(crate) fn follow_leaders(map: &mut ClusterMap, survey: &Survey) -> Vec<u32> {
+    let order = |entry: MembershipEntry| (entry.recovery_epoch, entry.log_index);
+    let mut finished = Vec::new();
+    for (shard, (report, led)) in survey.leaders() {
+        let Some(placement) = map.placements.get_mut(shard as usize) else { continue };
+        if led.voters.is_empty() || placement.observed.map(order) > Some(order(led.entry)) {
+            continue;
+        }
+        // A leader with an older map may still be working towards an earlier target.
+        let is_finished =
+            led.has_settled_on(&placement.target) && report.revision >= placement.target_revision;
+        if is_finished {
+            placement.target.clear();
+            finished.push(shard);
+        }
+        if is_finished || placement.observed.is_none() || placement.voters != led.voters {
+            placement.voters.clone_from(&led.voters);
+            placement.observed = Some(led.entry);
+        }
+    }
+    finished
+}
+
+/// Removes the leaving members that no group needs any more. Returns their ids.
+pub(crate) fn complete_removals(map: &mut ClusterMap, metadata_voters: &[u64]) -> Vec<u64> {
+    let mut removed = Vec::new();
+    for member in &mut map.members {
+        let id = member.node_id;
+        if member.state() == MemberState::Leaving
+            && !metadata_voters.contains(&id)
+            && !map.placements.iter().any(|placement| map::is_assigned(placement, id))
+        {
+            *member = members::removed(id);
+            removed.push(id);
+        }
+    }
+    removed
+}
+
+/// Redirects the moves whose target has lost a node, and starts waiting moves until `max_moves`
+/// are making progress. Returns the shards that got a new target.
+pub(crate) fn start_moves(
+    map: &mut ClusterMap,
+    targets: &[Vec<u64>],
+    plan: &Plan,
+    max_moves: usize,
+) -> Vec<u32> {
+    let (running, waiting): (Vec<_>, Vec<_>) = plan.moves.iter().partition(|it| it.running);
+    let free = max_moves.saturating_sub(running.iter().filter(|it| !it.blocked).count());
+    let redirected = running.iter().filter(|planned| {
+        let (placement, target) =
+            (&map.placements[planned.shard as usize], &targets[planned.shard as usize]);
+        !map::keeps_target(map, placement) && placement.target != *target && !target.is_empty()
+    });
+    let started = waiting.iter().filter(|planned| !planned.blocked && !map.paused).take(free);
+    let shards: Vec<u32> = redirected.chain(started).map(|planned| planned.shard).collect();
+    for &shard in &shards {
+        let placement = &mut map.placements[shard as usize];
+        placement.target.clone_from(&targets[shard as usize]);
+        placement.target_revision = map.revision + 1;
+        map.spread_leaders = true;
+    }
+    shards
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::placement::map::tests::{active, cluster};
+    use crate::placement::survey::tests::survey;
+
+    fn start(map: &mut ClusterMap, up: &[u64]) -> Vec<u32> {
+        let targets = map::targets(map);
+        let plan = Plan::new(map, &targets, &survey(map, up));
+        start_moves(map, &targets, &plan, 2)
+    }
+
+    #[test]
+    fn moves_are_limited_and_give_up_a_dead_destination() {
+        let mut map = ClusterMap { paused: true, ..cluster(3) };
+        map.members.push(active(4));
+        assert_eq!(start(&mut map, &[1, 2, 3, 4]), [0; 0]);
+        map.paused = false;
+        let started = start(&mut map, &[1, 2, 3, 4]);
+        assert_eq!((started.len(), start(&mut map, &[1, 2, 3, 4]).len()), (2, 0));
+
+        map.members[3].dead = true;
+        assert_eq!(start(&mut map, &[1, 2, 3]), started);
+        assert_eq!(map.placements[started[0] as usize].target, [1, 2, 3]);
+        let outdated = survey(&map, &[1, 2, 3]);
+        assert_eq!(follow_leaders(&mut map, &outdated), [0; 0]);
+        map.revision += 1;
+        let current = survey(&map, &[1, 2, 3]);
+        assert_eq!(follow_leaders(&mut map, &current), started);
+    }
+
+    #[test]
+    fn the_map_follows_only_newer_memberships() {
+        let mut map = cluster(3);
+        let mut recovered = map.clone();
+        recovered.placements[0].voters = vec![3];
+        let mut survey = survey(&recovered, &[3]);
+        map.placements[0].observed = Some(MembershipEntry { recovery_epoch: 0, log_index: 9 });
+        follow_leaders(&mut map, &survey);
+        assert_eq!(map.placements[0].voters, [1, 2, 3]);
+
+        let report = std::sync::Arc::make_mut(survey.reports.get_mut(&3).unwrap());
+        report.led[0].entry = MembershipEntry { recovery_epoch: 1, log_index: 5 };
+        follow_leaders(&mut map, &survey);
+        assert_eq!(map.placements[0].voters, [3]);
+    }
+}

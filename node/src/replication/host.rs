@@ -1,0 +1,229 @@
+//! Makes this node follow the cluster map: starts and deletes replicas, and passes addresses on.
+//!
+//! A replica that is on disk always starts. It is deleted only on the rebalancer's order, because
+//! the local map may be out of date.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::machine::ShardMachine;
+use actors::shard::{Retention, ShardHandle, ShardSettings};
+use proto::ids::ShardId;
+use proto::pb::{ClusterMap, MemberState};
+use ractor::ActorCell;
+use raft::{Machine, RaftNode, Replica, ReplicaOrigin};
+use tokio::runtime::Handle;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+use tracing::{info, warn};
+
+use super::threads;
+use crate::StartError;
+use crate::metadata::group::MetadataGroup;
+use crate::placement::{map, members};
+use crate::shards::Shard;
+use crate::state::{NodeState, closed};
+
+/// How often a replica is checked for whether it may bootstrap its group.
+const BOOTSTRAP_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// How often the addresses are passed on without a new map, because announcements expire.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Orders to delete a replica that wait. The rebalancer repeats those that are dropped.
+const DELETIONS_QUEUED: usize = 64;
+
+/// What the host needs to run replicas.
+pub(crate) struct Resources {
+    pub(crate) node: NodeState,
+    pub(crate) raft: RaftNode<ShardMachine>,
+    pub(crate) metadata: Option<MetadataGroup>,
+    pub(crate) supervisor: ActorCell,
+    pub(crate) replication: Handle,
+    /// Takes errors that stop the node.
+    pub(crate) failed: mpsc::Sender<String>,
+    pub(crate) passivate_after: Duration,
+    /// Its feed size is that of the whole node.
+    pub(crate) retention: Retention,
+    /// Memory for idempotency records on the whole node.
+    pub(crate) remember_bytes: usize,
+}
+
+/// The control plane's side of the host.
+#[derive(Clone)]
+pub(crate) struct HostHandle {
+    /// The newest revision of the map for which all replicas have been started.
+    pub(crate) revision: watch::Receiver<u64>,
+    deletions: mpsc::Sender<(u32, u64)>,
+}
+
+impl HostHandle {
+    /// Deletes a replica, unless the map is older than `revision` or assigns it to this node.
+    pub(crate) fn delete(&self, shard: u32, revision: u64) {
+        let _ = self.deletions.try_send((shard, revision));
+    }
+}
+
+pub(crate) struct Host {
+    resources: Resources,
+    /// The tasks of each running replica. Dropping them aborts them.
+    running: BTreeMap<u32, JoinSet<()>>,
+    /// The map that was last followed.
+    map: Arc<ClusterMap>,
+    /// The number of parts into which the node's budgets are divided.
+    shares: usize,
+    revision: watch::Sender<u64>,
+    deletions: mpsc::Receiver<(u32, u64)>,
+}
+
+impl Host {
+    pub(crate) fn new(resources: Resources) -> (Self, HostHandle) {
+        let ((revision, seen), (orders, deletions)) =
+            (watch::channel(0), mpsc::channel(DELETIONS_QUEUED));
+        let (running, map) = (BTreeMap::new(), Arc::default());
+        let host = Self { resources, running, map, shares: 0, revision, deletions };
+        (host, HostHandle { revision: seen, deletions: orders })
+    }
+
+    /// Follows the map until the node closes. After a failure or a removal, closes the node.
+    pub(crate) async fn run(mut self, closing: watch::Sender<bool>) {
+        let mut maps = self.resources.node.control.directory.watch();
+        let error = loop {
+            if let Err(error) = self.follow_map(&[]).await {
+                break error;
+            }
+            tokio::select! {
+                biased;
+                () = closed(closing.subscribe()) => return,
+                Ok(()) = maps.changed() => {}
+                Some((shard, revision)) = self.deletions.recv() => {
+                    if let Err(error) = self.delete(shard, revision).await {
+                        break error;
+                    }
+                }
+                () = tokio::time::sleep(REFRESH_INTERVAL) => {}
+            }
+        };
+        closing.send_replace(true);
+        // When the queue is full, the node is about to stop for an earlier failure.
+        let _ = self.resources.failed.try_send(error.to_string());
+    }
+
+    /// Starts the replicas that the map assigns to this node, and those in `stored`.
+    pub(crate) async fn follow_map(&mut self, stored: &[u32]) -> Result<(), StartError> {
+        let node = self.resources.node.clone();
+        let directory = &node.control.directory;
+        let known = directory.map();
+        if known != self.map
+            && let Err(error) = directory.save(Arc::clone(&known)).await
+        {
+            warn!(%error, "cannot save the cluster map");
+        }
+        self.map = Arc::clone(&known);
+        if map::state_of(&known, node.id) == MemberState::Removed {
+            return Err(StartError::Membership(members::was_removed(node.id).message));
+        }
+        self.resources.raft.set_addresses(directory.addresses());
+        if let Some(group) = &self.resources.metadata {
+            group.raft.set_addresses(directory.addresses());
+        }
+        node.shards.set_routing(directory.routing());
+
+        let assigned = known.placements.iter().filter(|it| map::is_assigned(it, node.id));
+        let mut missing: BTreeSet<u32> =
+            assigned.map(|it| it.shard).chain(stored.iter().copied()).collect();
+        missing.retain(|shard| !self.running.contains_key(shard));
+        self.divide_budgets(self.running.len() + missing.len());
+        let first_leaders =
+            if missing.is_empty() { Vec::new() } else { map::first_leaders(&known) };
+        for shard in missing {
+            self.start(shard, first_leaders.get(shard as usize) == Some(&node.id)).await?;
+        }
+        self.revision
+            .send_if_modified(|it| std::mem::replace(it, known.revision) != known.revision);
+        Ok(())
+    }
+
+    fn divide_budgets(&mut self, replicas: usize) {
+        if std::mem::replace(&mut self.shares, replicas.max(1)) != self.shares {
+            let (remember_bytes, retention) = self.share();
+            for shard in self.resources.node.shards.local() {
+                shard.handle.set_budgets(remember_bytes, retention.feed_bytes);
+            }
+        }
+    }
+
+    /// One replica's memory for idempotency records, and its retention.
+    fn share(&self) -> (usize, Retention) {
+        let mut retention = self.resources.retention;
+        retention.feed_bytes /= self.shares;
+        (self.resources.remember_bytes / self.shares, retention)
+    }
+
+    /// The voters with which a shard is created, unless it is known to exist.
+    fn initial_voters(&self, shard: u32) -> Option<BTreeSet<u64>> {
+        let placement =
+            self.map.placements.get(shard as usize).filter(|it| it.observed.is_none())?;
+        Some(placement.voters.iter().copied().collect())
+    }
+
+    async fn start(&mut self, shard: u32, is_first_leader: bool) -> Result<(), StartError> {
+        let Resources { node, raft, supervisor, replication, failed, .. } = &self.resources;
+        let (remember_bytes, retention) = self.share();
+        let settings = ShardSettings {
+            shard: ShardId::new(shard),
+            clock: Arc::clone(&node.clock),
+            snapshots: raft.snapshots(shard),
+            first_proposal: rand::random(),
+            passivate_after: self.resources.passivate_after,
+            remember_bytes,
+        };
+        let handle = ShardHandle::spawn_with(settings, retention, supervisor.clone()).await?;
+        let initial = self.initial_voters(shard);
+        let origin = initial.clone().map_or(ReplicaOrigin::Joining, ReplicaOrigin::Initial);
+        let start = raft.start_replica(shard, Arc::new(handle.machine()), origin);
+        let replica = threads::within(replication, start).await?;
+        handle.attach(Arc::new(replica.clone()));
+        let mut tasks = JoinSet::new();
+        // This task wakes several times per entry, so it runs on the runtime that wakes it.
+        tasks.spawn_on(watch_replica(replica.clone(), failed.clone()), replication);
+        if let Some(voters) = initial.filter(|_| is_first_leader) {
+            tasks.spawn(bootstrap(replica.clone(), node.control.directory.addresses_of(&voters)));
+        }
+        node.shards.insert(Shard { handle, replica });
+        self.running.insert(shard, tasks);
+        Ok(())
+    }
+
+    async fn delete(&mut self, shard: u32, revision: u64) -> Result<(), StartError> {
+        let Resources { node, raft, .. } = &self.resources;
+        let known = node.control.directory.map();
+        let placement = known.placements.get(shard as usize);
+        if known.revision < revision || placement.is_none_or(|it| map::is_assigned(it, node.id)) {
+            return Ok(());
+        }
+        let Some(mut tasks) = self.running.remove(&shard) else { return Ok(()) };
+        tasks.shutdown().await;
+        node.shards.remove(shard).await;
+        raft.remove_replica(shard).await?;
+        info!(shard, "deleted a replica that has moved to another node");
+        Ok(())
+    }
+}
+
+/// Initializes a group, once recovery has established that it does not exist yet.
+pub(crate) async fn bootstrap<M: Machine>(replica: Replica<M>, voters: BTreeMap<u64, String>) {
+    while !replica.may_vote() {
+        tokio::time::sleep(BOOTSTRAP_POLL_INTERVAL).await;
+    }
+    if replica.initialize(voters).await.is_err() {
+        warn!(shard = replica.group(), "failed to bootstrap a shard");
+    }
+}
+
+async fn watch_replica(replica: Replica<ShardMachine>, failed: mpsc::Sender<String>) {
+    let why = replica.failed().await;
+    // The send fails only if the node is already stopping.
+    let _ = failed.send(format!("the replica of shard {} stopped: {why}", replica.group())).await;
+}

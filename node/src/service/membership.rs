@@ -1,0 +1,157 @@
+//! `Membership`: lists and changes members, and controls the rebalancer.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use proto::pb::membership_server::{Membership, MembershipServer};
+use proto::pb::{self, ClusterMap, MemberState, Problem};
+use tonic::{Request, Response, Status};
+
+use crate::control::Control;
+use crate::metadata;
+use crate::placement::plan::Plan;
+use crate::placement::{map, members};
+use crate::state::NodeState;
+
+/// How long a removal waits for missing reports. A node that has just started has none yet.
+const REPORT_WAIT: Duration = Duration::from_secs(1);
+const REPORT_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Serves `seatgrid.v1.Membership`.
+pub(crate) struct MembershipService {
+    control: Arc<Control>,
+}
+
+pub(crate) fn server(node: NodeState) -> MembershipServer<MembershipService> {
+    MembershipServer::new(MembershipService { control: node.control })
+}
+
+impl MembershipService {
+    fn map(&self) -> Result<Arc<ClusterMap>, Status> {
+        metadata::adopted(self.control.directory.map()).map_err(Problem::into_status)
+    }
+
+    /// Returns the revision that contains the change.
+    async fn change(
+        &self,
+        edit: impl Fn(&mut ClusterMap) -> Result<(), Problem>,
+    ) -> Result<u64, Status> {
+        let changed = self.control.metadata.change_map(edit).await;
+        changed.map(|map| map.revision).map_err(Problem::into_status)
+    }
+
+    /// Whether every member that is not known to be dead reports.
+    fn has_all_reports(&self) -> bool {
+        let (known, survey) = (self.control.directory.map(), self.control.survey());
+        map::present(&known).all(|member| member.dead || survey.is_up(member.node_id))
+    }
+}
+
+#[tonic::async_trait]
+impl Membership for MembershipService {
+    async fn list_members(
+        &self,
+        _request: Request<pb::ListMembersRequest>,
+    ) -> Result<Response<pb::ListMembersResponse>, Status> {
+        let (known, survey) = (self.map()?, self.control.survey());
+        let (leaders, metadata_voters) = (survey.leaders(), self.control.metadata.voters());
+        let status = |member: &pb::Member| {
+            let id = member.node_id;
+            let report = survey.reports.get(&id);
+            pb::MemberStatus {
+                member: Some(member.clone()),
+                up: survey.is_up(id),
+                replicas: known.placements.iter().filter(|it| it.voters.contains(&id)).count()
+                    as u32,
+                metadata_voter: metadata_voters.contains(&id),
+                leaders: leaders.values().filter(|(report, _)| report.node == id).count() as u32,
+                trips: report.map_or(0, |report| report.trips),
+                live_holds: report.map_or(0, |report| report.live_holds),
+            }
+        };
+        Ok(Response::new(pb::ListMembersResponse {
+            revision: known.revision,
+            replication_factor: known.replication_factor,
+            paused: known.paused,
+            members: known.members.iter().map(status).collect(),
+            under_replicated_shards: survey.under_replicated(&known),
+            metadata_leader: self.control.metadata.live_leader().unwrap_or(0),
+        }))
+    }
+
+    async fn add_member(
+        &self,
+        request: Request<pb::AddMemberRequest>,
+    ) -> Result<Response<pb::AddMemberResponse>, Status> {
+        let member = request.into_inner().member.unwrap_or_default();
+        let revision = self.change(|map| members::add(map, &member)).await?;
+        Ok(Response::new(pb::AddMemberResponse { revision }))
+    }
+
+    async fn update_member(
+        &self,
+        request: Request<pb::UpdateMemberRequest>,
+    ) -> Result<Response<pb::UpdateMemberResponse>, Status> {
+        let request = request.into_inner();
+        let revision = self.change(|map| members::update(map, &request)).await?;
+        Ok(Response::new(pb::UpdateMemberResponse { revision }))
+    }
+
+    async fn remove_member(
+        &self,
+        request: Request<pb::RemoveMemberRequest>,
+    ) -> Result<Response<pb::RemoveMemberResponse>, Status> {
+        let (request, control) = (request.into_inner(), &self.control);
+        let deadline = Instant::now() + REPORT_WAIT;
+        while !self.has_all_reports() && Instant::now() < deadline {
+            tokio::time::sleep(REPORT_POLL_INTERVAL).await;
+        }
+        let remove = |map: &mut ClusterMap| {
+            members::remove(map, &request, &control.survey(), &control.metadata.voters())
+        };
+        Ok(Response::new(pb::RemoveMemberResponse { revision: self.change(remove).await? }))
+    }
+
+    async fn get_rebalance(
+        &self,
+        request: Request<pb::GetRebalanceRequest>,
+    ) -> Result<Response<pb::GetRebalanceResponse>, Status> {
+        let (mut known, factor) = (self.map()?, request.into_inner().replication_factor);
+        if factor != 0 {
+            members::set_replication_factor(Arc::make_mut(&mut known), factor)
+                .map_err(Problem::into_status)?;
+        }
+        let targets = self.control.targets(&known).await;
+        let plan = Plan::new(&known, &targets, &self.control.survey());
+        let mut blockers = plan.blockers(&known);
+        if self.control.metadata.live_leader().is_none() {
+            blockers.push("waiting for the metadata group to elect a leader".to_owned());
+        }
+        let leaving = known.members.iter().filter(|it| it.state() == MemberState::Leaving);
+        let leaving: Vec<u64> = leaving.map(|member| member.node_id).collect();
+        let is_placed = plan.moves.is_empty() && !plan.has_surplus && leaving.is_empty();
+        Ok(Response::new(pb::GetRebalanceResponse {
+            revision: known.revision,
+            replication_factor: known.replication_factor,
+            paused: known.paused,
+            settled: is_placed && plan.leaderless.is_empty() && !known.spread_leaders,
+            moves: plan.moves,
+            leader_transfers: plan.transfers,
+            leaving,
+            blockers,
+        }))
+    }
+
+    async fn rebalance(
+        &self,
+        request: Request<pb::RebalanceRequest>,
+    ) -> Result<Response<pb::RebalanceResponse>, Status> {
+        let request = request.into_inner();
+        let edit = |map: &mut ClusterMap| {
+            map.paused = request.paused.unwrap_or(map.paused);
+            map.spread_leaders |= request.paused.is_none();
+            members::set_replication_factor(map, request.replication_factor)
+        };
+        Ok(Response::new(pb::RebalanceResponse { revision: self.change(edit).await? }))
+    }
+}
