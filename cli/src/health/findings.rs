@@ -168,7 +168,8 @@ impl Health {
             let shard = self.topology.shards.get(replica.shard as usize)?;
             let leader = self.replica(shard.leader, shard.shard)?;
             let entries = leader.applied_index.saturating_sub(replica.applied_index);
-            (entries > max && shard.voters.contains(&node)).then_some((shard.shard.into(), entries))
+            (entries > max && shard.voters.contains(&node))
+                .then_some((u64::from(shard.shard), entries))
         };
         let (shards, entries): (Vec<u64>, Vec<u64>) =
             status.replicas.iter().filter_map(behind).unzip();

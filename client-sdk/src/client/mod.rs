@@ -1,7 +1,7 @@
 //! [`Client`] and its methods, grouped by subject.
 
 pub(crate) mod backup;
-mod call;
+pub(crate) mod call;
 pub(crate) mod cluster;
 mod commands;
 pub(crate) mod faults;

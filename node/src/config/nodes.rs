@@ -104,8 +104,7 @@ impl StartOptions {
         let spec = |member| {
             let spec = self.node(member);
             let vias = spec.client_via.iter().chain(&spec.peer_via);
-            let mut addresses = [&spec.client, &spec.peer, &spec.admin].into_iter().chain(vias);
-            if addresses.any(HostPort::is_unresolved) {
+            if vias.chain([&spec.client, &spec.peer, &spec.admin]).any(HostPort::is_unresolved) {
                 return Err(format!(
                     "node {} has a DNS name; pass `StartOptions::read` to `Node::start_with`",
                     spec.id
@@ -131,8 +130,8 @@ impl StartOptions {
 
         // A wildcard is advertised as its proxy, or else with the host of another address.
         let loopback = HostPort::from(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)));
-        let mut hosts = [&peer, &client].into_iter().chain(&peer_via).chain(&client_via);
-        let host = hosts.find(|address| !address.is_wildcard()).unwrap_or(&loopback);
+        let hosts = [Some(&peer), Some(&client), peer_via.as_ref(), client_via.as_ref()];
+        let host = hosts.into_iter().flatten().find(|it| !it.is_wildcard()).unwrap_or(&loopback);
         let advertised = |address: &HostPort, via: Option<&HostPort>| {
             if !address.is_wildcard() {
                 return address.clone();
