@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import shutil
 import subprocess
 import tempfile
@@ -12,7 +13,8 @@ from pathlib import Path
 from typing import Any
 
 IDS = (1, 2, 3)
-CLIENT, PEER, ADMIN = 17400, 17410, 17420
+CLIENT = int(os.environ.get("SEATGRID_SOAK_PORT", "17400"))
+PEER, ADMIN = CLIENT + 10, CLIENT + 20
 LAYOUTS = Path(__file__).resolve().parents[2] / "samples/layouts"
 
 

@@ -11,6 +11,7 @@ from typing import Any
 
 from reflect import Inventory
 
+from backup import backup
 from moves import move_cost
 from nodes import CLIENT, IDS, Nodes, cluster, wait_for
 
@@ -176,7 +177,7 @@ def archiving(binary: Path) -> None:
 if __name__ == "__main__":
     runs = {
         run.__name__.replace("_", "-"): run
-        for run in (rush, consumer, feed_cost, listing, archiving, move_cost)
+        for run in (rush, consumer, feed_cost, listing, archiving, move_cost, backup)
     }
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(runs):
         sys.exit(f"usage: benches/soak/run BINARY [{' | '.join(runs)}]...")

@@ -105,6 +105,9 @@ pub(crate) enum Command {
     /// List, add, drain, remove and replace the nodes of the cluster.
     #[command(subcommand)]
     Member(member::MemberCommand),
+    /// Back the cluster up, archive its log, and restore it.
+    #[command(subcommand)]
+    Backup(crate::backup::BackupCommand),
     /// Inject faults into a staging cluster.
     Fault(fault::Args),
     /// Generate load and report throughput and latency.

@@ -1,6 +1,7 @@
 //! The `seatgrid` command.
 
 mod args;
+mod backup;
 mod check;
 mod commands;
 mod connection;

@@ -370,7 +370,7 @@ impl Node {
     }
 }
 
-fn raft_config(
+pub(crate) fn raft_config(
     config: &Config,
     id: u64,
     data_dir: &Path,
@@ -426,6 +426,7 @@ fn client_services(
         .add_service(management_server(state.clone()).accept_compressed(Gzip))
         .add_service(feed_server(state.clone()).accept_compressed(Gzip))
         .add_service(crate::telemetry::activity::server(state.clone()).accept_compressed(Gzip))
+        .add_service(crate::backup::server(state.clone()))
         .add_service(changes.accept_compressed(Gzip))
         .add_service(cluster.accept_compressed(Gzip))
         .add_service(membership_server(state.clone()).accept_compressed(Gzip))

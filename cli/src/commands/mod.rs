@@ -81,6 +81,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Cluster(args) => cluster::run(context, args).await,
         Command::Certs(args) => certs::run(context, args),
         Command::Member(args) => member::run(context, args).await,
+        Command::Backup(args) => crate::backup::run(context, args).await,
         Command::Fault(args) => fault::run(context, args).await,
         Command::Bench(args) => bench::run(context, *args).await,
         Command::Capacity(args) => capacity::run(context, args).await,

@@ -97,6 +97,10 @@ pub(crate) fn read_config(path: &Path) -> Result<Config, Failure> {
     Config::read(path).map_err(config_failure)
 }
 
+pub(crate) fn read_options(path: &Path) -> Result<node::StartOptions, Failure> {
+    node::StartOptions::read(path).map_err(config_failure)
+}
+
 pub(super) fn start_failure(error: StartError) -> Failure {
     let failure = Failure::with_exit(Exit::Failed, error.to_string());
     match error.hint() {

@@ -58,6 +58,11 @@ cluster status
 cluster health
 cluster shards
 cluster snapshot
+backup keygen key
+backup create copy
+backup archive copy
+backup verify copy
+backup restore copy --config nodes.toml --id 1 --data-dir restored
 cluster transfer-leader 0
 cluster rebalance --dry-run
 cluster rebalance pause

@@ -10,6 +10,7 @@ mod fake;
 #[path = "../../../node/tests/support/mod.rs"]
 mod support;
 
+mod backup;
 mod bad_input;
 mod bench;
 mod cluster_health;

@@ -31,6 +31,7 @@ pub(crate) async fn prepare(
 ) -> Result<Prepared, StartError> {
     let nodes = options.nodes(config).map_err(StartError::Address)?;
     let own = nodes.get(&id).ok_or(StartError::UnknownNode(id))?;
+    crate::backup::ensure_not_restoring(data_dir).map_err(StartError::Identity)?;
     let identity = Identity {
         format: identity::FORMAT,
         cluster_id: config.cluster.id.clone(),

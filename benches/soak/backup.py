@@ -1,0 +1,185 @@
+"""A backup under load to a real S3 server, SeaweedFS, and its restore.
+
+Uses `weed` from $SEATGRID_WEED or PATH, or installs it with micromamba. $SEATGRID_SOAK_TRIPS
+overrides the number of trips.
+"""
+
+import contextlib
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from nodes import CLIENT, IDS, Nodes, cluster, wait_for
+
+MASTER, VOLUME, FILER, S3 = (CLIENT + offset for offset in (30, 32, 34, 36))
+ACCESS_KEY, SECRET_KEY = "backup", "backup-secret"
+BACKUP, ARCHIVE = "s3://seatgrid/full", "s3://seatgrid/log"
+
+
+def weed() -> str:
+    if found := os.environ.get("SEATGRID_WEED") or shutil.which("weed"):
+        return found
+    prefix = Path(__file__).resolve().parents[2] / "target/seaweedfs"
+    if not (prefix / "bin/weed").exists():
+        install = ["micromamba", "create", "-qy", "-p", str(prefix), "-c", "conda-forge"]
+        subprocess.run([*install, "seaweedfs"], check=True, stdout=subprocess.DEVNULL)
+    return str(prefix / "bin/weed")
+
+
+@contextlib.contextmanager
+def s3_server() -> Iterator[None]:
+    """Runs SeaweedFS on loopback with an empty bucket, and points child processes at it."""
+    for name in list(os.environ):
+        if name.startswith("AWS_") or name.lower().endswith("_proxy"):
+            del os.environ[name]
+    os.environ.update(
+        AWS_ENDPOINT_URL=f"http://127.0.0.1:{S3}",
+        AWS_ACCESS_KEY_ID=ACCESS_KEY,
+        AWS_SECRET_ACCESS_KEY=SECRET_KEY,
+    )
+    ports = {"master": MASTER, "volume": VOLUME, "filer": FILER, "s3": S3}
+    flags = [f"-{name}.port={port}" for name, port in ports.items()]
+    flags += [f"-{name}.port.grpc={port + 1}" for name, port in ports.items()]
+    flags += ["-ip=127.0.0.1", "-s3", "-s3.port.iceberg=0", "-master.telemetry=false"]
+    flags += ["-master.volumeSizeLimitMB=1024", "-volume.max=32", "-volume.minFreeSpace=100MiB"]
+    with tempfile.TemporaryDirectory(prefix="seatgrid-s3-") as root:
+        log = Path(root, "weed.log")
+        with log.open("wb") as out:
+            command = [weed(), "server", f"-dir={root}", *flags]
+            server = subprocess.Popen(command, cwd=root, stdout=out, stderr=out)
+        try:
+            wait_for("the S3 server", lambda: "Start Seaweed S3 API Server" in log.read_text(), 90)
+            shell = [weed(), "shell", f"-master=127.0.0.1:{MASTER}.{MASTER + 1}"]
+            shell += [f"-filer=127.0.0.1:{FILER}.{FILER + 1}"]
+            create = b"s3.bucket.create -name seatgrid\n"
+            subprocess.run(shell, input=create, check=True, capture_output=True, timeout=90)
+            yield
+        except TimeoutError as error:
+            error.add_note(log.read_text()[-2000:])
+            raise
+        finally:
+            server.kill()
+            server.wait()
+
+
+def memory_mib(pid: int, field: str) -> float:
+    """A field of /proc/PID/status, or 0 once the process has exited."""
+    lines = Path(f"/proc/{pid}/status").read_text().splitlines()
+    return sum(int(line.split()[1]) for line in lines if line.startswith(field)) / 1024
+
+
+@dataclass
+class Measured:
+    report: dict[str, Any]
+    seconds: float
+    peak_mib: float
+    node_growth_mib: float
+
+
+def measure(nodes: Nodes, line: str, name: str) -> Measured:
+    pids = [node.pid for node in nodes.running.values() if node.poll() is None]
+    before = {pid: memory_mib(pid, "VmRSS") for pid in pids}
+    started, peak, growth = time.monotonic(), 0.0, 0.0
+    command = nodes.spawn(line, name)
+    while command.poll() is None:
+        peak = max(peak, memory_mib(command.pid, "VmHWM"))
+        growth = max([growth, *(memory_mib(pid, "VmRSS") - before[pid] for pid in pids)])
+        time.sleep(0.05)
+    assert command.returncode == 0, (nodes.root / f"{name}.log").read_text()
+    report = json.loads((nodes.root / f"{name}.out").read_text())
+    return Measured(report, time.monotonic() - started, peak, growth)
+
+
+def holds(nodes: Nodes) -> float:
+    """The load releases every hold, so each makes two changes."""
+    return sum(nodes.metric("feed_end_offset")) / 2
+
+
+def hold_rate(nodes: Nodes, seconds: float) -> float:
+    started, first = time.monotonic(), holds(nodes)
+    time.sleep(seconds)
+    return (holds(nodes) - first) / (time.monotonic() - started)
+
+
+def digests(report: dict[str, Any]) -> list[int]:
+    return [shard["digest"] for shard in report["shards"]]
+
+
+def create_under_load(nodes: Nodes, buyers: int, baseline_s: float) -> Measured:
+    """Also prints the hold rate relative to the periods before and after."""
+    first = holds(nodes)
+    load = nodes.spawn(f"load --duration 1h --buyers {buyers}", "load")
+    wait_for("the load", lambda: holds(nodes) > first + buyers)
+    before = hold_rate(nodes, baseline_s)
+    started, first = time.monotonic(), holds(nodes)
+    made = measure(nodes, f"backup create {BACKUP} --key-file key", "create")
+    during = (holds(nodes) - first) / (time.monotonic() - started)
+    without = (before + hold_rate(nodes, baseline_s)) / 2
+    load.terminate()
+    load.wait()
+    print(
+        f"create: {made.report['trips']:,} trips, {made.report['bytes'] / (1 << 20):.1f} MiB in "
+        f"{made.seconds:.1f} s, peak memory {made.peak_mib:.0f} MiB, "
+        f"node growth {made.node_growth_mib:.0f} MiB"
+    )
+    print(f"holds/s during/without: {during:,.0f} / {without:,.0f} = {during / without:.2f}")
+    return made
+
+
+def round_trip(binary: Path, trips: int, buyers: int, baseline_s: float) -> None:
+    settings = "[memory]\nreserve_mib = 0\n[storage]\nsegment_mib = 16"
+    with s3_server(), cluster(binary, settings) as nodes:
+        nodes.open_trips(range(trips))
+        nodes.run("cluster snapshot")
+        nodes.run("backup keygen key")
+        made = create_under_load(nodes, buyers, baseline_s)
+        assert made.report["trips"] == trips
+        assert "already has a backup" in refusal(nodes, f"backup create {BACKUP}")
+        nodes.run("trip open later --layout coach-50.json")
+        nodes.run(f"backup archive {ARCHIVE} --key-file key")
+        source = f"{BACKUP} --archive {ARCHIVE} --key-file key"
+        assert nodes.run(f"backup verify {source}")["gaps"] == []
+
+        config = nodes.root / "cluster.toml"
+        config.write_text(config.read_text().replace('id = "soak"', 'id = "restored"'))
+        for node in IDS:
+            nodes.kill(node)
+            shutil.rmtree(nodes.root / f"node-{node}")
+        for node in IDS:
+            line = f"backup restore {source} --to latest --id {node} --data-dir node-{node}"
+            restored = measure(nodes, line, f"restore-{node}")
+            assert digests(restored.report) == digests(made.report)
+            print(
+                f"restore of node {node}: equal digests, {restored.seconds:.1f} s, "
+                f"peak memory {restored.peak_mib:.0f} MiB"
+            )
+        for node in IDS:
+            nodes.start(node)
+        nodes.wait_until_ready()
+        assert sum(shard["trips"] for shard in nodes.run("check")["shards"]) == trips + 1
+        nodes.run("hold later 1A")
+
+
+def refusal(nodes: Nodes, line: str) -> str:
+    try:
+        nodes.run(line)
+    except RuntimeError as error:
+        return str(error)
+    raise AssertionError(f"{line} succeeded")
+
+
+def backup(binary: Path) -> None:
+    """250,000 trips backed up under load to S3, encrypted, and restored with equal digests."""
+    round_trip(binary, int(os.environ.get("SEATGRID_SOAK_TRIPS", "250000")), 512, 10)
+
+
+if __name__ == "__main__":
+    round_trip(Path(sys.argv[1]).resolve(), 200, 4, 0.5)

@@ -1,0 +1,143 @@
+//! `seatgrid backup create`: exports the shards one after the other.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use client_sdk::ids::ShardId;
+use client_sdk::{Client, pb};
+use indicatif::ProgressBar;
+use prost::Message as _;
+
+use super::manifest::{Backup, MANIFEST, METADATA, Manifest, STARTED, ShardManifest};
+use super::objects::{CHUNK_BYTES, Objects};
+use super::store::Store;
+use super::{KeyArg, document, size_text};
+use crate::context::Context;
+use crate::failure::{Exit, Failure};
+use crate::output::progress;
+
+/// Exports of one shard before the backup fails.
+const ATTEMPTS: u32 = 4;
+
+/// Time for the shard to elect a leader before the next attempt.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// A directory or s3://BUCKET/PREFIX that has no backup yet.
+    dest: PathBuf,
+    /// Read at most this many MiB per second from the cluster; 0 for no limit.
+    #[arg(long, value_name = "MIB", default_value_t = 16)]
+    max_rate: u32,
+    #[command(flatten)]
+    key: KeyArg,
+}
+
+pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
+    let key = args.key.read()?;
+    let client = context.client().await?;
+    let objects = Objects::with_new_id(Store::create(&args.dest)?, key.as_ref())?;
+    let Objects { store, cipher } = &objects;
+    let cluster_id = client.cluster_id();
+    let taken = |what: &str| {
+        Failure::with_exit(Exit::Refused, format!("{} already has {what}", store.location))
+            .hint("choose another destination, or delete this one")
+    };
+    if store.get(MANIFEST).await?.is_some() {
+        return Err(taken("a backup"));
+    }
+    // Asked first, so that an unavailable cluster leaves the destination unclaimed.
+    let metadata = client.export_metadata().await?.metadata;
+    if !document::write_new(store, cipher, STARTED, &cluster_id).await? {
+        return Err(taken("an incomplete backup"));
+    }
+    objects.put(METADATA, metadata.into()).await?;
+    let bar = progress(client.shard_count().into(), "{bar:30} {pos}/{len} shards  {msg}");
+    let exporter = Exporter { client, objects: &objects, max_rate: args.max_rate, bar };
+    let shards = exporter.export_all(context).await;
+    exporter.bar.finish_and_clear();
+    let version = env!("CARGO_PKG_VERSION").to_owned();
+    let manifest = Manifest { cluster_id, version, shards: shards? };
+    if !document::write_new(store, cipher, MANIFEST, &manifest).await? {
+        return Err(taken("a backup"));
+    }
+    context.print(&Backup { objects, manifest }.summary())
+}
+
+struct Exporter<'a> {
+    client: Client,
+    objects: &'a Objects,
+    max_rate: u32,
+    bar: ProgressBar,
+}
+
+impl Exporter<'_> {
+    async fn export_all(&self, context: &Context) -> Result<Vec<ShardManifest>, Failure> {
+        let mut shards = Vec::new();
+        for shard in 0..self.client.shard_count() {
+            shards.push(self.export_with_retries(context, shard).await?);
+            self.bar.inc(1);
+        }
+        Ok(shards)
+    }
+
+    async fn export_with_retries(
+        &self,
+        context: &Context,
+        shard: u32,
+    ) -> Result<ShardManifest, Failure> {
+        let mut attempt = 1;
+        loop {
+            let mut copy = ShardManifest { shard, attempt, ..ShardManifest::default() };
+            match self.export(&mut copy).await {
+                Ok(()) => return Ok(copy),
+                Err(failure) if failure.reports_outage() && attempt < ATTEMPTS => {}
+                Err(failure) => {
+                    let location = &self.objects.store.location;
+                    let hint = format!("{location} is incomplete; delete it before you try again");
+                    return Err(failure.prepend_hint(hint));
+                }
+            }
+            let status = format!("the export of shard {shard} was interrupted; starting it again");
+            self.bar.suspend(|| context.output.status(&status));
+            for name in copy.log_names().chain(copy.record_names()) {
+                self.objects.store.delete(&name).await?;
+            }
+            tokio::time::sleep(RETRY_DELAY).await;
+            attempt += 1;
+        }
+    }
+
+    async fn export(&self, copy: &mut ShardManifest) -> Result<(), Failure> {
+        let mut export = self.client.export_shard(ShardId::new(copy.shard), self.max_rate).await?;
+        let pb::ExportHeader { snapshot_index, last_index, digest, trips, fenced_trips } =
+            *export.header();
+        (copy.snapshot_index, copy.last_index) = (snapshot_index, last_index);
+        (copy.digest, copy.trips, copy.fenced_trips) = (digest, trips, fenced_trips);
+        // Concatenated chunks decode as one.
+        let (mut log, mut records) = (Vec::new(), Vec::new());
+        loop {
+            let chunk = export.next().await?;
+            if let Some(chunk) = &chunk {
+                let pending = if chunk.entries.is_empty() { &mut records } else { &mut log };
+                pending.extend(chunk.encode_to_vec());
+                copy.last_time_ms = chunk.entries.last().map_or(copy.last_time_ms, |e| e.time_ms);
+            }
+            let min_bytes = if chunk.is_some() { CHUNK_BYTES } else { 1 };
+            if log.len() >= min_bytes {
+                let name = copy.object_name("log", copy.log_objects);
+                copy.bytes += self.objects.put(&name, std::mem::take(&mut log)).await?;
+                copy.log_objects += 1;
+            }
+            if records.len() >= min_bytes {
+                let name = copy.object_name("records", copy.record_objects);
+                copy.bytes += self.objects.put(&name, std::mem::take(&mut records)).await?;
+                copy.record_objects += 1;
+            }
+            self.bar.set_message(format!("shard {}: {}", copy.shard, size_text(copy.bytes)));
+            if chunk.is_none() {
+                return Ok(());
+            }
+        }
+    }
+}

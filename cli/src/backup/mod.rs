@@ -1,0 +1,83 @@
+//! `seatgrid backup`: online backups, log archives and restores. See `docs/BACKUP.md`.
+
+mod archive;
+mod create;
+mod document;
+mod key;
+mod manifest;
+mod objects;
+mod restore;
+mod segments;
+mod store;
+mod verify;
+
+use std::path::PathBuf;
+
+use indicatif::HumanBytes;
+use serde_json::json;
+
+use self::key::Key;
+use crate::context::Context;
+use crate::failure::Failure;
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum BackupCommand {
+    /// Back up the running cluster.
+    ///
+    /// The backup has every command that was acknowledged before this one began.
+    Create(create::Args),
+    /// Read a backup and its log archive, and check every checksum.
+    Verify(verify::Args),
+    /// Fill the empty data directory of one node of a new cluster.
+    ///
+    /// Run it for every node, with the same backup, time and configuration, and then start them.
+    Restore(restore::Args),
+    /// Copy committed log entries to an archive, for point-in-time restores.
+    Archive(archive::Args),
+    /// Write a new encryption key to a file.
+    Keygen {
+        /// The file, which must not exist.
+        file: PathBuf,
+    },
+}
+
+/// The encryption option of all commands.
+#[derive(Debug, clap::Args)]
+struct KeyArg {
+    /// Encrypt or decrypt with the key in this file; see `seatgrid backup keygen`.
+    #[arg(long, value_name = "FILE", env = "SEATGRID_BACKUP_KEY_FILE")]
+    key_file: Option<PathBuf>,
+}
+
+impl KeyArg {
+    fn read(&self) -> Result<Option<Key>, Failure> {
+        self.key_file.as_deref().map(Key::read).transpose()
+    }
+}
+
+pub(crate) async fn run(context: &Context, command: BackupCommand) -> Result<(), Failure> {
+    crate::connection::create_private_files();
+    match command {
+        BackupCommand::Create(args) => create::run(context, args).await,
+        BackupCommand::Verify(args) => verify::run(context, args).await,
+        BackupCommand::Restore(args) => restore::run(context, args).await,
+        BackupCommand::Archive(args) => archive::run(context, args).await,
+        BackupCommand::Keygen { file } => {
+            Key::generate(&file)?;
+            let file = file.display().to_string();
+            let message = format!("wrote {file}; keep a copy, since a restore needs it");
+            context.output.done(&message, &json!({ "key_file": file }))
+        }
+    }
+}
+
+/// Formats a log time with its milliseconds, so that it can be passed to `--to`.
+fn time_text(unix_ms: u64) -> String {
+    let time =
+        i64::try_from(unix_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
+    time.map_or_else(|| format!("{unix_ms} ms"), |time| format!("{time:.3}"))
+}
+
+fn size_text(bytes: u64) -> String {
+    HumanBytes(bytes).to_string()
+}

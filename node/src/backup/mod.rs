@@ -1,0 +1,13 @@
+//! Serves copies of shards for backups, and builds a data directory from them.
+//!
+//! Storing, checksumming and encrypting the copies is the job of the command line.
+
+mod directory;
+mod replay;
+mod restore;
+mod service;
+
+pub(crate) use directory::ensure_not_restoring;
+pub use replay::{RecordLoader, Replay};
+pub use restore::{Restore, RestoreError};
+pub(crate) use service::server;

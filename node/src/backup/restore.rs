@@ -1,0 +1,177 @@
+//! Builds the data directory of one node of a new cluster.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use actors::machine::ShardMachine;
+use actors::shard::Retention;
+use aws_lc_rs::digest::{Context, SHA256};
+use bytes::Bytes;
+use prost::Message as _;
+use proto::pb;
+use raft::backup::Seed;
+use raft::disk::RealDisk;
+use raft::network::grpc::GrpcTransport;
+use raft::{OpenError, RaftNode};
+use thiserror::Error;
+
+use super::RecordLoader;
+use super::directory::ClaimedDirectory;
+use crate::lifecycle::identity::{self, Identity};
+use crate::{Config, StartOptions};
+
+/// Log indexes that a restore skips. Fences and other positions of the new cluster then exceed
+/// those that the old one issued after the restored point.
+const SKIPPED_INDEXES: u64 = 1 << 32;
+
+/// Terms that it skips, so that clients prefer the new cluster's leaders to cached ones.
+const SKIPPED_TERMS: u64 = 10_000;
+
+/// Why a restore failed.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum RestoreError {
+    /// The configuration is invalid or lacks the node.
+    #[error("{0}")]
+    Config(String),
+    /// The data directory has files. Nothing was changed.
+    #[error("the data directory {} is not empty", .0.display())]
+    NotEmpty(PathBuf),
+    /// Another process is restoring into the data directory.
+    #[error("another restore into {} is running", .0.display())]
+    Busy(PathBuf),
+    /// The file system failed.
+    #[error("cannot write to {}: {source}", path.display())]
+    Directory {
+        /// The data directory.
+        path: PathBuf,
+        /// The I/O error.
+        source: std::io::Error,
+    },
+    /// The log or the snapshot store failed.
+    #[error(transparent)]
+    Open(#[from] OpenError),
+    /// A shard's records or log could not be stored or applied.
+    #[error("cannot restore shard {shard}: {why}")]
+    Shard {
+        /// The shard.
+        shard: u32,
+        /// The cause.
+        why: String,
+    },
+}
+
+impl RestoreError {
+    /// A suggested fix for the operator, if there is one.
+    #[must_use]
+    pub fn hint(&self) -> Option<&'static str> {
+        match self {
+            Self::NotEmpty(_) => Some("a restore never overwrites data; choose another directory"),
+            Self::Directory { .. } => Some("check the directory's permissions and free disk space"),
+            Self::Open(error) => error.hint(),
+            Self::Config(_) | Self::Busy(_) | Self::Shard { .. } => None,
+        }
+    }
+}
+
+/// A restore in progress. No node starts from the directory until [`Restore::finish`].
+pub struct Restore {
+    /// Opened only for its stores. No replica is started, so no peer is dialled.
+    pub(super) raft: RaftNode<ShardMachine>,
+    /// The budgets of one replica.
+    pub(super) retention: Retention,
+    pub(super) remember_bytes: usize,
+    /// The voters and their peer addresses, for each shard that is placed on this node.
+    shards: BTreeMap<u32, BTreeMap<u64, String>>,
+    identity: Identity,
+    directory: ClaimedDirectory,
+}
+
+impl Restore {
+    /// Claims `data_dir` for node `id` of the cluster that `config` describes.
+    ///
+    /// # Errors
+    /// When the node is unknown, or the directory has data or cannot be written.
+    pub fn begin(
+        config: &Config,
+        options: &StartOptions,
+        id: u64,
+        data_dir: &Path,
+    ) -> Result<Self, RestoreError> {
+        let nodes = options.nodes(config).map_err(RestoreError::Config)?;
+        if !nodes.contains_key(&id) {
+            return Err(RestoreError::Config(format!("the configuration has no node {id}")));
+        }
+        let placement = crate::initial_voters(config, options).map_err(RestoreError::Config)?;
+        let mut shards = BTreeMap::new();
+        for (shard, voters) in (0..).zip(placement).filter(|(_, voters)| voters.contains(&id)) {
+            let addresses = voters.into_iter().map(|voter| (voter, nodes[&voter].peer.url()));
+            shards.insert(shard, addresses.collect());
+        }
+        let directory = ClaimedDirectory::claim(data_dir)?;
+        let (raft, _) = RaftNode::open(
+            crate::node::raft_config(config, id, data_dir, &BTreeMap::new()),
+            Arc::new(RealDisk::new()),
+            Arc::new(GrpcTransport::default()),
+        )?;
+        let (mut retention, shares) = (options.retention.per_node(), shards.len().max(1));
+        retention.feed_bytes /= shares;
+        let identity = Identity {
+            format: identity::FORMAT,
+            cluster_id: config.cluster.id.clone(),
+            node_id: id,
+            shards: *config.cluster.shards.get_ref(),
+        };
+        let remember_bytes = config.remember_bytes() / shares;
+        Ok(Self { raft, retention, remember_bytes, shards, identity, directory })
+    }
+
+    /// Whether the new cluster places a replica of the shard on this node.
+    #[must_use]
+    pub fn hosts(&self, shard: u32) -> bool {
+        self.shards.contains_key(&shard)
+    }
+
+    /// Starts restoring a shard. Every shard that the node hosts must be restored once.
+    ///
+    /// # Errors
+    /// When the node does not host the shard, or the disk fails.
+    pub async fn shard(&self, shard: u32) -> Result<RecordLoader<'_>, RestoreError> {
+        if !self.hosts(shard) {
+            return Err(RestoreError::Shard { shard, why: "it is on other nodes".to_owned() });
+        }
+        RecordLoader::new(self, shard).await
+    }
+
+    /// Stores the exported `metadata`, and lets the node start.
+    ///
+    /// # Errors
+    /// When a shard is missing, the metadata is malformed, or the disk fails.
+    pub fn finish(self, metadata: &[u8]) -> Result<(), RestoreError> {
+        let Self { raft, shards, identity, directory, .. } = self;
+        let is_missing = |shard: &u32| raft.wal().next_index(*shard).is_none();
+        if let Some(shard) = shards.into_keys().find(is_missing) {
+            return Err(RestoreError::Shard { shard, why: "it was not finished".to_owned() });
+        }
+        raft.close();
+        let path = &directory.path;
+        crate::seed_metadata(path, metadata)
+            .and_then(|()| identity.claim(path).map_err(std::io::Error::other))
+            .map_err(|source| RestoreError::Directory { path: path.clone(), source })?;
+        directory.release()
+    }
+
+    /// The start of a shard's new group, after the entry `last` of a backup or its archive.
+    pub(super) fn seed(&self, shard: u32, backup_id: &str, last: &pb::BackupEntry) -> Seed {
+        let voters = self.shards[&shard].clone();
+        let mut id = Context::new(&SHA256);
+        id.update(backup_id.as_bytes());
+        id.update(&last.encode_length_delimited_to_vec());
+        for (node, address) in &voters {
+            id.update(format!("{node} {address}\n").as_bytes());
+        }
+        let id = Bytes::copy_from_slice(id.finish().as_ref());
+        Seed::new(id, last.term + SKIPPED_TERMS, last.index + SKIPPED_INDEXES, voters)
+    }
+}

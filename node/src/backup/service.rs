@@ -1,0 +1,241 @@
+//! `Backup`: exports of shards, the committed log and the metadata.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::entry::EntryReader;
+use actors::shard::ShardHandle;
+use bytes::Bytes;
+use prost::Message as _;
+use proto::pb::backup_server::{Backup, BackupServer};
+use proto::pb::export_shard_response::Part;
+use proto::pb::{self, Code, Problem};
+use raft::backup::{Export, ExportError};
+use raft::runtime;
+use raft::wal::Wal;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::{Request, Response, Status};
+use tracing::{info, warn};
+
+use crate::metadata::{self, Transaction};
+use crate::shards::Shard;
+use crate::state::{NodeState, closed};
+
+/// Concurrent exports per node. Each pins a snapshot and has a few chunks in memory.
+const MAX_EXPORTS: usize = 4;
+
+/// Concurrent reads of the log. Each occupies a blocking thread.
+const MAX_LOG_READS: usize = 16;
+
+/// How long an export waits for its client to read a message.
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// WAL growth at which an export fails, because its pin keeps the WAL from being purged.
+const MAX_WAL_GROWTH_BYTES: u64 = 8 << 30;
+
+/// How long the audit at the end of an export's log may take.
+const AUDIT_TIMEOUT: Duration = Duration::from_secs(120);
+
+const AUDIT_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The retry delay for a call that exceeds a concurrency limit.
+const BUSY_RETRY_MS: u64 = 200;
+
+type ExportMessage = Result<pb::ExportShardResponse, Status>;
+
+/// Serves `seatgrid.v1.Backup`.
+pub(crate) struct BackupService {
+    node: NodeState,
+    exports: Arc<Semaphore>,
+    log_reads: Arc<Semaphore>,
+}
+
+pub(crate) fn server(node: NodeState) -> BackupServer<BackupService> {
+    let [exports, log_reads] = [MAX_EXPORTS, MAX_LOG_READS].map(Semaphore::new).map(Arc::new);
+    BackupServer::new(BackupService { node, exports, log_reads })
+}
+
+impl BackupService {
+    /// The local replica of a shard.
+    fn shard(&self, number: u32) -> Result<Shard, Problem> {
+        let (shards, id) = (&self.node.shards, self.node.shards.id(number)?);
+        shards.serving(id).map(|shard| Shard::clone(&shard)).ok_or_else(|| shards.not_here(id))
+    }
+
+    async fn export(
+        &self,
+        request: pb::ExportShardRequest,
+    ) -> Result<mpsc::Receiver<ExportMessage>, Problem> {
+        let Shard { handle, replica } = self.shard(request.shard)?;
+        let permit = admit(&self.exports)?;
+        // Pinned first, so that no record is newer than the audit entry.
+        let export = replica.export();
+        let audit = handle.start_audit().await;
+        let last_index = audit.map_err(|e| self.node.shards.failure_problem(handle.shard(), e))?;
+        let (messages, receiver) = mpsc::channel(1);
+        let stream = ExportStream {
+            handle,
+            wal: self.node.wal.clone(),
+            last_index,
+            max_mib_per_second: request.max_mib_per_second,
+            messages,
+        };
+        let (closing, shard) = (closed(self.node.closing.clone()), request.shard);
+        tokio::spawn(async move {
+            let sent = tokio::select! {
+                sent = stream.send_all(export) => sent,
+                () = stream.messages.closed() => return,
+                () = closing => return,
+            };
+            drop(permit);
+            match sent {
+                Ok(bytes) => info!(shard, index = last_index, bytes, "exported a shard"),
+                Err(problem) => {
+                    warn!(shard, error = problem.message, "the export of a shard failed");
+                    // If this fails too, the missing end mark tells the client.
+                    let status = Err(problem.into_status());
+                    let _ = stream.messages.send_timeout(status, STALL_TIMEOUT).await;
+                }
+            }
+        });
+        Ok(receiver)
+    }
+
+    async fn read(&self, request: pb::ReadLogRequest) -> Result<pb::ReadLogResponse, Problem> {
+        let (replica, permit) = (self.shard(request.shard)?.replica, admit(&self.log_reads)?);
+        let mut log = blocking(move || {
+            let _permit = permit;
+            replica.read_applied(request.from_index)
+        })
+        .await?;
+        add_log_times(&mut log.entries);
+        Ok(log)
+    }
+
+    async fn metadata(&self) -> Result<Bytes, Problem> {
+        // An empty transaction returns once the local state has every earlier one.
+        if metadata::adopted(self.node.control.directory.map()).is_ok() {
+            self.node.metadata.transact(Transaction::default()).await?;
+        }
+        Ok(self.node.metadata.export())
+    }
+}
+
+#[tonic::async_trait]
+impl Backup for BackupService {
+    type ExportShardStream = ReceiverStream<ExportMessage>;
+
+    async fn export_shard(
+        &self,
+        request: Request<pb::ExportShardRequest>,
+    ) -> Result<Response<Self::ExportShardStream>, Status> {
+        let messages = self.export(request.into_inner()).await.map_err(Problem::into_status)?;
+        Ok(Response::new(ReceiverStream::new(messages)))
+    }
+
+    async fn read_log(
+        &self,
+        request: Request<pb::ReadLogRequest>,
+    ) -> Result<Response<pb::ReadLogResponse>, Status> {
+        self.read(request.into_inner()).await.map(Response::new).map_err(Problem::into_status)
+    }
+
+    async fn export_metadata(
+        &self,
+        _request: Request<pb::ExportMetadataRequest>,
+    ) -> Result<Response<pb::ExportMetadataResponse>, Status> {
+        let metadata = self.metadata().await.map_err(Problem::into_status)?;
+        Ok(Response::new(pb::ExportMetadataResponse { metadata }))
+    }
+}
+
+/// The sending side of one export.
+struct ExportStream {
+    handle: ShardHandle,
+    wal: Wal,
+    /// The index of the audit entry.
+    last_index: u64,
+    max_mib_per_second: u32,
+    messages: mpsc::Sender<ExportMessage>,
+}
+
+impl ExportStream {
+    /// Returns the bytes sent. The pin is released on return.
+    async fn send_all(&self, mut export: Export) -> Result<usize, Problem> {
+        let (last_index, wal_start) = (self.last_index, self.wal.stats().position);
+        let header = timeout(AUDIT_TIMEOUT, self.header(&mut export)).await;
+        self.send(Part::Header(header.map_err(|_| unavailable("the audit timed out"))?)).await?;
+        let mut total = 0;
+        loop {
+            let started = Instant::now();
+            let chunk;
+            (chunk, export) =
+                blocking(move || Ok((export.next_chunk(last_index)?, export))).await?;
+            let Some(mut chunk) = chunk else { break };
+            add_log_times(&mut chunk.entries);
+            let bytes = chunk.encoded_len();
+            total += bytes;
+            self.send(Part::Chunk(chunk)).await?;
+            if self.wal.stats().position.saturating_sub(wal_start) > MAX_WAL_GROWTH_BYTES {
+                return Err(unavailable("the log grows too fast for this export; raise its rate"));
+            }
+            if self.max_mib_per_second > 0 {
+                let mib = Duration::from_secs(bytes as u64) / (1 << 20);
+                sleep_until(started + mib / self.max_mib_per_second).await;
+            }
+        }
+        self.send(Part::End(true)).await?;
+        Ok(total)
+    }
+
+    /// Waits for the result of the audit.
+    async fn header(&self, export: &mut Export) -> pb::ExportHeader {
+        loop {
+            if let Some(audit) = self.handle.audit(self.last_index).await {
+                return pb::ExportHeader {
+                    snapshot_index: export.snapshot_index(),
+                    last_index: self.last_index,
+                    digest: audit.digest,
+                    trips: audit.trips,
+                    fenced_trips: audit.fenced,
+                };
+            }
+            export.renew();
+            sleep(AUDIT_POLL_INTERVAL).await;
+        }
+    }
+
+    async fn send(&self, part: Part) -> Result<(), Problem> {
+        let message = Ok(pb::ExportShardResponse { part: Some(part) });
+        let sent = self.messages.send_timeout(message, STALL_TIMEOUT).await;
+        sent.map_err(|_| unavailable("the client stopped reading the export"))
+    }
+}
+
+fn admit(limit: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Problem> {
+    Arc::clone(limit).try_acquire_owned().map_err(|_| Problem {
+        retry_after_ms: BUSY_RETRY_MS,
+        ..Problem::new(Code::Overloaded, "too many backups are reading from this node")
+    })
+}
+
+async fn blocking<T: Send + 'static>(
+    read: impl FnOnce() -> Result<T, ExportError> + Send + 'static,
+) -> Result<T, Problem> {
+    match runtime::blocking(read).await {
+        Ok(read) => read.map_err(|error| unavailable(error.to_string())),
+        Err(error) => Err(Problem::new(Code::Internal, error.to_string())),
+    }
+}
+
+fn unavailable(why: impl Into<String>) -> Problem {
+    Problem::new(Code::Unavailable, why)
+}
+
+fn add_log_times(entries: &mut [pb::BackupEntry]) {
+    for entry in entries {
+        entry.time_ms = EntryReader::new(&entry.payload).map_or(0, |read| read.at.as_unix_ms());
+    }
+}
