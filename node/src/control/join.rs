@@ -63,7 +63,7 @@ pub async fn identify_cluster(
     data_dir: &Path,
     options: &StartOptions,
 ) -> Result<(String, u32), StartError> {
-    if let Some(identity) = Identity::read(data_dir).map_err(StartError::Identity)? {
+    if let Some(identity) = Identity::find(data_dir).map_err(StartError::Identity)? {
         return Ok((identity.cluster_id, identity.shards));
     }
     let transport = &NodeTls::open(options.tls.as_ref(), id)?.transport();

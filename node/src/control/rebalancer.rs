@@ -9,7 +9,6 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use proto::pb::{ClusterMap, MemberState};
-use raft::ShardLog as _;
 use tracing::{debug, info, warn};
 
 use super::message::{Body, Order};

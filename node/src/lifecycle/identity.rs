@@ -37,7 +37,7 @@ impl Identity {
     pub(crate) fn claim(&self, dir: &Path) -> Result<(), String> {
         let path = dir.join(FILE);
         let shown = path.display();
-        match Self::read(dir)? {
+        match Self::find(dir)? {
             None => self.write(dir, &path).map_err(|e| format!("{shown}: {e}")),
             Some(found) if found == *self => Ok(()),
             Some(found) => Err(format!(
@@ -53,8 +53,13 @@ impl Identity {
         }
     }
 
+    /// Reads the identity of an existing directory.
+    pub(crate) fn read(dir: &Path) -> Result<Self, String> {
+        Self::find(dir)?.ok_or_else(|| format!("{}: No such file", dir.join(FILE).display()))
+    }
+
     /// The owner of a directory, if it has one.
-    pub(crate) fn read(dir: &Path) -> Result<Option<Self>, String> {
+    pub(crate) fn find(dir: &Path) -> Result<Option<Self>, String> {
         let path = dir.join(FILE);
         let shown = path.display();
         let text = match text_file::read(&path, MAX_BYTES) {

@@ -45,7 +45,7 @@ pub(crate) async fn prepare(
         return Err(StartError::Membership(why.to_owned()));
     }
     // A join that is refused must not tie an empty directory to this id.
-    if !must_join || Identity::read(data_dir).map_err(StartError::Identity)?.is_some() {
+    if !must_join || Identity::find(data_dir).map_err(StartError::Identity)?.is_some() {
         identity.claim(data_dir).map_err(StartError::Identity)?;
     }
     let faults = Arc::new(faults(config)?);
