@@ -47,7 +47,7 @@ async fn metrics_text(State(node): State<NodeState>) -> String {
         reading.publish(traffic);
         reading.overloads(traffic);
         super::membership::publish(&node.control, &targets);
-        admin.node.tls.publish();
+        node.tls.publish();
     });
     let mut text = recorder.handle().render();
     reading.write_histograms(traffic, &mut text);
