@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import shutil
+import ssl
 import subprocess
 import tempfile
 import time
@@ -16,6 +17,14 @@ IDS = (1, 2, 3)
 CLIENT = int(os.environ.get("SEATGRID_SOAK_PORT", "17400"))
 PEER, ADMIN = CLIENT + 10, CLIENT + 20
 LAYOUTS = Path(__file__).resolve().parents[2] / "samples/layouts"
+SECURE = """
+[tls]
+ca_file = "certs/ca.crt"
+cert_file = "certs/node-{id}.crt"
+key_file = "certs/node-{id}.key"
+[auth]
+enabled = true
+"""
 
 
 def wait_for(what: str, condition: Callable[[], bool], seconds: float = 180) -> None:
@@ -42,6 +51,15 @@ class Nodes:
         ]
         self.children: list[subprocess.Popen[bytes]] = []
         self.running: dict[int, subprocess.Popen[bytes]] = {}
+        self.tls: ssl.SSLContext | None = None
+
+    def use_tls(self) -> None:
+        """Creates the certificates, and acts as the admin from now on."""
+        self.run("certs init")
+        certs = self.root / "certs"
+        self.command += ["--tls-ca", str(certs / "ca.crt"), "--tls-cert", str(certs / "admin.crt")]
+        self.tls = ssl.create_default_context(cafile=certs / "ca.crt")
+        self.tls.load_cert_chain(certs / "monitor.crt", certs / "monitor.key")
 
     def spawn(self, line: str, name: str) -> subprocess.Popen[bytes]:
         """Starts a command that appends to NAME.out and NAME.log."""
@@ -70,8 +88,10 @@ class Nodes:
         self.running[node].wait()
 
     def metric(self, name: str, node: int = 1) -> list[float]:
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(f"http://127.0.0.1:{ADMIN + node}/metrics", timeout=30) as reply:
+        https = urllib.request.HTTPSHandler(context=self.tls)
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), https)
+        scheme = "https" if self.tls else "http"
+        with opener.open(f"{scheme}://127.0.0.1:{ADMIN + node}/metrics", timeout=30) as reply:
             lines = reply.read().decode().splitlines()
         return [
             float(line.split()[-1])
@@ -116,7 +136,7 @@ class Nodes:
 
 
 @contextlib.contextmanager
-def cluster(binary: Path, settings: str = "") -> Iterator[Nodes]:
+def cluster(binary: Path, settings: str = "", *, secure: bool = False) -> Iterator[Nodes]:
     """Keeps the data and logs if the run fails."""
     nodes = Nodes(binary, Path(tempfile.mkdtemp(prefix="seatgrid-soak-")))
     members = "".join(
@@ -124,6 +144,9 @@ def cluster(binary: Path, settings: str = "") -> Iterator[Nodes]:
         f'peer = "127.0.0.1:{PEER + i}"\nadmin = "127.0.0.1:{ADMIN + i}"\n'
         for i in IDS
     )
+    if secure:
+        nodes.use_tls()
+        settings += SECURE
     (nodes.root / "cluster.toml").write_text(f'{settings}\n[cluster]\nid = "soak"\n{members}')
     shutil.copytree(LAYOUTS, nodes.root, dirs_exist_ok=True)
     try:

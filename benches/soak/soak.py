@@ -6,6 +6,7 @@ import statistics
 import sys
 import time
 import uuid
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +15,7 @@ from reflect import Inventory
 from backup import backup
 from moves import move_cost
 from nodes import CLIENT, IDS, Nodes, cluster, wait_for
+from security import noisy_tenant, tls_cost
 
 MIB = 1 << 20
 RELEASED, EXPIRED = 4, 5
@@ -175,9 +177,10 @@ def archiving(binary: Path) -> None:
 
 
 if __name__ == "__main__":
-    runs = {
+    security = (tls_cost, noisy_tenant)
+    runs: dict[str, Callable[[Path], None]] = {
         run.__name__.replace("_", "-"): run
-        for run in (rush, consumer, feed_cost, listing, archiving, move_cost, backup)
+        for run in (rush, consumer, feed_cost, listing, archiving, move_cost, backup, *security)
     }
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(runs):
         sys.exit(f"usage: benches/soak/run BINARY [{' | '.join(runs)}]...")

@@ -100,8 +100,17 @@ pub(crate) enum Command {
     ///
     /// Prints one sample with --once, with `-o json`, or if the output is not a terminal.
     Top(crate::top::Args),
-    /// Create and renew TLS certificates.
+    /// Create, renew and revoke TLS certificates.
     Certs(crate::commands::certs::Args),
+    /// Manage bearer tokens of the gRPC API.
+    #[command(subcommand)]
+    Token(crate::commands::token::TokenCommand),
+    /// Manage tenants and their limits.
+    #[command(subcommand)]
+    Tenant(crate::commands::tenant::TenantCommand),
+    /// Read and verify the log of administrative actions.
+    #[command(subcommand)]
+    Audit(crate::commands::audit_log::AuditCommand),
     /// List, add, drain, remove and replace the nodes of the cluster.
     #[command(subcommand)]
     Member(member::MemberCommand),

@@ -57,6 +57,10 @@ impl ConnectionArgs {
         Ok(token.into_iter().fold(credentials, Credentials::token))
     }
 
+    pub(crate) fn has_credential(&self) -> bool {
+        self.tls_cert.is_some() || !matches!(self.token(), Ok(None))
+    }
+
     fn token(&self) -> Result<Option<String>, Failure> {
         let Some(path) = &self.auth_token_file else {
             return Ok(std::env::var(TOKEN_VARIABLE).ok().filter(|token| !token.is_empty()));

@@ -47,5 +47,5 @@ pub use metadata::seed::seed_metadata;
 pub use net::ports;
 pub use node::{Node, StartError};
 pub use options::{AuditOptions, RetentionOptions, StartOptions};
-pub use security::{TlsMode, TlsOptions};
+pub use security::{AuthOptions, TlsMode, TlsOptions, audit_chain};
 pub use state::{clock, shards};

@@ -44,9 +44,10 @@ use crate::placement::map;
 use crate::replication::host::{Host, Resources};
 use crate::replication::threads::ReplicationThreads;
 use crate::replication::{membership, snapshots};
+use crate::security::{Access, AccessLayer};
 use crate::service::{
     CallLimitsLayer, ChangesService, ClusterService, FaultsService, HealthService, feed_server,
-    inventory_server, management_server, membership_server,
+    inventory_server, management_server, membership_server, security_server,
 };
 use crate::state::NodeState;
 use crate::state::table::ShardTable;
@@ -98,6 +99,9 @@ pub enum StartError {
     /// The node could not join its cluster, or was removed from it.
     #[error("{0}")]
     Membership(String),
+    /// `[auth]` is enabled without what it depends on.
+    #[error("cannot enable [auth]: {0}")]
+    Auth(&'static str),
     /// A service could not be built.
     #[error("cannot build a gRPC service: {0}")]
     Service(String),
@@ -118,6 +122,7 @@ impl StartError {
             Self::FaultsToken(_) => {
                 Some("create one with `head -c 32 /dev/urandom | base64 > FILE`")
             }
+            Self::Auth(_) => Some("see docs/SECURITY.md"),
             Self::Tls(_) => Some("`seatgrid certs` creates and renews them"),
             Self::Identity(_)
             | Self::Membership(_)
@@ -199,10 +204,13 @@ impl Node {
         let (closing, closed_signal) = watch::channel(false);
         let (failed, failures) = mpsc::channel(FAILURES_QUEUED);
         let (supervisor, _) = Supervisor::spawn(None, Supervisor, failed.clone()).await?;
+        let shards = ShardTable::new(id, directory.shard_count, directory.routing());
+        let (mut tasks, auth) = (JoinSet::new(), (id, options.auth.enabled));
         let state = NodeState {
             id,
             cluster_id: config.cluster.id.as_str().into(),
-            shards: ShardTable::new(id, directory.shard_count, directory.routing()),
+            access: Access::start(auth, &control.metadata, &faults, &shards, &mut tasks),
+            shards,
             metadata: control.metadata.clone(),
             control,
             peers: Arc::default(),
@@ -217,7 +225,7 @@ impl Node {
             draining: drains,
             closing: closed_signal,
         };
-        let (servers, tasks, supervisor) = (JoinSet::new(), JoinSet::new(), supervisor.get_cell());
+        let (servers, supervisor) = (JoinSet::new(), supervisor.get_cell());
         let mut node = Self {
             state,
             raft,
@@ -405,7 +413,7 @@ fn stop_when_the_log_fails(wal: &Wal, failed: mpsc::Sender<String>) {
 
 fn client_services(
     state: &NodeState,
-) -> Result<Router<Stack<CallLimitsLayer, NoLayer>>, StartError> {
+) -> Result<Router<Stack<AccessLayer, Stack<CallLimitsLayer, NoLayer>>>, StartError> {
     let reflection = || {
         tonic_reflection::server::Builder::configure()
             .register_encoded_file_descriptor_set(pb::DESCRIPTORS)
@@ -422,6 +430,7 @@ fn client_services(
         .max_concurrent_streams(Some(MAX_STREAMS_PER_CONNECTION))
         .http2_keepalive_interval(Some(Duration::from_secs(10)))
         .layer(CallLimitsLayer)
+        .layer(AccessLayer(Arc::clone(&state.access)))
         .add_service(inventory_server(state.clone()).accept_compressed(Gzip))
         .add_service(management_server(state.clone()).accept_compressed(Gzip))
         .add_service(feed_server(state.clone()).accept_compressed(Gzip))
@@ -430,6 +439,7 @@ fn client_services(
         .add_service(changes.accept_compressed(Gzip))
         .add_service(cluster.accept_compressed(Gzip))
         .add_service(membership_server(state.clone()).accept_compressed(Gzip))
+        .add_service(security_server(state.clone()).accept_compressed(Gzip))
         .add_service(faults.accept_compressed(Gzip))
         .add_service(HealthServer::new(HealthService::new(state.clone())).accept_compressed(Gzip))
         .add_service(reflection().build_v1().map_err(failed)?.accept_compressed(Gzip))

@@ -27,6 +27,8 @@ pub struct StartOptions {
     pub tracing: crate::telemetry::TracingOptions,
     /// The `[tls]` section. Without it, all ports are plaintext.
     pub tls: Option<crate::TlsOptions>,
+    /// The `[auth]` section.
+    pub auth: crate::AuthOptions,
     /// The `[audit]` section of the configuration file.
     pub audit: AuditOptions,
     /// See [`StartOptions::nodes`].
@@ -35,7 +37,8 @@ pub struct StartOptions {
 
 impl StartOptions {
     /// The sections of the file that belong to this type.
-    pub(crate) const SECTIONS: [&str; 5] = ["membership", "retention", "tracing", "tls", "audit"];
+    pub(crate) const SECTIONS: [&str; 6] =
+        ["membership", "retention", "tracing", "tls", "auth", "audit"];
 
     /// Whether the maximum cluster version has a metadata group.
     pub(crate) fn allows_metadata(&self) -> bool {

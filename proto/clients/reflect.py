@@ -20,8 +20,16 @@ from grpc_reflection.v1alpha.proto_reflection_descriptor_database import (
 class Inventory:
     """A client for `seatgrid.v1.Inventory` on any one node."""
 
-    def __init__(self, endpoint: str, compression: grpc.Compression | None = None) -> None:
-        self.channel = grpc.insecure_channel(endpoint, compression=compression)
+    def __init__(
+        self,
+        endpoint: str,
+        compression: grpc.Compression | None = None,
+        credentials: grpc.ChannelCredentials | None = None,
+    ) -> None:
+        if credentials is None:
+            self.channel = grpc.insecure_channel(endpoint, compression=compression)
+        else:
+            self.channel = grpc.secure_channel(endpoint, credentials, compression=compression)
         pool = DescriptorPool(ProtoReflectionDescriptorDatabase(self.channel))
         self.service = pool.FindServiceByName("seatgrid.v1.Inventory")
 

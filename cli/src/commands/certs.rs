@@ -8,6 +8,7 @@ use serde::Serialize;
 use tls::issue::{Authority, CA_FILE};
 use tls::{Certificate, Identity, Role};
 
+use super::revocation;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{Show, table, table_text, unix_ms_text};
@@ -74,6 +75,14 @@ enum CertsCommand {
     },
     /// List the certificates in the directory.
     List,
+    /// Make the cluster reject a client certificate, and end its open streams.
+    Revoke {
+        /// The certificate's file, or its serial number as the audit log shows it.
+        #[arg(value_name = "FILE|SERIAL")]
+        certificate: PathBuf,
+    },
+    /// List the certificates that the cluster rejects.
+    Revoked,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -129,9 +138,15 @@ pub(super) fn init(
     Ok(authority)
 }
 
-pub(crate) fn run(context: &Context, Args { dir, days, command }: Args) -> Result<(), Failure> {
+pub(crate) async fn run(
+    context: &Context,
+    Args { dir, days, command }: Args,
+) -> Result<(), Failure> {
     let authority = Authority::at(&dir);
-    if !matches!(command, CertsCommand::Init { .. }) && !authority.path(CA_FILE).exists() {
+    use CertsCommand::{Init, Revoke, Revoked};
+    if !matches!(command, Init { .. } | Revoke { .. } | Revoked)
+        && !authority.path(CA_FILE).exists()
+    {
         let failure = Failure::usage(format!("{} has no CA", dir.display()));
         return Err(failure.hint("pass --dir, or create one with `seatgrid certs init`"));
     }
@@ -158,6 +173,10 @@ pub(crate) fn run(context: &Context, Args { dir, days, command }: Args) -> Resul
             return issue(context, &authority, &name, (&identity, &[]), days);
         }
         CertsCommand::Rotate { ca } => rotate(&authority, ca, expiry(days))?,
+        CertsCommand::Revoke { certificate } => {
+            return revocation::revoke(context, &certificate).await;
+        }
+        CertsCommand::Revoked => return revocation::list(context).await,
         CertsCommand::List => return context.print(&Listing::read(&authority)?),
     };
     context.print(&Listing::read(&authority)?)?;

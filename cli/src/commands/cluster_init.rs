@@ -15,6 +15,9 @@ pub(super) const SECURE_SECTIONS: &str = r#"
 ca_file = "certs/ca.crt"
 cert_file = "certs/node-{id}.crt"
 key_file = "certs/node-{id}.key"
+
+[auth]
+enabled = true
 "#;
 
 #[derive(Debug, clap::Args)]

@@ -132,7 +132,7 @@ async fn connect(context: &Context, config: &Config) -> Result<Client, Failure> 
     }
     let (given, file) = (&mut context.connection, config.cluster.clone());
     given.tls_ca = given.tls_ca.take().or(file.ca_file);
-    if given.tls_cert.is_none() && given.auth_token_file.is_none() {
+    if !given.has_credential() {
         (given.tls_cert, given.tls_key) = (file.cert_file, file.key_file);
         given.auth_token_file = file.token_file;
     }

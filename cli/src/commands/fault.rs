@@ -1,6 +1,6 @@
 //! `seatgrid fault`: fault injection for staging clusters.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{ArgGroup, Subcommand};
@@ -115,14 +115,31 @@ impl From<OrderArgs> for pb::OrderFaultRequest {
     }
 }
 
-pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
-    let path = args.token_file.display();
-    let token = std::fs::read_to_string(&args.token_file).map_err(|e| {
-        let hint = "pass --token-file with the token from [faults] in the node configuration";
-        Failure::usage(format!("cannot read the token file {path}: {e}")).hint(hint)
-    })?;
+/// Uses the faults token if there is one, and otherwise a credential with the role `chaos`.
+async fn connect(context: &Context, token_file: &Path) -> Result<(Client, Faults), Failure> {
+    let (mut context, has_credential) = (context.clone(), context.connection.has_credential());
+    let token = match std::fs::read_to_string(token_file) {
+        Ok(token) => Some(token),
+        Err(error) if has_credential && error.kind() == std::io::ErrorKind::NotFound => None,
+        Err(error) => {
+            let message = format!("cannot read the token file {}: {error}", token_file.display());
+            let hint = "pass --token-file with the token from [faults] in the node configuration";
+            return Err(Failure::usage(message).hint(hint));
+        }
+    };
+    if context.connection.tls_ca.is_some() && !has_credential {
+        context.connection.auth_token_file = Some(token_file.to_owned());
+    }
     let client = context.client().await?;
-    let faults = Faults::new(&client, &token)?;
+    let faults = match token {
+        Some(token) => Faults::new(&client, &token)?,
+        None => Faults::with_role(&client),
+    };
+    Ok((client, faults))
+}
+
+pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
+    let (client, faults) = connect(context, &args.token_file).await?;
     match args.command {
         FaultCommand::Order(args) => {
             let nodes = nodes(&client, args.node.clone()).await?;

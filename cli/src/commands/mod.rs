@@ -1,6 +1,7 @@
 //! Subcommand implementations and dispatch.
 
 pub(crate) mod api_key;
+pub(crate) mod audit_log;
 pub(crate) mod bench;
 pub(crate) mod block;
 pub(crate) mod booking;
@@ -28,6 +29,7 @@ pub(crate) mod node;
 pub(crate) mod outcome;
 pub(crate) mod publish;
 pub(crate) mod rebalance;
+pub(crate) mod revocation;
 pub(crate) mod rules;
 pub(crate) mod saga;
 pub(crate) mod sale;
@@ -36,6 +38,8 @@ pub(crate) mod seat;
 pub(crate) mod seat_drawing;
 pub(crate) mod show;
 pub(crate) mod stops;
+pub(crate) mod tenant;
+pub(crate) mod token;
 pub(crate) mod trip;
 mod unsafe_recover;
 pub(crate) mod update;
@@ -79,7 +83,10 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Sale(args) => sale::run(context, args).await,
         Command::Seat(args) => seat::run(context, args).await,
         Command::Cluster(args) => cluster::run(context, args).await,
-        Command::Certs(args) => certs::run(context, args),
+        Command::Certs(args) => certs::run(context, args).await,
+        Command::Token(args) => token::run(context, args).await,
+        Command::Tenant(args) => tenant::run(context, args).await,
+        Command::Audit(args) => audit_log::run(context, args).await,
         Command::Member(args) => member::run(context, args).await,
         Command::Backup(args) => crate::backup::run(context, args).await,
         Command::Fault(args) => fault::run(context, args).await,

@@ -111,6 +111,8 @@ fn every_command_prints_json() {
     let scratch = Scratch::new();
     // `capacity` is slow, and its test in `bench.rs` already reads its JSON.
     let covered = Vec::from_iter(SCRIPT.lines().chain(STREAMS).chain(["node", "dev", "capacity"]));
+    // These need a secure cluster.
+    let covered = [covered, crate::secure::SCRIPT.lines().collect()].concat();
     for command in commands(&scratch, "") {
         let is_covered = covered.iter().any(|line| format!("{line} ").starts_with(&command));
         assert!(is_covered && !command.is_empty(), "add `{command}` to the script");

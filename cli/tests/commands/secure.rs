@@ -1,9 +1,68 @@
-//! `dev --secure`, `cluster init` and `certs`.
+//! `dev --secure`, `cluster init`, and the commands for credentials, tenants and the audit log.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use crate::scratch::Scratch;
+
+/// Commands that print JSON. `ID` stands for the token that was created last.
+pub(crate) const SCRIPT: &str = "\
+tenant create gone
+tenant delete gone
+tenant create acme --max-trips 9
+tenant update acme --max-trips 1 --rate 1k
+tenant list
+tenant show acme
+token create old --role read-only --ttl 1h
+token revoke ID
+token list
+certs revoke seatgrid-data/certs/monitor.crt
+certs revoked
+audit list
+audit verify";
+
+const CA: &str = "--tls-ca seatgrid-data/certs/ca.crt";
+
+fn manage_access(scratch: &Scratch, admin: &str) {
+    let mut id = String::new();
+    for line in SCRIPT.lines() {
+        let result = scratch.json(&format!("{} {admin}", line.replace("ID", &id)), 0);
+        id = result["id"].as_str().map_or(id, str::to_owned);
+    }
+    let mut secrets = Vec::new();
+    let mut token = |name: &str, flags: &str| {
+        let output = scratch.command(&format!("token create {name} {flags} {admin}")).output();
+        let secret = String::from_utf8(output.unwrap().stdout).unwrap();
+        std::fs::write(scratch.path(name), &secret).unwrap();
+        secrets.push(secret.trim().to_owned());
+        format!("{CA} --auth-token-file {name}")
+    };
+    let acme = token("acme", "--tenant acme --role booking,inventory-admin");
+    let chaos = token("chaos", "--role chaos");
+    let open = |trip| format!("trip open {trip} --layout samples/layouts/minibus.txt {acme}");
+    scratch.json(&open("acme:1"), 0);
+    scratch.json(&format!("fault list {CA}"), 0);
+    scratch.json(&format!("fault list --token-file none {chaos}"), 0);
+    for (line, code, cause) in [
+        (open("acme:2"), 4, "its limit of 1 trips"),
+        (format!("hold coach-101 2A {acme}"), 2, "only use trip ids that start with acme:"),
+        (format!("token list {acme}"), 2, "needs the role ops"),
+        (format!("trip list {CA}"), 2, "a client certificate or token is required"),
+        (format!("trip list {}", admin.replace("admin", "monitor")), 2, "has been revoked"),
+        (format!("certs revoke seatgrid-data/certs/node-1.crt {admin}"), 2, "only client"),
+    ] {
+        let error = stderr(scratch, &format!("{line} --timeout 30s"), code);
+        assert!(error.contains(cause), "{line}: {error}");
+    }
+    let head = scratch.json(&format!("audit verify {admin}"), 0)["logs"][0]["head"].clone();
+    scratch.json(&format!("audit verify --contains {} {admin}", head.as_str().unwrap()), 0);
+    scratch.json(&format!("audit verify --contains 00 {admin}"), 1);
+    for log in ["node-1", "node-2", "node-3", "edge"] {
+        let log =
+            std::fs::read_to_string(scratch.path(&format!("seatgrid-data/{log}.log"))).unwrap();
+        assert!(!secrets.iter().any(|secret| log.contains(&secret[21..])));
+    }
+}
 
 fn assert_private(path: &Path) {
     let mode = path.metadata().unwrap().permissions().mode() & 0o777;
@@ -23,7 +82,8 @@ fn stderr(scratch: &Scratch, line: &str, code: i32) -> String {
 async fn a_secure_dev_cluster_sells_a_seat_and_serves_its_shop_over_https() {
     let scratch = Scratch::new();
     let port = scratch.ports.first;
-    let _dev = scratch.start(&format!("dev --secure --port {port} --http-port 0 --shards 1"));
+    let _dev =
+        scratch.start(&format!("dev --secure --port {port} --http-port 0 --shards 1 --faults"));
     let admin = "--tls-ca seatgrid-data/certs/ca.crt --tls-cert seatgrid-data/certs/admin.crt";
     let held = scratch.json(&format!("hold coach-101 1A {admin}"), 0);
     scratch.json(&format!("confirm coach-101 {} {admin}", held["hold"].as_str().unwrap()), 0);
@@ -31,6 +91,8 @@ async fn a_secure_dev_cluster_sells_a_seat_and_serves_its_shop_over_https() {
     scratch.json("saga reconcile --config seatgrid-data/edge.toml", 0);
     let error = stderr(&scratch, "trip list --timeout 1s", 5);
     assert!(error.contains("--tls-ca"), "{error}");
+
+    manage_access(&scratch, admin);
 
     let data = scratch.path("seatgrid-data");
     let saved = std::fs::read_to_string(data.join("credentials.env")).unwrap();

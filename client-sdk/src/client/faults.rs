@@ -21,7 +21,7 @@ use crate::topology::node::Node;
 #[derive(Clone, Debug)]
 pub struct Faults {
     client: Client,
-    bearer: MetadataValue<Ascii>,
+    bearer: Option<MetadataValue<Ascii>>,
 }
 
 impl Faults {
@@ -30,7 +30,13 @@ impl Faults {
     /// # Errors
     /// Returns [`Error::Invalid`] if the token is not a valid header value.
     pub fn new(client: &Client, token: &str) -> Result<Self, Error> {
-        Ok(Self { client: client.clone(), bearer: bearer(token)? })
+        Ok(Self { client: client.clone(), bearer: Some(bearer(token)?) })
+    }
+
+    /// Authenticates with the client's own credential, which needs the role `chaos`.
+    #[must_use]
+    pub fn with_role(client: &Client) -> Self {
+        Self { client: client.clone(), bearer: None }
     }
 
     /// Starts a fault on the node at `endpoint`.
@@ -80,7 +86,9 @@ impl Faults {
     }
 
     fn sign<T>(&self, request: &mut tonic::Request<T>) {
-        request.metadata_mut().insert("authorization", self.bearer.clone());
+        if let Some(bearer) = &self.bearer {
+            request.metadata_mut().insert("authorization", bearer.clone());
+        }
     }
 }
 

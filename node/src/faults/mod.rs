@@ -67,6 +67,10 @@ impl Faults {
         Self { token: Some(token), ..Self::default() }
     }
 
+    pub(crate) fn is_enabled(&self) -> bool {
+        self.token.is_some()
+    }
+
     /// Checks a caller's bearer token.
     pub(crate) fn authorize(&self, presented: Option<&str>) -> Result<(), Problem> {
         let denied = |why: &str| Err(Problem::new(Code::PermissionDenied, why));

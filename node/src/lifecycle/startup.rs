@@ -29,6 +29,7 @@ pub(crate) async fn prepare(
     data_dir: &Path,
     options: &StartOptions,
 ) -> Result<Prepared, StartError> {
+    options.auth.check(options)?;
     let nodes = options.nodes(config).map_err(StartError::Address)?;
     let own = nodes.get(&id).ok_or(StartError::UnknownNode(id))?;
     crate::backup::ensure_not_restoring(data_dir).map_err(StartError::Identity)?;

@@ -31,10 +31,17 @@ pub(crate) struct Connection<S, I> {
 #[derive(Clone, Default)]
 struct OpenCalls(Arc<AtomicUsize>);
 
-/// The request extension of the client port.
-#[derive(Clone, Default)]
+/// The request extension of the client and admin ports.
+#[derive(Clone)]
 pub(crate) struct ClientInfo {
     calls: OpenCalls,
+    pub(crate) certificate: Option<Arc<tls::Certificate>>,
+}
+
+impl ClientInfo {
+    pub(super) fn of(socket: &tls::Stream) -> Self {
+        Self { calls: OpenCalls::default(), certificate: socket.certificate().cloned() }
+    }
 }
 
 /// Guard that counts a call as in flight.
@@ -55,9 +62,9 @@ impl Drop for OpenCall {
     }
 }
 
-impl<S> Connection<S, ClientInfo> {
-    pub(crate) fn new(socket: S) -> Self {
-        let info = ClientInfo::default();
+impl Connection<tls::Stream, ClientInfo> {
+    pub(crate) fn new(socket: tls::Stream) -> Self {
+        let info = ClientInfo::of(&socket);
         Self { socket, calls: info.calls.clone(), info, has_yielded: false }
     }
 }
@@ -153,6 +160,11 @@ mod tests {
         }
     }
 
+    fn connect<S>(socket: S) -> Connection<S, ClientInfo> {
+        let info = ClientInfo { calls: OpenCalls::default(), certificate: None };
+        Connection { socket, calls: info.calls.clone(), info, has_yielded: false }
+    }
+
     fn call<S>(connection: &Connection<S, ClientInfo>) -> OpenCall {
         let mut request = Request::new(());
         request.extensions_mut().insert(connection.connect_info());
@@ -175,7 +187,7 @@ mod tests {
 
     #[test]
     fn a_write_yields_once_and_only_while_a_call_is_open() {
-        let mut connection = Connection::new(sink());
+        let mut connection = connect(sink());
         assert_eq!(try_write(&mut connection), WRITES);
         let open = call(&connection);
         assert_eq!([(); 4].map(|()| try_write(&mut connection)), [YIELDS, WRITES, YIELDS, WRITES]);
@@ -186,7 +198,7 @@ mod tests {
     #[test]
     fn a_full_socket_does_not_busy_loop() {
         let (socket, _caller) = duplex(1);
-        let mut connection = Connection::new(socket);
+        let mut connection = connect(socket);
         assert_eq!(try_write(&mut connection), WRITES);
         let _open = call(&connection);
         assert_eq!([(); 4].map(|()| try_write(&mut connection)), [YIELDS, SLEEPS, SLEEPS, SLEEPS]);
@@ -195,7 +207,7 @@ mod tests {
     /// Returns the write sizes when `answers` replies become ready at once. As in h2, each write
     /// drains the buffer.
     async fn writes_of(answers: usize, are_counted: bool) -> Vec<usize> {
-        let mut connection = Connection::new(sink());
+        let mut connection = connect(sink());
         let shared = Arc::new((Mutex::new(Vec::new()), Notify::new()));
         for _ in 0..answers {
             let (open, shared) = (are_counted.then(|| call(&connection)), Arc::clone(&shared));

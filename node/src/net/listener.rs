@@ -2,7 +2,11 @@
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
+use axum::extract::connect_info::Connected;
+use axum::middleware::from_fn_with_state;
+use axum::serve::IncomingStream;
 use tls::{Acceptor, Listener, Stream};
 use tokio::net::TcpSocket;
 use tokio::runtime::Handle;
@@ -17,7 +21,8 @@ use tracing::warn;
 
 use crate::StartError;
 use crate::config::HostPort;
-use crate::net::connection::Connection;
+use crate::net::connection::{ClientInfo, Connection};
+use crate::security::guard_admin_port;
 use crate::state::{NodeState, closed};
 use crate::telemetry::admin;
 
@@ -113,7 +118,9 @@ pub(crate) fn serve_admin(
 ) -> Result<(), StartError> {
     let address = at.address;
     let listener = AdminListener(at.listen()?);
-    let router = admin::router(state);
+    let guard = from_fn_with_state(Arc::clone(&state.access), guard_admin_port);
+    let router =
+        admin::router(state).layer(guard).into_make_service_with_connect_info::<ClientInfo>();
     tasks.spawn(async move {
         let served = axum::serve(listener, router).with_graceful_shutdown(closed(closing)).await;
         if let Err(error) = served {
@@ -124,6 +131,12 @@ pub(crate) fn serve_admin(
 }
 
 struct AdminListener(Listener);
+
+impl Connected<IncomingStream<'_, AdminListener>> for ClientInfo {
+    fn connect_info(stream: IncomingStream<'_, AdminListener>) -> Self {
+        Self::of(stream.io())
+    }
+}
 
 impl axum::serve::Listener for AdminListener {
     type Io = Stream;

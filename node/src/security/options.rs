@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
+use crate::{StartError, StartOptions};
+
 /// `[tls]`. In each path, `{id}` stands for the node's id.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
@@ -32,6 +34,31 @@ pub enum TlsMode {
     /// Accepts and uses only TLS.
     #[default]
     Require,
+}
+
+/// `[auth]`
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct AuthOptions {
+    /// Requires a client certificate or token, and enforces its roles and tenant.
+    pub enabled: bool,
+}
+
+impl AuthOptions {
+    /// Checks what access control depends on.
+    pub(crate) fn check(&self, all: &StartOptions) -> Result<(), StartError> {
+        let why = if !self.enabled {
+            return Ok(());
+        } else if all.tls.as_ref().is_none_or(|tls| tls.mode != TlsMode::Require) {
+            "it needs [tls] with mode = \"require\""
+        } else if all.max_cluster_version.is_some_and(|version| version < 3) {
+            "it needs cluster version 3; remove --max-cluster-version"
+        } else {
+            return Ok(());
+        };
+        Err(StartError::Auth(why))
+    }
 }
 
 impl TlsOptions {

@@ -6,13 +6,15 @@ use std::time::Duration;
 use actors::feed::{Cursor, FeedBatch, GroupAction};
 use actors::shard::ShardHandle;
 use proto::ids::ShardId;
+use proto::pb::feed_cursor::At;
 use proto::pb::feed_server::{Feed, FeedServer};
-use proto::pb::{self, Problem};
-use tokio::time::sleep;
+use proto::pb::{self, Code, Problem};
+use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
 
 use super::forward::{CallKind, Forwarder};
 use super::local::respond;
+use crate::security::scope;
 use crate::state::peers::Client;
 use crate::state::table::LocalShard;
 use crate::state::{NodeState, closed};
@@ -21,6 +23,9 @@ use crate::wire::feed;
 const DEFAULT_CHANGES: u32 = 1_000;
 const MAX_CHANGES: u32 = 10_000;
 const MAX_WAIT_MS: u32 = 30_000;
+
+/// Consumer groups of one tenant on a shard, which has room for 256.
+const MAX_TENANT_GROUPS: usize = 32;
 
 /// Serves `seatgrid.v1.Feed`.
 pub(crate) struct FeedService {
@@ -66,6 +71,46 @@ impl FeedService {
         Ok(feed::batch(batch, shard.shard()))
     }
 
+    /// Like [`Self::poll`], and keeps waiting while there are only changes of other tenants.
+    async fn poll_visible(
+        &self,
+        mut request: pb::ReadFeedRequest,
+    ) -> Result<pb::ReadFeedResponse, Problem> {
+        let until = Instant::now() + Duration::from_millis(request.wait_ms.min(MAX_WAIT_MS).into());
+        loop {
+            let mut page = self.poll(request).await?;
+            let had_changes = !page.changes.is_empty();
+            scope::filter_changes(&mut page.changes)?;
+            request.wait_ms = until.saturating_duration_since(Instant::now()).as_millis() as u32;
+            if !had_changes || !page.changes.is_empty() || request.wait_ms == 0 {
+                return Ok(page);
+            }
+            request.from = Some(pb::FeedCursor { at: Some(At::Offset(page.next_offset)) });
+        }
+    }
+
+    /// Like [`Self::update`], within the groups of the caller's tenant.
+    async fn update_own(
+        &self,
+        mut request: pb::UpdateGroupRequest,
+    ) -> Result<pb::UpdateGroupResponse, Problem> {
+        let prefix = scope::group_prefix()?;
+        if prefix.is_empty() || request.group.is_empty() {
+            return self.update(request).await;
+        }
+        if matches!(request.action(), pb::GroupAction::Claim | pb::GroupAction::Reset) {
+            let local = self.node.shards.readable(ShardId::new(request.shard))?;
+            let own = self.describe(vec![local]).await?.shards.swap_remove(0).groups;
+            if own.len() >= MAX_TENANT_GROUPS && own.iter().all(|it| it.name != request.group) {
+                let message = format!("a tenant can have {MAX_TENANT_GROUPS} consumer groups");
+                return Err(Problem::new(Code::QuotaExceeded, message));
+            }
+        }
+        request.group.insert_str(0, &prefix);
+        let group = self.update(request).await?.group;
+        Ok(pb::UpdateGroupResponse { group: group.and_then(|group| unprefixed(group, &prefix)) })
+    }
+
     async fn update(
         &self,
         request: pb::UpdateGroupRequest,
@@ -92,14 +137,22 @@ impl FeedService {
         &self,
         local: Vec<Arc<LocalShard>>,
     ) -> Result<pb::DescribeFeedResponse, Problem> {
-        let mut shards = Vec::new();
+        let (mut shards, prefix) = (Vec::new(), scope::group_prefix()?);
         for local in local {
             let (info, shard) = (local.handle.feed_info().await, local.handle.shard());
             let info = info.map_err(|failure| self.node.shards.read_problem(shard, failure))?;
-            shards.push(feed::info(info, shard));
+            let mut info = feed::info(info, shard);
+            info.groups =
+                info.groups.into_iter().filter_map(|it| unprefixed(it, &prefix)).collect();
+            shards.push(info);
         }
         Ok(pb::DescribeFeedResponse { shards })
     }
+}
+
+/// The group as its tenant names it, or `None` if it is not that tenant's.
+fn unprefixed(group: pb::GroupState, prefix: &str) -> Option<pb::GroupState> {
+    Some(pb::GroupState { name: group.name.strip_prefix(prefix)?.to_owned(), ..group })
 }
 
 #[tonic::async_trait]
@@ -112,7 +165,9 @@ impl Feed for FeedService {
             self.forwarder.shard_call(CallKind::StaleRead, request.get_ref().shard, &request)?;
         let remote = |to: Client, request| async move { to.feed().read_feed(request).await };
         respond(
-            self.forwarder.run(call, request.into_inner(), |body| self.poll(body), remote).await,
+            self.forwarder
+                .run(call, request.into_inner(), |body| self.poll_visible(body), remote)
+                .await,
         )
     }
 
@@ -124,7 +179,9 @@ impl Feed for FeedService {
             self.forwarder.shard_call(CallKind::Command, request.get_ref().shard, &request)?;
         let remote = |to: Client, request| async move { to.feed().update_group(request).await };
         respond(
-            self.forwarder.run(call, request.into_inner(), |body| self.update(body), remote).await,
+            self.forwarder
+                .run(call, request.into_inner(), |body| self.update_own(body), remote)
+                .await,
         )
     }
 

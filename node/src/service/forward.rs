@@ -17,6 +17,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use tonic::{ConnectError, Request, Response, Status};
 
 use super::call_limits::{Deadline, deadline_exceeded};
+use crate::security::scope;
 use crate::state::NodeState;
 use crate::state::peers::Client;
 use crate::wire;
@@ -77,6 +78,7 @@ impl Forwarder {
         request: &Request<M>,
     ) -> Result<Call, Status> {
         let trip = wire::trip_id(trip).map_err(Problem::into_status)?;
+        scope::check_trip(trip.as_str()).map_err(Problem::into_status)?;
         Ok(Call::new(kind, self.node.shards.shard_of(&trip), request))
     }
 
@@ -214,6 +216,7 @@ impl Call {
         let mut request = Request::new(message);
         request.set_timeout(self.remaining());
         disable_forwarding(request.metadata_mut());
+        scope::forward(request.metadata_mut());
         proto::trace::inject(request.metadata_mut());
         if self.resent {
             mark_resent(request.metadata_mut());

@@ -18,6 +18,7 @@ use super::local::respond;
 use super::pipeline;
 use super::reply_sinks::encode;
 use crate::net::connection::OpenCall;
+use crate::security::scope;
 use crate::state::NodeState;
 use crate::state::peers::Client;
 use crate::wire::query;
@@ -155,8 +156,9 @@ impl Inventory for InventoryService {
 
     async fn list_trips(
         &self,
-        request: Request<pb::ListTripsRequest>,
+        mut request: Request<pb::ListTripsRequest>,
     ) -> Result<Response<pb::ListTripsResponse>, Status> {
+        scope::narrow(&mut request.get_mut().prefix).map_err(Problem::into_status)?;
         let size = query::page_size(request.get_ref().page_size);
         let local = |body, shards: Vec<_>| async move { self.node.list_trips(body, &shards).await };
         let remote = |to: Client, request| async move { to.inventory().list_trips(request).await };

@@ -10,9 +10,11 @@ use actors::telemetry::spans::is_followed;
 use proto::pb::{self, Code, Problem};
 use tonic::{Response, Status};
 
+use super::forward::Forwarder;
 use super::reply_sinks::{Answered, UnarySink};
 use super::spans;
 use crate::faults::{self, Injection, LOST_REPLY_TIMEOUT};
+use crate::security::scope;
 use crate::state::NodeState;
 use crate::telemetry::traces;
 use crate::wire::query::{self, Query, ReadFn};
@@ -26,7 +28,18 @@ impl NodeState {
         resent: bool,
     ) -> Result<(ShardId, Answered), Problem> {
         let arrived_at = Instant::now();
-
+        if let Some(caller) = scope::caller() {
+            let grant = caller.grant()?;
+            grant.check_command(&routed, resent)?;
+            if let Some(tenant) = grant.trip_limit(&routed) {
+                let (node, trip) = (self.clone(), routed.trip.clone());
+                // Boxed to keep the future of other commands small.
+                Box::pin(async move {
+                    Forwarder::new(node).check_trip_limit(&tenant, &trip, resent).await
+                })
+                .await?;
+            }
+        }
         let hold = if is_followed() { spans::arrived(&routed) } else { None };
         let injection = self.faults.evaluate(&routed);
         if injection == Some(Injection::Overloaded) {

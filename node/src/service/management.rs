@@ -12,6 +12,7 @@ use super::inventory::reply_mismatch;
 use super::listing::merge_holds;
 use super::local::respond;
 use super::reply_sinks::encode;
+use crate::security::scope;
 use crate::state::NodeState;
 use crate::state::peers::Client;
 use crate::wire::{Origin, Routed, holds, manage, query};
@@ -133,8 +134,9 @@ impl Management for ManagementService {
 
     async fn list_holds(
         &self,
-        request: Request<pb::ListHoldsRequest>,
+        mut request: Request<pb::ListHoldsRequest>,
     ) -> Result<Response<pb::ListHoldsResponse>, Status> {
+        scope::narrow(&mut request.get_mut().trip_prefix).map_err(Problem::into_status)?;
         let body = request.get_ref();
         let remote = |to: Client, request| async move { to.management().list_holds(request).await };
         if body.trip_id.is_empty() {

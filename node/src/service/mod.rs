@@ -15,7 +15,9 @@ mod management;
 mod membership;
 mod pipeline;
 mod reply_sinks;
+mod security;
 mod spans;
+mod trip_limit;
 
 pub(crate) use call_limits::CallLimitsLayer;
 pub(crate) use changes::ChangesService;
@@ -26,3 +28,4 @@ pub(crate) use health::HealthService;
 pub(crate) use inventory::server as inventory_server;
 pub(crate) use management::server as management_server;
 pub(crate) use membership::server as membership_server;
+pub(crate) use security::server as security_server;

@@ -22,9 +22,11 @@ use tonic::{Status, Streaming};
 use tracing::debug;
 
 use super::call_limits::decoding_problem;
+use super::forward::Forwarder;
 use super::reply_sinks::{Queue, StreamSink, put, tagged};
 use super::spans;
 use crate::faults::{Faults, Injection, Late, overloaded};
+use crate::security::{Caller, scope};
 use crate::state::table::ShardTable;
 use crate::state::{NodeState, closed};
 use crate::telemetry::traces;
@@ -59,6 +61,7 @@ pub(super) fn serve(node: &NodeState, requests: Streaming<Commands>) -> Outbound
         traffic: Arc::clone(&node.traffic),
         clock: Arc::clone(&node.clock),
         faults: Arc::clone(&node.faults),
+        guard: scope::caller().map(|caller| (caller, Forwarder::new(node.clone()))),
     };
     let requests = requests.take_until(closed(node.closing.clone())).boxed();
     tokio::spawn(reader.run(requests));
@@ -105,6 +108,8 @@ struct Reader {
     traffic: Arc<Traffic>,
     clock: Arc<dyn Clock>,
     faults: Arc<Faults>,
+    /// With `[auth]`: the caller, and the means to count its trips.
+    guard: Option<(Arc<Caller>, Forwarder)>,
 }
 
 /// Replies to rejected commands, or the error that ends the stream.
@@ -138,7 +143,11 @@ impl Reader {
     async fn run(self, mut requests: Inbound) {
         while let Some(request) = requests.next().await {
             let typed = |status| decoding_problem(&status).map_or(status, Problem::into_status);
-            let refused = request.map_err(typed).and_then(|commands| self.admit(commands));
+            let refused = match (request.map_err(typed), &self.guard) {
+                (Ok(commands), None) => self.admit(commands, |one, into| self.take(one, into)),
+                (Ok(commands), Some(guard)) => self.admit_checked(commands, guard).await,
+                (Err(status), _) => Err(status),
+            };
             if let Err(status) = &refused {
                 debug!(%status, "pipeline stream failed");
             }
@@ -152,26 +161,64 @@ impl Reader {
 
     /// Dispatches commands to their shards and returns the rejections. If any part of the message
     /// fails to decode, none of its commands run.
-    fn admit(&self, commands: Commands) -> Refused {
-        let mut admission = Admission {
+    fn admit(&self, commands: Commands, mut take: impl FnMut(Incoming, &mut Admission)) -> Refused {
+        let mut admission = self.admission(commands.usual_count());
+        let read = commands.pieces().try_for_each(|command| {
+            Incoming::read(command?, |command| take(command, &mut admission))
+        });
+        read.map_err(|error| unreadable(&error).into_status())?;
+        Ok(self.dispatch(admission))
+    }
+
+    /// Like [`Self::admit`], for the commands that the caller may run.
+    async fn admit_checked(
+        &self,
+        commands: Commands,
+        (caller, forwarder): &(Arc<Caller>, Forwarder),
+    ) -> Refused {
+        let (grant, mut opens) = (caller.grant().map_err(Problem::into_status)?, Vec::new());
+        let mut refused = self.admit(commands, |command, admission| {
+            if let Ok(routed) = &command.routed {
+                if let Err(problem) = grant.check_command(routed, command.resent) {
+                    return admission.refuse(command.tag, problem.into());
+                }
+                if let Some(tenant) = grant.trip_limit(routed) {
+                    return opens.push((tenant, routed.trip.clone(), command));
+                }
+            }
+            self.take(command, admission);
+        })?;
+        for (tenant, trip, command) in opens {
+            let checked = forwarder.check_trip_limit(&tenant, &trip, command.resent).await;
+            let mut admission = self.admission(1);
+            match checked {
+                Ok(()) => self.take(command, &mut admission),
+                Err(problem) => admission.refuse(command.tag, problem.into()),
+            }
+            refused.extend(self.dispatch(admission));
+        }
+        Ok(refused)
+    }
+
+    fn admission(&self, commands: usize) -> Admission {
+        Admission {
             traced: is_followed(),
             now_ms: self.clock.monotonic_ms(),
             sample: Some(Instant::now()),
             // The window bounds the preallocation.
-            size_hint: commands.usual_count().min(PIPELINE_WINDOW) / self.sinks.len().max(1),
+            size_hint: commands.min(PIPELINE_WINDOW) / self.sinks.len().max(1),
             count: 0,
             by_shard: BTreeMap::new(),
             refused: Vec::new(),
-        };
-        let read = commands.pieces().try_for_each(|command| {
-            Incoming::read(command?, |command| self.take(command, &mut admission))
-        });
-        read.map_err(|error| unreadable(&error).into_status())?;
+        }
+    }
+
+    fn dispatch(&self, admission: Admission) -> Vec<pb::PipelineReply> {
         self.in_flight.enter(admission.count);
         for (shard, asks) in admission.by_shard {
             self.shards.admit(shard, asks);
         }
-        Ok(admission.refused)
+        admission.refused
     }
 
     /// Adds a command to its shard's batch, or rejects it.
@@ -343,6 +390,7 @@ mod tests {
             traffic: Arc::default(),
             clock: Arc::new(SystemClock::start()),
             faults: Arc::default(),
+            guard: None,
         };
         let mut reading = std::pin::pin!(reader.run(requests.boxed()));
         assert!(reading.as_mut().now_or_never().is_none());

@@ -41,6 +41,7 @@ pub(crate) struct NodeState {
     pub(crate) clock: Arc<dyn Clock>,
     /// Active injected faults.
     pub(crate) faults: Arc<Faults>,
+    pub(crate) access: Arc<crate::security::Access>,
     pub(crate) tls: crate::security::NodeTls,
     pub(crate) started: Instant,
     /// Set when the node starts transferring leadership for shutdown.

@@ -11,6 +11,7 @@ use proto::pb::faults_client::FaultsClient;
 use proto::pb::feed_client::FeedClient;
 use proto::pb::inventory_client::InventoryClient;
 use proto::pb::management_client::ManagementClient;
+use proto::pb::security_client::SecurityClient;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::security::NodeTls;
@@ -46,6 +47,10 @@ impl Client {
 
     pub(crate) fn cluster(self) -> ClusterClient<Channel> {
         ClusterClient::new(self.0)
+    }
+
+    pub(crate) fn security(self) -> SecurityClient<Channel> {
+        SecurityClient::new(self.0)
     }
 
     pub(crate) fn faults(self) -> FaultsClient<Channel> {

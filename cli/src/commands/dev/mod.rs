@@ -59,7 +59,7 @@ pub(crate) struct Args {
     /// Enable `seatgrid fault` and write its token to `faults.token` in --dir.
     #[arg(long)]
     faults: bool,
-    /// Use TLS on every port, with a new CA in --dir.
+    /// Use TLS on every port and require credentials, with a new CA in --dir.
     #[arg(long)]
     secure: bool,
     /// Memory each node reserves at startup, in MiB. More avoids page faults under load.

@@ -1,4 +1,7 @@
 //! Clusters with TLS and access control.
 
+mod credentials;
+mod matrix;
 mod rig;
+mod tenants;
 mod transport;

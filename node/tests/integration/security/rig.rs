@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 use proto::ids::TripId;
+use proto::pb;
 use proto::pb::inventory_client::InventoryClient;
 use seatgrid_client_sdk::{Client, Credentials, Error, Hold, Options};
 use seatgrid_node::ports::Ports;
@@ -24,6 +25,19 @@ use crate::support::{DEADLINE, trip_of};
 
 pub(super) const TLS: &str = "[tls]\nca_file = 'certs/ca.crt'\n\
                               cert_file = 'certs/node-{id}.crt'\nkey_file = 'certs/node-{id}.key'\n";
+
+pub(super) fn secure_settings() -> String {
+    format!("{TLS}[auth]\nenabled = true\n")
+}
+
+/// A request with a bearer token.
+pub(super) fn signed<T>(message: T, token: Option<&str>) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
+    if let Some(token) = token {
+        request.metadata_mut().insert("authorization", format!("Bearer {token}").parse().unwrap());
+    }
+    request
+}
 
 #[derive(Clone, Copy)]
 pub(super) enum Port {
@@ -142,6 +156,30 @@ impl Rig {
         let options = Options::default().deadline(DEADLINE);
         let endpoints = self.ids().map(|id| self.address(id, Port::Client));
         Client::connect_with(endpoints, options, credentials).await.unwrap()
+    }
+
+    /// Creates the tenants `a` and `b`, with the prefixes `a:` and `b:`.
+    pub(super) async fn admin_with_tenants(&self) -> Client {
+        let admin = self.client(&self.credentials("admin")).await;
+        for name in ["a", "b"] {
+            let (name, prefix) = (name.to_owned(), format!("{name}:"));
+            admin.create_tenant(pb::Tenant { name, prefix, ..Default::default() }).await.unwrap();
+        }
+        admin
+    }
+
+    pub(super) async fn token(
+        admin: &Client,
+        roles: &[Role],
+        tenant: Option<&str>,
+    ) -> (pb::Token, String) {
+        let request = pb::CreateTokenRequest {
+            name: "test".into(),
+            roles: roles.iter().map(Role::to_string).collect(),
+            tenant: tenant.unwrap_or_default().into(),
+            ttl_ms: 0,
+        };
+        admin.create_token(request).await.unwrap()
     }
 
     /// Waits until connecting fails with an error that contains `cause`.

@@ -72,6 +72,8 @@ async fn a_node_does_not_start_with_an_unsuitable_certificate() {
         let error = rig.start_node(1, TLS).await.unwrap_err().to_string();
         assert!(error.contains(cause), "{error}");
     }
+    let error = rig.start_node(1, "[auth]\nenabled = true").await.unwrap_err().to_string();
+    assert!(error.contains("it needs [tls]"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -163,10 +165,14 @@ async fn a_plaintext_cluster_moves_to_tls_by_rolling_restarts() {
     for mode in ["allow", "prefer", "require"] {
         if mode == "require" {
             load.stop().await;
-            load = Load::start(rig.client(&rig.anonymous()).await);
+            load = Load::start(rig.client(&rig.credentials("admin")).await);
         }
         for id in rig.ids() {
-            rig.restart_node(id, &format!("{TLS}mode = '{mode}'")).await;
+            rig.restart_node(
+                id,
+                &format!("{TLS}mode = '{mode}'\n[auth]\nenabled = {}", mode == "require"),
+            )
+            .await;
             let ready =
                 async || rig.get(id, None, "/readyz", "").await.contains(" 200 ").then_some(());
             eventually("a ready node", ready).await;

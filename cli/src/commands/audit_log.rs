@@ -1,0 +1,192 @@
+//! `seatgrid audit`: the hash-chained logs of administrative actions.
+
+use std::collections::BTreeMap;
+
+use clap::{Subcommand, ValueEnum};
+use client_sdk::{Client, pb};
+use serde::Serialize;
+
+use crate::context::Context;
+use crate::escape;
+use crate::failure::{Exit, Failure};
+use crate::output::{Show, table, table_text, unix_ms_text};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum AuditCommand {
+    /// Show the latest administrative actions.
+    List {
+        /// Which log to read.
+        #[arg(long, value_enum, default_value_t = Log::Cluster)]
+        log: Log,
+        /// Number of entries. A log retains 4,096.
+        #[arg(long, default_value_t = 100)]
+        last: usize,
+    },
+    /// Check the hash chains on every node, and that the nodes agree.
+    Verify {
+        /// A head that an earlier run printed, which must still be in its log. Can be repeated.
+        #[arg(long, value_name = "HASH")]
+        contains: Vec<String>,
+    },
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Log {
+    /// Credentials, tenants, membership, backups, leader transfers and faults.
+    Cluster,
+    /// Updates, cancellations and removals of trips.
+    Trips,
+}
+
+impl Log {
+    fn wire(self) -> pb::AuditLog {
+        match self {
+            Self::Cluster => pb::AuditLog::Cluster,
+            Self::Trips => pb::AuditLog::Trips,
+        }
+    }
+
+    fn name(self) -> String {
+        crate::value::word(self.wire().as_str_name(), "AUDIT_LOG_")
+    }
+}
+
+pub(crate) async fn run(context: &Context, command: AuditCommand) -> Result<(), Failure> {
+    let client = context.client().await?;
+    match command {
+        AuditCommand::List { log, last } => {
+            let all = client.audit_log(log.wire(), None).await?;
+            let skipped = all.len().saturating_sub(last);
+            context
+                .print(&Entries { entries: all.into_iter().skip(skipped).map(Row::from).collect() })
+        }
+        AuditCommand::Verify { contains } => {
+            let report = verify(&client, &contains).await?;
+            context.print(&report)?;
+            match (report.problems.is_empty(), report.unreachable.is_empty()) {
+                (true, true) => Ok(()),
+                (true, false) => Err(Failure::silent(Exit::Unavailable)),
+                (false, _) => Err(Failure::silent(Exit::Failed)),
+            }
+        }
+    }
+}
+
+async fn verify(client: &Client, anchors: &[String]) -> Result<Report, Failure> {
+    let (mut report, nodes) = (Report::default(), client.topology().await?.nodes);
+    let mut missing = Vec::from_iter(anchors.iter().map(|hash| hash.to_ascii_lowercase()));
+    for log in [Log::Cluster, Log::Trips] {
+        // The hash of each entry, and the first node that reported it.
+        let mut hashes = BTreeMap::new();
+        for pb::NodeInfo { node_id, endpoint, .. } in &nodes {
+            let entries = match client.audit_log(log.wire(), Some(endpoint)).await {
+                Ok(entries) => entries,
+                Err(error) if error.is_retryable() => {
+                    report.unreachable.insert(*node_id, error.to_string());
+                    continue;
+                }
+                Err(error) => return Err(error.into()),
+            };
+            let mut problem = node::audit_chain::verify(&entries).err().map(|it| it.to_string());
+            for entry in entries {
+                let (sequence, hash) = (entry.sequence, hex::encode(&entry.hash));
+                missing.retain(|anchor| *anchor != hash);
+                let (first, by) =
+                    hashes.entry(sequence).or_insert_with(|| (hash.clone(), *node_id));
+                if *first != hash {
+                    problem
+                        .get_or_insert_with(|| format!("entry {sequence} differs from node {by}"));
+                }
+            }
+            let name = log.name();
+            report.problems.extend(problem.map(|why| format!("{name} log, node {node_id}: {why}")));
+        }
+        let (entries, head) = (hashes.len(), hashes.pop_last().map(|(_, (hash, _))| hash));
+        report.logs.push(Summary { log, entries, head });
+    }
+    let gone = |hash| format!("no retained entry has the hash {hash}");
+    report.problems.extend(missing.into_iter().map(gone));
+    Ok(report)
+}
+
+#[derive(Default, Serialize)]
+struct Report {
+    logs: Vec<Summary>,
+    problems: Vec<String>,
+    /// Errors by node id.
+    unreachable: BTreeMap<u64, String>,
+}
+
+#[derive(Serialize)]
+struct Summary {
+    log: Log,
+    entries: usize,
+    head: Option<String>,
+}
+
+impl Show for Report {
+    fn text(&self) -> String {
+        let mut table = table(["LOG", "ENTRIES", "HEAD"]);
+        for Summary { log, entries, head } in &self.logs {
+            table.add_row([&log.name(), &entries.to_string(), head.as_deref().unwrap_or("-")]);
+        }
+        let failed = self.problems.iter().map(|problem| format!("FAILED: {problem}"));
+        let skipped =
+            self.unreachable.iter().map(|(id, why)| format!("node {id} not checked: {why}"));
+        let mut lines = Vec::from_iter(failed.chain(skipped).map(|line| escape::inline(&line)));
+        if lines.is_empty() {
+            lines.push("The chains are intact and all nodes agree.".to_owned());
+        }
+        format!("{}\n\n{}", table_text(&table), lines.join("\n"))
+    }
+}
+
+#[derive(Serialize)]
+struct Entries {
+    entries: Vec<Row>,
+}
+
+#[derive(Serialize)]
+struct Row {
+    sequence: u64,
+    time_ms: u64,
+    node: u64,
+    actor: String,
+    action: String,
+    detail: String,
+    outcome: String,
+    previous_hash: String,
+    hash: String,
+}
+
+impl From<pb::AuditLogEntry> for Row {
+    fn from(entry: pb::AuditLogEntry) -> Self {
+        let (previous_hash, hash) = (hex::encode(&entry.previous_hash), hex::encode(&entry.hash));
+        let pb::AuditLogEntry {
+            sequence, time_ms, node_id, actor, action, detail, outcome, ..
+        } = entry;
+        Self {
+            sequence,
+            time_ms,
+            node: node_id,
+            actor,
+            action,
+            detail,
+            outcome,
+            previous_hash,
+            hash,
+        }
+    }
+}
+
+impl Show for Entries {
+    fn text(&self) -> String {
+        let mut table = table(["ENTRY", "TIME", "ACTION", "OUTCOME", "DETAIL", "BY"]);
+        for Row { sequence, time_ms, actor, action, detail, outcome, .. } in &self.entries {
+            let (sequence, time) = (sequence.to_string(), unix_ms_text(*time_ms));
+            table.add_row([&sequence, &time, action, outcome, detail, actor]);
+        }
+        table_text(&table)
+    }
+}

@@ -1,0 +1,125 @@
+//! `seatgrid token`: bearer tokens for the gRPC API.
+
+use std::time::Duration;
+
+use clap::Subcommand;
+use client_sdk::pb;
+use serde::Serialize;
+use tls::Role;
+
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::{Show, table, table_text, unix_ms_text};
+use crate::value;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum TokenCommand {
+    /// Create a token and print it, once.
+    Create {
+        /// What the token is for. It appears in the audit log.
+        name: String,
+        /// booking, read-only, inventory-admin, ops or chaos. Can be repeated.
+        #[arg(long, required = true, value_delimiter = ',')]
+        role: Vec<Role>,
+        /// Confine the token to this tenant's trips.
+        #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        tenant: Option<String>,
+        /// Time until it expires.
+        #[arg(long, default_value = "90d", value_parser = value::positive_duration)]
+        ttl: Duration,
+    },
+    /// List the tokens, without their secrets.
+    List,
+    /// Revoke a token and end its open streams.
+    Revoke {
+        /// The id from `token list`.
+        id: String,
+    },
+}
+
+pub(crate) async fn run(context: &Context, command: TokenCommand) -> Result<(), Failure> {
+    let client = context.client().await?;
+    match command {
+        TokenCommand::Create { name, role, tenant, ttl } => {
+            let request = pb::CreateTokenRequest {
+                name,
+                roles: role.iter().map(Role::to_string).collect(),
+                tenant: tenant.unwrap_or_default(),
+                ttl_ms: u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX),
+            };
+            let (token, secret) = client.create_token(request).await?;
+            let row = Row::from(token);
+            let (id, until) = (&row.id, &row.expires_at);
+            let status = format!("token {id} is valid until {until}; it cannot be shown again");
+            context.output.status(&status);
+            context.print(&Created { row, token: secret })
+        }
+        TokenCommand::List => context
+            .print(&Tokens { tokens: client.tokens().await?.into_iter().map(Row::from).collect() }),
+        TokenCommand::Revoke { id } => {
+            let row = Row::from(client.revoke_token(&id).await?);
+            let message = format!("revoked token {} ({})", row.name, row.id);
+            context.output.done(&message, &serde_json::json!(row))
+        }
+    }
+}
+
+#[derive(Serialize)]
+struct Row {
+    id: String,
+    name: String,
+    roles: Vec<String>,
+    tenant: Option<String>,
+    state: &'static str,
+    created_at: String,
+    expires_at: String,
+}
+
+impl From<pb::Token> for Row {
+    fn from(token: pb::Token) -> Self {
+        let has_expired = token.expires_at_ms <= value::unix_ms(jiff::Timestamp::now());
+        Self {
+            state: match (token.revoked_at_ms, has_expired) {
+                (1.., _) => "revoked",
+                (0, true) => "expired",
+                (0, false) => "valid",
+            },
+            id: token.id,
+            name: token.name,
+            roles: token.roles,
+            tenant: Some(token.tenant).filter(|tenant| !tenant.is_empty()),
+            created_at: unix_ms_text(token.created_at_ms),
+            expires_at: unix_ms_text(token.expires_at_ms),
+        }
+    }
+}
+
+#[derive(Serialize)]
+struct Created {
+    #[serde(flatten)]
+    row: Row,
+    token: String,
+}
+
+/// Only the secret, so that it can be redirected into a file.
+impl Show for Created {
+    fn text(&self) -> String {
+        self.token.clone()
+    }
+}
+
+#[derive(Serialize)]
+struct Tokens {
+    tokens: Vec<Row>,
+}
+
+impl Show for Tokens {
+    fn text(&self) -> String {
+        let mut table = table(["ID", "NAME", "ROLES", "TENANT", "STATE", "EXPIRES"]);
+        for Row { id, name, roles, tenant, state, expires_at, .. } in &self.tokens {
+            let tenant = tenant.as_deref().unwrap_or("-");
+            table.add_row([id.as_str(), name, &roles.join(","), tenant, state, expires_at]);
+        }
+        table_text(&table)
+    }
+}

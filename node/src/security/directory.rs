@@ -1,0 +1,89 @@
+//! The tokens, revoked certificates and tenants of the metadata group, decoded for look-up.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use prost::Message;
+use proto::ids::TripId;
+use proto::pb;
+use tokio::time::Instant;
+
+use super::rate::RateLimiter;
+use crate::metadata::State;
+
+/// Changes with every write to the keys below.
+pub(super) const REVISION: &str = "auth/revision";
+pub(super) const TOKENS: &str = "auth/token/";
+pub(super) const REVOKED: &str = "auth/revoked/";
+pub(super) const TENANTS: &str = "auth/tenant/";
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub(super) struct StoredToken {
+    #[prost(message, required, tag = "1")]
+    pub(super) token: pb::Token,
+    /// SHA-256 of the secret. The secret has 256 random bits, so a slow hash would add nothing.
+    #[prost(bytes = "vec", tag = "2")]
+    pub(super) hash: Vec<u8>,
+}
+
+pub(crate) struct Tenant {
+    pub(crate) settings: pb::Tenant,
+    /// This node's counters, which outlive a change of the settings.
+    pub(super) limiter: Arc<RateLimiter>,
+    pub(crate) trips: Arc<tokio::sync::Mutex<TripCount>>,
+}
+
+/// What this node knows about a tenant's number of trips.
+#[derive(Default)]
+pub(crate) struct TripCount {
+    /// The last count, and when it was taken.
+    pub(crate) counted: Option<(u64, Instant)>,
+    /// Trips that were admitted and may be missing from that count.
+    pub(crate) opening: BTreeMap<TripId, Instant>,
+}
+
+#[derive(Default)]
+pub(super) struct Directory {
+    /// False until the node has received the metadata.
+    pub(super) is_loaded: bool,
+    pub(super) revision: Option<Bytes>,
+    /// By id.
+    pub(super) tokens: BTreeMap<String, StoredToken>,
+    /// By serial number.
+    pub(super) revoked: BTreeMap<String, pb::RevokedCertificate>,
+    /// By name.
+    pub(super) tenants: BTreeMap<String, Arc<Tenant>>,
+}
+
+impl Directory {
+    pub(super) fn is_current(&self, state: &State) -> bool {
+        self.is_loaded == state.is_adopted() && self.revision.as_ref() == state.get(REVISION)
+    }
+
+    pub(super) fn updated(&self, state: &State) -> Self {
+        let tenant = |(name, settings): (String, pb::Tenant)| {
+            let old = self.tenants.get(&name).filter(|old| old.settings.prefix == settings.prefix);
+            let (limiter, trips) =
+                old.map(|old| (old.limiter.clone(), old.trips.clone())).unwrap_or_default();
+            (name, Arc::new(Tenant { settings, limiter, trips }))
+        };
+        Self {
+            is_loaded: state.is_adopted(),
+            revision: state.get(REVISION).cloned(),
+            tokens: decode(state, TOKENS),
+            revoked: decode(state, REVOKED),
+            tenants: decode(state, TENANTS).into_iter().map(tenant).collect(),
+        }
+    }
+}
+
+/// An undecodable record grants nothing, and still revokes.
+fn decode<T: Message + Default>(state: &State, prefix: &str) -> BTreeMap<String, T> {
+    let record = |(key, value): (&str, &Bytes)| {
+        let decoded =
+            T::decode(value.clone()).ok().or_else(|| (prefix == REVOKED).then(T::default));
+        Some((key[prefix.len()..].to_owned(), decoded?))
+    };
+    state.scan(prefix).filter_map(record).collect()
+}

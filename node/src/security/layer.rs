@@ -1,0 +1,236 @@
+//! Applies the rule table to every call on the client port, and guards the admin port.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use axum::extract::{ConnectInfo, State};
+use axum::http::StatusCode;
+use axum::middleware::Next;
+use axum::response::IntoResponse as _;
+use bytes::{Buf as _, Bytes};
+use futures::FutureExt as _;
+use futures::future::{BoxFuture, Either};
+use http_body::Frame;
+use proto::code::meaning;
+use proto::limits::MAX_REQUEST_BYTES;
+use proto::pb::{AuditLog, Code, Problem};
+use tls::Certificate;
+use tonic::body::Body;
+use tonic::codec::{CompressionEncoding, DecodeBuf, Decoder};
+use tonic::codegen::http::{HeaderMap, Request, Response};
+use tonic::metadata::MetadataMap;
+use tonic::{Status, Streaming};
+use tower::{Layer, Service};
+
+use super::access::{Access, CALLER_KEY};
+use super::audit_log::{Action, AuditNote};
+use super::caller::Caller;
+use super::rate::Priority;
+use super::rules::{self, Describe, MONITOR, Rule};
+use super::scope::CALLER;
+use crate::net::connection::ClientInfo;
+
+/// The header of a gRPC message: a compression flag and a length.
+const MESSAGE_HEADER_BYTES: usize = 5;
+
+#[derive(Clone)]
+pub(crate) struct AccessLayer(pub(crate) Arc<Access>);
+
+impl<S> Layer<S> for AccessLayer {
+    type Service = Guarded<S>;
+
+    fn layer(&self, inner: S) -> Guarded<S> {
+        Guarded { inner, access: Arc::clone(&self.0) }
+    }
+}
+
+/// The service of [`AccessLayer`].
+#[derive(Clone)]
+pub(crate) struct Guarded<S> {
+    inner: S,
+    access: Arc<Access>,
+}
+
+impl<S> Service<Request<Body>> for Guarded<S>
+where
+    S: Service<Request<Body>, Response = Response<Body>> + Clone + Send + 'static,
+    S::Future: Send,
+    S::Error: Send,
+{
+    type Response = Response<Body>;
+    type Error = S::Error;
+    type Future = Either<S::Future, BoxFuture<'static, Result<Response<Body>, S::Error>>>;
+
+    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
+        self.inner.poll_ready(cx)
+    }
+
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
+        let path = request.uri().path();
+        if !self.access.is_enabled && !rules::is_always_checked(path) {
+            return Either::Left(self.inner.call(request));
+        }
+        let rule = rules::of(path);
+        if rule.is_some_and(|rule| rule.needs.is_none()) {
+            return Either::Left(self.inner.call(request));
+        }
+        // The instance that reported readiness has to serve the call.
+        let clone = self.clone();
+        let Self { mut inner, access } = std::mem::replace(self, clone);
+        Either::Right(Box::pin(async move {
+            let Admitted { request, caller, rule, action } =
+                match admit(&access, rule, request).await {
+                    Ok(admitted) => admitted,
+                    Err(status) => return Ok(status.into_http()),
+                };
+            let handler = async move { inner.call(request).await };
+            let mut response = CALLER.scope(Arc::clone(&caller), handler).await?;
+            let failure = Status::from_header_map(response.headers());
+            if let Some(action) = action {
+                let code = failure.as_ref().map(|status| Problem::from_status(status).code());
+                let note = response.extensions_mut().remove::<AuditNote>();
+                access
+                    .audit
+                    .finish(action, code.map_or("OK", |code| meaning(code).name), note)
+                    .await;
+            }
+            if rule.streams && failure.is_none() {
+                let revoked = caller.revoked().boxed();
+                response = response.map(|body| Body::new(UntilRevoked(Some((body, revoked)))));
+            }
+            Ok(response)
+        }))
+    }
+}
+
+struct Admitted {
+    request: Request<Body>,
+    caller: Arc<Caller>,
+    rule: Rule,
+    /// What the audit log has recorded as requested.
+    action: Option<Action>,
+}
+
+async fn admit(
+    access: &Arc<Access>,
+    rule: Option<Rule>,
+    mut request: Request<Body>,
+) -> Result<Admitted, Status> {
+    let info = request.extensions().get::<ClientInfo>();
+    let (certificate, headers) =
+        (info.and_then(|info| info.certificate.clone()), credentials(request.headers()));
+    let caller = access.authenticate(&headers, certificate.as_deref()).await;
+    let caller = Arc::new(caller.map_err(Problem::into_status)?);
+    let Some(rule @ Rule { needs: Some(needs), .. }) = rule else {
+        // Callers take this to mean an older node or another port, as they do without `[auth]`.
+        return Err(Status::unimplemented(""));
+    };
+    let method = request.uri().path().rsplit('/').next().unwrap_or_default();
+    let grant = caller.authorize(method, needs).map_err(Problem::into_status)?;
+    if rule.is_charged() && !caller.is_forwarded {
+        grant.charge(Priority::Read, 1).map_err(Problem::into_status)?;
+    }
+    let mut action = None;
+    if let Some(audit) = rule.audit.filter(|_| !caller.is_forwarded) {
+        let method = method.to_owned();
+        action = Some(record(&caller, method, audit, &mut request).await?);
+    }
+    Ok(Admitted { request, caller, rule, action })
+}
+
+/// The headers that identify a caller.
+fn credentials(all: &HeaderMap) -> MetadataMap {
+    let mut headers = HeaderMap::new();
+    for key in ["authorization", CALLER_KEY] {
+        if let Some(value) = all.get(key) {
+            headers.insert(key, value.clone());
+        }
+    }
+    MetadataMap::from_headers(headers)
+}
+
+/// Reads a unary request into the audit log and leaves it in place for its handler.
+async fn record(
+    caller: &Caller,
+    method: String,
+    (log, describe): (AuditLog, Describe),
+    request: &mut Request<Body>,
+) -> Result<Action, Status> {
+    let is_gzip = request.headers().get("grpc-encoding").is_some_and(|name| name == "gzip");
+    let body = axum::body::Body::new(std::mem::take(request.body_mut()));
+    let bytes = axum::body::to_bytes(body, MAX_REQUEST_BYTES + MESSAGE_HEADER_BYTES).await;
+    // `CallLimits` gives this status its message.
+    let bytes = bytes.map_err(|_| Status::out_of_range("the request is too large"))?;
+    *request.body_mut() = Body::new(axum::body::Body::from(bytes.clone()));
+    let (body, encoding) =
+        (axum::body::Body::from(bytes), is_gzip.then_some(CompressionEncoding::Gzip));
+    let mut messages = Streaming::new_request(Undecoded, body, encoding, Some(MAX_REQUEST_BYTES));
+    let detail = describe(messages.message().await?.unwrap_or_default());
+    let action =
+        Action::new(log, caller.claims.to_string(), method, detail.map_err(Problem::into_status)?);
+    caller.access.audit.begin(&action).await.map_err(Problem::into_status)?;
+    Ok(action)
+}
+
+struct Undecoded;
+
+impl Decoder for Undecoded {
+    type Item = Bytes;
+    type Error = Status;
+
+    fn decode(&mut self, bytes: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
+        Ok(Some(bytes.copy_to_bytes(bytes.remaining())))
+    }
+}
+
+/// A response stream that ends with an error when its credential does. `None` after its end.
+struct UntilRevoked(Option<(Body, BoxFuture<'static, Problem>)>);
+
+impl http_body::Body for UntilRevoked {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        let Some((body, revoked)) = &mut self.0 else { return Poll::Ready(None) };
+        let Poll::Ready(problem) = revoked.poll_unpin(cx) else {
+            return Pin::new(body).poll_frame(cx);
+        };
+        self.0 = None;
+        let mut trailers = HeaderMap::new();
+        let added = problem.into_status().add_header(&mut trailers);
+        Poll::Ready(Some(added.map(|()| Frame::trailers(trailers))))
+    }
+}
+
+/// Lets only probes through without a credential, because metrics name tenants and their groups.
+pub(crate) async fn guard_admin_port(
+    State(access): State<Arc<Access>>,
+    ConnectInfo(client): ConnectInfo<ClientInfo>,
+    request: axum::extract::Request,
+    next: Next,
+) -> axum::response::Response {
+    let is_probe = matches!(request.uri().path(), "/healthz" | "/readyz" | "/readyz/node");
+    if access.is_enabled && !is_probe {
+        let (headers, certificate) = (credentials(request.headers()), client.certificate);
+        if let Err(problem) = may_monitor(&access, &headers, certificate.as_deref()).await {
+            let status = StatusCode::from_u16(meaning(problem.code()).http);
+            let challenge = (problem.code() == Code::Unauthenticated)
+                .then_some([("www-authenticate", "Bearer")]);
+            let status = status.unwrap_or(StatusCode::FORBIDDEN);
+            return (status, challenge, problem.message + "\n").into_response();
+        }
+    }
+    next.run(request).await
+}
+
+async fn may_monitor(
+    access: &Arc<Access>,
+    headers: &MetadataMap,
+    certificate: Option<&Certificate>,
+) -> Result<(), Problem> {
+    access.authenticate(headers, certificate).await?.authorize("this page", MONITOR).map(drop)
+}

@@ -1,0 +1,75 @@
+//! A tenant's rate limit, as a generic cell rate algorithm with priorities.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+const NANOS_PER_SECOND: u64 = 1_000_000_000;
+
+/// How far a call may run ahead of the rate. A tenant at its limit loses its reads first, and can
+/// still finish its checkouts when its holds are refused.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Priority {
+    Read,
+    Command,
+    Checkout,
+}
+
+impl Priority {
+    fn burst_nanos(self) -> u64 {
+        match self {
+            Self::Read => NANOS_PER_SECOND / 2,
+            Self::Command => NANOS_PER_SECOND,
+            Self::Checkout => 2 * NANOS_PER_SECOND,
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct RateLimiter {
+    /// The time at which the admitted calls would be done at exactly the rate.
+    busy_until_nanos: AtomicU64,
+    refused: AtomicU64,
+}
+
+impl RateLimiter {
+    /// Admits `count` calls at `now_nanos`, or returns how long to wait. `rate` is not 0.
+    pub(super) fn admit(
+        &self,
+        rate: u32,
+        (priority, count): (Priority, u64),
+        now_nanos: u64,
+    ) -> Result<(), Duration> {
+        let (cost, latest) =
+            (count * NANOS_PER_SECOND / u64::from(rate), now_nanos + priority.burst_nanos());
+        let charge = |busy: u64| (busy < latest).then(|| busy.max(now_nanos) + cost);
+        let charged =
+            self.busy_until_nanos.fetch_update(Ordering::Relaxed, Ordering::Relaxed, charge);
+        charged.map(drop).map_err(|busy| {
+            self.refused.fetch_add(1, Ordering::Relaxed);
+            Duration::from_nanos(busy - latest)
+        })
+    }
+
+    pub(super) fn refused(&self) -> u64 {
+        self.refused.load(Ordering::Relaxed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reads_are_refused_before_holds_and_holds_before_confirms() {
+        let limiter = RateLimiter::default();
+        let admitted = |priority, now_s: u64| {
+            let admit =
+                |_: &u32| limiter.admit(100, (priority, 1), now_s * NANOS_PER_SECOND).is_ok();
+            (0..1_000).filter(admit).count()
+        };
+        let all = [Priority::Read, Priority::Command, Priority::Checkout];
+        assert_eq!(all.map(|priority| admitted(priority, 10)), [50, 50, 100]);
+        assert_eq!(all.map(|priority| admitted(priority, 11)), [0, 0, 100]);
+        assert_eq!(admitted(Priority::Command, 60), 100, "idle time is not saved up");
+    }
+}

@@ -1,0 +1,303 @@
+//! The rule table: what each role may do, and what each RPC and command needs. An RPC that is not
+//! listed is denied.
+
+use std::ops::BitOr;
+
+use actors::seat_map::{CommandBody, Manage};
+use bytes::Bytes;
+use proto::codec::read;
+use proto::pb::{self, AuditLog, Problem};
+use tls::Role;
+
+/// A set of permissions. A rule is met by any one of its set.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Permissions(u8);
+
+/// Find the nodes and their services.
+pub(super) const DISCOVER: Permissions = Permissions(1);
+/// Read trips, holds and changes.
+const READ: Permissions = Permissions(1 << 1);
+/// Change consumer groups.
+const CONSUME: Permissions = Permissions(1 << 2);
+const BOOK: Permissions = Permissions(1 << 3);
+const MANAGE: Permissions = Permissions(1 << 4);
+/// Read the state of the cluster.
+pub(super) const MONITOR: Permissions = Permissions(1 << 5);
+const OPERATE: Permissions = Permissions(1 << 6);
+const CHAOS: Permissions = Permissions(1 << 7);
+
+impl BitOr for Permissions {
+    type Output = Self;
+
+    fn bitor(self, other: Self) -> Self {
+        Self(self.0 | other.0)
+    }
+}
+
+impl Permissions {
+    pub(super) const ALL: Self = Self(u8::MAX);
+    const NONE: Self = Self(0);
+
+    fn of_role(role: Role) -> Self {
+        match role {
+            Role::Booking => DISCOVER | READ | CONSUME | BOOK,
+            Role::ReadOnly => DISCOVER | READ | MONITOR,
+            Role::InventoryAdmin => DISCOVER | READ | CONSUME | MANAGE,
+            Role::Ops => DISCOVER | READ | CONSUME | MONITOR | OPERATE,
+            Role::Chaos => DISCOVER | CHAOS,
+            _ => Self::NONE,
+        }
+    }
+
+    /// A tenant never has a permission that concerns the whole cluster.
+    pub(super) fn of(roles: &[String], is_tenant: bool) -> Self {
+        let roles = roles.iter().filter_map(|name| name.parse::<Role>().ok());
+        let roles = roles.filter(|role| !(is_tenant && role.is_cluster_wide()));
+        let all = roles.map(Self::of_role).fold(Self::NONE, BitOr::bitor);
+        if is_tenant { Self(all.0 & !MONITOR.0) } else { all }
+    }
+
+    pub(super) fn meet(self, needed: Self) -> bool {
+        self.0 & needed.0 != 0
+    }
+
+    /// Says which credentials meet this rule.
+    pub(super) fn requirement(self) -> String {
+        let roles = Role::ALL.iter().filter(|&&role| Self::of_role(role).meet(self));
+        let roles = Vec::from_iter(roles.map(|role| role.name())).join(" or ");
+        let scope = if self.meet(MONITOR | OPERATE | CHAOS) { ", without a tenant" } else { "" };
+        format!("the role {roles}{scope}")
+    }
+
+    /// What a single command needs. The commands of a batch are checked one by one.
+    pub(super) fn for_command(body: &CommandBody) -> Self {
+        use CommandBody as C;
+        match body {
+            C::Hold(_) | C::HoldBest(_) | C::HoldQuantity(_) | C::WithOptions(_) => BOOK,
+            C::Extend(_) | C::BeginPayment(_) | C::Confirm(_) | C::Release(_) => BOOK,
+            C::Cancel(_) | C::Swap(_) => BOOK,
+            C::Manage(manage) if matches!(**manage, Manage::Transfer(_)) => BOOK,
+            C::Open(_) | C::Manage(_) | C::Block(_) | C::Unblock(_) => MANAGE,
+            C::Freeze | C::Thaw | C::CloseSales => MANAGE,
+            C::ExpireNow(_) => CHAOS,
+            C::Batch(_) | C::Expire | C::Forget { .. } => Self::NONE,
+        }
+    }
+}
+
+/// Decodes a request and summarises it for the audit log.
+pub(super) type Describe = fn(Bytes) -> Result<String, Problem>;
+
+#[derive(Clone, Copy)]
+pub(super) struct Rule {
+    /// `None` if the RPC needs no credential.
+    pub(super) needs: Option<Permissions>,
+    /// The response is a stream, which ends when the credential does.
+    pub(super) streams: bool,
+    pub(super) audit: Option<(AuditLog, Describe)>,
+}
+
+impl Rule {
+    const PUBLIC: Self = Self { needs: None, streams: false, audit: None };
+
+    fn stream(self) -> Self {
+        Self { streams: true, ..self }
+    }
+
+    /// Whether the call counts towards a tenant's rate when it arrives. Commands count when they
+    /// run, but one that is audited must not write to the log unthrottled.
+    pub(super) fn is_charged(self) -> bool {
+        self.audit.is_some() || self.needs.is_some_and(|needs| needs.meet(READ | CONSUME))
+    }
+}
+
+fn needs(permissions: Permissions) -> Rule {
+    Rule { needs: Some(permissions), ..Rule::PUBLIC }
+}
+
+/// A rule for an RPC that goes to the audit log.
+macro_rules! audited {
+    ($needs:expr, $log:ident, |$request:tt: $message:ident| $detail:expr) => {{
+        let describe: Describe = |mut bytes| {
+            let $request: pb::$message = read(&mut bytes)?;
+            Ok($detail)
+        };
+        Rule { audit: Some((AuditLog::$log, describe)), ..needs($needs) }
+    }};
+}
+
+/// Whether the RPC needs a credential even without `[auth]`. Otherwise a token that was created
+/// anonymously would outlive the change to a secure configuration.
+pub(super) fn is_always_checked(path: &str) -> bool {
+    path.strip_prefix("/seatgrid.v1.Security/").is_some_and(|method| method != "GetUsage")
+}
+
+/// The rule of the RPC at `path`.
+pub(super) fn of(path: &str) -> Option<Rule> {
+    let (service, method) = path.strip_prefix('/')?.split_once('/')?;
+    Some(match (service.strip_prefix("seatgrid.v1.").unwrap_or(service), method) {
+        ("grpc.health.v1.Health", "Check" | "Watch") => Rule::PUBLIC,
+        (
+            "grpc.reflection.v1.ServerReflection" | "grpc.reflection.v1alpha.ServerReflection",
+            "ServerReflectionInfo",
+        ) => needs(DISCOVER).stream(),
+
+        ("Inventory", "Hold" | "HoldBest" | "HoldQuantity" | "Extend" | "Swap") => needs(BOOK),
+        ("Inventory", "BeginPayment" | "Confirm" | "Release" | "Cancel") => needs(BOOK),
+        ("Inventory", "OpenTrip" | "OpenTripStream") => needs(MANAGE),
+        ("Inventory", "Block" | "Unblock" | "SetSale") => needs(MANAGE),
+        ("Inventory", "Batch") => needs(BOOK | MANAGE),
+        ("Inventory", "Pipeline") => needs(BOOK | MANAGE).stream(),
+        ("Inventory", "GetTrip" | "GetHold" | "ListTrips" | "ExplainSeat") => needs(READ),
+        ("Changes", "Watch") => needs(READ).stream(),
+        ("Feed", "ReadFeed" | "DescribeFeed") => needs(READ),
+        ("Feed", "UpdateGroup") => needs(CONSUME),
+
+        ("Management", "ListHolds") => needs(READ),
+        ("Management", "Transfer") => needs(BOOK),
+        ("Management", "PreviewUpdate" | "SetChannel") => needs(MANAGE),
+        ("Management", "UpdateTrip") => audited!(MANAGE, Trips, |r: UpdateTripRequest| r.trip_id),
+        ("Management", "CancelTrip") => audited!(MANAGE, Trips, |r: CancelTripRequest| r.trip_id),
+        ("Management", "DeleteTrip") => audited!(MANAGE, Trips, |r: DeleteTripRequest| {
+            format!("{}, archive {}, force {}", r.trip_id, r.archive, r.force)
+        }),
+
+        ("Cluster", "GetTopology") => needs(DISCOVER),
+        ("Cluster", "GetStatus" | "GetAudit") | ("Monitoring", "GetActivity") => needs(MONITOR),
+        ("Cluster", "SnapshotNow" | "StartAudit") => needs(OPERATE),
+        ("Cluster", "TransferLeader") => audited!(OPERATE, Cluster, |r: TransferLeaderRequest| {
+            format!("shard {} to node {}", r.shard, r.to_node)
+        }),
+
+        ("Membership", method) => membership(method)?,
+        ("Backup", method) => backup(method)?,
+        ("Faults", method) => faults(method)?,
+        ("Security", method) => security(method)?,
+        _ => return None,
+    })
+}
+
+/// Lists the settings that a request changes.
+fn changes<const N: usize>(subject: String, fields: [(&str, Option<String>); N]) -> String {
+    let set = fields.into_iter().filter_map(|(name, value)| Some(format!(", {name} {}", value?)));
+    set.fold(subject, |text, field| text + &field)
+}
+
+fn text(value: Option<impl ToString>) -> Option<String> {
+    value.map(|value| value.to_string())
+}
+
+fn membership(method: &str) -> Option<Rule> {
+    Some(match method {
+        "ListMembers" | "GetRebalance" => needs(MONITOR),
+        "AddMember" => audited!(OPERATE, Cluster, |r: AddMemberRequest| {
+            r.member.map(|it| format!("node {} {}", it.node_id, it.peer)).unwrap_or_default()
+        }),
+        "UpdateMember" => audited!(OPERATE, Cluster, |r: UpdateMemberRequest| {
+            let fields =
+                [("zone", r.zone), ("weight", text(r.weight)), ("draining", text(r.draining))];
+            changes(format!("node {}", r.node_id), fields)
+        }),
+        "RemoveMember" => audited!(OPERATE, Cluster, |r: RemoveMemberRequest| {
+            let replacement = text(Some(r.replacement).filter(|&id| id > 0));
+            changes(
+                format!("node {}, force {}", r.node_id, r.force),
+                [("replacement", replacement)],
+            )
+        }),
+        "Rebalance" => audited!(OPERATE, Cluster, |r: RebalanceRequest| {
+            let factor =
+                ("replication factor", text(Some(r.replication_factor).filter(|&n| n > 0)));
+            changes("all shards".into(), [("paused", text(r.paused)), factor])
+        }),
+        _ => return None,
+    })
+}
+
+fn backup(method: &str) -> Option<Rule> {
+    Some(match method {
+        "ExportShard" => {
+            audited!(OPERATE, Cluster, |r: ExportShardRequest| format!("shard {}", r.shard))
+                .stream()
+        }
+        "ExportMetadata" => audited!(OPERATE, Cluster, |_: ExportMetadataRequest| String::new()),
+        // Log archiving polls it continuously.
+        "ReadLog" => needs(OPERATE),
+        _ => return None,
+    })
+}
+
+fn faults(method: &str) -> Option<Rule> {
+    use pb::order_fault_request::Effect;
+    Some(match method {
+        "ListFaults" => needs(CHAOS),
+        "OrderFault" => audited!(CHAOS, Cluster, |r: OrderFaultRequest| {
+            let effect = match r.effect {
+                Some(Effect::DelayAnswers(delay)) => format!("delay replies by {} ms", delay.ms),
+                Some(Effect::LoseAnswers(_)) => "lose replies".into(),
+                Some(Effect::RefuseOverloaded(_)) => "reply OVERLOADED".into(),
+                Some(Effect::ChangeLeaders(_)) => "change leaders".into(),
+                None => "no effect".into(),
+            };
+            let trip = r.scope.map(|scope| scope.trip_id).filter(|trip| !trip.is_empty());
+            changes(effect, [("trip", trip)])
+        }),
+        "EndFault" => {
+            audited!(CHAOS, Cluster, |r: EndFaultRequest| format!("fault {}", r.fault_id))
+        }
+        "ExpireNow" => audited!(CHAOS, Cluster, |r: ExpireNowRequest| r.trip_id),
+        _ => return None,
+    })
+}
+
+fn security(method: &str) -> Option<Rule> {
+    Some(match method {
+        "GetUsage" => needs(READ),
+        "ListTokens" | "ListRevokedCertificates" | "ListTenants" | "ListAuditLog" => needs(OPERATE),
+        "CreateToken" => audited!(OPERATE, Cluster, |r: CreateTokenRequest| {
+            let tenant = Some(r.tenant).filter(|tenant| !tenant.is_empty());
+            changes(r.name, [("tenant", tenant), ("roles", Some(r.roles.join(" ")))])
+        }),
+        "RevokeToken" => audited!(OPERATE, Cluster, |r: RevokeTokenRequest| {
+            // The field may hold a secret by mistake.
+            if super::registry::is_token_id(&r.id) { r.id } else { "an invalid id".into() }
+        }),
+        "RevokeCertificate" => audited!(OPERATE, Cluster, |r: RevokeCertificateRequest| {
+            r.certificate.map(|it| format!("{} {}", it.serial, it.name)).unwrap_or_default()
+        }),
+        "CreateTenant" => audited!(OPERATE, Cluster, |r: CreateTenantRequest| {
+            let pb::Tenant { name, prefix, rate, max_trips, max_idempotency_records: records } =
+                r.tenant.unwrap_or_default();
+            format!("{name}, prefix {prefix}, rate {rate}, trips {max_trips}, records {records}")
+        }),
+        "UpdateTenant" => audited!(OPERATE, Cluster, |r: UpdateTenantRequest| {
+            let records = ("records", text(r.max_idempotency_records));
+            changes(r.name, [("rate", text(r.rate)), ("trips", text(r.max_trips)), records])
+        }),
+        "DeleteTenant" => audited!(OPERATE, Cluster, |r: DeleteTenantRequest| r.name),
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use prost::Message as _;
+
+    use super::*;
+
+    #[test]
+    fn every_client_rpc_has_a_rule_that_fits_its_shape() {
+        let files = prost_types::FileDescriptorSet::decode(pb::DESCRIPTORS).unwrap().file;
+        for service in files.iter().flat_map(|file| &file.service) {
+            let is_on_peer_port = ["Peer", "Control"].contains(&service.name());
+            for method in &service.method {
+                let path = format!("/seatgrid.v1.{}/{}", service.name(), method.name());
+                assert_eq!(of(&path).is_none(), is_on_peer_port, "{path} needs a rule");
+                let Some(rule) = of(&path) else { continue };
+                assert!(rule.needs.is_some(), "{path} is public");
+                assert_eq!(rule.streams, method.server_streaming(), "{path}");
+                assert!(rule.audit.is_none() || !method.client_streaming(), "{path}");
+            }
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! The checks that handlers make for the caller of the current call. Without `[auth]` there is no
+//! caller, and they allow everything.
+
+use std::sync::Arc;
+
+use prost::Message as _;
+use proto::pb::{self, Problem};
+use tonic::metadata::{MetadataMap, MetadataValue};
+
+use super::access::CALLER_KEY;
+use super::caller::Caller;
+use super::directory::Tenant;
+
+tokio::task_local! {
+    pub(super) static CALLER: Arc<Caller>;
+}
+
+/// The caller. A handler must pass it to any task that it spawns.
+pub(crate) fn caller() -> Option<Arc<Caller>> {
+    CALLER.try_with(Arc::clone).ok()
+}
+
+/// The caller's tenant. Fails if its credential has been revoked since the call began.
+fn tenant() -> Result<Option<Arc<Tenant>>, Problem> {
+    CALLER.try_with(|caller| Ok(caller.grant()?.tenant)).unwrap_or(Ok(None))
+}
+
+/// Makes the receiving node check a request as the current caller.
+pub(crate) fn forward(metadata: &mut MetadataMap) {
+    if let Ok(claims) = CALLER.try_with(|caller| caller.claims.encode_to_vec()) {
+        metadata.insert_bin(CALLER_KEY, MetadataValue::from_bytes(&claims));
+    }
+}
+
+pub(crate) fn check_trip(trip: &str) -> Result<(), Problem> {
+    CALLER.try_with(|caller| caller.grant()?.check_trip(trip)).unwrap_or(Ok(()))
+}
+
+/// Limits a search by trip id prefix to the caller's trips.
+pub(crate) fn narrow(prefix: &mut String) -> Result<(), Problem> {
+    if let Some(tenant) = tenant()?.filter(|it| it.settings.prefix.starts_with(prefix.as_str())) {
+        prefix.clone_from(&tenant.settings.prefix);
+    }
+    check_trip(prefix)
+}
+
+/// Removes the changes of other tenants' trips.
+pub(crate) fn filter_changes(changes: &mut Vec<pb::FeedChange>) -> Result<(), Problem> {
+    if let Some(tenant) = tenant()? {
+        changes.retain(|change| change.trip_id.starts_with(&tenant.settings.prefix));
+    }
+    Ok(())
+}
+
+/// What precedes the stored names of the caller's consumer groups. Empty without a tenant.
+pub(crate) fn group_prefix() -> Result<String, Problem> {
+    Ok(tenant()?.map(|tenant| format!("tenant.{}.", tenant.settings.name)).unwrap_or_default())
+}

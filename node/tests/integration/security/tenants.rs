@@ -1,0 +1,179 @@
+//! What tenants see of each other, and their limits.
+
+use std::time::Duration;
+
+use futures::TryStreamExt as _;
+use proto::ids::{HoldId, ShardId, TripId};
+use proto::pb::inventory_client::InventoryClient;
+use proto::pb::pipeline_command::Command;
+use proto::pb::pipeline_reply::Reply;
+use proto::pb::{self, Code, Problem};
+use seatgrid_client_sdk::{Client, FeedStart, GroupOptions, Hold};
+use tls::Role;
+
+use super::rig::{Port, Rig, eventually, open_trip, secure_settings, signed};
+use crate::support::{DEADLINE, hold_request, trip_of};
+
+const ROLES: &[Role] = &[Role::Booking, Role::InventoryAdmin];
+
+async fn limit(admin: &Client, limits: pb::UpdateTenantRequest) {
+    admin.update_tenant(pb::UpdateTenantRequest { name: "a".into(), ..limits }).await.unwrap();
+}
+
+async fn groups(client: &Client) -> Vec<String> {
+    let shard = client.describe_feed().await.unwrap().remove(0);
+    shard.groups.into_iter().map(|group| group.name).collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_tenant_sees_only_its_own_trips_holds_changes_and_groups() {
+    let rig = Rig::start(1, &secure_settings()).await;
+    let admin = rig.admin_with_tenants().await;
+    for (name, prefix) in [("c", "a:x"), ("c", "a"), ("a", "z"), ("C", "z"), ("c", "")] {
+        let tenant = pb::Tenant { name: name.into(), prefix: prefix.into(), ..Default::default() };
+        assert_eq!(admin.create_tenant(tenant).await.unwrap_err().code(), Code::InvalidArgument);
+    }
+    for trip in ["b:1", "b:2", "b:3", "b:4", "a", "a:1"] {
+        open_trip(rig.channel(1, Port::Client, Some("admin")), trip).await;
+        admin.hold(Hold::seats(&TripId::new(trip).unwrap(), ["1A"])).await.unwrap();
+    }
+    let (_, secret) = Rig::token(&admin, ROLES, Some("a")).await;
+    let a = rig.client(&rig.anonymous().token(&secret)).await;
+    let b = rig.client(&rig.anonymous().token(Rig::token(&admin, ROLES, Some("b")).await.1)).await;
+
+    let mut inventory = InventoryClient::new(rig.channel(1, Port::Client, None));
+    for (page_token, expected) in [("", &["a:1"][..]), ("0", &["a:1"]), ("b:1", &[])] {
+        let request = pb::ListTripsRequest { page_token: page_token.into(), ..Default::default() };
+        let page = inventory.list_trips(signed(request, Some(&secret))).await.unwrap().into_inner();
+        assert_eq!(Vec::from_iter(page.trips.iter().map(|trip| &trip.trip_id)), expected);
+    }
+    let inside_foreign_trip = format!(" {:032x}/b:1", 1);
+    for (page_token, expected) in [(String::new(), &["a:1"][..]), (inside_foreign_trip, &[])] {
+        let request = pb::ListHoldsRequest { page_token, ..Default::default() };
+        let holds: Vec<_> = a.list_holds(request).try_collect().await.unwrap();
+        assert_eq!(Vec::from_iter(holds.iter().map(|hold| &hold.trip_id)), expected);
+    }
+    assert_eq!(a.usage("").await.unwrap().trips, 1);
+
+    // Single changes, so that most reads find only those of other tenants.
+    let mut consumer = a.consumer(GroupOptions::new("same").max_changes(1)).await.unwrap();
+    for _ in 0..2 {
+        let delivery = tokio::time::timeout(DEADLINE, consumer.next()).await.unwrap().unwrap();
+        assert_eq!(Vec::from_iter(delivery.changes.iter().map(|it| &it.trip_id)), ["a:1"]);
+        delivery.commit().await.unwrap();
+    }
+    // Otherwise the group of a quiet tenant would fall behind the retention.
+    eventually("a group that has passed the other tenant's changes", async || {
+        let feeds = a.describe_feed().await.unwrap();
+        let at_end =
+            |feed: &pb::ShardFeed| feed.groups.iter().any(|it| it.offset == feed.end_offset);
+        feeds.iter().all(at_end).then_some(())
+    })
+    .await;
+    consumer.close().await;
+    assert!(!b.delete_group("same").await.unwrap() && groups(&b).await.is_empty());
+    assert_eq!(groups(&a).await, ["same"]);
+    assert_eq!(groups(&admin).await, ["tenant.a.same"]);
+    for number in 0..33 {
+        let reset = b.reset_group(&format!("g{number}"), ShardId::new(0), FeedStart::End).await;
+        assert_eq!(reset.err().map(|it| it.code()), (number == 32).then_some(Code::QuotaExceeded));
+    }
+
+    assert_eq!(admin.delete_tenant("a").await.unwrap(), 1);
+    rig.rejects(&rig.anonymous().token(secret), "has been revoked").await;
+    rig.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_trip_limit_spans_all_shards_and_spares_retries() {
+    let rig = Rig::start(3, &secure_settings()).await;
+    let admin = rig.admin_with_tenants().await;
+    limit(&admin, pb::UpdateTenantRequest { max_trips: Some(4), ..Default::default() }).await;
+    let (_, secret) = Rig::token(&admin, ROLES, Some("a")).await;
+    let mut inventory = InventoryClient::new(rig.channel(1, Port::Client, None));
+    let mut open = async |trip: &str| {
+        eventually("a definite answer", async || {
+            let opened = inventory.open_trip(signed(trip_of(trip, 4), Some(&secret))).await;
+            let code = opened.err().map(|status| Problem::from_status(&status).code());
+            let is_definite = code.is_none_or(|code| code == Code::QuotaExceeded);
+            is_definite.then_some(code)
+        })
+        .await
+    };
+    for number in 0..8 {
+        let expected = (number >= 4).then_some(Code::QuotaExceeded);
+        assert_eq!(open(&format!("a:{number}")).await, expected, "trip {number}");
+    }
+    assert_eq!(open("a:0").await, None, "the retry of an executed command");
+
+    // One more is allowed, and many race for it on one leader's pipeline.
+    limit(&admin, pb::UpdateTenantRequest { max_trips: Some(5), ..Default::default() }).await;
+    let on_shard_0 = |trip: &String| admin.shard_of(&TripId::new(trip).unwrap()).get() == 0;
+    let trips = (10..).map(|number| format!("a:{number}")).filter(on_shard_0).take(10);
+    let commands = Vec::from_iter((1..).zip(trips).map(|(tag, trip)| pb::PipelineCommand {
+        tag,
+        command: Some(Command::OpenTrip(trip_of(&trip, 4).into())),
+        ..Default::default()
+    }));
+    eventually("one more trip", async || {
+        let leader = Some(admin.topology().await.unwrap().shards[0].leader).filter(|&id| id > 0)?;
+        let mut inventory = InventoryClient::new(rig.channel(leader, Port::Client, None));
+        let message = tokio_stream::once(pb::PipelineRequest { commands: commands.clone() });
+        let replies =
+            inventory.pipeline(signed(message, Some(&secret))).await.unwrap().into_inner();
+        let all = replies.map_ok(|message| message.replies).try_concat().await.unwrap();
+        assert_eq!(all.len(), 10);
+        all.iter().any(|one| matches!(one.reply, Some(Reply::Opened(_)))).then_some(())
+    })
+    .await;
+    assert_eq!(admin.usage("a:").await.unwrap().trips, 5);
+    rig.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_tenant_over_its_rate_or_records_is_told_to_retry_and_others_go_on() {
+    let rig = Rig::start(1, &secure_settings()).await;
+    let admin = rig.admin_with_tenants().await;
+    for trip in ["a:1", "b:1"] {
+        open_trip(rig.channel(1, Port::Client, Some("admin")), trip).await;
+    }
+    let (_, a) = Rig::token(&admin, ROLES, Some("a")).await;
+    let (_, b) = Rig::token(&admin, ROLES, Some("b")).await;
+    let inventory = InventoryClient::new(rig.channel(1, Port::Client, None));
+    let hold = async |token: &str, trip, id, seat| {
+        let held = inventory.clone().hold(signed(hold_request(trip, id, seat), Some(token))).await;
+        held.map_err(|status| Problem::from_status(&status))
+    };
+    hold(&a, "a:1", 1, "1A").await.unwrap();
+    limit(&admin, pb::UpdateTenantRequest { rate: Some(1), ..Default::default() }).await;
+    let throttled = eventually("the limit", async || hold(&a, "a:1", 1, "1A").await.err()).await;
+    assert_eq!(throttled.code(), Code::Overloaded);
+    assert!(throttled.message.contains("1 calls per second") && throttled.retry_after_ms > 0);
+    assert!(rig.metric(1, "seatgrid_tenant_throttled_total{tenant=\"a\"}").await.unwrap() >= 1.0);
+    for _ in 0..10 {
+        hold(&b, "b:1", 1, "1A").await.unwrap();
+    }
+
+    let records =
+        pb::UpdateTenantRequest { max_idempotency_records: Some(2), ..Default::default() };
+    limit(&admin, pb::UpdateTenantRequest { rate: Some(0), ..records }).await;
+    let (client, trip) =
+        (rig.client(&rig.anonymous().token(&a)).await, TripId::new("a:1").unwrap());
+    let mut id = 1_u128;
+    let shed = eventually("the limit", async || {
+        id += 1;
+        let shed = hold(&a, "a:1", id, "1B").await.err();
+        if shed.is_none() {
+            let hold = HoldId::from_slice(&id.to_be_bytes()).unwrap();
+            client.release(seatgrid_client_sdk::Release::new(&trip, hold)).await.unwrap();
+        }
+        shed
+    })
+    .await;
+    assert_eq!(shed.code(), Code::Overloaded);
+    assert!(hold(&a, "a:1", 1, "1A").await.unwrap().into_inner().replayed);
+    hold(&b, "b:1", 2, "1B").await.unwrap();
+    let read = client.read_feed(admin.shard_of(&trip), FeedStart::Oldest, 0, Duration::ZERO).await;
+    assert!(read.unwrap().changes.iter().all(|change| change.trip_id == "a:1"));
+    rig.stop().await;
+}
