@@ -48,8 +48,7 @@ async fn metrics_text(State(node): State<NodeState>) -> String {
         reading.overloads(traffic);
         super::membership::publish(&node.control, &targets);
         node.tls.publish();
-        admin.node.tls.publish();
-        admin.node.access.publish();
+        node.access.publish();
     });
     let mut text = recorder.handle().render();
     reading.write_histograms(traffic, &mut text);
