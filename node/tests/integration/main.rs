@@ -10,6 +10,7 @@ mod support;
 mod calls;
 
 mod addresses;
+mod any_node;
 mod bad_input;
 mod call_limits;
 mod cluster;
