@@ -223,3 +223,24 @@ fn an_upgraded_cluster_keeps_its_replicas_until_it_is_told_otherwise() {
     assert_eq!(cluster.counts("replicas").iter().sum::<u64>(), 6);
     assert_intact(&cluster, &hold);
 }
+
+#[test]
+fn placement_follows_a_recovery_from_a_lost_quorum() {
+    let mut cluster = Processes::start(3, 2, "");
+    let hold = book(&cluster);
+    assert_intact(&cluster, &hold);
+    (1..=3).for_each(|id| cluster.kill(id));
+    cluster.text("cluster unsafe-recover --data-dir data-1 --lost 2,3 --confirm test", 0);
+    cluster.start_node(1, &[1, 2, 3], "");
+    wait_until("the map has one replica of each shard", || cluster.counts("replicas") == [2, 0, 0]);
+
+    // One lost node returns with an empty disk, and the other one is replaced.
+    fs::remove_dir_all(cluster.path("data-2")).unwrap();
+    cluster.start_node(2, &[1, 2, 3], "");
+    cluster.join(4);
+    wait_until("node 4 has joined", || cluster.counts("node") == [1, 2, 3, 4]);
+    cluster.text("member replace 3 --with 4", 0);
+    cluster.wait_until_up(3);
+    assert_eq!(cluster.counts("replicas"), [2, 2, 2]);
+    assert_intact(&cluster, &hold);
+}
