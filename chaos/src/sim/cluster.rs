@@ -47,13 +47,14 @@ impl Cluster {
     /// # Errors
     /// If it did not start.
     pub async fn start(&mut self, node: u64) -> Result<(), NotStarted> {
+        let restores_quorum = self.running.len() as u64 >= self.most_without_quorum();
         let Some(hardware) = self.machines.get_mut(&node) else { return Ok(()) };
         if self.running.contains_key(&node) {
             return Ok(());
         }
         self.lives += 1;
         // The first shards of a process can vote while its others are still starting.
-        if self.running.len() as u64 >= self.most_without_quorum() {
+        if restores_quorum {
             self.world.oracle.note_time(|timeline, now_ms| timeline.quorum_restored(now_ms));
         }
         match Process::start(&self.world, hardware, self.lives).await {

@@ -85,6 +85,12 @@ fn late_retries_are_not_executed_again_with_little_memory() {
 }
 
 #[test]
+fn membership_changes_lose_nothing() {
+    let plan = Plan::with(10, 3_000, &[Fault::Kill]);
+    assert_passes(&Plan { shards: 1, buyers: plan.buyers[..2].to_vec(), ..plan });
+}
+
+#[test]
 fn regression_plans_pass() {
     let with = |faults: &[Fault]| Plan::with(1, LONG_MS, faults);
     let parse = |text: &str| toml::from_str::<Plan>(text).unwrap();
