@@ -411,9 +411,9 @@ fn stop_when_the_log_fails(wal: &Wal, failed: mpsc::Sender<String>) {
     });
 }
 
-fn client_services(
-    state: &NodeState,
-) -> Result<Router<Stack<AccessLayer, Stack<CallLimitsLayer, NoLayer>>>, StartError> {
+type ClientLayers = Stack<AccessLayer, Stack<CallLimitsLayer, NoLayer>>;
+
+fn client_services(state: &NodeState) -> Result<Router<ClientLayers>, StartError> {
     let reflection = || {
         tonic_reflection::server::Builder::configure()
             .register_encoded_file_descriptor_set(pb::DESCRIPTORS)

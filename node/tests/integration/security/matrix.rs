@@ -150,7 +150,8 @@ fn requests_for(files: &[FileDescriptorProto], input: &str, trip: &str) -> Vec<V
                 string::encode(tag, &trip.to_owned(), &mut bytes)
             }
             "header" => {
-                let inner = requests_for(files, field.type_name(), trip).remove(0);
+                let inner = requests_for(files, field.type_name(), trip).pop();
+                let Some(inner) = inner else { continue };
                 bytes_field::encode(tag, &inner, &mut bytes);
             }
             _ => continue,
@@ -217,6 +218,7 @@ async fn check_rpcs(callers: &[Caller]) {
 }
 
 /// A valid command of each kind, with the name of its RPC.
+#[allow(clippy::needless_update)]
 fn commands(trip: &str) -> Vec<(&'static str, Command)> {
     let id = || Bytes::from_static(&[7; 16]);
     macro_rules! all {
