@@ -42,9 +42,8 @@ def decode(body: bytes) -> list[Span]:
 
 
 class Collector:
-    url = f"http://127.0.0.1:{PORT}"
-
-    def __init__(self, stack: ExitStack, directory: Path) -> None:
+    def __init__(self, stack: ExitStack, directory: Path, host: str = "127.0.0.1") -> None:
+        self.url = f"http://{host}:{PORT}"
         spans: list[Span] = []
         self.spans = spans
 
@@ -65,12 +64,13 @@ class Collector:
         threading.Thread(target=backend.serve_forever, daemon=True).start()
         stack.callback(backend.shutdown)
         command = [
-            *(files("rotel") / "rotel-agent", "start", f"--otlp-grpc-endpoint=127.0.0.1:{PORT}"),
+            *(files("rotel") / "rotel-agent", "start", f"--otlp-grpc-endpoint={host}:{PORT}"),
+            "--otlp-http-endpoint=127.0.0.1:4318",
             f"--otlp-exporter-endpoint=http://127.0.0.1:{backend.server_port}",
             "--otlp-exporter-protocol=http",
         ]
         stack.enter_context(background(directory / "collector.log", *command))
-        until(lambda: socket.create_connection(("127.0.0.1", PORT)).close())
+        until(lambda: socket.create_connection((host, PORT)).close())
 
     def paths(self, trace: str) -> set[str]:
         """Each span of a trace as the names from its root down to it, joined by " > "."""

@@ -20,6 +20,8 @@ DEPLOY = ROOT / "deploy"
 SEATGRID = os.environ["SEATGRID"]
 TOOLS = Path(os.environ["DEPLOY_TOOLS"])
 DEADLINE_S = 90
+NOBODY = 65534
+AS_NOBODY = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
 
 
 def run(*command: object, env: Mapping[str, str] | None = None, cwd: Path | None = None) -> str:

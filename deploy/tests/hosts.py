@@ -1,16 +1,20 @@
 """Runs the command of a container with the real binary, on a host of its own.
 
 A host is a network namespace with a DNS name. The container's directories are moved below a
-temporary one. No image is involved.
+temporary one. No image is involved. PostgreSQL and the collector run on the bridge between hosts.
 """
 
 import re
+import shutil
 import ssl
 from collections.abc import Iterable, Mapping
 from contextlib import ExitStack
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
-from harness import SEATGRID, background, http, run, until
+from harness import AS_NOBODY, NOBODY, SEATGRID, background, http, run, until
+
+BRIDGE = "10.99.0.254"
 
 
 class Hosts:
@@ -18,12 +22,12 @@ class Hosts:
         self.stack, self.directory = stack, directory
         self.numbers = {name: number for number, name in enumerate(names, 1)}
         lines = [f"10.99.0.{number} {name}\n" for name, number in self.numbers.items()]
-        (directory / "hosts").write_text("".join(lines))
+        (directory / "hosts").write_text("".join(lines) + f"{BRIDGE} postgres jaeger\n")
         self._mount("--bind", directory / "hosts", "/etc/hosts")
         self._mount("-t", "tmpfs", "none", "/run")
         run("ip", "link", "add", "bridge0", "up", "type", "bridge")
         stack.callback(run, "ip", "link", "delete", "bridge0")
-        run("ip", "address", "add", "10.99.0.254/24", "dev", "bridge0")
+        run("ip", "address", "add", f"{BRIDGE}/24", "dev", "bridge0")
         for number in self.numbers.values():
             host, link = f"host{number}", f"veth{number}"
             run("ip", "netns", "add", host)
@@ -52,12 +56,24 @@ class Hosts:
             Path(moved(path)).parent.mkdir(parents=True, exist_ok=True)
             Path(moved(path)).write_text(moved(text))
         env = {**env, "SEATGRID_RESERVE_MIB": "0", "SEATGRID_WORKERS": "1"}
-        if "SEATGRID_EDGE__DATABASE_URL" in env:
-            env["SEATGRID_EDGE__DATABASE_URL"] = f"sqlite://{root}/edge.db"
         command = ["ip", "netns", "exec", f"host{self.numbers[name]}", "env"]
         command += [*(f"{key}={moved(value)}" for key, value in env.items()), SEATGRID]
         self.stack.enter_context(background(root / "log", *command, *map(moved, args)))
         return [*command, "--timeout=30s", "-ojson"]
+
+    def start_postgres(self, user: str, password: str) -> None:
+        """Creates a user and a database of the same name, as PostgreSQL's image does."""
+        programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
+        home = Path(self.stack.enter_context(TemporaryDirectory()))
+        shutil.chown(home, NOBODY, NOBODY)
+        (home / "password").write_text(password)
+        account = f"--username={user}", "--pwfile=password", "--auth=scram-sha-256"
+        run(*AS_NOBODY, programs / "initdb", "--no-sync", *account, "data", cwd=home)
+        (home / "data/pg_hba.conf").write_text("host all all all scram-sha-256\n")
+        server = programs / "postgres", "-D", "data", "-F", "-h", BRIDGE, "-k", ""
+        self.stack.enter_context(background(home / "postgres.log", *AS_NOBODY, *server))
+        create = programs / "createdb", "-h", BRIDGE, "-U", user, user
+        until(lambda: run(*create, env={"PGPASSWORD": password}))
 
     def await_ready(self, name: str, url: str, tls: ssl.SSLContext | None = None) -> None:
         """Requests a probe's URL, in which 127.0.0.1 stands for the host."""

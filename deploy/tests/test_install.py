@@ -11,9 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from harness import ROOT, TOOLS, Buyer, background, banner, http, run, until
+from harness import AS_NOBODY, NOBODY, ROOT, TOOLS, Buyer, background, banner, http, run, until
 
-NOBODY = 65534
 INCLUDE = re.compile(
     r'(?:include(?:_str|_bytes)?!\(\s*(?:concat!\(\s*)?|#\[path = )"([^"]+)"|#\[folder = "([^"]+)"'
 )
@@ -44,7 +43,7 @@ def test_an_unprivileged_user_sells_a_ticket(prefix: Path, request: pytest.Fixtu
     home = prefix / "home"
     home.mkdir()
     os.chown(home, NOBODY, NOBODY)
-    user = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "env", "-i"]
+    user = [*AS_NOBODY, "env", "-i"]
     hide_sources = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none "$0" && exec "$@"', ROOT]
     seatgrid = [*hide_sources, *user, f"HOME={home}", prefix / "bin/seatgrid", "-ojson"]
     with background(home / "dev.log", *seatgrid, "dev"):

@@ -12,12 +12,14 @@ from typing import Any
 import pytest
 import yaml
 
-from harness import DEPLOY, ROOT, SEATGRID, Buyer, http, run
-from hosts import Hosts, put_on_sale
+from collector import Collector
+from harness import DEPLOY, ROOT, SEATGRID, Buyer, http, run, until
+from hosts import BRIDGE, Hosts, put_on_sale
 
 CHART = DEPLOY / "helm/seatgrid"
 LAYOUT = ROOT / "samples/layouts/coach-50.json"
 NODES = [f"sg-node-{n}.sg-node.shop.svc.cluster.local" for n in (1, 2, 3)]
+# No collector listens at this endpoint, which must not affect sales.
 EVERYTHING = (
     "monitoring.podMonitors=true,monitoring.rules=true,monitoring.dashboard=true,"
     "edge.ingress.host=shop.test,edge.ingress.tlsSecret=shop,tracing.endpoint=http://127.0.0.1:1,"
@@ -49,7 +51,10 @@ def test_the_compose_services_sell_a_ticket(tmp_path: Path) -> None:
     run("promtool", "check", "config", tmp_path / "prometheus.yml")
 
     with ExitStack() as stack:
-        hosts = Hosts(stack, tmp_path, ["node-1", "node-2", "node-3", "edge", "jaeger"])
+        hosts = Hosts(stack, tmp_path, ["node-1", "node-2", "node-3", "edge"])
+        database = services["postgres"]["environment"]
+        hosts.start_postgres(database["POSTGRES_USER"], database["POSTGRES_PASSWORD"])
+        collector = Collector(stack, tmp_path, BRIDGE)
         config = Path(project["configs"]["cluster"]["file"]).read_text()
         for names in [["node-1", "node-2", "node-3"], ["edge"]]:
             for name in names:
@@ -58,9 +63,14 @@ def test_the_compose_services_sell_a_ticket(tmp_path: Path) -> None:
                 seatgrid = hosts.start(name, service["command"], service["environment"], files)
             for name in names:
                 hosts.await_ready(name, services[name]["healthcheck"]["test"][-1])
-        # No collector listens, which must not affect sales.
         put_on_sale(seatgrid, LAYOUT)
         Buyer("http://edge:8080").buy("1A")
+        assert "waiting_room_depth 0" in http("http://edge:8080/metrics")
+
+        def traced() -> None:
+            assert {"job.sync_payment", "shard.confirm"} <= {span.name for span in collector.spans}
+
+        until(traced)
 
 
 def render(settings: str) -> dict[tuple[str, str], Any]:
@@ -95,7 +105,7 @@ class Release:
         self.secrets = {
             "sg-node-tls": secret("node-"),
             "sg-edge-tls": secret("edge."),
-            "sg-edge": {"database-url": "postgres://", "metrics-token": "token"},
+            "sg-edge": {"database-url": "postgres://sg:a@postgres/sg", "metrics-token": "token"},
         }
 
     def start(self, host: str, kind: str, name: str, ordinal: int = 0) -> list[str]:
@@ -132,6 +142,7 @@ def test_the_pods_of_the_chart_sell_a_ticket(tmp_path: Path) -> None:
     run(SEATGRID, "certs", "init", "--dir", certs, *names)
     with ExitStack() as stack:
         release = Release(Hosts(stack, tmp_path, [*NODES, "edge"]), certs)
+        release.hosts.start_postgres("sg", "a")
         first = release.objects["StatefulSet", "sg-node"]["spec"]["ordinals"]["start"]
         for ordinal, host in enumerate(NODES, first):
             release.start(host, "StatefulSet", "sg-node", ordinal)
