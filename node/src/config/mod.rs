@@ -259,10 +259,12 @@ impl Default for Trips {
 }
 
 /// Silences openraft's warnings about missed heartbeats and rejected AppendEntries. They repeat
-/// many times per second, and the node itself reports rejections and slow round trips.
+/// many times per second, and the node itself reports rejections and slow round trips. It also
+/// reports lost control links, and responses from a replica that has moved away are expected.
 const DEFAULT_LOG_FILTER: &str = concat!(
     "info,openraft=warn,openraft::core::heartbeat=error,openraft::replication=error,",
-    "openraft::engine::handler::replication_handler=error,ractor=warn"
+    "openraft::engine::handler::replication_handler=error,openraft::proposer=error,",
+    "ractor=warn,ractor_cluster=error"
 );
 
 impl Default for Telemetry {
