@@ -44,11 +44,6 @@ impl Scratch {
         serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{line}: {output:?}"))
     }
 
-    /// The path of a file in the scratch directory.
-    pub(crate) fn path(&self, name: &str) -> std::path::PathBuf {
-        self.dir.path().join(name)
-    }
-
     /// Starts a command and ignores its output.
     pub(crate) fn spawn(&self, line: &str) -> Background {
         Background(self.command(line).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap())
