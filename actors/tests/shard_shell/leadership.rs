@@ -162,3 +162,13 @@ async fn a_leader_that_hears_no_quorum_for_long_sends_its_callers_away() {
     rig.log.lapsed.store(false, Ordering::SeqCst);
     assert!(is_held(&rig.hold(3, "1A").await));
 }
+
+#[tokio::test]
+async fn a_stopping_shard_redirects_only_the_commands_that_it_has_not_proposed() {
+    let rig = Rig::new(DEADLINE).await;
+    // All three reach the mailbox before the actor runs, so the first entry is never applied.
+    let (proposed, queued, ()) =
+        tokio::join!(rig.hold(1, "1A"), rig.hold(2, "1B"), rig.handle.stop());
+    assert_eq!([proposed.code(), queued.code()], ["UNKNOWN_OUTCOME", "NOT_LEADER"]);
+    assert_eq!(rig.hold(3, "1C").await.code(), "SHUTTING_DOWN");
+}

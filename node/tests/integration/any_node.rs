@@ -4,6 +4,8 @@ use futures::TryStreamExt as _;
 use proto::ids::TripId;
 use proto::pb::changes_client::ChangesClient;
 use proto::pb::open_trip_stream_request::Part;
+use proto::pb::pipeline_command::Command;
+use proto::pb::pipeline_reply::Reply;
 use proto::pb::watch_response::Event;
 use proto::pb::{self, Code, GroupAction, Problem};
 use proto::ring::shard_of;
@@ -17,6 +19,8 @@ use tonic_health::pb::health_client::HealthClient;
 use crate::calls::{TRIP, coach, id, until};
 use crate::support::{Cluster, DEADLINE, hold_request, trip_of};
 
+const TOKEN: &str = "the token for faults";
+
 fn shard() -> u32 {
     shard_of(&TripId::new(TRIP).unwrap(), 3).get()
 }
@@ -27,10 +31,10 @@ async fn hosts(cluster: &Cluster, node: u64) -> Vec<u32> {
 }
 
 /// The cluster with [`TRIP`] open, and its nodes, of which the first does not hold that trip.
-async fn start() -> (Cluster, [u64; 3]) {
+async fn start(settings: &str) -> (Cluster, [u64; 3]) {
     let mut options = StartOptions::default();
     options.membership.replication_factor = 2;
-    let cluster = Cluster::with_options("", options).await.with_coach().await;
+    let cluster = Cluster::with_options(settings, options).await.with_coach().await;
     let mut nodes = [1, 2, 3];
     for at in 0..3 {
         let hosted = hosts(&cluster, nodes[at]).await;
@@ -56,7 +60,10 @@ fn stale_read() -> pb::GetTripRequest {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_without_the_shard_answers_every_call() {
-    let (cluster, [outsider, ..]) = start().await;
+    let token = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(token.path(), TOKEN).unwrap();
+    let faults = format!("[faults]\nenabled = true\ntoken_file = {:?}\n", token.path());
+    let (cluster, [outsider, ..]) = start(&faults).await;
     let via = [outsider];
     let mut events = watch(&cluster, outsider).await;
     let held = rpc!(cluster, Inventory.hold, hold_request(TRIP, 1, "1A"), via).unwrap();
@@ -91,12 +98,32 @@ async fn a_node_without_the_shard_answers_every_call() {
     proto::metadata::disable_forwarding(request.metadata_mut());
     let redirect = Problem::from_status(&inventory.get_trip(request).await.unwrap_err());
     assert_eq!(redirect.code(), Code::NotLeader);
+
+    until("a pipelined command is redirected to the leader", async || {
+        let command = Some(Command::Hold(hold_request(TRIP, 2, "1B")));
+        let commands = vec![pb::PipelineCommand { command, ..Default::default() }];
+        let replies = inventory.pipeline(futures::stream::iter([pb::PipelineRequest { commands }]));
+        let mut message = replies.await.unwrap().into_inner().message().await.unwrap().unwrap();
+        let Some(Reply::Problem(problem)) = message.replies.remove(0).reply else {
+            panic!("a pipelined command is not forwarded")
+        };
+        assert_eq!(problem.code(), Code::NotLeader);
+        problem.leader.map(|hint| hint.node_id) == Some(cluster.leader_of(TRIP).await)
+    })
+    .await;
+
+    let expire = |to| async {
+        let mut request = tonic::Request::new(request!(ExpireNowRequest {}));
+        request.metadata_mut().insert("authorization", format!("Bearer {TOKEN}").parse().unwrap());
+        pb::faults_client::FaultsClient::new(to).expire_now(request).await
+    };
+    assert_eq!(cluster.call_service(&via, expire).await.unwrap().expired, 1);
     cluster.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn listings_are_complete_or_fail_and_a_leaderless_shard_spares_the_node() {
-    let (mut cluster, [outsider, first, second]) = start().await;
+    let (mut cluster, [outsider, first, second]) = start("").await;
     let mut expected = Vec::new();
     for trip in (0..9).map(|number| format!("t{number}")) {
         rpc!(cluster, Inventory.open_trip, trip_of(&trip, 4)).unwrap();
@@ -148,7 +175,7 @@ async fn listings_are_complete_or_fail_and_a_leaderless_shard_spares_the_node() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clients_follow_a_shard_away_from_their_only_endpoint() {
-    let (mut cluster, [_, leaving, _]) = start().await;
+    let (mut cluster, [_, leaving, _]) = start("").await;
     let options = Options { topology_refresh: std::time::Duration::ZERO, ..Options::default() };
     let client = Client::connect([cluster.endpoint(leaving)], options.deadline(DEADLINE));
     let (client, trip) = (client.await.unwrap(), TripId::new(TRIP).unwrap());

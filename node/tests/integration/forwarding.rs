@@ -93,6 +93,24 @@ async fn a_client_that_opts_out_gets_a_leader_hint() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replica_that_is_catching_up_hides_no_trip() {
+    let mut cluster = Cluster::start().await;
+    cluster.open("trip", 4).await;
+    cluster.audit().await;
+    // Without node 2 there is no leader, so the emptied node 3 cannot catch up.
+    cluster.stop_node(2).await;
+    cluster.stop_node(3).await;
+    std::fs::remove_dir_all(cluster.data_dir(3)).unwrap();
+    cluster.start_node(3).await;
+    assert_eq!(call!(cluster, 3, get_trip, get_trip(pb::ReadMode::Stale)).unwrap().trip_id, "trip");
+    let listed = call!(cluster, 3, list_trips, pb::ListTripsRequest::default()).unwrap();
+    assert_eq!(listed.trips.len(), 1);
+    let status = cluster.cluster_client(3).await.get_status(pb::GetStatusRequest {}).await.unwrap();
+    assert!(status.get_ref().replicas.iter().all(|replica| replica.catching_up));
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_without_a_majority_says_so_and_serves_only_stale_reads() {
     let mut cluster = Cluster::start().await;
     cluster.open("trip", 4).await;
