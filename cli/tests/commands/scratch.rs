@@ -25,6 +25,10 @@ impl Scratch {
         Self { dir, ports: DevPorts::claim() }
     }
 
+    pub(crate) fn path(&self, file: &str) -> std::path::PathBuf {
+        self.dir.path().join(file)
+    }
+
     /// Builds a command without choosing its output format.
     pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = Command::new(BINARY);
