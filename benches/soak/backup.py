@@ -24,6 +24,26 @@ ACCESS_KEY, SECRET_KEY = "backup", "backup-secret"
 BACKUP, ARCHIVE = "s3://seatgrid/full", "s3://seatgrid/log"
 
 
+@dataclass
+class Size:
+    trips: int
+    shards: int
+    buyers: int
+    baseline_s: float
+    settings: str = ""
+
+
+# For a debug build on a busy machine.
+SMALL = Size(
+    trips=100,
+    shards=2,
+    buyers=2,
+    baseline_s=0.5,
+    settings="[storage]\nsegment_mib = 2\n[raft]\nheartbeat_ms = 200\n"
+    "election_timeout_min_ms = 1000\nelection_timeout_max_ms = 2000",
+)
+
+
 def weed() -> str:
     if found := os.environ.get("SEATGRID_WEED") or shutil.which("weed"):
         return found
@@ -134,13 +154,13 @@ def create_under_load(nodes: Nodes, buyers: int, baseline_s: float) -> Measured:
     return made
 
 
-def round_trip(binary: Path, trips: int, buyers: int, baseline_s: float) -> None:
-    settings = "[memory]\nreserve_mib = 0\n[storage]\nsegment_mib = 16"
-    with s3_server(), cluster(binary, settings) as nodes:
+def round_trip(binary: Path, size: Size) -> None:
+    settings, trips = f"[memory]\nreserve_mib = 0\n{size.settings}", size.trips
+    with s3_server(), cluster(binary, settings, shards=size.shards) as nodes:
         nodes.open_trips(range(trips))
         nodes.run("cluster snapshot")
         nodes.run("backup keygen key")
-        made = create_under_load(nodes, buyers, baseline_s)
+        made = create_under_load(nodes, size.buyers, size.baseline_s)
         assert made.report["trips"] == trips
         assert "already has a backup" in refusal(nodes, f"backup create {BACKUP}")
         nodes.run("trip open later --layout coach-50.json")
@@ -178,8 +198,9 @@ def refusal(nodes: Nodes, line: str) -> str:
 
 def backup(binary: Path) -> None:
     """250,000 trips backed up under load to S3, encrypted, and restored with equal digests."""
-    round_trip(binary, int(os.environ.get("SEATGRID_SOAK_TRIPS", "250000")), 512, 10)
+    trips = int(os.environ.get("SEATGRID_SOAK_TRIPS", "250000"))
+    round_trip(binary, Size(trips, shards=8, buyers=512, baseline_s=10))
 
 
 if __name__ == "__main__":
-    round_trip(Path(sys.argv[1]).resolve(), 200, 4, 0.5)
+    round_trip(Path(sys.argv[1]).resolve(), SMALL)

@@ -136,7 +136,9 @@ class Nodes:
 
 
 @contextlib.contextmanager
-def cluster(binary: Path, settings: str = "", *, secure: bool = False) -> Iterator[Nodes]:
+def cluster(
+    binary: Path, settings: str = "", *, secure: bool = False, shards: int = 8
+) -> Iterator[Nodes]:
     """Keeps the data and logs if the run fails."""
     nodes = Nodes(binary, Path(tempfile.mkdtemp(prefix="seatgrid-soak-")))
     members = "".join(
@@ -147,7 +149,8 @@ def cluster(binary: Path, settings: str = "", *, secure: bool = False) -> Iterat
     if secure:
         nodes.use_tls()
         settings += SECURE
-    (nodes.root / "cluster.toml").write_text(f'{settings}\n[cluster]\nid = "soak"\n{members}')
+    section = f'[cluster]\nid = "soak"\nshards = {shards}'
+    (nodes.root / "cluster.toml").write_text(f"{settings}\n{section}\n{members}")
     shutil.copytree(LAYOUTS, nodes.root, dirs_exist_ok=True)
     try:
         for node in IDS:

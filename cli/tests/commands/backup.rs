@@ -11,6 +11,10 @@ use crate::support::DEADLINE;
 
 const SHARDS: u32 = 2;
 
+/// Small files, and timeouts for debug builds on a busy machine.
+const SETTINGS: &str = "[storage]\nsegment_mib = 2\n[raft]\nheartbeat_ms = 100\n\
+                        election_timeout_min_ms = 500\nelection_timeout_max_ms = 1000";
+
 const TRIPS: [&str; 4] = ["a", "load-1", "load-2", "load-3"];
 
 /// The configuration and the data directories of one cluster.
@@ -20,11 +24,9 @@ struct Site {
 }
 
 impl Site {
-    fn new(name: &str, ids: &[u16], settings: &str) -> Self {
+    fn new(name: &str, ids: &[u16]) -> Self {
         let scratch = Scratch::new();
-        let mut text = format!(
-            "{settings}\n[storage]\nsegment_mib = 2\n[cluster]\nid = '{name}'\nshards = {SHARDS}\n"
-        );
+        let mut text = format!("{SETTINGS}\n[cluster]\nid = '{name}'\nshards = {SHARDS}\n");
         for (n, id) in (0..).zip(ids) {
             text += &format!("[[cluster.nodes]]\nid = {id}\n");
             for (key, offset) in [("client", 0), ("peer", 100), ("admin", 200)] {
@@ -37,7 +39,7 @@ impl Site {
 
     /// A running cluster with [`TRIPS`].
     fn source(ids: &[u16]) -> (Self, Vec<Background>) {
-        let site = Self::new("old", ids, "");
+        let site = Self::new("old", ids);
         let nodes = site.start_all();
         for trip in TRIPS {
             site.run(&format!("trip open {trip} --layout samples/layouts/coach-50.json"));
@@ -136,7 +138,7 @@ fn a_backup_under_load_restores_into_another_cluster() {
     assert!(backup["shards"][0]["record_objects"] == 1 && backup["shards"][0]["log_objects"] == 1);
     assert_eq!(old.run("backup verify copy")["id"], backup["id"]);
 
-    let new = Site::new("new", &[7, 8], "");
+    let new = Site::new("new", &[7, 8]);
     for id in [7, 8] {
         assert_eq!(digests(&new.restore(id, &copy)), digests(&backup));
     }
@@ -175,7 +177,7 @@ fn an_archive_restores_to_a_point_in_time() {
     });
     drop(follower);
 
-    let new = Site::new("new", &[1, 2], "");
+    let new = Site::new("new", &[1, 2]);
     let to = |time: &dyn std::fmt::Display| format!("{copy} --archive {log} --to {time}");
     let restore = |arguments: String| format!("backup restore {arguments} --id 1 --data-dir 1");
     new.refuse(&restore(to(&too_early)), 4, "the backup is from");
@@ -203,7 +205,7 @@ fn an_archive_restores_to_a_point_in_time() {
     assert_eq!(new.digests(), expected);
     new.refuse(&format!("backup archive {log}"), 4, "is of cluster \"old\"");
 
-    let latest = Site::new("latest", &[5], "");
+    let latest = Site::new("latest", &[5]);
     latest.restore(5, &to(&"latest"));
     let _node = latest.start(5);
     assert_eq!(latest.digests(), old.digests());
@@ -292,7 +294,7 @@ fn an_encrypted_backup_needs_its_key_and_reveals_no_buyer() {
     let error = old.refuse("backup verify secret --key-file short", 2, "64 hexadecimal digits");
     assert!(!error.contains(&key[..8]));
 
-    let new = Site::new("new", &[1], "");
+    let new = Site::new("new", &[1]);
     let (secret, key_file) = (old.location("secret"), old.location("key"));
     new.restore(1, &format!("{secret} --to latest --key-file {key_file}"));
     let _node = new.start(1);
