@@ -62,6 +62,10 @@ impl Health {
         }
         let (mut statuses, mut clocks) = (Statuses::new(), BTreeMap::new());
         for (node, status, elapsed) in calls.join_all().await {
+            // A node that rejects the credential is not down.
+            if let Err(error @ Error::Invalid(_)) = status {
+                return Err(error);
+            }
             let uncertainty_ms = u64::try_from(elapsed.as_millis() / 2).unwrap_or(u64::MAX);
             if let Ok(status) = &status
                 && status.wall_clock_ms > 0

@@ -47,6 +47,7 @@ fn manage_access(scratch: &Scratch, admin: &str) {
         (open("acme:2"), 4, "its limit of 1 trips"),
         (format!("hold coach-101 2A {acme}"), 2, "only use trip ids that start with acme:"),
         (format!("token list {acme}"), 2, "needs the role ops"),
+        (format!("cluster status {acme}"), 2, "needs the role read-only or ops"),
         (format!("trip list {CA}"), 2, "a client certificate or token is required"),
         (format!("trip list {}", admin.replace("admin", "monitor")), 2, "has been revoked"),
         (format!("certs revoke seatgrid-data/certs/node-1.crt {admin}"), 2, "only client"),
@@ -92,6 +93,8 @@ async fn a_secure_dev_cluster_sells_a_seat_and_serves_its_shop_over_https() {
     let error = stderr(&scratch, "trip list --timeout 1s", 5);
     assert!(error.contains("--tls-ca"), "{error}");
 
+    let status = scratch.json(&format!("top --interval 100ms {admin}"), 0).to_string();
+    assert!(status.contains(&format!("https://127.0.0.1:{port}")), "{status}");
     manage_access(&scratch, admin);
 
     let data = scratch.path("seatgrid-data");

@@ -52,6 +52,13 @@ impl NodeTls {
         ]
     }
 
+    /// Turns a stored `http://` URL into the one for clients.
+    pub(crate) fn set_scheme(&self, url: &mut String) {
+        if matches!(self.0, Some((_, TlsMode::Require))) && url.starts_with("http://") {
+            url.insert("http".len(), 's');
+        }
+    }
+
     /// A transport to the other nodes' peer ports.
     pub(crate) fn transport(&self) -> GrpcTransport {
         GrpcTransport::with_dialer(Arc::new(self.clone()))

@@ -68,7 +68,9 @@ impl Cluster for ClusterService {
         request: Request<pb::GetTopologyRequest>,
     ) -> Result<Response<pb::GetTopologyResponse>, Status> {
         let selected = selected_shards(request.metadata(), self.node.shards.count());
-        Ok(Response::new(self.node.topology(selected)))
+        let mut topology = self.node.topology(selected);
+        topology.nodes.iter_mut().for_each(|node| self.node.tls.set_scheme(&mut node.endpoint));
+        Ok(Response::new(topology))
     }
 
     async fn get_status(

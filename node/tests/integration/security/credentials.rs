@@ -55,7 +55,7 @@ async fn revocation_and_expiry_end_open_streams_on_every_node() {
 
     let (token, secret) = Rig::token(&admin, &[Role::Booking], Some("a")).await;
     let client = rig.client(&rig.anonymous().token(&secret)).await;
-    client.hold(Hold::seats(&trip, ["1A"])).await.unwrap();
+    let _held = client.hold(Hold::seats(&trip, ["1A"])).await.unwrap();
     let mut streams = Vec::new();
     for id in rig.ids() {
         let (commands, queued) = tokio::sync::mpsc::channel(1);
@@ -76,7 +76,7 @@ async fn revocation_and_expiry_end_open_streams_on_every_node() {
     let _ = client.hold(Hold::seats(&trip, ["1C"])).await.unwrap_err();
     let error = client.hold(Hold::seats(&trip, ["1C"])).await.unwrap_err();
     assert!(matches!(&error, Error::Invalid(it) if it.code == Code::Unauthenticated), "{error}");
-    admin.hold(Hold::seats(&trip, ["1B", "1C"])).await.unwrap();
+    let _still_free = admin.hold(Hold::seats(&trip, ["1B", "1C"])).await.unwrap();
 
     let forged = format!("{}{}", &secret[..secret.len() - 4], "0000");
     let error = rig.rejects(&rig.anonymous().token(&forged), "unknown to this cluster").await;

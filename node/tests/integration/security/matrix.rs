@@ -239,7 +239,7 @@ fn commands(trip: &str) -> Vec<(&'static str, Command)> {
         Cancel CancelRequest { hold_id: id() }
         Swap SwapRequest { hold_id: id(), command_id: id(), give: seats(), take: seats() }
         Block BlockRequest { command_id: id(), seats: seats() }
-        Unblock UnblockRequest { block_id: id() }
+        Unblock UnblockRequest { block_id: id(), command_id: id() }
         SetSale SetSaleRequest { command_id: id(), action: pb::SaleAction::Thaw.into() }
     };
     all.push(("Hold", Command::Hold(hold_request(trip, 1, "1A"))));

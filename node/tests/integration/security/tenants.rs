@@ -35,7 +35,7 @@ async fn a_tenant_sees_only_its_own_trips_holds_changes_and_groups() {
     }
     for trip in ["b:1", "b:2", "b:3", "b:4", "a", "a:1"] {
         open_trip(rig.channel(1, Port::Client, Some("admin")), trip).await;
-        admin.hold(Hold::seats(&TripId::new(trip).unwrap(), ["1A"])).await.unwrap();
+        let _held = admin.hold(Hold::seats(&TripId::new(trip).unwrap(), ["1A"])).await.unwrap();
     }
     let (_, secret) = Rig::token(&admin, ROLES, Some("a")).await;
     let a = rig.client(&rig.anonymous().token(&secret)).await;
