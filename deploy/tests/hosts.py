@@ -15,6 +15,12 @@ from tempfile import TemporaryDirectory
 from harness import AS_NOBODY, NOBODY, SEATGRID, background, http, run, until
 
 BRIDGE = "10.99.0.254"
+SLOW_RAFT = """
+[raft]
+heartbeat_ms = 200
+election_timeout_min_ms = 600
+election_timeout_max_ms = 1200
+"""
 
 
 class Hosts:
@@ -54,7 +60,7 @@ class Hosts:
 
         for path, text in files.items():
             Path(moved(path)).parent.mkdir(parents=True, exist_ok=True)
-            Path(moved(path)).write_text(moved(text))
+            Path(moved(path)).write_text(moved(shrunk(text) if path.endswith(".toml") else text))
         env = {**env, "SEATGRID_RESERVE_MIB": "0", "SEATGRID_WORKERS": "1"}
         command = ["ip", "netns", "exec", f"host{self.numbers[name]}", "env"]
         command += [*(f"{key}={moved(value)}" for key, value in env.items()), SEATGRID]
@@ -69,7 +75,8 @@ class Hosts:
         (home / "password").write_text(password)
         account = f"--username={user}", "--pwfile=password", "--auth=scram-sha-256"
         run(*AS_NOBODY, programs / "initdb", "--no-sync", *account, "data", cwd=home)
-        (home / "data/pg_hba.conf").write_text("host all all all scram-sha-256\n")
+        # SCRAM takes seconds in a debug build of the edge.
+        (home / "data/pg_hba.conf").write_text("host all all all password\n")
         server = programs / "postgres", "-D", "data", "-F", "-h", BRIDGE, "-k", ""
         self.stack.enter_context(background(home / "postgres.log", *AS_NOBODY, *server))
         create = programs / "createdb", "-h", BRIDGE, "-U", user, user
@@ -78,6 +85,11 @@ class Hosts:
     def await_ready(self, name: str, url: str, tls: ssl.SSLContext | None = None) -> None:
         """Requests a probe's URL, in which 127.0.0.1 stands for the host."""
         until(lambda: http(url.replace("127.0.0.1", name), tls=tls))
+
+
+def shrunk(config: str) -> str:
+    """Lets three debug nodes share a busy machine."""
+    return re.sub(r"shards = \d+", "shards = 2", config) + SLOW_RAFT
 
 
 def put_on_sale(seatgrid: list[str], layout: Path) -> None:

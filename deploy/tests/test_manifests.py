@@ -23,7 +23,7 @@ NODES = [f"sg-node-{n}.sg-node.shop.svc.cluster.local" for n in (1, 2, 3)]
 EVERYTHING = (
     "monitoring.podMonitors=true,monitoring.rules=true,monitoring.dashboard=true,"
     "edge.ingress.host=shop.test,edge.ingress.tlsSecret=shop,tracing.endpoint=http://127.0.0.1:1,"
-    'edge.extraConfig=payments.provider = "sandbox",cluster.shards=2'
+    'edge.extraConfig=payments.provider = "sandbox"'
 )
 
 
