@@ -84,8 +84,11 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
                 running.drain_and_stop().await;
                 return context.output.done(&why, &json!({ "node": args.id, "removed": true }));
             }
-            let failure = Failure::with_exit(Exit::Failed, why);
-            return Err(failure.hint("restart the node; acknowledged commands are on disk"));
+            let hint = match why.contains("unsafe recovery") {
+                true => "see `seatgrid cluster unsafe-recover --help`",
+                false => "restart the node; acknowledged commands are on disk",
+            };
+            return Err(Failure::with_exit(Exit::Failed, why).hint(hint));
         }
         () = node::shutdown_signal(args.until_stdin_ends) => {}
     }

@@ -179,8 +179,8 @@ impl Show for Report {
             format!(
                 "\nRecovered node {node}. Next:\n\
                  1. Run this command on every other survivor, then start them all.\n\
-                 2. Join new nodes with `seatgrid node --join`, and `seatgrid member remove` each of \
-                 {lost}.\n\
+                 2. Start new nodes with `seatgrid node --join`, then run `seatgrid member remove \
+                 --no-wait` for each of {lost}.\n\
                  3. Never start a lost node with its old data. Seats sold in lost writes are on \
                  sale again."
             )
