@@ -12,6 +12,9 @@ use crate::health::findings::{Finding, Kind, Limits, Severity};
 use crate::output::{Show, try_line, unix_ms_text};
 use crate::{escape, value};
 
+/// An election or a leadership transfer is over within this time, and is not a finding.
+const ELECTION_GRACE: Duration = Duration::from_secs(1);
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Keep checking, and print a report whenever the findings change.
@@ -61,6 +64,16 @@ pub(super) async fn run(context: &Context, client: &Client, args: Args) -> Resul
 
 impl Report {
     async fn read(client: &Client, timeout: Duration, limits: Limits) -> Self {
+        let report = Self::read_once(client, timeout, limits).await;
+        let may_pass = |it: &Finding| matches!(it.kind, Kind::NoLeader | Kind::UnderReplicated);
+        if !report.findings.iter().any(may_pass) {
+            return report;
+        }
+        tokio::time::sleep(ELECTION_GRACE).await;
+        Self::read_once(client, timeout, limits).await
+    }
+
+    async fn read_once(client: &Client, timeout: Duration, limits: Limits) -> Self {
         let health = Health::read(client, timeout).await;
         let findings = match &health {
             Ok(health) => health.findings(limits),

@@ -64,7 +64,10 @@ fn status_and_commands_explain_a_missing_leader() {
     wait_for(": healthy (3/3 nodes up", || printed(&scratch, "cluster health --max-fsync 1m"));
     let slow = "cluster health --max-fsync 0ms";
     wait_for("warning: node 1: slow disk", || printed(&scratch, slow));
-    assert_eq!(scratch.json(&format!("{slow} --strict"), 1)["status"], "warning");
+    for (flag, code) in [("", "exit status: 0"), ("--strict", "exit status: 1")] {
+        let run = || scratch.command(&format!("{slow} {flag}")).output().unwrap();
+        wait_for(code, || run().status.to_string());
+    }
 
     drop(third);
     let finding = "error: shard 0: under-replicated: 2 of 3 replicas; node 3 is down";
