@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client_sdk::pb;
+use client_sdk::{Error, pb};
 use serde::Serialize;
 
 use super::{Check, Diagnosis, Health, list};
@@ -129,7 +129,13 @@ impl Health {
         let members =
             self.topology.nodes.iter().filter(|it| !self.non_members.contains(&it.node_id));
         members.filter_map(|pb::NodeInfo { node_id, endpoint }| {
-            let error = self.statuses.get(node_id)?.as_ref().err()?;
+            let error = match self.statuses.get(node_id)?.as_ref().err()? {
+                // The rest of these errors describes the outcome of a command.
+                Error::Unknown { message } | Error::Unavailable { message } => {
+                    message.split(';').next()?.to_owned()
+                }
+                error => error.to_string(),
+            };
             let hint = "start it or check the network; if it is lost for good, see \
                         `seatgrid member replace --help`";
             let problem = format!("unreachable at {endpoint}: {error}");
@@ -225,8 +231,6 @@ fn slow_disk(node: u64, status: &pb::GetStatusResponse, max: Duration) -> Option
 
 #[cfg(test)]
 mod tests {
-    use client_sdk::Error;
-
     use super::super::{Clock, Statuses};
     use super::*;
 
@@ -280,7 +284,7 @@ mod tests {
         assert_eq!(
             messages(&health(|nodes| drop(nodes.remove(1)))),
             [
-                "node 2: unreachable at n: the cluster is unavailable: refused",
+                "node 2: unreachable at n: refused",
                 "shard 0: under-replicated: 2 of 3 replicas; node 2 is down"
             ]
         );
