@@ -158,14 +158,14 @@ fn a_backup_under_load_restores_into_another_cluster() {
 #[test]
 fn an_archive_restores_to_a_point_in_time() {
     let (old, old_nodes) = Site::source(&[1]);
-    let (copy, log) = (old.location("copy"), old.location("log"));
+    let (copy, log) = (old.location("copy"), old.location("entries"));
     let too_early = jiff::Timestamp::now();
     old.run("backup create copy");
     old.book("a", "1A");
     let expected = old.digests();
-    let point = time(&old.run("backup archive log")["until_ms"]);
+    let point = time(&old.run("backup archive entries")["until_ms"]);
     // The archiver resumes after a crash, and outlives a restart of the leader.
-    let follower = old.scratch.spawn("backup archive log --follow --interval 50ms");
+    let follower = old.scratch.spawn("backup archive entries --follow --interval 50ms");
     old.book("a", "2A");
     drop(old_nodes);
     let _old_nodes = old.start_all();
@@ -173,7 +173,7 @@ fn an_archive_restores_to_a_point_in_time() {
     let end = jiff::Timestamp::now();
     wait_until("the archive", || {
         old.digests();
-        time(&old.run("backup verify copy --archive log")["until_ms"]) > end
+        time(&old.run("backup verify copy --archive entries")["until_ms"]) > end
     });
     drop(follower);
 
@@ -215,12 +215,14 @@ fn an_archive_restores_to_a_point_in_time() {
         old.book("a", seat);
         old.run("cluster snapshot");
     }
-    old.refuse("backup archive log", 1, "the archive lacks entries");
-    assert!(!old.run("backup verify copy --archive log")["gaps"].as_array().unwrap().is_empty());
+    old.refuse("backup archive entries", 1, "the archive lacks entries");
+    assert!(
+        !old.run("backup verify copy --archive entries")["gaps"].as_array().unwrap().is_empty()
+    );
     new.refuse(&restore(to(&"latest")), 4, "the archive lacks entries");
     old.run("backup create later");
-    old.run("backup archive log");
-    assert_eq!(old.run("backup verify later --archive log")["gaps"], serde_json::json!([]));
+    old.run("backup archive entries");
+    assert_eq!(old.run("backup verify later --archive entries")["gaps"], serde_json::json!([]));
 }
 
 #[test]
