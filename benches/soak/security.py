@@ -40,12 +40,15 @@ def tls_cost(binary: Path, turns: int = 5, seconds: int = 10) -> None:
 
 
 def hold_p99(report: dict[str, Any]) -> float:
-    assert not (report["failed"] or report["abandoned"] or report["overloaded"]), report
+    assert not any(report[key] for key in ("failed", "abandoned", "overloaded")), report
     return float(next(row["p99_us"] for row in report["commands"] if row["command"] == "hold"))
 
 
 def noisy_tenant(binary: Path, turns: int = 5, seconds: int = 10, limit: int = LIMIT) -> None:
-    """A quiet tenant's p99 latency while another offers ten times its limit, relative to alone."""
+    """A quiet tenant's p99 latency while another offers ten times its limit, relative to alone.
+
+    The noisy client's SDK rejects part of its load itself; the output says how much the nodes do.
+    """
     with cluster(binary, secure=True) as nodes:
         nodes.open_trips(range(200))
         quiet = tenant(nodes, "quiet", "t00000", f"--rate {limit}")

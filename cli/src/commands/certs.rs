@@ -163,8 +163,8 @@ pub(crate) async fn run(
             return issue(context, &authority, &format!("node-{id}"), (&identity, &host), days);
         }
         CertsCommand::Client { name, role, tenant } => {
-            if name.starts_with("node-") {
-                return Err(Failure::usage("names that start with `node-` are for nodes"));
+            if name == "ca" || name.starts_with("node-") {
+                return Err(Failure::usage("`ca` and names that start with `node-` are reserved"));
             }
             if tenant.is_some() && role.iter().any(|role| role.is_cluster_wide()) {
                 return Err(Failure::usage("a tenant cannot have the role ops or chaos"));

@@ -127,7 +127,7 @@ fn cluster_init_writes_a_configuration_that_starts() {
         ("cluster init 127.0.0.1", 2, "already exists"),
         ("cluster init a/b --dir other", 2, "not a DNS name"),
         ("certs init", 1, "already has a CA"),
-        ("certs client ca --role ops", 1, "reserved"),
+        ("certs client ca --role ops", 2, "reserved"),
         ("certs client ../x --role ops", 1, "a name has"),
         ("certs client admin --role ops", 2, "already exists"),
         ("certs client x --role ops --tenant a", 2, "a tenant cannot"),
