@@ -278,6 +278,7 @@ impl Node {
             passivate_after: config.passivate_after(),
             retention: options.retention.per_node(),
             remember_bytes: config.remember_bytes(),
+            create_shards: options.membership.create_shards,
         });
         host.follow_map(&stored).await?;
         // Not among the tasks, because aborting it could leave a replica half started.

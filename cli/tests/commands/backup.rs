@@ -302,3 +302,32 @@ fn an_encrypted_backup_needs_its_key_and_reveals_no_buyer() {
     let _node = new.start(1);
     assert!(new.is_taken("a", "1A"));
 }
+
+#[test]
+fn with_more_nodes_than_replicas_a_missed_node_does_not_start_its_shard_empty() {
+    let (old, old_nodes) = Site::source(&[1]);
+    let (expected, copy) = (old.digests(), old.location("copy"));
+    old.run("backup create copy");
+    drop(old_nodes);
+
+    let new = Site::new("new", &[1, 2]);
+    let path = new.scratch.path("cluster.toml");
+    let config = fs::read_to_string(&path).unwrap() + "[membership]\nreplication_factor = 1\n";
+    fs::write(&path, &config).unwrap();
+    new.refuse(&format!("backup restore {copy} --id 1 --data-dir 1"), 2, "create_shards = false");
+    fs::write(&path, config + "create_shards = false\n").unwrap();
+    assert_eq!(digests(&new.restore(1, &copy)).len(), 1);
+    let mut nodes = new.start_all();
+    wait_until("the restored shard", || {
+        let status = new.scratch.command("cluster status -o json").output().unwrap().stdout;
+        let status: Value = serde_json::from_slice(&status).unwrap_or_default();
+        status["leaderless_shards"].as_array().is_some_and(|shards| shards.len() == 1)
+    });
+    assert!(!new.scratch.command("check --timeout 2s").output().unwrap().status.success());
+
+    drop(nodes.pop());
+    fs::remove_dir_all(new.scratch.path("2")).unwrap();
+    new.restore(2, &copy);
+    nodes.push(new.start(2));
+    assert_eq!(new.digests(), expected);
+}

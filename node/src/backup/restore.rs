@@ -109,6 +109,14 @@ impl Restore {
             let addresses = voters.into_iter().map(|voter| (voter, nodes[&voter].peer.url()));
             shards.insert(shard, addresses.collect());
         }
+        // If no node of some shard were restored, they would create it empty without noticing.
+        if options.membership.create_shards
+            && shards.len() < *config.cluster.shards.get_ref() as usize
+        {
+            let why = "with more nodes than replicas, a restore needs `create_shards = false` \
+                       under [membership] on every node";
+            return Err(RestoreError::Config(why.to_owned()));
+        }
         let directory = ClaimedDirectory::claim(data_dir)?;
         let (raft, _) = RaftNode::open(
             crate::node::raft_config(config, id, data_dir, &BTreeMap::new()),

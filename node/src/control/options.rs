@@ -22,6 +22,8 @@ pub struct MembershipOptions {
     pub max_moves: u32,
     /// Rate at which a node sends snapshots. 0 means unlimited.
     pub snapshot_mib_per_s: u32,
+    /// Whether a shard that none of its nodes has data for starts empty.
+    pub create_shards: bool,
 }
 
 impl Default for MembershipOptions {
@@ -32,6 +34,7 @@ impl Default for MembershipOptions {
             spread_leaders_after_s: 300,
             max_moves: 2,
             snapshot_mib_per_s: 64,
+            create_shards: true,
         }
     }
 }

@@ -48,6 +48,8 @@ pub(crate) struct Resources {
     pub(crate) retention: Retention,
     /// Memory for idempotency records on the whole node.
     pub(crate) remember_bytes: usize,
+    /// See [`crate::MembershipOptions::create_shards`].
+    pub(crate) create_shards: bool,
 }
 
 /// The control plane's side of the host.
@@ -180,7 +182,7 @@ impl Host {
             remember_bytes,
         };
         let handle = ShardHandle::spawn_with(settings, retention, supervisor.clone()).await?;
-        let initial = self.initial_voters(shard);
+        let initial = self.initial_voters(shard).filter(|_| self.resources.create_shards);
         let origin = initial.clone().map_or(ReplicaOrigin::Joining, ReplicaOrigin::Initial);
         let start = raft.start_replica(shard, Arc::new(handle.machine()), origin);
         let replica = threads::within(replication, start).await?;
