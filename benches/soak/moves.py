@@ -35,7 +35,7 @@ def move_cost(binary: Path) -> None:
     """Hold rate while one node's replicas of all trips move, relative to before and after."""
     with cluster(binary, "[memory]\nreserve_mib = 64") as nodes:
         nodes.open_trips(range(TRIPS))
-        # A drained fourth node that joins during a pause gets no replicas yet.
+        # The fourth node joins during a pause and is drained, so it gets no replicas yet.
         nodes.run("cluster rebalance pause")
         nodes.running[4] = nodes.spawn(
             f"node --id 4 --data-dir node-4 --join 127.0.0.1:{PEER + 1} "

@@ -253,6 +253,7 @@ mod tests {
     /// The nodes of a new cluster compute it separately, possibly with different releases.
     #[test]
     fn the_initial_placement_never_changes() {
-        assert_eq!(format!("{:?}", place(&nodes(1..=5), 3, &vec![Vec::new(); 4])), "GOLDEN");
+        let placed = place(&nodes(1..=5), 3, &vec![Vec::new(); 4]);
+        assert_eq!(placed, [[3, 4, 5], [1, 3, 5], [1, 2, 4], [2, 4, 5]]);
     }
 }
