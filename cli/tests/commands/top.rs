@@ -18,7 +18,8 @@ fn top_finds_the_hot_trip_and_prints_one_sample_without_a_terminal() {
         let sample = std::thread::scope(|scope| {
             let top = scope.spawn(|| scratch.json("top --interval 500ms", 0));
             while !top.is_finished() {
-                scratch.json("hold busy 1A", 4);
+                let refused = scratch.command("hold busy 1A --timeout 30s").output().unwrap();
+                assert_eq!(refused.status.code(), Some(4), "{refused:?}");
             }
             top.join().unwrap()
         });

@@ -29,6 +29,8 @@ node:
   # Nodes have consecutive ids. See docs/INSTALL.md before changing these in a running cluster.
   replicas: 3
   firstId: 1
+  # Time for a restarted node to catch up before an update stops the next one.
+  minReadySeconds: 30
   storage:
     size: 20Gi
     # Default: the cluster's default class. fsync latency determines the latency of holds.

@@ -61,7 +61,7 @@ spec:
   ordinals: {start: {{ int .Values.node.firstId }}}
   # No node of a new cluster is ready before all are running. Updates still replace one at a time.
   podManagementPolicy: Parallel
-  minReadySeconds: 10
+  minReadySeconds: {{ int .Values.node.minReadySeconds }}
   selector:
     matchLabels: {{- $selector | nindent 6 }}
   template:
