@@ -18,11 +18,13 @@ pub(super) struct JoinArgs {
     /// Join the cluster that has a node at one of these peer addresses.
     ///
     /// Keep the option on later starts: it lets the node come back after the loss of its disk.
-    #[arg(long, env = "SEATGRID_JOIN", value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = address)]
+    #[arg(long, env = "SEATGRID_JOIN", value_name = "HOST:PORT,…")]
+    #[arg(value_delimiter = ',', value_parser = address)]
     join: Vec<HostPort>,
     /// This node's address for clients. With the addresses given as options, a configuration file
     /// is optional and its `[cluster]` section is not used.
-    #[arg(long, value_name = "HOST:PORT", value_parser = address, requires_all = ["join", "peer", "admin"])]
+    #[arg(long, value_name = "HOST:PORT", value_parser = address)]
+    #[arg(requires_all = ["join", "peer", "admin"])]
     client: Option<HostPort>,
     /// This node's address for other nodes.
     #[arg(long, value_name = "HOST:PORT", value_parser = address, requires = "client")]

@@ -1,6 +1,6 @@
 //! `seatgrid member`: lists, adds, changes and removes the nodes of a cluster.
 
-use clap::Subcommand;
+use clap::{ArgGroup, Subcommand};
 use client_sdk::{Client, pb};
 use node::config::HostPort;
 use serde::Serialize;
@@ -37,7 +37,7 @@ pub(crate) enum MemberCommand {
         share: Share,
     },
     /// Change a member's zone or weight.
-    #[command(group = clap::ArgGroup::new("change").args(["zone", "weight"]).required(true).multiple(true))]
+    #[command(group = ArgGroup::new("new").args(["zone", "weight"]).required(true).multiple(true))]
     Set {
         /// Node id.
         id: u64,

@@ -34,7 +34,7 @@ pub(crate) struct Args {
 
 #[derive(Debug, clap::Subcommand)]
 enum Action {
-    /// Start no further moves or transfers, not even to replace lost replicas. Running moves finish.
+    /// Start no further moves or transfers, not even repairs. Running moves finish.
     Pause,
     /// Continue after a pause.
     Resume,

@@ -157,7 +157,7 @@ fn unsafe_removals_are_refused_and_a_dead_node_is_replaced() {
 
 #[test]
 fn a_new_cluster_shares_its_shards_and_rebuilds_those_of_a_dead_node() {
-    let mut cluster = Processes::start(4, 4, "rebuild_after_s = 3");
+    let mut cluster = Processes::start(4, 4, "rebuild_after_s = 4");
     let hold = book(&cluster);
     assert_eq!(cluster.counts("replicas"), [3, 3, 3, 3]);
     cluster.kill(4);

@@ -14,8 +14,9 @@ use crate::dev_process::BINARY;
 /// Generous, because several debug clusters share the machine.
 const DEADLINE: Duration = Duration::from_secs(120);
 
-const SETTINGS: &str = "[raft]\nheartbeat_ms = 80\nelection_timeout_min_ms = 300\n\
-                        election_timeout_max_ms = 500\n[storage]\nsegment_mib = 1\n\
+/// Slow timing, so that starved debug nodes keep their leaders and send few heartbeats.
+const SETTINGS: &str = "[raft]\nheartbeat_ms = 300\nelection_timeout_min_ms = 1000\n\
+                        election_timeout_max_ms = 1500\n[storage]\nsegment_mib = 1\n\
                         [memory]\nreserve_mib = 0\n";
 
 /// A child process, killed on drop.

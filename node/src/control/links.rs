@@ -163,7 +163,7 @@ async fn serve(
     let _actor = Running(actor.get_cell());
     control.links.insert(node.id, String::new(), actor);
 
-    // The server always binds a TCP port. It gets one on loopback, where `OnlyLinks` serves nothing.
+    // The server always binds a TCP port. It gets one on loopback, where nothing is served.
     let mode = Some(NodeConnectionMode::Isolated);
     let server = NodeServer::new(0, cookie, name, host_name(node.id), None, mode);
     let (server, _) =
@@ -190,7 +190,11 @@ async fn serve(
                     None
                 });
             }
-            Some(ended) = tasks.join_next() => dialled.retain(|&id| !matches!(ended, Ok(Some(peer)) if peer == id)),
+            Some(ended) = tasks.join_next() => {
+                if let Ok(Some(peer)) = ended {
+                    dialled.remove(&peer);
+                }
+            }
             _ = maps.changed() => {}
         }
     }

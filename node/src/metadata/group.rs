@@ -27,9 +27,11 @@ pub(super) const DIRECTORY: &str = "metadata";
 /// The cluster version that every node must support before the group is created.
 pub(crate) const VERSION: ClusterVersion = ClusterVersion::V3;
 
-/// The group's heartbeat and election timeouts are this multiple of the shards'. It is mostly idle,
-/// and no sale waits for its elections.
-const SLOWDOWN: u32 = 5;
+/// The group's timing, unless that of the shards is slower. It is mostly idle, and no sale waits
+/// for its elections.
+const HEARTBEAT: Duration = Duration::from_millis(125);
+const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(750);
+const ELECTION_TIMEOUT_MAX: Duration = Duration::from_millis(1_500);
 
 const SEGMENT_BYTES: u32 = 1 << 20;
 
@@ -58,9 +60,9 @@ impl MetadataGroup {
             cluster_id: format!("{}/metadata", shards.cluster_id),
             shards: 1,
             data_dir: shards.data_dir.join(DIRECTORY),
-            heartbeat: shards.heartbeat * SLOWDOWN,
-            election_timeout_min: shards.election_timeout_min * SLOWDOWN,
-            election_timeout_max: shards.election_timeout_max * SLOWDOWN,
+            heartbeat: shards.heartbeat.max(HEARTBEAT),
+            election_timeout_min: shards.election_timeout_min.max(ELECTION_TIMEOUT_MIN),
+            election_timeout_max: shards.election_timeout_max.max(ELECTION_TIMEOUT_MAX),
             wal_segment_bytes: SEGMENT_BYTES,
             wal_cache_bytes: SEGMENT_BYTES as usize,
             wal_spare_segments: 1,
@@ -120,7 +122,9 @@ impl MetadataGroup {
             }
         };
         tokio::select! {
-            why = replica.failed() => error!(why, "the metadata replica stopped; restart this node"),
+            why = replica.failed() => {
+                error!(why, "the metadata replica stopped; restart this node");
+            }
             _ = futures::future::join(bootstrap, tend) => {}
         }
     }

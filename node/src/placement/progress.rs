@@ -48,7 +48,10 @@ pub(crate) fn complete_removals(map: &mut ClusterMap, metadata_voters: &[u64]) -
 }
 
 /// Redirects the moves whose target has lost a node, and starts waiting moves until `max_moves`
-/// are making progress. Returns the shards that got a new target.
+/// are running. Returns the shards that got a new target.
+///
+/// A blocked move keeps its slot, because elections block many moves for a moment. Only a move that
+/// restores a lost replica may take that slot.
 pub(crate) fn start_moves(
     map: &mut ClusterMap,
     targets: &[Vec<u64>],
@@ -56,14 +59,22 @@ pub(crate) fn start_moves(
     max_moves: usize,
 ) -> Vec<u32> {
     let (running, waiting): (Vec<_>, Vec<_>) = plan.moves.iter().partition(|it| it.running);
-    let free = max_moves.saturating_sub(running.iter().filter(|it| !it.blocked).count());
     let redirected = running.iter().filter(|planned| {
         let (placement, target) =
             (&map.placements[planned.shard as usize], &targets[planned.shard as usize]);
         !map::keeps_target(map, placement) && placement.target != *target && !target.is_empty()
     });
-    let started = waiting.iter().filter(|planned| !planned.blocked && !map.paused).take(free);
-    let shards: Vec<u32> = redirected.chain(started).map(|planned| planned.shard).collect();
+    let mut shards: Vec<u32> = redirected.map(|planned| planned.shard).collect();
+    let (mut all, mut active) = (running.len(), running.iter().filter(|it| !it.blocked).count());
+    for planned in waiting.iter().filter(|planned| !planned.blocked && !map.paused) {
+        let is_dead = |&id: &u64| map::member(map, id).is_some_and(|member| member.dead);
+        let is_repair = planned.to.len() > planned.from.len() || planned.from.iter().any(is_dead);
+        let occupied = if is_repair { active } else { all };
+        if occupied < max_moves {
+            shards.push(planned.shard);
+            (all, active) = (all + 1, active + 1);
+        }
+    }
     for &shard in &shards {
         let placement = &mut map.placements[shard as usize];
         placement.target.clone_from(&targets[shard as usize]);
@@ -93,6 +104,12 @@ mod tests {
         map.paused = false;
         let started = start(&mut map, &[1, 2, 3, 4]);
         assert_eq!((started.len(), start(&mut map, &[1, 2, 3, 4]).len()), (2, 0));
+
+        let (targets, mut leaderless) = (map::targets(&map), survey(&map, &[1, 2, 3, 4]));
+        let leader = std::sync::Arc::make_mut(leaderless.reports.get_mut(&1).unwrap());
+        leader.led.retain(|led| !started.contains(&led.shard));
+        let plan = Plan::new(&map, &targets, &leaderless);
+        assert_eq!(start_moves(&mut map, &targets, &plan, 2), [0; 0], "elections free no slot");
 
         map.members[3].dead = true;
         assert_eq!(start(&mut map, &[1, 2, 3]), started);

@@ -31,7 +31,7 @@ pub(crate) enum Role {
     Dead,
 }
 
-/// The nodes that each shard should be on, ascending. Nodes that are not listed lose their replicas.
+/// The nodes that each shard should be on, ascending. Unlisted nodes lose their replicas.
 pub(crate) fn place(
     nodes: &[Candidate<'_>],
     replication_factor: usize,
