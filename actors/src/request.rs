@@ -45,6 +45,7 @@ pub trait AnswerSink: Send + Sync + 'static {
     fn answer(&self, tag: u32, answer: Answer);
 
     /// Delivers a reply that was replayed, or that does not imply the state of its hold.
+    #[expect(clippy::boxed_local, reason = "implementations keep the box")]
     fn answer_with_status(&self, tag: u32, answer: Answer, _status: Box<ReplyStatus>) {
         self.answer(tag, answer);
     }

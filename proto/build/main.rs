@@ -36,7 +36,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let pool = DescriptorPool::from_file_descriptor_set(descriptors.clone())?;
     fs::write(out.join("shapes.rs"), shapes::of_requests(&pool))?;
     let generate = || LARGE.iter().fold(tonic_prost_build::configure(), |all, one| all.boxed(one));
-    generate().build_server(false).bytes(".seatgrid.v1").compile_fds(descriptors.clone())?;
+    generate()
+        .build_server(false)
+        .bytes(".seatgrid.v1")
+        .skip_debug([".seatgrid.v1.CreateTokenResponse"])
+        .compile_fds(descriptors.clone())?;
     // Servers are generated separately because they use a custom codec.
     let servers = out.join("servers");
     fs::create_dir_all(&servers)?;

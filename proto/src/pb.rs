@@ -7,3 +7,10 @@ include!(concat!(env!("OUT_DIR"), "/servers/seatgrid.v1.rs"));
 
 /// The compiled descriptors of every file, for gRPC reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/seatgrid_descriptor.bin"));
+
+/// Leaves out the secret, so that a caller cannot log it by accident.
+impl std::fmt::Debug for CreateTokenResponse {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("CreateTokenResponse").field("token", &self.token).finish_non_exhaustive()
+    }
+}
