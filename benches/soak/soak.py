@@ -1,4 +1,4 @@
-"""Long runs of idempotency retention, the change feed and the trip directory."""
+"""Runs the long checks; those of retention, the change feed and the trip directory are here."""
 
 import json
 import shutil
