@@ -192,7 +192,7 @@ impl ShardTable {
     pub(crate) fn id(&self, shard: u32) -> Result<ShardId, Problem> {
         let count = self.count();
         if shard >= count {
-            let why = format!("must be below {count}, the shard count");
+            let why = format!("there is no shard {shard}; the shard count is {count}");
             return Err(Problem::invalid("shard", why));
         }
         Ok(ShardId::new(shard))
