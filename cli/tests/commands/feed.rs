@@ -25,7 +25,7 @@ async fn a_group_commits_only_what_was_printed() {
         feed tail --group g --no-follow | 0 | !archived
         feed reset g --to oldest
         feed tail --group g --limit 1 | 0 | opened
-        feed reset g --shard 9 --to end | 2 | must be below 3
+        feed reset g --shard 9 --to end | 2 | there is no shard 9
         feed reset g --shard 0 --offset 99 | 2 | the feed ends
         feed tail --group a/b | 2 | letters
         feed delete g
