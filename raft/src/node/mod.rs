@@ -215,7 +215,7 @@ impl<M: Machine> RaftNode<M> {
 
     /// Sets the highest cluster version that this node supports; the default and minimum is 1.
     /// Call it before [`RaftNode::start`]. This crate only reports the number to leaders; see
-    /// [`Replica::supported_version`].
+    /// [`crate::Replica::supported_version`].
     #[must_use]
     pub fn with_supported_version(self, version: u32) -> Self {
         self.handler.set_supported_version(version);
