@@ -114,7 +114,7 @@ fn decoding_allocation_is_bounded() {
     let in_one_row = (MAX_DECODED_LIST_BYTES - row) / place;
     for case in [
         ("empty rows", elements(field(3, b""), &[4]), fit(row), "rows"),
-        ("rows of one place", elements(row_of_one, &[4]), fit(row + place), "rows"),
+        ("rows of one place", elements(row_of_one, &[4]), fit(row + place), "places"),
         ("places", elements(field(2, b""), &[3, 4]), in_one_row, "places"),
         ("zones", elements(field(2, b""), &[4]), fit(size_of::<pb::Zone>()), "zones"),
         ("stops", elements(field(5, b""), &[]), fit(size_of::<pb::Stop>()), "stops"),
