@@ -191,7 +191,9 @@ impl RecoveryMarker {
                     break;
                 }
                 reported = quorum::newest_membership(responses.values()).or(reported);
-                if is_outdated && let Some(found) = quorum::horizon(initial, &responses) {
+                if is_outdated
+                    && let Some(found) = quorum::horizon(replica.node_id(), initial, &responses)
+                {
                     if horizon.replace(found).is_none() {
                         let upto = found.last.map_or(0, |last| last.index).max(found.index);
                         let term = found.leader.term;

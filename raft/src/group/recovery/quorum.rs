@@ -7,6 +7,10 @@
 //! a membership shares a voter set with both its predecessor and its successor. Committing any
 //! entry under either of them takes a majority of that set, which includes a responder, and that
 //! responder would have the newest log. Stale or removed peers therefore only cause another round.
+//!
+//! The leader must respond too. It may still count an acknowledgement from before the data loss
+//! and commit an entry that no other responder has yet. If the leader is down, recovery waits for
+//! its successor, which was elected without this replica and so has every committed entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,8 +52,12 @@ pub(super) fn newest_membership<'a>(
     codec::decode_membership(&newest.membership).ok()
 }
 
-/// The horizon, if enough intact peers have responded.
-pub(super) fn horizon(initial: &BTreeSet<u64>, responses: &Responses) -> Option<Horizon> {
+/// The horizon of `node`, if enough intact peers have responded.
+pub(super) fn horizon(
+    node: u64,
+    initial: &BTreeSet<u64>,
+    responses: &Responses,
+) -> Option<Horizon> {
     let epoch = responses.values().map(|peer| epoch_of(peer.term)).max()?;
     let mut intact: BTreeMap<_, _> = responses.iter().collect();
     intact.retain(|_, peer| peer.whole && epoch_of(peer.term) == epoch);
@@ -72,11 +80,17 @@ pub(super) fn horizon(initial: &BTreeSet<u64>, responses: &Responses) -> Option<
         return None;
     }
     // A removed node may have a term that the group never reaches.
-    intact.retain(|id, _| voter_sets.iter().any(|voters| voters.contains(id)));
-    let leader = |peer: &&RecallResponse| LeaderId { term: peer.term, node_id: peer.vote_node_id };
+    let is_voter = |id: &u64| voter_sets.iter().any(|voters| voters.contains(id));
+    intact.retain(|id, _| is_voter(id));
+    let vote = |peer: &&RecallResponse| LeaderId { term: peer.term, node_id: peer.vote_node_id };
+    let leader = intact.values().map(vote).max()?;
+    let is_silent = |id: &u64| *id != node && is_voter(id) && !responses.contains_key(id);
+    if is_silent(&leader.node_id) {
+        return None;
+    }
     let without_id = intact.values().filter(|peer| peer.last.is_none());
     Some(Horizon {
-        leader: intact.values().map(leader).max()?,
+        leader,
         last: intact.values().filter_map(|peer| peer.last).map(codec::log_id_from_wire).max(),
         index: without_id.map(|peer| peer.last_index).max().unwrap_or(0),
     })
@@ -104,7 +118,7 @@ mod tests {
     }
 
     fn last_index(responses: &Responses) -> Option<u64> {
-        let horizon = horizon(&set(&[1, 2, 3]), responses)?;
+        let horizon = horizon(1, &set(&[1, 2, 3]), responses)?;
         Some(horizon.last.map_or(horizon.index, |last| last.index))
     }
 
@@ -118,6 +132,21 @@ mod tests {
             };
             assert_eq!((0..size).find(is_enough), Some(needed), "{size} voters");
         }
+    }
+
+    #[test]
+    fn the_leader_must_respond_because_it_may_count_a_lost_acknowledgement() {
+        let peer = |term, vote_node_id, index| RecallResponse {
+            vote_node_id,
+            ..intact(term, index, &[&[1, 2, 3, 4, 5]])
+        };
+        let followers = |term, leader| (2..=4).map(move |id| (id, peer(term, leader, 7)));
+        let mut responses: Responses = followers(1, 5).collect();
+        assert_eq!(last_index(&responses), None);
+        responses.insert(5, peer(1, 5, 8));
+        assert_eq!(last_index(&responses), Some(8));
+        assert_eq!(last_index(&followers(2, 3).collect()), Some(7), "node 3 has taken over");
+        assert_eq!(last_index(&followers(1, 1).collect()), Some(7), "this node was the leader");
     }
 
     #[test]
@@ -144,7 +173,7 @@ mod tests {
             (3, intact(1, 900, &[&[1, 3, 4]])),
             (4, intact(2, 10, &[&[1, 3, 4]])),
         ]);
-        let horizon = horizon(&set(&[]), &responses).unwrap();
+        let horizon = horizon(1, &set(&[]), &responses).unwrap();
         assert_eq!((horizon.leader.term, horizon.last), (2, Some(log_id(2, 1, 10))));
     }
 
@@ -154,7 +183,7 @@ mod tests {
         assert_eq!(last_index(&Responses::from([(2, old(7))])), None);
         let responses = Responses::from([(2, old(7)), (3, old(8))]);
         assert_eq!(last_index(&responses), Some(8));
-        assert_eq!(horizon(&set(&[]), &responses), None);
+        assert_eq!(horizon(1, &set(&[]), &responses), None);
     }
 
     #[test]
