@@ -82,6 +82,11 @@ impl Access {
         Arc::clone(&directory)
     }
 
+    /// False until a node with `[auth]` has loaded the tokens and revocations.
+    pub(crate) fn can_authenticate(&self) -> bool {
+        !self.is_enabled || self.directory().is_loaded
+    }
+
     pub(super) fn uptime_nanos(&self) -> u64 {
         u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }

@@ -9,15 +9,19 @@ use super::NodeState;
 use crate::telemetry::Reading;
 
 impl NodeState {
-    /// Whether every shard has a live leader and the node is not draining.
+    /// Whether the node accepts calls and every shard has a live leader.
     pub(crate) fn is_ready(&self) -> bool {
-        !*self.draining.borrow() && self.shards.ids().all(|shard| self.is_led(shard))
+        self.accepts_calls() && self.shards.ids().all(|shard| self.is_led(shard))
     }
 
-    /// Whether this node is worth sending calls to: it is not draining and is in touch with a
+    /// Whether this node is worth sending calls to: it accepts them and is in touch with a
     /// leader. A shard without a leader is unavailable through every node, so it does not count.
     pub(crate) fn can_serve(&self) -> bool {
-        !*self.draining.borrow() && self.shards.ids().any(|shard| self.is_led(shard))
+        self.accepts_calls() && self.shards.ids().any(|shard| self.is_led(shard))
+    }
+
+    fn accepts_calls(&self) -> bool {
+        !*self.draining.borrow() && self.access.can_authenticate()
     }
 
     fn is_led(&self, shard: ShardId) -> bool {

@@ -21,11 +21,11 @@ pub(crate) fn router(node: NodeState) -> Router {
 }
 
 async fn ready(State(node): State<NodeState>) -> (StatusCode, &'static str) {
-    readiness(node.is_ready(), "not ready: draining, or a shard has no leader\n")
+    readiness(node.is_ready(), "not ready: starting, draining, or a shard has no leader\n")
 }
 
 async fn node_ready(State(node): State<NodeState>) -> (StatusCode, &'static str) {
-    readiness(node.can_serve(), "not ready: draining, or not in touch with any leader\n")
+    readiness(node.can_serve(), "not ready: starting, draining, or not in touch with any leader\n")
 }
 
 fn readiness(is_ready: bool, otherwise: &'static str) -> (StatusCode, &'static str) {
