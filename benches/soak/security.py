@@ -7,7 +7,8 @@ from typing import Any
 from nodes import Nodes, cluster
 
 TRIPS = 1000
-LIMIT = 5000
+# Per node. Well below capacity, or the admitted load alone would saturate a small machine.
+LIMIT = 500
 
 
 def summary(ratios: list[float]) -> str:
@@ -53,7 +54,7 @@ def noisy_tenant(binary: Path, turns: int = 5, seconds: int = 10, limit: int = L
         nodes.open_trips(range(200))
         quiet = tenant(nodes, "quiet", "t00000", f"--rate {limit}")
         noisy = tenant(nodes, "noisy", "t00001", f"--rate {limit}")
-        load = f"load --mode open --workers 1 --rate {limit // 5} --duration {seconds}s {quiet}"
+        load = f"load --mode open --workers 1 --rate {limit // 2} --duration {seconds}s {quiet}"
         # The limit applies on each of the three nodes.
         flood = f"load --mode open --workers 1 --rate {30 * limit} --patience 0s {noisy}"
         ratios = []
