@@ -77,7 +77,7 @@ pub use self::deprecated::SNAPSHOT_PATIENCE;
 pub use self::error::{Error, Invalid, Refusal};
 pub use self::feed::{Consumer, Delivery, FeedBatch, FeedStart, FeedTail, GroupOptions};
 pub use self::layout::wire::{attribute_bits, wire_layout};
-pub use self::manifest::Manifest;
+pub use self::manifest::{Manifest, text_cell};
 pub use self::options::Options;
 pub use self::reply::outcome::Outcome;
 pub use self::reply::position::Position;

@@ -85,7 +85,8 @@ impl Manifest {
 }
 
 /// Prefixes an apostrophe if a spreadsheet would read a formula, number, date or boolean.
-fn text_cell(text: &str) -> String {
+#[must_use]
+pub fn text_cell(text: &str) -> String {
     const VALUE_WORDS: &str = "am pm true false jan january feb february mar march apr april may \
         jun june jul july aug august sep sept september oct october nov november dec december";
     let lower = text.trim().to_lowercase();

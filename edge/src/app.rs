@@ -11,15 +11,20 @@ use crate::checkout::writer::BookingWriter;
 use crate::cluster::Cluster;
 use crate::config::Config;
 use crate::error::Result;
+use crate::fraud::Fraud;
 use crate::inventory::cache::TripCache;
 use crate::inventory::watch::Watches;
 use crate::notifications::Notifier;
 use crate::payments::Provider;
+use crate::pricing::Pricing;
+use crate::search::Search;
 use crate::sinks::Sink;
 use crate::store::Store;
+use crate::tickets::Tickets;
 
 pub(crate) type App = Arc<Services>;
 
+#[allow(dead_code)]
 pub(crate) struct Services {
     pub(crate) config: Config,
     pub(crate) store: Store,
@@ -27,10 +32,14 @@ pub(crate) struct Services {
     pub(crate) trips: TripCache,
     pub(crate) watches: Watches,
     pub(crate) shows: ShowCache,
+    pub(crate) search: Search,
     pub(crate) auth: Authenticator,
     pub(crate) booking_writer: BookingWriter,
+    pub(crate) pricing: Pricing,
+    pub(crate) fraud: Fraud,
     pub(crate) provider: Option<Provider>,
     pub(crate) notifier: Notifier,
+    pub(crate) tickets: Tickets,
     pub(crate) sinks: Vec<Arc<Sink>>,
     /// The listener's certificate, if it uses TLS. Only a server sets it.
     pub(crate) certificate: OnceLock<Arc<tls::CertStore>>,
@@ -46,10 +55,14 @@ impl Services {
             trips: TripCache::new(cluster.clone()),
             watches: Watches::new(client),
             shows: ShowCache::new(store.clone()),
+            search: Search::new(&config, &store).await?,
             auth: Authenticator::new(&config, &store).await?,
             booking_writer: BookingWriter::spawn(store.clone()),
+            pricing: Pricing::new(&config, &store).await?,
+            fraud: Fraud::new(&config, &store).await?,
             provider: Provider::new(&config, &store)?,
             notifier: Notifier::new(&config)?,
+            tickets: Tickets::new(&config, &store).await?,
             sinks: Sink::all(&config, &store)?,
             certificate: OnceLock::new(),
             shutdown: CancellationToken::new(),

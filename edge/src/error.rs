@@ -20,7 +20,7 @@ pub(crate) struct Code {
 
 macro_rules! codes {
     ($($name:ident $status:literal,)*) => {
-        $(pub(crate) const $name: Self = Self { name: stringify!($name), status: $status };)*
+        $(pub(crate) const $name: Self = Self::new(stringify!($name), $status);)*
     };
 }
 
@@ -48,6 +48,11 @@ impl Code {
         QUEUE_REQUIRED 429,
         INTERNAL_ERROR 500,
         UNAVAILABLE 503,
+    }
+
+    /// A code that only one service uses.
+    pub(crate) const fn new(name: &'static str, status: u16) -> Self {
+        Self { name, status }
     }
 
     pub(crate) fn error(self, message: impl Into<String>) -> Error {

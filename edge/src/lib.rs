@@ -6,6 +6,8 @@
 #![warn(missing_docs)]
 
 mod app;
+#[allow(dead_code, unused_imports)]
+mod audit;
 mod auth;
 mod breaker;
 mod catalog;
@@ -14,23 +16,37 @@ mod cluster;
 pub mod config;
 mod crash;
 mod error;
+mod fleet;
+mod fraud;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
 pub mod fuzzing;
 mod http;
 mod ids;
 mod inventory;
+mod journeys;
 pub mod money;
 mod notifications;
 mod operator;
+#[allow(dead_code, unused_imports)]
+mod orgs;
 mod payments;
+#[allow(dead_code, unused_imports)]
+mod personal_data;
+mod pricing;
+mod reports;
+mod search;
 mod server;
+#[allow(dead_code)]
+mod service;
 mod sinks;
 mod spans;
 mod store;
+mod tickets;
 mod time;
 mod validate;
 mod waiting_room;
+mod waitlist;
 mod workers;
 
 pub use self::auth::api_keys::{NewApiKey, Scope};

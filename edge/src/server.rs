@@ -114,6 +114,7 @@ impl Server {
             let (stream, peer) = self.listener.accept().await;
             let router = self.router.clone();
             let service = service_fn(move |mut request: hyper::Request<_>| {
+                http::resolve_alias(request.uri_mut());
                 request.extensions_mut().insert(ConnectInfo(peer));
                 router.clone().oneshot(request)
             });

@@ -1,8 +1,11 @@
 //! Background tasks: job workers, feed readers and periodic maintenance.
 
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt as _;
+use futures::future::BoxFuture;
 use governor::{Quota, RateLimiter};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -10,16 +13,11 @@ use tokio::time::{sleep, timeout};
 use tracing::Instrument as _;
 
 use crate::app::App;
-use crate::catalog::follower;
-use crate::checkout::{reconcile, saga};
 use crate::error::{Error, Result};
-use crate::notifications::{self, Channel};
-use crate::sinks::consumer;
-use crate::spans;
 use crate::store::jobs::{self, Job, JobKind, JobState, Progress};
 use crate::store::maintenance;
 use crate::time::Time;
-use crate::waiting_room::admission;
+use crate::{service, spans};
 
 /// How soon retries and other processes' jobs are noticed.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -32,61 +30,95 @@ const PURGE_INTERVAL_S: u32 = 3600;
 
 /// Starts all tasks. They end after `app.shutdown` is cancelled.
 pub(crate) fn spawn(app: &App) -> JoinSet<()> {
-    use JobKind::{ConfirmBooking, RefundPayment, ReleaseSeats, SyncPayment};
-    let mut tasks = JoinSet::new();
-    // One worker per kind, so that a slow provider cannot delay confirmations.
-    for kind in [SyncPayment, ConfirmBooking, ReleaseSeats, RefundPayment] {
-        tasks.spawn(work(app.clone(), kind, None));
+    let mut tasks = Tasks { app: app.clone(), running: JoinSet::new() };
+    tasks.every("maintenance", 1000, maintain);
+    for service in service::ALL {
+        (service.tasks)(&mut tasks);
     }
-    for (channel, per_second) in notifications::channels(&app.config) {
-        let quota = Quota::per_second(per_second).allow_burst(std::num::NonZeroU32::MIN);
-        tasks.spawn(work(app.clone(), channel.job_kind(), Some(quota)));
-    }
-    tasks.spawn(every(app.clone(), "admission", 500, admission::run));
-    tasks.spawn(every(app.clone(), "credential refresh", 1000, async |app: App| {
-        app.auth.credentials.reload().await.map(drop)
-    }));
-    tasks.spawn(every(app.clone(), "maintenance", 1000, maintain));
-    for shard in 0..app.cluster.client.shard_count() {
-        tasks.spawn(every(app.clone(), "catalog sync", 1000, move |app| {
-            follower::follow(app, shard)
-        }));
-    }
-    for sink in app.sinks.clone() {
-        tasks.spawn(consumer::run(app.clone(), sink.clone()));
-        tasks.spawn(every(app.clone(), "redelivery", 1000, move |_| sink.clone().redeliver()));
-    }
-    tasks
+    tasks.running
 }
 
-async fn every<F>(app: App, name: &str, interval_ms: u64, task: impl Fn(App) -> F)
-where
-    F: Future<Output = Result<()>>,
-{
-    let shutdown = app.shutdown.clone();
-    let repeat = async move {
-        loop {
-            if let Err(error) = task(app.clone()).await {
-                tracing::warn!(%error, "{name} failed");
+pub(crate) struct Tasks {
+    pub(crate) app: App,
+    running: JoinSet<()>,
+}
+
+type Handler = dyn Fn(App, Job) -> BoxFuture<'static, Result<Progress>> + Send + Sync;
+
+struct Worker {
+    kind: JobKind,
+    max_retries: u32,
+    run: Box<Handler>,
+}
+
+impl Tasks {
+    /// Starts a task that ends by itself once `app.shutdown` is cancelled.
+    pub(crate) fn spawn(&mut self, task: impl Future<Output = ()> + Send + 'static) {
+        self.running.spawn(task);
+    }
+
+    /// Repeats `task` in this process, with a pause after each run. Errors are logged.
+    pub(crate) fn every<F>(
+        &mut self,
+        name: &'static str,
+        interval_ms: u64,
+        task: impl Fn(App) -> F + Send + 'static,
+    ) where
+        F: Future<Output = Result<()>> + Send + 'static,
+    {
+        let (app, shutdown) = (self.app.clone(), self.app.shutdown.clone());
+        let repeat = async move {
+            loop {
+                let run = task(app.clone());
+                if let Err(error) = run.await {
+                    tracing::warn!(%error, "{name} failed");
+                }
+                sleep(Duration::from_millis(interval_ms)).await;
             }
-            sleep(Duration::from_millis(interval_ms)).await;
-        }
-    };
-    shutdown.run_until_cancelled(repeat).await;
+        };
+        self.spawn(async move {
+            shutdown.run_until_cancelled(repeat).await;
+        });
+    }
+
+    /// Runs the jobs of one kind. Each kind has its own worker, so that a slow provider cannot
+    /// delay confirmations.
+    pub(crate) fn jobs<F>(
+        &mut self,
+        kind: JobKind,
+        max_retries: u32,
+        run: impl Fn(App, Job) -> F + Send + Sync + 'static,
+    ) where
+        F: Future<Output = Result<Progress>> + Send + 'static,
+    {
+        self.paced_jobs(kind, max_retries, None, run);
+    }
+
+    /// Like [`Self::jobs`], with a limit on the jobs started per second.
+    pub(crate) fn paced_jobs<F>(
+        &mut self,
+        kind: JobKind,
+        max_retries: u32,
+        per_second: Option<NonZeroU32>,
+        run: impl Fn(App, Job) -> F + Send + Sync + 'static,
+    ) where
+        F: Future<Output = Result<Progress>> + Send + 'static,
+    {
+        let run: Box<Handler> = Box::new(move |app, job| run(app, job).boxed());
+        let quota = per_second.map(|rate| Quota::per_second(rate).allow_burst(NonZeroU32::MIN));
+        self.spawn(work(self.app.clone(), Arc::new(Worker { kind, max_retries, run }), quota));
+    }
 }
 
 async fn maintain(app: App) -> Result<()> {
     if maintenance::claim(&app.store, "purge", PURGE_INTERVAL_S).await? {
         maintenance::purge(&app.store).await?;
     }
-    let interval_s = app.config.saga.reconcile_interval_s.get();
-    if app.provider.is_some() && maintenance::claim(&app.store, "reconcile", interval_s).await? {
-        reconcile::run(&app).await?.log();
-    }
     Ok(())
 }
 
-async fn work(app: App, kind: JobKind, quota: Option<Quota>) {
+async fn work(app: App, worker: Arc<Worker>, quota: Option<Quota>) {
+    let kind = worker.kind;
     let slots = Arc::new(Semaphore::new(JOBS_IN_FLIGHT_PER_KIND as usize));
     let limiter = quota.map(RateLimiter::direct);
     let lease_ms = u64::from(app.config.saga.step_timeout_ms.get()) + LEASE_MARGIN_MS;
@@ -98,10 +130,10 @@ async fn work(app: App, kind: JobKind, quota: Option<Quota>) {
         }
         match jobs::lease(&app.store, kind, lease_ms).await {
             Ok(Some(job)) => {
-                let app = app.clone();
+                let (app, worker) = (app.clone(), worker.clone());
                 tokio::spawn(async move {
                     let span = spans::job(&app.store, &job).await;
-                    if let Err(error) = attempt(&app, &job).instrument(span).await {
+                    if let Err(error) = attempt(&app, &worker, &job).instrument(span).await {
                         tracing::warn!(job = job.id, %error, "cannot record the job's result");
                     }
                     drop(slot);
@@ -117,10 +149,10 @@ async fn work(app: App, kind: JobKind, quota: Option<Quota>) {
     let _drained = slots.acquire_many(JOBS_IN_FLIGHT_PER_KIND).await;
 }
 
-async fn attempt(app: &App, job: &Job) -> Result<()> {
+async fn attempt(app: &App, worker: &Worker, job: &Job) -> Result<()> {
     let settings = &app.config.saga;
     let step_timeout = Duration::from_millis(settings.step_timeout_ms.get().into());
-    let result = timeout(step_timeout, run(app, job)).await;
+    let result = timeout(step_timeout, (worker.run)(app.clone(), job.clone())).await;
     let result = result.unwrap_or_else(|_| Err(Error::timed_out()));
     spans::record_failure(&result);
     let (store, now) = (&app.store, Time::now());
@@ -129,7 +161,7 @@ async fn attempt(app: &App, job: &Job) -> Result<()> {
         Ok(Progress::Waiting) => {
             job.reschedule(store, JobState::Pending, now.plus_s(PROVIDER_POLL_S), None).await
         }
-        Err(error) if job.attempts > max_retries(app, job.kind) => {
+        Err(error) if job.attempts > worker.max_retries => {
             tracing::error!(job = job.id, kind = %job.kind, %error, "job is out of retries");
             job.reschedule(store, JobState::Dead, now, Some(&error)).await
         }
@@ -138,26 +170,6 @@ async fn attempt(app: &App, job: &Job) -> Result<()> {
             let delay_ms = retry_delay_ms(settings.retry_delay_ms.get(), job.attempts);
             job.reschedule(store, JobState::Pending, now.plus_ms(delay_ms), Some(&error)).await
         }
-    }
-}
-
-async fn run(app: &App, job: &Job) -> Result<Progress> {
-    match job.kind {
-        JobKind::SyncPayment => saga::sync_payment(app, &job.subject).await?,
-        JobKind::ConfirmBooking => saga::confirm_booking(app, job.subject.parse()?).await?,
-        JobKind::ReleaseSeats => saga::release_seats(app, job.subject.parse()?).await?,
-        JobKind::RefundPayment => return saga::refund_payment(app, &job.subject).await,
-        JobKind::SendEmail => notifications::send(app, Channel::Email, job).await?,
-        JobKind::SendSms => notifications::send(app, Channel::Sms, job).await?,
-    }
-    Ok(Progress::Done)
-}
-
-fn max_retries(app: &App, kind: JobKind) -> u32 {
-    match kind {
-        JobKind::ConfirmBooking | JobKind::ReleaseSeats => u32::MAX,
-        JobKind::SyncPayment | JobKind::RefundPayment => app.config.saga.max_retries,
-        JobKind::SendEmail | JobKind::SendSms => app.config.notifications.max_retries,
     }
 }
 

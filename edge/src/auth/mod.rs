@@ -24,18 +24,29 @@ pub(crate) use self::access::{
 };
 use self::credentials::Credentials;
 use self::oidc::Oidc;
+use crate::app::App;
 use crate::config::Config;
 use crate::error::{Code, Error, Result};
 use crate::http::{Routes, header};
 use crate::ids;
+use crate::service::Service;
 use crate::store::Store;
+use crate::workers::Tasks;
 
 /// Verifying a signature costs more than the rest of a request, so results are cached. Expiry and
 /// revocation are still checked on every request.
 const VERIFIED_TOKENS: u64 = 100_000;
 const VERIFIED_TTL: Duration = Duration::from_secs(60);
 
-pub(crate) fn routes() -> Routes {
+pub(crate) const SERVICE: Service = Service { direct_routes: routes, tasks, ..Service::NONE };
+
+fn tasks(tasks: &mut Tasks) {
+    tasks.every("credential refresh", 1000, async |app: App| {
+        app.auth.credentials.reload().await.map(drop)
+    });
+}
+
+fn routes() -> Routes {
     account_routes::routes().merge(admin_routes::routes())
 }
 

@@ -1,6 +1,7 @@
 //! User accounts.
 
 use serde::{Deserialize, Serialize};
+use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use super::password::Password;
@@ -84,7 +85,11 @@ pub(super) async fn upsert_external(
 }
 
 pub(crate) async fn get(store: &Store, id: &str) -> Result<User> {
-    let user = sql!("SELECT * FROM users WHERE id = $1", id).optional(&store.reader).await?;
+    read(store, &store.reader, id).await
+}
+
+pub(crate) async fn read(_store: &Store, db: impl AnyExecutor<'_>, id: &str) -> Result<User> {
+    let user = sql!("SELECT * FROM users WHERE id = $1", id).optional(db).await?;
     user.ok_or_else(|| Error::not_found("user"))
 }
 

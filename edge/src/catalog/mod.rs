@@ -11,7 +11,18 @@ pub(crate) mod shows;
 pub(crate) mod sync;
 
 use crate::http::Routes;
+use crate::service::Service;
+use crate::workers::Tasks;
 
-pub(crate) fn routes() -> Routes {
+pub(crate) const SERVICE: Service =
+    Service { routes, browse: &["/shows", "/events", "/shop"], tasks, ..Service::NONE };
+
+fn tasks(tasks: &mut Tasks) {
+    for shard in 0..tasks.app.cluster.client.shard_count() {
+        tasks.every("catalog sync", 1000, move |app| follower::follow(app, shard));
+    }
+}
+
+fn routes() -> Routes {
     event_routes::routes().merge(show_routes::routes())
 }

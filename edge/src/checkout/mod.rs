@@ -16,14 +16,53 @@ pub(crate) mod saga;
 mod transitions;
 pub(crate) mod writer;
 
+use crate::app::App;
+use crate::error::Result;
 use crate::http::Routes;
+use crate::payments::webhook;
+use crate::service::Service;
+use crate::store::jobs::{Job, JobKind, Progress};
+use crate::store::maintenance;
+use crate::workers::Tasks;
+
+pub(crate) const SERVICE: Service = Service {
+    routes,
+    direct_routes: || self_replaying_routes().merge(webhook::routes()),
+    tasks,
+    ..Service::NONE
+};
 
 /// Routes that answer a retry with the booking's present state. A stored response could promise
 /// seats that were cancelled since.
-pub(crate) fn self_replaying_routes() -> Routes {
+fn self_replaying_routes() -> Routes {
     reserve::routes().merge(booking_routes::confirm_route())
 }
 
-pub(crate) fn routes() -> Routes {
+fn routes() -> Routes {
     booking_routes::routes().merge(payment_routes::routes())
+}
+
+fn tasks(tasks: &mut Tasks) {
+    let retries = tasks.app.config.saga.max_retries;
+    tasks.jobs(JobKind::SyncPayment, retries, async |app: App, job: Job| {
+        saga::sync_payment(&app, &job.subject).await.map(|()| Progress::Done)
+    });
+    tasks.jobs(JobKind::ConfirmBooking, u32::MAX, async |app: App, job: Job| {
+        saga::confirm_booking(&app, job.subject.parse()?).await.map(|()| Progress::Done)
+    });
+    tasks.jobs(JobKind::ReleaseSeats, u32::MAX, async |app: App, job: Job| {
+        saga::release_seats(&app, job.subject.parse()?).await.map(|()| Progress::Done)
+    });
+    tasks.jobs(JobKind::RefundPayment, retries, async |app: App, job: Job| {
+        saga::refund_payment(&app, &job.subject).await
+    });
+    tasks.every("reconciliation", 1000, reconcile_if_due);
+}
+
+async fn reconcile_if_due(app: App) -> Result<()> {
+    let interval_s = app.config.saga.reconcile_interval_s.get();
+    if app.provider.is_some() && maintenance::claim(&app.store, "reconcile", interval_s).await? {
+        reconcile::run(&app).await?.log();
+    }
+    Ok(())
 }

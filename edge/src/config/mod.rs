@@ -1,7 +1,16 @@
 //! The `[edge]` section and its environment overrides. `docs/EDGE.md` describes every key.
 
+pub(crate) mod fleet;
+pub(crate) mod fraud;
+pub(crate) mod orgs;
+pub(crate) mod pricing;
+pub(crate) mod reports;
+pub(crate) mod reserve_queue;
+pub(crate) mod search;
 mod sections;
 pub(crate) mod sinks;
+pub(crate) mod tickets;
+pub(crate) mod waitlist;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -16,11 +25,12 @@ use crate::error::{Code, Error, Result};
 
 const ENV_PREFIX: &str = "SEATGRID_EDGE__";
 /// The last parts of the keys whose values are lists.
-const LIST_KEYS: [&str; 7] = [
+const LIST_KEYS: &[&str] = &[
     "endpoints",
     "trusted_proxies",
     "cors_origins",
     "webhook_origins",
+    "keys",
     "kinds",
     "secrets",
     "servers",
@@ -30,6 +40,7 @@ const LIST_KEYS: [&str; 7] = [
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
+#[allow(dead_code)]
 pub struct Config {
     /// The address to serve HTTP on.
     pub listen: SocketAddr,
@@ -54,6 +65,16 @@ pub struct Config {
     pub(crate) sms: Option<Sms>,
     pub(crate) notifications: Notifications,
     pub(crate) waiting_room: WaitingRoom,
+    pub(crate) fleet: fleet::Fleet,
+    pub(crate) search: search::Search,
+    pub(crate) pricing: pricing::Pricing,
+    pub(crate) fraud: fraud::Fraud,
+    pub(crate) reserve_queue: reserve_queue::ReserveQueue,
+    pub(crate) tickets: tickets::Tickets,
+    pub(crate) reports: reports::Reports,
+    pub(crate) waitlist: waitlist::Waitlist,
+    pub(crate) orgs: orgs::Orgs,
+    pub(crate) encryption: Encryption,
     pub(crate) webhook_origins: Vec<String>,
     pub(crate) sinks: BTreeMap<String, sinks::Sink>,
 }
@@ -81,6 +102,16 @@ impl Default for Config {
             sms: None,
             notifications: Notifications::default(),
             waiting_room: WaitingRoom::default(),
+            fleet: fleet::Fleet::default(),
+            search: search::Search::default(),
+            pricing: pricing::Pricing::default(),
+            fraud: fraud::Fraud::default(),
+            reserve_queue: reserve_queue::ReserveQueue::default(),
+            tickets: tickets::Tickets::default(),
+            reports: reports::Reports::default(),
+            waitlist: waitlist::Waitlist::default(),
+            orgs: orgs::Orgs::default(),
+            encryption: Encryption::default(),
             webhook_origins: Vec::new(),
             sinks: BTreeMap::new(),
         }

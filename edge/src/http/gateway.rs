@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use axum::body::{Body, HttpBody as _};
 use axum::extract::{ConnectInfo, MatchedPath, Request, State};
@@ -21,8 +21,9 @@ use super::rate_limit::RateLimits;
 use super::telemetry::RequestMetrics;
 use super::{client_address, header};
 use crate::app::App;
+use crate::auth::Caller;
 use crate::error::{Code, Error, Result};
-use crate::spans;
+use crate::{service, spans};
 
 const MAX_REQUEST_ID_BYTES: usize = 128;
 
@@ -80,7 +81,6 @@ impl Gateway {
         mut request: Request,
         next: Next,
     ) -> Result<Response> {
-        let settings = &self.app.config.http;
         if request.uri().path_and_query().is_some_and(|url| url.as_str().contains("%00")) {
             return Err(Error::invalid("url", "must not contain NUL characters"));
         }
@@ -92,13 +92,26 @@ impl Gateway {
             self.rate_limits.check(request.method(), route, &caller, address)?;
             request.extensions_mut().insert(caller);
         }
+        let (max_bytes, time_limit) = limits(&self.app, route, request.extensions().get());
         if !request.body().is_end_stream() {
-            let read = buffer(std::mem::take(request.body_mut()), settings.max_body_bytes);
-            *request.body_mut() = timeout(settings.timeout(), read)
+            let read = buffer(std::mem::take(request.body_mut()), max_bytes);
+            *request.body_mut() = timeout(time_limit, read)
                 .await
                 .map_err(|_| Code::REQUEST_TIMEOUT.error("the body did not arrive in time"))??;
         }
-        timeout(settings.timeout(), next.run(request)).await.map_err(|_| Error::timed_out())
+        timeout(time_limit, next.run(request)).await.map_err(|_| Error::timed_out())
+    }
+}
+
+/// The largest body and the timeout of a request. Anonymous callers cannot upload files.
+pub(super) fn limits(app: &App, route: &str, caller: Option<&Caller>) -> (usize, Duration) {
+    let settings = &app.config.http;
+    let mut uploads = service::ALL.iter().flat_map(|service| service.uploads);
+    match uploads.find(|(path, _)| *path == route) {
+        Some(&(_, max_bytes)) if caller.and_then(Caller::user).is_some() => {
+            (max_bytes, Duration::from_millis(settings.upload_timeout_ms.get().into()))
+        }
+        _ => (settings.max_body_bytes, settings.timeout()),
     }
 }
 

@@ -1,7 +1,9 @@
 //! The `Idempotency-Key` header, and stored responses for writes that the cluster cannot replay.
 
+use std::time::Duration;
+
 use axum::body::to_bytes;
-use axum::extract::{FromRequestParts, Request, State};
+use axum::extract::{FromRequestParts, MatchedPath, Request, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode};
@@ -11,12 +13,13 @@ use client_sdk::ids::CommandId;
 use serde_json::Value;
 
 use super::headers::REPLAYED;
+use super::{gateway, header};
 use crate::app::App;
 use crate::auth::Caller;
 use crate::error::{Code, Error, Result};
-use crate::ids;
 use crate::store::{row, sql};
 use crate::time::Time;
+use crate::{ids, orgs};
 
 const RETENTION_S: u32 = 86_400;
 
@@ -81,12 +84,15 @@ async fn run_once(app: App, id: String, request: Request, next: Next) -> Result<
     // Whitespace and key order do not make a different request.
     let mut json: Value = serde_json::from_slice(&body).unwrap_or_else(|_| ids::hash(&body).into());
     json.sort_all_objects();
-    let fingerprint = ids::hash(format!("{} {} {json}", parts.method, parts.uri.path()));
-    if !claim(&app, &id, &fingerprint).await? {
+    let org = header(&parts.headers, orgs::HEADER).unwrap_or_default();
+    let fingerprint = ids::hash(format!("{} {} {org} {json}", parts.method, parts.uri));
+    let route = parts.extensions.get().map_or("", MatchedPath::as_str);
+    let (_, time_limit) = gateway::limits(&app, route, parts.extensions.get());
+    if !claim(&app, &id, &fingerprint, time_limit).await? {
         return stored_response(&app, &id, &fingerprint).await;
     }
     let handled = next.run(Request::from_parts(parts, body.into()));
-    let handled = tokio::time::timeout(app.config.http.timeout(), handled).await;
+    let handled = tokio::time::timeout(time_limit, handled).await;
     let (parts, body) = handled.map_err(|_| Error::timed_out())?.into_parts();
     let body = to_bytes(body, usize::MAX).await.map_err(Error::internal)?;
     let record = if parts.status.is_success() {
@@ -102,12 +108,12 @@ async fn run_once(app: App, id: String, request: Request, next: Next) -> Result<
 }
 
 /// Claims the key for one request timeout, so that a crash does not block it for good.
-async fn claim(app: &App, id: &str, fingerprint: &str) -> Result<bool> {
+async fn claim(app: &App, id: &str, fingerprint: &str, time_limit: Duration) -> Result<bool> {
     let upsert = "INSERT INTO idempotency_keys (id, fingerprint, expires_at) VALUES ($1, $2, $3)
         ON CONFLICT (id) DO UPDATE SET fingerprint = $2, expires_at = $3, status = NULL, body = NULL
         WHERE idempotency_keys.expires_at < $4";
     let now = Time::now();
-    let until = now.plus_ms(app.config.http.timeout_ms.get().into());
+    let until = now.plus_ms(time_limit.as_millis() as u64);
     Ok(sql!(upsert, id, fingerprint, until, now).execute(&app.store.writer).await? == 1)
 }
 

@@ -3,6 +3,8 @@
 mod assets;
 pub(crate) mod client;
 pub(crate) mod client_address;
+#[allow(dead_code)]
+mod csv;
 mod envelope;
 mod extract;
 mod gateway;
@@ -18,31 +20,42 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
+use axum::http::Uri;
 use axum::middleware::from_fn_with_state;
 use utoipa_axum::router::OpenApiRouter;
 
+#[allow(unused_imports)]
+pub(crate) use self::csv::{Cell, Csv};
 pub(crate) use self::envelope::{Accepted, Created, Data, Empty, Tagged};
 pub(crate) use self::extract::{Json, Path, Query, header};
 pub(crate) use self::idempotency::{IdempotencyKey, mark_replayed};
 pub(crate) use self::paging::{Page, Paging};
 use crate::app::App;
 use crate::error::{Code, Error, Result};
-use crate::{auth, catalog, checkout, inventory, notifications, payments, sinks, waiting_room};
+use crate::service;
 
 pub(crate) type Routes = OpenApiRouter<App>;
 
+/// Paths that are also served without the prefix `/api`.
+const ALIASED: [&str; 4] = ["/v1/orgs", "/v1/operator", "/v1/catalog", "/v1/search"];
+
+/// Rewrites an alias to its route. Middleware runs after routing, so the server calls this.
+pub(crate) fn resolve_alias(uri: &mut Uri) {
+    if ALIASED.iter().any(|prefix| uri.path().starts_with(prefix))
+        && let Some(Ok(full)) = uri.path_and_query().map(|rest| format!("/api{rest}").parse())
+    {
+        *uri = full;
+    }
+}
+
 pub(crate) fn router(app: &App) -> Result<Router> {
-    let stored_responses = catalog::routes()
-        .merge(checkout::routes())
-        .merge(waiting_room::routes())
+    let stored_responses = service::ALL
+        .iter()
+        .fold(Routes::new(), |all, service| all.merge((service.routes)()))
         .layer(from_fn_with_state(app.clone(), idempotency::replay));
-    let (api, document) = stored_responses
-        .merge(checkout::self_replaying_routes())
-        .merge(inventory::routes())
-        .merge(auth::routes())
-        .merge(payments::webhook::routes())
-        .merge(notifications::log::routes())
-        .merge(sinks::routes())
+    let (api, document) = service::ALL
+        .iter()
+        .fold(stored_responses, |all, service| all.merge((service.direct_routes)()))
         .merge(health::routes())
         .split_for_parts();
     let mut router = api

@@ -7,6 +7,7 @@ use utoipa_swagger_ui::{Config, SwaggerUi};
 
 use super::envelope::Failure;
 use crate::app::App;
+use crate::orgs;
 
 #[derive(utoipa::OpenApi)]
 #[openapi(
@@ -62,6 +63,12 @@ fn complete(path: &str, method: &str, operation: &mut Value) {
     parameters.extend(declared.filter(|parameter| parameter["in"] != "path").cloned());
     if method != "get" && !["auth", "admin", "webhooks", "feed"].contains(&tag) {
         parameters.push(json!({"name": "Idempotency-Key", "in": "header", "schema": text}));
+    }
+    if operation["security"].to_string().contains("staff:") {
+        let description = "The organisation's id. Optional for a member of exactly one.";
+        parameters.push(json!({
+            "name": orgs::HEADER, "in": "header", "description": description, "schema": text,
+        }));
     }
     operation["parameters"] = parameters.into();
 }

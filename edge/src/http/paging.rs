@@ -36,15 +36,27 @@ impl Paging {
         order: &'static str,
         bind: impl Fn(Statement) -> Statement,
     ) -> Result<Page<T>> {
-        let page = validate::number("page", self.page, 1..=u32::MAX)?;
-        let per_page = validate::number("per_page", self.per_page, 1..=100)?;
-        let offset = u64::from(page - 1) * u64::from(per_page);
+        let (Self { page, per_page }, offset) = (self, self.offset()?);
         let count = format!("SELECT COUNT(*) FROM {source}");
         let rows =
             format!("SELECT * FROM {source} ORDER BY {order} LIMIT {per_page} OFFSET {offset}");
         let total = bind(sql!(AssertSqlSafe(count))).count(&store.reader).await?;
         let data = bind(sql!(AssertSqlSafe(rows))).all(&store.reader).await?;
         Ok(Page { success: true, data, meta: Meta { page, per_page, total } })
+    }
+
+    /// This page of a list in memory.
+    #[allow(dead_code)]
+    pub(crate) fn slice<T>(self, all: Vec<T>) -> Result<Page<T>> {
+        let meta = Meta { page: self.page, per_page: self.per_page, total: all.len() as i64 };
+        let rest = all.into_iter().skip(self.offset()? as usize);
+        Ok(Page { success: true, data: rest.take(self.per_page as usize).collect(), meta })
+    }
+
+    fn offset(self) -> Result<u64> {
+        let page = validate::number("page", self.page, 1..=u32::MAX)?;
+        let per_page = validate::number("per_page", self.per_page, 1..=100)?;
+        Ok(u64::from(page - 1) * u64::from(per_page))
     }
 }
 

@@ -10,6 +10,7 @@ use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
 use crate::auth::Caller;
 use crate::config::{self, Rate};
 use crate::error::{Code, Result};
+use crate::service;
 
 /// Idle callers are dropped after this many checks, which bounds memory.
 const CHECKS_PER_SWEEP: u32 = 1 << 16;
@@ -74,7 +75,7 @@ impl RateLimits {
             ("/auth/register", _) => (&self.register, None),
             // The provider sends every buyer's events from a few addresses.
             ("/webhooks/stripe", _) => return Ok(()),
-            (_, id) if method.is_safe() && under(&["/shows", "/events", "/shop"]) => {
+            (_, id) if method.is_safe() && service::ALL.iter().any(|it| under(it.browse)) => {
                 (&self.browse, id)
             }
             (_, None) => (&self.general, None),

@@ -18,8 +18,11 @@ pub(crate) mod views;
 pub(crate) mod watch;
 
 use crate::http::Routes;
+use crate::service::Service;
 
-pub(crate) fn routes() -> Routes {
+pub(crate) const SERVICE: Service = Service { direct_routes: routes, ..Service::NONE };
+
+fn routes() -> Routes {
     read_routes::routes()
         .merge(command_routes::routes())
         .merge(open::routes())

@@ -19,9 +19,23 @@ use crate::checkout::bookings::{self, BookingStatus};
 use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::payments::records as payments;
-use crate::store::jobs::{Job, JobKind};
+use crate::service::Service;
+use crate::store::jobs::{Job, JobKind, Progress};
 use crate::store::{Transaction, sql, text_enum};
+use crate::workers::Tasks;
 use crate::{crash, money};
+
+pub(crate) const SERVICE: Service = Service { direct_routes: log::routes, tasks, ..Service::NONE };
+
+fn tasks(tasks: &mut Tasks) {
+    let retries = tasks.app.config.notifications.max_retries;
+    for (channel, per_second) in channels(&tasks.app.config) {
+        let run = move |app: App, job: Job| async move {
+            send(&app, channel, &job).await.map(|()| Progress::Done)
+        };
+        tasks.paced_jobs(channel.job_kind(), retries, Some(per_second), run);
+    }
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]

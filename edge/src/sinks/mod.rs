@@ -19,12 +19,23 @@ use reqwest::Url;
 use self::attempts::Attempts;
 use self::dead_letters::DeadLetters;
 use self::message::{Message, in_trip_order};
-pub(crate) use self::routes::routes;
 use crate::config::{Config, sinks as config};
 use crate::error::{Error, Result};
 use crate::inventory::changes::FeedChange;
+use crate::service::Service;
 use crate::store::Store;
 use crate::validate;
+use crate::workers::Tasks;
+
+pub(crate) const SERVICE: Service =
+    Service { direct_routes: routes::routes, tasks, ..Service::NONE };
+
+fn tasks(tasks: &mut Tasks) {
+    for sink in tasks.app.sinks.clone() {
+        tasks.spawn(consumer::run(tasks.app.clone(), sink.clone()));
+        tasks.every("redelivery", 1000, move |_| sink.clone().redeliver());
+    }
+}
 
 pub(crate) const GROUP_PREFIX: &str = "sink.";
 

@@ -15,16 +15,34 @@ use crate::time::Time;
 pub enum JobKind {
     /// Reads a payment from its provider.
     SyncPayment,
+    /// Checks a paid order against the risk rules.
+    AssessRisk,
+    /// Confirms all bookings of a paid journey.
+    ConfirmJourney,
+    /// Runs a reservation that was accepted with 202.
+    ProcessReserve,
     /// Confirms a paid booking in the cluster.
     ConfirmBooking,
     /// Frees the seats of a booking that has ended.
     ReleaseSeats,
     /// Refunds a payment.
     RefundPayment,
+    /// Opens the trips of a schedule.
+    PublishSchedule,
+    /// Applies an uploaded GTFS feed.
+    ImportTimetable,
+    /// Notifies or refunds the passengers of a changed trip.
+    ApplyTripChange,
     /// Sends an e-mail.
     SendEmail,
     /// Sends an SMS.
     SendSms,
+    /// Renders a booking's PDF ticket.
+    RenderTicket,
+    /// Sends an invitation to join an organisation.
+    SendInvitation,
+    /// Turns a waitlist offer into a reservation.
+    OfferSeats,
 }
 text_enum!(JobKind);
 

@@ -7,6 +7,7 @@ mod statement;
 
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
@@ -22,15 +23,21 @@ pub(crate) use self::columns::{row, text_enum};
 pub(crate) use self::statement::{Row, Statement, sql};
 use crate::config::Config;
 use crate::error::{Error, Result};
+use crate::personal_data::Vault;
 
 pub(crate) type Transaction = sqlx::Transaction<'static, sqlx::Any>;
 
 /// Applied in order. A released migration is never edited.
-const MIGRATIONS: [(&str, &str); 4] = [
+const MIGRATIONS: [(&str, &str); 9] = [
     ("initial", include_str!("../../migrations/0001_initial.sql")),
     ("trip changes", include_str!("../../migrations/0002_trip_changes.sql")),
     ("dead letters", include_str!("../../migrations/0003_dead_letters.sql")),
     ("booking traces", include_str!("../../migrations/0004_booking_traces.sql")),
+    ("organisations", include_str!("../../migrations/0005_organisations.sql")),
+    ("fleet", include_str!("../../migrations/0006_fleet.sql")),
+    ("orders", include_str!("../../migrations/0007_orders.sql")),
+    ("tickets", include_str!("../../migrations/0008_tickets.sql")),
+    ("waitlist", include_str!("../../migrations/0009_waitlist.sql")),
 ];
 
 /// `synchronous = FULL` makes commits survive a power cut in WAL mode.
@@ -47,6 +54,9 @@ pub(crate) struct Store {
     /// One connection on SQLite, so that writers queue here instead of polling the file lock.
     pub(crate) writer: AnyPool,
     pub(crate) is_sqlite: bool,
+    /// Encrypts the columns with personal data.
+    #[allow(dead_code)]
+    pub(crate) vault: Arc<Vault>,
     /// Wakes this process's job workers ahead of their next poll.
     new_jobs: watch::Sender<()>,
 }
@@ -76,7 +86,9 @@ impl Store {
             pool.map(|pool| (pool.clone(), pool)).map_err(failed)?
         };
         migrator().run(&writer).await.map_err(|error| invalid_url(error.to_string()))?;
-        Ok(Self { reader, writer, is_sqlite: file.is_some(), new_jobs: watch::Sender::new(()) })
+        let vault = Arc::new(Vault::load(config, &writer).await?);
+        let new_jobs = watch::Sender::new(());
+        Ok(Self { reader, writer, is_sqlite: file.is_some(), vault, new_jobs })
     }
 
     /// Begins a write transaction. Using the pools while it is open can deadlock.

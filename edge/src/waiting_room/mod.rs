@@ -6,4 +6,10 @@ mod queue;
 mod routes;
 
 pub(crate) use self::queue::depth;
-pub(crate) use self::routes::routes;
+use crate::service::Service;
+
+pub(crate) const SERVICE: Service = Service {
+    routes: routes::routes,
+    tasks: |tasks| tasks.every("admission", 500, admission::run),
+    ..Service::NONE
+};

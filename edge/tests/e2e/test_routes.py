@@ -9,10 +9,22 @@ import schemathesis
 from harness.client import invalid, ok, refused
 from harness.order import await_idle
 from harness.receivers import WebhookReceiver
-from harness.routes import OWNER, PUBLIC, RULES, UNAUTHENTICATED, USERS, Resources, operations
+from harness.routes import (
+    OWNER,
+    PERMISSIONS,
+    PUBLIC,
+    RIVAL,
+    STAFF,
+    UNAUTHENTICATED,
+    USERS,
+    operations,
+)
+from harness.rules import RULES
 
 # Background tasks write to these tables at any time.
 VOLATILE = {"schedules", "queues", "queue_entries", "catalog_offsets"}
+# These get a new account for each request.
+CHANGES_CALLER = {"POST auth/logout", "POST orgs"}
 
 
 @pytest.fixture(scope="module")
@@ -40,7 +52,11 @@ def callers(shop):
     ok(revoked.post("auth/logout"))
     deleted = ok(shop.admin.post("admin/api-keys", name="old", scope="manage"), 201)
     ok(shop.admin.delete(f"admin/api-keys/{deleted['id']}"))
+    org, rival = shop.shared_org, shop.org().owner
     return {
+        **{f"org {role}": org.staff(role) for role in PERMISSIONS},
+        "rival": rival,
+        "intruder": org.acting(rival),
         "anonymous": shop.public,
         "revoked admin": revoked,
         "deleted key": shop.public.bearer(deleted["key"]),
@@ -77,7 +93,7 @@ def send(client, request):
 def denial(rule, name):
     if name in UNAUTHENTICATED:
         return 401, "UNAUTHORIZED"
-    if name in USERS and rule.allowed >= OWNER:
+    if name in USERS and rule.allowed >= OWNER or name in RIVAL and rule.allowed & STAFF:
         return 404, "NOT_FOUND"
     return 403, "FORBIDDEN"
 
@@ -93,7 +109,7 @@ def test_every_route_has_a_rule(documented):
 @for_rules([rule for rule in RULES if rule.allowed != PUBLIC])
 def test_denied_callers(shop, callers, documented, rule):
     assert documented[rule.key]["security"]
-    resources = Resources(shop, callers["owner"], callers["owner"])
+    resources = rule.resources(shop, callers["owner"], callers["owner"])
     request = rule.request(resources)
     with unchanged(resources):
         for name in sorted(PUBLIC - rule.allowed):
@@ -105,11 +121,13 @@ def test_denied_callers(shop, callers, documented, rule):
 @for_rules(RULES)
 def test_allowed_callers(shop, callers, documented, schema, rule):
     operation = documented[rule.key]
-    for name in sorted(rule.allowed):
+    # A staff role makes no difference to a route that is open to all users.
+    redundant = STAFF | RIVAL | {"intruder"} if rule.allowed >= USERS else set()
+    for name in sorted(rule.allowed - redundant):
         caller = callers[name]
-        if rule.route == "POST auth/logout":
+        if rule.route in CHANGES_CALLER:
             caller = shop.staff(caller.session["user"]["role"])
-        response = send(caller, rule.request(Resources(shop, callers["owner"], caller)))
+        response = send(caller, rule.request(rule.resources(shop, callers["owner"], caller)))
         if rule.refusals:
             assert response.status_code in rule.refusals, name
             continue
@@ -119,10 +137,10 @@ def test_allowed_callers(shop, callers, documented, schema, rule):
             schema[operation["path"]][operation["method"]].validate_response(response)
 
 
-@for_rules([rule for rule in RULES if rule.fields and not rule.route.startswith("GET")])
+@for_rules([rule for rule in RULES if rule.fields and not (rule.upload or "GET " in rule.route)])
 def test_malformed_bodies_change_nothing(shop, callers, rule):
     caller = callers[min(rule.allowed)]
-    resources = Resources(shop, callers["owner"], caller)
+    resources = rule.resources(shop, callers["owner"], caller)
     method, path, fields = rule.request(resources).values()
     valid = json.dumps(fields)
 

@@ -2,6 +2,7 @@
 
 import { currentUser, onUserChange } from "./api/session.js";
 import { loadShop, shop } from "./api/shop.js";
+import * as journeys from "./journeys/shop.js";
 import { forgotPage, registerPage, resetPage, signInPage } from "./pages/auth.js";
 import { bookingPage } from "./pages/booking.js";
 import { bookingsPage } from "./pages/bookings.js";
@@ -11,10 +12,16 @@ import { profilePage } from "./pages/profile.js";
 import { queuePage } from "./pages/queue.js";
 import { showPage } from "./pages/show.js";
 import { display, renderRoute, signInLink } from "./router.js";
+import * as search from "./search/shop.js";
+import * as tickets from "./tickets/shop.js";
 import { byId, fill, h } from "./ui/dom.js";
+import * as waitlist from "./waitlist/shop.js";
+
+const SERVICES = [search, journeys, tickets, waitlist];
 
 /** @type {import("./router.js").Route[]} */
 const ROUTES = [
+  ...SERVICES.flatMap((service) => service.routes),
   { path: /^\/?$/, page: catalogPage },
   { path: /^\/shows\/([\w-]+)$/, page: showPage },
   { path: /^\/queue\/([\w-]+)$/, page: queuePage, access: "user" },
@@ -25,6 +32,12 @@ const ROUTES = [
   { path: /^\/register$/, page: registerPage, access: "guest" },
   { path: /^\/forgot$/, page: forgotPage },
   { path: /^\/reset$/, page: resetPage },
+  {
+    path: /^\/console(\/.*)?$/,
+    // Buyers do not load the console.
+    page: async (context) => (await import("./console/frame.js")).consoleFrame(context),
+    access: "user",
+  },
 ];
 
 function render() {
@@ -33,6 +46,7 @@ function render() {
     h("a", { href, "aria-current": href === location.hash && "page" }, label);
   fill(
     byId("navigation"),
+    ...SERVICES.flatMap((service) => service.links).map(({ label, href }) => link(label, href)),
     link("My bookings", "#/bookings"),
     currentUser() ? link("Profile", "#/profile") : link("Sign in", signInLink()),
   );

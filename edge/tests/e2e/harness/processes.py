@@ -15,6 +15,8 @@ from harness.client import Client
 from harness.waiting import DEADLINE_S, until
 
 BINARY = os.environ["SEATGRID"]
+# A release build here saves CPU; only the edge needs a debug build.
+NODE_BINARY = os.environ.get("SEATGRID_NODE", BINARY)
 # The developer's own settings must not redirect a test to real services.
 ENVIRONMENT = {
     name: value
@@ -42,10 +44,10 @@ def free_port(offsets=(0,)):
     return port
 
 
-def seatgrid(*args, status=0, stdin="", env=None):
+def seatgrid(*args, status=0, stdin="", env=None, program=BINARY):
     """Runs a command to its end. `status=None` accepts any exit status."""
     done = subprocess.run(
-        [BINARY, *map(str, args)],
+        [program, *map(str, args)],
         input=stdin,
         env=ENVIRONMENT | (env or {}),
         capture_output=True,
@@ -90,6 +92,8 @@ class Server:
 class Cluster(Server):
     """One node, because elections between debug builds are unreliable on a loaded machine."""
 
+    program = NODE_BINARY
+
     def __init__(self, directory):
         super().__init__(directory / "dev.log")
         self.directory = directory / "data"
@@ -98,6 +102,7 @@ class Cluster(Server):
 
     def start(self, flags=("--no-edge", "--no-samples")):
         size = "--nodes", 1, "--shards", 2, "--reserve-mib", 1
+        self.program = NODE_BINARY if "--no-edge" in flags else BINARY
         self.spawn("dev", "--dir", self.directory, "--port", self.port, *size, *flags)
         self._await_ready()
 
@@ -114,7 +119,8 @@ class Cluster(Server):
         until(lambda: self._run("trip", "list", status=None).returncode == 0)
 
     def _run(self, *args, **options):
-        return seatgrid("--endpoints", ",".join(self.endpoints), "-o", "json", *args, **options)
+        endpoints = "--endpoints", ",".join(self.endpoints)
+        return seatgrid(*endpoints, "-o", "json", *args, program=self.program, **options)
 
     def cli(self, *args):
         return json.loads(self._run(*args).stdout)

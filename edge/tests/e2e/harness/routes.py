@@ -16,9 +16,27 @@ ADMIN = {"admin"}
 OWNER = {"owner"}
 HOST = ADMIN | {"host"}
 ORGANIZERS = HOST | {"other organizer"}
-USERS = ORGANIZERS | OWNER | {"other user"}
+# The staff of one organisation. "rival" owns another and acts there; "intruder" is the same user
+# naming the first organisation.
+PERMISSIONS = {
+    "owner": "view fleet catalog pricing fraud check_in reports people audit settings",
+    "manager": "view fleet catalog pricing fraud check_in reports people",
+    "dispatcher": "view fleet catalog check_in",
+    "analyst": "view reports",
+    "conductor": "view check_in",
+}
+STAFF = {f"org {role}" for role in PERMISSIONS}
+RIVAL = {"rival"}
+USERS = ORGANIZERS | OWNER | STAFF | RIVAL | {"other user", "intruder"}
 UNAUTHENTICATED = {"anonymous", "revoked admin", "deleted key"}
 PUBLIC = USERS | READ | UNAUTHENTICATED
+
+
+def can(permission):
+    """The callers with a staff permission. Subtract `RIVAL` if the request names an object."""
+    roles = [role for role, granted in PERMISSIONS.items() if permission in granted.split()]
+    assert roles, permission
+    return {f"org {role}" for role in roles} | RIVAL
 
 
 class Resources:
@@ -26,6 +44,11 @@ class Resources:
 
     def __init__(self, shop, owner, caller):
         self.shop, self.owner, self.caller = shop, owner, caller
+
+    @property
+    def org(self):
+        """The organisation of the `STAFF` callers."""
+        return self.shop.shared_org
 
     @cached_property
     def inventory(self):
@@ -134,6 +157,9 @@ class Rule:
     fields: dict = field(default_factory=dict)
     # For a public route whose real credential is in the request: the statuses without it.
     refusals: tuple = ()
+    # Makes the body of an upload from the resources. `fields` then go into the query.
+    upload: object = None
+    resources: type = Resources
 
     @property
     def key(self):
@@ -143,6 +169,9 @@ class Rule:
     def request(self, resources):
         method, path = resources.fill(self.route).split()
         fields = {name: resources.fill(value) for name, value in self.fields.items()}
+        if self.upload:
+            content = self.upload(resources)
+            return {"method": method, "path": path, "params": fields, "content": content}
         return {"method": method, "path": path, "params" if method == "GET" else "json": fields}
 
 

@@ -6,6 +6,7 @@ from functools import cached_property
 from urllib.parse import quote
 
 from harness.client import Client, ok, unique
+from harness.orgs import Org
 from harness.processes import Edge, seatgrid
 from harness.provider import StripeAccount
 from harness.receivers import Mailbox, SmsGateway
@@ -157,6 +158,7 @@ class Shop:
             "rate_limits": {"enabled": False},
             "payments": {"provider": "stripe"},
             "stripe": self.stripe.settings,
+            "orgs": {"self_service": True, "default_plan": "unlimited"},
             "saga": {"retry_delay_ms": 100},
             "email": {"from": "shop@example.com", "smtp_url": self.mail.url, "per_second": 1000},
             "sms": twilio | {"api_url": self.sms.url, "per_second": 1000},
@@ -198,6 +200,9 @@ class Shop:
         account = self.cli("user", "create", address(), "--role", role)
         return self.login(account["email"], account["password"])
 
+    def org(self, **fields):
+        return Org(self, **fields)
+
     def api_key(self, scope):
         return self.cli("api-key", "create", unique("gateway"), "--scope", scope)["key"]
 
@@ -208,6 +213,10 @@ class Shop:
     @cached_property
     def organizer(self):
         return self.staff("organizer")
+
+    @cached_property
+    def shared_org(self):
+        return self.org()
 
     @cached_property
     def gateway(self):

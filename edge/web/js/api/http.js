@@ -3,22 +3,31 @@
 import { sleep, synchronize } from "./clock.js";
 
 /** @import { Envelope } from "./types.js" */
-/** @typedef {{body?: object, headers?: Record<string, string>, key?: string}} RequestOptions */
+/**
+ * @typedef {object} RequestOptions
+ * @property {object} [body] Sent as JSON, unless it is a `Blob`.
+ * @property {Record<string, string>} [headers]
+ * @property {string} [key] The Idempotency-Key.
+ * @property {boolean} [file] Returns the response's body as a `Blob` in `data`.
+ */
 
 export const API_ROOT = "/api/v1";
 export const TIMEOUT_MS = 20_000;
+const UPLOAD_TIMEOUT_MS = 240_000;
 const MAX_ATTEMPTS = 3;
 /** A longer Retry-After is shown to the user instead of being waited out. */
 const MAX_RETRY_WAIT_MS = 3000;
 
 export class ApiError extends Error {
   /**
-   * @param {{code: string, message?: string, details?: {field?: string}}} error
+   * @param {{code: string, message?: string, details?: Record<string, any>}} error
    * @param {Response} [response] Absent if the API did not answer.
    */
   constructor({ code, message, details }, response) {
     super(message);
     this.code = code;
+    this.details = details ?? {};
+    /** @type {string | undefined} */
     this.field = details?.field;
     this.status = response?.status ?? 0;
     this.outcomeUnknown = !response || response.status >= 500;
@@ -50,7 +59,7 @@ export function newIdempotencyKey() {
 /**
  * @param {string} method
  * @param {string} path
- * @param {RequestOptions} [options] `key` is the Idempotency-Key.
+ * @param {RequestOptions} [options]
  * @returns {Promise<Envelope<any>>}
  */
 export async function request(method, path, options = {}) {
@@ -72,20 +81,21 @@ export async function request(method, path, options = {}) {
  * @param {RequestOptions} options
  * @returns {Promise<Envelope<unknown> | ApiError>}
  */
-async function send(method, path, { body, headers, key }) {
+async function send(method, path, { body, headers, key, file }) {
+  const upload = body instanceof Blob;
   try {
     const response = await fetch(API_ROOT + path, {
       method,
       headers: {
         ...headers,
-        ...(body && { "Content-Type": "application/json" }),
+        ...(body && { "Content-Type": upload ? "application/octet-stream" : "application/json" }),
         ...(key && { "Idempotency-Key": key }),
       },
-      body: JSON.stringify(body),
-      signal: AbortSignal.timeout(TIMEOUT_MS),
+      body: upload ? body : JSON.stringify(body),
+      signal: AbortSignal.timeout(upload ? UPLOAD_TIMEOUT_MS : TIMEOUT_MS),
     });
     synchronize(response);
-    const envelope = await response.json();
+    const envelope = file && response.ok ? { data: await response.blob() } : await response.json();
     return response.ok ? envelope : new ApiError(envelope.error, response);
   } catch {
     return new ApiError({ code: "NETWORK" });

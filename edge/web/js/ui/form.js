@@ -6,6 +6,9 @@ import { alertBox, describeError } from "./errors.js";
 
 /** @import { AttributeValue, Child } from "./dom.js" */
 
+/** Keeps ids unique where several forms have a field of the same name. */
+let fieldCount = 0;
+
 /**
  * @param {(values: Record<string, string>) => Promise<unknown> | void} submit
  * @param {...Child} children
@@ -29,7 +32,7 @@ export function form(submit, ...children) {
     } catch (error) {
       fill(alert, describeError(error));
       const input = error instanceof ApiError && element.elements.namedItem(error.field ?? "");
-      if (input instanceof HTMLInputElement) assign(input, { "aria-invalid": true }).focus();
+      if (input instanceof HTMLElement) assign(input, { "aria-invalid": true }).focus();
     } finally {
       element.classList.remove("busy");
     }
@@ -39,11 +42,11 @@ export function form(submit, ...children) {
 
 /**
  * @param {string} label
- * @param {HTMLInputElement | HTMLSelectElement} control
+ * @param {HTMLInputElement | HTMLSelectElement | HTMLTextAreaElement} control
  * @param {string} [hint]
  */
 export function labelled(label, control, hint) {
-  const id = `field-${control.name}`;
+  const id = `field-${control.name}-${++fieldCount}`;
   const oninput = () => control.removeAttribute("aria-invalid");
   assign(control, { id, oninput, "aria-describedby": hint && `${id}-hint` });
   return h(

@@ -1,0 +1,1 @@
+-- Vehicles, routes and schedules.

@@ -1,0 +1,1 @@
+-- Journeys, price rules and fraud checks.

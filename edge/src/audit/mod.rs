@@ -1,0 +1,102 @@
+//! The audit log of sensitive actions: one hash chain per organisation, and one for the platform.
+
+use serde_json::Value;
+
+use crate::error::Result;
+use crate::ids;
+use crate::service::Service;
+use crate::store::columns::to_json;
+use crate::store::{Store, Transaction, row, sql};
+use crate::time::Time;
+
+pub(crate) const SERVICE: Service = Service::NONE;
+
+/// The log that an action goes to, and the user that caused it.
+#[derive(Clone, Copy)]
+pub(crate) struct Actor<'a> {
+    tenant: &'a str,
+    user: Option<&'a str>,
+}
+
+impl<'a> Actor<'a> {
+    pub(crate) fn user(tenant: &'a str, user: &'a str) -> Self {
+        Self { tenant, user: Some(user) }
+    }
+
+    /// A background task or the command line.
+    pub(crate) fn system(tenant: &'a str) -> Self {
+        Self { tenant, user: None }
+    }
+}
+
+struct Entry {
+    tenant_id: String,
+    /// Counts from 1, without gaps.
+    sequence: i64,
+    created_at: Time,
+    user_id: Option<String>,
+    action: String,
+    subject: String,
+    /// JSON.
+    details: String,
+    hash: String,
+}
+row!(Entry: tenant_id, sequence, created_at, user_id, action, subject, details, hash);
+
+impl Entry {
+    /// The first entry follows the empty string.
+    fn hash_after(&self, previous: &str) -> String {
+        let Self { tenant_id, sequence, created_at, user_id, action, subject, details, .. } = self;
+        let fields =
+            (previous, tenant_id, sequence, created_at.0, user_id, action, subject, details);
+        ids::hash(to_json(&fields))
+    }
+}
+
+/// Appends an entry. This locks the log until the commit, so it should be the last statement.
+/// Entries cannot be erased, so they name users only by id.
+pub(crate) async fn record(
+    tx: &mut Transaction,
+    actor: Actor<'_>,
+    action: &str,
+    subject: &str,
+    details: Value,
+) -> Result<()> {
+    let advance = "INSERT INTO audit_heads (tenant_id, sequence, hash) VALUES ($1, 1, '')
+        ON CONFLICT (tenant_id) DO UPDATE SET sequence = audit_heads.sequence + 1
+        RETURNING sequence, hash";
+    let (sequence, previous): (i64, String) = sql!(advance, actor.tenant).one(&mut **tx).await?;
+    let entry = Entry {
+        tenant_id: actor.tenant.to_owned(),
+        sequence,
+        created_at: Time::now(),
+        user_id: actor.user.map(str::to_owned),
+        action: action.to_owned(),
+        subject: subject.to_owned(),
+        details: details.to_string(),
+        hash: String::new(),
+    };
+    let hash = entry.hash_after(&previous);
+    let insert = "INSERT INTO audit_entries
+        (tenant_id, sequence, created_at, user_id, action, subject, details, hash)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8)";
+    let Entry { tenant_id, created_at, user_id, details, .. } = entry;
+    sql!(insert, tenant_id, sequence, created_at, user_id, action, subject, details, hash)
+        .execute(&mut **tx)
+        .await?;
+    let update = sql!("UPDATE audit_heads SET hash = $2 WHERE tenant_id = $1", tenant_id, hash);
+    update.execute(&mut **tx).await.map(drop)
+}
+
+/// Records an action that has no transaction of its own.
+pub(crate) async fn submit(
+    store: &Store,
+    actor: Actor<'_>,
+    action: &str,
+    subject: &str,
+    details: Value,
+) -> Result<()> {
+    let mut tx = store.begin().await?;
+    record(&mut tx, actor, action, subject, details).await?;
+    Ok(tx.commit().await?)
+}

@@ -1,0 +1,7 @@
+//! `[edge.fleet]`
+
+use serde::Deserialize;
+
+use super::sections::section;
+
+section!(Fleet {});

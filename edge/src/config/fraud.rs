@@ -1,0 +1,7 @@
+//! `[edge.fraud]`
+
+use serde::Deserialize;
+
+use super::sections::section;
+
+section!(Fraud {});

@@ -1,0 +1,43 @@
+//! `[edge.orgs]` and its subscription plans.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::sections::section;
+
+section!(Orgs {
+    self_service: bool = false,
+    default_plan: String = "starter".into(),
+    plans: BTreeMap<String, Plan> = built_in_plans(),
+});
+
+/// The limits of a subscription. A missing limit means none.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = PlanLimits)]
+pub(crate) struct Plan {
+    /// Trips in the cluster at one time.
+    pub(crate) trips: Option<u32>,
+    pub(crate) vehicles: Option<u32>,
+    pub(crate) schedules: Option<u32>,
+    pub(crate) price_rules: Option<u32>,
+    /// Members and open invitations.
+    pub(crate) staff: Option<u32>,
+    /// Commands and reads per second on each node of the cluster.
+    pub(crate) rate: Option<u32>,
+}
+
+fn built_in_plans() -> BTreeMap<String, Plan> {
+    let scaled = |factor: u32| Plan {
+        trips: Some(1000 * factor),
+        vehicles: Some(10 * factor),
+        schedules: Some(20 * factor),
+        price_rules: Some(10 * factor),
+        staff: Some(10 * factor),
+        rate: Some(1000 * factor),
+    };
+    let plans = [("starter", scaled(1)), ("business", scaled(10)), ("unlimited", Plan::default())];
+    plans.into_iter().map(|(name, plan)| (name.to_owned(), plan)).collect()
+}

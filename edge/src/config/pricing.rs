@@ -1,0 +1,7 @@
+//! `[edge.pricing]`
+
+use serde::Deserialize;
+
+use super::sections::section;
+
+section!(Pricing {});

@@ -1,0 +1,7 @@
+//! `[edge.reports]`
+
+use serde::Deserialize;
+
+use super::sections::section;
+
+section!(Reports {});

@@ -1,0 +1,7 @@
+//! `[edge.search]`
+
+use serde::Deserialize;
+
+use super::sections::section;
+
+section!(Search {});

@@ -1,0 +1,7 @@
+//! `[edge.tickets]`
+
+use serde::Deserialize;
+
+use super::sections::section;
+
+section!(Tickets {});

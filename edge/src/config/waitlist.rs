@@ -1,0 +1,7 @@
+//! `[edge.waitlist]`
+
+use serde::Deserialize;
+
+use super::sections::section;
+
+section!(Waitlist {});

@@ -1,0 +1,5 @@
+//! An organisation's vehicles, routes and schedules.
+
+use crate::service::Service;
+
+pub(crate) const SERVICE: Service = Service::NONE;

@@ -1,0 +1,56 @@
+//! The limits of an organisation's subscription plan.
+
+use serde::{Deserialize, Serialize};
+
+use super::Org;
+use crate::app::App;
+use crate::config::orgs::Plan;
+use crate::error::{Code, Error, Result};
+use crate::store::text_enum;
+
+const PLAN_LIMIT_REACHED: Code = Code::new("PLAN_LIMIT_REACHED", 409);
+
+#[derive(Clone, Copy, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Resource {
+    Trips,
+    Vehicles,
+    Schedules,
+    PriceRules,
+    Staff,
+}
+text_enum!(Resource);
+
+/// An organisation whose plan was removed from the configuration gets the default plan.
+pub(super) fn of(app: &App, org: &Org) -> Result<Plan> {
+    let orgs = &app.config.orgs;
+    let plan = orgs.plans.get(&org.plan).or_else(|| orgs.plans.get(&orgs.default_plan));
+    plan.copied().ok_or_else(|| Error::internal("the default plan does not exist"))
+}
+
+/// Fails unless the plan allows `total` of the resource.
+pub(crate) fn check(app: &App, org: &Org, resource: Resource, total: i64) -> Result<()> {
+    let plan = of(app, org)?;
+    let (limit, noun) = match resource {
+        Resource::Trips => (plan.trips, "trips"),
+        Resource::Vehicles => (plan.vehicles, "vehicles"),
+        Resource::Schedules => (plan.schedules, "schedules"),
+        Resource::PriceRules => (plan.price_rules, "price rules"),
+        Resource::Staff => (plan.staff, "staff members and open invitations"),
+    };
+    let Some(limit) = limit.filter(|&limit| total > limit.into()) else { return Ok(()) };
+    let message = format!("the plan {} allows {limit} {noun}, and this needs {total}", org.plan);
+    Err(PLAN_LIMIT_REACHED
+        .error(message)
+        .detail("resource", resource.to_string())
+        .detail("limit", limit))
+}
+
+/// Fails unless the plan allows `count` more trips.
+pub(crate) async fn check_trips(app: &App, org: &Org, count: usize) -> Result<()> {
+    if count == 0 || of(app, org)?.trips.is_none() {
+        return Ok(());
+    }
+    let open = app.cluster.client.usage(&org.trip_prefix()).await?.trips;
+    check(app, org, Resource::Trips, (open + count as u64).cast_signed())
+}

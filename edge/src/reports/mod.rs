@@ -1,0 +1,5 @@
+//! Sales and occupancy reports.
+
+use crate::service::Service;
+
+pub(crate) const SERVICE: Service = Service::NONE;

@@ -1,0 +1,16 @@
+//! PDF tickets and check-in.
+
+use crate::config::Config;
+use crate::error::Result;
+use crate::service::Service;
+use crate::store::Store;
+
+pub(crate) const SERVICE: Service = Service::NONE;
+
+pub(crate) struct Tickets;
+
+impl Tickets {
+    pub(crate) async fn new(_config: &Config, _store: &Store) -> Result<Self> {
+        Ok(Self)
+    }
+}

@@ -1,0 +1,48 @@
+// Requests in the name of the selected organisation.
+
+import { newIdempotencyKey } from "../api/http.js";
+import { userRequest } from "../api/session.js";
+import { saveFile } from "../ui/download.js";
+
+/** @import { RequestOptions } from "../api/http.js" */
+
+const STORAGE_KEY = "seatgrid.organisation";
+
+/** Each tab keeps its own selection. A new tab starts with the most recent one. */
+export function selectedOrgId() {
+  return sessionStorage.getItem(STORAGE_KEY) ?? localStorage.getItem(STORAGE_KEY) ?? "";
+}
+
+/** @param {string} id */
+export function selectOrg(id) {
+  for (const storage of [sessionStorage, localStorage]) storage.setItem(STORAGE_KEY, id);
+}
+
+/** @param {string} method @param {string} path @param {RequestOptions} [options] */
+export function staffRequest(method, path, options = {}) {
+  const headers = { ...options.headers, "X-Organisation": selectedOrgId() };
+  return userRequest(method, path, { ...options, headers });
+}
+
+/**
+ * A POST with its own idempotency key.
+ * @param {string} path
+ * @param {object} [body]
+ */
+export function staffCommand(path, body = {}) {
+  return staffRequest("POST", path, { body, key: newIdempotencyKey() });
+}
+
+/**
+ * Posts a file as the request's body.
+ * @param {string} path
+ * @param {Blob} file
+ */
+export function staffUpload(path, file) {
+  return staffRequest("POST", path, { body: file });
+}
+
+/** @param {string} path @param {string} name The saved file's name. */
+export async function download(path, name) {
+  saveFile((await staffRequest("GET", path, { file: true })).data, name);
+}

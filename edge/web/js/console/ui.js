@@ -1,0 +1,169 @@
+// Building blocks of the console's pages.
+
+import { fill, h } from "../ui/dom.js";
+import { button, form, labelled, submitButton } from "../ui/form.js";
+import { backLink } from "../ui/layout.js";
+
+/** @import { AttributeValue, Child } from "../ui/dom.js" */
+
+/**
+ * @param {string} title
+ * @param {{intro?: string, actions?: Child[], back?: {label: string, href: string}}} header
+ * @param {...Child} children
+ */
+export function consolePage(title, { intro, actions = [], back }, ...children) {
+  const heading = h("div", {}, h("h1", {}, title), intro && h("p", "muted", intro));
+  return h(
+    "div",
+    "stack",
+    back && backLink(back.label, back.href),
+    h("div", "spread console-heading", heading, h("div", "toolbar", ...actions)),
+    ...children,
+  );
+}
+
+/** @param {string} title @param {...Child} children */
+export function panel(title, ...children) {
+  return h("section", "card stack", h("h2", {}, title), ...children);
+}
+
+/**
+ * @template T
+ * @param {string} label The table's accessible name.
+ * @param {{label: string, cell: (row: T) => Child, numeric?: boolean}[]} columns
+ * @param {T[]} rows
+ * @param {string} [emptyText]
+ */
+export function table(label, columns, rows, emptyText = "Nothing here yet.") {
+  if (!rows.length) return h("p", "table-empty muted", emptyText);
+  const headers = columns.map((column) =>
+    h("th", { scope: "col", class: column.numeric && "numeric" }, column.label),
+  );
+  const body = rows.map((row) =>
+    h(
+      "tr",
+      {},
+      ...columns.map((column) =>
+        h("td", { class: column.numeric && "numeric", "data-label": column.label }, column.cell(row)),
+      ),
+    ),
+  );
+  return h(
+    "div",
+    { class: "table", role: "group", "aria-label": label, tabindex: 0 },
+    h("table", {}, h("thead", {}, h("tr", {}, ...headers)), h("tbody", {}, ...body)),
+  );
+}
+
+/** @param {string} label @param {{label: string, href: string, current: boolean}[]} entries */
+export function tabs(label, entries) {
+  const links = entries.map((entry) =>
+    h("a", { href: entry.href, "aria-current": entry.current && "page" }, entry.label),
+  );
+  return h("nav", { class: "tabs", "aria-label": label }, ...links);
+}
+
+/** @param {{label: string, value: string}[]} figures */
+export function stats(figures) {
+  const tiles = figures.map(({ label, value }) =>
+    h("div", "card", h("dt", {}, label), h("dd", {}, value)),
+  );
+  return h("dl", "stats", ...tiles);
+}
+
+/** @param {string} text @param {"neutral" | "info" | "success" | "warning" | "danger"} [tone] */
+export function badge(text, tone = "neutral") {
+  return h("span", `badge ${tone}`, text);
+}
+
+/**
+ * @param {string} label
+ * @param {Record<string, AttributeValue>} attributes `value` selects an option.
+ * @param {{value: string, label: string}[]} options
+ * @param {string} [hint]
+ */
+export function select(label, { value, ...attributes }, options, hint) {
+  const choices = options.map((option) =>
+    h("option", { value: option.value, selected: option.value === value }, option.label),
+  );
+  return labelled(label, h("select", attributes, ...choices), hint);
+}
+
+/**
+ * @param {string} label
+ * @param {Record<string, AttributeValue>} attributes `value` is the initial text.
+ * @param {string} [hint]
+ */
+export function textArea(label, { value, ...attributes }, hint) {
+  return labelled(label, h("textarea", { rows: 4, ...attributes }, `${value ?? ""}`), hint);
+}
+
+/** @param {string} label @param {Record<string, AttributeValue>} attributes */
+export function checkbox(label, attributes) {
+  return h("label", "checkbox", h("input", { ...attributes, type: "checkbox" }), label);
+}
+
+/**
+ * @param {string} label
+ * @param {Record<string, AttributeValue>} attributes
+ * @param {(file: File | undefined) => unknown} onChoose
+ * @param {string} [hint]
+ */
+export function fileField(label, attributes, onChoose, hint) {
+  const input = h("input", { ...attributes, type: "file" });
+  input.addEventListener("change", () => onChoose(input.files?.[0]));
+  return labelled(label, input, hint);
+}
+
+/**
+ * Fields side by side, as far as the width allows.
+ * @param {...Child} fields
+ */
+export function fieldRow(...fields) {
+  return h("div", "field-row", ...fields);
+}
+
+/**
+ * A button that opens a form in a dialog, which closes once `submit` has succeeded.
+ * @param {string} label
+ * @param {string} submitLabel
+ * @param {(values: Record<string, string>) => Promise<unknown>} submit
+ * @param {...Child} fields
+ */
+export function dialogButton(label, submitLabel, submit, ...fields) {
+  const open = () => openDialog(label, submitButton(submitLabel), submit, fields);
+  return h("button", { class: "button primary", type: "button", onclick: open }, label);
+}
+
+/**
+ * A button that asks before it does something irreversible.
+ * @param {string} label
+ * @param {string} consequence
+ * @param {(values: Record<string, string>) => Promise<unknown>} action
+ * @param {...Child} fields
+ */
+export function confirmAction(label, consequence, action, ...fields) {
+  const open = () => {
+    const confirm = submitButton(`Yes, ${label.toLowerCase()}`, "destructive");
+    openDialog(`${label}?`, confirm, action, [h("p", "muted", consequence), ...fields]);
+  };
+  return h("button", { class: "button quiet", type: "button", onclick: open }, label);
+}
+
+/**
+ * The dialog is in the document only while it is open, so that rows can share field names.
+ * @param {string} title
+ * @param {HTMLButtonElement} confirm
+ * @param {(values: Record<string, string>) => Promise<unknown>} submit
+ * @param {Child[]} fields
+ */
+export function openDialog(title, confirm, submit, fields) {
+  const dialog = h("dialog", { class: "card console-dialog", "aria-label": title });
+  const close = () => dialog.close();
+  const choices = h("div", "actions", button("Go back", close), confirm);
+  const content = form((values) => submit(values).then(close), ...fields, choices);
+  dialog.addEventListener("close", () => dialog.remove());
+  addEventListener("hashchange", close, { once: true });
+  document.body.append(fill(dialog, h("h2", {}, title), content));
+  dialog.showModal();
+}

@@ -1,0 +1,7 @@
+// The shop's pages and header links for tickets.
+
+/** @type {import("../router.js").Route[]} */
+export const routes = [];
+
+/** @type {import("../router.js").Link[]} */
+export const links = [];
