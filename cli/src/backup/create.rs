@@ -1,7 +1,7 @@
 //! `seatgrid backup create`: exports the shards one after the other.
 
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use client_sdk::ids::ShardId;
 use client_sdk::{Client, pb};
@@ -22,11 +22,16 @@ const ATTEMPTS: u32 = 4;
 /// Time for the shard to elect a leader before the next attempt.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
+/// An export begins with an audit on every replica, whose CPU cost the byte rate does not limit.
+/// A throttled backup therefore pauses for as long as the previous shard took, up to this long.
+const MAX_PAUSE: Duration = Duration::from_secs(10);
+
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// A directory or s3://BUCKET/PREFIX that has no backup yet.
     dest: PathBuf,
-    /// Read at most this many MiB per second from the cluster; 0 for no limit.
+    /// Read at most this many MiB per second from the cluster, and pause between shards; 0 for
+    /// full speed.
     #[arg(long, value_name = "MIB", default_value_t = 16)]
     max_rate: u32,
     #[command(flatten)]
@@ -73,9 +78,14 @@ struct Exporter<'a> {
 
 impl Exporter<'_> {
     async fn export_all(&self, context: &Context) -> Result<Vec<ShardManifest>, Failure> {
-        let mut shards = Vec::new();
+        let (mut shards, mut pause) = (Vec::new(), Duration::ZERO);
         for shard in 0..self.client.shard_count() {
+            tokio::time::sleep(pause).await;
+            let started = Instant::now();
             shards.push(self.export_with_retries(context, shard).await?);
+            if self.max_rate > 0 {
+                pause = started.elapsed().min(MAX_PAUSE);
+            }
             self.bar.inc(1);
         }
         Ok(shards)
