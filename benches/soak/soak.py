@@ -155,12 +155,16 @@ def listing(binary: Path) -> None:
 
 
 def archiving(binary: Path) -> None:
-    """Ten rounds of opening 25,000 trips that archive themselves. The WAL and feed are small."""
+    """Ten rounds of opening 25,000 trips that archive themselves.
+
+    The WAL and feed are small. Each shard's snapshot file grows to 4 MiB before dead space is
+    reclaimed, so there are only two shards.
+    """
     settings = (
         "[memory]\nreserve_mib = 0\n[retention]\nfeed_mib = 4\n"
         "[storage]\nsegment_mib = 2\nlog_cache_mib = 4\nsnapshot_after_mib = 4"
     )
-    with cluster(binary, settings) as nodes:
+    with cluster(binary, settings, shards=2) as nodes:
         for turn in range(10):
             since_arrival = int(time.time()) - 1_577_840_400
             nodes.open_trips(
