@@ -77,6 +77,9 @@ pub(crate) enum Command {
     Holds(holds::ListArgs),
     /// Give a booking to another buyer, also after the sale has closed.
     Transfer(booking::TransferArgs),
+    /// Wait for places of a sold-out trip.
+    #[command(subcommand)]
+    Waitlist(crate::commands::waitlist::WaitlistCommand),
     /// Reserve seats or quotas for a box office or agent.
     #[command(subcommand)]
     Channel(channel::ChannelCommand),

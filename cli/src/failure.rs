@@ -235,6 +235,7 @@ fn code_hint(code: Code) -> Option<&'static str> {
         Code::WrongChannel => Some("see --channel and `seatgrid channel list TRIP`"),
         Code::BookingsAffected => Some("see `seatgrid holds TRIP`; --force ends those affected"),
         Code::VersionMismatch => Some("the trip has changed; review it and try again"),
+        Code::WaitlistFull => Some("see `seatgrid waitlist list TRIP`, and try again later"),
         Code::CursorExpired => Some("choose a later time; see [retention] in cluster.toml"),
         Code::GroupFenced => Some("`seatgrid feed groups` shows the consumer of each shard"),
         _ => None,

@@ -71,6 +71,7 @@ pub use self::client::guard::HoldGuard;
 pub use self::client::lane::{Advice, Answer, Completion, Lane, Lost, Sendable, Taken};
 pub use self::client::operation::Operation;
 pub use self::client::reads::TripView;
+pub use self::client::waitlist::{Joined, WaitlistStatus};
 pub use self::credentials::Credentials;
 #[allow(deprecated)]
 pub use self::deprecated::SNAPSHOT_PATIENCE;
@@ -88,8 +89,8 @@ pub use self::reply::{
 pub use self::request::id::{new_command_id, new_hold_id};
 pub use self::request::{
     Batch, BeginPayment, Block, Cancel, CancelTrip, Confirm, DeleteTrip, Extend, Hold, HoldBest,
-    HoldQuantity, HoldWith, OpenTrip, OpenTripWith, Release, SaleAction, SetChannel, SetSale, Swap,
-    Transfer, Unblock, UpdateTrip, source_tag,
+    HoldQuantity, HoldWith, JoinWaitlist, LeaveWaitlist, OpenTrip, OpenTripWith, Release,
+    SaleAction, SetChannel, SetSale, Swap, Transfer, Unblock, UpdateTrip, source_tag,
 };
 pub use self::watch::view::{Gap, SeatMapView, SeatView};
 pub use self::watch::{Event, Watch};

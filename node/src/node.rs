@@ -47,7 +47,7 @@ use crate::replication::{membership, snapshots};
 use crate::security::{Access, AccessLayer};
 use crate::service::{
     CallLimitsLayer, ChangesService, ClusterService, FaultsService, HealthService, feed_server,
-    inventory_server, management_server, membership_server, security_server,
+    inventory_server, management_server, membership_server, security_server, waitlist_server,
 };
 use crate::state::NodeState;
 use crate::state::table::ShardTable;
@@ -434,6 +434,7 @@ fn client_services(state: &NodeState) -> Result<Router<ClientLayers>, StartError
         .layer(AccessLayer(Arc::clone(&state.access)))
         .add_service(inventory_server(state.clone()).accept_compressed(Gzip))
         .add_service(management_server(state.clone()).accept_compressed(Gzip))
+        .add_service(waitlist_server(state.clone()).accept_compressed(Gzip))
         .add_service(feed_server(state.clone()).accept_compressed(Gzip))
         .add_service(crate::telemetry::activity::server(state.clone()).accept_compressed(Gzip))
         .add_service(crate::backup::server(state.clone()))

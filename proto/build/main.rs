@@ -13,6 +13,7 @@ const FILES: &[&str] = &[
     "seatgrid/v1/changes.proto",
     "seatgrid/v1/monitoring.proto",
     "seatgrid/v1/management.proto",
+    "seatgrid/v1/waitlist.proto",
     "seatgrid/v1/feed.proto",
     "seatgrid/v1/backup.proto",
     "seatgrid/v1/cluster.proto",

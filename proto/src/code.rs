@@ -109,6 +109,7 @@ table! {
     CursorExpired        "CURSOR_EXPIRED"         OutOfRange         410 Never  Caller;
     GroupFenced          "GROUP_FENCED"           Aborted            409 Later  Caller;
     MembershipRefused    "MEMBERSHIP_REFUSED"     FailedPrecondition 409 Never  Caller;
+    WaitlistFull         "WAITLIST_FULL"          FailedPrecondition 409 Later  Buyer;
     InvalidArgument      "INVALID_ARGUMENT"       InvalidArgument    400 Never  Caller;
     InvalidLegs          "INVALID_LEGS"           InvalidArgument    400 Never  Caller;
     InvalidTtl           "INVALID_TTL"            InvalidArgument    400 Never  Caller;

@@ -10,7 +10,7 @@
 //! | Folder | Contents |
 //! |---|---|
 //! | `commands`, `codec/snapshot` | Sale rules; encoding of the state |
-//! | `state` | Occupancy, holds, deadlines, idempotency records |
+//! | `state` | Occupancy, holds, deadlines, idempotency records, the waitlist |
 //! | `codec/values` | Encodings and fingerprints of model types |
 //! | `model` | Commands, replies, refusals, layouts, rules |
 //!
@@ -22,6 +22,7 @@
 //! # Time
 //! `apply` first expires the holds that are due at the command's log time, whether or not an
 //! `Expire` command was proposed for them.
+//! Freed places go to the waitlist before the command runs.
 
 pub mod codec;
 mod commands;
@@ -38,11 +39,11 @@ pub use model::{
     Adjacent, Attributes, BatchFault, BeginPayment, Block, Blocking, CODES, Cancel, Change,
     ChangeKind, Channel, Check, Class, ClusterVersion, Command, CommandBody, Confirm,
     EntrySettings, ExpireNow, Extend, Grant, Hold, HoldBest, HoldOptions, HoldQuantity, HoldState,
-    InvalidOption, LatePolicy, Lateness, Layout, LayoutDigest, LayoutFault, LayoutSpec, Manage,
-    Note, Open, Outcome, Part, Place, Places, Receipt, Refusal, Rejection, RejectionCode, Release,
-    Reply, ReplyStatus, Rules, SeatList, SeatRef, SeatSpec, Seats, Span, Stock, Stop, Swap, Taken,
-    Transfer, TripFault, TripPolicy, Unblock, Update, Winners, WithOptions, ZoneKind, ZoneRef,
-    ZoneSpec, derived_id, limits,
+    InvalidOption, Join, LatePolicy, Lateness, Layout, LayoutDigest, LayoutFault, LayoutSpec,
+    Manage, Note, Open, Outcome, Part, Place, Places, Receipt, Refusal, Rejection, RejectionCode,
+    Release, Reply, ReplyStatus, Rules, SeatList, SeatRef, SeatSpec, Seats, Span, Stock, Stop,
+    Swap, Taken, Transfer, TripFault, TripPolicy, Unblock, Update, WaitlistEntry, Winners,
+    WithOptions, ZoneKind, ZoneRef, ZoneSpec, derived_id, limits,
 };
 pub(crate) use state::Rewind;
 pub use state::{

@@ -31,9 +31,11 @@ const COMMANDS: [&str; KINDS] = [
     "delete_trip",
     "set_channel",
     "transfer",
+    "join_waitlist",
+    "leave_waitlist",
     "unknown",
 ];
-const KINDS: usize = 25;
+const KINDS: usize = 27;
 
 /// The names of the `Inventory` commands.
 pub const NAMES: &[&str] = COMMANDS.split_at(16).0;
@@ -76,6 +78,8 @@ pub(crate) fn kind(body: &CommandBody) -> usize {
             Manage::Delete { .. } | Manage::ArchiveIfDue => 21,
             Manage::SetChannel(_) => 22,
             Manage::Transfer(_) => 23,
+            Manage::JoinWaitlist(_) => 24,
+            Manage::LeaveWaitlist(_) => 25,
         },
         CommandBody::WithOptions(with) => kind(&with.base),
     }

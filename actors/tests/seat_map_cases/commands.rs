@@ -123,6 +123,19 @@ pub(crate) fn transfer(hold: HoldId, name: &str) -> CommandBody {
     Manage::Transfer(Transfer::new(hold, buyer(name))).into()
 }
 
+/// The id of a waitlist entry. Commands have lower ids.
+pub(crate) fn entry_id(number: u64) -> HoldId {
+    id(1_000_000 + number)
+}
+
+/// Joins the waitlist for one seat on the whole trip, unless `set` changes that.
+pub(crate) fn join(number: u64, set: impl FnOnce(&mut Join)) -> CommandBody {
+    let CommandBody::HoldBest(request) = best(1, Attributes::NONE) else { unreachable!() };
+    let mut join = Join::new(entry_id(number), HoldBest { buyer: buyer("wim"), ..request });
+    set(&mut join);
+    Manage::JoinWaitlist(join).into()
+}
+
 pub(crate) fn update(set: impl FnOnce(&mut Update)) -> CommandBody {
     let mut update = Box::default();
     set(&mut update);

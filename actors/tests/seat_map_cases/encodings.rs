@@ -53,6 +53,27 @@ fn fixture() -> (Trip, Vec<(&'static str, Command)>) {
     (trip, commands)
 }
 
+/// Like [`fixture`], for the fields of the waitlist.
+fn waitlist_fixture() -> (Trip, Vec<(&'static str, Command)>) {
+    let mut trip = Trip::new(rows(["A B"]));
+    trip.ok(channel("floor=1"));
+    trip.book(hold("A B"));
+    trip.now_ms = 7;
+    let standing = join(1, |join| {
+        (join.request.zone, join.request.quantity) = (Some(ZoneRef::Name("floor".into())), 2);
+        (join.options.reference, join.options.channel) = ("order".into(), "agent".into());
+    });
+    let commands = [
+        ("join", standing),
+        ("join-seat", join(2, |join| join.request.legs = Span::Legs(legs(1, 2)))),
+        ("join-again", join(3, |_| ())),
+        ("leave", Manage::LeaveWaitlist(entry_id(3)).into()),
+    ];
+    let commands = commands.map(|(name, body)| (name, trip.command(body))).to_vec();
+    commands.iter().for_each(|(_, command)| drop(trip.send(command).unwrap()));
+    (trip, commands)
+}
+
 /// `UPDATE_GOLDEN=1` rewrites the file.
 #[test]
 fn encodings_and_derived_ids_are_stable() {
@@ -83,6 +104,13 @@ fn encodings_and_derived_ids_are_stable() {
     }
     line("id-open", derived_id::of_open("T").as_bytes());
     line("id-variant", derived_id::variant(hold.into(), 1).as_bytes());
+    line("id-join", derived_id::of_join(hold).as_bytes());
+    let (trip, commands) = waitlist_fixture();
+    for (name, command) in commands {
+        assert_eq!(command.body.min_version(), ClusterVersion::V3, "{name}");
+        line(name, &codec::encode_command(&command, codec::Layouts::Inline));
+    }
+    line("waitlist-state", &codec::encode_state(&trip.map));
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/seat_map_cases/golden.txt");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(path, &text).unwrap();
@@ -100,7 +128,11 @@ fn bit_flips(bytes: Vec<u8>) -> impl Iterator<Item = Vec<u8>> {
 
 #[test]
 fn damaged_input_is_rejected_or_keeps_the_invariants() {
-    let (mut trip, commands) = fixture();
+    damage(fixture());
+    damage(waitlist_fixture());
+}
+
+fn damage((mut trip, commands): (Trip, Vec<(&'static str, Command)>)) {
     let intact = trip.map.clone();
     for damaged in bit_flips(codec::encode_state(&intact)) {
         let Ok(map) = trip.store.decode(&damaged) else { continue };

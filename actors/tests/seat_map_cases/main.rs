@@ -13,3 +13,4 @@ mod seating;
 mod store;
 mod trip;
 mod updates;
+mod waitlist;

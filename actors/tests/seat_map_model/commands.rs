@@ -223,6 +223,24 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
     )
 }
 
+/// Like [`step`], but often joins or leaves the waitlist.
+pub(crate) fn waitlist_step() -> impl Strategy<Value = Step> {
+    let zone = option::weighted(0.3, zone_of_any_kind());
+    let options =
+        prop_oneof![3 => Just(HoldOptions::default()), 1 => select(all_options().to_vec())];
+    let join = (id(), best(), zone, options).prop_map(|(hold, best, zone, options)| {
+        let CommandBody::HoldBest(request) = best else { unreachable!("it generates that kind") };
+        let mut join = Join::new(hold, HoldBest { zone, ..request });
+        join.options = options;
+        Manage::JoinWaitlist(join)
+    });
+    let command = prop_oneof![8 => join, 1 => id().prop_map(Manage::LeaveWaitlist)];
+    (step(), option::weighted(0.4, command)).prop_map(|(step, command)| Step {
+        instead: command.map(Into::into).or(step.instead.clone()),
+        ..step
+    })
+}
+
 /// A batch in which every party wants to sit side by side: only then there is one best choice.
 fn batch(id: HoldId, mut commands: Vec<Command>) -> Command {
     for command in &mut commands {

@@ -3,13 +3,17 @@
 use proto::ids::{Fence, HoldId, SeatNo};
 use seatgrid_actors::seat_map::*;
 
-use crate::commands::legs;
+use crate::commands::{command_id, legs};
 
 /// Makes randomly selected fields valid for the trip.
 pub(crate) fn fit(body: &mut CommandBody, luck: u32, map: &SeatMap, sent: &[Command]) {
+    let joined = |command: &Command| match command.body.manage() {
+        Some(Manage::JoinWaitlist(join)) => Some(join.hold),
+        _ => None,
+    };
     let made: Vec<HoldId> = sent
         .iter()
-        .map(|command| HoldId::from(command.id))
+        .map(|command| joined(command).unwrap_or(command.id.into()))
         .filter(|id| map.view().hold(*id).is_some())
         .collect();
     let is_block = |id: &HoldId| map.view().hold(*id).unwrap().state == HoldState::Blocked;
@@ -50,12 +54,21 @@ pub(crate) fn fit(body: &mut CommandBody, luck: u32, map: &SeatMap, sent: &[Comm
             find(&mut unblock.block, true);
             fit_part(&mut unblock.part, unblock.block, luck, map);
         }
-        CommandBody::Manage(manage) => {
-            if let Manage::Transfer(transfer) = &mut **manage {
+        CommandBody::Manage(manage) => match &mut **manage {
+            Manage::Transfer(transfer) => {
                 find(&mut transfer.hold, false);
                 fit_fence(&mut transfer.fence, transfer.hold, luck, map);
             }
-        }
+            Manage::JoinWaitlist(join) => {
+                join.hold = command_id(sent.len() as u128 * 100 + 50).into();
+                span(&mut join.request.legs);
+            }
+            Manage::LeaveWaitlist(hold) => {
+                let back = hold.as_u128() as usize % 4;
+                *hold = sent.iter().rev().filter_map(joined).nth(back).unwrap_or(*hold);
+            }
+            _ => {}
+        },
         CommandBody::Swap(swap) => {
             find(&mut swap.hold, false);
             fit_fence(&mut swap.fence, swap.hold, luck, map);

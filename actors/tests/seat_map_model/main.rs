@@ -15,15 +15,17 @@ mod model;
 mod rules;
 #[path = "../seat_map_support/store.rs"]
 mod store;
+mod waitlist;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use proptest::prelude::*;
 use proto::ids::{HoldId, LogIndex, LogPosition, SeatNo, Timestamp};
+use seatgrid_actors::feed::record_changes;
 use seatgrid_actors::seat_map::*;
 
-use commands::{Setting, Step, setting, step};
+use commands::{Setting, Step, setting, step, waitlist_step};
 use model::Model;
 use store::Store;
 
@@ -65,6 +67,11 @@ fn check_owners(map: &SeatMap, model: &Model) {
     }
     assert_eq!((map.trip(), map.policy()), (&model.open, model.policy));
     assert_eq!(map.view().live().len(), model.live().count());
+    let waiting = map.waitlist().iter().map(|entry| &entry.join);
+    assert_eq!(
+        Vec::from_iter(waiting.map(|join| (join.hold, &join.request, &join.options))),
+        Vec::from_iter(model.waitlist.iter().map(|one| (one.hold, &one.request, &one.options))),
+    );
     for item in model.live() {
         let HoldDetails { hold, options, .. } = map.hold_details(item.id).unwrap();
         assert_eq!((&hold.places, hold.legs, hold.state), (&item.places, item.legs, item.state));
@@ -85,6 +92,18 @@ fn preview(
         .unwrap();
     let moves = map.preview(update).unwrap().moves;
     moves.into_iter().map(|one| (one.from.hold.id, one.to.ok())).collect()
+}
+
+/// The places of each hold that the command grants, directly or from the waitlist.
+fn grants(
+    map: &SeatMap,
+    at: Timestamp,
+    pos: LogPosition,
+    command: &Command,
+) -> BTreeMap<HoldId, Places> {
+    let (_, changes) = record_changes(&mut map.clone(), |map| map.apply(at, pos, command));
+    let held = changes.into_iter().filter(|change| change.kind == ChangeKind::Held);
+    held.map(|change| (change.hold.unwrap(), change.places)).collect()
 }
 
 /// Asserts that the result of `check` is consistent with the applied outcome.
@@ -155,6 +174,9 @@ fn run(setting: &Setting, steps: &[Step], v1_steps: usize) {
         if let Some(Manage::Update(update)) = command.body.manage() {
             model.preview = preview(&map, at, pos, update);
         }
+        if command.body.manage().is_some() || !map.waitlist().is_empty() {
+            model.offers = grants(&map, at, pos, command);
+        }
         // Leaders of release 1e68afa log the canonical form.
         let mut canonical = command.clone();
         let logged =
@@ -214,5 +236,13 @@ proptest! {
         v1_steps in prop_oneof![Just(0), 0..20_usize],
     ) {
         run(&setting, &steps, v1_steps);
+    }
+
+    #[test]
+    fn the_waitlist_answers_like_the_model(
+        setting in setting(),
+        steps in prop::collection::vec(waitlist_step(), 1..50),
+    ) {
+        run(&setting, &steps, 0);
     }
 }

@@ -22,6 +22,8 @@ impl Model {
             Manage::Update(update) => receipt.moved = next.update(update)?,
             Manage::SetChannel(channel) => next.set_channel(channel)?,
             Manage::Transfer(transfer) => next.transfer(transfer)?,
+            Manage::JoinWaitlist(join) => receipt.queue_position = next.join(join)?,
+            Manage::LeaveWaitlist(hold) => next.leave(*hold)?,
             Manage::CancelTrip => next.cancel_trip(),
             Manage::Delete { force, .. } => {
                 let unsold = self.live().all(|item| item.state == HoldState::Blocked);
@@ -31,7 +33,7 @@ impl Model {
             }
             _ => unreachable!("not generated"),
         }
-        receipt.ended = (self.live().count() - next.live().count()) as u32;
+        receipt.ended = self.live().count().saturating_sub(next.live().count()) as u32;
         *self = next;
         Ok(Reply::Managed(receipt))
     }
@@ -74,6 +76,7 @@ impl Model {
     fn update(&mut self, update: &Update) -> Result<u32, Refusal> {
         let old = Arc::clone(&self.open);
         self.redefine(update);
+        self.renumber_waitlist(&old);
         let mut unfit = Vec::new();
         for at in 0..self.items.len() {
             let mut item = self.items[at].clone();

@@ -13,6 +13,7 @@ use crate::choice;
 use crate::dedup::Answer;
 use crate::manage_commands::options_of;
 use crate::rules::{check_quantity, check_ttl, numbers, part_of, resolved};
+use crate::waitlist::Entry;
 
 /// A hold, booking or block.
 #[derive(Clone, Debug)]
@@ -54,6 +55,9 @@ pub(crate) struct Model {
     pub(crate) options: HoldOptions,
     /// The moves of the next update; `None` for an item that does not fit.
     pub(crate) preview: BTreeMap<HoldId, Option<Places>>,
+    pub(crate) waitlist: Vec<Entry>,
+    /// The places that the seat map chose for the offers of the next command.
+    pub(crate) offers: BTreeMap<HoldId, Places>,
     pub(crate) removed: bool,
     pub(crate) frozen: bool,
     pub(crate) closed: bool,
@@ -72,6 +76,8 @@ impl Model {
             channels: Vec::new(),
             options: HoldOptions::default(),
             preview: BTreeMap::new(),
+            waitlist: Vec::new(),
+            offers: BTreeMap::new(),
             removed: false,
             frozen: false,
             closed: false,
@@ -117,6 +123,7 @@ impl Model {
                 expired += 1;
             }
         }
+        self.scan_waitlist();
         // From version 3 on it only spills, which no outcome reveals.
         if let CommandBody::Forget { before } = command.body
             && !self.v3
@@ -126,7 +133,9 @@ impl Model {
         if command.body.is_upkeep() {
             return Ok(Reply::Expired { count: expired });
         }
-        self.answer(command, real)
+        let outcome = self.answer(command, real);
+        self.scan_waitlist();
+        outcome
     }
 
     /// Evicts finished entries whose finish time fails the predicate.
@@ -261,7 +270,7 @@ impl Model {
         Ok(self.grant(id, &hold.buyer, places, legs, hold.ttl_ms))
     }
 
-    fn hold_quantity(&mut self, id: HoldId, hold: &HoldQuantity) -> Outcome {
+    pub(crate) fn hold_quantity(&mut self, id: HoldId, hold: &HoldQuantity) -> Outcome {
         let zone = self.general_admission(&hold.zone)?;
         check_quantity(hold.quantity, 1000)?;
         let legs = resolved(hold.legs);
@@ -271,7 +280,7 @@ impl Model {
         Ok(self.grant(id, &hold.buyer, places, legs, hold.ttl_ms))
     }
 
-    fn hold_best(&mut self, id: HoldId, best: &HoldBest, real: &Outcome) -> Outcome {
+    pub(crate) fn hold_best(&mut self, id: HoldId, best: &HoldBest, real: &Outcome) -> Outcome {
         let zone = best.zone.as_ref().map(|zone| self.zone_number(zone)).transpose()?;
         if let Some(zone) = zone
             && self.open.layout.zone(zone).unwrap().kind != ZoneKind::Numbered
@@ -476,7 +485,7 @@ impl Model {
         }
     }
 
-    fn alive(&self, hold: HoldId) -> Result<usize, Refusal> {
+    pub(crate) fn alive(&self, hold: HoldId) -> Result<usize, Refusal> {
         let at = self.known(hold)?;
         match self.items[at].state {
             HoldState::Sold => Err(Refusal::HoldConfirmed { fence: self.items[at].fence }),

@@ -80,6 +80,23 @@ impl<'a> Line<'a> {
         }
     }
 
+    fn best(&mut self) -> HoldBest {
+        HoldBest {
+            buyer: self.buyer(),
+            quantity: self.number("quantity").unwrap(),
+            zone: self.take("zone").map(parse_zone),
+            required: parse_attributes(self.take("required").unwrap_or("")),
+            wanted: parse_attributes(self.take("wanted").unwrap_or("")),
+            avoided: parse_attributes(self.take("avoided").unwrap_or("")),
+            adjacent: match self.take("adjacent") {
+                Some("required") => Adjacent::Required,
+                _ => Adjacent::Preferred,
+            },
+            legs: self.span(),
+            ttl_ms: self.ttl("ttl"),
+        }
+    }
+
     /// Takes the rest of the line as a command. `id` turns names into ids.
     pub(crate) fn command(mut self, mut id: impl FnMut(&str) -> HoldId) -> Command {
         let own = match self.verb {
@@ -93,20 +110,9 @@ impl<'a> Line<'a> {
                 legs: self.span(),
                 ttl_ms: self.ttl("ttl"),
             }),
-            "hold-best" => CommandBody::HoldBest(HoldBest {
-                buyer: self.buyer(),
-                quantity: self.number("quantity").unwrap(),
-                zone: self.take("zone").map(parse_zone),
-                required: parse_attributes(self.take("required").unwrap_or("")),
-                wanted: parse_attributes(self.take("wanted").unwrap_or("")),
-                avoided: parse_attributes(self.take("avoided").unwrap_or("")),
-                adjacent: match self.take("adjacent") {
-                    Some("required") => Adjacent::Required,
-                    _ => Adjacent::Preferred,
-                },
-                legs: self.span(),
-                ttl_ms: self.ttl("ttl"),
-            }),
+            "hold-best" => CommandBody::HoldBest(self.best()),
+            "join-waitlist" => Manage::JoinWaitlist(Join::new(own, self.best())).into(),
+            "leave-waitlist" => Manage::LeaveWaitlist(id(self.need("hold"))).into(),
             "hold-quantity" => CommandBody::HoldQuantity(HoldQuantity {
                 buyer: self.buyer(),
                 zone: parse_zone(self.need("zone")),
@@ -163,7 +169,8 @@ impl<'a> Line<'a> {
             verb => panic!("unknown verb {verb}"),
         };
         self.end();
-        Command { id: CommandId::from(own), body }
+        let joins = self.verb == "join-waitlist";
+        Command { id: if joins { derived_id::of_join(own) } else { CommandId::from(own) }, body }
     }
 }
 

@@ -93,7 +93,9 @@ impl Printer {
             Reply::Thawed => "thawed".into(),
             Reply::SalesClosed => "sales closed".into(),
             Reply::Expired { count } => format!("{count} holds expired"),
-            Reply::Managed(_) => unreachable!("scripts have no management commands"),
+            Reply::Managed(Receipt { ended: 1, .. }) => "offer released".into(),
+            Reply::Managed(Receipt { queue_position: 0, .. }) => "not waiting".into(),
+            Reply::Managed(receipt) => format!("waiting at position {}", receipt.queue_position),
             Reply::Batch(_) => "a batch in a batch".into(),
         }
     }
@@ -176,7 +178,8 @@ impl Printer {
         let Change { version, pos, at, kind, hold, buyer, legs, places } = change;
         let mut text = format!("v{version} {pos} {at} {kind:?}");
         if let (Some(hold), Some(legs)) = (hold, legs) {
-            text += &format!(" {} {} on {legs}", self.name(*hold), self.places(places));
+            let subject = format!("{} {}", self.name(*hold), self.places(places));
+            text += &format!(" {} on {legs}", subject.trim_end());
         }
         if !buyer.is_anonymous() {
             text += &format!(" by {buyer}");

@@ -38,7 +38,9 @@ impl World {
                 let command = self.parse(text.split_once("check ").unwrap().1);
                 self.check(&command)
             }
-            "seats" | "counts" | "holds" | "story" | "changes" | "deadline" => self.read(line),
+            "seats" | "counts" | "holds" | "story" | "changes" | "deadline" | "waitlist" => {
+                self.read(line)
+            }
             "" => String::new(),
             _ => {
                 let command = self.parse(text);
@@ -174,6 +176,9 @@ impl World {
     fn apply(&mut self, command: &Command) -> String {
         let (at, pos) = self.next();
         let map = self.map.as_mut().expect("the trip is open");
+        if command.body.min_version() == ClusterVersion::V3 {
+            map.configure(ClusterVersion::V3.into());
+        }
         let checked = map.check(at, command);
         let outcome = map.apply(at, pos, command);
         match checked {
@@ -189,7 +194,11 @@ impl World {
             (digest == layout.digest()).then(|| Arc::clone(&layout))
         });
         assert_eq!(restored.unwrap().digest(), map.digest());
-        self.printer.outcome(&self.printer.name(HoldId::from(command.id)), &outcome)
+        let id = match command.body.manage() {
+            Some(Manage::JoinWaitlist(join)) => join.hold,
+            _ => command.id.into(),
+        };
+        self.printer.outcome(&self.printer.name(id), &outcome)
     }
 
     fn read(&mut self, mut line: Line<'_>) -> String {
@@ -210,6 +219,10 @@ impl World {
             }
             "counts" => self.printer.counts(map),
             "holds" => map.view().live().iter().map(|hold| self.printer.hold(hold)).collect(),
+            "waitlist" => {
+                let names = map.waitlist().iter().map(|entry| self.printer.name(entry.join.hold));
+                format!("waiting: [{}]\n", names.collect::<Vec<_>>().join(" "))
+            }
             "story" => {
                 let name = line.word();
                 let seat = map.trip().layout.seat_named(name).unwrap();

@@ -44,6 +44,7 @@ pub(crate) mod trip;
 mod unsafe_recover;
 pub(crate) mod update;
 pub(crate) mod user;
+pub(crate) mod waitlist;
 pub(crate) mod watch;
 
 use crate::args::{Command, TripCommand};
@@ -76,6 +77,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Lookup(args) => holds::lookup(context, args).await,
         Command::Holds(args) => holds::list(context, args).await,
         Command::Transfer(args) => booking::transfer(context, args).await,
+        Command::Waitlist(args) => waitlist::run(context, args).await,
         Command::Channel(args) => channel::run(context, args).await,
         Command::Feed(args) => feed::run(context, args).await,
         Command::Block(args) => block::block(context, args).await,

@@ -30,6 +30,10 @@ feed reset g --to oldest
 feed tail --group g --limit 1
 feed groups
 feed delete g
+waitlist join t --quantity 5 --adjacent
+waitlist show t ID
+waitlist list t
+waitlist leave t ID
 hold t 3A
 release t ID
 block t 4A --reason broken

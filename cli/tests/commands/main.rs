@@ -31,3 +31,4 @@ mod secure;
 mod shop;
 mod top;
 mod unsafe_recover;
+mod waitlist;

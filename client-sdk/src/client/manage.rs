@@ -174,7 +174,7 @@ impl Operation for Transfer {
     }
 }
 
-fn outcome(receipt: Option<pb::Receipt>) -> Result<Outcome<pb::Receipt>, Error> {
+pub(super) fn outcome(receipt: Option<pb::Receipt>) -> Result<Outcome<pb::Receipt>, Error> {
     let receipt = receipt.ok_or_else(|| Error::protocol("the response has no receipt"))?;
     Ok(Outcome::new(receipt, receipt.replayed))
 }

@@ -13,6 +13,7 @@ mod open_trip;
 pub(crate) mod operation;
 pub(crate) mod reads;
 mod security;
+pub(crate) mod waitlist;
 
 use std::sync::Arc;
 use std::time::Instant;

@@ -15,6 +15,7 @@ mod manage;
 mod options;
 mod stock;
 mod trip;
+mod waitlist;
 
 use std::time::Duration;
 
@@ -30,6 +31,7 @@ pub use self::manage::{CancelTrip, DeleteTrip, SetChannel, Transfer, UpdateTrip}
 pub use self::options::HoldWith;
 pub use self::stock::{Block, SaleAction, SetSale, Unblock};
 pub use self::trip::{OpenTrip, OpenTripWith, source_tag};
+pub use self::waitlist::{JoinWaitlist, LeaveWaitlist};
 
 /// A request that can be sent on a pipeline.
 pub(crate) trait Request {

@@ -2,10 +2,10 @@
 
 use std::sync::{Arc, LazyLock};
 
-use actors::ids::BuyerId;
+use actors::ids::{BuyerId, HoldId};
 use actors::seat_map::{
-    Attributes, Channel, ClusterVersion, Command, CommandBody, EntrySettings, HoldOptions, Layout,
-    Manage, Rules, SeatMap, Transfer, TripPolicy, Update,
+    Adjacent, Attributes, Channel, ClusterVersion, Command, CommandBody, EntrySettings, HoldBest,
+    HoldOptions, Join, Layout, Manage, Rules, SeatMap, Span, Transfer, TripPolicy, Update, ZoneRef,
 };
 
 use crate::world;
@@ -22,14 +22,17 @@ static TRIP: LazyLock<SeatMap> = LazyLock::new(|| {
     (settings.outage_ms, settings.idempotency_window_ms) = (700, 60_000);
     map.configure(settings);
     let spill = CommandBody::Forget { before: map.clock() };
-    for (number, body) in (500..).zip([spill, update(&LAYOUT), quota(), transfer("bob")]) {
+    for (number, body) in
+        (500..).zip([spill, update(&LAYOUT), quota(), transfer("bob"), join(world::hold_id(700))])
+    {
         let command = world::command(number.into(), body);
         map.apply(map.clock(), world::position(number), &command).expect("the command is valid");
     }
     map
 });
 
-/// A trip with a revision, a policy, a channel, a history, outage credit and spilled entries.
+/// A trip with a revision, a policy, a channel, a history, a waitlist, outage credit and spilled
+/// entries.
 pub(crate) fn trip() -> SeatMap {
     TRIP.clone()
 }
@@ -52,6 +55,8 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
         ("archive-if-due", Manage::ArchiveIfDue.into()),
         ("cancel-trip", Manage::CancelTrip.into()),
         ("delete", Manage::Delete { archive: true, force: true }.into()),
+        ("join-waitlist", join(world::hold_id(701))),
+        ("leave-waitlist", Manage::LeaveWaitlist(world::hold_id(700)).into()),
     ];
     (601..).zip(bodies).map(|(number, (name, body))| (name, world::command(number, body))).collect()
 }
@@ -83,4 +88,20 @@ fn quota() -> CommandBody {
 fn transfer(buyer: &str) -> CommandBody {
     let buyer = BuyerId::new(buyer).expect("it is a valid name");
     Manage::Transfer(Transfer::new(world::hold_id(1), buyer)).into()
+}
+
+/// Waits for more places than the zone has.
+fn join(hold: HoldId) -> CommandBody {
+    let request = HoldBest {
+        buyer: BuyerId::new("wim").expect("it is a valid name"),
+        quantity: 400,
+        zone: Some(ZoneRef::Name("floor".into())),
+        required: Attributes::NONE,
+        wanted: Attributes::WINDOW,
+        avoided: Attributes::NONE,
+        adjacent: Adjacent::Preferred,
+        legs: Span::Whole,
+        ttl_ms: 0,
+    };
+    Manage::JoinWaitlist(Join::new(hold, request)).into()
 }

@@ -76,8 +76,11 @@ impl Permissions {
             C::Hold(_) | C::HoldBest(_) | C::HoldQuantity(_) | C::WithOptions(_) => BOOK,
             C::Extend(_) | C::BeginPayment(_) | C::Confirm(_) | C::Release(_) => BOOK,
             C::Cancel(_) | C::Swap(_) => BOOK,
-            C::Manage(manage) if matches!(**manage, Manage::Transfer(_)) => BOOK,
-            C::Open(_) | C::Manage(_) | C::Block(_) | C::Unblock(_) => MANAGE,
+            C::Manage(manage) => match **manage {
+                Manage::Transfer(_) | Manage::JoinWaitlist(_) | Manage::LeaveWaitlist(_) => BOOK,
+                _ => MANAGE,
+            },
+            C::Open(_) | C::Block(_) | C::Unblock(_) => MANAGE,
             C::Freeze | C::Thaw | C::CloseSales => MANAGE,
             C::ExpireNow(_) => CHAOS,
             C::Batch(_) | C::Expire | C::Forget { .. } => Self::NONE,
@@ -161,6 +164,9 @@ pub(super) fn of(path: &str) -> Option<Rule> {
         ("Management", "DeleteTrip") => audited!(MANAGE, Trips, |r: DeleteTripRequest| {
             format!("{}, archive {}, force {}", r.trip_id, r.archive, r.force)
         }),
+
+        ("Waitlist", "JoinWaitlist" | "LeaveWaitlist") => needs(BOOK),
+        ("Waitlist", "GetWaitlistEntry" | "ListWaitlist") => needs(READ),
 
         ("Cluster", "GetTopology") => needs(DISCOVER),
         ("Cluster", "GetStatus" | "GetAudit") | ("Monitoring", "GetActivity") => needs(MONITOR),

@@ -1,7 +1,7 @@
 //! `Management`: changing trips and listing their bookings.
 
 use actors::request::Answer;
-use actors::seat_map::Reply;
+use actors::seat_map::{Receipt, Reply, ReplyStatus};
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::pb::management_server::{Management, ManagementServer};
 use proto::pb::{self, Problem, pipeline_reply};
@@ -29,23 +29,30 @@ pub(crate) fn server(node: NodeState) -> ManagementServer<ManagementService> {
         .max_encoding_message_size(MAX_RESPONSE_BYTES)
 }
 
-impl ManagementService {
-    /// Returns the widest response. Other commands use only its receipt.
-    async fn execute(&self, routed: Routed, call: Call) -> Result<pb::TransferResponse, Problem> {
-        match self.node.execute(routed, call.resent).await? {
+impl NodeState {
+    /// Runs a management command, and builds the response from its receipt.
+    pub(super) async fn manage<T>(
+        &self,
+        routed: Routed,
+        resent: bool,
+        respond: fn(Receipt, Origin, &ReplyStatus) -> T,
+    ) -> Result<T, Problem> {
+        match self.execute(routed, resent).await? {
             (
                 shard,
                 (Answer::Decided { outcome: Ok(Reply::Managed(receipt)), position, .. }, status),
-            ) => Ok(manage::response(
-                receipt,
-                Origin { shard, position },
-                &status.unwrap_or_default(),
-            )),
-            (shard, answer) => match encode(&self.node.shards, shard, answer, true) {
+            ) => Ok(respond(receipt, Origin { shard, position }, &status.unwrap_or_default())),
+            (shard, answer) => match encode(&self.shards, shard, answer, true) {
                 pipeline_reply::Reply::Problem(problem) => Err(*problem),
                 _ => Err(reply_mismatch()),
             },
         }
+    }
+}
+
+impl ManagementService {
+    async fn execute(&self, routed: Routed, call: Call) -> Result<Option<pb::Receipt>, Problem> {
+        self.node.manage(routed, call.resent, manage::receipt).await.map(Some)
     }
 }
 
@@ -58,7 +65,7 @@ impl Management for ManagementService {
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
         let local = |body| async move {
             Ok(pb::UpdateTripResponse {
-                receipt: self.execute(manage::update_trip(body)?, call).await?.receipt,
+                receipt: self.execute(manage::update_trip(body)?, call).await?,
             })
         };
         let remote =
@@ -73,7 +80,7 @@ impl Management for ManagementService {
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
         let local = |body| async move {
             Ok(pb::CancelTripResponse {
-                receipt: self.execute(manage::cancel_trip(body)?, call).await?.receipt,
+                receipt: self.execute(manage::cancel_trip(body)?, call).await?,
             })
         };
         let remote =
@@ -88,7 +95,7 @@ impl Management for ManagementService {
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
         let local = |body| async move {
             Ok(pb::DeleteTripResponse {
-                receipt: self.execute(manage::delete_trip(body)?, call).await?.receipt,
+                receipt: self.execute(manage::delete_trip(body)?, call).await?,
             })
         };
         let remote =
@@ -103,7 +110,7 @@ impl Management for ManagementService {
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
         let local = |body| async move {
             Ok(pb::SetChannelResponse {
-                receipt: self.execute(manage::set_channel(body)?, call).await?.receipt,
+                receipt: self.execute(manage::set_channel(body)?, call).await?,
             })
         };
         let remote =
@@ -116,7 +123,9 @@ impl Management for ManagementService {
         request: Request<pb::TransferRequest>,
     ) -> Result<Response<pb::TransferResponse>, Status> {
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
-        let local = |body| async move { self.execute(manage::transfer(body)?, call).await };
+        let local = |body| async move {
+            self.node.manage(manage::transfer(body)?, call.resent, manage::transferred).await
+        };
         let remote = |to: Client, request| async move { to.management().transfer(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }

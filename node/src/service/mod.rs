@@ -18,6 +18,7 @@ mod reply_sinks;
 mod security;
 mod spans;
 mod trip_limit;
+mod waitlist;
 
 pub(crate) use call_limits::CallLimitsLayer;
 pub(crate) use changes::ChangesService;
@@ -29,3 +30,4 @@ pub(crate) use inventory::server as inventory_server;
 pub(crate) use management::server as management_server;
 pub(crate) use membership::server as membership_server;
 pub(crate) use security::server as security_server;
+pub(crate) use waitlist::server as waitlist_server;

@@ -12,6 +12,7 @@ use proto::pb::feed_client::FeedClient;
 use proto::pb::inventory_client::InventoryClient;
 use proto::pb::management_client::ManagementClient;
 use proto::pb::security_client::SecurityClient;
+use proto::pb::waitlist_client::WaitlistClient;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::security::NodeTls;
@@ -35,6 +36,10 @@ impl Client {
 
     pub(crate) fn management(self) -> ManagementClient<Channel> {
         ManagementClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
+    }
+
+    pub(crate) fn waitlist(self) -> WaitlistClient<Channel> {
+        WaitlistClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
     }
 
     pub(crate) fn changes(self) -> ChangesClient<Channel> {

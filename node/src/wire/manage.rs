@@ -9,7 +9,7 @@ use super::query::{Query, ReadFn};
 use super::request::{command_id, fence};
 use super::{Origin, Routed, buyer_id, hold_id, holds, layout, refusal_problem, trip_id};
 
-fn route(trip: &str, id: &[u8], manage: Manage) -> Result<Routed, Problem> {
+pub(super) fn route(trip: &str, id: &[u8], manage: Manage) -> Result<Routed, Problem> {
     Ok(Routed {
         trip: trip_id(trip)?,
         command: Command { id: command_id(id)?, body: manage.into() },
@@ -63,20 +63,21 @@ fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
     Ok(update)
 }
 
-pub(crate) fn response(
+pub(crate) fn receipt(
     Receipt { version, moved, ended, .. }: Receipt,
     origin: Origin,
     status: &ReplyStatus,
+) -> pb::Receipt {
+    pb::Receipt { position: Some(origin.wire()), replayed: status.replayed, version, moved, ended }
+}
+
+pub(crate) fn transferred(
+    done: Receipt,
+    origin: Origin,
+    status: &ReplyStatus,
 ) -> pb::TransferResponse {
-    let receipt = pb::Receipt {
-        position: Some(origin.wire()),
-        replayed: status.replayed,
-        version,
-        moved,
-        ended,
-    };
     pb::TransferResponse {
-        receipt: Some(receipt),
+        receipt: Some(receipt(done, origin, status)),
         fence: origin.position.packed(),
         state: holds::state(status.state).into(),
         superseded: status.superseded,

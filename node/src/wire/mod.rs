@@ -12,6 +12,7 @@ mod request;
 mod text;
 mod trip_parts;
 mod view;
+pub(crate) mod waitlist;
 
 pub(crate) use incoming::Incoming;
 pub use problem::{failure_problem, read_problem};

@@ -316,5 +316,9 @@ fn kind(kind: ChangeKind) -> pb::ChangeKind {
         ChangeKind::Frozen => pb::ChangeKind::Frozen,
         ChangeKind::Thawed => pb::ChangeKind::Thawed,
         ChangeKind::SalesClosed => pb::ChangeKind::Closed,
+        ChangeKind::WaitlistJoined => pb::ChangeKind::WaitlistJoined,
+        ChangeKind::WaitlistOffered => pb::ChangeKind::WaitlistOffered,
+        ChangeKind::WaitlistLeft => pb::ChangeKind::WaitlistLeft,
+        ChangeKind::WaitlistDropped => pb::ChangeKind::WaitlistDropped,
     }
 }

@@ -6,7 +6,8 @@ use proto::ids::{Legs, LogPosition, SeatNo, ZoneNo};
 use crate::seat_map::model::bounds::{check_seat_count, unknown_seat, unknown_zone};
 use crate::seat_map::model::limits::MAX_SEATS_PER_COMMAND;
 use crate::seat_map::model::{
-    Command, CommandBody, Layout, Open, Part, Refusal, Rules, SeatList, Seats, Span, Stock, ZoneRef,
+    Command, CommandBody, HoldBest, Layout, Open, Part, Refusal, Rules, SeatList, Seats, Span,
+    Stock, ZoneRef,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::terms::Terms;
@@ -20,6 +21,12 @@ impl SeatMap {
     /// Turns a command into its canonical form, which is valid until the trip is updated.
     pub fn canonical(&self, command: &mut Command) -> Result<(), Refusal> {
         self.canonical_under(&self.terms, &self.open, &mut command.body)
+    }
+
+    /// Like [`SeatMap::canonical`], for the request of a waitlist entry.
+    pub(super) fn canonical_best(&self, best: &mut HoldBest) -> Result<(), Refusal> {
+        let (terms, rules) = (&self.terms, &self.open.rules);
+        Resolver { terms, rules, normalizes: self.is_v3() }.canonical_best(best)
     }
 
     /// The canonical form under the definition that was current at `position`.
@@ -67,13 +74,7 @@ impl Resolver<'_> {
                 self.resolve(&mut hold.legs);
                 default_to(&mut hold.ttl_ms, terms.ttl_default_ms);
             }
-            CommandBody::HoldBest(best) => {
-                if let Some(zone) = &mut best.zone {
-                    self.number_zone(zone)?;
-                }
-                self.resolve(&mut best.legs);
-                default_to(&mut best.ttl_ms, terms.ttl_default_ms);
-            }
+            CommandBody::HoldBest(best) => self.canonical_best(best)?,
             CommandBody::HoldQuantity(hold) => {
                 self.number_zone(&mut hold.zone)?;
                 self.resolve(&mut hold.legs);
@@ -121,6 +122,15 @@ impl Resolver<'_> {
             | CommandBody::Forget { .. }
             | CommandBody::ExpireNow(_) => {}
         }
+        Ok(())
+    }
+
+    fn canonical_best(&self, best: &mut HoldBest) -> Result<(), Refusal> {
+        if let Some(zone) = &mut best.zone {
+            self.number_zone(zone)?;
+        }
+        self.resolve(&mut best.legs);
+        default_to(&mut best.ttl_ms, self.terms.ttl_default_ms);
         Ok(())
     }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proto::ids::{Legs, SeatNo, Timestamp, ZoneNo};
 
+use super::waitlist;
 use crate::seat_map::model::bounds::{check_channel, unknown_seat, unknown_zone};
 use crate::seat_map::model::limits::MAX_CHANNELS;
 use crate::seat_map::model::{Channel, Places, Receipt, Record, Refusal, RejectionCode};
@@ -141,6 +142,7 @@ pub(super) fn set(
     if spec.seats.is_empty() && spec.quota == 0 {
         Access::new(map, ctx.at, &spec.name)?;
         map.channels.retain(|channel| channel.spec.name != spec.name);
+        waitlist::remove_channel(map, &spec.name);
     } else {
         let channel = check(map, ctx.at, spec)?;
         match index {

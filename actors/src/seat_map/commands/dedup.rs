@@ -61,6 +61,10 @@ impl SeatMap {
         body: &CommandBody,
     ) -> Option<(LogPosition, Outcome)> {
         let Some(stored) = self.registry.lookup(id, at).or_else(|| self.pinned(id, body)) else {
+            // The id of a waiting party is reserved for its offer.
+            if let Some((_, entry)) = self.waitlist_entry(id.into()) {
+                return Some((entry.position, Err(Refusal::IdReused)));
+            }
             return (id == self.opened_by).then(|| (self.opened_at, self.opened_again(body)));
         };
         let created = |record: &Record| {

@@ -8,7 +8,7 @@ use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
 
 use super::{
     batch, block, cancel, canonical, channel, confirm, dedup, expire, extend, hold, hold_best,
-    hold_quantity, lifecycle, payment, release, sales, swap, transfer, update,
+    hold_quantity, lifecycle, offer, payment, release, sales, swap, transfer, update, waitlist,
 };
 use crate::seat_map::codec::values::fingerprint;
 use crate::seat_map::model::bounds::check_batch_shape;
@@ -72,8 +72,10 @@ impl SeatMap {
         let counts = refusal.rests_on_counts();
         let lost_money = matches!(command.body, CommandBody::Confirm(_))
             && (counts || matches!(refusal, Refusal::HoldLost { .. }));
-        let due = self.deadlines.earliest().is_some_and(|deadline| deadline <= at);
-        if lost_money || due && counts { Check::Propose } else { Check::Refuse(refusal) }
+        let due = self.next_deadline().is_some_and(|deadline| deadline <= at);
+        // Offers that are about to be made can change any refusal.
+        let may_change = due && (counts || self.waitlist.is_some());
+        if lost_money || may_change { Check::Propose } else { Check::Refuse(refusal) }
     }
 
     /// Applies a committed command. A duplicate returns the original outcome.
@@ -91,6 +93,7 @@ impl SeatMap {
         expire::credit_outage(self);
         self.swept = expire::sweep(self, at, pos);
         let ctx = ApplyContext { at, pos, fingerprint: 0 };
+        offer::scan_if_due(self, ctx);
         let outcome = if command.body.is_upkeep() {
             self.decide(ctx, command.id.into(), &command.body)
         } else if again {
@@ -99,6 +102,7 @@ impl SeatMap {
         } else {
             self.run(at, pos, command)
         };
+        offer::scan_if_due(self, ctx);
         self.spill(Timestamp::default());
         outcome
     }
@@ -144,8 +148,12 @@ impl SeatMap {
             CommandBody::Expire | CommandBody::Forget { .. } => Ok(()),
             CommandBody::ExpireNow(expire) => expire::check(self, at, expire),
             CommandBody::Batch(commands) => check_batch_shape(id, commands),
-            // These are rare and can be costly, so only apply checks them.
-            CommandBody::Manage(_) => Ok(()),
+            CommandBody::Manage(manage) => match &**manage {
+                Manage::JoinWaitlist(join) => waitlist::check_join(self, at, id, join).map(drop),
+                Manage::LeaveWaitlist(hold) => waitlist::check_leave(self, at, *hold),
+                // The others are rare and can be costly, so only apply checks them.
+                _ => Ok(()),
+            },
             CommandBody::WithOptions(_) => unreachable!("options do not nest"),
         }
     }
@@ -202,14 +210,21 @@ impl SeatMap {
             CommandBody::ExpireNow(expire) => expire::apply(self, ctx, expire),
             CommandBody::Batch(commands) => batch::apply(self, ctx, id.into(), commands),
             CommandBody::Manage(manage) => {
-                let receipt = self.manage(ctx, manage)?;
+                let receipt = self.manage(ctx, id.into(), manage)?;
+                // The receipt's version includes the offers that the command led to.
+                offer::scan_if_due(self, ctx);
                 Ok(Reply::Managed(Receipt { version: self.version, ..receipt }))
             }
             CommandBody::WithOptions(_) => unreachable!("options do not nest"),
         }
     }
 
-    fn manage(&mut self, ctx: ApplyContext, manage: &Manage) -> Result<Receipt, Refusal> {
+    fn manage(
+        &mut self,
+        ctx: ApplyContext,
+        id: CommandId,
+        manage: &Manage,
+    ) -> Result<Receipt, Refusal> {
         match manage {
             Manage::Open(..) => Err(Refusal::TripExists),
             Manage::Update(update) => update::apply(self, ctx, update),
@@ -218,6 +233,8 @@ impl SeatMap {
             Manage::ArchiveIfDue => lifecycle::archive_if_due(self, ctx),
             Manage::SetChannel(spec) => channel::set(self, ctx, spec),
             Manage::Transfer(transfer) => transfer::apply(self, ctx, transfer),
+            Manage::JoinWaitlist(join) => waitlist::join(self, ctx, id, join),
+            Manage::LeaveWaitlist(hold) => waitlist::leave(self, ctx, *hold),
         }
     }
 }

@@ -114,7 +114,7 @@ fn choose(
     Ok(pieces.expect("a zone has enough seats, as counted above"))
 }
 
-fn request<'a>(best: &'a HoldBest, options: &'a HoldOptions) -> GrantRequest<'a> {
+pub(super) fn request<'a>(best: &'a HoldBest, options: &'a HoldOptions) -> GrantRequest<'a> {
     GrantRequest {
         buyer: &best.buyer,
         quantity: best.quantity,

@@ -1,9 +1,10 @@
 //! CancelTrip, Delete and ArchiveIfDue: the end of a trip.
 
+use super::waitlist;
 use crate::seat_map::model::{ChangeKind, HoldState, Receipt, Refusal, RejectionCode};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// Closes the sale and ends every hold, booking and block.
+/// Closes the sale and ends every hold, booking, block and waitlist entry.
 pub(super) fn cancel(map: &mut SeatMap, ctx: ApplyContext) -> Receipt {
     if !std::mem::replace(&mut map.closed, true) {
         map.record_trip_change(ctx.at, ctx.pos, ChangeKind::SalesClosed);
@@ -56,5 +57,6 @@ fn end_all(map: &mut SeatMap, ctx: ApplyContext, archive: bool) -> Receipt {
         }
         receipt.ended += 1;
     }
+    waitlist::clear(map, ctx);
     receipt
 }

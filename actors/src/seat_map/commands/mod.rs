@@ -20,6 +20,7 @@ mod hold_best;
 mod hold_quantity;
 mod lifecycle;
 mod lookup;
+mod offer;
 mod payment;
 mod release;
 mod reseat;
@@ -29,5 +30,6 @@ mod swap;
 mod together;
 mod transfer;
 mod update;
+mod waitlist;
 
 pub use update::{Move, UpdatePreview};

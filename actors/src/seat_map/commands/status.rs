@@ -4,7 +4,7 @@ use proto::ids::LogPosition;
 
 use crate::seat_map::codec::values::history::{self, Item};
 use crate::seat_map::model::{
-    ChangeKind, Command, CommandBody, Outcome, Record, Refusal, Reply, ReplyStatus, hold_of,
+    ChangeKind, Command, CommandBody, Manage, Outcome, Record, Refusal, Reply, ReplyStatus, hold_of,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -45,7 +45,13 @@ impl SeatMap {
         }
         let created =
             matches!(reply, Reply::Held(_) | Reply::Blocked { .. }).then(|| command.id.into());
-        let Some(hold) = created.or(hold_of(&command.body)) else { return status };
+        let offer = match command.body.manage() {
+            Some(Manage::JoinWaitlist(join)) if self.waitlist_entry(join.hold).is_none() => {
+                Some(join.hold)
+            }
+            _ => None,
+        };
+        let Some(hold) = created.or(offer).or(hold_of(&command.body)) else { return status };
         let found = self.registry.find_hold(hold, self.clock);
         status.state = found.as_ref().map(|found| found.record.state);
         let ended_it = matches!(

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::dedup::definition_fingerprint;
 use super::reseat::{self, Placement};
+use super::waitlist;
 use crate::seat_map::model::bounds::unknown_zone;
 use crate::seat_map::model::limits::MAX_REVISIONS;
 use crate::seat_map::model::{
@@ -70,6 +71,7 @@ pub(super) fn apply(
     update: &Update,
 ) -> Result<Receipt, Refusal> {
     let Plan { open, replaced, is_revision, placements } = check(map, update)?;
+    waitlist::redefine(map, ctx, &open, &replaced.stops);
     let (mut moved, mut ended) = (Vec::new(), 0);
     let revision = map.revision() + u32::from(is_revision);
     for (slot, placement) in placements {

@@ -12,6 +12,7 @@ use super::limits::{
 };
 use super::manage::{Channel, Manage, Update};
 use super::open::{check_stops, check_title};
+use super::options::InvalidOption;
 use super::refusal::{BatchFault, Refusal, RejectionCode, SeatRef};
 
 impl Command {
@@ -59,9 +60,17 @@ fn check_manage(manage: &Manage) -> Result<(), Refusal> {
         Manage::Open(open, policy) => Ok(open.check().and(policy.check())?),
         Manage::Update(update) => check_update(update),
         Manage::SetChannel(channel) => check_channel(channel),
-        Manage::CancelTrip | Manage::Delete { .. } | Manage::ArchiveIfDue | Manage::Transfer(_) => {
-            Ok(())
+        Manage::JoinWaitlist(join) => {
+            let invalid =
+                |error: InvalidOption| RejectionCode::InvalidArgument.because(error.to_string());
+            join.options.validate().map_err(invalid)?;
+            join.request.zone.as_ref().map_or(Ok(()), check_zone)
         }
+        Manage::CancelTrip
+        | Manage::Delete { .. }
+        | Manage::ArchiveIfDue
+        | Manage::Transfer(_)
+        | Manage::LeaveWaitlist(_) => Ok(()),
     }
 }
 

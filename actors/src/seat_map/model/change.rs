@@ -76,6 +76,14 @@ pub enum ChangeKind {
     Archived,
     /// The trip was deleted.
     Deleted,
+    /// A party joined the waitlist. Waitlist changes have no places.
+    WaitlistJoined,
+    /// A party left the waitlist for a hold; [`ChangeKind::Held`] follows.
+    WaitlistOffered,
+    /// A party was removed from the waitlist on request.
+    WaitlistLeft,
+    /// A party was removed from the waitlist because it can no longer be served.
+    WaitlistDropped,
 }
 
 impl ChangeKind {
@@ -104,6 +112,10 @@ impl ChangeKind {
             Transferred,
             Archived,
             Deleted,
+            WaitlistJoined,
+            WaitlistOffered,
+            WaitlistLeft,
+            WaitlistDropped,
         ];
         all.into_iter().find(|&kind| kind as u32 == number)
     }

@@ -121,10 +121,11 @@ impl CommandBody {
         }
     }
 
-    /// Whether the command creates a hold, alone or in a batch.
+    /// Whether the command creates a hold: alone, in a batch or by way of the waitlist.
     pub(crate) fn creates_hold(&self) -> bool {
         match self.base() {
             Self::Batch(commands) => commands.iter().any(|command| command.body.creates_hold()),
+            Self::Manage(manage) => matches!(**manage, Manage::JoinWaitlist(_)),
             base => matches!(base, Self::Hold(_) | Self::HoldBest(_) | Self::HoldQuantity(_)),
         }
     }

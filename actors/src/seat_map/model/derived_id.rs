@@ -14,11 +14,17 @@ enum Seed {
     Cancel,
     Open,
     Variant,
+    Join,
 }
 
 /// The id of the command that opens `trip`.
 pub fn of_open(trip: &str) -> CommandId {
     hash(trip.as_bytes(), Seed::Open)
+}
+
+/// The id of the command that puts `hold` on the waitlist.
+pub fn of_join(hold: HoldId) -> CommandId {
+    hash(hold.as_bytes(), Seed::Join)
 }
 
 /// The id of a payment, confirm, release or cancel. Other commands need their own.

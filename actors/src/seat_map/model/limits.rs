@@ -119,6 +119,13 @@ pub const MAX_HISTORY_BYTES: usize = 128 << 10;
 /// Maximum reseated places times seats in one update. It blocks the shard while it runs.
 pub const MAX_RESEAT_WORK: usize = 50_000_000;
 
+/// Maximum parties on a trip's waitlist, about 2.5 MB. A command that frees places tries each once.
+pub const MAX_WAITLIST_ENTRIES: usize = 10_000;
+
+/// Maximum seats and leg counters that the searches for all entries of a waitlist may visit. It
+/// shortens the waitlist of a large layout, because a scan blocks the shard while it runs.
+pub const MAX_WAITLIST_WORK: usize = 20_000_000;
+
 /// A minute in milliseconds.
 const MINUTE_MS: u64 = 60_000;
 

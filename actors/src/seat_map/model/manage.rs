@@ -1,4 +1,4 @@
-//! Commands that manage a trip rather than sell from it. They need cluster version 3.
+//! Commands that manage a trip, its bookings or its waitlist. They need cluster version 3.
 
 use std::sync::Arc;
 
@@ -8,6 +8,7 @@ use super::attributes::Attributes;
 use super::command::CommandBody;
 use super::layout::Layout;
 use super::open::{Open, Rules, Stop, TripFault};
+use super::waitlist::Join;
 
 /// A management command. It cannot be part of a batch.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,6 +33,10 @@ pub enum Manage {
     SetChannel(Channel),
     /// Give a booking to another buyer.
     Transfer(Transfer),
+    /// Wait for a hold, or take it at once if its places are free.
+    JoinWaitlist(Join),
+    /// Remove a waiting party, or release the hold that it was offered.
+    LeaveWaitlist(HoldId),
 }
 
 impl From<Manage> for CommandBody {
@@ -152,4 +157,7 @@ pub struct Receipt {
     /// Holds, bookings and blocks that were ended or archived.
     #[prost(uint32, tag = "3")]
     pub ended: u32,
+    /// The position of a party that joined the waitlist, from 1; 0 if it got its hold at once.
+    #[prost(uint32, tag = "4")]
+    pub queue_position: u32,
 }

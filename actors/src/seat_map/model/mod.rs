@@ -16,6 +16,7 @@ mod refusal;
 mod refusal_text;
 mod reply;
 mod version;
+mod waitlist;
 
 pub use attributes::Attributes;
 pub use change::{Change, ChangeKind};
@@ -38,3 +39,4 @@ pub use refusal::{
 };
 pub use reply::{Check, Grant, Lateness, Outcome, Places, Reply, ReplyStatus};
 pub use version::{ClusterVersion, EntrySettings};
+pub use waitlist::{Join, WaitlistEntry};

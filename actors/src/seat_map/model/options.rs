@@ -45,7 +45,8 @@ impl HoldOptions {
         }
     }
 
-    pub(crate) fn validate(&self) -> Result<(), InvalidOption> {
+    /// Checks the lengths and characters of the texts.
+    pub fn validate(&self) -> Result<(), InvalidOption> {
         let Self { reference, channel, entitlements: _ } = self;
         for (field, text, max) in [
             ("reference", reference, MAX_REFERENCE_BYTES),

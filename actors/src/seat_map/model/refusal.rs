@@ -208,6 +208,8 @@ pub enum RejectionCode {
     BookingsAffected = 4,
     /// The trip has changed. Read it again.
     VersionMismatch = 5,
+    /// The waitlist has reached its limit. Try again later.
+    WaitlistFull = 6,
 }
 
 impl RejectionCode {
@@ -232,6 +234,7 @@ impl RejectionCode {
             Self::WrongChannel => 37,
             Self::BookingsAffected => 38,
             Self::VersionMismatch => 39,
+            Self::WaitlistFull => 40,
         }
     }
 }
@@ -402,6 +405,7 @@ codes! {
     37 "WRONG_CHANNEL";
     38 "BOOKINGS_AFFECTED";
     39 "VERSION_MISMATCH";
+    40 "WAITLIST_FULL";
 }
 
 impl From<LayoutFault> for Refusal {

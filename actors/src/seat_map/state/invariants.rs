@@ -50,7 +50,7 @@ pub enum Violation {
     Deadlines,
     /// A buyer's counter is not the sum of the buyer's live holds and bookings.
     Buyers,
-    /// The id index does not match the records and the idempotency log.
+    /// The id index does not match the records, the idempotency log and the waitlist.
     Ids,
     /// The idempotency log is inconsistent or exceeds its limit.
     Memory,
@@ -223,7 +223,8 @@ fn check_ids(map: &SeatMap) -> Result<(), Violation> {
     let finished = |(place, entry): (_, Entry<'_>)| registry.resolves_to(entry.id(), place);
     let sound = registry.id_count() == registry.record_count() + registry.idempotency().len()
         && registry.records().all(live)
-        && registry.idempotency().iter().all(finished);
+        && registry.idempotency().iter().all(finished)
+        && map.is_waitlist_consistent();
     if sound { Ok(()) } else { Err(Violation::Ids) }
 }
 

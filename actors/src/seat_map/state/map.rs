@@ -13,6 +13,7 @@ use super::occupancy::Occupancy;
 use super::registry::Registry;
 use super::revisions::Revision;
 use super::terms::Terms;
+use super::waitlist::Waitlist;
 use crate::seat_map::model::{Change, ClusterVersion, EntrySettings, Layout, Open, TripPolicy};
 
 /// The state of one trip. Fields used by every hold come first, to reduce cache misses.
@@ -49,6 +50,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) policy: TripPolicy,
     /// Sales channels, in order of creation.
     pub(in crate::seat_map) channels: Vec<ChannelState>,
+    /// The parties that wait for places; `None` if there are none.
+    pub(in crate::seat_map) waitlist: Option<Box<Waitlist>>,
     /// Earlier definitions, oldest first.
     pub(in crate::seat_map) revisions: Vec<Revision>,
     /// Where changes are written: the trip's own journal, or one lent to it.
@@ -109,6 +112,7 @@ impl SeatMap {
             outage_ms: 0,
             policy: TripPolicy::default(),
             channels: Vec::new(),
+            waitlist: None,
             revisions: Vec::new(),
             first_definition: None,
             replayed_parts: Vec::new(),
@@ -197,9 +201,15 @@ impl SeatMap {
         self.clock
     }
 
-    /// When the next hold or payment window ends: propose `Expire` then.
+    /// When the next hold or payment window ends, or the waitlist needs a scan: propose `Expire`
+    /// then.
+    #[inline]
     pub fn next_deadline(&self) -> Option<Timestamp> {
-        self.deadlines.earliest()
+        let expiry = self.deadlines.earliest();
+        match self.waitlist.as_ref().and_then(|waitlist| waitlist.wake_at) {
+            Some(wake_at) => Some(expiry.map_or(wake_at, |expiry| expiry.min(wake_at))),
+            None => expiry,
+        }
     }
 
     /// How many holds expired at the last command that was applied.
@@ -207,9 +217,9 @@ impl SeatMap {
         self.swept
     }
 
-    /// Whether no hold can expire, so that the trip may be passivated.
+    /// Whether nothing is scheduled, so that the trip may be passivated.
     pub fn is_idle(&self) -> bool {
-        self.deadlines.len() == 0
+        self.next_deadline().is_none()
     }
 
     /// Position of the last applied command. Commands up to it must not be applied again.

@@ -21,6 +21,7 @@ mod rewind_tests;
 mod spill;
 pub(super) mod terms;
 mod view;
+mod waitlist;
 
 pub use journal::Journal;
 pub(super) use map::ApplyContext;

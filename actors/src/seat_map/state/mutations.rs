@@ -9,7 +9,8 @@ use super::journal::NOWHERE;
 use super::map::{ApplyContext, SeatMap};
 use crate::seat_map::codec::values::history;
 use crate::seat_map::model::{
-    Change, ChangeDetail, ChangeKind, Class, Extra, HoldState, Places, Record, RecordExt, Replaced,
+    Change, ChangeDetail, ChangeKind, Class, Extra, HoldState, Join, Places, Record, RecordExt,
+    Replaced,
 };
 
 /// A hold or block to create.
@@ -127,6 +128,7 @@ impl SeatMap {
         for channel in &mut self.channels {
             channel.count(&self.terms.layout, record, places, Counters::subtract);
         }
+        self.schedule_waitlist_scan();
     }
 
     /// Moves a live record to another live state, with all its places.
@@ -216,6 +218,29 @@ impl SeatMap {
         }
     }
 
+    /// Writes a change record about a party on the waitlist. Its request must be canonical.
+    pub(in crate::seat_map) fn record_waitlist_change(
+        &mut self,
+        ctx: ApplyContext,
+        kind: ChangeKind,
+        join: &Join,
+    ) {
+        self.version += 1;
+        let change = Change {
+            version: self.version,
+            pos: ctx.pos,
+            at: ctx.at,
+            kind,
+            hold: Some(join.hold),
+            buyer: join.request.buyer.clone(),
+            legs: Some(join.request.legs.legs()),
+            places: Places::none(),
+        };
+        let options = (!join.options.is_empty()).then(|| Box::new(join.options.clone()));
+        let detail = ChangeDetail { options, ..ChangeDetail::default() };
+        self.last_change = self.journal.push(self.last_change, change, detail);
+    }
+
     /// Writes a change record about the whole trip.
     pub(in crate::seat_map) fn record_trip_change(
         &mut self,
@@ -243,6 +268,7 @@ impl SeatMap {
         kind: ChangeKind,
         detail: ChangeDetail,
     ) {
+        self.schedule_waitlist_scan();
         self.version += 1;
         let change = Change {
             version: self.version,

@@ -59,6 +59,7 @@ impl Rewind {
             TripCancelled => self.map.cancelled = false,
             Updated => detail.replaced.as_ref().map_or(Some(()), |old| self.undo_update(old))?,
             Opened | Extended | Transferred | Archived | Deleted => {}
+            WaitlistJoined | WaitlistOffered | WaitlistLeft | WaitlistDropped => {}
         }
         Some(())
     }

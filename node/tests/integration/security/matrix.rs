@@ -22,11 +22,12 @@ const EXPECTED: &str = "
     brioct Cluster.GetTopology
     briot  Inventory.GetTrip Inventory.GetHold Inventory.ListTrips Inventory.ExplainSeat
     briot  Changes.Watch Management.ListHolds Feed.ReadFeed Feed.DescribeFeed Security.GetUsage
+    briot  Waitlist.GetWaitlistEntry Waitlist.ListWaitlist
     biot   Feed.UpdateGroup
     bit    Inventory.Batch Inventory.Pipeline
     bt     Inventory.Hold Inventory.HoldBest Inventory.HoldQuantity Inventory.Extend Inventory.Swap
     bt     Inventory.BeginPayment Inventory.Confirm Inventory.Release Inventory.Cancel
-    bt     Management.Transfer
+    bt     Management.Transfer Waitlist.JoinWaitlist Waitlist.LeaveWaitlist
     it     Inventory.OpenTrip Inventory.OpenTripStream Inventory.Block Inventory.Unblock
     it     Inventory.SetSale Management.UpdateTrip Management.PreviewUpdate Management.CancelTrip
     it     Management.DeleteTrip Management.SetChannel

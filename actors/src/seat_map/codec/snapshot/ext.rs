@@ -3,11 +3,12 @@
 use proto::ids::{LogPosition, Timestamp};
 
 use crate::seat_map::codec::values::error::DecodeError;
+use crate::seat_map::codec::values::manage::StoredJoin;
 use crate::seat_map::codec::values::open::{Resolver, get_replaced, put_replaced};
 use crate::seat_map::codec::values::wire::{from_bytes, invalid, to_bytes};
 use crate::seat_map::model::bounds::check_channel;
 use crate::seat_map::model::limits::{MAX_CHANNELS, MAX_REVISIONS};
-use crate::seat_map::model::{Channel, TripPolicy};
+use crate::seat_map::model::{Channel, TripPolicy, WaitlistEntry};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::revisions::Revision;
 
@@ -29,6 +30,10 @@ pub(super) struct StateExt {
     revisions: Vec<StoredRevision>,
     #[prost(fixed64, optional, tag = "8")]
     first_definition: Option<u64>,
+    #[prost(message, repeated, tag = "9")]
+    waitlist: Vec<StoredEntry>,
+    #[prost(uint64, optional, tag = "10")]
+    waitlist_wake_at_ms: Option<u64>,
 }
 
 #[derive(PartialEq, prost::Message)]
@@ -39,6 +44,38 @@ struct StoredRevision {
     until_position: u64,
     #[prost(uint64, tag = "3")]
     until_version: u64,
+}
+
+#[derive(PartialEq, prost::Message)]
+struct StoredEntry {
+    #[prost(message, required, tag = "1")]
+    join: StoredJoin,
+    #[prost(uint64, tag = "2")]
+    joined_at_ms: u64,
+    #[prost(uint64, tag = "3")]
+    position: u64,
+    #[prost(fixed64, tag = "4")]
+    fingerprint: u64,
+}
+
+impl StoredEntry {
+    fn of(WaitlistEntry { join, joined_at, position, fingerprint }: &WaitlistEntry) -> Self {
+        Self {
+            join: StoredJoin::of(join),
+            joined_at_ms: joined_at.as_unix_ms(),
+            position: position.packed(),
+            fingerprint: *fingerprint,
+        }
+    }
+
+    fn load(self) -> Result<WaitlistEntry, DecodeError> {
+        Ok(WaitlistEntry {
+            join: self.join.load()?,
+            joined_at: Timestamp::from_unix_ms(self.joined_at_ms),
+            position: LogPosition::from_packed(self.position),
+            fingerprint: self.fingerprint,
+        })
+    }
 }
 
 impl StateExt {
@@ -57,6 +94,12 @@ impl StateExt {
             channels: map.channel_specs(),
             revisions: revisions.collect(),
             first_definition: map.first_definition,
+            waitlist: map.waitlist().iter().map(StoredEntry::of).collect(),
+            waitlist_wake_at_ms: map
+                .waitlist
+                .as_ref()
+                .and_then(|list| list.wake_at)
+                .map(Timestamp::as_unix_ms),
         };
         (ext != Self::default()).then_some(ext)
     }
@@ -89,6 +132,12 @@ impl StateExt {
                 until_position: LogPosition::from_packed(until_position),
                 until_version,
             });
+        }
+        for entry in self.waitlist {
+            map.waitlist.get_or_insert_default().push(entry.load()?);
+        }
+        if let Some(ms) = self.waitlist_wake_at_ms {
+            map.waitlist.get_or_insert_default().wake_at = Some(Timestamp::from_unix_ms(ms));
         }
         Ok(())
     }

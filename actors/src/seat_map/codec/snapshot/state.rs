@@ -23,7 +23,8 @@ use crate::seat_map::state::SeatMap;
 
 /// Estimated encoded size without sealed pages. A hold takes about 60 bytes.
 pub(crate) fn about_bytes(map: &SeatMap) -> usize {
-    256 + 64 * (map.registry.id_count() - map.registry.idempotency().sealed_entries())
+    let unsealed = map.registry.id_count() - map.registry.idempotency().sealed_entries();
+    256 + 64 * (unsealed + map.waitlist().len())
 }
 
 /// Writes a state. The layout's digest comes first.
@@ -82,7 +83,7 @@ pub(crate) fn get(
         restore_live(&mut map, record)?;
     }
     idempotency::get(reader, &mut map, pages)?;
-    Ok(map)
+    if map.is_waitlist_consistent() { Ok(map) } else { invalid("waitlist") }
 }
 
 /// Adds a live record, if its places are free.

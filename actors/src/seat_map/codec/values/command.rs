@@ -41,7 +41,10 @@ fn put_body(out: &mut Vec<u8>, body: &CommandBody, layouts: Layouts) {
             put_span(out, *legs);
             put_number(out, *ttl_ms);
         }
-        CommandBody::HoldBest(best) => put_best(out, best),
+        CommandBody::HoldBest(best) => {
+            out.push(3);
+            put_best(out, best);
+        }
         CommandBody::HoldQuantity(hold) => put_quantity(out, hold),
         CommandBody::Extend(Extend { hold, ttl_ms }) => {
             out.push(5);
@@ -209,10 +212,9 @@ fn put_quantity(out: &mut Vec<u8>, hold: &HoldQuantity) {
     put_number(out, *ttl_ms);
 }
 
-fn put_best(out: &mut Vec<u8>, best: &HoldBest) {
+pub(super) fn put_best(out: &mut Vec<u8>, best: &HoldBest) {
     let HoldBest { buyer, quantity, zone, required, wanted, avoided, adjacent, legs, ttl_ms } =
         best;
-    out.push(3);
     put_text(out, buyer.as_str());
     put_number(out, (*quantity).into());
     match zone {
@@ -230,7 +232,7 @@ fn put_best(out: &mut Vec<u8>, best: &HoldBest) {
     put_number(out, *ttl_ms);
 }
 
-fn get_best(reader: &mut Reader<'_>) -> Result<HoldBest, DecodeError> {
+pub(super) fn get_best(reader: &mut Reader<'_>) -> Result<HoldBest, DecodeError> {
     let buyer = reader.buyer()?;
     let quantity = reader.small("quantity")?;
     let zone = if reader.flag("zone")? { Some(get_zone(reader)?) } else { None };

@@ -1,15 +1,15 @@
-//! Encoding of management commands: a kind byte, then protobuf. Stops, rules and layouts are
-//! embedded in the encoding that trips use.
+//! Encoding of management commands: a kind byte, then protobuf. Stops, rules, layouts and
+//! requests for holds are embedded in their own encodings.
 
 use std::sync::Arc;
 
 use proto::ids::{BuyerId, Fence, HoldId};
 
 use super::error::DecodeError;
-use super::layout;
 use super::open::{self, Layouts, Resolver};
 use super::wire::{Reader, from_bytes, invalid, put_message, to_bytes};
-use crate::seat_map::model::{Attributes, Manage, Transfer, TripPolicy, Update};
+use super::{command, layout};
+use crate::seat_map::model::{Attributes, HoldOptions, Join, Manage, Transfer, TripPolicy, Update};
 
 #[derive(prost::Message)]
 struct StoredUpdate {
@@ -63,6 +63,35 @@ struct StoredTransfer {
     entitlements: u32,
 }
 
+#[derive(PartialEq, prost::Message)]
+pub(crate) struct StoredJoin {
+    #[prost(bytes = "vec", tag = "1")]
+    hold: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    request: Vec<u8>,
+    #[prost(message, required, tag = "3")]
+    options: HoldOptions,
+}
+
+impl StoredJoin {
+    pub(crate) fn of(Join { hold, request, options }: &Join) -> Self {
+        Self {
+            hold: hold.as_bytes().to_vec(),
+            request: to_bytes(|out| command::put_best(out, request)),
+            options: options.clone(),
+        }
+    }
+
+    pub(crate) fn load(self) -> Result<Join, DecodeError> {
+        self.options.validate().or_else(|error| invalid(error.field))?;
+        Ok(Join {
+            hold: HoldId::from_slice(&self.hold).or(invalid("hold id"))?,
+            request: from_bytes(&self.request, command::get_best)?,
+            options: self.options,
+        })
+    }
+}
+
 pub(crate) fn put(out: &mut Vec<u8>, manage: &Manage, layouts: Layouts) {
     match manage {
         Manage::Open(trip, policy) => {
@@ -94,6 +123,14 @@ pub(crate) fn put(out: &mut Vec<u8>, manage: &Manage, layouts: Layouts) {
             };
             put_message(out, &stored);
         }
+        Manage::JoinWaitlist(join) => {
+            out.push(8);
+            put_message(out, &StoredJoin::of(join));
+        }
+        Manage::LeaveWaitlist(hold) => {
+            out.push(9);
+            out.extend_from_slice(hold.as_bytes());
+        }
     }
 }
 
@@ -117,6 +154,8 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Man
                 entitlements: Attributes::from_bits(entitlements),
             })
         }
+        8 => Manage::JoinWaitlist(reader.message::<StoredJoin>()?.load()?),
+        9 => Manage::LeaveWaitlist(reader.hold()?),
         _ => return invalid("command"),
     })
 }

@@ -1,0 +1,225 @@
+//! JoinWaitlist and LeaveWaitlist, and the entries' part in updates and in the end of a trip.
+//!
+//! `offer.rs` turns entries into holds.
+
+use proto::ids::{CommandId, HoldId, Timestamp, ZoneNo};
+
+use super::{grant, offer, release};
+use crate::seat_map::codec::values::fingerprint;
+use crate::seat_map::model::limits::{MAX_WAITLIST_ENTRIES, MAX_WAITLIST_WORK};
+use crate::seat_map::model::{
+    ChangeKind, HoldBest, Join, Layout, Manage, Open, Places, Receipt, Refusal, RejectionCode,
+    Release, Span, WaitlistEntry, ZoneKind, ZoneRef,
+};
+use crate::seat_map::state::revisions::map_legs;
+use crate::seat_map::state::{ApplyContext, SeatMap};
+
+/// What a join does. Requests are in canonical form.
+pub(super) enum Admission {
+    /// Nothing: the same request joined earlier, and is still waiting or has its offer.
+    Known,
+    /// The places are free.
+    Offer(Join, Places),
+    /// The party has to wait.
+    Wait(Join),
+}
+
+/// Checks the id, every rule of a hold, and for a party that has to wait the waitlist's limits.
+pub(super) fn check_join(
+    map: &SeatMap,
+    at: Timestamp,
+    id: CommandId,
+    join: &Join,
+) -> Result<Admission, Refusal> {
+    if has_joined(map, at, id, join)? {
+        return Ok(Admission::Known);
+    }
+    let mut join = join.clone();
+    map.canonical_best(&mut join.request)?;
+    match offer::find_places(map, at, &join) {
+        Ok(places) => return Ok(Admission::Offer(join, places)),
+        Err(Refusal::InsufficientStock { .. } | Refusal::NotAdjacent { .. }) => {}
+        Err(refusal) => return Err(refusal),
+    }
+    check_party_size(map.layout(), &join.request)?;
+    check_buyer(map, &join.request)?;
+    check_room(map, &join.request)?;
+    Ok(Admission::Wait(join))
+}
+
+/// Queues the party, or holds its places.
+pub(super) fn join(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    id: CommandId,
+    join: &Join,
+) -> Result<Receipt, Refusal> {
+    let entry = |join| WaitlistEntry {
+        join,
+        joined_at: ctx.at,
+        position: ctx.pos,
+        fingerprint: ctx.fingerprint,
+    };
+    match check_join(map, ctx.at, id, join)? {
+        Admission::Known => {}
+        Admission::Offer(join, places) => {
+            map.record_waitlist_change(ctx, ChangeKind::WaitlistJoined, &join);
+            offer::make(map, ctx, &entry(join), places);
+        }
+        Admission::Wait(join) => {
+            map.record_waitlist_change(ctx, ChangeKind::WaitlistJoined, &join);
+            let wake_at = offer::next_wake(map, ctx.at);
+            let waitlist = map.waitlist.get_or_insert_default();
+            waitlist.push(entry(join));
+            waitlist.wake_at = wake_at;
+        }
+    }
+    let queue_position = map.waitlist_entry(join.hold).map_or(0, |(index, _)| index as u32 + 1);
+    Ok(Receipt { queue_position, ..Receipt::default() })
+}
+
+/// An entry can outlive the idempotency record of its command, so a late retry is recognised by
+/// the entry or its offer. Refuses a hold id that is in use for anything else.
+fn has_joined(map: &SeatMap, at: Timestamp, id: CommandId, join: &Join) -> Result<bool, Refusal> {
+    let waiting = map.waitlist_entry(join.hold).map(|(_, entry)| entry.fingerprint);
+    let offered = || Some(map.registry.find_hold(join.hold, at)?.record.fingerprint);
+    let hold: CommandId = join.hold.into();
+    match waiting.or_else(offered) {
+        Some(known) if known == fingerprint::of(&Manage::JoinWaitlist(join.clone()).into()) => {
+            Ok(true)
+        }
+        None if hold != id && hold != map.opened_by && map.registry.lookup(hold, at).is_none() => {
+            Ok(false)
+        }
+        _ => Err(Refusal::IdReused),
+    }
+}
+
+/// Refuses a party that would wait in vain. General admission is exempt, because operators raise
+/// its capacity in stages.
+fn check_party_size(layout: &Layout, request: &HoldBest) -> Result<(), Refusal> {
+    let fits = |zone: ZoneNo| request.quantity <= layout.capacity(zone);
+    let is_numbered = |zone: &ZoneNo| layout.zones()[zone.index()].kind == ZoneKind::Numbered;
+    let possible = match request.zone.as_ref().map(ZoneRef::number) {
+        Some(zone) => !is_numbered(&zone) || fits(zone),
+        None => (0..).map(ZoneNo::new).take(layout.zones().len()).filter(is_numbered).any(fits),
+    };
+    if possible {
+        return Ok(());
+    }
+    Err(RejectionCode::InvalidArgument.because(format!(
+        "a party of {} exceeds the numbered seats of a zone; split it or name another zone",
+        request.quantity
+    )))
+}
+
+/// Places that a buyer waits for count towards the limit, so that one buyer cannot fill the list.
+fn check_buyer(map: &SeatMap, request: &HoldBest) -> Result<(), Refusal> {
+    if map.terms.max_seats_per_buyer == 0 {
+        return Ok(());
+    }
+    let own = requests(map).filter(|other| other.buyer == request.buyer);
+    let waiting = own.fold(0, |sum: u32, other| sum.saturating_add(other.quantity));
+    grant::check_buyer(map, &request.buyer, waiting.saturating_add(request.quantity))
+}
+
+fn check_room(map: &SeatMap, request: &HoldBest) -> Result<(), Refusal> {
+    let length = map.waitlist().len();
+    let work = || requests(map).chain([request]).map(|one| work(map.layout(), one)).sum::<usize>();
+    if length < MAX_WAITLIST_ENTRIES && work() <= MAX_WAITLIST_WORK {
+        return Ok(());
+    }
+    Err(RejectionCode::WaitlistFull.because(format!("the waitlist is full ({length} entries)")))
+}
+
+fn requests(map: &SeatMap) -> impl Iterator<Item = &HoldBest> {
+    map.waitlist().iter().map(|entry| &entry.join.request)
+}
+
+/// The seats and leg counters that a search for the request may visit.
+fn work(layout: &Layout, request: &HoldBest) -> usize {
+    let legs = usize::from(request.legs.legs().count());
+    match request.zone.as_ref().map(ZoneRef::number) {
+        None => layout.seats().len() + layout.zones().len() * legs,
+        Some(zone) => match layout.zones()[zone.index()].kind {
+            ZoneKind::Numbered => layout.capacity(zone) as usize + legs,
+            ZoneKind::GeneralAdmission { .. } => legs,
+        },
+    }
+}
+
+/// Checks that the party is waiting, or that its offer is live and unconfirmed.
+pub(super) fn check_leave(map: &SeatMap, at: Timestamp, hold: HoldId) -> Result<(), Refusal> {
+    match map.waitlist_entry(hold) {
+        Some(_) => Ok(()),
+        None => release::check(map, at, &Release { hold }).map(drop),
+    }
+}
+
+/// Removes the entry. A caller cannot rule out an offer made a moment ago, so that is released.
+pub(super) fn leave(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    hold: HoldId,
+) -> Result<Receipt, Refusal> {
+    if map.waitlist_entry(hold).is_none() {
+        release::apply(map, ctx, &Release { hold })?;
+        return Ok(Receipt { ended: 1, ..Receipt::default() });
+    }
+    map.retain_waitlist(|map, entry| {
+        if entry.join.hold == hold {
+            map.record_waitlist_change(ctx, ChangeKind::WaitlistLeft, &entry.join);
+        }
+        entry.join.hold != hold
+    });
+    Ok(Receipt::default())
+}
+
+/// Drops every entry.
+pub(super) fn clear(map: &mut SeatMap, ctx: ApplyContext) {
+    map.retain_waitlist(|map, entry| {
+        map.record_waitlist_change(ctx, ChangeKind::WaitlistDropped, &entry.join);
+        false
+    });
+}
+
+/// Moves the entries of a removed channel to general sale, where its places go too.
+pub(super) fn remove_channel(map: &mut SeatMap, name: &str) {
+    map.retain_waitlist(|_, entry| {
+        if entry.join.options.channel == name {
+            entry.join.options.channel.clear();
+        }
+        true
+    });
+}
+
+/// Adapts the entries to the definition that is about to replace the current one. Drops those that
+/// lose their zone or a stop, and the last ones if a larger layout exceeds the work limit.
+pub(super) fn redefine(map: &mut SeatMap, ctx: ApplyContext, new: &Open, stops: &[Option<u16>]) {
+    let mut total_work = 0;
+    map.retain_waitlist(|map, entry| {
+        let adapted = adapt(map.layout(), &entry.join.request, new, stops).filter(|request| {
+            total_work += work(&new.layout, request);
+            total_work <= MAX_WAITLIST_WORK
+        });
+        let Some(request) = adapted else {
+            map.record_waitlist_change(ctx, ChangeKind::WaitlistDropped, &entry.join);
+            return false;
+        };
+        entry.join.request = request;
+        true
+    });
+}
+
+fn adapt(old: &Layout, request: &HoldBest, new: &Open, stops: &[Option<u16>]) -> Option<HoldBest> {
+    let zone = match &request.zone {
+        Some(zone) => Some(ZoneRef::Number(new.layout.same_zone(old, zone.number())?)),
+        None => None,
+    };
+    Some(HoldBest {
+        zone,
+        legs: Span::Legs(map_legs(stops, request.legs.legs())?),
+        ttl_ms: request.ttl_ms.clamp(new.rules.ttl_min_ms, new.rules.ttl_max_ms),
+        ..request.clone()
+    })
+}

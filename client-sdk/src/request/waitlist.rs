@@ -1,0 +1,106 @@
+//! Requests that join or leave a waitlist.
+
+use proto::ids::{CommandId, HoldId, TripId};
+use proto::pb;
+
+use super::id::new_command_id;
+use super::{HoldBest, command_bytes, hold_bytes, wire_legs, wire_ms};
+
+/// Waits for a hold that cannot be granted yet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct JoinWaitlist {
+    /// The hold. Its id also identifies the entry, and its TTL counts from the offer. Its zone may
+    /// be general admission.
+    pub hold: HoldBest,
+    /// The caller's order number.
+    pub reference: String,
+    /// The sales channel; empty for general sale.
+    pub channel: String,
+    /// The buyer's entitlements. Build the mask with [`crate::attribute_bits`].
+    pub entitlements: u32,
+}
+
+impl JoinWaitlist {
+    /// Waits for `hold`.
+    #[must_use]
+    pub fn new(hold: HoldBest) -> Self {
+        Self { hold, reference: String::new(), channel: String::new(), entitlements: 0 }
+    }
+
+    /// Sets the caller's order number, which the offer and its changes carry.
+    #[must_use]
+    pub fn reference(mut self, reference: impl Into<String>) -> Self {
+        self.reference = reference.into();
+        self
+    }
+
+    /// Waits for places of a sales channel's allocation.
+    #[must_use]
+    pub fn channel(mut self, channel: impl Into<String>) -> Self {
+        self.channel = channel.into();
+        self
+    }
+
+    /// States the restricted seats that the buyer may take.
+    #[must_use]
+    pub fn entitlements(mut self, entitlements: u32) -> Self {
+        self.entitlements = entitlements;
+        self
+    }
+
+    pub(crate) fn into_request(self) -> pb::JoinWaitlistRequest {
+        let Self { hold, reference, channel, entitlements } = self;
+        pb::JoinWaitlistRequest {
+            trip_id: hold.trip.as_str().to_owned(),
+            hold_id: hold_bytes(hold.id),
+            buyer_id: hold.buyer.as_str().to_owned(),
+            quantity: hold.quantity,
+            zone: hold.zone,
+            require: hold.require,
+            avoid: hold.avoid,
+            prefer: hold.prefer,
+            adjacent: hold.adjacent,
+            legs: wire_legs(hold.legs),
+            ttl_ms: wire_ms(hold.ttl),
+            reference,
+            channel,
+            entitlements,
+        }
+    }
+}
+
+/// Removes an entry from a waitlist, or releases its offer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LeaveWaitlist {
+    /// The trip.
+    pub trip: TripId,
+    /// The entry.
+    pub hold: HoldId,
+    /// The idempotency key.
+    pub id: CommandId,
+}
+
+impl LeaveWaitlist {
+    /// Creates the request with a new id.
+    #[must_use]
+    pub fn new(trip: &TripId, hold: HoldId) -> Self {
+        Self { trip: trip.clone(), hold, id: new_command_id() }
+    }
+
+    /// Sets the id, for example to retry an earlier request.
+    #[must_use]
+    pub fn id(mut self, id: CommandId) -> Self {
+        self.id = id;
+        self
+    }
+
+    pub(crate) fn into_request(self) -> pb::LeaveWaitlistRequest {
+        pb::LeaveWaitlistRequest {
+            trip_id: self.trip.as_str().to_owned(),
+            hold_id: hold_bytes(self.hold),
+            command_id: command_bytes(self.id),
+        }
+    }
+}
