@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use actors::ids::{HoldId, Timestamp, TripId};
 use actors::seat_map::{CommandBody, Lateness, Refusal, Reply};
 
+use super::offers::Offers;
 use super::{Event, Invariant, Observation, Subject};
 
 #[derive(Default)]
@@ -14,6 +15,7 @@ pub(super) struct Expiry {
     newest: BTreeMap<TripId, Timestamp>,
     /// The deadlines of the holds that have not been confirmed, released or passed by log time.
     deadlines: BTreeMap<TripId, BTreeMap<HoldId, Timestamp>>,
+    offers: Offers,
 }
 
 impl Invariant for Expiry {
@@ -30,6 +32,7 @@ impl Invariant for Expiry {
     }
 
     fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
+        self.offers.observe(observation);
         if let Observation::Deciding { trip, credit_ms, .. } = *observation {
             for deadline in self.deadlines.entry(trip.clone()).or_default().values_mut() {
                 *deadline = deadline.plus_ms(credit_ms);
@@ -51,6 +54,8 @@ impl Invariant for Expiry {
         *newest = *at;
         let deadlines = self.deadlines.entry((*trip).clone()).or_default();
         deadlines.retain(|_, deadline| *at < *deadline);
+        let offers = self.offers.before.iter().chain(&self.offers.after);
+        deadlines.extend(offers.map(|offer| (offer.hold, offer.expires_at)));
         match outcome {
             _ if map.was_replayed() => {}
             Ok(Reply::Held(grant)) => {

@@ -20,6 +20,7 @@ mod liveness;
 mod log_agreement;
 mod log_time;
 mod observation;
+mod offers;
 mod one_answer;
 mod one_leader;
 mod one_owner;

@@ -16,6 +16,8 @@ pub enum Observation<'a> {
         settings: EntrySettings,
         /// Outage time since the trip's previous command.
         credit_ms: u64,
+        /// The changes of the apply.
+        changes: &'a [Change],
     },
     /// A shard answers one copy of a request.
     Replied {

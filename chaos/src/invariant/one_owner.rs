@@ -1,19 +1,22 @@
 //! No double sale: at every log position a seat has at most one owner per leg, and all seats of a
 //! grant were free.
 //!
-//! Ownership is tracked from the replies in a ledger that is independent of the seat map. Replies do
-//! not say where an update moves a hold, so the ledger looks that up and checks the new places.
+//! Ownership is tracked from the replies and the waitlist's offers, in a ledger that is independent
+//! of the seat map. Replies do not say where an update moves a hold, so the ledger looks that up
+//! and checks the new places.
 
 use std::collections::BTreeMap;
 
 use actors::ids::{HoldId, Legs, Timestamp, TripId};
 use actors::seat_map::{Grant, Lateness, Places, Receipt, Reply, SeatMap};
 
+use super::offers::Offers;
 use super::{Event, Invariant, Observation, Subject};
 
 #[derive(Default)]
 pub(super) struct OneOwner {
     trips: BTreeMap<TripId, Ledger>,
+    offers: Offers,
 }
 
 #[derive(Default)]
@@ -49,6 +52,7 @@ impl Invariant for OneOwner {
     }
 
     fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
+        self.offers.observe(observation);
         if let Observation::Deciding { trip, credit_ms: credit_ms @ 1.., .. } = *observation {
             for held in self.trips.entry(trip.clone()).or_default().holds.values_mut() {
                 held.deadline = held.deadline.plus_ms(credit_ms);
@@ -63,11 +67,11 @@ impl Invariant for OneOwner {
         };
         let ledger = self.trips.entry((*trip).clone()).or_default();
         ledger.expire(map.view().clock());
-        let Ok(reply) = outcome else { return Ok(()) };
-        if map.was_replayed() || map.is_removed() {
+        if map.is_removed() {
             return Ok(());
         }
-        let done = ledger.book(reply, map).and_then(|()| ledger.fits(map));
+        let reply = outcome.as_ref().ok().filter(|_| !map.was_replayed());
+        let done = ledger.follow(&self.offers, reply, map);
         done.map_err(|what| format!("trip {} at {position}: {what}", trip.as_str()))
     }
 }
@@ -77,6 +81,19 @@ impl Ledger {
         let due = |held: &Held| held.owns && !held.sold && held.deadline <= at;
         let due: Vec<_> = self.holds.iter().filter(|(_, h)| due(h)).map(|(id, _)| *id).collect();
         due.into_iter().for_each(|id| self.give_back(id));
+    }
+
+    /// Enters one apply. `reply` is `None` if the command changed nothing.
+    fn follow(
+        &mut self,
+        offers: &Offers,
+        reply: Option<&Reply>,
+        map: &SeatMap,
+    ) -> Result<(), String> {
+        offers.before.iter().try_for_each(|offer| self.grant(offer, false))?;
+        reply.map_or(Ok(()), |reply| self.book(reply, map))?;
+        offers.after.iter().try_for_each(|offer| self.grant(offer, false))?;
+        self.fits(map)
     }
 
     fn book(&mut self, reply: &Reply, map: &SeatMap) -> Result<(), String> {

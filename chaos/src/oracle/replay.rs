@@ -204,7 +204,12 @@ impl Replay {
             let Some(map) = &trip.map else { continue };
             let name = &trip.name_at(id, position);
             decided(
-                &Observation::Deciding { trip: name, settings, credit_ms },
+                &Observation::Deciding {
+                    trip: name,
+                    settings,
+                    credit_ms,
+                    changes: &trip.changes[known..],
+                },
                 &Event::Decided { trip: name, at, position, command, outcome: &outcome, map },
             );
             let has_feed = settings.version >= ClusterVersion::V3;

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::ids::{BuyerId, Timestamp, TripId};
+use actors::ids::{BuyerId, HoldId, Timestamp, TripId};
 use actors::seat_map::{
-    Channel, Command, CommandBody, Confirm, Grant, Hold, HoldOptions, HoldQuantity, Manage,
-    Refusal, Release, Reply, Seats, Span, Transfer, TripPolicy, Update, ZoneRef, derived_id,
+    Adjacent, Attributes, Channel, Command, CommandBody, Confirm, Grant, Hold, HoldBest,
+    HoldOptions, HoldQuantity, Join, Manage, Refusal, Release, Reply, Seats, Span, Transfer,
+    TripPolicy, Update, ZoneRef, derived_id,
 };
 
 use super::call::{Called, Client};
@@ -36,11 +37,12 @@ pub(crate) struct Manager {
     client: Client,
     sent: Vec<(TripId, Command)>,
     grants: Vec<(TripId, Grant)>,
+    joined: Vec<(TripId, HoldId)>,
 }
 
 impl Manager {
     pub(crate) fn new(client: Client) -> Self {
-        Self { client, sent: Vec::new(), grants: Vec::new() }
+        Self { client, sent: Vec::new(), grants: Vec::new(), joined: Vec::new() }
     }
 
     /// Works while `open` returns true.
@@ -53,7 +55,7 @@ impl Manager {
     }
 
     async fn step(&mut self, trip: &TripId) {
-        let command = match self.below(40) {
+        let command = match self.below(50) {
             0..14 => return self.sell(trip).await,
             14..16 => return self.release_early(trip).await,
             16..21 => return self.retry().await,
@@ -61,6 +63,8 @@ impl Manager {
             26..33 => Manage::Update(Box::new(self.update(trip))),
             33..36 => Manage::SetChannel(self.channel(trip)),
             36 => Manage::CancelTrip,
+            37..44 => self.join(trip),
+            44..47 => return self.revisit_entry().await,
             _ => Manage::Delete { archive: self.below(2) == 0, force: self.below(4) > 0 },
         };
         self.call(trip, command.into()).await;
@@ -113,6 +117,36 @@ impl Manager {
         let body = match self.below(2) {
             0 => confirm(&grant),
             _ => Manage::Transfer(Transfer::new(grant.hold, self.buyer())).into(),
+        };
+        self.call(&trip, body).await;
+    }
+
+    /// A party that is large for its zone, so that it often has to wait.
+    fn join(&mut self, trip: &TripId) -> Manage {
+        let request = HoldBest {
+            buyer: self.buyer(),
+            quantity: 3 + self.below(6) as u32,
+            zone: (self.below(4) > 0).then_some(ZoneRef::Number(STANDING)),
+            required: Attributes::NONE,
+            wanted: Attributes::NONE,
+            avoided: Attributes::NONE,
+            adjacent: Adjacent::Preferred,
+            legs: Span::Whole,
+            ttl_ms: 0,
+        };
+        let hold = self.client.new_id().into();
+        self.joined.push((trip.clone(), hold));
+        Manage::JoinWaitlist(Join::new(hold, request))
+    }
+
+    /// Leaves the waitlist, or confirms an offer that may not have been made.
+    async fn revisit_entry(&mut self) {
+        let Some((trip, hold)) = self.client.rng().pick(recent(&self.joined)).cloned() else {
+            return;
+        };
+        let body = match self.below(3) {
+            0 => Manage::LeaveWaitlist(hold).into(),
+            _ => CommandBody::Confirm(Confirm { hold, fence: None, late: None }),
         };
         self.call(&trip, body).await;
     }
