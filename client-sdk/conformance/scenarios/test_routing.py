@@ -1,0 +1,77 @@
+"""Leader routing, pipelining and backpressure."""
+
+from harness.waiting import until
+
+
+def test_the_client_computes_the_shard_of_a_trip(client, observer, unique):
+    # XXH3 has different code paths for these lengths.
+    for length in (2, 7, 15, 30, 70, 128):
+        trip = observer.open_trip((unique * 11)[:length], rows=1)
+        assert client.shard_of(trip=trip).shard == observer.shard(trip)
+
+
+def test_requests_go_only_to_the_leader(client, observer, proxies, trips):
+    def is_direct(trip, attempt):
+        # An election can leave the client's view out of date for one call.
+        marker = f"{trip}-{attempt}"
+        client.hold_quantity(trip=trip, zone="Standing", quantity=1)
+        client.error("hold", trip=trip, seats=["none"], reference=marker)
+        return proxies.nodes_that_received(marker.encode()) == {observer.leader(trip)}
+
+    for trip in trips:
+        assert any(is_direct(trip, attempt) for attempt in range(3))
+
+
+def test_the_client_follows_a_moved_leader(warm, observer, proxies, trip):
+    client = warm()
+    leader = observer.move_leader(trip)
+    # A read that was forwarded would not teach the client the new leader.
+    client.get_trip(trip=trip)
+    client.hold(trip=trip, seats=["1A"], reference=f"after-{trip}")
+    assert proxies.nodes_that_received(f"after-{trip}".encode()) == {leader}
+    observer.move_leader(trip)
+    client.hold(trip=trip, seats=["1B"])
+    assert observer.taken(trip) == {"1A": "HELD", "1B": "HELD"}
+
+
+def test_commands_share_streams_and_do_not_wait_for_each_other(warm, observer, proxies, trip):
+    client = warm()
+    before = proxies.calls_started()
+    proxies.pause("replies")
+    request = {"trip": trip, "zone": "Standing", "quantity": 1}
+    calls = [client.start("hold_quantity", **request) for _ in range(100)]
+    until(lambda: observer.trip(trip).totals.held == 100)
+    proxies.resume()
+    assert len({call.result().fence for call in calls}) == 100
+    assert proxies.calls_started() - before < 50
+
+
+def test_each_reply_reaches_its_own_caller(client, observer, trips):
+    seats = [f"{row}{letter}" for row in range(1, 7) for letter in "ABCD"]
+    requests = [(trip, seat) for seat in seats for trip in trips for _ in range(2)]
+    calls = [(trip, seat, client.start("hold", trip=trip, seats=[seat])) for trip, seat in requests]
+    granted = []
+    for trip, seat, call in calls:
+        outcome = call.outcome()
+        if outcome.failed:
+            assert (outcome.code, outcome.blocking) == ("SEAT_TAKEN", [seat])
+        else:
+            stored = observer.get_hold(trip, outcome.hold_id)
+            assert (stored.seats, stored.fence) == ([seat], outcome.fence)
+            granted.append((trip, seat))
+    assert sorted(granted) == sorted(set(requests))
+
+
+def test_commands_beyond_the_window_wait(warm, observer, proxies, trip):
+    client = warm(window=4)
+    proxies.pause("replies")
+    request = {"trip": trip, "zone": "Standing", "quantity": 1}
+    calls = [client.start("hold_quantity", **request) for _ in range(40)]
+    # The driver answers this only after it has read the holds.
+    client.shard_of(trip=trip)
+    until(lambda: observer.trip(trip).totals.held >= 4)
+    # The window applies to each of up to two streams.
+    assert observer.trip(trip).totals.held <= 8
+    proxies.resume()
+    assert len({call.result().hold_id for call in calls}) == 40
+    assert observer.trip(trip).totals.held == 40
