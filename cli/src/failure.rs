@@ -6,11 +6,11 @@ use clap::error::{ContextKind, ContextValue};
 use client_sdk::layout::LayoutError;
 use client_sdk::pb::Code;
 use client_sdk::{Error, Refusal};
+use gtfs::error::GtfsError;
 use proto::code::meaning;
 use serde_json::{Value, json};
 
 use crate::escape;
-use crate::gtfs::error::GtfsError;
 use crate::output::{Output, unix_ms_text};
 use crate::value::{legs_text, state_text};
 
@@ -295,7 +295,12 @@ impl From<LayoutError> for Failure {
 
 impl From<GtfsError> for Failure {
     fn from(error: GtfsError) -> Self {
-        Self::new(error.to_string())
+        match error {
+            GtfsError::UnknownTimeZone { .. } => Self::new(format!(
+                "{error}; correct it, or pass --time-zone with a name such as Europe/Berlin"
+            )),
+            _ => Self::new(error.to_string()),
+        }
     }
 }
 

@@ -9,7 +9,6 @@ mod context;
 mod cpu_idle;
 mod escape;
 mod failure;
-mod gtfs;
 mod health;
 mod load;
 mod memory;

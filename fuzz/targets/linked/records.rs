@@ -1,1 +1,1 @@
-../../../cli/src/gtfs/records.rs
+../../../gtfs/src/records.rs

@@ -2,7 +2,7 @@
 //!
 //! Any input splits into records with increasing line numbers, and a quoted value round-trips.
 
-// The CLI has no library target.
+// The module is private to the `gtfs` crate.
 #[path = "../linked/records.rs"]
 mod records;
 

@@ -1,10 +1,6 @@
 //! `seatgrid trip import`: opens trips from a timetable.
 
-mod difference;
-mod importer;
-mod ownership;
 mod summary;
-mod sync;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -12,17 +8,16 @@ use std::time::{Duration, Instant};
 use clap::Subcommand;
 use client_sdk::layout::Layout;
 use client_sdk::{Client, Options, source_tag, wire_layout};
+use gtfs::Feed;
+use gtfs::sync::{Import, Mode};
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
-use self::importer::Importer;
-use self::ownership::Ownership;
 use self::summary::{Summary, example_rows};
 use super::rules::Rules;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
-use crate::gtfs::{self, Feed};
-use crate::output::Show as _;
+use crate::output::{Show as _, progress};
 
 /// Longer than the SDK's default: resending layouts to a busy node only adds to its backlog.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -86,23 +81,12 @@ pub(crate) struct GtfsArgs {
 }
 
 impl GtfsArgs {
-    fn key_prefix(&self) -> String {
-        self.id_prefix.clone().unwrap_or_default()
-    }
-
-    /// The tag of the feed's trips, or 0 for none.
-    fn source(&self) -> u64 {
-        self.feed_id.as_deref().map_or(0, source_tag)
-    }
-
-    /// Whether the import only opens trips, rather than previewing or applying differences.
-    fn only_opens(&self) -> bool {
-        !self.sync && !self.dry_run
-    }
-
-    /// The day on which the trips of `--from` are sold.
-    fn first_day(&self) -> Date {
-        self.shift_to.unwrap_or(self.from)
+    fn mode(&self) -> Mode {
+        match (self.dry_run, self.sync) {
+            (true, _) => Mode::Preview,
+            (false, true) => Mode::Sync,
+            (false, false) => Mode::Open,
+        }
     }
 }
 
@@ -121,8 +105,8 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     }
     let layout = wire_layout(&Layout::read(&args.layout)?);
     context.output.status("reading the feed");
-    let options =
-        gtfs::Options { time_zone: args.time_zone.clone(), key_prefix: args.key_prefix() };
+    let prefix = args.id_prefix.clone().unwrap_or_default();
+    let options = gtfs::Options::new(args.time_zone.clone(), prefix);
     let feed = gtfs::read(&args.feed, &options)?;
     let previous = args.previous.as_ref().map(|path| gtfs::read(path, &options)).transpose();
     let previous = previous.map_err(|error| Failure::new(format!("--previous: {error}")))?;
@@ -137,25 +121,32 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
         );
     }
     // An expired or unreadable feed must not cancel everything.
-    let end = gtfs::add_days(args.from, args.days.into());
-    let covered = feed.service_span().is_some_and(|(first, last)| first < end && args.from <= last);
-    if args.sync && !covered && !args.force {
+    if args.sync && !feed.covers(args.from, args.days) && !args.force {
         return Err(no_trips(&feed).prepend_hint("--force cancels the trips on sale".into()));
     }
-    let ownership = Ownership::new(args.source(), &feed, previous.as_ref());
+    let rules = |base| args.rules.apply_to(base);
+    let mut import = Import::new(&feed, args.from, args.days, layout, args.mode());
+    import.previous = previous.as_ref();
+    import.first_day = args.shift_to.unwrap_or(args.from);
+    import.source = args.feed_id.as_deref().map_or(0, source_tag);
+    (import.force, import.rename_stops) = (args.force, args.rename_stops);
+    import.rules = &rules;
     let client = connect(context).await?;
-    let rules = args.rules.clone().into();
     let started = Instant::now();
-    Importer { client, args: &args, feed: &feed, ownership, layout, rules }
-        .run(&mut summary)
-        .await?;
+    let bar = progress(found, "{pos}/{len} trips  {per_sec}  {wide_bar} {eta}");
+    let record = |outcome| {
+        summary.record(outcome);
+        bar.set_position(found.min(bar.position() + 1));
+    };
+    import.run(&client, record).await?;
+    bar.finish_and_clear();
     summary.finish(started.elapsed());
     if found == 0 && summary.vanished == 0 {
         return Err(no_trips(&feed));
     }
     context.print(&summary)?;
     match summary.exit() {
-        None if found == 0 && args.only_opens() => Err(no_trips(&feed)),
+        None if found == 0 && args.mode() == Mode::Open => Err(no_trips(&feed)),
         None => Ok(()),
         Some(exit) => Err(Failure::silent(exit)),
     }

@@ -3,19 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client_sdk::Error;
-use client_sdk::ids::HoldId;
-use client_sdk::pb::{self, Code};
-use proto::code::meaning;
+use gtfs::Feed;
+use gtfs::report::{Report, Tally};
+use gtfs::sync::{AffectedBooking, Outcome, Refusal, Status};
 use serde::Serialize;
 
 use super::GtfsArgs;
 use crate::escape;
 use crate::failure::Exit;
-use crate::gtfs::Feed;
-use crate::gtfs::report::{Report, Tally};
 use crate::output::{Show, pairs, table, table_text};
-use crate::value::word;
 
 /// Maximum number of failed trips in `examples`.
 const MAX_EXAMPLES: usize = 5;
@@ -23,100 +19,24 @@ const MAX_EXAMPLES: usize = 5;
 /// Maximum trips of each status in table output, besides those with affected bookings.
 const MAX_LISTED: usize = 20;
 
-/// How a trip on sale relates to the feed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Status {
-    New,
-    Unchanged,
-    Changed,
-    Vanished,
-    Conflict,
-    Cancelled,
-    Unreadable,
-    Unclaimed,
-    /// The trip could not be compared.
-    Unknown,
-    /// The import has nothing to do with the trip.
-    Ignored,
+fn booking_line(booking: &AffectedBooking) -> String {
+    let AffectedBooking { hold, state, buyer, seats, zone, quantity, reason, .. } = booking;
+    let places = if seats.is_empty() { format!("{quantity} in {zone}") } else { seats.join(" ") };
+    format!("{hold} ({state}, {places}, buyer {buyer:?}): {reason}")
 }
 
-/// What an import found and did for one trip.
-#[derive(Debug, Serialize)]
-pub(super) struct Outcome {
-    pub(super) trip: String,
-    pub(super) status: Status,
-    /// The import changed the cluster to match the feed.
-    pub(super) applied: bool,
-    pub(super) details: Vec<String>,
-    /// Holds, bookings and blocks that the update keeps as they are.
-    pub(super) kept: u32,
-    /// Those that it ends or moves, if it is applied.
-    pub(super) bookings: Vec<AffectedBooking>,
-    error: Option<TripError>,
-}
-
-/// A hold, booking or block as it was before the import.
-#[derive(Debug, Serialize)]
-pub(super) struct AffectedBooking {
-    hold: String,
-    state: String,
-    buyer: String,
-    reference: String,
-    seats: Vec<String>,
-    zone: String,
-    quantity: u32,
-    reason: String,
-}
-
-impl AffectedBooking {
-    pub(super) fn new(hold: pb::GetHoldResponse, reason: String) -> Self {
-        let id = hold.hold_id[..].try_into().ok().and_then(|bytes| HoldId::new(bytes).ok());
-        let state = match hold.state() {
-            pb::HoldState::Unspecified => "blocked".into(),
-            state => word(state.as_str_name(), "HOLD_STATE_"),
-        };
-        let pb::GetHoldResponse { buyer_id: buyer, reference, seats, zone, quantity, .. } = hold;
-        let hold = id.map(|id| id.to_string()).unwrap_or_default();
-        Self { hold, state, buyer, reference, seats, zone, quantity, reason }
-    }
-
-    fn line(&self) -> String {
-        let Self { hold, state, buyer, seats, zone, quantity, reason, .. } = self;
-        let places =
-            if seats.is_empty() { format!("{quantity} in {zone}") } else { seats.join(" ") };
-        format!("{hold} ({state}, {places}, buyer {buyer:?}): {reason}")
-    }
-}
-
-#[derive(Debug, Serialize)]
-struct TripError {
-    code: &'static str,
-    message: String,
-}
-
-impl Outcome {
-    pub(super) fn new(trip: &str) -> Self {
-        Self {
-            trip: trip.to_owned(),
-            status: Status::Unknown,
-            applied: false,
-            details: Vec::new(),
-            kept: 0,
-            bookings: Vec::new(),
-            error: None,
+/// The message of a refusal, with the options that resolve it.
+fn refusal_text(refusal: Refusal) -> String {
+    match refusal {
+        Refusal::OtherStops => format!("{refusal}; see --id-prefix and --previous"),
+        Refusal::OtherFeed => {
+            "the trip was imported with another --feed-id; pass that, or an --id-prefix".into()
         }
-    }
-
-    pub(super) fn refuse(&mut self, code: Code, message: &str) {
-        self.error = Some(TripError { code: meaning(code).name, message: message.to_owned() });
-    }
-
-    pub(super) fn with_result(mut self, result: Result<(), Error>) -> Self {
-        if let Err(error) = result {
-            self.refuse(error.code(), &error.to_string());
+        Refusal::Differs => format!("{refusal}; see --sync"),
+        Refusal::BookingsAffected => {
+            "not updated; --force ends these bookings, or see --rename-stops".into()
         }
-        self
+        _ => refusal.to_string(),
     }
 }
 
@@ -133,12 +53,12 @@ impl Show for Outcome {
             Status::Cancelled => "cancelled earlier; delete the trip to import it again",
             Status::Unreadable => "left on sale: its rows were skipped",
             Status::Unclaimed => "left on sale: removed, or from another feed; see --previous",
-            Status::Unknown => "not compared",
+            _ => "not compared",
         };
         let mut lines = vec![format!("{}: {status}", self.trip)];
         lines.extend(self.details.iter().cloned());
         lines.extend((self.kept > 0).then(|| format!("holds and bookings kept: {}", self.kept)));
-        lines.extend(self.bookings.iter().map(AffectedBooking::line));
+        lines.extend(self.bookings.iter().map(booking_line));
         lines.extend(self.error.iter().map(|error| format!("{}: {}", error.code, error.message)));
         Vec::from_iter(lines.iter().map(|line| escape::inline(line))).join("\n  ")
     }
@@ -185,7 +105,7 @@ pub(super) struct Summary {
     changed: u64,
     pub(super) vanished: u64,
     /// Trips whose first departure is in the past.
-    pub(super) departed: u64,
+    departed: u64,
     /// Rows of `trips.txt` that were not imported because of unreadable data.
     unreadable: usize,
     /// Trips that failed, by code.
@@ -215,7 +135,13 @@ impl Summary {
         }
     }
 
-    pub(super) fn record(&mut self, outcome: Outcome) {
+    pub(super) fn record(&mut self, mut outcome: Outcome) {
+        self.departed += u64::from(outcome.departed);
+        if let Some(error) = &mut outcome.error
+            && let Some(refusal) = error.refusal
+        {
+            error.message = refusal_text(refusal);
+        }
         match outcome.status {
             Status::New => self.new += 1,
             Status::Unchanged => self.unchanged += 1,

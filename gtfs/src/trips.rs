@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use jiff::civil::Date;
+use jiff::tz::TimeZone;
 
 use super::agencies::Agencies;
 use super::calendar::Service;
@@ -20,6 +21,8 @@ use super::table::{Column, for_each_row};
 pub(super) struct Stop {
     pub(super) id: Arc<str>,
     pub(super) name: Arc<str>,
+    /// Its own time zone or that of its station. Stop times are in the agency's zone regardless.
+    pub(super) time_zone: Option<TimeZone>,
 }
 
 /// The stops of a feed, including those that appear only in `stop_times.txt`.
@@ -34,8 +37,8 @@ impl Stops {
     pub(super) fn add(&mut self, id: &str, name: &str) -> Option<u32> {
         let index = self.ids.insert(id)?;
         let name = if name.is_empty() { id } else { name };
-        self.list
-            .push(Stop { id: id.into(), name: display_name(name, MAX_STOP_NAME_BYTES).into() });
+        let name = display_name(name, MAX_STOP_NAME_BYTES).into();
+        self.list.push(Stop { id: id.into(), name, time_zone: None });
         Some(index)
     }
 }
@@ -68,17 +71,34 @@ impl TripRow {
 
 /// Reads `stops.txt`.
 pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Stops, GtfsError> {
-    const COLUMNS: [Column; 3] =
-        [Required("stop_id"), Optional("stop_name"), Optional("location_type")];
+    const COLUMNS: [Column; 5] = [
+        Required("stop_id"),
+        Optional("stop_name"),
+        Optional("location_type"),
+        Optional("stop_timezone"),
+        Optional("parent_station"),
+    ];
     const FILE: &str = "stops.txt";
-    let mut stops = Stops::default();
+    let (mut stops, mut children) = (Stops::default(), Vec::new());
     for_each_row(source, FILE, &COLUMNS, report, |fields, report| {
         let id = fields.get(0);
         if id.is_empty() {
-            report.skip(FILE, fields.line, "stop_id", Reason::MissingField);
-        } else if stops.add(&id, &fields.get(1)).is_none() {
-            report.skip(FILE, fields.line, &format!("stop {id}"), Reason::DuplicateId);
-        } else if fields.shifted {
+            return report.skip(FILE, fields.line, "stop_id", Reason::MissingField);
+        }
+        let Some(index) = stops.add(&id, &fields.get(1)) else {
+            return report.skip(FILE, fields.line, &format!("stop {id}"), Reason::DuplicateId);
+        };
+        let (zone, parent) = (fields.get(3), fields.get(4));
+        if !zone.is_empty() && !fields.shifted {
+            match TimeZone::get(&zone) {
+                Ok(zone) => stops.list[index as usize].time_zone = Some(zone),
+                Err(_) => report.note(FILE, fields.line, &zone, Reason::UnknownStopTimeZone),
+            }
+        }
+        if !parent.is_empty() {
+            children.push((index as usize, parent.into_owned()));
+        }
+        if fields.shifted {
             report.note(FILE, fields.line, &format!("stop {id}"), Reason::ExtraValues);
         } else if fields.get(1).is_empty() && fields.number(2).unwrap_or(0) == 0 {
             report.note(FILE, fields.line, &format!("stop {id}"), Reason::UnnamedStop);
@@ -86,6 +106,12 @@ pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Sto
             report.note(FILE, fields.line, &format!("stop {id}"), Reason::NameTruncated);
         }
     })?;
+    for (child, parent) in children {
+        let parent = stops.ids.get(&parent).map(|parent| &stops.list[parent as usize]);
+        if let Some(zone) = parent.and_then(|parent| parent.time_zone.clone()) {
+            stops.list[child].time_zone = Some(zone);
+        }
+    }
     Ok(stops)
 }
 

@@ -5,7 +5,8 @@ use std::collections::HashSet;
 use client_sdk::pb;
 
 use super::difference::normalized;
-use crate::gtfs::{Feed, split_key};
+use crate::Feed;
+use crate::names::split_key;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Owner {

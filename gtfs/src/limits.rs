@@ -1,7 +1,7 @@
 //! Limits of the GTFS importer.
 
 /// Maximum uncompressed size of one file. Guards against zip bombs.
-pub(crate) const MAX_FILE_BYTES: u64 = 512 * 1024 * 1024;
+pub const MAX_FILE_BYTES: u64 = 512 * 1024 * 1024;
 
 /// Whether a file's rows are kept as a few numbers each. Other files keep text, and so have lower
 /// limits.
@@ -20,41 +20,41 @@ pub(crate) fn max_lines(file: &str) -> u64 {
 }
 
 /// Maximum directory or archive entries searched for the feed.
-pub(crate) const MAX_ENTRIES: usize = 10_000;
+pub const MAX_ENTRIES: usize = 10_000;
 
 /// Maximum directory depth searched for the feed.
-pub(crate) const MAX_DEPTH: usize = 3;
+pub const MAX_DEPTH: usize = 3;
 
 /// Maximum lines searched for the header, since a spreadsheet may have a title above it.
-pub(crate) const MAX_HEADER_SEARCH_LINES: usize = 10;
+pub const MAX_HEADER_SEARCH_LINES: usize = 10;
 
 /// Maximum stops per trip: one more than the limit of 1,024 legs.
-pub(crate) const MAX_STOPS_PER_TRIP: usize = 1_025;
+pub const MAX_STOPS_PER_TRIP: usize = 1_025;
 
 /// Maximum daily departures of a frequency-based trip: one per minute.
-pub(crate) const MAX_DEPARTURES_PER_DAY: usize = 1_440;
+pub const MAX_DEPARTURES_PER_DAY: usize = 1_440;
 
 /// Maximum hour in a time value. Week-long journeys exceed 160:00.
-pub(crate) const MAX_HOURS: i32 = 999;
+pub const MAX_HOURS: i32 = 999;
 
 /// Maximum daily departures of all frequency-based trips together.
-pub(crate) const MAX_DEPARTURES: usize = 10_000_000;
+pub const MAX_DEPARTURES: usize = 10_000_000;
 
 /// Largest backward step in stop times that is attributed to crossing time zones. A larger one
 /// means that the clock wrapped at midnight.
-pub(crate) const MAX_BACKSTEP_S: i32 = 3 * 3600;
+pub const MAX_BACKSTEP_S: i32 = 3 * 3600;
 
 /// Largest backward step in stop times that is attributed to rounding.
-pub(crate) const MAX_ROUNDING_S: i32 = 5 * 60;
+pub const MAX_ROUNDING_S: i32 = 5 * 60;
 
 /// Maximum length of a trip key.
-pub(crate) const MAX_TRIP_KEY_BYTES: usize = 128;
+pub const MAX_TRIP_KEY_BYTES: usize = 128;
 
 /// Titles are truncated to this length, the most that a node accepts.
-pub(crate) const MAX_TITLE_BYTES: usize = 256;
+pub const MAX_TITLE_BYTES: usize = 256;
 
 /// Stop names are truncated to this length, the most that a node accepts.
-pub(crate) const MAX_STOP_NAME_BYTES: usize = 128;
+pub const MAX_STOP_NAME_BYTES: usize = 128;
 
 /// Example rows kept per reason. All rows are counted.
-pub(crate) const MAX_EXAMPLES_PER_REASON: usize = 10;
+pub const MAX_EXAMPLES_PER_REASON: usize = 10;

@@ -3,8 +3,6 @@
 use client_sdk::{OpenTrip, pb};
 use unicode_normalization::UnicodeNormalization as _;
 
-use crate::output::unix_ms_text;
-
 /// A name without differences in encoding, such as no-break spaces or decomposed accents.
 pub(super) fn normalized(name: &str) -> String {
     name.nfkc().collect()
@@ -50,7 +48,11 @@ fn describe_stop(old: &pb::Stop, new: &pb::Stop, changes: &mut Vec<String>) {
     if old == new {
         return;
     }
-    let time = |ms| if ms == 0 { "none".to_owned() } else { unix_ms_text(ms) };
+    let time = |ms: u64| match jiff::Timestamp::from_millisecond(ms.cast_signed()) {
+        _ if ms == 0 => "none".to_owned(),
+        Ok(time) => format!("{time:.0}"),
+        Err(_) => format!("{ms} ms"),
+    };
     let access = |banned| if banned { "not allowed" } else { "allowed" }.to_owned();
     for (what, [before, after]) in [
         ("arrival", [old.arrival_ms, new.arrival_ms].map(time)),

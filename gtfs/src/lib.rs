@@ -1,4 +1,4 @@
-//! A lenient GTFS reader.
+//! A lenient GTFS reader, and the [`sync`] of a feed's trips into a cluster.
 //!
 //! [`read`] loads a zip archive or directory into a [`Feed`], and [`Feed::instances`] yields the
 //! trips in a date range. Only an unreadable feed is an error. Invalid rows are skipped or
@@ -9,23 +9,27 @@
 //! and `frequencies`. Only `trips` and `stop_times` are required, but no trip runs without one of
 //! the calendars. Columns may be in any order; unknown columns are ignored.
 
+#![warn(missing_docs)]
+
 mod agencies;
 mod calendar;
-pub(crate) mod error;
+pub mod error;
 mod frequencies;
 mod ids;
-pub(crate) mod instances;
-pub(crate) mod limits;
+pub mod instances;
+pub mod limits;
 mod names;
 mod records;
-pub(crate) mod report;
+pub mod report;
 mod source;
 mod stop_times;
+pub mod sync;
 mod table;
 mod time;
 mod trips;
 
 use std::collections::HashMap;
+use std::io::Cursor;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
@@ -33,9 +37,8 @@ use std::sync::Arc;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
-pub(crate) use self::instances::TripInstance;
-pub(crate) use self::names::split_key;
-pub(crate) use self::time::{Shift, add_days};
+pub use self::instances::TripInstance;
+pub use self::time::{Shift, add_days};
 
 use self::agencies::Agencies;
 use self::calendar::Service;
@@ -48,7 +51,8 @@ use self::trips::Stop;
 
 /// A timetable in memory.
 #[derive(Debug)]
-pub(crate) struct Feed {
+#[non_exhaustive]
+pub struct Feed {
     time_zones: Vec<TimeZone>,
     services: Vec<Service>,
     stops: Vec<Stop>,
@@ -58,6 +62,7 @@ pub(crate) struct Feed {
     calls: Vec<Call>,
     /// The first and the last day on which a trip could run.
     span: Option<(Date, Date)>,
+    key_prefix: String,
     report: Report,
 }
 
@@ -90,19 +95,39 @@ impl Trip {
 
 /// How to read a feed.
 #[derive(Debug, Default)]
-pub(crate) struct Options {
+#[non_exhaustive]
+pub struct Options {
     /// Replaces the time zones of the agencies.
-    pub(crate) time_zone: Option<TimeZone>,
+    pub time_zone: Option<TimeZone>,
     /// Begins every trip key.
-    pub(crate) key_prefix: String,
+    pub key_prefix: String,
+}
+
+impl Options {
+    /// Options with the given fields.
+    #[must_use]
+    pub fn new(time_zone: Option<TimeZone>, key_prefix: String) -> Self {
+        Self { time_zone, key_prefix }
+    }
 }
 
 /// Reads a feed from a zip archive or a directory.
 ///
 /// # Errors
 /// If there is no feed at `path`, or it cannot be read.
-pub(crate) fn read(path: &Path, options: &Options) -> Result<Feed, GtfsError> {
-    let mut source = Source::open(path)?;
+pub fn read(path: &Path, options: &Options) -> Result<Feed, GtfsError> {
+    read_source(Source::open(path)?, options)
+}
+
+/// Reads a feed from a zip archive in memory. `name` stands for it in errors.
+///
+/// # Errors
+/// If the archive contains no feed, or it cannot be read.
+pub fn read_archive(name: &str, archive: Vec<u8>, options: &Options) -> Result<Feed, GtfsError> {
+    read_source(Source::archive(Path::new(name), Box::new(Cursor::new(archive)))?, options)
+}
+
+fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError> {
     table::check_sizes(&mut source)?;
     let mut report = Report::default();
     let agencies = Agencies::read(&mut source, &mut report, options.time_zone.as_ref())?;
@@ -135,6 +160,7 @@ pub(crate) fn read(path: &Path, options: &Options) -> Result<Feed, GtfsError> {
         stops: stops.list,
         calls: calls.list,
         span: None,
+        key_prefix: options.key_prefix.clone(),
         report,
     };
     feed.span = feed.find_span();
@@ -145,23 +171,41 @@ pub(crate) fn read(path: &Path, options: &Options) -> Result<Feed, GtfsError> {
 
 impl Feed {
     /// Counts of imported, skipped and corrected rows.
-    pub(crate) fn report(&self) -> &Report {
+    pub fn report(&self) -> &Report {
         &self.report
     }
 
     /// The feed's IANA time zone names, separated by commas.
-    pub(crate) fn time_zone(&self) -> String {
+    pub fn time_zone(&self) -> String {
         Vec::from_iter(self.time_zones.iter().filter_map(TimeZone::iana_name)).join(", ")
     }
 
+    /// The local time zone of each stop that a trip serves, by stop name.
+    pub fn stop_time_zones(&self) -> HashMap<&str, &TimeZone> {
+        let mut zones = HashMap::new();
+        for trip in &self.trips {
+            for call in &self.calls[trip.calls.clone()] {
+                let stop = &self.stops[call.stop as usize];
+                let zone = stop.time_zone.as_ref().unwrap_or(&self.time_zones[trip.zone]);
+                zones.entry(&*stop.name).or_insert(zone);
+            }
+        }
+        zones
+    }
+
+    /// Whether the feed's calendar overlaps the `days` days from `from`.
+    pub fn covers(&self, from: Date, days: u32) -> bool {
+        self.clip(from, days).is_some_and(|(start, end)| start < end)
+    }
+
     /// The first and the last day on which a trip could run; `None` if there is no trip.
-    pub(crate) fn service_span(&self) -> Option<(Date, Date)> {
+    pub fn service_span(&self) -> Option<(Date, Date)> {
         self.span
     }
 
     /// Yields the trips of `days` days starting at `from`, by day and then in `trips.txt` order.
     /// `from` is a date of the feed; `shift` moves the resulting dates.
-    pub(crate) fn instances(
+    pub fn instances(
         &self,
         from: Date,
         days: u32,
@@ -171,14 +215,14 @@ impl Feed {
     }
 
     /// Counts the items of [`Feed::instances`] without building them.
-    pub(crate) fn count(&self, from: Date, days: u32) -> u64 {
+    pub fn count(&self, from: Date, days: u32) -> u64 {
         let days = self.days_by_service(from, days);
         let of_trip = |trip: &Trip| days[trip.service as usize] * trip.departures_a_day() as u64;
         self.trips.iter().map(of_trip).sum()
     }
 
     /// Counts the rows of `trips.txt` that may run in the date range, but could not be read.
-    pub(crate) fn count_unreadable(&self, from: Date, days: u32) -> usize {
+    pub fn count_unreadable(&self, from: Date, days: u32) -> usize {
         let days = self.days_by_service(from, days);
         let unreadable = self.skipped.values().filter(|trip| {
             !matches!(trip.reason, Reason::UnknownService | Reason::NoStopTimes | Reason::OneStop)
@@ -187,7 +231,7 @@ impl Feed {
     }
 
     /// Whether a skipped row may be the only reason that a trip has no instance on `day`.
-    pub(crate) fn may_have_skipped(&self, key_base: &str, day: Date) -> bool {
+    pub fn may_have_skipped(&self, key_base: &str, day: Date) -> bool {
         let may_run = |trip: &SkippedTrip| {
             trip.service.is_none_or(|service| self.services[service as usize].runs_on(day))
         };
@@ -199,12 +243,12 @@ impl Feed {
     }
 
     /// The key bases of all trips in `trips.txt`.
-    pub(crate) fn key_bases(&self) -> impl Iterator<Item = &str> {
+    pub fn key_bases(&self) -> impl Iterator<Item = &str> {
         self.trips.iter().map(|trip| &trip.key_base).chain(self.skipped.keys()).map(String::as_str)
     }
 
     /// The names of all stops.
-    pub(crate) fn stop_names(&self) -> impl Iterator<Item = &str> {
+    pub fn stop_names(&self) -> impl Iterator<Item = &str> {
         self.stops.iter().map(|stop| &*stop.name)
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, BufRead, BufReader, Read, Seek};
 use std::path::{Path, PathBuf};
 
 use encoding_rs_io::DecodeReaderBytesBuilder;
@@ -26,12 +26,15 @@ pub(super) const FILES: [&str; 8] = [
 /// The files that every feed must have.
 pub(super) const REQUIRED_FILES: [&str; 2] = ["trips.txt", "stop_times.txt"];
 
+pub(super) trait Seekable: Read + Seek {}
+impl<T: Read + Seek> Seekable for T {}
+
 /// A feed whose files have been found.
 pub(super) enum Source {
     /// Files of a directory.
     Directory(BTreeMap<&'static str, PathBuf>),
     /// Entries of an archive, by index.
-    Archive(PathBuf, Box<ZipArchive<BufReader<File>>>, BTreeMap<&'static str, usize>),
+    Archive(PathBuf, Box<ZipArchive<Box<dyn Seekable>>>, BTreeMap<&'static str, usize>),
 }
 
 impl Source {
@@ -43,7 +46,11 @@ impl Source {
             list_directory(path, &mut Vec::new(), &mut found)?;
             return Ok(Self::Directory(choose(path, found)?));
         }
-        let file = BufReader::new(File::open(path).map_err(cannot)?);
+        Self::archive(path, Box::new(BufReader::new(File::open(path).map_err(cannot)?)))
+    }
+
+    /// Finds the feed in a zip archive. `path` names it in errors.
+    pub(super) fn archive(path: &Path, file: Box<dyn Seekable>) -> Result<Self, GtfsError> {
         let archive = ZipArchive::new(file)
             .map_err(|source| GtfsError::NotAZip { path: path.to_owned(), source })?;
         let mut found = Vec::new();

@@ -5,8 +5,7 @@ use client_sdk::pb::{self, Code};
 use client_sdk::{CancelTrip, Error, OpenTrip, SetSale, UpdateTrip};
 use futures::TryStreamExt as _;
 
-use super::importer::Importer;
-use super::summary::{AffectedBooking, Outcome};
+use super::{AffectedBooking, Importer, Mode, Outcome, Refusal};
 
 /// How often to preview an update while new bookings keep outdating the preview.
 const MAX_PREVIEWS: usize = 10;
@@ -21,10 +20,10 @@ impl Importer<'_> {
     ) -> Result<(), Error> {
         let update = pb::TripUpdate {
             rules: (current.rules != Some(wanted.rules)).then_some(wanted.rules),
-            rename_stops: self.args.rename_stops && wanted.stops.len() == current.stops.len(),
+            rename_stops: self.import.rename_stops && wanted.stops.len() == current.stops.len(),
             title: Some(wanted.title),
             stops: wanted.stops,
-            source: Some(self.args.source()),
+            source: Some(self.import.source),
             ..Default::default()
         };
         let outdated =
@@ -47,18 +46,17 @@ impl Importer<'_> {
         let preview = self.client.preview_update(trip, update).await?;
         outcome.kept = preview.kept;
         outcome.bookings = preview.moves.into_iter().map(affected).collect();
-        if self.args.dry_run {
+        if self.import.mode == Mode::Preview {
             return Ok(());
         }
-        if preview.unfit > 0 && !self.args.force {
-            let why = "not updated; --force ends these bookings, or see --rename-stops";
-            outcome.refuse(Code::BookingsAffected, why);
+        if preview.unfit > 0 && !self.import.force {
+            outcome.refuse(Refusal::BookingsAffected);
             return Ok(());
         }
         let mut request = UpdateTrip::new(trip, update.clone());
         if !outcome.bookings.is_empty() {
             // The version check ensures that only the listed bookings are affected.
-            request = request.force(self.args.force).if_version(preview.version);
+            request = request.force(self.import.force).if_version(preview.version);
         }
         self.client.update_trip(request).await?;
         outcome.applied = true;
@@ -72,7 +70,7 @@ impl Importer<'_> {
         current: &pb::GetTripResponse,
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
-        if !self.args.dry_run && !current.closed {
+        if self.import.mode != Mode::Preview && !current.closed {
             // Otherwise a hold could be granted between the listing and the cancellation.
             self.client.set_sale(SetSale::new(trip, pb::SaleAction::Close)).await?;
         }
@@ -81,7 +79,7 @@ impl Importer<'_> {
             .list_holds(pb::ListHoldsRequest { trip_id: trip.to_string(), ..Default::default() });
         let ended = |hold| AffectedBooking::new(hold, "ends with the trip".into());
         outcome.bookings = holds.map_ok(ended).try_collect().await?;
-        if !self.args.dry_run {
+        if self.import.mode != Mode::Preview {
             self.client.cancel_trip(CancelTrip::new(trip)).await?;
             outcome.applied = true;
         }

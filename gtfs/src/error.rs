@@ -11,7 +11,9 @@ const MAX_LISTED_CHARS: usize = 40;
 
 /// A feed that cannot be read.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum GtfsError {
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the messages describe the fields")]
+pub enum GtfsError {
     /// A file or directory cannot be opened.
     #[error("cannot open {}: {source}", path.display())]
     Open { path: PathBuf, source: io::Error },
@@ -59,10 +61,7 @@ pub(crate) enum GtfsError {
     #[error("{file}, line {line}: column `{column}` appears twice")]
     DuplicateColumn { file: &'static str, line: u64, column: &'static str },
     /// An agency's time zone is not in the IANA database.
-    #[error(
-        "agency.txt, line {line}: unknown time zone `{name:.60}`; correct it, or pass \
-         --time-zone with a name such as Europe/Berlin"
-    )]
+    #[error("agency.txt, line {line}: unknown time zone `{name:.60}`")]
     UnknownTimeZone { line: u64, name: String },
     /// A file is truncated or corrupt, or has an overlong line.
     #[error("{file}, line {line}: {source}")]

@@ -10,34 +10,36 @@ use super::{Feed, Trip};
 
 /// One departure of a trip, ready to be opened for sale.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TripInstance {
+#[non_exhaustive]
+pub struct TripInstance {
     /// `<trip_id>@2019-03-25`, followed by `T06:30:00` for frequency-based trips. Unique in the
     /// feed and stable across imports. At most [`super::limits::MAX_TRIP_KEY_BYTES`] bytes, without
     /// whitespace or control characters.
-    pub(crate) trip_key: String,
+    pub trip_key: String,
     /// Display name, such as `ICE 521 → München Hbf`.
-    pub(crate) title: Arc<str>,
+    pub title: Arc<str>,
     /// The GTFS service day. An overnight trip may stop on later dates.
-    pub(crate) service_date: Date,
+    pub service_date: Date,
     /// In the order of travel; at least two.
-    pub(crate) stops: Vec<StopCall>,
+    pub stops: Vec<StopCall>,
 }
 
 /// A scheduled stop of a trip instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct StopCall {
+#[non_exhaustive]
+pub struct StopCall {
     /// The feed's id of the stop.
-    pub(crate) stop_id: Arc<str>,
+    pub stop_id: Arc<str>,
     /// The stop's name, or its id if unnamed.
-    pub(crate) name: Arc<str>,
+    pub name: Arc<str>,
     /// Arrival in Unix milliseconds; `None` at the first stop.
-    pub(crate) arrival_ms: Option<i64>,
+    pub arrival_ms: Option<i64>,
     /// Departure in Unix milliseconds; `None` at the last stop.
-    pub(crate) departure_ms: Option<i64>,
+    pub departure_ms: Option<i64>,
     /// Whether passengers may board.
-    pub(crate) boarding: bool,
+    pub boarding: bool,
     /// Whether passengers may alight.
-    pub(crate) alighting: bool,
+    pub alighting: bool,
 }
 
 /// Iterates by day, then trip, then departure.

@@ -140,3 +140,16 @@ fn a_title_says_the_route_and_where_it_goes() {
         format!("trip_id,route_id,service_id,trip_headsign\nt,r,daily,x{}\n", "ä".repeat(200));
     assert_eq!(title(Files::whole().with("trips.txt", endless)).len(), 255);
 }
+
+#[test]
+fn a_stop_has_the_time_zone_of_its_station_or_agency() {
+    let stops = "stop_id,stop_name,stop_timezone,parent_station\n\
+        a,Aach,Mars/Olympus,\nb,Bern,Europe/Zurich,\nc,Celle,,s\ns,Station,Europe/London,\n";
+    let files = Files::whole().with("stops.txt", stops);
+    let feed = files.read().expect("the feed is readable");
+    let zones = feed.stop_time_zones();
+    let names = ["Aach", "Bern", "Celle"].map(|stop| zones[stop].iana_name().unwrap());
+    assert_eq!(names, ["Europe/Berlin", "Europe/Zurich", "Europe/London"]);
+    assert_eq!(feed.report().notes.examples[0].what, "Mars/Olympus");
+    assert_eq!(files.day(), Files::whole().day(), "stop times are in the agency's zone");
+}

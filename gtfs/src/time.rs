@@ -77,7 +77,7 @@ pub(super) fn days_between(from: Date, to: Date) -> i64 {
 }
 
 /// Adds days, saturating at the limits of `Date`.
-pub(crate) fn add_days(day: Date, days: i64) -> Date {
+pub fn add_days(day: Date, days: i64) -> Date {
     let end = if days < 0 { Date::MIN } else { Date::MAX };
     Span::new().try_days(days).and_then(|span| day.checked_add(span)).unwrap_or(end)
 }
@@ -86,18 +86,19 @@ pub(crate) fn add_days(day: Date, days: i64) -> Date {
 ///
 /// Local times are preserved across daylight saving changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Shift {
+#[non_exhaustive]
+pub struct Shift {
     days: i64,
 }
 
 impl Shift {
     /// The shift that maps `from` to `to`.
-    pub(crate) fn between(from: Date, to: Date) -> Self {
+    pub fn between(from: Date, to: Date) -> Self {
         Self { days: days_between(from, to) }
     }
 
     /// Returns the shifted date.
-    pub(crate) fn apply(self, day: Date) -> Date {
+    pub fn apply(self, day: Date) -> Date {
         if self.days == 0 { day } else { add_days(day, self.days) }
     }
 }

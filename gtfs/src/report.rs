@@ -13,53 +13,60 @@ const _: () = assert!(MAX_HOURS == 999);
 
 /// Statistics of one import.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Report {
+#[non_exhaustive]
+pub struct Report {
     /// Rows of each file that was read, headers not counted.
-    pub(crate) files: Vec<FileCount>,
+    pub files: Vec<FileCount>,
     /// Trips that can be sold.
-    pub(crate) trips: u64,
+    pub trips: u64,
     /// Trip instances over all days of the feed.
-    pub(crate) instances: u64,
+    pub instances: u64,
     /// Rows and trips that were skipped.
-    pub(crate) skipped: Tally,
+    pub skipped: Tally,
     /// Rows and trips that were imported with a correction.
-    pub(crate) notes: Tally,
+    pub notes: Tally,
     /// A row of `trips.txt` or a calendar has no reliable id, so it could concern any trip.
-    pub(crate) lost_ids: bool,
+    pub lost_ids: bool,
 }
 
 /// Row count of one file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct FileCount {
+#[non_exhaustive]
+pub struct FileCount {
     /// File name, such as `trips.txt`.
-    pub(crate) file: &'static str,
-    pub(crate) rows: u64,
+    pub file: &'static str,
+    /// Rows, without the header.
+    pub rows: u64,
 }
 
 /// Counts and examples by reason.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Tally {
+#[non_exhaustive]
+pub struct Tally {
     /// How often each reason applied.
-    pub(crate) totals: BTreeMap<Reason, u64>,
+    pub totals: BTreeMap<Reason, u64>,
     /// The first [`MAX_EXAMPLES_PER_REASON`] of each reason.
-    pub(crate) examples: Vec<Skip>,
+    pub examples: Vec<Skip>,
 }
 
 /// A skipped or corrected row.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Skip {
+#[non_exhaustive]
+pub struct Skip {
     /// The file, such as `stop_times.txt`.
-    pub(crate) file: &'static str,
+    pub file: &'static str,
     /// Line number, starting at 1.
-    pub(crate) line: u64,
+    pub line: u64,
     /// The offending value.
-    pub(crate) what: String,
-    pub(crate) reason: Reason,
+    pub what: String,
+    /// Why it was skipped or corrected.
+    pub reason: Reason,
 }
 
 /// Why a row was skipped or changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Reason {
+#[non_exhaustive]
+pub enum Reason {
     /// Skipped: a required field is empty.
     MissingField,
     /// The row has values beyond the header. Skipped, unless it only supplies a name.
@@ -104,6 +111,8 @@ pub(crate) enum Reason {
     NotUtf8,
     /// Changed: the time zone is missing or unknown, so UTC is used.
     NoTimeZone,
+    /// Changed: the time zone of a stop is unknown, so that of the agency is used.
+    UnknownStopTimeZone,
     /// Changed: an opening quote without a closing one was dropped.
     UnclosedQuote,
     /// Changed: quotes that are not doubled were kept.
@@ -134,7 +143,7 @@ pub(crate) enum Reason {
 
 impl Reason {
     /// Describes the reason. These strings are JSON keys in `trip import` and must not change.
-    pub(crate) fn text(self) -> &'static str {
+    pub fn text(self) -> &'static str {
         match self {
             Self::MissingField => "a field that is needed is empty",
             Self::ExtraValues => "more values than columns: quote fields that contain a separator",
@@ -160,6 +169,7 @@ impl Reason {
             Self::TooManyDepartures => "more than 1,440 departures a day",
             Self::NotUtf8 => "not UTF-8: unreadable characters were replaced",
             Self::NoTimeZone => "no known time zone: UTC is used",
+            Self::UnknownStopTimeZone => "an unknown stop_timezone: that of the agency is used",
             Self::UnclosedQuote => "a quote is not closed: the field ends at the next separator",
             Self::UnescapedQuote => "quotes inside a field are not doubled: kept as text",
             Self::LineBreak => "a quoted field continues on the next line",
@@ -185,7 +195,7 @@ impl fmt::Display for Reason {
 
 impl Tally {
     /// Total count across all reasons.
-    pub(crate) fn total(&self) -> u64 {
+    pub fn total(&self) -> u64 {
         self.totals.values().sum()
     }
 

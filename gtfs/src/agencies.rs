@@ -46,7 +46,7 @@ impl Agencies {
         })?;
         agencies.zones.extend(forced.cloned());
         if agencies.zones.is_empty() {
-            report.note(FILE, 1, "no agency_timezone; see --time-zone", Reason::NoTimeZone);
+            report.note(FILE, 1, "no agency_timezone", Reason::NoTimeZone);
             agencies.zones.push(TimeZone::UTC);
         }
         unknown.map_or(Ok(agencies), Err)

@@ -1,0 +1,157 @@
+//! What an import found and did for one trip.
+
+use client_sdk::code::meaning;
+use client_sdk::ids::HoldId;
+use client_sdk::pb::{self, Code};
+use serde::Serialize;
+
+/// How a trip on sale relates to the feed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Status {
+    /// Not on sale yet.
+    New,
+    /// On sale as the feed describes it.
+    Unchanged,
+    /// The title, stops, times or rules differ.
+    Changed,
+    /// The feed no longer runs the trip on that day.
+    Vanished,
+    /// The id belongs to another feed.
+    Conflict,
+    /// In the feed, but cancelled earlier.
+    Cancelled,
+    /// On sale, but its rows were skipped.
+    Unreadable,
+    /// Possibly removed from this feed.
+    Unclaimed,
+    /// The trip could not be compared.
+    Unknown,
+    /// The import has nothing to do with the trip.
+    Ignored,
+}
+
+/// The result for one trip.
+#[derive(Debug, Serialize)]
+#[non_exhaustive]
+pub struct Outcome {
+    /// The trip's id.
+    pub trip: String,
+    /// How it compares with the feed.
+    pub status: Status,
+    /// The import changed the cluster to match the feed.
+    pub applied: bool,
+    /// The differences, one line each.
+    pub details: Vec<String>,
+    /// Holds, bookings and blocks that the update keeps as they are.
+    pub kept: u32,
+    /// Those that it ends or moves, if it is applied.
+    pub bookings: Vec<AffectedBooking>,
+    /// Why the trip was not imported.
+    pub error: Option<TripError>,
+    /// The feed's first departure of this trip is in the past.
+    #[serde(skip)]
+    pub departed: bool,
+}
+
+/// A hold, booking or block as it was before the import.
+#[derive(Debug, Serialize)]
+#[non_exhaustive]
+pub struct AffectedBooking {
+    /// Its id.
+    pub hold: String,
+    /// `held`, `paying`, `confirmed` or `blocked`.
+    pub state: String,
+    /// The buyer's id.
+    pub buyer: String,
+    /// The reference given with the hold.
+    pub reference: String,
+    /// Its numbered seats.
+    pub seats: Vec<String>,
+    /// Its general-admission zone.
+    pub zone: String,
+    /// Its places in that zone.
+    pub quantity: u32,
+    /// What the import does to it.
+    pub reason: String,
+}
+
+impl AffectedBooking {
+    pub(super) fn new(hold: pb::GetHoldResponse, reason: String) -> Self {
+        let id = HoldId::from_slice(&hold.hold_id).ok();
+        let state = match hold.state() {
+            pb::HoldState::Unspecified => "blocked".into(),
+            state => state.as_str_name().trim_start_matches("HOLD_STATE_").to_lowercase(),
+        };
+        let pb::GetHoldResponse { buyer_id: buyer, reference, seats, zone, quantity, .. } = hold;
+        let hold = id.map(|id| id.to_string()).unwrap_or_default();
+        Self { hold, state, buyer, reference, seats, zone, quantity, reason }
+    }
+}
+
+/// Why a trip was not imported.
+#[derive(Debug, Serialize)]
+#[non_exhaustive]
+pub struct TripError {
+    /// The name of the error code.
+    pub code: &'static str,
+    /// The cause.
+    pub message: String,
+    /// Set if the import refused the trip, so that the caller can name its own remedy.
+    #[serde(skip)]
+    pub refusal: Option<Refusal>,
+}
+
+/// A reason for which the import, not the cluster, refuses a trip.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Refusal {
+    /// An untagged trip does not look like one of this feed.
+    #[error("a trip with other stops has this id")]
+    OtherStops,
+    /// The trip has another feed's tag.
+    #[error("the trip was imported from another feed")]
+    OtherFeed,
+    /// In [`Mode::Open`](super::Mode::Open), the trip has changed.
+    #[error("the trip on sale differs")]
+    Differs,
+    /// In [`Mode::Open`](super::Mode::Open), the trip has other seats.
+    #[error("the trip is on sale with another layout")]
+    OtherLayout,
+    /// The update would end bookings, and it is not forced.
+    #[error("not updated, because some bookings would end")]
+    BookingsAffected,
+}
+
+impl Outcome {
+    pub(super) fn new(trip: &str) -> Self {
+        Self {
+            trip: trip.to_owned(),
+            status: Status::Unknown,
+            applied: false,
+            details: Vec::new(),
+            kept: 0,
+            bookings: Vec::new(),
+            error: None,
+            departed: false,
+        }
+    }
+
+    pub(super) fn refuse(&mut self, refusal: Refusal) {
+        let code = match refusal {
+            Refusal::BookingsAffected => Code::BookingsAffected,
+            _ => Code::IdReused,
+        };
+        let (code, message) = (meaning(code).name, refusal.to_string());
+        self.error = Some(TripError { code, message, refusal: Some(refusal) });
+    }
+
+    pub(super) fn with_result(mut self, result: Result<(), client_sdk::Error>) -> Self {
+        if let Err(error) = result {
+            let (code, message) = (meaning(error.code()).name, error.to_string());
+            self.error = Some(TripError { code, message, refusal: None });
+        }
+        self
+    }
+}

@@ -1,0 +1,12 @@
+//! Tests of the GTFS reader.
+
+#![allow(clippy::unwrap_used)]
+
+use seatgrid_gtfs as gtfs;
+
+mod archives;
+mod feeds;
+mod gtfs_support;
+mod malformed;
+mod spreadsheets;
+mod times;
