@@ -10,6 +10,7 @@ use moka::future::Cache;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::shows::{self, Show, ShowFilter, ShowView};
+use crate::app::App;
 use crate::cluster::Cluster;
 use crate::error::{Error, Result};
 use crate::http::{Page, Paging};
@@ -55,8 +56,8 @@ impl ShowCache {
         if show.is_listed() { Ok(show) } else { Err(Error::not_found("show")) }
     }
 
-    pub(super) async fn list(&self, filter: &ShowFilter, paging: Paging) -> Result<Page<ShowView>> {
-        let load = shows::upcoming(&self.store, filter, paging);
+    pub(super) async fn list(&self, app: &App, filter: &ShowFilter, paging: Paging) -> Result<Page<ShowView>> {
+        let load = shows::upcoming(app, filter, paging);
         Ok(self.lists.try_get_with((filter.clone(), paging), load).await?)
     }
 

@@ -115,7 +115,7 @@ async fn list_event_shows(
     Path(slug): Path<String>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<ShowView>> {
-    shows::of_event(&app.store, &visible(&app, caller.user(), &slug).await?.id, paging).await
+    shows::of_event(&app, &visible(&app, caller.user(), &slug).await?.id, paging).await
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -151,7 +151,8 @@ async fn create_show(
     let open = performance(&event, &trip, &layout, body.starts_at, body.ends_at)?;
     app.cluster.call(&trip, |client| client.open_trip(open)).await?;
     super::publish::run(&app, &trip, &offer, Some(&event.id)).await?;
-    Ok(Created(app.shows.get(&shows::id_of(trip.as_str())).await?.as_ref().into()))
+    let show = app.shows.get(&shows::id_of(trip.as_str())).await?;
+    Ok(Created(ShowView::new(&show, &app.config)))
 }
 
 /// A trip with one leg, from the start of the show to its end.

@@ -9,6 +9,7 @@ pub(crate) mod publish;
 mod show_routes;
 pub(crate) mod shows;
 pub(crate) mod sync;
+pub(crate) mod time_zones;
 
 use crate::http::Routes;
 use crate::service::Service;

@@ -7,6 +7,7 @@ use super::shows::{self, Offer, Show, Terms, TripState};
 use super::{events, pricing, sync};
 use crate::app::App;
 use crate::error::{Code, Result};
+use crate::orgs;
 use crate::store::sql;
 
 /// Returns `None` if the trip is on sale already.
@@ -36,10 +37,10 @@ pub(crate) async fn run(
     }
     // The row is hidden until the sync has completed it.
     let insert = "INSERT INTO shows
-        (id, trip_id, event_id, title, venue, status, search_text, trip_state, terms)
-        VALUES ($1, $2, $3, '', '', 'published', '', 'unpriced', $4) ON CONFLICT DO NOTHING";
+        (id, trip_id, event_id, title, venue, status, search_text, trip_state, terms, tenant_id)
+        VALUES ($1, $2, $3, '', '', 'published', '', 'unpriced', $4, $5) ON CONFLICT DO NOTHING";
     let mut tx = app.store.begin().await?;
-    let insert = sql!(insert, id, trip, event, Terms::new(&read, offer));
+    let insert = sql!(insert, id, trip, event, Terms::new(&read, offer), orgs::of_trip(trip));
     if insert.execute(&mut *tx).await? == 0 && existing.is_none() {
         return Ok(None);
     }

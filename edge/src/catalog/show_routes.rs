@@ -12,6 +12,7 @@ use utoipa_axum::routes;
 use super::pricing::Price;
 use super::publish;
 use super::shows::{Offer, ShowFilter, ShowView};
+use super::time_zones::{self, TimeZones};
 use crate::app::App;
 use crate::auth::Admin;
 use crate::config::ProviderName;
@@ -59,7 +60,7 @@ async fn list_shows(
     Query(filter): Query<ShowFilter>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<ShowView>> {
-    app.shows.list(&filter, paging).await
+    app.shows.list(&app, &filter, paging).await
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -74,6 +75,9 @@ struct PublishRequest {
     /// Switches on the trip's rule of that name. If false, the rules stay as they are.
     #[schema(default = true)]
     close_at_departure: Option<bool>,
+    /// The time zone of the trip's stops. The default is the shop's.
+    #[schema(example = "Europe/Berlin")]
+    time_zone: Option<String>,
 }
 
 /// Put an existing trip on sale
@@ -84,17 +88,21 @@ async fn publish_trip(
     _: Admin,
     Json(body): Json<PublishRequest>,
 ) -> Result<Created<ShowView>> {
-    let offer = Offer::new(&body.currency, body.prices, body.waiting_room)?
+    let mut offer = Offer::new(&body.currency, body.prices, body.waiting_room)?
         .close_at_departure(body.close_at_departure.unwrap_or(true));
+    if let Some(zone) = &body.time_zone {
+        let zone = time_zones::name(&time_zones::parse("time_zone", zone)?);
+        offer = offer.time_zones(TimeZones::all(&zone));
+    }
     let show = publish::run(&app, &body.trip_id.parse()?, &offer, None).await?;
     let show = show.ok_or_else(|| Code::CONFLICT.error("the trip is on sale already"))?;
-    Ok(Created(ShowView::from(&show)))
+    Ok(Created(ShowView::new(&show, &app.config)))
 }
 
 /// Read a show
 #[utoipa::path(get, path = "/api/v1/shows/{id}", responses((status = 200, body = Data<ShowView>)))]
 async fn get_show(State(app): State<App>, Path(id): Path<String>) -> Result<Data<ShowView>> {
-    Ok(ShowView::from(&*app.shows.published(&id).await?).into())
+    Ok(ShowView::new(&*app.shows.published(&id).await?, &app.config).into())
 }
 
 #[derive(Serialize, ToSchema)]

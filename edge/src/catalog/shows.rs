@@ -1,12 +1,18 @@
 //! Shows: trips that are on sale in the shop.
 
+use std::sync::Arc;
+
 use client_sdk::ids::{Legs, TripId};
 use client_sdk::pb;
+use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use super::events::Status;
 use super::pricing::{Price, PricedZone};
+use super::time_zones::{self, TimeZones};
+use crate::app::App;
+use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::http::{Page, Paging};
 use crate::inventory::views::Stop;
@@ -17,6 +23,9 @@ use crate::{ids, money, validate};
 
 pub(crate) struct Show {
     pub(crate) id: String,
+    /// The id of the trip's organisation, or `orgs::PLATFORM`.
+    #[allow(dead_code)]
+    pub(crate) tenant_id: String,
     pub(crate) trip_id: TripId,
     pub(crate) event_id: Option<String>,
     pub(crate) title: String,
@@ -27,7 +36,7 @@ pub(crate) struct Show {
     /// Changes whenever the terms or the layout may have changed.
     pub(super) revision: i64,
 }
-row!(Show: id, trip_id, event_id, title, venue, status, terms, trip_state, revision);
+row!(Show: id, tenant_id, trip_id, event_id, title, venue, status, terms, trip_state, revision);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -55,6 +64,11 @@ pub(crate) struct Terms {
     /// As published, for the zones of a later layout. Absent in older rows, as is `incarnation`.
     prices: Option<Vec<Price>>,
     incarnation: Option<u64>,
+    /// The places of all zones.
+    #[serde(default)]
+    pub(crate) capacity: u32,
+    #[serde(default)]
+    time_zones: TimeZones,
 }
 stored_as!(Terms, String, to_json, from_json);
 
@@ -65,8 +79,11 @@ impl Terms {
             PricedZone::new(&offer.prices, &zone.zone, zone.general_admission)
         };
         let rules = trip.rules.unwrap_or_default();
+        let stops = Vec::from_iter(trip.stops.iter().map(Stop::from));
         Self {
-            stops: trip.stops.iter().map(Stop::from).collect(),
+            time_zones: offer.time_zones.of_stops(&stops),
+            stops,
+            capacity: trip.totals.unwrap_or_default().capacity,
             currency: offer.currency.clone(),
             zones: trip.zones.iter().filter_map(priced).collect(),
             waiting_room: offer.waiting_room,
@@ -85,6 +102,7 @@ impl Terms {
             prices: self.prices.clone().unwrap_or_else(by_zone),
             waiting_room: self.waiting_room,
             close_at_departure: false,
+            time_zones: Arc::new(self.time_zones.clone()),
         }
     }
 
@@ -121,6 +139,12 @@ impl Terms {
 }
 
 impl Show {
+    /// The local time zone of the stop with this name.
+    pub(crate) fn time_zone(&self, stop: &str, config: &Config) -> TimeZone {
+        let zone = self.terms.time_zones.get(stop).or_else(|| config.time_zone().ok());
+        zone.unwrap_or(TimeZone::UTC)
+    }
+
     pub(crate) fn has_departed(&self, stop: u16) -> bool {
         self.terms.boarding_ends(stop).is_some_and(Time::has_passed)
     }
@@ -143,6 +167,8 @@ pub(super) struct ShowView {
     title: String,
     venue: String,
     stops: Vec<Stop>,
+    /// The local time zone of each stop.
+    time_zones: Vec<String>,
     starts_at: Option<Time>,
     ends_at: Option<Time>,
     currency: String,
@@ -151,9 +177,10 @@ pub(super) struct ShowView {
     waiting_room: bool,
 }
 
-impl From<&Show> for ShowView {
-    fn from(show: &Show) -> Self {
+impl ShowView {
+    pub(super) fn new(show: &Show, config: &Config) -> Self {
         let terms = &show.terms;
+        let zone = |stop: &Stop| time_zones::name(&show.time_zone(&stop.name, config));
         let prices = terms.zones.iter().map(|zone| zone.price(terms.leg_count()));
         Self {
             id: show.id.clone(),
@@ -162,6 +189,7 @@ impl From<&Show> for ShowView {
             title: show.title.clone(),
             venue: show.venue.clone(),
             stops: terms.stops.clone(),
+            time_zones: terms.stops.iter().map(zone).collect(),
             starts_at: terms.stops.first().and_then(|stop| stop.departure),
             ends_at: terms.stops.last().and_then(|stop| stop.arrival),
             currency: terms.currency.clone(),
@@ -179,6 +207,7 @@ pub struct Offer {
     pub(super) prices: Vec<Price>,
     waiting_room: bool,
     pub(super) close_at_departure: bool,
+    time_zones: Arc<TimeZones>,
 }
 
 impl Offer {
@@ -193,6 +222,7 @@ impl Offer {
             prices,
             waiting_room,
             close_at_departure: true,
+            time_zones: Arc::default(),
         })
     }
 
@@ -200,6 +230,10 @@ impl Offer {
     #[must_use]
     pub fn close_at_departure(self, close_at_departure: bool) -> Self {
         Self { close_at_departure, ..self }
+    }
+
+    pub(crate) fn time_zones(self, time_zones: TimeZones) -> Self {
+        Self { time_zones: Arc::new(time_zones), ..self }
     }
 }
 
@@ -236,7 +270,7 @@ pub(super) struct ShowFilter {
 }
 
 pub(super) async fn upcoming(
-    store: &Store,
+    app: &App,
     filter: &ShowFilter,
     paging: Paging,
 ) -> Result<Page<ShowView>> {
@@ -254,20 +288,20 @@ pub(super) async fn upcoming(
         let words = words.split_whitespace().chain(std::iter::repeat("")).take(6);
         words.fold(statement, |statement, word| statement.bind(&format!("%{word}%")))
     };
-    page(store, source, paging, bind).await
+    page(app, source, paging, bind).await
 }
 
-pub(super) async fn of_event(store: &Store, event: &str, paging: Paging) -> Result<Page<ShowView>> {
+pub(super) async fn of_event(app: &App, event: &str, paging: Paging) -> Result<Page<ShowView>> {
     let source = "shows WHERE event_id = $1 AND trip_state = 'open'";
-    page(store, source, paging, |statement| statement.bind(&event)).await
+    page(app, source, paging, |statement| statement.bind(&event)).await
 }
 
 async fn page(
-    store: &Store,
+    app: &App,
     source: &'static str,
     paging: Paging,
     bind: impl Fn(Statement) -> Statement,
 ) -> Result<Page<ShowView>> {
-    let page: Page<Show> = paging.select(store, source, "starts_at NULLS LAST, id", bind).await?;
-    Ok(page.with(page.data.iter().map(ShowView::from).collect()))
+    let page: Page<Show> = paging.select(&app.store, source, "starts_at NULLS LAST, id", bind).await?;
+    Ok(page.with(page.data.iter().map(|show| ShowView::new(show, &app.config)).collect()))
 }

@@ -70,13 +70,13 @@ pub(crate) struct Stop {
     pub(crate) arrival: Option<Time>,
     pub(crate) departure: Option<Time>,
     #[serde(default)]
-    no_boarding: bool,
+    pub(crate) no_boarding: bool,
     #[serde(default)]
-    no_alighting: bool,
+    pub(crate) no_alighting: bool,
 }
 
 impl Stop {
-    pub(super) fn to_wire(&self) -> Result<pb::Stop> {
+    pub(crate) fn to_wire(&self) -> Result<pb::Stop> {
         Ok(pb::Stop {
             name: validate::line("stops.name", &self.name, 1..=128)?,
             arrival_ms: Time::to_wire(self.arrival),
