@@ -1,0 +1,157 @@
+//! Connections, commands and queries.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures::TryStreamExt as _;
+use seatgrid_client_sdk::ids::{BuyerId, Fence, HoldId, Legs};
+use seatgrid_client_sdk::{
+    BeginPayment, Cancel, Client, Confirm, Credentials, Extend, Hold, HoldBest, HoldQuantity,
+    OpenTrip, Options, Release, Swap, TripView, pb,
+};
+use serde_json::{Value, json};
+
+use crate::protocol::{Request, Result, held_json};
+
+pub(crate) async fn connect(request: &Request) -> Result<Client> {
+    let defaults = Options::default();
+    let options = Options {
+        deadline: request.deadline_ms.map_or(defaults.deadline, Duration::from_millis),
+        attempt_timeout: request
+            .attempt_timeout_ms
+            .map_or(defaults.attempt_timeout, Duration::from_millis),
+        window: request.window.unwrap_or(defaults.window),
+        ..defaults
+    };
+    let mut credentials = request.ca_file.as_ref().map(Credentials::tls).unwrap_or_default();
+    if let Some(cert) = &request.cert_file {
+        credentials = credentials.certificate(cert, &request.key_file);
+    }
+    if let Some(token) = &request.token {
+        credentials = credentials.token(token);
+    }
+    Ok(Client::connect_with(request.endpoints.clone(), options, &credentials).await?)
+}
+
+pub(crate) fn hold(request: &Request) -> Result<Hold> {
+    Ok(Hold {
+        id: request.hold_id()?,
+        buyer: BuyerId::new(&request.buyer)?,
+        legs: request.legs.map(|(from, to)| Legs::new(from, to)).transpose()?,
+        ttl: request.ttl(),
+        ..Hold::seats(&request.trip()?, &request.seats)
+    })
+}
+
+/// Opens a trip or creates a hold.
+pub(crate) async fn create(client: &Client, request: &Request) -> Result<Value> {
+    let (trip, id, quantity) = (request.trip()?, request.hold_id()?, request.quantity);
+    let held = match request.op.as_str() {
+        "open_trip" => {
+            let open = OpenTrip::with_wire_layout(&trip, layout(request));
+            let opened = client.open_trip(open.stop_names(&request.stops)).await?;
+            return Ok(json!({ "places": opened.places, "legs": opened.legs }));
+        }
+        "hold" => client.hold_with(hold(request)?.reference(&request.reference)).await?,
+        "hold_best" => {
+            let best =
+                HoldBest { id, adjacent: request.adjacent, ..HoldBest::new(&trip, quantity) };
+            client.hold_best(best).await?
+        }
+        "hold_quantity" => {
+            client.hold_quantity(HoldQuantity::new(&trip, &request.zone, quantity).id(id)).await?
+        }
+        _ => return Err(request.unsupported()),
+    };
+    Ok(held_json(&held))
+}
+
+fn layout(request: &Request) -> pb::Layout {
+    let zone = |name: &str, general_admission_capacity| pb::Zone {
+        name: name.to_owned(),
+        general_admission_capacity,
+    };
+    let mut zones = vec![zone("Standard", None)];
+    zones.extend(request.standing.map(|capacity| zone("Standing", Some(capacity))));
+    let place = |seat: &String| pb::Place { seat: seat.clone(), ..Default::default() };
+    let row = |seats: &Vec<String>| pb::Row { deck: 0, places: seats.iter().map(place).collect() };
+    pb::Layout { name: String::new(), zones, rows: request.rows.iter().map(row).collect() }
+}
+
+/// Changes a hold or booking.
+pub(crate) async fn change(client: &Client, request: &Request) -> Result<Value> {
+    let (trip, hold) = (request.trip()?, request.hold_id()?);
+    Ok(match request.op.as_str() {
+        "extend" => {
+            let extend = Extend::new(&trip, hold, request.ttl().unwrap_or_default());
+            json!({ "expires_at_ms": client.extend(extend).await?.expires_at.as_unix_ms() })
+        }
+        "begin_payment" => {
+            let payment = client.begin_payment(BeginPayment::new(&trip, hold)).await?;
+            json!({ "pinned_until_ms": payment.pinned_until.as_unix_ms() })
+        }
+        "confirm" => {
+            let confirm =
+                Confirm { fence: request.fence.map(Fence::new), ..Confirm::new(&trip, hold) };
+            json!({ "fence": client.confirm(confirm).await?.fence.get() })
+        }
+        "release" => client.release(Release::new(&trip, hold)).await.map(|_| json!({}))?,
+        "cancel" => {
+            let mut cancel = match (request.seats.is_empty(), request.quantity) {
+                (true, 0) => Cancel::all(&trip, hold),
+                (true, quantity) => Cancel::quantity(&trip, hold, quantity),
+                (false, _) => Cancel::seats(&trip, hold, &request.seats),
+            };
+            if let Some(id) = &request.command_id {
+                cancel.id = Some(id.parse()?);
+            }
+            json!({ "left": client.cancel(cancel).await?.left })
+        }
+        "swap" => {
+            let swap = Swap::new(&trip, hold, &request.give, &request.take);
+            json!({ "fence": client.swap(swap).await?.fence.get() })
+        }
+        _ => return Err(request.unsupported()),
+    })
+}
+
+pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
+    Ok(match request.op.as_str() {
+        "shard_of" => json!({ "shard": client.shard_of(&request.trip()?).get() }),
+        "get_trip" => {
+            let trip = client.trip(&request.trip()?, TripView::with_seats()).await?;
+            let pb::Totals { free, held, sold, .. } = trip.totals.unwrap_or_default();
+            let seats = BTreeMap::from_iter(trip.seats.iter().map(|seat| {
+                (&seat.name, seat.state().as_str_name().trim_start_matches("SEAT_STATE_"))
+            }));
+            json!({
+                "version": trip.version, "free": free, "held": held, "sold": sold, "seats": seats,
+            })
+        }
+        "get_hold" => {
+            let hold = client.get_hold(&request.trip()?, request.hold_id()?).await?;
+            json!({
+                "state": hold.state().as_str_name().trim_start_matches("HOLD_STATE_"),
+                "seats": hold.seats,
+                "buyer": hold.buyer_id,
+                "reference": hold.reference,
+                "fence": hold.fence,
+            })
+        }
+        "list_trips" => {
+            let trips = client.list_trips(&request.prefix, 10_000).await?;
+            json!({ "trips": Vec::from_iter(trips.iter().map(|trip| &trip.trip_id)) })
+        }
+        "list_holds" => {
+            let trip_id = request.trip()?.as_str().to_owned();
+            let mut holds =
+                client.list_holds(pb::ListHoldsRequest { trip_id, ..Default::default() });
+            let mut ids = Vec::new();
+            while let Some(hold) = holds.try_next().await? {
+                ids.push(HoldId::from_slice(&hold.hold_id)?.to_string());
+            }
+            json!({ "hold_ids": ids })
+        }
+        _ => return Err(request.unsupported()),
+    })
+}

@@ -1,0 +1,110 @@
+//! Lets the conformance suite control the Rust SDK. `conformance/README.md` has the protocol.
+
+mod calls;
+mod protocol;
+mod streams;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use seatgrid_client_sdk::{Client, Consumer, Delivery, FeedTail, HoldGuard, Watch};
+use serde_json::{Value, json};
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+
+use crate::protocol::{Failure, Request, Result};
+
+/// Objects that the runner has named.
+struct Table<T>(Mutex<HashMap<String, T>>);
+
+impl<T> Default for Table<T> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<T> Table<T> {
+    fn put(&self, name: &str, value: T) {
+        self.0.lock().insert(name.to_owned(), value);
+    }
+
+    fn take(&self, name: &str) -> Result<T> {
+        self.0.lock().remove(name).ok_or_else(|| Failure::Driver(format!("no object {name}")))
+    }
+}
+
+impl<T: Clone> Table<T> {
+    fn get(&self, name: &str) -> Result<T> {
+        self.0.lock().get(name).cloned().ok_or_else(|| Failure::Driver(format!("no object {name}")))
+    }
+}
+
+type Shared<T> = Arc<tokio::sync::Mutex<T>>;
+
+#[derive(Default)]
+struct Driver {
+    clients: Table<Client>,
+    guards: Table<HoldGuard>,
+    watches: Table<Shared<Watch>>,
+    tails: Table<Shared<FeedTail>>,
+    consumers: Table<Shared<Consumer>>,
+    deliveries: Table<Delivery>,
+}
+
+impl Driver {
+    async fn run(&self, request: &Request) -> Result<Value> {
+        match request.op.split_once('_').unwrap_or((&request.op, "")) {
+            ("connect", _) => {
+                let client = calls::connect(request).await?;
+                self.clients.put(&request.client, client.clone());
+                Ok(json!({ "shard_count": client.shard_count() }))
+            }
+            ("close", _) => self.clients.take(&request.client).map(|_| json!({})),
+            ("guard", action) => self.guard(action, request).await,
+            ("watch", action) => self.watch(action, request).await,
+            ("tail", action) => self.tail(action, request).await,
+            ("consumer", action) => self.consumer(action, request).await,
+            ("get" | "list" | "shard", _) => calls::query(&self.client(request)?, request).await,
+            ("hold" | "open", _) => calls::create(&self.client(request)?, request).await,
+            _ => calls::change(&self.client(request)?, request).await,
+        }
+    }
+
+    fn client(&self, request: &Request) -> Result<Client> {
+        self.clients.get(&request.client)
+    }
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> std::result::Result<(), Box<dyn std::error::Error>> {
+    let (sender, mut lines) = mpsc::channel(64);
+    std::thread::spawn(move || {
+        std::io::stdin().lines().try_for_each(|line| sender.blocking_send(line))
+    });
+    let driver = Arc::new(Driver::default());
+    let mut waiting = HashMap::<String, JoinHandle<()>>::new();
+    while let Some(line) = lines.recv().await {
+        let request: Request = serde_json::from_str(&line?)?;
+        let (name, waits) = (request.name.clone(), request.op.ends_with("_next"));
+        if request.op.ends_with("_close")
+            && let Some(next) = waiting.remove(&name)
+        {
+            next.abort();
+            // Closing needs the only reference to the object.
+            drop(next.await);
+        }
+        let driver = driver.clone();
+        let task = tokio::spawn(async move {
+            let response = match driver.run(&request).await {
+                Ok(result) => json!({ "id": request.id, "ok": result }),
+                Err(failure) => json!({ "id": request.id, "error": failure.to_json() }),
+            };
+            println!("{response}");
+        });
+        if waits {
+            waiting.insert(name, task);
+        }
+    }
+    Ok(())
+}

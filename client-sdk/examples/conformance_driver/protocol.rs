@@ -1,0 +1,136 @@
+//! The driver's requests and errors.
+
+use std::time::Duration;
+
+use seatgrid_client_sdk::ids::{HoldId, InvalidId, TripId};
+use seatgrid_client_sdk::{Error, Held, code, new_hold_id};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+pub(crate) type Result<T> = std::result::Result<T, Failure>;
+
+/// The fields of all operations.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Request {
+    pub(crate) id: u64,
+    pub(crate) op: String,
+    pub(crate) client: String,
+    #[serde(alias = "guard", alias = "watch", alias = "tail", alias = "consumer")]
+    pub(crate) name: String,
+
+    pub(crate) endpoints: Vec<String>,
+    pub(crate) deadline_ms: Option<u64>,
+    pub(crate) attempt_timeout_ms: Option<u64>,
+    pub(crate) window: Option<usize>,
+    pub(crate) ca_file: Option<String>,
+    pub(crate) cert_file: Option<String>,
+    pub(crate) key_file: String,
+    pub(crate) token: Option<String>,
+
+    trip: String,
+    pub(crate) rows: Vec<Vec<String>>,
+    pub(crate) standing: Option<u32>,
+    pub(crate) stops: Vec<String>,
+    pub(crate) prefix: String,
+
+    hold_id: Option<String>,
+    pub(crate) command_id: Option<String>,
+    pub(crate) seats: Vec<String>,
+    pub(crate) buyer: String,
+    pub(crate) legs: Option<(u16, u16)>,
+    ttl_ms: Option<u64>,
+    pub(crate) reference: String,
+    pub(crate) zone: String,
+    pub(crate) quantity: u32,
+    pub(crate) adjacent: bool,
+    pub(crate) fence: Option<u64>,
+    pub(crate) give: Vec<String>,
+    pub(crate) take: Vec<String>,
+    pub(crate) auto_extend_ms: Option<u64>,
+
+    pub(crate) from_version: u64,
+    pub(crate) incarnation: u64,
+    pub(crate) start: String,
+    pub(crate) offsets: Option<Vec<(u32, u64)>>,
+    pub(crate) group: String,
+    pub(crate) lease_ms: u64,
+    pub(crate) max_changes: Option<u32>,
+    pub(crate) shard: u32,
+}
+
+impl Request {
+    pub(crate) fn trip(&self) -> Result<TripId> {
+        Ok(TripId::new(&self.trip)?)
+    }
+
+    /// The given id, or a new one.
+    pub(crate) fn hold_id(&self) -> Result<HoldId> {
+        Ok(self.hold_id.as_deref().map_or_else(|| Ok(new_hold_id()), str::parse)?)
+    }
+
+    pub(crate) fn ttl(&self) -> Option<Duration> {
+        self.ttl_ms.map(Duration::from_millis)
+    }
+
+    pub(crate) fn unsupported(&self) -> Failure {
+        Failure::Driver(format!("unknown operation {}", self.op))
+    }
+}
+
+pub(crate) enum Failure {
+    Sdk(Error),
+    Driver(String),
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Self::Sdk(error)
+    }
+}
+
+impl From<InvalidId> for Failure {
+    fn from(error: InvalidId) -> Self {
+        Self::Sdk(error.into())
+    }
+}
+
+impl Failure {
+    pub(crate) fn to_json(&self) -> Value {
+        let error = match self {
+            Self::Sdk(error) => error,
+            Self::Driver(text) => return json!({ "kind": "driver", "code": "", "message": text }),
+        };
+        let mut fields = match error {
+            Error::Refused(refusal) => json!({
+                "kind": "refused",
+                "field": refusal.field.as_deref().unwrap_or_default(),
+                "blocking": Vec::from_iter(refusal.blocking.iter().map(|it| &it.seat)),
+                "alternatives": refusal.alternatives,
+                "requested": refusal.requested,
+                "available": refusal.available,
+                "superseded": refusal.superseded,
+            }),
+            Error::Invalid(invalid) => json!({ "kind": "invalid", "field": invalid.field }),
+            Error::Overloaded { .. } => json!({ "kind": "overloaded" }),
+            Error::Unavailable { .. } => json!({ "kind": "unavailable" }),
+            Error::DeadlineExceeded { .. } => json!({ "kind": "deadline_exceeded" }),
+            Error::Unknown { .. } => json!({ "kind": "unknown" }),
+            Error::CursorExpired { .. } => json!({ "kind": "cursor_expired" }),
+            _ => json!({ "kind": "internal" }),
+        };
+        fields["code"] = code::meaning(error.code()).name.into();
+        fields["message"] = error.to_string().into();
+        fields["replayed"] = error.is_replayed().into();
+        fields
+    }
+}
+
+pub(crate) fn held_json(held: &Held) -> Value {
+    json!({
+        "hold_id": held.hold.to_string(),
+        "fence": held.fence.get(),
+        "expires_at_ms": held.expires_at.as_unix_ms(),
+        "seats": held.seats,
+    })
+}
