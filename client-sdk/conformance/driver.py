@@ -1,0 +1,222 @@
+"""The conformance driver of the Python SDK. Usage: driver.py sync|asyncio"""
+
+import asyncio
+import inspect
+import json
+import sys
+import traceback
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
+from typing import Any
+from uuid import UUID
+
+import seatgrid
+from seatgrid import commands
+
+Json = dict[str, Any]
+
+IS_SYNC = sys.argv[1:] == ["sync"]
+ENTER, EXIT = ("__enter__", "__exit__") if IS_SYNC else ("__aenter__", "__aexit__")
+KINDS = {
+    seatgrid.RefusedError: "refused",
+    seatgrid.InvalidRequestError: "invalid",
+    seatgrid.OverloadedError: "overloaded",
+    seatgrid.UnavailableError: "unavailable",
+    seatgrid.UnknownOutcomeError: "unknown",
+    seatgrid.InternalError: "internal",
+    seatgrid.CursorExpiredError: "cursor_expired",
+}
+HOLD_FIELDS = ("seats", "quantity", "zone", "adjacent", "hold_id", "buyer", "legs", "reference")
+
+
+async def call(function: Callable[..., Any], /, *args: object, **kwargs: object) -> Any:
+    """Calls either client. Each blocking call gets a thread, as in a threaded server."""
+    if IS_SYNC:
+        return await asyncio.to_thread(function, *args, **kwargs)
+    result = function(*args, **kwargs)
+    return await result if inspect.isawaitable(result) else result
+
+
+async def collect(items: Any) -> list[Any]:
+    return await asyncio.to_thread(list, items) if IS_SYNC else [item async for item in items]
+
+
+def pick(request: Json, *names: str) -> Json:
+    """The named fields that are present. `NAME_ms` becomes `NAME` in seconds."""
+    found = {name: request[name] for name in names if name in request}
+    return {
+        name.removesuffix("_ms"): value / 1000 if name.endswith("_ms") else value
+        for name, value in found.items()
+    }
+
+
+def unix_ms(time: datetime) -> int:
+    return round(time.timestamp() * 1000)
+
+
+def held_json(held: seatgrid.Held) -> Json:
+    times = {"expires_at_ms": unix_ms(held.expires_at)}
+    return {"hold_id": str(held.id), "fence": held.fence, "seats": held.seats} | times
+
+
+def batch_json(batch: seatgrid.FeedBatch | seatgrid.Delivery) -> Json:
+    changes = [
+        {"offset": it.offset, "trip": it.trip, "seats": it.seats}
+        | {"kind": it.change.kind.name, "version": it.change.version}
+        for it in batch.changes
+    ]
+    return {"shard": batch.shard, "changes": changes}
+
+
+def error_json(error: seatgrid.SeatgridError) -> Json:
+    details = ("field", "replayed", "alternatives", "requested", "available", "superseded")
+    return {
+        "kind": KINDS[type(error)],
+        "code": error.code.name,
+        "message": str(error),
+        "blocking": [it.seat for it in getattr(error, "blocking", ())],
+    } | {name: getattr(error, name) for name in details if hasattr(error, name)}
+
+
+class Driver:
+    def __init__(self) -> None:
+        self.objects: dict[object, Any] = {}
+
+    async def run(self, request: Json) -> Json | None:
+        kind, _, action = request["op"].partition("_")
+        if kind in ("guard", "watch", "tail", "consumer"):
+            name = request[kind]
+            if action == "open":
+                return await self.open(kind, name, request)
+            return await self.use(name, action, request)
+        if kind == "connect":
+            return await self.connect(request)
+        client = self.objects[request["client"]]
+        if request["op"] in ("extend", "begin_payment", "confirm", "release", "cancel", "swap"):
+            return await self.change_hold(client, request)
+        if kind in ("get", "list", "shard"):
+            return await self.query(client, request)
+        return await self.other(client, request)
+
+    async def connect(self, request: Json) -> Json:
+        options = seatgrid.Options(**pick(request, "deadline_ms", "attempt_timeout_ms", "window"))
+        security = pick(request, "ca_file", "cert_file", "key_file", "token")
+        credentials = seatgrid.Credentials(**security) if security else None
+        kind = seatgrid.Client if IS_SYNC else seatgrid.AsyncClient
+        client = kind(request["endpoints"], options=options, credentials=credentials)
+        self.objects[request["client"]] = await call(getattr(client, ENTER))
+        return {"shard_count": await call(client.shard_count)}
+
+    async def other(self, client: Any, request: Json) -> Json | None:
+        if request["op"] == "close":
+            await call(self.objects.pop(request["client"]).close)
+            return None
+        if request["op"] != "open_trip":
+            fields = pick(request, *HOLD_FIELDS, "ttl_ms")
+            return held_json(await call(getattr(client, request["op"]), request["trip"], **fields))
+        zones = [seatgrid.Zone("Standard")]
+        if "standing" in request:
+            zones.append(seatgrid.Zone("Standing", request["standing"]))
+        layout = seatgrid.Layout([seatgrid.Row(row) for row in request["rows"]], zones)
+        opened = await call(client.open_trip, request["trip"], layout, **pick(request, "stops"))
+        return {"places": opened.places, "legs": opened.legs}
+
+    async def change_hold(self, client: Any, request: Json) -> Json | None:
+        hold = seatgrid.HoldRef(request["trip"], UUID(request["hold_id"]), request.get("fence", 0))
+        fields = pick(request, "ttl_ms", "seats", "quantity", "command_id", "give", "take")
+        match await call(getattr(client, request["op"]), hold, **fields):
+            case seatgrid.Extended(expires_at=time):
+                return {"expires_at_ms": unix_ms(time)}
+            case seatgrid.PaymentBegun(pinned_until=time):
+                return {"pinned_until_ms": unix_ms(time)}
+            case seatgrid.Reduced(left=left):
+                return {"left": left}
+            case seatgrid.HoldRef(fence=fence):
+                return {"fence": fence}
+        return None
+
+    async def query(self, client: Any, request: Json) -> Json:
+        match request["op"]:
+            case "shard_of":
+                return {"shard": await call(client.shard_of, request["trip"])}
+            case "get_trip":
+                trip = await call(client.get_trip, request["trip"], seats=True)
+                totals = {name: getattr(trip.totals, name) for name in ("free", "held", "sold")}
+                seats = {seat.name: seat.state.name for seat in trip.seats}
+                return {"version": trip.version, "seats": seats} | totals
+            case "get_hold":
+                hold = await call(client.get_hold, request["trip"], request["hold_id"])
+                names = ("seats", "buyer", "reference", "fence")
+                return {"state": hold.state.name} | {name: getattr(hold, name) for name in names}
+            case "list_trips":
+                return {
+                    "trips": [it.id for it in await collect(client.list_trips(request["prefix"]))]
+                }
+            case _:
+                holds = await collect(client.list_holds(request["trip"]))
+                return {"hold_ids": [str(hold.id) for hold in holds]}
+
+    async def open(self, kind: str, name: str, request: Json) -> Json | None:
+        client = self.objects[request["client"]]
+        match kind:
+            case "guard":
+                hold = commands.hold(request["trip"], **pick(request, "seats", "ttl_ms"))
+                created = client.guard(hold, **pick(request, "auto_extend_ms"))
+            case "watch":
+                position = pick(request, "from_version", "incarnation")
+                created = client.watch(request["trip"], **position)
+            case "tail":
+                created = client.tail_feed(request.get("start") or dict(request["offsets"]))
+            case _:
+                settings = pick(request, "start", "lease_ms", "max_changes")
+                created = client.consumer(request["group"], concurrent=True, **settings)
+        self.objects[name] = await call(getattr(created, ENTER))
+        return held_json(created.held) if kind == "guard" else None
+
+    async def use(self, name: str, action: str, request: Json) -> Json | None:
+        target = self.objects[name]
+        if action == "next":
+            item = await call(next if IS_SYNC else anext, target, None)
+            return item and self.item_json(name, item)
+        if action in ("commit", "abandon"):
+            await call(getattr(self.objects.pop((name, request["shard"])), action))
+            return None
+        try:
+            return {"fence": (await call(target.confirm)).fence} if action == "confirm" else None
+        finally:
+            await call(getattr(self.objects.pop(name), EXIT), None, None, None)
+
+    def item_json(self, name: str, item: Any) -> Json:
+        source = self.objects[name]
+        if isinstance(item, seatgrid.Trip | seatgrid.Change):
+            kind = "SNAPSHOT" if isinstance(item, seatgrid.Trip) else item.kind.name
+            return {"kind": kind, "version": item.version, "incarnation": source.incarnation}
+        if isinstance(item, seatgrid.FeedBatch):
+            return batch_json(item) | {"offsets": list(source.offsets.items())}
+        self.objects[name, item.shard] = item
+        return batch_json(item)
+
+    async def respond(self, request: Json) -> None:
+        try:
+            response = {"ok": await self.run(request) or {}}
+        except seatgrid.SeatgridError as error:
+            response = {"error": error_json(error)}
+        except Exception:
+            response = {"error": {"kind": "driver", "code": "", "message": traceback.format_exc()}}
+        print(json.dumps({"id": request["id"], **response}), flush=True)
+
+
+async def main() -> None:
+    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(256))
+    driver = Driver()
+    async with asyncio.TaskGroup() as tasks:
+        while line := await asyncio.to_thread(sys.stdin.readline):
+            tasks.create_task(driver.respond(json.loads(line)))
+        for client in list(driver.objects.values()):
+            if isinstance(client, seatgrid.Client | seatgrid.AsyncClient):
+                await call(client.close)
+
+
+if __name__ == "__main__":
+    asyncio.run(main())

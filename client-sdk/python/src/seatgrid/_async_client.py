@@ -1,0 +1,318 @@
+"""The asyncio client."""
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Mapping
+from datetime import datetime
+from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
+
+from seatgrid import _feed as feed
+from seatgrid import _views as views
+from seatgrid import _wire as wire
+from seatgrid import commands
+from seatgrid._command import Command
+from seatgrid._consumer import AsyncConsumer
+from seatgrid._definition import TripUpdate, to_update
+from seatgrid._enums import Code, HoldState
+from seatgrid._errors import RefusedError, invalid
+from seatgrid._feed import AsyncTail, FeedBatch, FeedStart, GroupState, ShardFeed
+from seatgrid._guard import AsyncHoldGuard
+from seatgrid._lease import GroupSettings
+from seatgrid._methods import describe_as
+from seatgrid._options import Credentials, Options
+from seatgrid._results import Held
+from seatgrid._session import Session
+from seatgrid._topology import shard_of
+from seatgrid._transport import Method
+from seatgrid._views import HoldInfo, SeatHistory, Trip, TripSummary, UpdatePlan, WaitlistEntry
+from seatgrid._watch import AsyncWatch
+from seatgrid._wire import Duration, Id
+from seatgrid.v1 import feed_pb2, waitlist_pb2
+from seatgrid.v1 import inventory_pb2 as pb
+from seatgrid.v1 import management_pb2 as management
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+_GET_TRIP = Method("Inventory/GetTrip", pb.GetTripResponse)
+_GET_HOLD = Method("Inventory/GetHold", pb.GetHoldResponse)
+_EXPLAIN_SEAT = Method("Inventory/ExplainSeat", pb.ExplainSeatResponse)
+_LIST_TRIPS = Method("Inventory/ListTrips", pb.ListTripsResponse)
+_LIST_HOLDS = Method("Management/ListHolds", management.ListHoldsResponse)
+_PREVIEW_UPDATE = Method("Management/PreviewUpdate", management.PreviewUpdateResponse)
+_GET_ENTRY = Method("Waitlist/GetWaitlistEntry", waitlist_pb2.GetWaitlistEntryResponse)
+_LIST_WAITLIST = Method("Waitlist/ListWaitlist", waitlist_pb2.ListWaitlistResponse)
+_PAGE_SIZE = 1000
+
+
+class AsyncPages(Generic[T]):
+    """Iterates over a list, and reads each page when it is needed."""
+
+    def __init__(self, fetch: Callable[[str], Coroutine[Any, Any, tuple[list[T], str]]]) -> None:
+        #: Takes a page token, and returns the page and the next token.
+        self._fetch = fetch
+
+    async def __aiter__(self) -> AsyncIterator[T]:
+        token = None
+        while token != "":
+            page, token = await self._fetch(token or "")
+            for item in page:
+                yield item
+
+
+def _sends(
+    build: Callable[P, Command[T]],
+) -> Callable[Concatenate["AsyncClient", P], Coroutine[Any, Any, T]]:
+    async def method(self: "AsyncClient", /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await self._session.send(build(*args, **kwargs))
+
+    return describe_as(method, build)
+
+
+class AsyncClient:
+    """A client for one cluster and one event loop. Share it between tasks.
+
+    `endpoints` are the addresses of one or more nodes, as a list or separated by commas. The client
+    connects at `async with` or on first use.
+    """
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str],
+        *,
+        options: Options | None = None,
+        credentials: Credentials | None = None,
+    ) -> None:
+        self._session = Session(endpoints, options or Options(), credentials)
+
+    async def __aenter__(self) -> Self:
+        try:
+            await self.connect()
+        except BaseException:
+            await self.close()
+            raise
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def connect(self) -> None:
+        """Discovers the cluster. Fails if no node responds or the credentials are rejected."""
+        await self._session.connect()
+
+    async def close(self) -> None:
+        """Closes watches and consumers, waits for guards' releases, and disconnects."""
+        await self._session.close()
+
+    async def send(self, command: Command[T]) -> T:
+        """Sends a command from `seatgrid.commands` or from `SeatgridError.command`."""
+        return await self._session.send(command)
+
+    hold = _sends(commands.hold)
+    hold_best = _sends(commands.hold_best)
+    hold_quantity = _sends(commands.hold_quantity)
+    extend = _sends(commands.extend)
+    begin_payment = _sends(commands.begin_payment)
+    confirm = _sends(commands.confirm)
+    release = _sends(commands.release)
+    cancel = _sends(commands.cancel)
+    swap = _sends(commands.swap)
+    transfer = _sends(commands.transfer)
+    join_waitlist = _sends(commands.join_waitlist)
+    leave_waitlist = _sends(commands.leave_waitlist)
+    batch = _sends(commands.batch)
+    block = _sends(commands.block)
+    unblock = _sends(commands.unblock)
+    set_sale = _sends(commands.set_sale)
+    set_channel = _sends(commands.set_channel)
+    open_trip = _sends(commands.open_trip)
+    update_trip = _sends(commands.update_trip)
+    cancel_trip = _sends(commands.cancel_trip)
+    delete_trip = _sends(commands.delete_trip)
+
+    def guard(
+        self, hold: Command[Held] | Held, *, auto_extend: Duration | None = None
+    ) -> AsyncHoldGuard:
+        """A context manager that releases a hold unless it is confirmed.
+
+        A command is sent when the block starts, and its hold is released even if that is
+        cancelled. `auto_extend` keeps extending it by that TTL.
+        """
+        return AsyncHoldGuard(self._session, hold, auto_extend)
+
+    async def shard_count(self) -> int:
+        """The number of shards in the cluster."""
+        return len((await self._session.connect()).shards)
+
+    async def shard_of(self, trip: str) -> int:
+        """The shard that owns a trip."""
+        return shard_of(trip, await self.shard_count())
+
+    async def get_trip(
+        self,
+        trip: str,
+        *,
+        seats: bool = False,
+        legs: tuple[int, int] | None = None,
+        as_of: datetime | None = None,
+    ) -> Trip:
+        """Returns a trip's availability on `legs`, now or at an earlier time."""
+        as_of_ms = wire.to_unix_ms("as_of", as_of)
+        request = pb.GetTripRequest(
+            trip_id=trip, seats=seats, legs=wire.to_legs(legs), as_of_ms=as_of_ms
+        )
+        # Going back in time reads the feed from disk.
+        timeout = self._session.options.deadline if as_of else 0
+        return views.from_trip(await self._session.call(trip, _GET_TRIP, request, timeout=timeout))
+
+    async def get_hold(self, trip: str, hold_id: Id) -> HoldInfo:
+        """Returns a hold or booking."""
+        request = pb.GetHoldRequest(trip_id=trip, hold_id=wire.to_id("hold_id", hold_id).bytes)
+        return views.from_hold(await self._session.call(trip, _GET_HOLD, request), trip)
+
+    async def explain_seat(
+        self, trip: str, seat: str, *, legs: tuple[int, int] | None = None
+    ) -> SeatHistory:
+        """Returns a seat's owners and recent history."""
+        request = pb.ExplainSeatRequest(trip_id=trip, seat=seat, legs=wire.to_legs(legs))
+        return views.from_history(await self._session.call(trip, _EXPLAIN_SEAT, request))
+
+    def list_trips(self, prefix: str = "") -> AsyncPages[TripSummary]:
+        """Iterates over the trips in id order. The newest may be missing for a moment."""
+
+        async def fetch(token: str) -> tuple[list[TripSummary], str]:
+            request = pb.ListTripsRequest(prefix=prefix, page_size=_PAGE_SIZE, page_token=token)
+            page = await self._session.call(0, _LIST_TRIPS, request, timeout=self._scan_timeout)
+            trips = [TripSummary(it.trip_id, it.shard, it.active) for it in page.trips]
+            return trips, page.next_page_token
+
+        return AsyncPages(fetch)
+
+    def list_holds(
+        self,
+        trip: str = "",
+        *,
+        trip_prefix: str = "",
+        buyer: str = "",
+        reference: str = "",
+        states: Iterable[HoldState] = (),
+        legs: tuple[int, int] | None = None,
+    ) -> AsyncPages[HoldInfo]:
+        """Iterates over live holds and bookings, or over those in `states`.
+
+        Without `trip`, it searches all trips with stale reads.
+        """
+        state_names = [f"HOLD_STATE_{state.name}" for state in states]
+
+        async def fetch(token: str) -> tuple[list[HoldInfo], str]:
+            request = management.ListHoldsRequest(
+                trip_id=trip,
+                trip_prefix=trip_prefix,
+                buyer_id=buyer,
+                reference=reference,
+                states=state_names,
+                legs=wire.to_legs(legs),
+                page_size=_PAGE_SIZE,
+                page_token=token,
+            )
+            timeout = self._scan_timeout
+            page = await self._session.call(trip or 0, _LIST_HOLDS, request, timeout=timeout)
+            return [views.from_hold(it, trip) for it in page.holds], page.next_page_token
+
+        return AsyncPages(fetch)
+
+    async def waitlist_status(self, trip: str, hold_id: Id) -> WaitlistEntry | HoldInfo:
+        """Returns a waiting entry or its offer. Raises UNKNOWN_HOLD if it ended without one."""
+        key = wire.to_id("hold_id", hold_id).bytes
+        request = waitlist_pb2.GetWaitlistEntryRequest(trip_id=trip, hold_id=key)
+        status = await self._session.call(trip, _GET_ENTRY, request)
+        if status.HasField("offer"):
+            return views.from_hold(status.offer, trip)
+        return views.from_entry(status.waiting, trip)
+
+    def list_waitlist(self, trip: str, *, buyer: str = "") -> AsyncPages[WaitlistEntry]:
+        """Iterates over a trip's waiting entries, first in line first."""
+
+        async def fetch(token: str) -> tuple[list[WaitlistEntry], str]:
+            request = waitlist_pb2.ListWaitlistRequest(
+                trip_id=trip, buyer_id=buyer, page_size=_PAGE_SIZE, page_token=token
+            )
+            page = await self._session.call(trip, _LIST_WAITLIST, request)
+            return [views.from_entry(it, trip) for it in page.entries], page.next_page_token
+
+        return AsyncPages(fetch)
+
+    async def preview_update(self, trip: str, update: TripUpdate) -> UpdatePlan:
+        """A dry run of `update_trip`. Raises VERSION_MISMATCH if the trip changes meanwhile."""
+        request = management.PreviewUpdateRequest(trip_id=trip, update=to_update(update))
+        timeout = self._scan_timeout
+        pages = [await self._session.call(trip, _PREVIEW_UPDATE, request, timeout=timeout)]
+        while pages[-1].next_page_token:
+            request.page_token = pages[-1].next_page_token
+            pages.append(await self._session.call(trip, _PREVIEW_UPDATE, request, timeout=timeout))
+        if pages[0].version != pages[-1].version:
+            message = "the trip changed during the preview; freeze its sale first"
+            raise RefusedError(Code.VERSION_MISMATCH, message)
+        moves = tuple(views.from_move(move, trip) for page in pages for move in page.moves)
+        return UpdatePlan(pages[0].version, pages[0].kept, moves)
+
+    def watch(self, trip: str, *, from_version: int = 0, incarnation: int = 0) -> AsyncWatch:
+        """Follows one trip, from a snapshot or from where an earlier watch stopped."""
+        return AsyncWatch(self._session, trip, from_version, incarnation)
+
+    def tail_feed(self, start: FeedStart | Mapping[int, int] = "end") -> AsyncTail:
+        """Follows all trips from `start`, or from the `offsets` of an earlier tail."""
+        return AsyncTail(self._session, start)
+
+    def consumer(
+        self,
+        group: str,
+        *,
+        start: FeedStart = "oldest",
+        lease: Duration = 10,
+        max_changes: int = 1000,
+        concurrent: bool = False,
+    ) -> AsyncConsumer:
+        """Joins a consumer group. `start` applies if the group is new.
+
+        A crashed member blocks its shards for one `lease`. Taking the next delivery abandons the
+        previous one unless it is committed; with `concurrent`, each shard can have one outstanding.
+        """
+        lease_ms, limit = wire.to_ms("lease", lease), wire.to_uint("max_changes", max_changes)
+        if not 1000 <= lease_ms <= 600_000:
+            raise invalid("lease", "must be 1 to 600 seconds")
+        settings = GroupSettings(group, feed.to_cursor(start), lease_ms, limit)
+        return AsyncConsumer(self._session, settings, concurrent)
+
+    async def read_feed(
+        self, shard: int, start: FeedStart = "oldest", *, max_changes: int = 1000
+    ) -> FeedBatch:
+        """Reads one shard's changes without waiting for new ones."""
+        return await feed.read(self._session, shard, start, max_changes, 0)
+
+    async def describe_feed(self) -> list[ShardFeed]:
+        """Returns each shard's retained offsets and consumer groups."""
+        return await feed.describe(self._session)
+
+    async def reset_group(self, group: str, shard: int, to: FeedStart) -> GroupState:
+        """Moves a group on one shard, creating it if necessary. Running consumers follow."""
+        request = feed_pb2.UpdateGroupRequest(
+            shard=wire.to_uint("shard", shard),
+            group=group,
+            action=feed_pb2.GROUP_ACTION_RESET,
+            cursor=feed.to_cursor(to),
+        )
+        return feed.from_group((await feed.update_group(self._session, request)).group)
+
+    async def delete_group(self, group: str) -> bool:
+        """Removes a group from all shards, and returns whether it existed."""
+        requests = [
+            feed_pb2.UpdateGroupRequest(shard=it, group=group, action=feed_pb2.GROUP_ACTION_DELETE)
+            for it in range(await self.shard_count())
+        ]
+        responses = await asyncio.gather(*(feed.update_group(self._session, it) for it in requests))
+        return any(response.HasField("group") for response in responses)
+
+    @property
+    def _scan_timeout(self) -> float:
+        """For calls that can visit every booking or many trips."""
+        return self._session.options.deadline / 2

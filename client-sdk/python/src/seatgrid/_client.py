@@ -1,0 +1,182 @@
+"""The blocking client."""
+
+import os
+import threading
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
+from concurrent.futures import Future
+from functools import partial
+from typing import Any, Concatenate, ParamSpec, Self, TypeVar
+
+from seatgrid._async_client import AsyncClient, AsyncPages
+from seatgrid._blocking import Consumer, Delivery, HoldGuard, Tail, Watch
+from seatgrid._command import Command
+from seatgrid._feed import FeedStart
+from seatgrid._loop_thread import LoopThread
+from seatgrid._methods import describe_as
+from seatgrid._options import Credentials, Options
+from seatgrid._results import Held
+from seatgrid._wire import Duration
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+# What a forked child inherited. Collecting it would shut down its parent's connections.
+_inherited: list[object] = []
+
+
+def _blocks(
+    source: Callable[Concatenate[AsyncClient, P], Coroutine[Any, Any, T]],
+) -> Callable[Concatenate["Client", P], T]:
+    def method(self: "Client", /, *args: P.args, **kwargs: P.kwargs) -> T:
+        thread, client = self._current()
+        return thread.run(source(client, *args, **kwargs))
+
+    return describe_as(method, source)
+
+
+def _iterates(
+    source: Callable[Concatenate[AsyncClient, P], AsyncPages[T]],
+) -> Callable[Concatenate["Client", P], Iterator[T]]:
+    def method(self: "Client", /, *args: P.args, **kwargs: P.kwargs) -> Iterator[T]:
+        thread, client = self._current()
+        pages, token = source(client, *args, **kwargs), None
+        while token != "":
+            page, token = thread.run(pages._fetch(token or ""))
+            yield from page
+
+    return describe_as(method, source)
+
+
+class Client:
+    """A client for one cluster. Share it between threads, whose calls are then sent together.
+
+    `endpoints` are the addresses of one or more nodes, as a list or separated by commas. The client
+    connects at `with` or on first use, and again in a forked process.
+    """
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str],
+        *,
+        options: Options | None = None,
+        credentials: Credentials | None = None,
+    ) -> None:
+        listed = endpoints if isinstance(endpoints, str) else list(endpoints)
+        self._create = partial(AsyncClient, listed, options=options, credentials=credentials)
+        # Invalid settings fail here, but the thread starts only on first use.
+        self._create()
+        self._state: tuple[LoopThread, AsyncClient] | None = None
+        self._lock = threading.Lock()
+
+    def __enter__(self) -> Self:
+        try:
+            self.connect()
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Closes watches and consumers, waits for guards' releases, and disconnects."""
+        thread, client = self._current()
+        if thread.is_running:
+            thread.run(client.close())
+            thread.stop()
+
+    def submit(self, command: Command[T]) -> Future[T]:
+        """Sends a command without waiting, so that one thread can keep many in flight."""
+        thread, client = self._current()
+        return thread.submit(client.send(command))
+
+    connect = _blocks(AsyncClient.connect)
+    hold = _blocks(AsyncClient.hold)
+    hold_best = _blocks(AsyncClient.hold_best)
+    hold_quantity = _blocks(AsyncClient.hold_quantity)
+    extend = _blocks(AsyncClient.extend)
+    begin_payment = _blocks(AsyncClient.begin_payment)
+    confirm = _blocks(AsyncClient.confirm)
+    release = _blocks(AsyncClient.release)
+    cancel = _blocks(AsyncClient.cancel)
+    swap = _blocks(AsyncClient.swap)
+    transfer = _blocks(AsyncClient.transfer)
+    join_waitlist = _blocks(AsyncClient.join_waitlist)
+    leave_waitlist = _blocks(AsyncClient.leave_waitlist)
+    batch = _blocks(AsyncClient.batch)
+    block = _blocks(AsyncClient.block)
+    unblock = _blocks(AsyncClient.unblock)
+    set_sale = _blocks(AsyncClient.set_sale)
+    set_channel = _blocks(AsyncClient.set_channel)
+    open_trip = _blocks(AsyncClient.open_trip)
+    update_trip = _blocks(AsyncClient.update_trip)
+    cancel_trip = _blocks(AsyncClient.cancel_trip)
+    delete_trip = _blocks(AsyncClient.delete_trip)
+    shard_count = _blocks(AsyncClient.shard_count)
+    shard_of = _blocks(AsyncClient.shard_of)
+    get_trip = _blocks(AsyncClient.get_trip)
+    get_hold = _blocks(AsyncClient.get_hold)
+    explain_seat = _blocks(AsyncClient.explain_seat)
+    waitlist_status = _blocks(AsyncClient.waitlist_status)
+    preview_update = _blocks(AsyncClient.preview_update)
+    read_feed = _blocks(AsyncClient.read_feed)
+    describe_feed = _blocks(AsyncClient.describe_feed)
+    reset_group = _blocks(AsyncClient.reset_group)
+    delete_group = _blocks(AsyncClient.delete_group)
+    list_waitlist = _iterates(AsyncClient.list_waitlist)
+    list_trips = _iterates(AsyncClient.list_trips)
+    list_holds = _iterates(AsyncClient.list_holds)
+
+    def send(self, command: Command[T]) -> T:
+        """Sends a command from `seatgrid.commands` or from `SeatgridError.command`."""
+        thread, client = self._current()
+        return thread.run(client.send(command))
+
+    def guard(
+        self, hold: Command[Held] | Held, *, auto_extend: Duration | None = None
+    ) -> HoldGuard:
+        """A context manager that releases a hold unless it is confirmed.
+
+        A command is sent when the block starts. `auto_extend` keeps extending it by that TTL.
+        """
+        thread, client = self._current()
+        return HoldGuard(thread, client.guard(hold, auto_extend=auto_extend))
+
+    def watch(self, trip: str, *, from_version: int = 0, incarnation: int = 0) -> Watch:
+        """Follows one trip, from a snapshot or from where an earlier watch stopped."""
+        thread, client = self._current()
+        return Watch(thread, client.watch(trip, from_version=from_version, incarnation=incarnation))
+
+    def tail_feed(self, start: FeedStart | Mapping[int, int] = "end") -> Tail:
+        """Follows all trips from `start`, or from the `offsets` of an earlier tail."""
+        thread, client = self._current()
+        return Tail(thread, client.tail_feed(start))
+
+    def consumer(
+        self,
+        group: str,
+        *,
+        start: FeedStart = "oldest",
+        lease: Duration = 10,
+        max_changes: int = 1000,
+        concurrent: bool = False,
+    ) -> Consumer:
+        """Joins a consumer group. See `AsyncClient.consumer`."""
+        thread, client = self._current()
+        consumer = client.consumer(
+            group, start=start, lease=lease, max_changes=max_changes, concurrent=concurrent
+        )
+        return Consumer(thread, consumer, partial(Delivery, thread))
+
+    def _current(self) -> tuple[LoopThread, AsyncClient]:
+        state = self._state
+        if state is not None and state[0].pid == os.getpid():
+            return state
+        with self._lock:
+            if self._state is state or self._state is None:
+                if state is not None:
+                    _inherited.append(state)
+                client = self._create()
+                self._state = LoopThread(), client
+            return self._state

@@ -1,0 +1,30 @@
+"""A command that is ready to send."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Any, Generic, TypeVar
+from uuid import UUID
+
+from google.protobuf.message import Message
+
+from seatgrid._transport import Method
+
+T_co = TypeVar("T_co", covariant=True)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Command(Generic[T_co]):
+    """Built by a function in `seatgrid.commands`. Sending it again is a retry."""
+
+    trip: str
+    #: The idempotency key, or `None` if the node derives it from the other fields.
+    id: UUID | None
+    # The remaining fields are internal.
+    messages: tuple[Message, ...] = field(repr=False)
+    decode: Callable[["Command[Any]", Any], T_co] = field(repr=False)
+    #: `None` for a `PipelineCommand`.
+    method: Method[Any] | None = field(default=None, repr=False)
+    #: The hold or block that the command acts on.
+    subject: UUID | None = field(default=None, repr=False)
+    #: The commands of a batch.
+    parts: tuple["Command[Any]", ...] = field(default=(), repr=False)

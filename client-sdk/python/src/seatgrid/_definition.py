@@ -1,0 +1,234 @@
+"""What defines a trip: its layout, stops, sale rules and channels."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from typing import Self
+
+from seatgrid import _wire as wire
+from seatgrid._enums import Attribute, LatePolicy
+from seatgrid._errors import invalid
+from seatgrid._wire import Duration
+from seatgrid.v1 import management_pb2, types_pb2
+
+
+@dataclass(frozen=True, slots=True)
+class Zone:
+    """A class of numbered seats, or general admission if it has a capacity."""
+
+    name: str
+    capacity: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """A seat of a layout."""
+
+    name: str
+    #: Defaults to the layout's first zone.
+    zone: str | None = None
+    attributes: Attribute = Attribute.NONE
+    #: `hold_best` prefers lower ranks. 0 is unranked and comes last.
+    rank: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Row:
+    #: From left to right. A string is a seat's name, and `None` is an aisle.
+    places: Sequence[Place | str | None]
+    deck: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Layout:
+    """The seating plan of a coach, train or hall."""
+
+    rows: Sequence[Row] = ()
+    zones: Sequence[Zone] = (Zone("Standard"),)
+    name: str = ""
+
+    @classmethod
+    def grid(cls, rows: int, pattern: str = "AB_CD") -> Self:
+        """Equal rows with the seats 1A, 1B and so on. `_` is an aisle."""
+        numbers = range(1, rows + 1)
+        return cls([Row([None if c == "_" else f"{n}{c}" for c in pattern]) for n in numbers])
+
+
+@dataclass(frozen=True, slots=True)
+class Stop:
+    name: str
+    arrival: datetime | None = None
+    departure: datetime | None = None
+    no_boarding: bool = False
+    no_alighting: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SaleRules:
+    """`None` and 0 select the cluster's default, or no limit."""
+
+    sale_opens_at: datetime | None = None
+    sale_closes_at: datetime | None = None
+    max_seats_per_buyer: int = 0
+    max_seats_per_hold: int = 0
+    min_hold_ttl: Duration | None = None
+    default_hold_ttl: Duration | None = None
+    max_hold_ttl: Duration | None = None
+    max_payment_window: Duration | None = None
+    #: Maximum lifetime of a hold, including extensions and payments.
+    hold_cap: Duration | None = None
+    late: LatePolicy = LatePolicy.UNSPECIFIED
+    #: Refuses a hold from its boarding stop's departure plus `close_offset` on.
+    close_at_departure: bool = False
+    close_offset: timedelta = timedelta(0)
+    #: A hold of a seat with one of these attributes must state the entitlement.
+    entitlements: Attribute = Attribute.NONE
+    companion_needs_accessible: bool = False
+    #: Archives the trip this long after the last time in its stops.
+    archive_after: Duration | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Channel:
+    """Seats, or a quota in a zone, that are reserved for a box office or agent."""
+
+    name: str
+    seats: Sequence[str] = ()
+    zone: str = ""
+    quota: int = 0
+    #: When unsold places go on general sale.
+    release_at: datetime | None = None
+    #: Output only: places held or booked through the channel on the fullest leg.
+    used: int = 0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TripUpdate:
+    """Absent or empty fields keep their value."""
+
+    title: str | None = None
+    #: All stops. They are matched to the old ones by name, or by index with `rename_stops`.
+    stops: Sequence[Stop | str] = ()
+    rename_stops: bool = False
+    #: Replaces all rules.
+    rules: SaleRules | None = None
+    #: New capacities of general-admission zones.
+    capacities: Mapping[str, int] = field(default_factory=dict)
+    #: The new vehicle. Bookings keep seats of the same name, or are reseated.
+    layout: Layout | None = None
+
+
+def to_layout(layout: Layout) -> types_pb2.Layout:
+    indexes: dict[str | None, int] = {zone.name: at for at, zone in enumerate(layout.zones)}
+    indexes[None] = 0
+
+    def to_place(place: Place | str | None) -> types_pb2.Place:
+        if not isinstance(place, Place):
+            return types_pb2.Place(seat=place)
+        if place.zone not in indexes:
+            raise invalid("layout", f"seat {place.name!r} has the unknown zone {place.zone!r}")
+        return types_pb2.Place(
+            seat=place.name,
+            zone=indexes[place.zone],
+            attributes=place.attributes,
+            rank=wire.to_uint("rank", place.rank),
+        )
+
+    def to_zone(zone: Zone) -> types_pb2.Zone:
+        capacity = None if zone.capacity is None else wire.to_uint("capacity", zone.capacity)
+        return types_pb2.Zone(name=zone.name, general_admission_capacity=capacity)
+
+    rows = [
+        types_pb2.Row(deck=wire.to_uint("deck", row.deck), places=map(to_place, row.places))
+        for row in layout.rows
+    ]
+    return types_pb2.Layout(name=layout.name, zones=map(to_zone, layout.zones), rows=rows)
+
+
+def to_stop(stop: Stop | str) -> types_pb2.Stop:
+    if isinstance(stop, str):
+        return types_pb2.Stop(name=stop)
+    return types_pb2.Stop(
+        name=stop.name,
+        arrival_ms=wire.to_unix_ms("arrival", stop.arrival),
+        departure_ms=wire.to_unix_ms("departure", stop.departure),
+        no_boarding=stop.no_boarding,
+        no_alighting=stop.no_alighting,
+    )
+
+
+def from_stop(stop: types_pb2.Stop) -> Stop:
+    arrival = wire.from_optional_unix_ms(stop.arrival_ms)
+    departure = wire.from_optional_unix_ms(stop.departure_ms)
+    return Stop(stop.name, arrival, departure, stop.no_boarding, stop.no_alighting)
+
+
+def to_rules(rules: SaleRules | None) -> types_pb2.SaleRules | None:
+    if rules is None:
+        return None
+    return types_pb2.SaleRules(
+        sale_opens_at_ms=wire.to_unix_ms("sale_opens_at", rules.sale_opens_at),
+        sale_closes_at_ms=wire.to_unix_ms("sale_closes_at", rules.sale_closes_at),
+        max_seats_per_buyer=wire.to_uint("max_seats_per_buyer", rules.max_seats_per_buyer),
+        max_seats_per_hold=wire.to_uint("max_seats_per_hold", rules.max_seats_per_hold),
+        min_hold_ttl_ms=wire.to_ms("min_hold_ttl", rules.min_hold_ttl or None),
+        default_hold_ttl_ms=wire.to_ms("default_hold_ttl", rules.default_hold_ttl or None),
+        max_hold_ttl_ms=wire.to_ms("max_hold_ttl", rules.max_hold_ttl or None),
+        max_payment_window_ms=wire.to_ms("max_payment_window", rules.max_payment_window or None),
+        hold_cap_ms=wire.to_ms("hold_cap", rules.hold_cap or None),
+        late=f"LATE_POLICY_{rules.late.name}",
+        close_at_departure=rules.close_at_departure,
+        close_offset_ms=rules.close_offset // timedelta(milliseconds=1),
+        entitlements=rules.entitlements,
+        companion_needs_accessible=rules.companion_needs_accessible,
+        archive_after_ms=wire.to_ms("archive_after", rules.archive_after or None),
+    )
+
+
+def from_rules(rules: types_pb2.SaleRules) -> SaleRules:
+    return SaleRules(
+        sale_opens_at=wire.from_optional_unix_ms(rules.sale_opens_at_ms),
+        sale_closes_at=wire.from_optional_unix_ms(rules.sale_closes_at_ms),
+        max_seats_per_buyer=rules.max_seats_per_buyer,
+        max_seats_per_hold=rules.max_seats_per_hold,
+        min_hold_ttl=wire.from_ms(rules.min_hold_ttl_ms),
+        default_hold_ttl=wire.from_ms(rules.default_hold_ttl_ms),
+        max_hold_ttl=wire.from_ms(rules.max_hold_ttl_ms),
+        max_payment_window=wire.from_ms(rules.max_payment_window_ms),
+        hold_cap=wire.from_ms(rules.hold_cap_ms),
+        late=LatePolicy(rules.late),
+        close_at_departure=rules.close_at_departure,
+        close_offset=wire.from_ms(rules.close_offset_ms) or timedelta(0),
+        entitlements=Attribute(rules.entitlements),
+        companion_needs_accessible=rules.companion_needs_accessible,
+        archive_after=wire.from_ms(rules.archive_after_ms),
+    )
+
+
+def to_channel(channel: Channel) -> types_pb2.Channel:
+    return types_pb2.Channel(
+        name=channel.name,
+        seats=wire.to_names(channel.seats),
+        zone=channel.zone,
+        quota=wire.to_uint("quota", channel.quota),
+        release_at_ms=wire.to_unix_ms("release_at", channel.release_at),
+    )
+
+
+def from_channel(channel: types_pb2.Channel) -> Channel:
+    seats, release_at = tuple(channel.seats), wire.from_optional_unix_ms(channel.release_at_ms)
+    return Channel(channel.name, seats, channel.zone, channel.quota, release_at, channel.used)
+
+
+def to_update(update: TripUpdate) -> management_pb2.TripUpdate:
+    return management_pb2.TripUpdate(
+        title=update.title,
+        stops=map(to_stop, update.stops),
+        rename_stops=update.rename_stops,
+        rules=to_rules(update.rules),
+        capacities=[
+            management_pb2.ZoneCapacity(zone=zone, capacity=wire.to_uint("capacities", capacity))
+            for zone, capacity in update.capacities.items()
+        ],
+        layout=None if update.layout is None else to_layout(update.layout),
+    )

@@ -1,0 +1,99 @@
+"""The SDK's exceptions."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import TYPE_CHECKING, Any
+
+from seatgrid._enums import Code, HoldState
+
+if TYPE_CHECKING:
+    from seatgrid._command import Command
+    from seatgrid._results import BlockingSeat
+
+
+class SeatgridError(Exception):
+    """A failed call. Unless the subclass says otherwise, the request did not execute."""
+
+    #: The command that failed, if the call was one. `send` repeats it with the same id.
+    command: Command[Any] | None = None
+
+    def __init__(self, code: Code, message: str) -> None:
+        super().__init__(code, message)
+        self.code = code
+        self.message = message
+
+    def __str__(self) -> str:
+        return self.message
+
+    @property
+    def retryable(self) -> bool:
+        """Whether a retry with the same id may succeed."""
+        return isinstance(self, OverloadedError | UnavailableError | UnknownOutcomeError)
+
+
+class RefusedError(SeatgridError):
+    """The trip's state or sale rules do not allow the request, for example if a seat is taken."""
+
+    #: The request field at fault, or empty.
+    field: str = ""
+    #: Conflicting seats, at most 16.
+    blocking: tuple[BlockingSeat, ...] = ()
+    #: Free seats to try instead.
+    alternatives: tuple[str, ...] = ()
+    #: When the first conflicting hold expires.
+    retry_at: datetime | None = None
+    #: The conflicting fencing token, for HOLD_FENCED and HOLD_LOST.
+    fence: int = 0
+    #: For limit and stock errors: the amount requested, and the amount allowed or remaining.
+    requested: int = 0
+    available: int = 0
+    #: Whether the result comes from an earlier command with the same id.
+    replayed: bool = False
+    #: Whether that command succeeded, but its places have since been lost or changed.
+    superseded: bool = False
+    #: The hold's present state, if the command is superseded and the hold is still retained.
+    state: HoldState = HoldState.UNSPECIFIED
+
+
+class InvalidRequestError(SeatgridError):
+    """The request is invalid or not permitted. Repeating it will not help."""
+
+    #: The request field at fault, or empty.
+    field: str = ""
+    #: Whether the result comes from an earlier command with the same id.
+    replayed: bool = False
+
+
+class OverloadedError(SeatgridError):
+    """The cluster or the client's queue was overloaded until the deadline."""
+
+    #: Seconds to wait before a retry.
+    retry_after: float = 0.0
+
+
+class UnavailableError(SeatgridError):
+    """No node could serve the request before the deadline."""
+
+
+class UnknownOutcomeError(SeatgridError):
+    """The reply was lost, so the command may have executed. Pass `command` to `send`."""
+
+
+class InternalError(SeatgridError):
+    """A server bug or a malformed response. The command may have executed."""
+
+
+class CursorExpiredError(SeatgridError):
+    """The change feed no longer has the requested changes."""
+
+    shard: int = 0
+    #: The oldest retained change.
+    first_offset: int = 0
+
+
+def invalid(field: str, reason: str) -> InvalidRequestError:
+    """The error for an argument that the client rejects by itself."""
+    error = InvalidRequestError(Code.INVALID_ARGUMENT, f"{field}: {reason}")
+    error.field = field
+    return error

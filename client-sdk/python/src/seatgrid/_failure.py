@@ -1,0 +1,98 @@
+"""Decides whether a failed attempt is retried, and which exception ends a call."""
+
+from seatgrid import _wire as wire
+from seatgrid._enums import Code, SeatState
+from seatgrid._errors import (
+    InternalError,
+    InvalidRequestError,
+    OverloadedError,
+    RefusedError,
+    SeatgridError,
+    UnavailableError,
+    UnknownOutcomeError,
+)
+from seatgrid._results import BlockingSeat
+from seatgrid.v1.types_pb2 import Problem
+
+# A test compares these with the table in proto/src/code.rs.
+_IN_DOUBT = {Code.DEADLINE_EXCEEDED, Code.UNKNOWN_OUTCOME}
+_RETRYABLE = {Code.OVERLOADED, Code.NOT_LEADER, Code.UNAVAILABLE, Code.SHUTTING_DOWN, *_IN_DOUBT}
+_INTERNAL = {Code.UNSPECIFIED, Code.INTERNAL, Code.TRIP_FENCED}
+_ACCESS = {Code.UNAUTHENTICATED, Code.PERMISSION_DENIED}
+_INVALID = {
+    *_ACCESS,
+    *(code for code in Code if code.name.startswith("INVALID_")),
+    Code.BATCH_INVALID,
+    Code.BUYER_REQUIRED,
+    Code.DUPLICATE_SEAT,
+    Code.NOT_IN_HOLD,
+    Code.TOO_LARGE,
+    Code.WRONG_ZONE,
+}
+
+
+class AttemptError(Exception):
+    """One attempt failed. Never reaches the application."""
+
+    def __init__(self, problem: Problem) -> None:
+        self.problem = problem
+        self.code = Code(problem.code)
+
+    @property
+    def retryable(self) -> bool:
+        return self.code in _RETRYABLE
+
+    @property
+    def may_have_executed(self) -> bool:
+        return self.code in _IN_DOUBT
+
+    @property
+    def retry_after(self) -> float:
+        return self.problem.retry_after_ms / 1000
+
+    def __str__(self) -> str:
+        if self.problem.message:
+            return self.problem.message
+        text = self.code.name.replace("_", " ").lower()
+        seats = ", ".join(blocking.seat for blocking in self.problem.blocking)
+        return f"{text}: {seats}" if seats else text
+
+
+def failed(code: Code, message: str) -> AttemptError:
+    return AttemptError(Problem(code=f"CODE_{code.name}", message=message))
+
+
+def lost(message: str, *, sent: bool) -> AttemptError:
+    """An attempt that got no reply."""
+    return failed(Code.UNKNOWN_OUTCOME if sent else Code.UNAVAILABLE, message)
+
+
+def to_error(failure: AttemptError, *, in_doubt: bool = False) -> SeatgridError:
+    """The exception after a call's last attempt. `in_doubt` means that one may have executed."""
+    code, message, problem = failure.code, str(failure), failure.problem
+    # These errors come from a node that has not looked for the earlier attempt's result.
+    if in_doubt and (failure.retryable or code in _ACCESS):
+        return UnknownOutcomeError(Code.UNKNOWN_OUTCOME, f"the outcome is unknown: {message}")
+    if code is Code.OVERLOADED:
+        overloaded = OverloadedError(code, f"the cluster is overloaded: {message}")
+        overloaded.retry_after = failure.retry_after
+        return overloaded
+    if failure.retryable:
+        return UnavailableError(Code.UNAVAILABLE, f"the cluster is unavailable: {message}")
+    if code in _INTERNAL:
+        return InternalError(code, f"internal error: {message}")
+    if code in _INVALID:
+        rejected = InvalidRequestError(code, message)
+        rejected.field, rejected.replayed = problem.field, problem.replayed
+        return rejected
+    refused = RefusedError(code, message)
+    refused.field, refused.replayed = problem.field, problem.replayed
+    refused.blocking = tuple(
+        BlockingSeat(it.seat, wire.from_legs(it.legs), SeatState(it.state))
+        for it in problem.blocking
+    )
+    refused.alternatives = tuple(problem.alternatives)
+    refused.retry_at = wire.from_optional_unix_ms(problem.retry_at_ms)
+    refused.fence = problem.fence
+    refused.requested, refused.available = problem.requested, problem.available
+    return refused

@@ -1,0 +1,224 @@
+"""Reads the change feed, and inspects and updates consumer groups."""
+
+import asyncio
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Literal, TypeAlias, TypeVar
+
+from google.protobuf.message import Message
+
+from seatgrid import _wire as wire
+from seatgrid._enums import Code
+from seatgrid._errors import CursorExpiredError, RefusedError, SeatgridError, invalid
+from seatgrid._failure import AttemptError
+from seatgrid._session import Session
+from seatgrid._subscription import AsyncSubscription
+from seatgrid._tasks import BACKOFF_CAP
+from seatgrid._topology import Node
+from seatgrid._transport import Method, log
+from seatgrid._views import Change, from_change
+from seatgrid.v1 import feed_pb2 as pb
+
+R = TypeVar("R", bound=Message)
+
+#: The oldest retained change, the end of the feed, a log time, or an offset.
+FeedStart: TypeAlias = Literal["oldest", "end"] | datetime | int
+
+_READ = Method("Feed/ReadFeed", pb.ReadFeedResponse)
+_UPDATE_GROUP = Method("Feed/UpdateGroup", pb.UpdateGroupResponse)
+_DESCRIBE = Method("Feed/DescribeFeed", pb.DescribeFeedResponse)
+_POLL_WAIT = 2.0
+# The delay before a read is repeated that failed with a non-retryable error.
+_ERROR_DELAY = 1.0
+
+
+@dataclass(frozen=True, slots=True)
+class FeedChange:
+    """Identified by its shard and offset."""
+
+    shard: int
+    offset: int
+    trip: str
+    change: Change
+    #: The names of the change's seats at the time.
+    seats: tuple[str, ...]
+    reference: str
+    channel: str
+
+
+@dataclass(frozen=True, slots=True)
+class FeedBatch:
+    """Consecutive changes of one shard, oldest first."""
+
+    shard: int
+    changes: tuple[FeedChange, ...]
+    next_offset: int
+    end_offset: int
+
+
+@dataclass(frozen=True, slots=True)
+class GroupState:
+    """A consumer group on one shard."""
+
+    #: The next change to deliver.
+    offset: int
+    #: The last member to claim the shard, and the end of its lease.
+    consumer: str
+    lease_until: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class ShardFeed:
+    shard: int
+    first_offset: int
+    #: A group's lag is this minus its offset.
+    end_offset: int
+    groups: Mapping[str, GroupState]
+
+
+def to_cursor(start: FeedStart) -> pb.FeedCursor:
+    if isinstance(start, datetime):
+        return pb.FeedCursor(time_ms=wire.to_unix_ms("start", start))
+    if isinstance(start, int):
+        return pb.FeedCursor(offset=wire.to_uint("start", start, 64))
+    if start not in ("oldest", "end"):
+        raise invalid("start", f"{start!r} is not 'oldest', 'end', a datetime or an offset")
+    return pb.FeedCursor(end=True) if start == "end" else pb.FeedCursor()
+
+
+def from_group(state: pb.GroupState) -> GroupState:
+    return GroupState(state.offset, state.consumer, wire.from_unix_ms(state.lease_until_ms))
+
+
+def _from_batch(shard: int, batch: pb.ReadFeedResponse) -> FeedBatch:
+    def convert(it: pb.FeedChange) -> FeedChange:
+        change, seats = from_change(it.change), tuple(it.seat_names)
+        return FeedChange(shard, it.offset, it.trip_id, change, seats, it.reference, it.channel)
+
+    return FeedBatch(shard, tuple(map(convert, batch.changes)), batch.next_offset, batch.end_offset)
+
+
+def _read_request(shard: int, start: FeedStart, max_changes: int) -> pb.ReadFeedRequest:
+    request = pb.ReadFeedRequest(
+        shard=wire.to_uint("shard", shard), max_changes=wire.to_uint("max_changes", max_changes)
+    )
+    getattr(request, "from").CopyFrom(to_cursor(start))
+    return request
+
+
+async def _call(
+    session: Session, shard: int, method: Method[R], request: Message, timeout: float = 0.0
+) -> R:
+    try:
+        return await session.call(shard, method, request, timeout=timeout, is_read=method is _READ)
+    except RefusedError as refusal:
+        if refusal.code is not Code.CURSOR_EXPIRED:
+            raise
+        first = refusal.available
+        message = f"the feed of shard {shard} no longer has the changes before offset {first}"
+        error = CursorExpiredError(refusal.code, message)
+        error.shard, error.first_offset = shard, first
+        raise error from None
+
+
+async def _ask(session: Session, node: Node, method: Method[R], request: Message) -> R | None:
+    """Makes one attempt at one node."""
+    try:
+        return await node.connection.unary(method, [request], session.options.attempt_timeout)
+    except AttemptError:
+        return None
+
+
+async def read(
+    session: Session, shard: int, start: FeedStart, max_changes: int, wait: float
+) -> FeedBatch:
+    request = _read_request(shard, start, max_changes)
+    wait = min(wait, session.options.deadline / 2, 30)
+    request.wait_ms = int(wait * 1000)
+    timeout = wait + session.options.attempt_timeout
+    return _from_batch(shard, await _call(session, shard, _READ, request, timeout))
+
+
+async def poll(session: Session, shard: int, offset: int, max_changes: int) -> FeedBatch:
+    """Waits through outages. The batch is empty if it skips only other tenants' changes."""
+    while True:
+        try:
+            batch = await read(session, shard, offset, max_changes, _POLL_WAIT)
+            if batch.next_offset > offset:
+                return batch
+        except SeatgridError as error:
+            # Another replica may still have the changes, and needs no leader to serve them.
+            request = _read_request(shard, offset, max_changes)
+            for node in (await session.connect()).members:
+                if (response := await _ask(session, node, _READ, request)) and response.changes:
+                    return _from_batch(shard, response)
+            if not error.retryable:
+                raise
+            log.warning("failed to read the feed of shard %d, retrying: %s", shard, error)
+            await asyncio.sleep(BACKOFF_CAP)
+
+
+async def update_group(session: Session, request: pb.UpdateGroupRequest) -> pb.UpdateGroupResponse:
+    return await _call(session, request.shard, _UPDATE_GROUP, request)
+
+
+async def describe(session: Session) -> list[ShardFeed]:
+    """Prefers each shard's leader, because other replicas may lag."""
+    topology, request = await session.connect(), pb.DescribeFeedRequest()
+    leaders = [shard.leader for shard in topology.shards]
+    nodes = list({leader for leader in leaders if leader})
+    views = await asyncio.gather(*(_ask(session, node, _DESCRIBE, request) for node in nodes))
+    feeds: dict[int, pb.ShardFeed] = {}
+    for node, view in zip(nodes, views, strict=True):
+        for feed in view.shards if view else ():
+            if feed.shard not in feeds or leaders[feed.shard] is node:
+                feeds[feed.shard] = feed
+    if not feeds:
+        feeds = {it.shard: it for it in (await session.call(0, _DESCRIBE, request)).shards}
+    return [
+        ShardFeed(shard, it.first_offset, it.end_offset, {g.name: from_group(g) for g in it.groups})
+        for shard, it in sorted(feeds.items())
+    ]
+
+
+class AsyncTail(AsyncSubscription[FeedBatch]):
+    """Yields each change once, in order per trip, without storing anything in the cluster."""
+
+    def __init__(self, session: Session, start: FeedStart | Mapping[int, int]) -> None:
+        super().__init__(session, capacity=1)
+        self._from = start
+        self._offsets = dict(start) if isinstance(start, Mapping) else {}
+
+    @property
+    def offsets(self) -> dict[int, int]:
+        """The next offset of each shard. Pass them to `tail_feed` to continue."""
+        return dict(self._offsets)
+
+    async def _start(self) -> None:
+        shards, start = range(len((await self._session.connect()).shards)), self._from
+        if isinstance(start, Mapping):
+            if not start or any(shard not in shards for shard in start):
+                raise invalid("start", f"needs offsets for shards from 0 to {len(shards) - 1}")
+            return
+        for batch in await asyncio.gather(*(read(self._session, it, start, 1, 0) for it in shards)):
+            first = batch.changes[0].offset if batch.changes else batch.next_offset
+            self._offsets[batch.shard] = first
+
+    async def _run(self) -> None:
+        await asyncio.gather(*(self._follow(*it) for it in self._offsets.items()))
+
+    async def _follow(self, shard: int, offset: int) -> None:
+        while True:
+            try:
+                batch = await poll(self._session, shard, offset, 0)
+            except SeatgridError as error:
+                await self._put(error)
+                await asyncio.sleep(_ERROR_DELAY)
+            else:
+                offset = batch.next_offset
+                await self._put(batch)
+
+    def _accept(self, item: FeedBatch) -> bool:
+        self._offsets[item.shard] = item.next_offset
+        return bool(item.changes)

@@ -1,0 +1,44 @@
+"""A client's settings."""
+
+import math
+from dataclasses import dataclass, field
+from os import PathLike
+
+from seatgrid._errors import invalid
+
+_MAX_WINDOW = 8192
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Options:
+    """Times are in seconds. The defaults suit a booking service near its cluster."""
+
+    #: Total time for a call, including retries.
+    deadline: float = 5.0
+    #: Time for one attempt, after which the call is retried with the same id.
+    attempt_timeout: float = 1.0
+    #: Time to open a connection and get its first response.
+    connect_timeout: float = 2.0
+    #: Commands in flight per node, up to 8,192. Further commands wait.
+    window: int = 2048
+    #: Commands that may wait per node. Further commands back off and fail as overloaded.
+    max_waiting: int = 65_536
+
+    def __post_init__(self) -> None:
+        for name in ("deadline", "attempt_timeout", "connect_timeout", "max_waiting"):
+            if not 0 < getattr(self, name) < math.inf:
+                raise invalid(name, "must be positive and finite")
+        if not 1 <= self.window <= _MAX_WINDOW:
+            raise invalid("window", f"must be 1 to {_MAX_WINDOW}")
+
+
+@dataclass(frozen=True, slots=True)
+class Credentials:
+    """Makes every connection use TLS 1.3. Files are PEM, and are read again once replaced."""
+
+    ca_file: str | PathLike[str]
+    cert_file: str | PathLike[str] | None = None
+    #: Not needed if `cert_file` also contains the key.
+    key_file: str | PathLike[str] | None = None
+    #: A bearer token. It takes precedence over the certificate.
+    token: str | None = field(default=None, repr=False)

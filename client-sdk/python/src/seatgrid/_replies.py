@@ -1,0 +1,190 @@
+"""Converts replies to results. A replayed result whose places are gone becomes a refusal."""
+
+from typing import Any, Protocol
+from uuid import UUID
+
+from seatgrid._command import Command
+from seatgrid._enums import Code, HoldState
+from seatgrid._errors import InternalError, RefusedError
+from seatgrid._results import (
+    Batched,
+    Blocked,
+    Changed,
+    Confirmed,
+    Done,
+    Extended,
+    Held,
+    Joined,
+    Opened,
+    PaymentBegun,
+    Receipt,
+    Reduced,
+)
+from seatgrid._wire import from_position, from_unix_ms
+from seatgrid.v1 import inventory_pb2 as pb
+from seatgrid.v1 import management_pb2, waitlist_pb2
+
+_ENDINGS = {
+    HoldState.CANCELLED: (Code.HOLD_CANCELLED, "the booking has been cancelled"),
+    HoldState.RELEASED: (Code.HOLD_RELEASED, "the hold has been released"),
+    HoldState.EXPIRED: (Code.HOLD_EXPIRED, "the hold has expired"),
+    HoldState.UNSPECIFIED: (Code.UNKNOWN_HOLD, "the hold has ended"),
+}
+
+
+class _Promise(Protocol):
+    """A response that promises a hold's places."""
+
+    @property
+    def state(self) -> int: ...
+    @property
+    def superseded(self) -> bool: ...
+
+
+class _HasReceipt(Protocol):
+    @property
+    def receipt(self) -> management_pb2.Receipt: ...
+
+
+def _superseded(code: Code, reason: str, state: HoldState) -> RefusedError:
+    error = RefusedError(code, f"the command succeeded earlier, but {reason} since")
+    error.replayed, error.superseded, error.state = True, True, state
+    return error
+
+
+def _check_current(response: _Promise, if_live: Code = Code.HOLD_FENCED) -> None:
+    if response.superseded:
+        state = HoldState(response.state)
+        code, reason = _ENDINGS.get(state, (if_live, "its places or buyer have changed"))
+        raise _superseded(code, reason, state)
+
+
+def _expect(reply: pb.PipelineReply, kind: str) -> pb.PipelineReply:
+    if (found := reply.WhichOneof("reply")) != kind:
+        raise InternalError(Code.INTERNAL, f"expected the reply {kind}, got {found}")
+    return reply
+
+
+def _subject(command: Command[Any]) -> UUID:
+    assert command.subject is not None, "set by every builder that uses this decoder"
+    return command.subject
+
+
+def held(command: Command[Any], reply: pb.PipelineReply) -> Held:
+    it, request = _expect(reply, "held").held, command.messages[0]
+    _check_current(it)
+    assert isinstance(request, pb.PipelineCommand)
+    return Held(
+        command.trip,
+        _subject(command),
+        it.fence,
+        seats=tuple(it.seats[:] or request.hold.seats[:]),
+        expires_at=from_unix_ms(it.expires_at_ms),
+        position=from_position(it.position),
+        replayed=it.replayed,
+    )
+
+
+def extended(_: Command[Any], reply: pb.PipelineReply) -> Extended:
+    it = _expect(reply, "extended").extended
+    _check_current(it)
+    return Extended(from_position(it.position), it.replayed, from_unix_ms(it.expires_at_ms))
+
+
+def payment_begun(_: Command[Any], reply: pb.PipelineReply) -> PaymentBegun:
+    it = _expect(reply, "payment_begun").payment_begun
+    _check_current(it)
+    return PaymentBegun(from_position(it.position), it.replayed, from_unix_ms(it.pinned_until_ms))
+
+
+def confirmed(command: Command[Any], reply: pb.PipelineReply) -> Confirmed:
+    it = _expect(reply, "confirmed").confirmed
+    # The booking stands, and callers refund the payment on any other code.
+    _check_current(it, Code.HOLD_CONFIRMED)
+    return Confirmed(
+        command.trip,
+        _subject(command),
+        it.fence,
+        reacquired=it.reacquired,
+        position=from_position(it.position),
+        replayed=it.replayed,
+    )
+
+
+def released(_: Command[Any], reply: pb.PipelineReply) -> Done:
+    it = _expect(reply, "released").released
+    return Done(from_position(it.position), it.replayed)
+
+
+def cancelled(_: Command[Any], reply: pb.PipelineReply) -> Reduced:
+    it = _expect(reply, "cancelled").cancelled
+    return Reduced(from_position(it.position), it.replayed, it.left)
+
+
+def swapped(command: Command[Any], reply: pb.PipelineReply) -> Changed:
+    it = _expect(reply, "swapped").swapped
+    _check_current(it)
+    at = from_position(it.position)
+    return Changed(command.trip, _subject(command), it.fence, position=at, replayed=it.replayed)
+
+
+def transferred(command: Command[Any], it: management_pb2.TransferResponse) -> Changed:
+    _check_current(it)
+    at, replayed = from_position(it.receipt.position), it.receipt.replayed
+    return Changed(command.trip, _subject(command), it.fence, position=at, replayed=replayed)
+
+
+def joined(command: Command[Any], it: waitlist_pb2.JoinWaitlistResponse) -> Joined:
+    _check_current(it)
+    return Joined(
+        command.trip,
+        _subject(command),
+        queue_position=it.queue_position or None,
+        position=from_position(it.receipt.position),
+        replayed=it.receipt.replayed,
+    )
+
+
+def blocked(command: Command[Any], reply: pb.PipelineReply) -> Blocked:
+    it = _expect(reply, "blocked").blocked
+    if it.superseded:
+        reason = "places of the block have been unblocked or moved"
+        raise _superseded(Code.UNKNOWN_BLOCK, reason, HoldState.UNSPECIFIED)
+    return Blocked(from_position(it.position), it.replayed, _subject(command))
+
+
+def unblocked(_: Command[Any], reply: pb.PipelineReply) -> Reduced:
+    it = _expect(reply, "unblocked").unblocked
+    return Reduced(from_position(it.position), it.replayed, it.left)
+
+
+def sale_set(_: Command[Any], reply: pb.PipelineReply) -> Done:
+    it = _expect(reply, "sale_set").sale_set
+    return Done(from_position(it.position), it.replayed)
+
+
+def opened(_: Command[Any], reply: pb.PipelineReply | pb.OpenTripStreamResponse) -> Opened:
+    it = (_expect(reply, "opened") if isinstance(reply, pb.PipelineReply) else reply).opened
+    return Opened(from_position(it.position), it.replayed, it.places, it.legs)
+
+
+def receipt(_: Command[Any], response: _HasReceipt) -> Receipt:
+    it = response.receipt
+    return Receipt(from_position(it.position), it.replayed, it.version, it.moved, it.ended)
+
+
+def batched(command: Command[Any], reply: pb.PipelineReply) -> Batched:
+    """A batch is superseded if one of its commands is, unless the batch itself ended that hold."""
+    it = _expect(reply, "batch").batch
+    if len(it.replies) != len(command.parts):
+        raise InternalError(Code.INTERNAL, "the batch has the wrong number of replies")
+    ended, results = set(), []
+    for part, answer in zip(reversed(command.parts), reversed(it.replies), strict=True):
+        response = getattr(answer, answer.WhichOneof("reply") or "problem")
+        if part.subject in ended and hasattr(response, "superseded"):
+            response.superseded = False
+        result = part.decode(part, answer)
+        if answer.HasField("released") or (isinstance(result, Reduced) and result.left == 0):
+            ended.add(part.subject)
+        results.append(result)
+    return Batched(from_position(it.position), it.replayed, tuple(reversed(results)))

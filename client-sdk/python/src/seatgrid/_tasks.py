@@ -1,0 +1,41 @@
+"""Building blocks for background tasks."""
+
+import asyncio
+import random
+from collections.abc import Coroutine
+from typing import Any, TypeVar
+
+T = TypeVar("T")
+
+BACKOFF_BASE = 0.01
+BACKOFF_CAP = 0.25
+
+
+def backoff(failures: int) -> float:
+    """Exponential backoff with full jitter, so that calls do not retry in step."""
+    return random.uniform(0, min(BACKOFF_BASE * (1 << min(failures, 10)), BACKOFF_CAP))
+
+
+def ignore_result(future: asyncio.Future[Any]) -> None:
+    """A done callback that keeps asyncio from logging an exception that is no longer of use."""
+    if not future.cancelled():
+        future.exception()
+
+
+async def race(*coroutines: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
+    """Runs each coroutine in its own task, returns the first result and cancels the others.
+
+    All use of grpclib goes through this function. grpclib interrupts a call by cancelling its task
+    and then raises another exception, which could swallow a cancellation of the caller.
+    """
+    tasks = [asyncio.create_task(coroutine) for coroutine in coroutines]
+    try:
+        await asyncio.wait(tasks, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+        for task in tasks:
+            if task.done():
+                return task.result()
+        raise TimeoutError
+    finally:
+        for task in tasks:
+            task.cancel()
+            task.add_done_callback(ignore_result)

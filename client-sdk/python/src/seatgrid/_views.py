@@ -1,0 +1,262 @@
+"""The results of queries."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from uuid import UUID
+
+from seatgrid import _wire as wire
+from seatgrid._definition import Channel, SaleRules, Stop, from_channel, from_rules, from_stop
+from seatgrid._enums import Attribute, ChangeKind, HoldState, SeatState
+from seatgrid._results import HoldRef, Legs, Position
+from seatgrid.v1 import inventory_pb2 as pb
+from seatgrid.v1 import management_pb2, waitlist_pb2
+
+
+@dataclass(frozen=True, slots=True)
+class Totals:
+    """Counts each place by its least available leg."""
+
+    capacity: int
+    free: int
+    held: int
+    paying: int
+    sold: int
+    blocked: int
+
+
+@dataclass(frozen=True, slots=True)
+class Seat:
+    #: Identifies the seat in a `Change`.
+    number: int
+    name: str
+    zone: str
+    state: SeatState
+    attributes: Attribute
+    deck: int
+    #: The row and the position in it, counted from 0 and including aisles.
+    row: int | None
+    place: int
+    rank: int
+
+
+@dataclass(frozen=True, slots=True)
+class Trip:
+    id: str
+    title: str
+    version: int
+    #: Changes when the trip is deleted and opened again, which restarts its versions.
+    incarnation: int
+    stops: tuple[Stop, ...]
+    rules: SaleRules
+    frozen: bool
+    closed: bool
+    cancelled: bool
+    totals: Totals
+    zones: Mapping[str, Totals]
+    #: Empty unless requested.
+    seats: tuple[Seat, ...]
+    channels: tuple[Channel, ...]
+    live_holds: int
+    position: Position
+
+
+@dataclass(frozen=True, slots=True)
+class TripSummary:
+    id: str
+    shard: int
+    #: False while the trip is kept only in serialized form.
+    active: bool
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HoldInfo(HoldRef):
+    """The state of a hold or booking."""
+
+    state: HoldState
+    buyer: str
+    seats: tuple[str, ...]
+    zone: str
+    quantity: int
+    legs: Legs
+    granted_at: datetime
+    #: Has no effect once the hold is confirmed, released or cancelled.
+    expires_at: datetime
+    reference: str
+    channel: str
+    entitlements: Attribute
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WaitlistEntry(HoldRef):
+    """A party that is waiting for places."""
+
+    #: From 1. A later entry is served first if the free places fit only that one.
+    queue_position: int
+    buyer: str
+    quantity: int
+    zone: str
+    adjacent: bool
+    legs: Legs
+    reference: str
+    channel: str
+    joined_at: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """One change to a seat map. A trip's versions are consecutive."""
+
+    version: int
+    kind: ChangeKind
+    at: datetime
+    hold_id: UUID | None
+    buyer: str
+    legs: Legs
+    seat_numbers: tuple[int, ...]
+    #: For general admission.
+    zone: str
+    quantity: int
+    position: Position
+
+
+@dataclass(frozen=True, slots=True)
+class SeatOwner:
+    legs: Legs
+    state: SeatState
+    hold_id: UUID | None
+    buyer: str
+    fence: int
+    expires_at: datetime | None
+    #: For blocks.
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
+class SeatHistory:
+    seat: str
+    zone: str
+    owners: tuple[SeatOwner, ...]
+    #: Oldest first, and complete from `from_version` on.
+    changes: tuple[Change, ...]
+    from_version: int
+
+
+@dataclass(frozen=True, slots=True)
+class Move:
+    hold: HoldInfo
+    new_seats: tuple[str, ...]
+    #: Empty if the hold fits.
+    unfit_reason: str
+
+
+@dataclass(frozen=True, slots=True)
+class UpdatePlan:
+    """What an update would do to the trip's holds, bookings and blocks."""
+
+    #: Pass it as `if_version` to apply exactly this plan.
+    version: int
+    kept: int
+    moves: tuple[Move, ...]
+
+
+def _from_totals(it: pb.Totals) -> Totals:
+    return Totals(it.capacity, it.free, it.held, it.paying, it.sold, it.blocked)
+
+
+def _from_seat(it: pb.SeatInfo) -> Seat:
+    state, attributes = SeatState(it.state), Attribute(it.attributes)
+    row = it.row if it.HasField("row") else None
+    return Seat(it.number, it.name, it.zone, state, attributes, it.deck, row, it.place, it.rank)
+
+
+def from_trip(trip: pb.GetTripResponse) -> Trip:
+    return Trip(
+        id=trip.trip_id,
+        title=trip.title,
+        version=trip.version,
+        incarnation=trip.incarnation,
+        stops=tuple(map(from_stop, trip.stops)),
+        rules=from_rules(trip.rules),
+        frozen=trip.frozen,
+        closed=trip.closed,
+        cancelled=trip.cancelled,
+        totals=_from_totals(trip.totals),
+        zones={zone.zone: _from_totals(zone.totals) for zone in trip.zones},
+        seats=tuple(map(_from_seat, trip.seats)),
+        channels=tuple(map(from_channel, trip.channels)),
+        live_holds=trip.live_holds,
+        position=wire.from_position(trip.position),
+    )
+
+
+def from_hold(hold: pb.GetHoldResponse, trip: str) -> HoldInfo:
+    """`trip` is for older nodes, which do not report it."""
+    return HoldInfo(
+        hold.trip_id or trip,
+        UUID(bytes=hold.hold_id),
+        hold.fence,
+        state=HoldState(hold.state),
+        buyer=hold.buyer_id,
+        seats=tuple(hold.seats),
+        zone=hold.zone,
+        quantity=hold.quantity,
+        legs=wire.from_legs(hold.legs),
+        granted_at=wire.from_unix_ms(hold.granted_at_ms),
+        expires_at=wire.from_unix_ms(hold.expires_at_ms),
+        reference=hold.reference,
+        channel=hold.channel,
+        entitlements=Attribute(hold.entitlements),
+    )
+
+
+def from_entry(entry: waitlist_pb2.WaitlistEntry, trip: str) -> WaitlistEntry:
+    return WaitlistEntry(
+        trip,
+        UUID(bytes=entry.hold_id),
+        queue_position=entry.queue_position,
+        buyer=entry.buyer_id,
+        quantity=entry.quantity,
+        zone=entry.zone,
+        adjacent=entry.adjacent,
+        legs=wire.from_legs(entry.legs),
+        reference=entry.reference,
+        channel=entry.channel,
+        joined_at=wire.from_unix_ms(entry.joined_at_ms),
+    )
+
+
+def from_change(change: pb.Change) -> Change:
+    return Change(
+        version=change.version,
+        kind=ChangeKind(change.kind),
+        at=wire.from_unix_ms(change.at_ms),
+        hold_id=wire.from_optional_id(change.hold_id),
+        buyer=change.buyer_id,
+        legs=wire.from_legs(change.legs),
+        seat_numbers=tuple(change.seats),
+        zone=change.zone,
+        quantity=change.quantity,
+        position=wire.from_position(change.position),
+    )
+
+
+def _from_owner(owner: pb.SeatOwner) -> SeatOwner:
+    return SeatOwner(
+        legs=wire.from_legs(owner.legs),
+        state=SeatState(owner.state),
+        hold_id=wire.from_optional_id(owner.hold_id),
+        buyer=owner.buyer_id,
+        fence=owner.fence,
+        expires_at=wire.from_optional_unix_ms(owner.expires_at_ms),
+        reason=owner.reason,
+    )
+
+
+def from_history(it: pb.ExplainSeatResponse) -> SeatHistory:
+    owners, changes = tuple(map(_from_owner, it.owners)), tuple(map(from_change, it.story))
+    return SeatHistory(it.seat, it.zone, owners, changes, it.story_from_version)
+
+
+def from_move(move: management_pb2.Move, trip: str) -> Move:
+    return Move(from_hold(move.hold, trip), tuple(move.new_seats), move.unfit_reason)

@@ -1,0 +1,113 @@
+"""Validates arguments and converts them to and from protobuf fields."""
+
+import math
+import os
+import time
+from collections.abc import Iterable
+from datetime import UTC, datetime, timedelta
+from typing import TypeAlias
+from uuid import UUID
+
+from seatgrid._errors import invalid
+from seatgrid._results import Legs, Position
+from seatgrid.v1 import types_pb2
+
+#: A number is in seconds.
+Duration: TypeAlias = float | timedelta
+Id: TypeAlias = UUID | str
+#: A single string is one seat.
+Seats: TypeAlias = str | Iterable[str]
+
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_MILLISECOND = timedelta(milliseconds=1)
+_LAST_MS = (datetime.max.replace(tzinfo=UTC) - _EPOCH) // _MILLISECOND
+_UUID_RANDOM_BITS = (1 << 80) - 1 & ~(0xF << 76 | 0b11 << 62)
+_UUID_VERSION_7 = 0x7 << 76 | 0b10 << 62
+
+
+def new_id() -> UUID:
+    """Generates a hold or command id: a UUIDv7, so ids sort roughly by creation time."""
+    random = int.from_bytes(os.urandom(10)) & _UUID_RANDOM_BITS
+    return UUID(int=time.time_ns() // 1_000_000 << 80 | _UUID_VERSION_7 | random)
+
+
+def to_id(field: str, value: Id | None) -> UUID:
+    """Parses an id, or generates one for `None`."""
+    if value is None:
+        return new_id()
+    if isinstance(value, UUID):
+        return value
+    try:
+        return UUID(str(value))
+    except ValueError:
+        raise invalid(field, f"{value!r} is not a UUID") from None
+
+
+def to_names(seats: Seats) -> list[str]:
+    return [seats] if isinstance(seats, str) else list(seats)
+
+
+def to_uint(field: str, value: int, bits: int = 32) -> int:
+    if not isinstance(value, int) or value >> bits:
+        raise invalid(field, f"{value!r} is not an integer from 0 to {(1 << bits) - 1}")
+    return value
+
+
+def to_ms(field: str, value: Duration | None) -> int:
+    """Rounds up to at least 1, because 0 selects the default and stands for `None`."""
+    if value is None:
+        return 0
+    seconds = value.total_seconds() if isinstance(value, timedelta) else value
+    if not 0 <= seconds < 1e15:
+        raise invalid(field, f"{value!r} is negative or too long")
+    return max(1, math.ceil(round(seconds * 1000, 6)))
+
+
+def from_ms(ms: int) -> timedelta | None:
+    return min(ms, _LAST_MS) * _MILLISECOND if ms else None
+
+
+def to_unix_ms(field: str, value: datetime | None) -> int:
+    if value is None:
+        return 0
+    if value.utcoffset() is None:
+        raise invalid(field, f"{value.isoformat()} has no time zone")
+    return max(1, (value - _EPOCH) // _MILLISECOND)
+
+
+def from_unix_ms(ms: int) -> datetime:
+    return _EPOCH + min(ms, _LAST_MS) * _MILLISECOND
+
+
+def from_optional_unix_ms(ms: int) -> datetime | None:
+    return from_unix_ms(ms) if ms else None
+
+
+def to_legs(legs: tuple[int, int] | None) -> types_pb2.Legs | None:
+    if legs is None:
+        return None
+    start, end = legs
+    # `from` is a Python keyword.
+    return types_pb2.Legs(**{"from": to_uint("legs", start), "to": to_uint("legs", end)})
+
+
+def from_legs(legs: types_pb2.Legs) -> Legs:
+    return Legs(getattr(legs, "from"), legs.to)
+
+
+def from_position(position: types_pb2.Position) -> Position:
+    return Position(position.shard, position.index)
+
+
+def from_optional_id(value: bytes) -> UUID | None:
+    return UUID(bytes=value) if value else None
+
+
+def to_part(seats: Seats | None, quantity: int | None) -> tuple[list[str], int]:
+    """Rejects an empty selection, which on the wire would mean all places."""
+    names = [] if seats is None else to_names(seats)
+    if seats is not None and not names:
+        raise invalid("seats", "is empty; omit it to select all places")
+    if quantity == 0:
+        raise invalid("quantity", "is 0; omit it to select all places")
+    return names, to_uint("quantity", quantity or 0)

@@ -1,0 +1,223 @@
+"""Commands that create or change a hold or booking."""
+
+from seatgrid import _replies as replies
+from seatgrid import _wire as wire
+from seatgrid._command import Command
+from seatgrid._enums import Attribute, LatePolicy
+from seatgrid._results import (
+    Changed,
+    Confirmed,
+    Done,
+    Extended,
+    Held,
+    HoldRef,
+    PaymentBegun,
+    Reduced,
+)
+from seatgrid._transport import Method
+from seatgrid._wire import Duration, Id, Seats
+from seatgrid.v1 import inventory_pb2 as pb
+from seatgrid.v1 import management_pb2
+
+_TRANSFER = Method("Management/Transfer", management_pb2.TransferResponse)
+
+
+def hold(
+    trip: str,
+    seats: Seats,
+    *,
+    buyer: str = "",
+    ttl: Duration | None = None,
+    legs: tuple[int, int] | None = None,
+    reference: str = "",
+    channel: str = "",
+    entitlements: Attribute = Attribute.NONE,
+    hold_id: Id | None = None,
+) -> Command[Held]:
+    """Holds the named seats, all or none. Defaults to the whole trip and to its hold TTL."""
+    key = wire.to_id("hold_id", hold_id)
+    request = pb.HoldRequest(
+        trip_id=trip,
+        hold_id=key.bytes,
+        buyer_id=buyer,
+        seats=wire.to_names(seats),
+        legs=wire.to_legs(legs),
+        ttl_ms=wire.to_ms("ttl", ttl),
+        reference=reference,
+        channel=channel,
+        entitlements=entitlements,
+    )
+    return Command(trip, key, (pb.PipelineCommand(hold=request),), replies.held, subject=key)
+
+
+def hold_best(
+    trip: str,
+    quantity: int,
+    *,
+    zone: str = "",
+    adjacent: bool = False,
+    require: Attribute = Attribute.NONE,
+    avoid: Attribute = Attribute.NONE,
+    prefer: Attribute = Attribute.NONE,
+    buyer: str = "",
+    ttl: Duration | None = None,
+    legs: tuple[int, int] | None = None,
+    reference: str = "",
+    channel: str = "",
+    entitlements: Attribute = Attribute.NONE,
+    hold_id: Id | None = None,
+) -> Command[Held]:
+    """Holds seats that the cluster chooses."""
+    key = wire.to_id("hold_id", hold_id)
+    request = pb.HoldBestRequest(
+        trip_id=trip,
+        hold_id=key.bytes,
+        buyer_id=buyer,
+        quantity=wire.to_uint("quantity", quantity),
+        zone=zone,
+        require=require,
+        avoid=avoid,
+        prefer=prefer,
+        adjacent=adjacent,
+        legs=wire.to_legs(legs),
+        ttl_ms=wire.to_ms("ttl", ttl),
+        reference=reference,
+        channel=channel,
+        entitlements=entitlements,
+    )
+    return Command(trip, key, (pb.PipelineCommand(hold_best=request),), replies.held, subject=key)
+
+
+def hold_quantity(
+    trip: str,
+    zone: str,
+    quantity: int,
+    *,
+    buyer: str = "",
+    ttl: Duration | None = None,
+    legs: tuple[int, int] | None = None,
+    reference: str = "",
+    channel: str = "",
+    hold_id: Id | None = None,
+) -> Command[Held]:
+    """Holds places in a general-admission zone."""
+    key = wire.to_id("hold_id", hold_id)
+    request = pb.HoldQuantityRequest(
+        trip_id=trip,
+        hold_id=key.bytes,
+        buyer_id=buyer,
+        zone=zone,
+        quantity=wire.to_uint("quantity", quantity),
+        legs=wire.to_legs(legs),
+        ttl_ms=wire.to_ms("ttl", ttl),
+        reference=reference,
+        channel=channel,
+    )
+    message = pb.PipelineCommand(hold_quantity=request)
+    return Command(trip, key, (message,), replies.held, subject=key)
+
+
+def extend(
+    hold: HoldRef, ttl: Duration | None = None, *, command_id: Id | None = None
+) -> Command[Extended]:
+    """Extends a hold to `ttl` from now."""
+    key, ttl_ms = wire.to_id("command_id", command_id), wire.to_ms("ttl", ttl)
+    request = pb.ExtendRequest(
+        trip_id=hold.trip, hold_id=hold.id.bytes, command_id=key.bytes, ttl_ms=ttl_ms
+    )
+    message = pb.PipelineCommand(extend=request)
+    return Command(hold.trip, key, (message,), replies.extended, subject=hold.id)
+
+
+def begin_payment(
+    hold: HoldRef, window: Duration | None = None, *, command_id: Id | None = None
+) -> Command[PaymentBegun]:
+    """Keeps a hold from expiring during payment. Call it before charging."""
+    key, window_ms = wire.to_id("command_id", command_id), wire.to_ms("window", window)
+    request = pb.BeginPaymentRequest(
+        trip_id=hold.trip, hold_id=hold.id.bytes, command_id=key.bytes, window_ms=window_ms
+    )
+    message = pb.PipelineCommand(begin_payment=request)
+    return Command(hold.trip, key, (message,), replies.payment_begun, subject=hold.id)
+
+
+def confirm(
+    hold: HoldRef, *, late: LatePolicy = LatePolicy.UNSPECIFIED, command_id: Id | None = None
+) -> Command[Confirmed]:
+    """Turns a hold into a booking. Equal confirms count as one, even from different processes."""
+    key = None if command_id is None else wire.to_id("command_id", command_id)
+    request = pb.ConfirmRequest(
+        trip_id=hold.trip,
+        hold_id=hold.id.bytes,
+        command_id=key.bytes if key else None,
+        fence=wire.to_uint("fence", hold.fence, 64),
+        late=f"LATE_POLICY_{late.name}",
+    )
+    message = pb.PipelineCommand(confirm=request)
+    return Command(hold.trip, key, (message,), replies.confirmed, subject=hold.id)
+
+
+def release(hold: HoldRef) -> Command[Done]:
+    """Releases a hold and frees its places. Repeating it is harmless."""
+    request = pb.ReleaseRequest(trip_id=hold.trip, hold_id=hold.id.bytes)
+    message = pb.PipelineCommand(release=request)
+    return Command(hold.trip, None, (message,), replies.released, subject=hold.id)
+
+
+def cancel(
+    booking: HoldRef,
+    *,
+    seats: Seats | None = None,
+    quantity: int | None = None,
+    command_id: Id | None = None,
+) -> Command[Reduced]:
+    """Cancels some seats or general-admission places of a booking, or else all of it."""
+    names, count = wire.to_part(seats, quantity)
+    # A whole booking is cancelled only once, so an equal request is a retry.
+    key = wire.to_id("command_id", command_id) if names or count or command_id else None
+    request = pb.CancelRequest(
+        trip_id=booking.trip,
+        hold_id=booking.id.bytes,
+        command_id=key.bytes if key else None,
+        seats=names,
+        quantity=count,
+    )
+    message = pb.PipelineCommand(cancel=request)
+    return Command(booking.trip, key, (message,), replies.cancelled, subject=booking.id)
+
+
+def swap(
+    hold: HoldRef, give: Seats, take: Seats, *, command_id: Id | None = None
+) -> Command[Changed]:
+    """Exchanges seats of a hold or booking. The result has the new fencing token."""
+    key = wire.to_id("command_id", command_id)
+    request = pb.SwapRequest(
+        trip_id=hold.trip,
+        hold_id=hold.id.bytes,
+        command_id=key.bytes,
+        fence=wire.to_uint("fence", hold.fence, 64),
+        give=wire.to_names(give),
+        take=wire.to_names(take),
+    )
+    message = pb.PipelineCommand(swap=request)
+    return Command(hold.trip, key, (message,), replies.swapped, subject=hold.id)
+
+
+def transfer(
+    booking: HoldRef,
+    buyer: str,
+    *,
+    entitlements: Attribute = Attribute.NONE,
+    command_id: Id | None = None,
+) -> Command[Changed]:
+    """Gives a booking to another buyer. The result has the new fencing token."""
+    key = wire.to_id("command_id", command_id)
+    request = management_pb2.TransferRequest(
+        trip_id=booking.trip,
+        command_id=key.bytes,
+        hold_id=booking.id.bytes,
+        buyer_id=buyer,
+        fence=wire.to_uint("fence", booking.fence, 64),
+        entitlements=entitlements,
+    )
+    return Command(booking.trip, key, (request,), replies.transferred, _TRANSFER, booking.id)

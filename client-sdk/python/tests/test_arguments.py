@@ -1,0 +1,89 @@
+"""What the client checks without a cluster."""
+
+import inspect
+from datetime import datetime, timedelta
+from pathlib import Path
+
+import pytest
+
+from seatgrid import (
+    AsyncClient,
+    Client,
+    Credentials,
+    HoldRef,
+    InvalidRequestError,
+    Layout,
+    Options,
+    Place,
+    Row,
+    Stop,
+    commands,
+    new_id,
+)
+
+BOOKING = HoldRef("trip", new_id())
+NAIVE = datetime.fromisoformat("2030-01-01")
+
+
+@pytest.mark.parametrize(
+    ("field", "build"),
+    [
+        ("hold_id", lambda: commands.hold("trip", "1A", hold_id="order-17")),
+        ("ttl", lambda: commands.hold("trip", "1A", ttl=-1)),
+        ("ttl", lambda: commands.hold("trip", "1A", ttl=float("nan"))),
+        ("legs", lambda: commands.hold("trip", "1A", legs=(-1, 2))),
+        ("quantity", lambda: commands.hold_best("trip", 1 << 32)),
+        ("seats", lambda: commands.cancel(BOOKING, seats=[])),
+        ("quantity", lambda: commands.cancel(BOOKING, quantity=0)),
+        ("seats", lambda: commands.unblock("trip", new_id(), seats=iter([]))),
+        ("block_id", lambda: commands.unblock("trip", "")),
+        ("commands", lambda: commands.batch([])),
+        ("commands", lambda: commands.batch([commands.cancel_trip("trip")])),
+        ("layout", lambda: commands.open_trip("trip", Layout([Row([Place("1A", "First")])]))),
+        ("arrival", lambda: commands.open_trip("trip", Layout(), stops=[Stop("a", NAIVE)])),
+        ("window", lambda: Options(window=0)),
+        ("deadline", lambda: Options(deadline=0)),
+        ("endpoints", lambda: Client([])),
+        ("endpoints", lambda: Client("127.0.0.1:port")),
+        ("endpoints", lambda: Client("redis://127.0.0.1")),
+        ("endpoints", lambda: Client("https://127.0.0.1")),
+        ("ca_file", lambda: Client("127.0.0.1", credentials=Credentials(__file__))),
+        ("lease", lambda: AsyncClient("127.0.0.1").consumer("g", lease=0.5)),
+        ("start", lambda: AsyncClient("127.0.0.1").consumer("g", start="newest")),
+    ],
+)
+def test_a_bad_argument_is_named(field, build):
+    with pytest.raises(InvalidRequestError, match=f"^{field}: ") as raised:
+        build()
+    assert raised.value.field == field
+
+
+@pytest.mark.parametrize(
+    ("ttl", "ms"), [(None, 0), (0, 1), (0.0011, 2), (1.1, 1100), (timedelta(minutes=2), 120_000)]
+)
+def test_only_an_omitted_ttl_selects_the_default(ttl, ms):
+    assert commands.hold("trip", "1A", ttl=ttl).messages[0].hold.ttl_ms == ms
+
+
+def test_a_token_is_not_printed():
+    assert "secret" not in repr(Credentials("ca.crt", token="secret"))
+
+
+def test_both_clients_have_every_method_with_the_same_parameters():
+    def parameters(function):
+        return [str(parameter) for parameter in inspect.signature(function).parameters.values()]
+
+    def methods(client):
+        found = inspect.getmembers(client, inspect.ismethod)
+        return {name: parameters(method) for name, method in found if name[0] != "_"}
+
+    blocking = methods(Client("127.0.0.1"))
+    del blocking["submit"]
+    assert blocking == methods(AsyncClient("127.0.0.1"))
+    for name in commands.__all__:
+        assert blocking[name] == parameters(getattr(commands, name))
+
+
+def test_the_readme_shows_the_example():
+    package = Path(__file__).parent.parent
+    assert (package / "examples" / "book.py").read_text() in (package / "README.md").read_text()
