@@ -1,0 +1,174 @@
+// The TypeScript SDK's driver for the suite in client-sdk/conformance, which has the protocol.
+
+import { createInterface } from "node:readline";
+
+import { Client, isSeatgridError } from "seatgrid";
+
+const clients = new Map();
+const guards = new Map();
+const watches = new Map();
+const tails = new Map();
+const consumers = new Map();
+const deliveries = new Map();
+
+const big = (number) => (number === undefined ? undefined : BigInt(number));
+
+function command(request) {
+  return {
+    tripId: request.trip,
+    holdId: request.hold_id,
+    commandId: request.command_id,
+    buyerId: request.buyer,
+    seats: request.seats,
+    zone: request.zone,
+    quantity: request.quantity,
+    adjacent: request.adjacent,
+    legs: request.legs && { from: request.legs[0], to: request.legs[1] },
+    ttlMs: request.ttl_ms,
+    reference: request.reference,
+    fence: big(request.fence),
+    give: request.give,
+    take: request.take,
+  };
+}
+
+// The scenarios compare a replay with the first result.
+const send = (method) => async (request, client) => ({
+  ...(await client[method](command(request))),
+  replayed: undefined,
+});
+
+async function collect(items, pick) {
+  const all = [];
+  for await (const item of items) all.push(pick(item));
+  return all;
+}
+
+async function next(subscription) {
+  const { done, value } = await subscription.next();
+  if (done) throw new Error("the subscription is closed");
+  return value;
+}
+
+function batch({ shard, changes }) {
+  return { shard, changes: changes.map((change) => ({ ...change, trip: change.tripId })) };
+}
+
+const operations = {
+  async connect(request) {
+    const { ca_file: caFile, cert_file: certFile, key_file: keyFile } = request;
+    const client = await Client.connect(request.endpoints, {
+      deadlineMs: request.deadline_ms,
+      attemptTimeoutMs: request.attempt_timeout_ms,
+      window: request.window,
+      tls: caFile === undefined ? undefined : { caFile, certFile, keyFile },
+      token: request.token,
+    });
+    clients.set(request.client, client);
+    return { shardCount: client.shardCount };
+  },
+  close: (_, client) => client.close(),
+  shard_of: ({ trip }, client) => ({ shard: client.shardOf(trip) }),
+  open_trip({ trip, rows, standing, stops }, client) {
+    const zones = [{ name: "Standard" }];
+    if (standing !== undefined) zones.push({ name: "Standing", capacity: standing });
+    const layout = { name: "conformance", zones, rows: rows.map((places) => ({ places })) };
+    return client.openTrip({ tripId: trip, layout, stops });
+  },
+
+  hold: send("hold"),
+  hold_best: send("holdBest"),
+  hold_quantity: send("holdQuantity"),
+  extend: send("extend"),
+  begin_payment: send("beginPayment"),
+  confirm: send("confirm"),
+  release: send("release"),
+  cancel: send("cancel"),
+  swap: send("swap"),
+
+  async get_trip({ trip }, client) {
+    const { version, totals, seats } = await client.getTrip({ tripId: trip, seats: true });
+    return { version, ...totals, seats: Object.fromEntries(seats.map((s) => [s.name, s.state])) };
+  },
+  async get_hold(request, client) {
+    const hold = await client.getHold(command(request));
+    return { ...hold, buyer: hold.buyerId };
+  },
+  list_trips: async ({ prefix }, client) => ({
+    trips: await collect(client.listTrips({ prefix }), (trip) => trip.tripId),
+  }),
+  list_holds: async ({ trip }, client) => ({
+    holdIds: await collect(client.listHolds({ tripId: trip }), (hold) => hold.holdId),
+  }),
+
+  async guard_open(request, client) {
+    const options = { autoExtendMs: request.auto_extend_ms };
+    const guard = await client.holdGuarded(command(request), options);
+    guards.set(request.guard, guard);
+    return guard.held;
+  },
+  guard_confirm(request) {
+    const guard = guards.get(request.guard);
+    return guard.confirm().finally(() => guard[Symbol.asyncDispose]());
+  },
+  guard_drop: ({ guard }) => guards.get(guard)[Symbol.asyncDispose](),
+
+  watch_open({ watch, trip, from_version, incarnation }, client) {
+    const query = { tripId: trip, fromVersion: big(from_version), incarnation: big(incarnation) };
+    watches.set(watch, client.watch(query));
+  },
+  async watch_next(request) {
+    const watch = watches.get(request.watch);
+    const event = await next(watch);
+    const { kind = "SNAPSHOT", version } = event.change ?? event.trip;
+    return { kind, version, incarnation: watch.incarnation };
+  },
+  watch_close: ({ watch }) => watches.get(watch).close(),
+
+  async tail_open({ tail, start, offsets }, client) {
+    const from = offsets?.map(([shard, offset]) => [shard, BigInt(offset)]);
+    tails.set(tail, from ? client.resumeFeed(from) : await client.tailFeed(start));
+  },
+  async tail_next(request) {
+    const tail = tails.get(request.tail);
+    return { ...batch(await next(tail)), offsets: [...tail.offsets] };
+  },
+  tail_close: ({ tail }) => tails.get(tail).close(),
+
+  async consumer_open({ consumer, group, start, lease_ms, max_changes }, client) {
+    const options = { group, start, leaseMs: lease_ms, maxChanges: max_changes };
+    consumers.set(consumer, await client.consumer(options));
+  },
+  async consumer_next({ consumer }) {
+    const delivery = await next(consumers.get(consumer));
+    deliveries.set(`${consumer}/${delivery.shard}`, delivery);
+    return batch(delivery);
+  },
+  consumer_commit: ({ consumer, shard }) => deliveries.get(`${consumer}/${shard}`).commit(),
+  consumer_abandon: ({ consumer, shard }) => deliveries.get(`${consumer}/${shard}`).abandon(),
+  consumer_close: ({ consumer }) => consumers.get(consumer).close(),
+};
+
+function snakeCaseKeys(result = {}) {
+  const rename = (key) => key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  return Object.fromEntries(Object.entries(result).map(([key, value]) => [rename(key), value]));
+}
+
+function describe(error) {
+  if (!isSeatgridError(error)) return { kind: "driver", code: "", message: String(error?.stack) };
+  return { ...error, message: error.message, blocking: error.blocking?.map(({ seat }) => seat) };
+}
+
+async function answer(request) {
+  const response = { id: request.id };
+  try {
+    const result = await operations[request.op](request, clients.get(request.client));
+    response.ok = snakeCaseKeys(result);
+  } catch (error) {
+    response.error = describe(error);
+  }
+  console.log(JSON.stringify(response, (_, v) => (typeof v === "bigint" ? Number(v) : v)));
+}
+
+for await (const line of createInterface({ input: process.stdin })) answer(JSON.parse(line));
+await Promise.all([...clients.values()].map((client) => client.close()));

@@ -1,0 +1,308 @@
+// The public client. Each method delegates to the module of its subject.
+
+import { buildBatch, builders } from "./commands/build.js";
+import { openTrip } from "./commands/open-trip.js";
+import type * as api from "./commands/types.js";
+import { Dispatcher } from "./dispatcher.js";
+import { Consumer, type GroupOptions } from "./feed/consumer.js";
+import * as groups from "./feed/groups.js";
+import { readFeed, type FeedBatch, type FeedQuery, type FeedStart } from "./feed/read.js";
+import { FeedTail, tailFeed } from "./feed/tail.js";
+import { HoldGuard, holdGuarded, type GuardOptions } from "./guard.js";
+import { newId } from "./ids.js";
+import * as manage from "./management.js";
+import { wireNames } from "./model/basics.js";
+import type { Hold, SeatExplanation, Trip, TripSummary } from "./model/state.js";
+import type { CallOptions, ClientOptions } from "./options.js";
+import * as queries from "./queries.js";
+import type { SubscriptionOptions } from "./subscription.js";
+import * as waitlist from "./waitlist.js";
+import { Watch, type WatchQuery } from "./watch.js";
+
+/**
+ * A client for one cluster. Create one per process: it finds leaders, pipelines concurrent calls
+ * and retries with the same id. While idle, it does not keep the process alive.
+ */
+export class Client implements AsyncDisposable {
+  readonly #dispatcher: Dispatcher;
+
+  private constructor(dispatcher: Dispatcher) {
+    this.#dispatcher = dispatcher;
+  }
+
+  /**
+   * Connects through any of `endpoints` and discovers the remaining nodes, all of which it must be
+   * able to reach. A string may list several endpoints, separated by commas.
+   */
+  static async connect(
+    endpoints: string | readonly string[],
+    options: ClientOptions = {},
+  ): Promise<Client> {
+    const list = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
+    const given = wireNames("endpoints", list).filter((endpoint) => endpoint.trim() !== "");
+    return new Client(await Dispatcher.connect(given, options));
+  }
+
+  get clusterId(): string {
+    return this.#dispatcher.topology.clusterId;
+  }
+
+  get shardCount(): number {
+    return this.#dispatcher.topology.shardCount;
+  }
+
+  shardOf(tripId: string): number {
+    return this.#dispatcher.shardOf(tripId);
+  }
+
+  /** Holds specific seats atomically. */
+  hold(request: api.HoldRequest, options?: CallOptions): Promise<api.Held> {
+    return this.#execute("hold", request, options);
+  }
+
+  /** Holds seats chosen by the server. */
+  holdBest(request: api.HoldBestRequest, options?: CallOptions): Promise<api.Held> {
+    return this.#execute("holdBest", request, options);
+  }
+
+  /** Holds places in a general-admission zone. */
+  holdQuantity(request: api.HoldQuantityRequest, options?: CallOptions): Promise<api.Held> {
+    return this.#execute("holdQuantity", request, options);
+  }
+
+  /** Sets a hold's TTL. */
+  extend(request: api.ExtendRequest, options?: CallOptions): Promise<api.Extended> {
+    return this.#execute("extend", request, options);
+  }
+
+  /** Keeps a hold from expiring until the payment window ends. Call it before charging. */
+  beginPayment(request: api.BeginPaymentRequest, options?: CallOptions): Promise<api.PaymentBegun> {
+    return this.#execute("beginPayment", request, options);
+  }
+
+  /**
+   * Turns a hold into a booking. Identical confirms count as one command, even from different
+   * processes. `HOLD_CONFIRMED` means that the booking stands, so do not refund on that code.
+   */
+  confirm(request: api.ConfirmRequest, options?: CallOptions): Promise<api.Confirmed> {
+    return this.#execute("confirm", request, options);
+  }
+
+  /** Releases a hold and frees its seats. */
+  release(request: api.HoldCommand, options?: CallOptions): Promise<api.HoldResult> {
+    return this.#execute("release", request, options);
+  }
+
+  /** Cancels all or part of a booking. */
+  cancel(request: api.CancelRequest, options?: CallOptions): Promise<api.Reduced> {
+    return this.#execute("cancel", request, options);
+  }
+
+  /** Atomically exchanges seats of a hold or booking. */
+  swap(request: api.SwapRequest, options?: CallOptions): Promise<api.Swapped> {
+    return this.#execute("swap", request, options);
+  }
+
+  /** Withdraws free places from sale. */
+  block(request: api.BlockRequest, options?: CallOptions): Promise<api.Blocked> {
+    return this.#execute("block", request, options);
+  }
+
+  /** Puts blocked places back on sale. */
+  unblock(request: api.UnblockRequest, options?: CallOptions): Promise<api.Reduced> {
+    return this.#execute("unblock", request, options);
+  }
+
+  /** Pauses, resumes or closes the sale of a trip. */
+  setSale(request: api.SetSaleRequest, options?: CallOptions): Promise<api.Done> {
+    return this.#execute("setSale", request, options);
+  }
+
+  /** Executes several commands on one trip atomically. */
+  async batch<const List extends readonly api.BatchCommand[]>(
+    request: api.BatchRequest<List>,
+    options?: CallOptions,
+  ): Promise<api.Batched<List>> {
+    return this.#dispatcher.execute(buildBatch(request), options);
+  }
+
+  /**
+   * Holds specific seats and returns a guard for `await using`. After `UnknownOutcomeError` nothing
+   * is released. After an abort, the call finishes in the background and releases its seats.
+   */
+  holdGuarded(
+    request: api.HoldRequest,
+    options: GuardOptions & CallOptions = {},
+  ): Promise<HoldGuard> {
+    return holdGuarded(this.#dispatcher, request, options);
+  }
+
+  /** Holds specific seats while `body` runs, and then releases them unless it has confirmed. */
+  async withHold<T>(
+    request: api.HoldRequest,
+    body: (guard: HoldGuard) => T | Promise<T>,
+    options?: GuardOptions & CallOptions,
+  ): Promise<T> {
+    await using guard = await this.holdGuarded(request, options);
+    return await body(guard);
+  }
+
+  /** Wraps an existing hold of any kind in a guard. */
+  guard(held: api.Held, options: GuardOptions = {}): HoldGuard {
+    return new HoldGuard(this.#dispatcher, held, options);
+  }
+
+  /** Opens a trip for sale. Repeating an identical request returns the original result. */
+  openTrip(request: api.OpenTripRequest, options?: CallOptions): Promise<api.Opened> {
+    return openTrip(this.#dispatcher, request, options);
+  }
+
+  /** Atomically changes a trip or moves it to another layout, and keeps its bookings. */
+  updateTrip(request: manage.UpdateTripRequest, options?: CallOptions): Promise<manage.Receipt> {
+    return manage.updateTrip(this.#dispatcher, request, options);
+  }
+
+  /** Returns everything that an update would do to the bookings, without changing the trip. */
+  previewUpdate(update: manage.TripUpdate, options?: CallOptions): Promise<manage.UpdatePlan> {
+    return manage.previewUpdate(this.#dispatcher, update, options);
+  }
+
+  /** Cancels a trip and all its bookings. The trip stays readable. */
+  cancelTrip(request: api.TripCommand, options?: CallOptions): Promise<manage.Receipt> {
+    return manage.cancelTrip(this.#dispatcher, request, options);
+  }
+
+  /** Deletes or archives a trip. Its id can then be opened again. */
+  deleteTrip(request: manage.DeleteTripRequest, options?: CallOptions): Promise<manage.Receipt> {
+    return manage.deleteTrip(this.#dispatcher, request, options);
+  }
+
+  /** Creates, replaces or removes a sales channel. */
+  setChannel(request: manage.SetChannelRequest, options?: CallOptions): Promise<manage.Receipt> {
+    return manage.setChannel(this.#dispatcher, request, options);
+  }
+
+  /** Gives a booking to another buyer. */
+  transfer(request: manage.TransferRequest, options?: CallOptions): Promise<manage.Transferred> {
+    return manage.transfer(this.#dispatcher, request, options);
+  }
+
+  /**
+   * Adds a party to a trip's waitlist, or holds its places at once if they are free. The zone may
+   * be general admission, and `ttlMs` counts from the offer.
+   */
+  joinWaitlist(request: api.HoldBestRequest, options?: CallOptions): Promise<waitlist.Joined> {
+    return waitlist.joinWaitlist(this.#dispatcher, request, options);
+  }
+
+  /** Removes an entry. If it has an offer by then, that is released and `ended` is 1. */
+  leaveWaitlist(request: api.HoldCommand, options?: CallOptions): Promise<manage.Receipt> {
+    return waitlist.leaveWaitlist(this.#dispatcher, request, options);
+  }
+
+  /** Returns an entry or its offer. Fails with `UNKNOWN_HOLD` if it ended without an offer. */
+  waitlistStatus(entry: api.HoldRef, options?: CallOptions): Promise<waitlist.WaitlistStatus> {
+    return waitlist.waitlistStatus(this.#dispatcher, entry, options);
+  }
+
+  /** Lists a trip's waiting entries, first in line first. */
+  listWaitlist(
+    filter: waitlist.WaitlistFilter,
+    options?: CallOptions,
+  ): AsyncIterableIterator<waitlist.WaitlistEntry> {
+    return waitlist.listWaitlist(this.#dispatcher, filter, options);
+  }
+
+  /** Returns a trip, its totals and optionally its seats. Linearizable by default. */
+  getTrip(query: queries.TripQuery, options?: CallOptions): Promise<Trip> {
+    return queries.getTrip(this.#dispatcher, query, options);
+  }
+
+  /** Returns a hold or booking, using a linearizable read. */
+  getHold(hold: api.HoldRef, options?: CallOptions): Promise<Hold> {
+    return queries.getHold(this.#dispatcher, hold, options);
+  }
+
+  /** Returns a seat's present owners and recent history. */
+  explainSeat(query: queries.SeatQuery, options?: CallOptions): Promise<SeatExplanation> {
+    return queries.explainSeat(this.#dispatcher, query, options);
+  }
+
+  /** Lists trips by id, with stale reads. Each page is read when it is needed. */
+  listTrips(
+    filter: { prefix?: string } = {},
+    options?: CallOptions,
+  ): AsyncIterableIterator<TripSummary> {
+    return queries.listTrips(this.#dispatcher, filter.prefix, options);
+  }
+
+  /** Lists holds and bookings by trip id and hold id. Each page is read when it is needed. */
+  listHolds(filter: queries.HoldFilter, options?: CallOptions): AsyncIterableIterator<Hold> {
+    return queries.listHolds(this.#dispatcher, filter, options);
+  }
+
+  /** Follows one trip. Throws `TRIP_NOT_FOUND` after the last change of a removed trip. */
+  watch(query: WatchQuery, options: SubscriptionOptions = {}): Watch {
+    return new Watch(this.#dispatcher, query, options);
+  }
+
+  /** Joins a consumer group of the change feed, creating it if necessary. */
+  consumer(group: GroupOptions, options: SubscriptionOptions = {}): Promise<Consumer> {
+    return Consumer.join(this.#dispatcher, group, options);
+  }
+
+  /** Follows all shards without a group. `start` is resolved to offsets before this returns. */
+  tailFeed(start: FeedStart, options: SubscriptionOptions = {}): Promise<FeedTail> {
+    return tailFeed(this.#dispatcher, start, options);
+  }
+
+  /** Follows the given shards from the `offsets` of an earlier tail. */
+  resumeFeed(
+    offsets: Iterable<readonly [shard: number, offset: bigint]>,
+    options: SubscriptionOptions = {},
+  ): FeedTail {
+    return new FeedTail(this.#dispatcher, offsets, options);
+  }
+
+  /** Reads one batch of a shard's changes. */
+  readFeed(query: FeedQuery, options?: CallOptions): Promise<FeedBatch> {
+    return readFeed(this.#dispatcher, query, options);
+  }
+
+  /** Returns each shard's retained offsets and consumer groups. */
+  describeFeed(options?: CallOptions): Promise<groups.ShardFeed[]> {
+    return groups.describeFeed(this.#dispatcher, options);
+  }
+
+  /** Moves a group on one shard, creating it if necessary. Running consumers follow. */
+  resetGroup(request: groups.ResetGroupRequest, options?: CallOptions): Promise<groups.GroupState> {
+    return groups.resetGroup(this.#dispatcher, request, options);
+  }
+
+  /** Removes a group, and returns whether it existed. A running consumer would create it again. */
+  deleteGroup(group: string, options?: CallOptions): Promise<boolean> {
+    return groups.deleteGroup(this.#dispatcher, group, this.#dispatcher.shards, options);
+  }
+
+  /** Ends watches, tails and consumers, waits for unfinished calls, and disconnects. */
+  close(): Promise<void> {
+    return this.#dispatcher.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Not `async`, which would add a promise to every hold. */
+  #execute<Type extends keyof api.Commands>(
+    type: Type,
+    request: api.Commands[Type]["request"],
+    options: CallOptions | undefined,
+  ): Promise<api.Commands[Type]["result"]> {
+    try {
+      return this.#dispatcher.execute(builders[type](request, newId), options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+}

@@ -1,0 +1,165 @@
+// Reads one shard's feed, from its leader or from any replica that has the changes.
+
+import { scoped, sleep } from "../abort.js";
+import type { Dispatcher } from "../dispatcher.js";
+import { CursorExpiredError, invalid, isRetryable, RefusedError } from "../errors.js";
+import * as pb from "../generated/seatgrid/v1/feed.js";
+import { required, wireCount, wireMs } from "../model/basics.js";
+import { change, type Change } from "../model/state.js";
+import type { CallOptions } from "../options.js";
+import { BACKOFF_CAP_MS } from "../retry/backoff.js";
+import { Failure } from "../transport/failure.js";
+import { encodeRequest, methods } from "../transport/methods.js";
+
+/** How long the leader waits for a change before it sends an empty response. */
+const POLL_WAIT_MS = 2_000;
+
+/** How long a poll waits for the leader before it also asks the other replicas. */
+const HEDGE_DELAY_MS = 1_000;
+
+/** The oldest retained change, the end of the feed, a log time, or an offset of one shard. */
+export type FeedStart = "oldest" | "end" | { timeMs: number } | { offset: bigint };
+
+/** Identified by its batch's `shard` and its `offset`. */
+export interface FeedChange extends Change {
+  offset: bigint;
+  tripId: string;
+  /** The names of `seatNumbers` at the time. */
+  seats: string[];
+  reference: string;
+  channel: string;
+}
+
+/** Consecutive changes of one shard, oldest first. */
+export interface FeedBatch {
+  shard: number;
+  changes: FeedChange[];
+  /** The offset to read next. */
+  nextOffset: bigint;
+  /** The end of the feed on the replica that answered. */
+  endOffset: bigint;
+}
+
+export interface FeedQuery {
+  shard: number;
+  from: FeedStart;
+  /** At most 10,000. Default: 1,000. */
+  maxChanges?: number;
+  /** How long to wait if there is no change yet, up to half of the deadline. Default: 0. */
+  waitMs?: number;
+}
+
+export async function readFeed(
+  dispatcher: Dispatcher,
+  query: FeedQuery,
+  options?: CallOptions,
+): Promise<FeedBatch> {
+  const { deadlineMs, attemptTimeoutMs } = dispatcher.settings;
+  const limit = (options?.deadlineMs ?? deadlineMs) / 2;
+  const waitMs = Math.floor(Math.min(Number(wireMs("waitMs", query.waitMs)), limit));
+  const rpc = { shard: query.shard, timeoutMs: waitMs + attemptTimeoutMs };
+  const response = dispatcher.call(methods.readFeed, wireQuery(query, waitMs), rpc, options);
+  return batch(query.shard, await withFeedErrors(query.shard, response));
+}
+
+/**
+ * Waits for changes from `offset` on, retrying indefinitely during outages. The batch is empty if
+ * it skips only other tenants' changes.
+ */
+export async function pollFeed(
+  dispatcher: Dispatcher,
+  { shard, offset, maxChanges }: { shard: number; offset: bigint; maxChanges?: number },
+  stopped: AbortSignal,
+): Promise<FeedBatch> {
+  const query = { shard, from: { offset }, maxChanges, waitMs: POLL_WAIT_MS };
+  for (;;) {
+    try {
+      const read = await scoped([stopped], (signal) => hedgedRead(dispatcher, query, signal));
+      if (read.changes.length > 0 || read.nextOffset > offset) return read;
+    } catch (error) {
+      stopped.throwIfAborted();
+      if (!isRetryable(error)) {
+        const read = await scoped([stopped], (signal) => readOthers(dispatcher, query, signal));
+        if (read === undefined) throw error;
+        return read;
+      }
+      dispatcher.settings.onBackgroundError(error);
+      await sleep(BACKOFF_CAP_MS, stopped);
+    }
+  }
+}
+
+/** A deposed leader that is cut off keeps answering that nothing has changed. */
+function hedgedRead(
+  dispatcher: Dispatcher,
+  query: FeedQuery,
+  signal: AbortSignal,
+): Promise<FeedBatch> {
+  const leader = readFeed(dispatcher, query, { signal });
+  const hedge = async (): Promise<FeedBatch> => {
+    await sleep(Math.min(HEDGE_DELAY_MS, dispatcher.settings.deadlineMs / 4), signal);
+    if (signal.aborted) return leader;
+    return (await readOthers(dispatcher, query, signal)) ?? leader;
+  };
+  return Promise.race([leader, hedge()]);
+}
+
+/** Returns the first response of another replica that has changes. */
+async function readOthers(
+  { topology, settings }: Dispatcher,
+  query: FeedQuery,
+  signal: AbortSignal,
+): Promise<FeedBatch | undefined> {
+  const request = [encodeRequest(pb.ReadFeedRequest, wireQuery(query, 0))];
+  const attempt = { timeoutMs: settings.deadlineMs, signal };
+  const others = topology.nodes.filter((node) => node !== topology.leader(query.shard));
+  const response = await new Promise<pb.ReadFeedResponse | undefined>((resolve, reject) => {
+    const reads = others.map(async ({ connection }) => {
+      const read = await connection.call(methods.readFeed, request, attempt);
+      if (!(read instanceof Failure) && read.changes.length > 0) resolve(read);
+    });
+    Promise.all(reads).then(() => resolve(undefined), reject);
+  });
+  if (response !== undefined) topology.markStale();
+  return response && batch(query.shard, response);
+}
+
+/** Turns a `CURSOR_EXPIRED` refusal into the error that names the shard. */
+export async function withFeedErrors<T>(shard: number, call: Promise<T>): Promise<T> {
+  try {
+    return await call;
+  } catch (error) {
+    const hasExpired = error instanceof RefusedError && error.code === "CURSOR_EXPIRED";
+    throw hasExpired ? new CursorExpiredError(shard, error.available) : error;
+  }
+}
+
+export function wireCursor(start: FeedStart): pb.FeedCursor {
+  if (start === "oldest") return { at: undefined };
+  if (start === "end") return { at: { $case: "end", value: true } };
+  const { offset, timeMs } = start as { offset?: bigint; timeMs?: number };
+  if (offset !== undefined) return { at: { $case: "offset", value: offset } };
+  if (timeMs !== undefined) return { at: { $case: "timeMs", value: wireMs("timeMs", timeMs) } };
+  throw invalid("start", 'must be "oldest", "end", { timeMs } or { offset }');
+}
+
+function wireQuery({ shard, from, maxChanges }: FeedQuery, waitMs: number): pb.ReadFeedRequest {
+  return pb.ReadFeedRequest.create({
+    shard,
+    from: wireCursor(from),
+    maxChanges: wireCount("maxChanges", maxChanges),
+    waitMs,
+  });
+}
+
+function batch(shard: number, response: pb.ReadFeedResponse): FeedBatch {
+  const changes = response.changes.map((each) => ({
+    ...change(required("change", each.change)),
+    offset: each.offset,
+    tripId: each.tripId,
+    seats: each.seatNames,
+    reference: each.reference,
+    channel: each.channel,
+  }));
+  return { shard, changes, nextOffset: response.nextOffset, endOffset: response.endOffset };
+}

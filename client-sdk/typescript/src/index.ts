@@ -1,0 +1,63 @@
+// The Seatgrid client for Node.js.
+
+/// <reference lib="esnext.disposable" preserve="true" />
+
+export { Client } from "./client.js";
+export type * from "./commands/types.js";
+export {
+  CursorExpiredError,
+  DeadlineExceededError,
+  InternalError,
+  InvalidRequestError,
+  isSeatgridError,
+  OverloadedError,
+  RefusedError,
+  SeatgridError,
+  UnavailableError,
+  UnknownOutcomeError,
+  type AnyError,
+  type BlockingSeat,
+} from "./errors.js";
+export type { Consumer, GroupOptions } from "./feed/consumer.js";
+export type { GroupState, ResetGroupRequest, ShardFeed } from "./feed/groups.js";
+export type { Delivery } from "./feed/lease.js";
+export type { FeedBatch, FeedChange, FeedQuery, FeedStart } from "./feed/read.js";
+export type { FeedTail } from "./feed/tail.js";
+export type { GuardOptions, HoldGuard } from "./guard.js";
+export { idFromKey, newId } from "./ids.js";
+export type {
+  DeleteTripRequest,
+  Receipt,
+  SetChannelRequest,
+  Transferred,
+  TransferRequest,
+  TripUpdate,
+  UpdatePlan,
+  UpdateTripRequest,
+} from "./management.js";
+export type {
+  ChangeKind,
+  ErrorCode,
+  HoldState,
+  LatePolicy,
+  Legs,
+  Position,
+  SeatAttribute,
+  SeatState,
+} from "./model/basics.js";
+export type { Channel, Layout, Place, Row, SaleRules, Stop, Zone } from "./model/definition.js";
+export type {
+  Change,
+  Hold,
+  Seat,
+  SeatExplanation,
+  SeatOwner,
+  Totals,
+  Trip,
+  TripSummary,
+} from "./model/state.js";
+export type { CallOptions, ClientOptions, TlsOptions } from "./options.js";
+export type { HoldFilter, SeatQuery, TripQuery } from "./queries.js";
+export type { Subscription, SubscriptionOptions } from "./subscription.js";
+export type { Joined, WaitlistEntry, WaitlistFilter, WaitlistStatus } from "./waitlist.js";
+export type { Watch, WatchEvent, WatchQuery } from "./watch.js";

@@ -1,0 +1,192 @@
+// What defines a trip: its layout, stops, sale rules and channels. Times are Unix milliseconds.
+
+import { invalid } from "../errors.js";
+import * as pb from "../generated/seatgrid/v1/types.js";
+import {
+  attributeBits,
+  attributeNames,
+  optionalMs,
+  wireCount,
+  wireLate,
+  wireMs,
+  wireNames,
+  wireText,
+  type LatePolicy,
+  type SeatAttribute,
+} from "./basics.js";
+
+/** The seating plan of a coach, train or hall. */
+export interface Layout {
+  name: string;
+  /** Fare or seat classes, at least one. */
+  zones: readonly Zone[];
+  /** Seat numbers are assigned in this order. */
+  rows?: readonly Row[];
+}
+
+export interface Zone {
+  name: string;
+  /** Makes this a general-admission zone, which has no seats. */
+  capacity?: number;
+}
+
+export interface Row {
+  /** Counted from 0 at the bottom. */
+  deck?: number;
+  /** From left to right: a seat, the name of a seat in the first zone, or null for an aisle. */
+  places: readonly (Place | string | null)[];
+}
+
+export interface Place {
+  seat: string;
+  /** Default: the first zone. */
+  zone?: string;
+  attributes?: readonly SeatAttribute[];
+  /** `holdBest` prefers lower ranks. Unranked seats come last. */
+  rank?: number;
+}
+
+export interface Stop {
+  name: string;
+  arrivalMs?: number;
+  departureMs?: number;
+  noBoarding?: boolean;
+  noAlighting?: boolean;
+}
+
+export interface SaleRules {
+  saleOpensAtMs?: number;
+  saleClosesAtMs?: number;
+  /** Held and booked seats combined. */
+  maxSeatsPerBuyer?: number;
+  maxSeatsPerHold?: number;
+  /** Default: 1 second. */
+  minHoldTtlMs?: number;
+  /** Default: 10 minutes. */
+  defaultHoldTtlMs?: number;
+  /** Default: 60 minutes. */
+  maxHoldTtlMs?: number;
+  /** Default: 15 minutes. */
+  maxPaymentWindowMs?: number;
+  /** The maximum lifetime of a hold, including extensions and payments. Default: 2 hours. */
+  holdCapMs?: number;
+  /** Default: `REFUSE`. */
+  late?: LatePolicy;
+  /** Refuses a hold once its boarding stop has been left. */
+  closeAtDeparture?: boolean;
+  /** Added to the departure time: -300000 closes a stop five minutes early. */
+  closeOffsetMs?: number;
+  /** A hold of a seat with one of these attributes must state the entitlement. */
+  entitlements?: readonly SeatAttribute[];
+  /** Sells a companion seat only to the hold or buyer that has its accessible seat. */
+  companionNeedsAccessible?: boolean;
+  /** Archives the trip this long after the last time in its stops. */
+  archiveAfterMs?: number;
+}
+
+/** Seats or a quota reserved for a box office or agent. */
+export interface Channel {
+  name: string;
+  /** Set either these, or `zone` and `quota`. */
+  seats?: readonly string[];
+  zone?: string;
+  quota?: number;
+  /** When unsold places go on general sale. */
+  releaseAtMs?: number;
+}
+
+export function wireLayout(layout: Layout): pb.Layout {
+  if (!Array.isArray((layout as Partial<Layout> | undefined)?.zones)) {
+    throw invalid("layout", "must have a list of zones");
+  }
+  const zones = new Map(layout.zones.map((zone, index) => [zone.name, index]));
+  const place = (given: Place | string | null): pb.Place => {
+    const { seat, zone, attributes, rank }: Place =
+      typeof given === "string" || given === null ? { seat: given ?? "" } : given;
+    const index = zone === undefined ? 0 : zones.get(zone);
+    if (index === undefined) throw invalid("layout", `has no zone ${JSON.stringify(zone)}`);
+    if (typeof seat !== "string") throw invalid("layout", "has a place without a seat name");
+    const bits = attributeBits("attributes", attributes);
+    return pb.Place.create({ seat, zone: index, attributes: bits, rank });
+  };
+  const row = ({ deck, places }: Partial<Row>): Partial<pb.Row> => {
+    if (places === undefined) throw invalid("layout", "has a row without places");
+    return { deck, places: places.map(place) };
+  };
+  return pb.Layout.create({
+    name: wireText("name", layout.name),
+    zones: layout.zones.map((zone) => ({
+      name: zone.name,
+      generalAdmissionCapacity: zone.capacity,
+    })),
+    rows: layout.rows?.map(row),
+  });
+}
+
+export function wireStop(given: Stop | string): pb.Stop {
+  const stop = typeof given === "string" ? { name: given } : given;
+  return pb.Stop.create({
+    ...stop,
+    arrivalMs: wireMs("arrivalMs", stop.arrivalMs),
+    departureMs: wireMs("departureMs", stop.departureMs),
+  });
+}
+
+export function stop(wire: pb.Stop): Stop {
+  return {
+    ...wire,
+    arrivalMs: optionalMs(wire.arrivalMs),
+    departureMs: optionalMs(wire.departureMs),
+  };
+}
+
+const RULE_TIMES = [
+  "saleOpensAtMs",
+  "saleClosesAtMs",
+  "minHoldTtlMs",
+  "defaultHoldTtlMs",
+  "maxHoldTtlMs",
+  "maxPaymentWindowMs",
+  "holdCapMs",
+  "archiveAfterMs",
+] as const;
+
+export function wireRules(rules: SaleRules): pb.SaleRules {
+  const { closeOffsetMs = 0 } = rules;
+  if (!Number.isInteger(closeOffsetMs)) throw invalid("closeOffsetMs", "must be an integer");
+  const wire = pb.SaleRules.create({
+    maxSeatsPerBuyer: wireCount("maxSeatsPerBuyer", rules.maxSeatsPerBuyer),
+    maxSeatsPerHold: wireCount("maxSeatsPerHold", rules.maxSeatsPerHold),
+    late: wireLate(rules.late),
+    closeAtDeparture: rules.closeAtDeparture,
+    closeOffsetMs: BigInt(closeOffsetMs),
+    entitlements: attributeBits("entitlements", rules.entitlements),
+    companionNeedsAccessible: rules.companionNeedsAccessible,
+  });
+  for (const name of RULE_TIMES) wire[name] = wireMs(name, rules[name]);
+  return wire;
+}
+
+export function saleRules(wire: pb.SaleRules = pb.SaleRules.create()): SaleRules {
+  const rules: SaleRules = {
+    maxSeatsPerBuyer: wire.maxSeatsPerBuyer || undefined,
+    maxSeatsPerHold: wire.maxSeatsPerHold || undefined,
+    late: wire.late === pb.LatePolicy.REACQUIRE ? "REACQUIRE" : "REFUSE",
+    closeAtDeparture: wire.closeAtDeparture,
+    closeOffsetMs: Number(wire.closeOffsetMs),
+    entitlements: attributeNames(wire.entitlements),
+    companionNeedsAccessible: wire.companionNeedsAccessible,
+  };
+  for (const name of RULE_TIMES) rules[name] = optionalMs(wire[name]);
+  return rules;
+}
+
+export function wireChannel(channel: Channel): pb.Channel {
+  return pb.Channel.create({
+    name: wireText("name", channel.name),
+    seats: wireNames("seats", channel.seats),
+    zone: wireText("zone", channel.zone),
+    quota: wireCount("quota", channel.quota),
+    releaseAtMs: wireMs("releaseAtMs", channel.releaseAtMs),
+  });
+}

@@ -1,0 +1,72 @@
+// Settings of a client and of a single call.
+
+import { invalid } from "./errors.js";
+
+/** The defaults suit a booking service near its cluster. */
+export interface ClientOptions {
+  /** Enables TLS 1.3 for every connection, whatever scheme the nodes advertise. */
+  tls?: TlsOptions;
+  /** A bearer token. It needs `tls`, and takes precedence over a client certificate. */
+  token?: string;
+  /** Total time allowed for a call, including retries. Default: 5,000. */
+  deadlineMs?: number;
+  /** Timeout for one attempt, after which the call is retried with the same id. Default: 1,000. */
+  attemptTimeoutMs?: number;
+  /** Timeout for opening a connection. Default: 1,000. */
+  connectTimeoutMs?: number;
+  /** Commands in flight per node, up to 8,192. Further commands wait. Default: 2,048. */
+  window?: number;
+  /** Unfinished calls. Further calls fail at once with `OverloadedError`. Default: 100,000. */
+  maxPendingCalls?: number;
+  /** Receives the errors of background work, such as a guard's extensions and its release. */
+  onBackgroundError?: (error: unknown) => void;
+}
+
+/** Give each item as PEM text or as a file. New connections pick up replaced files. */
+export interface TlsOptions {
+  /** The CA certificates to trust. Default: those that Node.js trusts. */
+  ca?: string | Uint8Array;
+  caFile?: string;
+  /** A client certificate. */
+  cert?: string | Uint8Array;
+  certFile?: string;
+  key?: string | Uint8Array;
+  keyFile?: string;
+}
+
+export interface CallOptions {
+  /**
+   * Rejects the call with the signal's reason. A command that may have executed by then is rejected
+   * with `UnknownOutcomeError` instead.
+   */
+  signal?: AbortSignal;
+  /** Overrides the client's `deadlineMs`. */
+  deadlineMs?: number;
+  /** A W3C trace context, which the nodes continue. */
+  traceparent?: string;
+}
+
+export type Settings = Required<Omit<ClientOptions, "tls" | "token">>;
+
+/** The longest delay that a Node.js timer supports, less a margin for sums of timeouts. */
+export const MAX_TIMEOUT_MS = 2 ** 30;
+
+export function resolveSettings(options: ClientOptions): Settings {
+  const timeout = (name: keyof ClientOptions & `${string}Ms`, fallback: number): number =>
+    inRange(name, options[name] ?? fallback, MAX_TIMEOUT_MS);
+  return {
+    deadlineMs: timeout("deadlineMs", 5_000),
+    attemptTimeoutMs: timeout("attemptTimeoutMs", 1_000),
+    connectTimeoutMs: timeout("connectTimeoutMs", 1_000),
+    window: inRange("window", options.window ?? 2_048, 8_192),
+    maxPendingCalls: inRange("maxPendingCalls", options.maxPendingCalls ?? 100_000, 2 ** 24),
+    onBackgroundError: options.onBackgroundError ?? (() => undefined),
+  };
+}
+
+export function inRange(name: string, value: number, max: number, min = 1): number {
+  if (typeof value !== "number" || !(value >= min && value <= max)) {
+    throw invalid(name, `must be a number from ${min} to ${max}`);
+  }
+  return Math.ceil(value);
+}

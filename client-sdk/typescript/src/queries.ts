@@ -1,0 +1,123 @@
+// Queries for trips, holds and seat history.
+
+import type { HoldRef } from "./commands/types.js";
+import type { Dispatcher } from "./dispatcher.js";
+import * as pb from "./generated/seatgrid/v1/inventory.js";
+import { ListHoldsRequest } from "./generated/seatgrid/v1/management.js";
+import { parseId } from "./ids.js";
+import { wireEnum, wirePositiveMs, wireText, type HoldState, type Legs } from "./model/basics.js";
+import * as state from "./model/state.js";
+import type { CallOptions } from "./options.js";
+import { methods } from "./transport/methods.js";
+
+export const PAGE_SIZE = 1_000;
+
+export interface TripQuery {
+  tripId: string;
+  /** Whether to list every seat. */
+  seats?: boolean;
+  /** The legs to report availability for. Default: the whole trip. */
+  legs?: Legs;
+  /** Allows reading a replica's local state, with no bound on staleness. */
+  stale?: boolean;
+  /** Shows the trip as it was at this time, without its channels. */
+  asOfMs?: number;
+}
+
+export interface SeatQuery {
+  tripId: string;
+  seat: string;
+  legs?: Legs;
+}
+
+/** Omitted filters match everything. */
+export interface HoldFilter {
+  /** Without it, the trips that start with `tripPrefix` are searched, with stale reads. */
+  tripId?: string;
+  tripPrefix?: string;
+  buyerId?: string;
+  reference?: string;
+  /** Default: `HELD`, `PAYING` and `CONFIRMED`. */
+  states?: readonly HoldState[];
+  /** Lists only holds that overlap these legs. */
+  legs?: Legs;
+}
+
+export async function getTrip(
+  dispatcher: Dispatcher,
+  query: TripQuery,
+  options?: CallOptions,
+): Promise<state.Trip> {
+  const request = pb.GetTripRequest.create({
+    tripId: query.tripId,
+    mode: query.stale ? pb.ReadMode.STALE : pb.ReadMode.LINEARIZABLE,
+    seats: query.seats,
+    legs: query.legs,
+    asOfMs: wirePositiveMs("asOfMs", query.asOfMs),
+  });
+  // Going back in time reads the feed from disk.
+  const timeoutMs = query.asOfMs === undefined ? undefined : Infinity;
+  const rpc = { shard: dispatcher.shardOf(query.tripId), timeoutMs };
+  return state.trip(await dispatcher.call(methods.getTrip, request, rpc, options));
+}
+
+export async function getHold(
+  dispatcher: Dispatcher,
+  { tripId, holdId }: HoldRef,
+  options?: CallOptions,
+): Promise<state.Hold> {
+  const request = pb.GetHoldRequest.create({ tripId, holdId: parseId("holdId", holdId) });
+  const rpc = { shard: dispatcher.shardOf(tripId) };
+  return state.hold(await dispatcher.call(methods.getHold, request, rpc, options));
+}
+
+export async function explainSeat(
+  dispatcher: Dispatcher,
+  { tripId, seat, legs }: SeatQuery,
+  options?: CallOptions,
+): Promise<state.SeatExplanation> {
+  const request = pb.ExplainSeatRequest.create({ tripId, seat: wireText("seat", seat), legs });
+  const rpc = { shard: dispatcher.shardOf(tripId) };
+  return state.seatExplanation(await dispatcher.call(methods.explainSeat, request, rpc, options));
+}
+
+export async function* listTrips(
+  dispatcher: Dispatcher,
+  prefix: string | undefined,
+  options?: CallOptions,
+): AsyncGenerator<state.TripSummary, void> {
+  const request = pb.ListTripsRequest.create({
+    prefix: wireText("prefix", prefix),
+    pageSize: PAGE_SIZE,
+  });
+  // Any node can search all trips. A leader is known to be in touch with the cluster.
+  const rpc = { shard: 0, timeoutMs: dispatcher.longTimeoutMs };
+  do {
+    const page = await dispatcher.call(methods.listTrips, request, rpc, options);
+    yield* page.trips;
+    request.pageToken = page.nextPageToken;
+  } while (request.pageToken !== "");
+}
+
+export async function* listHolds(
+  dispatcher: Dispatcher,
+  filter: HoldFilter,
+  options?: CallOptions,
+): AsyncGenerator<state.Hold, void> {
+  const request = ListHoldsRequest.create({
+    tripId: filter.tripId,
+    tripPrefix: wireText("tripPrefix", filter.tripPrefix),
+    buyerId: wireText("buyerId", filter.buyerId),
+    reference: wireText("reference", filter.reference),
+    states: filter.states?.map((name) => wireEnum("states", pb.HoldState, name)),
+    legs: filter.legs,
+    pageSize: PAGE_SIZE,
+  });
+  const shard = filter.tripId === undefined ? 0 : dispatcher.shardOf(filter.tripId);
+  const rpc = { shard, timeoutMs: dispatcher.longTimeoutMs };
+  do {
+    const page = await dispatcher.call(methods.listHolds, request, rpc, options);
+    yield* page.holds.map(state.hold);
+    request.pageToken = page.nextPageToken;
+  } while (request.pageToken !== "");
+}
