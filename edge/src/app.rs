@@ -7,6 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::auth::Authenticator;
 use crate::catalog::cache::ShowCache;
+use crate::checkout::queue::ReserveQueue;
 use crate::checkout::writer::BookingWriter;
 use crate::cluster::Cluster;
 use crate::config::Config;
@@ -35,6 +36,7 @@ pub(crate) struct Services {
     pub(crate) search: Search,
     pub(crate) auth: Authenticator,
     pub(crate) booking_writer: BookingWriter,
+    pub(crate) reserve_queue: ReserveQueue,
     pub(crate) pricing: Pricing,
     pub(crate) fraud: Fraud,
     pub(crate) provider: Option<Provider>,
@@ -58,8 +60,9 @@ impl Services {
             search: Search::new(&config, &store).await?,
             auth: Authenticator::new(&config, &store).await?,
             booking_writer: BookingWriter::spawn(store.clone()),
-            pricing: Pricing::new(&config, &store).await?,
-            fraud: Fraud::new(&config, &store).await?,
+            reserve_queue: ReserveQueue::spawn(&config, store.clone()),
+            pricing: Pricing::new(&store),
+            fraud: Fraud::new(&config, &store)?,
             provider: Provider::new(&config, &store)?,
             notifier: Notifier::new(&config)?,
             tickets: Tickets::new(&config, &store).await?,

@@ -35,6 +35,7 @@ mod payments;
 mod personal_data;
 mod pricing;
 mod reports;
+mod rules;
 mod search;
 mod server;
 #[allow(dead_code)]

@@ -134,7 +134,7 @@ pub(super) async fn update(store: &Store, id: &str, request: EventRequest) -> Re
 /// Takes the event and its shows off sale. The rows stay, because past bookings refer to them.
 pub(super) async fn cancel(store: &Store, id: &str) -> Result<Event> {
     let select = "SELECT COUNT(*) FROM bookings b JOIN shows ON shows.id = b.show_id
-        WHERE event_id = $1 AND (b.status IN ('confirming', 'confirmed')
+        WHERE event_id = $1 AND (b.status IN ('confirming', 'review', 'confirmed')
             OR b.status IN ('reserved', 'paying') AND expires_at > $2)";
     let mut tx = store.begin().await?;
     let event = Event { status: Status::Cancelled, ..lock(&mut tx, id).await? };

@@ -1,12 +1,13 @@
 //! Routes for a user's bookings.
 
 use axum::extract::State;
+use axum::http::StatusCode;
 use utoipa_axum::routes;
 
 use super::bookings::{self, Booking, BookingStatus, BookingView};
-use super::{deadlines, saga};
+use super::cancellation::cancel_as;
+use super::{deadlines, orders, saga};
 use crate::app::App;
-use crate::auth::users::Role;
 use crate::auth::{Principal, SignedIn};
 use crate::error::{Code, Result};
 use crate::http::{Data, Empty, Json, Page, Paging, Path, Query, Routes};
@@ -76,33 +77,39 @@ async fn get_booking(
     Path(id): Path<String>,
 ) -> Result<Data<BookingView>> {
     let booking = bookings::get_if(&app.store, &id, |owner| user.is_admin_or(owner)).await?;
-    Ok(deadlines::refresh(&app, booking).await?.view(&app).await?.into())
+    let id = booking.id;
+    Ok(deadlines::current_order(&app, booking).await?.booking(id)?.view(&app).await?.into())
 }
 
-/// Confirm a paid booking without waiting for the provider's webhook
+/// Confirm a paid booking, with its journey, without waiting for the provider's webhook
 #[utoipa::path(post, path = "/api/v1/bookings/{id}/confirm", security(("token" = [])),
-    responses((status = 200, body = Data<BookingView>)))]
+    responses((status = 200, body = Data<BookingView>),
+        (status = 202, body = Data<BookingView>, description = "Paid and under review")))]
 async fn confirm_booking(
     State(app): State<App>,
     SignedIn(user): SignedIn,
     Path(id): Path<String>,
-) -> Result<Data<BookingView>> {
-    let id = bookings::get_if(&app.store, &id, |owner| user.id == owner).await?.id;
-    for payment in payments::of_booking(&app.store, id).await? {
+) -> Result<(StatusCode, Data<BookingView>)> {
+    let booking = bookings::get_if(&app.store, &id, |owner| user.id == owner).await?;
+    for payment in payments::of_booking(&app.store, booking.order_id()).await? {
         if !payment.status.is_captured() {
             saga::sync_payment(&app, &payment.id).await?;
         }
     }
-    saga::confirm_booking(&app, id).await?;
-    let booking = deadlines::refresh(&app, bookings::get(&app.store, id).await?).await?;
+    saga::confirm_order(&app, booking.id).await?;
+    let order =
+        deadlines::current_order(&app, bookings::get(&app.store, booking.id).await?).await?;
+    let booking = order.booking(booking.id)?;
     booking.ensure_places(&app).await?;
-    if booking.status != BookingStatus::Confirmed {
-        return Err(Code::PAYMENT_FAILED.error("the booking has no successful payment"));
-    }
-    Ok(booking.view(&app).await?.into())
+    let status = match booking.status {
+        BookingStatus::Confirmed => StatusCode::OK,
+        BookingStatus::Review | BookingStatus::Confirming => StatusCode::ACCEPTED,
+        _ => return Err(Code::PAYMENT_FAILED.error("the booking has no successful payment")),
+    };
+    Ok((status, booking.view(&app).await?.into()))
 }
 
-/// Cancel a whole booking and refund its payment
+/// Cancel a booking and refund it. A journey that is not confirmed yet is cancelled whole
 #[utoipa::path(post, path = "/api/v1/bookings/{id}/cancel", security(("token" = [])),
     responses((status = 200, body = Data<BookingView>)))]
 async fn cancel_booking(
@@ -112,14 +119,7 @@ async fn cancel_booking(
     Json(_body): Json<Empty>,
 ) -> Result<Data<BookingView>> {
     let booking = bookings::get_if(&app.store, &id, |owner| user.is_admin_or(owner)).await?;
-    cancel_as(&app, &user, &booking).await?;
-    Ok(bookings::get(&app.store, booking.id).await?.view(&app).await?.into())
-}
-
-pub(super) async fn cancel_as(app: &App, user: &Principal, booking: &Booking) -> Result<()> {
-    let departed = app.shows.get(&booking.show_id).await?.has_departed(booking.from_stop);
-    if departed && booking.status == BookingStatus::Confirmed && user.role != Role::Admin {
-        return Err(Code::FORBIDDEN.error("a ticket cannot be cancelled after its start time"));
-    }
-    saga::cancel_booking(app, booking.id).await
+    let id = booking.id;
+    cancel_as(&app, &user, &orders::of(&app.store, booking).await?, Some(id)).await?;
+    Ok(bookings::get(&app.store, id).await?.view(&app).await?.into())
 }

@@ -13,6 +13,7 @@ use crate::catalog::shows::{Show, TripState};
 use crate::error::{Code, Error, Result};
 use crate::inventory::views::Stop;
 use crate::payments::records::{self as payments, PaymentStatus};
+use crate::pricing::{Fares, Passenger};
 use crate::store::columns::{from_json, stored_as, to_json};
 use crate::store::{Store, row, sql, text_enum};
 use crate::time::Time;
@@ -23,48 +24,70 @@ pub(crate) enum BookingStatus {
     Reserved,
     Paying,
     Confirming,
+    /// Paid, and sold in the cluster, but waiting for a fraud review.
+    Review,
     Confirmed,
     Cancelled,
     Expired,
 }
 text_enum!(BookingStatus);
 
+#[derive(Clone)]
 pub(crate) struct Booking {
     pub(crate) id: HoldId,
+    pub(crate) tenant_id: String,
+    /// The id of the journey's first booking. `None` for a single booking.
+    pub(crate) journey_id: Option<HoldId>,
     pub(crate) user_id: String,
-    pub(super) show_id: String,
+    pub(crate) show_id: String,
     /// A hash of the request, to recognise a reused idempotency key.
-    pub(super) fingerprint: i64,
+    pub(crate) fingerprint: i64,
     /// The fencing token of the grant that created the row.
-    pub(super) fence: i64,
-    pub(super) seats: Vec<String>,
-    pub(super) zone: Option<String>,
-    pub(super) quantity: u32,
-    pub(super) from_stop: u16,
-    pub(super) to_stop: u16,
+    pub(crate) fence: i64,
+    pub(crate) seats: Vec<String>,
+    pub(crate) zone: Option<String>,
+    pub(crate) quantity: u32,
+    pub(crate) from_stop: u16,
+    pub(crate) to_stop: u16,
     /// Replaces the stop indexes if the route changed after the hold had ended.
-    pub(super) former_stops: Option<[Stop; 2]>,
-    pub(super) amount: i64,
-    pub(super) currency: String,
+    pub(crate) former_stops: Option<[Stop; 2]>,
+    pub(crate) fares: Fares,
+    pub(crate) amount: i64,
+    pub(crate) currency: String,
     /// `Expired` is stored only when the seats are lost for good. See [`Self::visible_status`].
     pub(crate) status: BookingStatus,
-    pub(super) payment_id: Option<String>,
-    pub(super) expires_at: Time,
-    pub(super) created_at: Time,
+    pub(crate) payment_id: Option<String>,
+    /// `Refunding` or `Refunded`, if the booking ended after it was paid.
+    pub(crate) refund_status: Option<PaymentStatus>,
+    pub(crate) end_reason: Option<String>,
+    pub(crate) expires_at: Time,
+    pub(crate) created_at: Time,
     /// The trace context of the reservation, if it was sampled.
-    pub(super) traceparent: Option<String>,
+    pub(crate) traceparent: Option<String>,
 }
-row!(Booking: id, user_id, show_id, fingerprint, fence, seats, zone, quantity, from_stop, to_stop,
-    former_stops, amount, currency, status, payment_id, expires_at, created_at, traceparent);
+row!(Booking: id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone,
+    quantity, from_stop, to_stop, former_stops, fares, amount, currency, status, payment_id,
+    refund_status, end_reason, expires_at, created_at, traceparent);
 stored_as!([Stop; 2], String, to_json, from_json);
 
 impl Booking {
+    pub(crate) fn order_id(&self) -> HoldId {
+        self.journey_id.unwrap_or(self.id)
+    }
+
+    /// One per ticket, in the order of the seats.
+    #[allow(dead_code)]
+    pub(crate) fn passengers(&self) -> Vec<Passenger> {
+        let listed = self.fares.passengers().chain(std::iter::repeat(Passenger::Adult));
+        listed.take(self.quantity as usize).collect()
+    }
+
     /// Whether a captured payment would be applied to this booking, even after its expiry.
-    pub(super) fn is_unpaid(&self) -> bool {
+    pub(crate) fn is_unpaid(&self) -> bool {
         matches!(self.status, BookingStatus::Reserved | BookingStatus::Paying)
     }
 
-    pub(super) fn has_ended(&self) -> bool {
+    pub(crate) fn has_ended(&self) -> bool {
         matches!(self.status, BookingStatus::Cancelled | BookingStatus::Expired)
     }
 
@@ -90,7 +113,7 @@ impl Booking {
     }
 
     /// Origin and destination.
-    pub(super) fn stops<'a>(&'a self, show: &'a Show) -> [&'a Stop; 2] {
+    pub(crate) fn stops<'a>(&'a self, show: &'a Show) -> [&'a Stop; 2] {
         // A cached show can briefly have fewer stops than the row refers to.
         let stop = |index: u16| &show.terms.stops[usize::from(index.min(show.terms.leg_count()))];
         match &self.former_stops {
@@ -99,7 +122,7 @@ impl Booking {
         }
     }
 
-    fn visible_status(&self) -> BookingStatus {
+    pub(crate) fn visible_status(&self) -> BookingStatus {
         if self.is_unpaid() && self.expires_at.has_passed() {
             BookingStatus::Expired
         } else {
@@ -141,7 +164,7 @@ impl Booking {
 
     pub(crate) async fn view(&self, app: &App) -> Result<BookingView> {
         let mut view = self.view_without_payment(&*app.shows.get(&self.show_id).await?);
-        if let Some(id) = &self.payment_id {
+        if let (None, Some(id)) = (self.refund_status, &self.payment_id) {
             view.payment_status = Some(payments::get(&app.store.reader, id).await?.status);
         }
         Ok(view)
@@ -152,6 +175,7 @@ impl Booking {
         let expires = self.is_unpaid() || self.status == BookingStatus::Expired;
         BookingView {
             id: self.id.to_string(),
+            journey_id: self.journey_id.map(|id| id.to_string()),
             show_id: show.id.clone(),
             event_id: show.event_id.clone(),
             trip_id: show.trip_id.to_string(),
@@ -162,16 +186,19 @@ impl Booking {
             origin: origin.name.clone(),
             destination: destination.name.clone(),
             departs_at: origin.departure,
+            arrives_at: destination.arrival,
             seats: self.seats.clone(),
             zone: self.zone.clone(),
             quantity: self.quantity,
+            fares: self.fares.clone(),
             amount: self.amount,
             currency: self.currency.clone(),
             status: self.visible_status(),
             expires_at: expires.then_some(self.expires_at),
             created_at: self.created_at,
             payment_id: self.payment_id.clone(),
-            payment_status: None,
+            payment_status: self.refund_status,
+            end_reason: self.end_reason.clone(),
         }
     }
 }
@@ -181,6 +208,8 @@ impl Booking {
 pub(crate) struct BookingView {
     /// Also the id of the hold in the cluster.
     pub(crate) id: String,
+    /// The journey that the booking is part of.
+    journey_id: Option<String>,
     show_id: String,
     event_id: Option<String>,
     trip_id: String,
@@ -191,10 +220,12 @@ pub(crate) struct BookingView {
     origin: String,
     destination: String,
     pub(crate) departs_at: Option<Time>,
+    arrives_at: Option<Time>,
     seats: Vec<String>,
     /// Null if the seats are in several zones.
     zone: Option<String>,
     quantity: u32,
+    fares: Fares,
     /// The total in minor units.
     pub(crate) amount: i64,
     pub(crate) currency: String,
@@ -203,7 +234,10 @@ pub(crate) struct BookingView {
     expires_at: Option<Time>,
     created_at: Time,
     payment_id: Option<String>,
+    /// Of this booking's share of the payment.
     payment_status: Option<PaymentStatus>,
+    /// Why the booking was cancelled or lost its seats.
+    end_reason: Option<String>,
 }
 
 pub(super) fn expired() -> Error {
@@ -224,7 +258,7 @@ pub(crate) async fn get(store: &Store, id: HoldId) -> Result<Booking> {
 }
 
 /// A booking whose owner passes `allowed`. Other bookings look as if they did not exist.
-pub(super) async fn get_if(
+pub(crate) async fn get_if(
     store: &Store,
     id: &str,
     allowed: impl Fn(&str) -> bool,

@@ -6,6 +6,7 @@ use client_sdk::pb::HoldState;
 use futures::future::join_all;
 
 use super::bookings::Booking;
+use super::orders::{self, Order};
 use crate::app::App;
 use crate::error::Result;
 use crate::store::sql;
@@ -16,30 +17,45 @@ const MAX_OVERDUE_S: u32 = 86_400;
 /// A list shows the stored deadlines rather than wait for a shard that is down.
 const LIST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Reads the deadline from the cluster if the stored one has passed.
-pub(super) async fn refresh(app: &App, mut booking: Booking) -> Result<Booking> {
+/// The booking's order. Its deadline is read from the cluster if the stored one has passed.
+pub(crate) async fn current_order(app: &App, booking: Booking) -> Result<Order> {
+    let mut order = orders::of(&app.store, booking).await?;
     let overdue = Time::now().minus_s(MAX_OVERDUE_S)..=Time::now();
-    if !booking.is_unpaid() || !overdue.contains(&booking.expires_at) {
-        return Ok(booking);
+    if !order.first().is_unpaid() || !overdue.contains(&order.first().expires_at) {
+        return Ok(order);
     }
-    let show = app.shows.get(&booking.show_id).await?;
-    if let Some(hold) = app.cluster.find_hold(&show.trip_id, booking.id).await?
-        && matches!(hold.state(), HoldState::Held | HoldState::Paying)
-        && booking.matches(&hold)
-    {
-        booking.expires_at = Time(hold.expires_at_ms.cast_signed());
-        let update = "UPDATE bookings SET expires_at = $2 WHERE id = $1 AND expires_at < $2";
-        sql!(update, booking.id, booking.expires_at).execute(&app.store.writer).await?;
+    let Some(deadline) = earliest_deadline(app, &order).await? else { return Ok(order) };
+    let update = "UPDATE bookings SET expires_at = $2 WHERE (id = $1 OR journey_id = $1)
+        AND expires_at < $2 AND status IN ('reserved', 'paying')";
+    sql!(update, order.id(), deadline).execute(&app.store.writer).await?;
+    order.bookings.iter_mut().for_each(|booking| booking.expires_at = deadline);
+    Ok(order)
+}
+
+/// `None` if a hold has ended or changed.
+async fn earliest_deadline(app: &App, order: &Order) -> Result<Option<Time>> {
+    let mut deadlines = Vec::new();
+    for booking in &order.bookings {
+        let show = app.shows.get(&booking.show_id).await?;
+        match app.cluster.find_hold(&show.trip_id, booking.id).await? {
+            Some(hold)
+                if matches!(hold.state(), HoldState::Held | HoldState::Paying)
+                    && booking.matches(&hold) =>
+            {
+                deadlines.push(Time(hold.expires_at_ms.cast_signed()));
+            }
+            _ => return Ok(None),
+        }
     }
-    Ok(booking)
+    Ok(deadlines.into_iter().min())
 }
 
 /// Refreshes the user's most recently overdue reservations, as far as the cluster answers.
 pub(super) async fn refresh_user(app: &App, user: &str) -> Result<()> {
     let select = "SELECT * FROM bookings WHERE user_id = $1 AND status IN ('reserved', 'paying')
-        AND expires_at <= $2 ORDER BY expires_at DESC LIMIT 20";
+        AND id = COALESCE(journey_id, id) AND expires_at <= $2 ORDER BY expires_at DESC LIMIT 20";
     let overdue: Vec<Booking> = sql!(select, user, Time::now()).all(&app.store.reader).await?;
-    let refreshed = join_all(overdue.into_iter().map(|booking| refresh(app, booking)));
+    let refreshed = join_all(overdue.into_iter().map(|booking| current_order(app, booking)));
     drop(tokio::time::timeout(LIST_TIMEOUT, refreshed).await);
     Ok(())
 }

@@ -1,19 +1,32 @@
 //! From reservation to booking or refund.
 //!
-//! Every status change of a booking or its payments happens in a transaction that locks the booking
-//! row first (`transitions.rs`). Calls to the cluster and the provider happen outside transactions
-//! and are safe to repeat (`saga.rs`).
+//! Every status change of an order or its payments happens in a transaction that locks the order
+//! first (`transitions.rs`). Calls to the cluster and the provider happen outside transactions and
+//! are safe to repeat (`saga.rs`). A single booking is an order of one.
 
+#[allow(dead_code)]
+pub(crate) mod adopt;
 mod booking_routes;
 pub(crate) mod bookings;
-mod deadlines;
+mod bulk_insert;
+pub(crate) mod cancellation;
+mod counters;
+pub(crate) mod deadlines;
+#[allow(dead_code)]
+pub(crate) mod events;
+mod group_commit;
+pub(crate) mod items;
+pub(crate) mod locked;
+pub(crate) mod orders;
 mod payment_routes;
+pub(crate) mod queue;
 pub(crate) mod reconcile;
 pub(crate) mod reseat;
 mod reserve;
+pub(crate) mod reserve_routes;
 pub(crate) mod restore;
 pub(crate) mod saga;
-mod transitions;
+pub(crate) mod transitions;
 pub(crate) mod writer;
 
 use crate::app::App;
@@ -35,11 +48,11 @@ pub(crate) const SERVICE: Service = Service {
 /// Routes that answer a retry with the booking's present state. A stored response could promise
 /// seats that were cancelled since.
 fn self_replaying_routes() -> Routes {
-    reserve::routes().merge(booking_routes::confirm_route())
+    reserve_routes::routes().merge(booking_routes::confirm_route())
 }
 
 fn routes() -> Routes {
-    booking_routes::routes().merge(payment_routes::routes())
+    booking_routes::routes().merge(payment_routes::routes()).merge(queue::routes())
 }
 
 fn tasks(tasks: &mut Tasks) {
@@ -48,7 +61,7 @@ fn tasks(tasks: &mut Tasks) {
         saga::sync_payment(&app, &job.subject).await.map(|()| Progress::Done)
     });
     tasks.jobs(JobKind::ConfirmBooking, u32::MAX, async |app: App, job: Job| {
-        saga::confirm_booking(&app, job.subject.parse()?).await.map(|()| Progress::Done)
+        saga::confirm_or_release(&app, job.subject.parse()?).await.map(|()| Progress::Done)
     });
     tasks.jobs(JobKind::ReleaseSeats, u32::MAX, async |app: App, job: Job| {
         saga::release_seats(&app, job.subject.parse()?).await.map(|()| Progress::Done)
@@ -56,6 +69,8 @@ fn tasks(tasks: &mut Tasks) {
     tasks.jobs(JobKind::RefundPayment, retries, async |app: App, job: Job| {
         saga::refund_payment(&app, &job.subject).await
     });
+    tasks.every("queued reservations", 1, queue::process);
+    tasks.every("purge of reservation requests", 60_000, queue::purge);
     tasks.every("reconciliation", 1000, reconcile_if_due);
 }
 

@@ -6,9 +6,9 @@ use tracing::Instrument as _;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::booking_routes::cancel_as;
 use super::bookings::{self, Booking};
-use super::{deadlines, saga};
+use super::cancellation::cancel_as;
+use super::{deadlines, orders, saga};
 use crate::app::App;
 use crate::auth::SignedIn;
 use crate::error::{Code, Error, Result};
@@ -41,6 +41,7 @@ async fn get_if(app: &App, id: &str, allowed: impl Fn(&str) -> bool) -> Result<(
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct PaymentRequest {
+    /// A journey's id, or that of any of its bookings, pays for all of them.
     booking_id: String,
 }
 
@@ -53,9 +54,9 @@ async fn create_payment(
     Json(body): Json<PaymentRequest>,
 ) -> Result<Created<Payment>> {
     let booking = bookings::get_if(&app.store, &body.booking_id, |owner| user.id == owner).await?;
-    let booking = deadlines::refresh(&app, booking).await?;
-    let span = spans::start_payment(booking.traceparent.as_deref());
-    saga::start_payment(&app, &booking).instrument(span).await.map(Created)
+    let order = deadlines::current_order(&app, booking).await?;
+    let span = spans::start_payment(order.first().traceparent.as_deref());
+    saga::start_payment(&app, &order).instrument(span).await.map(Created)
 }
 
 /// Start paying for a reservation (alias of /api/v1/payments)
@@ -80,7 +81,7 @@ async fn get_payment(
     Ok(get_if(&app, &id, |owner| user.is_admin_or(owner)).await?.0.into())
 }
 
-/// Refund a payment in full and cancel its booking
+/// Refund a payment in full and cancel its bookings
 #[utoipa::path(post, path = "/api/v1/payments/{id}/refund", security(("token" = [])),
     responses((status = 200, body = Data<Payment>)))]
 async fn refund_payment(
@@ -94,7 +95,7 @@ async fn refund_payment(
         return Err(Code::CONFLICT.error("the payment has not been captured"));
     }
     if payment.status.pays_for_seats() {
-        cancel_as(&app, &user, &booking).await?;
+        cancel_as(&app, &user, &orders::of(&app.store, booking).await?, None).await?;
     }
     Ok(payments::get(&app.store.reader, &id).await?.into())
 }

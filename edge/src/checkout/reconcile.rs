@@ -2,11 +2,13 @@
 
 use std::collections::HashMap;
 
+use client_sdk::ids::HoldId;
 use client_sdk::pb::HoldState;
 use serde::Serialize;
 
-use super::bookings::{self, BookingStatus};
-use super::saga;
+use super::bookings::{Booking, BookingStatus};
+use super::transitions::CANCELLED;
+use super::{cancellation, orders, saga};
 use crate::app::App;
 use crate::error::Result;
 use crate::payments::records::{self as payments, Payment, PaymentStatus};
@@ -34,8 +36,8 @@ impl Reconciliation {
         metrics::gauge!("reconciliation_unresolved").set(self.unresolved.len() as f64);
     }
 
-    fn record(&mut self, payment: &Payment, finding: Result<Finding>) {
-        self.note(&format!("payment {}, booking {}", payment.id, payment.booking_id), finding);
+    fn record(&mut self, payment: &Payment, booking: HoldId, finding: Result<Finding>) {
+        self.note(&format!("payment {}, booking {booking}", payment.id), finding);
     }
 
     pub(super) fn note(&mut self, subject: &str, finding: Result<Finding>) {
@@ -75,8 +77,13 @@ pub(super) async fn extend(app: &App, mut report: Reconciliation) -> Result<Reco
         for payment in &page {
             let capture = payment.transaction_id.as_ref().and_then(|id| captures.remove(id));
             report.checked += 1;
-            report.record(payment, against_provider(app, payment, capture).await);
-            report.record(payment, against_cluster(app, payment).await);
+            let finding = against_provider(app, payment, capture).await;
+            report.record(payment, payment.booking_id, finding);
+            for booking in orders::get(&app.store, payment.booking_id).await?.bookings {
+                if booking.payment_id.as_ref() == Some(&payment.id) {
+                    report.record(payment, booking.id, against_cluster(app, &booking).await);
+                }
+            }
         }
     }
     for (intent, _) in captures.iter().filter(|(_, capture)| **capture == Capture::Kept) {
@@ -114,27 +121,30 @@ async fn against_provider(
         {
             return Ok(Finding::Unresolved("the refund has failed at the provider"));
         }
+        (Success, Some(Capture::Kept))
+            if payment.refunded_amount > 0
+                && provider.refunded_amount(intent).await? < payment.refunded_amount =>
+        {
+            return Ok(Finding::Unresolved("a partial refund has failed at the provider"));
+        }
         _ => return Ok(Finding::Consistent),
     };
     saga::sync_payment(app, &payment.id).await?;
     Ok(Finding::Repaired(repair))
 }
 
-async fn against_cluster(app: &App, payment: &Payment) -> Result<Finding> {
-    let booking = bookings::get(&app.store, payment.booking_id).await?;
-    if booking.payment_id.as_ref() != Some(&payment.id) {
-        return Ok(Finding::Consistent);
-    }
+async fn against_cluster(app: &App, booking: &Booking) -> Result<Finding> {
     let show = app.shows.get(&booking.show_id).await?;
     let hold = app.cluster.find_hold(&show.trip_id, booking.id).await?;
-    Ok(match (booking.status, hold.map(|hold| (hold.state(), booking.matches(&hold)))) {
-        (BookingStatus::Confirmed, Some((HoldState::Confirmed, true))) => Finding::Consistent,
-        (BookingStatus::Confirmed, Some((HoldState::Cancelled, _))) => {
-            saga::cancel_booking(app, booking.id).await?;
+    let is_sold = matches!(booking.status, BookingStatus::Confirmed | BookingStatus::Review);
+    Ok(match (is_sold, hold.map(|hold| (hold.state(), booking.matches(&hold)))) {
+        (true, Some((HoldState::Confirmed, true))) => Finding::Consistent,
+        (true, Some((HoldState::Cancelled, _))) => {
+            cancellation::end_booking(app, booking.id, CANCELLED).await?;
             Finding::Repaired("cancelled in the cluster; refund started")
         }
-        (BookingStatus::Confirmed, None) if booking.is_archived(&show) => Finding::Consistent,
-        (BookingStatus::Confirmed, _) => Finding::Unresolved("missing or changed in the cluster"),
+        (true, None) if booking.is_archived(&show) => Finding::Consistent,
+        (true, _) => Finding::Unresolved("missing or changed in the cluster"),
         (_, Some((HoldState::Confirmed, _))) if booking.has_ended() => {
             saga::release_seats(app, booking.id).await?;
             Finding::Repaired("ended but still sold in the cluster; seats released")

@@ -1,241 +1,241 @@
-//! Reserve, the shop's fast path: one hold in the cluster, then one batched row.
+//! Reserve, the shop's fast path: one hold per trip in the cluster, then one batched write.
+//!
+//! An order's rows are written together after all of its holds were granted. After a crash in
+//! between, a retry with the same key recovers the holds; otherwise they expire.
 
 use std::sync::Arc;
 
-use axum::extract::State;
-use axum::response::{IntoResponse, Response};
-use client_sdk::ids::{HoldId, Legs};
+use client_sdk::Release;
+use client_sdk::ids::HoldId;
+use client_sdk::pb::HoldState;
 use client_sdk::pb::pipeline_reply::Reply;
-use client_sdk::{Release, new_command_id, pb};
 use metrics::counter;
-use serde::Deserialize;
-use unicode_normalization::UnicodeNormalization as _;
-use utoipa::ToSchema;
-use utoipa_axum::routes;
 
-use super::bookings::{self, Booking, BookingStatus, BookingView};
+use super::bookings::{self, Booking, BookingStatus};
 use super::deadlines;
+use super::items::{self, Item, Quote, in_trip};
+use super::orders::{self, Order};
+use super::writer::{NewOrder, Written};
 use crate::app::App;
-use crate::auth::SignedIn;
-use crate::catalog::pricing::PricedZone;
-use crate::catalog::shows::{self, Show};
-use crate::crash;
-use crate::error::{Code, Error, Result};
-use crate::http::{Created, Data, IdempotencyKey, Json, Routes, mark_replayed};
-use crate::inventory::holds::{self, HoldRequest};
-use crate::store::columns::to_json;
+use crate::error::{Error, Result};
+use crate::fraud::limits;
+use crate::inventory::holds;
 use crate::time::Time;
-use crate::waiting_room::pass::QueueHeaders;
+use crate::{crash, orgs, spans};
 
-pub(crate) fn routes() -> Routes {
-    Routes::new().routes(routes!(reserve)).routes(routes!(lock_inventory))
+pub(crate) struct Placed {
+    pub(crate) order: Arc<Order>,
+    /// Whether an earlier request with this id placed the order.
+    pub(crate) replayed: bool,
 }
 
-/// A trip or show, with named seats or a quantity in a zone.
-#[derive(Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(example = json!({"trip_id": "coach-101", "seats": ["1A", "1B"]}))]
-struct ReserveRequest {
-    trip_id: Option<String>,
-    show_id: Option<String>,
-    #[serde(default)]
-    seats: Vec<String>,
-    /// May be omitted if the show has one zone.
-    zone: Option<String>,
-    quantity: Option<u32>,
-    from_stop: Option<u16>,
-    to_stop: Option<u16>,
+/// The holds that the cluster has granted so far, in the order of the items.
+#[derive(Default)]
+struct Grants {
+    bookings: Vec<Booking>,
+    /// Whether each was granted to an earlier request.
+    replayed: Vec<bool>,
 }
 
-/// Reserve seats at their current price
-#[utoipa::path(post, path = "/api/v1/bookings/reserve", security(("token" = [])),
-    params(("Queue-Token" = Option<String>, Header, description = "The waiting room's pass")),
-    responses((status = 201, body = Data<BookingView>), (status = 303, description = "Queue")))]
-async fn reserve(
-    State(app): State<App>,
-    SignedIn(user): SignedIn,
-    key: IdempotencyKey,
-    queue: QueueHeaders,
-    Json(body): Json<ReserveRequest>,
-) -> Response {
-    let id = key.command_id(&user.id).unwrap_or_else(new_command_id).into();
-    try_reserve(&app, &user.id, id, &queue, body).await.unwrap_or_else(|error| {
-        counter!("booking_reservation_failures", "code" => error.code.name).increment(1);
-        queue.reject(error)
-    })
-}
-
-/// Reserve seats (alias of /api/v1/bookings/reserve)
-#[utoipa::path(post, path = "/v1/inventory/lock", security(("token" = [])),
-    params(("Queue-Token" = Option<String>, Header, description = "The waiting room's pass")),
-    responses((status = 201, body = Data<BookingView>), (status = 303, description = "Queue")))]
-async fn lock_inventory(
-    app: State<App>,
-    user: SignedIn,
-    key: IdempotencyKey,
-    queue: QueueHeaders,
-    body: Json<ReserveRequest>,
-) -> Response {
-    reserve(app, user, key, queue, body).await
-}
-
-async fn try_reserve(
-    app: &App,
-    user: &str,
-    id: HoldId,
-    queue: &QueueHeaders,
-    request: ReserveRequest,
-) -> Result<Response> {
-    let show = app.shows.published(&request.show_id()?).await?;
-    if show.terms.waiting_room {
-        Box::pin(queue.check_pass(app, user, &show.id)).await?;
+/// Reserves all items or none. Safe to repeat with the same `id`.
+pub(crate) async fn place(app: &App, user: &str, id: HoldId, items: &[Item]) -> Result<Placed> {
+    let mut quotes = Vec::with_capacity(items.len());
+    for (position, item) in items.iter().enumerate() {
+        quotes.push(item.quote(app).await.map_err(|e| in_trip(e, position, items.len()))?);
+    }
+    let tickets = items
+        .iter()
+        .zip(&quotes)
+        .map(|(item, quote)| (orgs::of_trip(&item.show.trip_id), quote.fares.quantity()));
+    let demands = limits::demands(app, Vec::from_iter(tickets)).await?;
+    if !demands.is_empty() && app.fraud.was_over_limit(user) {
+        Box::pin(check_limits(app, user, id, &demands)).await?;
     }
     let slot = app.booking_writer.slot()?;
-    let (booking, replayed) = hold(app, &show, user, id, request).await?;
-    let booking = Arc::new(booking);
-    crash::point("hold_granted");
-    let is_new = slot.insert(booking.clone()).await?;
-    counter!("booking_reservations_total").increment(is_new.into());
-    // A retry after a crash inserts the row of a hold that may have ended since.
-    if replayed || !is_new {
-        return Box::pin(replay(app, &show, &booking)).await;
+    let Grants { mut bookings, replayed } = hold_all(app, user, id, items, quotes).await?;
+    let replayed = replayed.contains(&true);
+    if let Some(deadline) = bookings.iter().map(|booking| booking.expires_at).min() {
+        bookings.iter_mut().for_each(|booking| booking.expires_at = deadline);
     }
-    booking.ensure_live()?;
-    Ok(Created(booking.view_without_payment(&show)).into_response())
+    let order = Arc::new(Order { bookings });
+    if replayed {
+        Box::pin(ensure_recoverable(app, &order)).await?;
+    }
+    let span = spans::insert_booking();
+    let written = slot.write(NewOrder { order: order.clone(), demands }).await?;
+    drop(span);
+    match written {
+        Written::New => counter!("booking_reservations_total").increment(items.len() as u64),
+        Written::Existed => return Box::pin(replay(app, &order)).await,
+        Written::OverLimit(refusal) => {
+            app.fraud.record_over_limit(user).await;
+            Box::pin(release(app, Vec::from_iter(&order.bookings))).await;
+            return Err(refusal);
+        }
+    }
+    if replayed {
+        return Box::pin(replay(app, &order)).await;
+    }
+    order.first().ensure_live()?;
+    Ok(Placed { order, replayed })
+}
+
+/// Refuses before the hold, so that a buyer over a limit cannot take seats even briefly.
+async fn check_limits(app: &App, user: &str, id: HoldId, demands: &[limits::Demand]) -> Result<()> {
+    for demand in demands {
+        if let Some(refusal) = demand.refusal(&app.store.reader, user).await?
+            && !orders::exists(&app.store, id).await?
+        {
+            return Err(refusal);
+        }
+    }
+    Ok(())
+}
+
+async fn hold_all(
+    app: &App,
+    user: &str,
+    order: HoldId,
+    items: &[Item],
+    quotes: Vec<Quote>,
+) -> Result<Grants> {
+    let fingerprint = items::fingerprint(items, &quotes);
+    let journey_id = (items.len() > 1).then_some(order);
+    let mut grants = Grants::default();
+    for (position, (item, quote)) in items.iter().zip(quotes).enumerate() {
+        match hold(app, user, orders::booking_id(order, position), item, quote).await {
+            Ok((booking, replayed)) => {
+                grants.bookings.push(Booking { journey_id, fingerprint, ..booking });
+                grants.replayed.push(replayed);
+                crash::point("hold_granted");
+            }
+            Err(error) => {
+                // After a temporary failure, the retry needs the holds that were granted.
+                if position > 0 && error.status() < 500 {
+                    Box::pin(abandon(app, order, &grants)).await?;
+                }
+                return Err(in_trip(error, position, items.len()));
+            }
+        }
+    }
+    crash::point("holds_granted");
+    Ok(grants)
 }
 
 /// Also returns whether the cluster replayed an earlier grant.
 async fn hold(
     app: &App,
-    show: &Show,
     user: &str,
     id: HoldId,
-    request: ReserveRequest,
+    item: &Item,
+    quote: Quote,
 ) -> Result<(Booking, bool)> {
-    let (terms, trip) = (&show.terms, &show.trip_id);
-    let legs = terms.legs(holds::legs(request.from_stop, request.to_stop)?)?;
-    if show.has_departed(legs.from()) {
-        return Err(bookings::departed());
-    }
-    let Quote { zone, quantity, amount } = request.quote(app, show, legs).await?;
-    let fingerprint = request.fingerprint(show, zone, legs);
-    let ttl_ms = app.config.checkout.hold_ttl_ms;
-    let hold = HoldRequest {
-        zone: request.quantity.and(zone).map(|zone| zone.name.clone()).or(request.zone),
-        seats: request.seats,
-        quantity: request.quantity,
-        buyer_id: Some(user.to_owned()),
-        ttl_ms: ttl_ms.map(|ms| ms.clamp(terms.min_hold_ttl_ms, terms.max_hold_ttl_ms)),
-        from_stop: Some(legs.from()),
-        to_stop: Some(legs.to()),
-        ..HoldRequest::default()
-    };
-    let command = hold.into_command(trip, id, zone.is_some_and(|zone| zone.general_admission))?;
+    let (trip, command) = (&item.show.trip_id, item.command(app, user, id, &quote)?);
     let reply =
         app.cluster.call(trip, |client| client.execute_outcome(trip, &command)).await?.value;
     let Reply::Held(held) = reply else {
         return Err(Error::internal("unexpected reply to a hold"));
     };
-    let booking = Booking {
-        id,
-        user_id: user.to_owned(),
-        show_id: show.id.clone(),
-        fingerprint,
-        fence: held.fence.cast_signed(),
-        seats: holds::granted_seats(command, held.seats),
-        zone: zone.map(|zone| zone.name.clone()),
-        quantity,
-        from_stop: legs.from(),
-        to_stop: legs.to(),
-        former_stops: None,
-        amount,
-        currency: terms.currency.clone(),
-        status: BookingStatus::Reserved,
-        payment_id: None,
-        expires_at: Time(held.expires_at_ms.cast_signed()),
-        created_at: Time::now(),
-        traceparent: client_sdk::trace::current(),
-    };
-    Ok((booking, held.replayed))
+    let seats = holds::granted_seats(command, held.seats);
+    let grant = Grant { id, fence: held.fence, seats, expires_at_ms: held.expires_at_ms };
+    Ok((grant.into_booking(user, item, quote), held.replayed))
 }
 
-/// Answers a repeated key with the stored booking in its present state.
-async fn replay(app: &App, show: &Show, granted: &Booking) -> Result<Response> {
-    let stored = bookings::get(&app.store, granted.id).await?;
-    // The cluster grants anew if the key was used on another trip or if it has forgotten the id.
-    let granted_anew = (&stored.show_id, stored.fence) != (&granted.show_id, granted.fence);
-    if granted_anew {
-        let release = Release::new(&show.trip_id, granted.id);
-        if let Err(error) = app.cluster.call(&show.trip_id, |client| client.release(release)).await
-        {
-            tracing::warn!(%error, "cannot release a surplus hold; it will expire");
+/// The cluster's side of a new booking.
+pub(super) struct Grant {
+    pub(super) id: HoldId,
+    pub(super) fence: u64,
+    pub(super) seats: Vec<String>,
+    pub(super) expires_at_ms: u64,
+}
+
+impl Grant {
+    pub(super) fn into_booking(self, user: &str, item: &Item, quote: Quote) -> Booking {
+        Booking {
+            id: self.id,
+            tenant_id: orgs::of_trip(&item.show.trip_id).to_owned(),
+            journey_id: None,
+            user_id: user.to_owned(),
+            show_id: item.show.id.clone(),
+            fingerprint: 0,
+            fence: self.fence.cast_signed(),
+            seats: self.seats,
+            zone: quote.zone,
+            quantity: quote.fares.quantity(),
+            from_stop: item.legs.from(),
+            to_stop: item.legs.to(),
+            former_stops: None,
+            amount: quote.fares.total(),
+            fares: quote.fares,
+            currency: item.show.terms.currency.clone(),
+            status: BookingStatus::Reserved,
+            payment_id: None,
+            refund_status: None,
+            end_reason: None,
+            expires_at: Time(self.expires_at_ms.cast_signed()),
+            created_at: Time::now(),
+            traceparent: client_sdk::trace::current(),
         }
     }
-    if stored.fingerprint != granted.fingerprint {
+}
+
+/// Releases the holds of a refused journey, except those of a stored order with the same id.
+async fn abandon(app: &App, order: HoldId, grants: &Grants) -> Result<()> {
+    let is_stored = grants.replayed.contains(&true) && orders::exists(&app.store, order).await?;
+    let granted = grants.bookings.iter().zip(&grants.replayed);
+    let surplus = granted.filter(|(_, replayed)| !(**replayed && is_stored));
+    release(app, Vec::from_iter(surplus.map(|(booking, _)| booking))).await;
+    Ok(())
+}
+
+/// An earlier request may have left holds without rows, and some may have ended since.
+async fn ensure_recoverable(app: &App, order: &Order) -> Result<()> {
+    for booking in &order.bookings {
+        let show = app.shows.get(&booking.show_id).await?;
+        let hold = app.cluster.find_hold(&show.trip_id, booking.id).await?;
+        if hold.is_none_or(|hold| hold.state() != HoldState::Held) {
+            if orders::exists(&app.store, order.id()).await? {
+                return Ok(());
+            }
+            release(app, Vec::from_iter(&order.bookings)).await;
+            return Err(bookings::expired());
+        }
+    }
+    Ok(())
+}
+
+/// Answers a repeated key with the stored order in its present state.
+async fn replay(app: &App, granted: &Order) -> Result<Placed> {
+    let first = bookings::get(&app.store, granted.id()).await?;
+    let stored = deadlines::current_order(app, first).await?;
+    // The cluster grants anew if the key was used on another trip or if it has forgotten the id.
+    let surplus = Vec::from_iter(granted.bookings.iter().filter(|new| {
+        let old = stored.booking(new.id);
+        !old.is_ok_and(|old| (&old.show_id, old.fence) == (&new.show_id, new.fence))
+    }));
+    let granted_anew = !surplus.is_empty();
+    release(app, surplus).await;
+    if stored.first().fingerprint != granted.first().fingerprint {
         return Err(Error::key_reused());
     }
     if granted_anew {
-        return stored.ensure_live().and(Err(bookings::expired()));
+        return stored.representative().ensure_live().and(Err(bookings::expired()));
     }
-    let stored = deadlines::refresh(app, stored).await?;
     stored.ensure_places(app).await?;
-    Ok(mark_replayed(Created(stored.view(app).await?)))
+    Ok(Placed { order: Arc::new(stored), replayed: true })
 }
 
-struct Quote<'a> {
-    /// `None` if the seats are in several zones.
-    zone: Option<&'a PricedZone>,
-    quantity: u32,
-    amount: i64,
-}
-
-impl ReserveRequest {
-    fn show_id(&self) -> Result<String> {
-        match (self.trip_id.as_deref().map(shows::id_of), &self.show_id) {
-            (Some(id), None) => Ok(id),
-            (None, Some(id)) => Ok(id.clone()),
-            _ => Err(Error::invalid("trip_id", "give either trip_id or show_id")),
-        }
-    }
-
-    async fn quote<'a>(&self, app: &App, show: &'a Show, legs: Legs) -> Result<Quote<'a>> {
-        let zones = show.terms.zones.as_slice();
-        let unknown = |code: pb::Code, what: &str, name: &str| {
-            Code::from(code).error(format!("there is no {what} {name:.64}"))
+async fn release(app: &App, holds: Vec<&Booking>) {
+    for booking in holds {
+        let released = async {
+            let show = app.shows.get(&booking.show_id).await?;
+            let release = Release::new(&show.trip_id, booking.id);
+            app.cluster.call(&show.trip_id, |client| client.release(release)).await
         };
-        if let Some(quantity) = self.quantity {
-            let zone = match (&self.zone, zones) {
-                (None, [only]) => only,
-                (None, _) => return Err(Error::invalid("zone", "is required with a quantity")),
-                (Some(name), _) => zones
-                    .iter()
-                    .find(|zone| zone.name.nfc().eq(name.nfc()))
-                    .ok_or_else(|| unknown(pb::Code::UnknownZone, "zone", name))?,
-            };
-            // The cluster refuses any quantity that could saturate.
-            let amount = zone.price(legs.count()).saturating_mul(quantity.into());
-            return Ok(Quote { zone: Some(zone), quantity, amount });
+        if let Err(error) = released.await
+            && error.status() >= 500
+        {
+            tracing::warn!(%error, "cannot release a surplus hold; it will expire");
         }
-        let seat_zones = app.shows.seat_zones(&app.cluster, show).await?;
-        let mut quote = Quote { zone: None, quantity: 0, amount: 0 };
-        for seat in &self.seats {
-            let index = seat_zones
-                .get(&String::from_iter(seat.nfc()))
-                .ok_or_else(|| unknown(pb::Code::UnknownSeat, "seat", seat))?;
-            let zone = &zones[*index];
-            let uniform = quote.quantity == 0 || quote.zone.is_some_and(|z| z.name == zone.name);
-            quote.zone = uniform.then_some(zone);
-            quote.quantity += 1;
-            quote.amount = quote.amount.saturating_add(zone.price(legs.count()));
-        }
-        Ok(quote)
-    }
-
-    fn fingerprint(&self, show: &Show, zone: Option<&PricedZone>, legs: Legs) -> i64 {
-        let mut seats = Vec::from_iter(&self.seats);
-        seats.sort_unstable();
-        let zone = zone.map(|zone| &zone.name);
-        let text = to_json(&(&show.id, seats, zone, self.quantity, legs.from(), legs.to()));
-        xxhash_rust::xxh3::xxh3_64(text.as_bytes()).cast_signed()
     }
 }

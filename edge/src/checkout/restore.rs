@@ -11,7 +11,8 @@ use client_sdk::pb::{self, HoldState, LatePolicy};
 
 use super::bookings::{self, Booking, BookingStatus};
 use super::reconcile::{self, Finding, Reconciliation};
-use super::saga;
+use super::transitions::CANCELLED;
+use super::{cancellation, orders, saga};
 use crate::app::App;
 use crate::catalog::shows::{self, Show, TripState};
 use crate::catalog::sync;
@@ -53,9 +54,10 @@ async fn refund_unknown_payments(
         if payments::by_intent(&app.store, &intent).await?.is_some() {
             continue;
         }
-        bookings.extend(provider.retrieve(&intent).await?.booking);
+        let order = provider.retrieve(&intent).await?.booking;
+        bookings.extend(order.into_iter().flat_map(orders::booking_ids));
         if capture == Capture::Kept {
-            let refund = provider.refund(&intent).await;
+            let refund = provider.refund(&intent, None).await;
             report
                 .note(&intent, refund.map(|_| Finding::Repaired("not in the database; refunded")));
         }
@@ -107,7 +109,7 @@ async fn repair_show(
 }
 
 fn is_paid(booking: &Booking) -> bool {
-    matches!(booking.status, BookingStatus::Confirming | BookingStatus::Confirmed)
+    !booking.is_unpaid() && !booking.has_ended()
 }
 
 /// Whether the shop is done with a hold that the cluster has. Other clients' holds have no row.
@@ -145,8 +147,8 @@ async fn rebook(app: &App, show: &Show, booking: &Booking) -> Result<Finding> {
         return Ok(Finding::Repaired("missing in the cluster; booked again"));
     }
     match booking.status {
-        BookingStatus::Confirming => saga::confirm_booking(app, id).await?,
-        _ => saga::cancel_booking(app, id).await?,
+        BookingStatus::Confirming => saga::confirm_order(app, id).await?,
+        _ => cancellation::end_booking(app, id, CANCELLED).await?,
     }
     Ok(Finding::Repaired("its places cannot be booked again; refund started"))
 }

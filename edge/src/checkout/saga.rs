@@ -8,7 +8,9 @@ use client_sdk::pb::{HoldState, LatePolicy};
 use client_sdk::{BeginPayment, Cancel, Confirm, Release, new_command_id, pb};
 
 use super::bookings::{self, Booking, BookingStatus};
-use super::transitions::{self, Attempt};
+use super::locked::Locked;
+use super::orders::{self, Order};
+use super::transitions::{self, Attempt, CANCELLED};
 use crate::app::App;
 use crate::catalog::events::Status;
 use crate::catalog::{shows, sync};
@@ -16,20 +18,21 @@ use crate::error::Result;
 use crate::payments::records::{self as payments, Payment, PaymentStatus};
 use crate::payments::{IntentState, Provider};
 use crate::store::jobs::Progress;
-use crate::{crash, ids};
+use crate::time::Time;
+use crate::{crash, fraud, ids};
 
 /// The shortest payment window that the cluster accepts.
 const MIN_WINDOW_MS: u64 = 1000;
 
-/// Returns the booking's open payment, starting a new attempt if there is none.
-pub(super) async fn start_payment(app: &App, booking: &Booking) -> Result<Payment> {
-    transitions::ensure_payable(booking)?;
+/// Returns the order's open payment, starting a new attempt if there is none.
+pub(super) async fn start_payment(app: &App, order: &Order) -> Result<Payment> {
+    transitions::ensure_payable(order)?;
     let provider = Provider::current(app)?;
-    let payment = match payments::of_booking(&app.store, booking.id).await?.pop() {
+    let payment = match payments::of_booking(&app.store, order.id()).await?.pop() {
         Some(last) if last.status == PaymentStatus::Pending && last.provider == provider.name() => {
             last
         }
-        last => new_attempt(app, booking, last.map_or(1, |last| last.attempt + 1)).await?,
+        last => new_attempt(app, order, last.map_or(1, |last| last.attempt + 1)).await?,
     };
     if payment.transaction_id.is_some() {
         return Ok(payment);
@@ -45,7 +48,21 @@ pub(super) async fn start_payment(app: &App, booking: &Booking) -> Result<Paymen
     payments::attach(&app.store, &payment.id, &intent).await
 }
 
-async fn new_attempt(app: &App, booking: &Booking, number: u32) -> Result<Payment> {
+async fn new_attempt(app: &App, order: &Order, number: u32) -> Result<Payment> {
+    let mut expires_at = Time(i64::MAX);
+    for booking in &order.bookings {
+        expires_at = expires_at.min(begin_payment(app, booking).await?);
+        crash::point("payment_begun");
+    }
+    let id = ids::derive(&["payment", &order.id().to_string(), &number.to_string()]).to_string();
+    let attempt = Attempt { id, number, provider: Provider::current(app)?.name(), expires_at };
+    transitions::payment_started(app, order.id(), &attempt).await?;
+    crash::point("payment_recorded");
+    payments::get(&app.store.reader, &attempt.id).await
+}
+
+/// Extends the hold for the payment window, and returns its new deadline.
+async fn begin_payment(app: &App, booking: &Booking) -> Result<Time> {
     let show = app.shows.get(&booking.show_id).await?;
     if !show.sells_from(booking.from_stop) {
         return Err(bookings::departed());
@@ -55,20 +72,13 @@ async fn new_attempt(app: &App, booking: &Booking, number: u32) -> Result<Paymen
         app.config.checkout.payment_window_ms.map(|ms| {
             Duration::from_millis(ms.clamp(MIN_WINDOW_MS, show.terms.max_payment_window_ms))
         });
-    let expires_at =
-        match app.cluster.call(&show.trip_id, |client| client.begin_payment(begin)).await {
-            Ok(begun) => begun.pinned_until.into(),
-            // The hold cannot be extended further, but it is still alive.
-            Err(error) if error.is(pb::Code::HoldCapReached) => booking.expires_at,
-            Err(error) if matches!(error.status(), 404 | 410) => return Err(bookings::expired()),
-            Err(error) => return Err(error),
-        };
-    crash::point("payment_begun");
-    let id = ids::derive(&["payment", &booking.id.to_string(), &number.to_string()]).to_string();
-    let attempt = Attempt { id, number, provider: Provider::current(app)?.name(), expires_at };
-    transitions::payment_started(app, booking.id, &attempt).await?;
-    crash::point("payment_recorded");
-    payments::get(&app.store.reader, &attempt.id).await
+    match app.cluster.call(&show.trip_id, |client| client.begin_payment(begin)).await {
+        Ok(begun) => Ok(begun.pinned_until.into()),
+        // The hold cannot be extended further, but it is still alive.
+        Err(error) if error.is(pb::Code::HoldCapReached) => Ok(booking.expires_at),
+        Err(error) if matches!(error.status(), 404 | 410) => Err(bookings::expired()),
+        Err(error) => Err(error),
+    }
 }
 
 /// Brings a payment up to date with its provider.
@@ -97,16 +107,47 @@ pub(crate) async fn sync_payment(app: &App, id: &str) -> Result<()> {
     transitions::payment_captured(app, &payment, objection).await?;
     crash::point("capture_recorded");
     if refunded && payments::get(&app.store.reader, id).await?.status.pays_for_seats() {
-        transitions::cancel(app, payment.booking_id).await?;
+        transitions::cancel(Locked::begin(app, payment.booking_id).await?, None, CANCELLED).await?;
     }
     Ok(())
 }
 
-pub(crate) async fn confirm_booking(app: &App, id: HoldId) -> Result<()> {
-    let mut booking = bookings::get(&app.store, id).await?;
-    if booking.status != BookingStatus::Confirming {
+/// Screens a paid order and confirms its holds one by one. If one is lost, the order ends, which
+/// cancels those that were confirmed and refunds the payment.
+pub(crate) async fn confirm_order(app: &App, id: HoldId) -> Result<()> {
+    let order = orders::get(&app.store, id).await?;
+    if order.status() != BookingStatus::Confirming {
         return Ok(());
     }
+    let checks = fraud::screen(app, &order).await?;
+    if !checks.is_empty() && !transitions::screened(app, order.id(), &checks).await? {
+        return Ok(());
+    }
+    crash::point("order_screened");
+    let mut sold = true;
+    for booking in &order.bookings {
+        sold = sold && confirm_seats(app, booking).await?;
+    }
+    transitions::confirm_decided(app, order.id(), sold).await?;
+    crash::point("booking_confirmed");
+    Ok(())
+}
+
+/// The job for [`confirm_order`]. If the order ended while an earlier attempt was in flight, that
+/// attempt may have sold seats after they were released.
+pub(super) async fn confirm_or_release(app: &App, id: HoldId) -> Result<()> {
+    confirm_order(app, id).await?;
+    for booking in orders::get(&app.store, id).await?.bookings {
+        if booking.has_ended() {
+            release_seats(app, booking.id).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether the cluster has sold exactly the booking's places.
+async fn confirm_seats(app: &App, booking: &Booking) -> Result<bool> {
+    let (id, mut booking) = (booking.id, booking.clone());
     // Not cached: another process may just have deleted the event.
     let show = shows::get(&app.store, &booking.show_id).await?;
     let late =
@@ -125,19 +166,7 @@ pub(crate) async fn confirm_booking(app: &App, id: HoldId) -> Result<()> {
     }
     let sold =
         hold.is_some_and(|hold| hold.state() == HoldState::Confirmed && booking.matches(&hold));
-    transitions::confirm_decided(app, id, sold && show.status != Status::Cancelled).await?;
-    crash::point("booking_confirmed");
-    Ok(())
-}
-
-/// Cancels a booking. The seats are normally free when this returns; otherwise a job frees them.
-pub(super) async fn cancel_booking(app: &App, id: HoldId) -> Result<()> {
-    transitions::cancel(app, id).await?;
-    crash::point("cancel_recorded");
-    if let Err(error) = release_seats(app, id).await {
-        tracing::warn!(booking = %id, %error, "seats will be released later");
-    }
-    Ok(())
+    Ok(sold && show.status != Status::Cancelled)
 }
 
 pub(crate) async fn release_seats(app: &App, id: HoldId) -> Result<()> {
@@ -165,11 +194,12 @@ pub(super) async fn release_hold(app: &App, trip: &TripId, id: HoldId) -> Result
 
 pub(crate) async fn refund_payment(app: &App, id: &str) -> Result<Progress> {
     let payment = payments::get(&app.store.reader, id).await?;
-    let (PaymentStatus::Refunding, Some(intent_id)) = (payment.status, &payment.transaction_id)
+    let Some(intent_id) = payment.transaction_id.as_ref().filter(|_| payment.awaits_refund())
     else {
         return Ok(Progress::Done);
     };
-    let progress = Provider::of(app, &payment)?.refund(intent_id).await?;
+    let part = (payment.status != PaymentStatus::Refunding).then_some(payment.refund_due);
+    let progress = Provider::of(app, &payment)?.refund(intent_id, part).await?;
     crash::point("refund_sent");
     if progress == Progress::Done {
         transitions::payment_refunded(app, &payment).await?;

@@ -1,85 +1,120 @@
-//! Group commit for new bookings: rows that arrive during one fsync share the next.
+//! Writes new orders in batches. An order's bookings and events share one transaction.
 
 use std::collections::HashSet;
-use std::sync::Arc;
-
-use sqlx::AssertSqlSafe;
-use tokio::sync::{mpsc, oneshot};
+use std::sync::{Arc, LazyLock};
 
 use super::bookings::Booking;
+use super::bulk_insert::BulkInsert;
+use super::events::{self, EventKind, OrderEvent};
+use super::group_commit::{BatchWrite, GroupCommit, Slot};
+use super::orders::Order;
 use crate::error::{Error, Result};
-use crate::spans;
-use crate::store::{Statement, Store};
+use crate::fraud::limits::Demand;
+use crate::store::{Statement, Store, Transaction, sql};
 
-const MAX_QUEUED: usize = 16_384;
-const MAX_BATCH: usize = 1024;
-/// Statements have a power of two of rows up to this, so that few need to be prepared.
-const MAX_STATEMENT_ROWS: usize = 128;
-const COLUMNS: &str = "id, user_id, show_id, fingerprint, fence, seats, zone, quantity, from_stop, \
-    to_stop, amount, currency, expires_at, created_at, traceparent";
+static INSERT: LazyLock<BulkInsert> = LazyLock::new(|| {
+    let columns = "id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone, \
+        quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at, traceparent";
+    BulkInsert::new("bookings", columns, "ON CONFLICT DO NOTHING RETURNING id")
+});
 
-type Queued = (Arc<Booking>, oneshot::Sender<Result<bool>>);
+pub(crate) struct BookingWriter(GroupCommit<Orders>);
 
-pub(crate) struct BookingWriter(mpsc::Sender<Queued>);
+pub(super) struct Orders(Store);
 
-/// Room for one row. It is taken before the hold, so that overload holds no seats.
-pub(super) struct Slot<'a>(mpsc::Permit<'a, Queued>);
+pub(super) struct NewOrder {
+    pub(super) order: Arc<Order>,
+    /// Empty unless an organisation limits its buyers.
+    pub(super) demands: Vec<Demand>,
+}
+
+#[derive(Clone)]
+pub(super) enum Written {
+    New,
+    /// An order with this id was there already.
+    Existed,
+    OverLimit(Error),
+}
 
 impl BookingWriter {
     pub(crate) fn spawn(store: Store) -> Self {
-        let (sender, queue) = mpsc::channel(MAX_QUEUED);
-        tokio::spawn(write_batches(store, queue));
-        Self(sender)
+        Self(GroupCommit::spawn(Orders(store)))
     }
 
-    pub(super) fn slot(&self) -> Result<Slot<'_>> {
-        self.0.try_reserve().map(Slot).map_err(|_| Error::overloaded())
-    }
-}
-
-impl Slot<'_> {
-    /// Completes when the row is durable. Returns false if its id existed.
-    pub(super) async fn insert(self, booking: Arc<Booking>) -> Result<bool> {
-        let (reply, inserted) = oneshot::channel();
-        let _span = spans::insert_booking();
-        self.0.send((booking, reply));
-        inserted.await.map_err(Error::internal)?
+    /// Taken before the holds, so that overload holds no seats.
+    pub(super) fn slot(&self) -> Result<Slot<'_, Orders>> {
+        self.0.slot()
     }
 }
 
-async fn write_batches(store: Store, mut queue: mpsc::Receiver<Queued>) {
-    let sizes = 0..=MAX_STATEMENT_ROWS.ilog2();
-    let texts = Vec::from_iter(sizes.map(|exponent| insert_text(1 << exponent, store.is_sqlite)));
-    let mut batch = Vec::new();
-    while queue.recv_many(&mut batch, MAX_BATCH).await > 0 {
-        // A common order keeps two processes that insert the same ids from deadlocking.
-        batch.sort_by_key(|(booking, _)| booking.id);
-        let mut inserted = write(&store, &texts, &batch).await;
-        for (booking, reply) in batch.drain(..) {
-            let is_new = inserted.as_mut().map(|ids| ids.remove(&booking.id.to_string()));
-            // The request may have timed out.
-            let _ = reply.send(is_new.map_err(|error| error.clone()));
+impl BatchWrite for Orders {
+    type Item = NewOrder;
+    type Outcome = Written;
+
+    async fn write(&self, batch: &[NewOrder]) -> Result<Vec<Written>> {
+        let (mut plain, mut limited): (Vec<usize>, Vec<usize>) =
+            (0..batch.len()).partition(|&index| batch[index].demands.is_empty());
+        // A common order of locks keeps two processes from deadlocking.
+        plain.sort_by_key(|&index| batch[index].order.id());
+        limited.sort_by_key(|&index| batch[index].order.user_id());
+        let mut outcomes = vec![Written::Existed; batch.len()];
+        let mut tx = self.0.begin().await?;
+        for index in limited {
+            outcomes[index] = insert_limited(&mut tx, &batch[index]).await?;
+        }
+        let orders = Vec::from_iter(plain.iter().map(|&index| &*batch[index].order));
+        for (index, outcome) in plain.into_iter().zip(insert(&mut tx, &orders).await?) {
+            outcomes[index] = outcome;
+        }
+        events::append(&mut tx, reserved_events(batch, &outcomes)).await?;
+        tx.commit().await?;
+        Ok(outcomes)
+    }
+}
+
+/// The lock on the user makes the limits exact across processes.
+async fn insert_limited(tx: &mut Transaction, new: &NewOrder) -> Result<Written> {
+    let (id, user) = (new.order.id(), new.order.user_id());
+    sql!("UPDATE users SET role = role WHERE id = $1", user).execute(&mut **tx).await?;
+    if sql!("SELECT COUNT(*) FROM bookings WHERE id = $1", id).count(&mut **tx).await? > 0 {
+        return Ok(Written::Existed);
+    }
+    for demand in &new.demands {
+        if let Some(refusal) = demand.refusal(&mut **tx, user).await? {
+            return Ok(Written::OverLimit(refusal));
         }
     }
+    Ok(insert(tx, &[&new.order]).await?.remove(0))
 }
 
-async fn write(store: &Store, texts: &[Arc<str>], mut rows: &[Queued]) -> Result<HashSet<String>> {
-    let mut inserted = HashSet::with_capacity(rows.len());
-    let mut tx = store.begin().await?;
-    while let Some(exponent) = rows.len().min(MAX_STATEMENT_ROWS).checked_ilog2() {
-        let (chunk, rest) = rows.split_at(1 << exponent);
-        let insert = Statement::new(AssertSqlSafe(texts[exponent as usize].clone()));
-        let insert = chunk.iter().fold(insert, |insert, (booking, _)| bind(insert, booking));
-        inserted.extend(insert.all(&mut *tx).await?.into_iter().map(|(id,): (String,)| id));
-        rows = rest;
+/// An order's other bookings follow only if its first is new, so a reused key cannot extend it.
+async fn insert(tx: &mut Transaction, orders: &[&Order]) -> Result<Vec<Written>> {
+    let firsts = Vec::from_iter(orders.iter().map(|order| order.first()));
+    let mut inserted = HashSet::<String>::from_iter(INSERT.run(tx, &firsts, bind).await?);
+    let (mut outcomes, mut others) = (Vec::with_capacity(orders.len()), Vec::new());
+    for order in orders {
+        if inserted.remove(&order.id().to_string()) {
+            others.extend(&order.bookings[1..]);
+            outcomes.push(Written::New);
+        } else {
+            outcomes.push(Written::Existed);
+        }
     }
-    tx.commit().await?;
-    Ok(inserted)
+    INSERT.run(tx, &others, bind).await?;
+    Ok(outcomes)
 }
 
-fn bind(insert: Statement, row: &Booking) -> Statement {
+fn reserved_events(batch: &[NewOrder], outcomes: &[Written]) -> Vec<OrderEvent> {
+    let written = batch.iter().zip(outcomes).filter(|(_, outcome)| matches!(outcome, Written::New));
+    let bookings = written.flat_map(|(new, _)| &new.order.bookings);
+    bookings.map(|booking| OrderEvent::new(EventKind::Reserved, booking)).collect()
+}
+
+fn bind(insert: Statement, row: &&Booking) -> Statement {
     insert
         .bind(&row.id)
+        .bind(&row.tenant_id)
+        .bind(&row.journey_id)
         .bind(&row.user_id)
         .bind(&row.show_id)
         .bind(&row.fingerprint)
@@ -89,21 +124,10 @@ fn bind(insert: Statement, row: &Booking) -> Statement {
         .bind(&row.quantity)
         .bind(&row.from_stop)
         .bind(&row.to_stop)
+        .bind(&row.fares)
         .bind(&row.amount)
         .bind(&row.currency)
         .bind(&row.expires_at)
         .bind(&row.created_at)
         .bind(&row.traceparent)
-}
-
-/// SQLite looks numbered parameters up in linear time, so it gets anonymous ones.
-fn insert_text(rows: usize, is_sqlite: bool) -> Arc<str> {
-    let width = COLUMNS.split(',').count();
-    let parameter = |number| if is_sqlite { "?".to_owned() } else { format!("${number}") };
-    let parameters = Vec::from_iter((1..=rows * width).map(parameter));
-    let values = Vec::from_iter(parameters.chunks(width).map(|row| row.join(","))).join("),(");
-    format!(
-        "INSERT INTO bookings ({COLUMNS}) VALUES ({values}) ON CONFLICT DO NOTHING RETURNING id"
-    )
-    .into()
 }

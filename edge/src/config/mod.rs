@@ -3,7 +3,6 @@
 pub(crate) mod fleet;
 pub(crate) mod fraud;
 pub(crate) mod orgs;
-pub(crate) mod pricing;
 pub(crate) mod reports;
 pub(crate) mod reserve_queue;
 pub(crate) mod search;
@@ -67,7 +66,6 @@ pub struct Config {
     pub(crate) waiting_room: WaitingRoom,
     pub(crate) fleet: fleet::Fleet,
     pub(crate) search: search::Search,
-    pub(crate) pricing: pricing::Pricing,
     pub(crate) fraud: fraud::Fraud,
     pub(crate) reserve_queue: reserve_queue::ReserveQueue,
     pub(crate) tickets: tickets::Tickets,
@@ -104,7 +102,6 @@ impl Default for Config {
             waiting_room: WaitingRoom::default(),
             fleet: fleet::Fleet::default(),
             search: search::Search::default(),
-            pricing: pricing::Pricing::default(),
             fraud: fraud::Fraud::default(),
             reserve_queue: reserve_queue::ReserveQueue::default(),
             tickets: tickets::Tickets::default(),

@@ -8,7 +8,7 @@ use utoipa_axum::routes;
 
 use super::{Data, Empty, Routes, telemetry};
 use crate::app::App;
-use crate::checkout::bookings;
+use crate::checkout::{bookings, queue};
 use crate::error::{Code, Error, Result};
 use crate::store::jobs::{self, JobState};
 use crate::store::sql;
@@ -60,6 +60,7 @@ async fn update_gauges(app: &App) -> Result<()> {
     gauge!("upstream_watches").set(app.watches.len() as f64);
     gauge!("active_reservations").set(bookings::count_active(&app.store).await? as f64);
     gauge!("waiting_room_depth").set(waiting_room::depth(&app.store).await? as f64);
+    gauge!("reserve_queue_depth").set(queue::depth(&app.store).await? as f64);
     gauge!("dlq_size").set(jobs::count_due(&app.store, JobState::Dead).await? as f64);
     let lag = jobs::count_due(&app.store, JobState::Pending).await? as f64;
     gauge!("outbox_lag").set(lag);

@@ -79,10 +79,12 @@ impl RateLimits {
                 (&self.browse, id)
             }
             (_, None) => (&self.general, None),
-            ("/bookings/reserve" | "/v1/inventory/lock", id) => (&self.reserve, id),
+            ("/bookings/reserve" | "/v1/inventory/lock" | "/journeys", id) => (&self.reserve, id),
             ("/payments" | "/v1/orders", id) => (&self.order, id),
-            ("/bookings/{id}/cancel" | "/payments/{id}/refund", id) => (&self.cancel, id),
-            ("/queue/status", id) => (&self.queue, id),
+            ("/bookings/{id}/cancel" | "/journeys/{id}/cancel" | "/payments/{id}/refund", id) => {
+                (&self.cancel, id)
+            }
+            ("/queue/status" | "/reservation-requests/{id}", id) => (&self.queue, id),
             (_, id)
                 if matches!(caller, Caller::Key(_)) && under(&["/trips", "/holds", "/feed"]) =>
             {

@@ -41,6 +41,10 @@ fn describe() {
     describe_counter!("db_pool_timeouts_total", "Statements that got no database connection");
     describe_gauge!("waiting_room_depth", "Users in the waiting rooms of all shows");
     describe_gauge!("active_reservations", "Unpaid reservations that have not expired");
+    describe_gauge!("reserve_queue_depth", "Reservations accepted with 202 and not processed");
+    describe_counter!("risk_checks_total", "Paid orders screened, by first result");
+    describe_counter!("risk_hook_failures_total", "Calls to the risk hook without a valid answer");
+    describe_counter!("rule_failures_total", "Price and risk rules whose evaluation failed");
     describe_gauge!("outbox_lag", "Jobs that are due and not running");
     describe_gauge!("kafka_consumer_lag", "Alias of outbox_lag");
     describe_gauge!("dlq_size", "Jobs that are out of retries");

@@ -44,6 +44,10 @@ impl ReadQuery {
         Self { min_version, ..Self::default() }
     }
 
+    pub(crate) fn of_legs(legs: Legs) -> Self {
+        Self { from_stop: Some(legs.from()), to_stop: Some(legs.to()), min_version: None }
+    }
+
     pub(crate) fn legs(self) -> Result<Option<Legs>> {
         holds::legs(self.from_stop, self.to_stop)
     }

@@ -1,5 +1,12 @@
-//! Orders of several trips, reserved and paid together.
+//! Journeys: a return trip or a connection, reserved and paid as one order.
+//!
+//! A journey goes through the same reserve and the same saga as a single booking (`checkout`).
+//! This module checks that its trips fit together, and has its routes.
+
+mod itinerary;
+mod routes;
 
 use crate::service::Service;
 
-pub(crate) const SERVICE: Service = Service::NONE;
+pub(crate) const SERVICE: Service =
+    Service { routes: routes::routes, direct_routes: routes::reserve_route, ..Service::NONE };

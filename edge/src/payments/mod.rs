@@ -27,7 +27,7 @@ pub(crate) struct Intent {
     pub(crate) amount: i64,
     currency: String,
     pub(crate) state: IntentState,
-    /// The booking that it was created for, if the provider stores that.
+    /// The order that it was created for, if the provider stores that.
     pub(crate) booking: Option<HoldId>,
 }
 
@@ -118,11 +118,11 @@ impl Provider {
         }
     }
 
-    /// Refunds whatever is not refunded yet.
-    pub(crate) async fn refund(&self, intent: &str) -> Result<Progress> {
+    /// Refunds until the intent's refunds add up to `total`, or without it to all of the intent.
+    pub(crate) async fn refund(&self, intent: &str, total: Option<i64>) -> Result<Progress> {
         match self {
-            Self::Stripe(stripe) => stripe.refund(intent).await,
-            Self::Sandbox(sandbox) => sandbox.refund(intent).await,
+            Self::Stripe(stripe) => stripe.refund(intent, total).await,
+            Self::Sandbox(sandbox) => sandbox.refund(intent, total).await,
         }
     }
 

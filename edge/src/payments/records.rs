@@ -29,7 +29,7 @@ impl PaymentStatus {
         !matches!(self, Self::Pending | Self::Failed)
     }
 
-    /// True for at most one payment of a booking.
+    /// True for at most one payment of an order.
     pub(crate) fn pays_for_seats(self) -> bool {
         matches!(self, Self::Processing | Self::Success)
     }
@@ -39,12 +39,18 @@ impl PaymentStatus {
 pub(crate) struct Payment {
     /// Derived from the booking and the attempt.
     pub(crate) id: String,
+    /// For a journey, its first booking.
     #[serde(serialize_with = "as_text")]
     #[schema(value_type = String)]
     pub(crate) booking_id: HoldId,
     pub(crate) attempt: u32,
     pub(crate) status: PaymentStatus,
-    pub(super) amount: i64,
+    pub(crate) amount: i64,
+    /// What is to be refunded in total. It is less than `amount` while part of a journey stays.
+    #[serde(skip)]
+    pub(crate) refund_due: i64,
+    /// What the provider has returned so far.
+    pub(crate) refunded_amount: i64,
     pub(super) currency: String,
     pub(crate) provider: ProviderName,
     /// The provider's id for this payment.
@@ -55,8 +61,14 @@ pub(crate) struct Payment {
     pub(crate) failed_reason: Option<String>,
     pub(crate) created_at: Time,
 }
-row!(Payment: id, booking_id, attempt, status, amount, currency, provider, transaction_id,
-    client_secret, failed_reason, created_at);
+row!(Payment: id, booking_id, attempt, status, amount, refund_due, refunded_amount, currency,
+    provider, transaction_id, client_secret, failed_reason, created_at);
+
+impl Payment {
+    pub(crate) fn awaits_refund(&self) -> bool {
+        self.refunded_amount < self.refund_due || self.status == PaymentStatus::Refunding
+    }
+}
 
 fn as_text<S: Serializer>(id: &HoldId, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(id)

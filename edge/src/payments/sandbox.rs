@@ -27,17 +27,17 @@ enum Status {
     Open,
     Declined,
     Captured,
-    Refunded,
 }
 text_enum!(Status);
 
 struct Entry {
     id: String,
     amount: i64,
+    refunded_amount: i64,
     currency: String,
     status: Status,
 }
-row!(Entry: id, amount, currency, status);
+row!(Entry: id, amount, refunded_amount, currency, status);
 
 impl Sandbox {
     /// Settles an intent, and enqueues the job that a real provider's webhook would.
@@ -65,22 +65,23 @@ impl Sandbox {
     }
 
     pub(super) async fn retrieve(&self, id: &str) -> Result<Intent> {
-        let Entry { id, amount, currency, status } = self.entry(id).await?;
+        let Entry { id, amount, currency, status, .. } = self.entry(id).await?;
         let state = match status {
             Status::Open => IntentState::Open,
             Status::Declined => IntentState::Failed("The sandbox declined the payment.".into()),
-            Status::Captured | Status::Refunded => IntentState::Captured,
+            Status::Captured => IntentState::Captured,
         };
         Ok(Intent { id, client_secret: None, amount, currency, state, booking: None })
     }
 
     pub(super) async fn refunded_amount(&self, id: &str) -> Result<i64> {
-        let entry = self.entry(id).await?;
-        Ok(if entry.status == Status::Refunded { entry.amount } else { 0 })
+        Ok(self.entry(id).await?.refunded_amount)
     }
 
-    pub(super) async fn refund(&self, id: &str) -> Result<Progress> {
-        let update = sql!("UPDATE sandbox_intents SET status = 'refunded' WHERE id = $1", id);
+    pub(super) async fn refund(&self, id: &str, total: Option<i64>) -> Result<Progress> {
+        let update = "UPDATE sandbox_intents SET refunded_amount = COALESCE($2, amount)
+            WHERE id = $1 AND refunded_amount < COALESCE($2, amount)";
+        let update = sql!(update, id, total);
         update.execute(&self.0.writer).await.map(|_| Progress::Done)
     }
 
@@ -88,8 +89,10 @@ impl Sandbox {
         let select = sql!("SELECT * FROM sandbox_intents WHERE created_at >= $1", since);
         let capture = |entry: Entry| match entry.status {
             Status::Open | Status::Declined => None,
-            Status::Captured => Some((entry.id, Capture::Kept)),
-            Status::Refunded => Some((entry.id, Capture::Refunded)),
+            Status::Captured if entry.refunded_amount < entry.amount => {
+                Some((entry.id, Capture::Kept))
+            }
+            Status::Captured => Some((entry.id, Capture::Refunded)),
         };
         Ok(select.all(&self.0.reader).await?.into_iter().filter_map(capture).collect())
     }

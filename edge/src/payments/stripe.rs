@@ -120,10 +120,11 @@ impl Stripe {
     }
 
     /// Reads the refunds first, because Stripe forgets an idempotency key after a day.
-    pub(super) async fn refund(&self, intent: &str) -> Result<Progress> {
+    pub(super) async fn refund(&self, intent: &str, target: Option<i64>) -> Result<Progress> {
         let refunds = self.refunds(intent).await?;
         let mut settled = refunds.iter().all(|refund| refund.succeeded() || refund.failed());
-        let due = self.retrieve(intent).await?.amount - total(&refunds);
+        let captured = self.retrieve(intent).await?.amount;
+        let due = target.unwrap_or(captured).min(captured) - total(&refunds);
         if due > 0 {
             // A bank that has rejected the refund would reject it again, on every poll.
             if let Some(failed) = refunds.iter().find(|refund| refund.status == "failed") {

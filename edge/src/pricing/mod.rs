@@ -1,16 +1,32 @@
-//! An organisation's price rules.
+//! An organisation's price rules. They change a zone's base fare, one ticket at a time.
 
-use crate::config::Config;
-use crate::error::Result;
+mod facts;
+mod fare_routes;
+mod fares;
+mod preview;
+mod rule_routes;
+mod rule_set;
+mod tariff;
+
+pub(crate) use self::fares::{Fares, Passenger};
+use self::rule_set::PriceRules;
+pub(crate) use self::tariff::{Tariff, minutes_until};
+use crate::rules::RuleSets;
 use crate::service::Service;
 use crate::store::Store;
 
-pub(crate) const SERVICE: Service = Service::NONE;
+pub(crate) const SERVICE: Service = Service {
+    routes: rule_routes::routes,
+    direct_routes: || fare_routes::routes().merge(preview::routes()),
+    ..Service::NONE
+};
 
-pub(crate) struct Pricing;
+pub(crate) struct Pricing {
+    rules: RuleSets<PriceRules>,
+}
 
 impl Pricing {
-    pub(crate) async fn new(_config: &Config, _store: &Store) -> Result<Self> {
-        Ok(Self)
+    pub(crate) fn new(store: &Store) -> Self {
+        Self { rules: RuleSets::new(store.clone()) }
     }
 }

@@ -9,7 +9,7 @@ mod message;
 mod nats;
 mod routes;
 pub(crate) mod status;
-mod webhook;
+pub(crate) mod webhook;
 
 use std::sync::Arc;
 

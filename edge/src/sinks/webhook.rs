@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use aws_lc_rs::hmac;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use reqwest::{Client, Response, Url};
+use reqwest::{Client, RequestBuilder, Response, Url};
 use secrecy::{ExposeSecret as _, SecretString};
 
 use super::attempts::Attempts;
@@ -67,22 +67,29 @@ impl Webhook {
     }
 
     async fn post(&self, message: &Message) -> reqwest::Result<Response> {
-        let timestamp = Time::now().unix_s();
-        let signed = format!("{}.{timestamp}.{}", message.id, message.body);
-        let sign =
-            |key| format!("v1,{}", BASE64_STANDARD.encode(hmac::sign(key, signed.as_bytes())));
-        let signatures = Vec::from_iter(self.keys.iter().map(sign)).join(" ");
-        self.client
-            .post(self.url.clone())
-            .header("content-type", "application/json")
-            .header("user-agent", concat!("seatgrid/", env!("CARGO_PKG_VERSION")))
-            .header("webhook-id", &message.id)
-            .header("webhook-timestamp", timestamp)
-            .header("webhook-signature", signatures)
-            .body(message.body.clone())
+        sign(self.client.post(self.url.clone()), &self.keys, &message.id, message.body.clone())
             .send()
             .await
     }
+}
+
+/// Adds a JSON body and its signatures to a request.
+pub(crate) fn sign(
+    request: RequestBuilder,
+    keys: &[hmac::Key],
+    id: &str,
+    body: String,
+) -> RequestBuilder {
+    let timestamp = Time::now().unix_s();
+    let signed = format!("{id}.{timestamp}.{body}");
+    let sign = |key| format!("v1,{}", BASE64_STANDARD.encode(hmac::sign(key, signed.as_bytes())));
+    request
+        .header("content-type", "application/json")
+        .header("user-agent", concat!("seatgrid/", env!("CARGO_PKG_VERSION")))
+        .header("webhook-id", id)
+        .header("webhook-timestamp", timestamp)
+        .header("webhook-signature", Vec::from_iter(keys.iter().map(sign)).join(" "))
+        .body(body)
 }
 
 /// The shortest delay that the receiver asks for, or `None` if a retry cannot succeed.
@@ -92,7 +99,7 @@ fn retry_after(response: &Response) -> Option<Duration> {
     (!rejected).then_some(Duration::from_secs(seconds.unwrap_or(0)))
 }
 
-fn signing_key(secret: &SecretString) -> Option<hmac::Key> {
+pub(crate) fn signing_key(secret: &SecretString) -> Option<hmac::Key> {
     let bytes = BASE64_STANDARD.decode(secret.expose_secret().strip_prefix("whsec_")?).ok()?;
     (24..=64).contains(&bytes.len()).then(|| hmac::Key::new(hmac::HMAC_SHA256, &bytes))
 }

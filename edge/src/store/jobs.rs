@@ -15,13 +15,9 @@ use crate::time::Time;
 pub enum JobKind {
     /// Reads a payment from its provider.
     SyncPayment,
-    /// Checks a paid order against the risk rules.
-    AssessRisk,
-    /// Confirms all bookings of a paid journey.
-    ConfirmJourney,
-    /// Runs a reservation that was accepted with 202.
-    ProcessReserve,
-    /// Confirms a paid booking in the cluster.
+    /// Refunds an order whose fraud review was not decided in time.
+    ExpireReview,
+    /// Screens a paid order and confirms its bookings in the cluster.
     ConfirmBooking,
     /// Frees the seats of a booking that has ended.
     ReleaseSeats,

@@ -1,7 +1,0 @@
-//! `[edge.pricing]`
-
-use serde::Deserialize;
-
-use super::sections::section;
-
-section!(Pricing {});
