@@ -16,6 +16,7 @@
  * @property {string} title
  * @property {string} venue
  * @property {Stop[]} stops At least two.
+ * @property {string[]} time_zones One per stop.
  * @property {string | null} starts_at
  * @property {string | null} ends_at
  * @property {string} currency
@@ -56,9 +57,14 @@
  * @property {Seat[]} seats
  */
 
+/** @typedef {"adult" | "child" | "student" | "senior"} Passenger */
+/** @typedef {{zone: string, available: number, prices: Record<Passenger, number>}} ZoneFares */
+/** @typedef {{passenger: Passenger, zone: string, quantity: number, price: number}} Fare */
+
 /**
  * @typedef {object} Booking
  * @property {string} id
+ * @property {string | null} journey_id
  * @property {string} show_id
  * @property {string | null} event_id
  * @property {string} title
@@ -66,15 +72,32 @@
  * @property {string} origin
  * @property {string} destination
  * @property {string | null} departs_at
+ * @property {string | null} arrives_at
+ * @property {string[]} time_zones Of the origin and the destination.
  * @property {string[]} seats
  * @property {string | null} zone
  * @property {number} quantity
+ * @property {Fare[]} fares
  * @property {number} amount
  * @property {string} currency
- * @property {"reserved" | "paying" | "confirming" | "confirmed" | "expired" | "cancelled"} status
+ * @property {"reserved" | "paying" | "confirming" | "review" | "confirmed" | "expired"
+ *   | "cancelled"} status
  * @property {string | null} expires_at
  * @property {string | null} payment_id
  * @property {Payment["status"] | null} payment_status
+ * @property {string | null} end_reason
+ */
+
+/**
+ * The bookings that one payment pays for. A single booking can be read as a journey too.
+ * @typedef {object} Journey
+ * @property {string} id
+ * @property {Booking["status"]} status
+ * @property {number} amount
+ * @property {string} currency
+ * @property {string | null} expires_at
+ * @property {string | null} payment_id
+ * @property {Booking[]} bookings
  */
 
 /**
@@ -97,7 +120,9 @@
  * @property {string | null} expires_at
  */
 
-/** @typedef {{id: string, email: string, full_name: string, phone: string | null}} User */
+/**
+ * @typedef {{id: string, email: string, full_name: string, phone: string | null, role: string}} User
+ */
 /** @typedef {{access_token: string, refresh_token: string, user: User}} Session */
 /** @typedef {{page: number, per_page: number, total: number}} Paging */
 /**

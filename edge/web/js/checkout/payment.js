@@ -1,4 +1,4 @@
-// The checkout of an unpaid booking: review, payment, and another attempt after a decline.
+// The checkout of an unpaid order: review, payment, and another attempt after a decline.
 
 import { ignoring } from "../api/http.js";
 import { currentUser, userCommand } from "../api/session.js";
@@ -7,34 +7,36 @@ import { countdown } from "../ui/countdown.js";
 import { h } from "../ui/dom.js";
 import { alertBox } from "../ui/errors.js";
 import { confirmButton, form, submitButton } from "../ui/form.js";
-import { count, money } from "../ui/format.js";
+import { count, joined, money } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
+import { priceChangeNotice } from "./quoted.js";
 import { sandboxForm } from "./sandbox.js";
 import { stripeForm } from "./stripe.js";
 
-/** @import { Booking, Payment } from "../api/types.js" */
+/** @import { Journey, Payment } from "../api/types.js" */
 /** @import { ViewContext } from "../ui/polled-view.js" */
 
 const STEPS = ["Seats", "Review", "Payment"];
 
-/** @param {Booking} booking @param {Payment | null} payment @param {ViewContext} context */
-export function paymentCard(booking, payment, context) {
-  const release = () => userCommand(`/bookings/${booking.id}/cancel`).then(context.reload);
+/** @param {Journey} order @param {Payment | null} payment @param {ViewContext} context */
+export function paymentCard(order, payment, context) {
+  const release = () => userCommand(`/bookings/${order.id}/cancel`).then(context.reload);
   return h(
     "div",
     "card stack",
     steps(payment ? "Payment" : "Review"),
     h("h1", {}, payment ? "Pay for your tickets" : "Review your order"),
-    booking.expires_at && countdown("Reserved for you", booking.expires_at, context.signal),
-    paymentStep(booking, payment, context),
+    order.expires_at && countdown("Reserved for you", order.expires_at, context.signal),
+    priceChangeNotice(order),
+    paymentStep(order, payment, context),
     iconNote("refund", "Full refund until the start time."),
     h("hr"),
     confirmButton("Cancel reservation", "Your tickets go back on sale.", release),
   );
 }
 
-/** @param {Booking} booking @param {Payment | null} payment @param {ViewContext} context */
-function paymentStep({ id, quantity, amount, currency }, payment, { reload, signal }) {
+/** @param {Journey} order @param {Payment | null} payment @param {ViewContext} context */
+function paymentStep({ id, bookings, amount, currency }, payment, { reload, signal }) {
   if (!shop.payment_provider) return alertBox("This shop is not accepting payments at the moment.");
   if (
     payment?.status === "pending" &&
@@ -55,7 +57,9 @@ function paymentStep({ id, quantity, amount, currency }, payment, { reload, sign
   }
   const account = h("dl", {}, h("dt", {}, "Booking as"), h("dd", {}, currentUser()?.email));
   const price = h("strong", {}, money(amount, currency));
-  const total = h("p", "spread total", count(quantity, "ticket"), price);
+  const tickets = bookings.reduce((sum, { quantity }) => sum + quantity, 0);
+  const size = joined(bookings.length > 1 && count(bookings.length, "trip"), count(tickets, "ticket"));
+  const total = h("p", "spread total", size, price);
   return form(start, account, total, submitButton("Continue to payment"));
 }
 

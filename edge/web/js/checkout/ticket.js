@@ -2,6 +2,7 @@
 
 import { h } from "../ui/dom.js";
 import { count, dateAndTime, joined, money } from "../ui/format.js";
+import { PASSENGER_LABELS } from "./passengers.js";
 
 /** @import { Booking, Payment } from "../api/types.js" */
 
@@ -9,6 +10,7 @@ const BADGES = {
   reserved: ["Awaiting payment", "warning"],
   paying: ["Awaiting payment", "warning"],
   confirming: ["Confirming", "info"],
+  review: ["Being checked", "info"],
   confirmed: ["Confirmed", "success"],
   expired: ["Expired", "neutral"],
   cancelled: ["Cancelled", "neutral"],
@@ -28,23 +30,65 @@ export function placeOf({ event_id, venue, origin, destination }) {
   return event_id ? venue : `${origin} → ${destination}`;
 }
 
-/** @param {Booking} booking @param {Payment | null} payment */
-export function ticket(booking, payment) {
+/** @param {Booking[]} bookings */
+export function totalOf(bookings) {
+  return bookings.reduce((sum, { amount }) => sum + amount, 0);
+}
+
+/**
+ * A sentence, or an empty string if the status says it all.
+ * @param {Booking} booking
+ */
+export function endReason({ status, end_reason }) {
+  if (status !== "cancelled" || !end_reason || end_reason === "the booking was cancelled") return "";
+  return `${end_reason[0].toUpperCase()}${end_reason.slice(1)}.`;
+}
+
+/** @param {Booking} booking */
+function fareLines({ fares, quantity, zone, currency }) {
+  if (fares.length <= 1 && (fares[0]?.passenger ?? "adult") === "adult") {
+    return [joined(count(quantity, "ticket"), zone)];
+  }
+  return fares.map((fare) => {
+    const label = joined(`${fare.quantity} × ${PASSENGER_LABELS[fare.passenger]}`, fare.zone);
+    return h("span", {}, h("span", {}, label), money(fare.price * fare.quantity, currency));
+  });
+}
+
+/**
+ * @param {Booking} booking
+ * @param {Payment | null} payment
+ * @param {string | null} part Its place in a journey.
+ * @param {...import("../ui/dom.js").Child} actions
+ */
+export function ticket(booking, payment, part, ...actions) {
+  const { event_id, departs_at, arrives_at, time_zones } = booking;
+  /** @type {[string, ...import("../ui/dom.js").Child[]][]} */
   const facts = [
-    [booking.event_id ? "Starts" : "Departs", dateAndTime(booking.departs_at)],
-    ["Tickets", joined(count(booking.quantity, "ticket"), booking.zone)],
+    [event_id ? "Starts" : "Departs", dateAndTime(departs_at, time_zones[0])],
+    ["Arrives", !event_id && dateAndTime(arrives_at, time_zones[1])],
+    ["Tickets", ...fareLines(booking)],
     ["Seats", booking.seats.join(", ")],
-    ["Payment", payment?.provider === "sandbox" && "Sandbox (no money is moved)"],
+    ["Cancelled", part && endReason(booking)],
+    ["Payment", !part && payment?.provider === "sandbox" && "Sandbox (no money is moved)"],
     ["Booking reference", h("code", {}, booking.id)],
   ];
   const rows = facts.map(
-    ([term, value]) => value && h("div", {}, h("dt", {}, term), h("dd", {}, value)),
+    ([term, ...values]) => values[0] && h("div", {}, h("dt", {}, term), h("dd", {}, ...values)),
   );
+  const price = h("strong", {}, money(booking.amount, booking.currency));
   return h(
     "section",
-    { class: "card ticket", "aria-label": "Booking summary" },
-    h("header", {}, statusBadge(booking), h("h2", {}, booking.title), h("p", {}, placeOf(booking))),
+    { class: "card ticket", "aria-label": part ?? "Booking summary" },
+    h(
+      "header",
+      {},
+      h("div", "spread", statusBadge(booking), part),
+      h("h2", {}, booking.title),
+      h("p", {}, placeOf(booking)),
+    ),
     h("dl", "stack", ...rows),
-    h("p", "spread total", "Total", h("strong", {}, money(booking.amount, booking.currency))),
+    h("p", "spread total", part ? "This trip" : "Total", price),
+    actions.some(Boolean) && h("footer", "stack", ...actions),
   );
 }

@@ -1,28 +1,34 @@
-// One booking: the checkout while it is unpaid, and its outcome afterwards.
+// A booking, with the rest of its journey: the checkout while it is unpaid, and its outcome after.
 
-import { userRequest } from "../api/session.js";
+import { hasPassed } from "../api/clock.js";
+import { userCommand, userRequest } from "../api/session.js";
 import { outcomeCard } from "../checkout/outcome.js";
 import { paymentCard } from "../checkout/payment.js";
 import { ticket } from "../checkout/ticket.js";
 import { h } from "../ui/dom.js";
+import { confirmButton } from "../ui/form.js";
+import { money } from "../ui/format.js";
 import { backLink } from "../ui/layout.js";
 import { polledView } from "../ui/polled-view.js";
 
-/** @import { Booking, Payment } from "../api/types.js" */
+/** @import { Booking, Journey, Payment } from "../api/types.js" */
+/** @import { ViewContext } from "../ui/polled-view.js" */
 
 /** @param {import("../router.js").PageContext} context */
 export async function bookingPage({ id, signal }) {
   const view = await polledView(
     {
-      load: bookingLoader(id),
-      key: (order) => JSON.stringify(order),
-      isSettled: ({ booking }) => isSettled(booking),
-      render: ({ booking, payment }, context) => {
-        const unpaid = ["reserved", "paying"].includes(booking.status);
-        const card = unpaid
-          ? paymentCard(booking, payment, context)
-          : outcomeCard(booking, context);
-        return h("div", "checkout", card, ticket(booking, payment));
+      load: orderLoader(id),
+      key: (state) => JSON.stringify(state),
+      isSettled: ({ order }) => order.bookings.every(isSettled),
+      render: ({ order, payment }, context) => {
+        const unpaid = ["reserved", "paying"].includes(order.status);
+        const card = unpaid ? paymentCard(order, payment, context) : outcomeCard(order, context);
+        const tickets = order.bookings.map((booking, index) => {
+          const part = booking.journey_id && `Trip ${index + 1} of ${order.bookings.length}`;
+          return ticket(booking, payment, part, ...bookingActions(order, booking, context));
+        });
+        return h("div", "checkout", card, h("div", "stack", ...tickets));
       },
     },
     signal,
@@ -30,24 +36,36 @@ export async function bookingPage({ id, signal }) {
   return h("div", "container page medium stack", backLink("My bookings", "#/bookings"), view);
 }
 
+/** @param {Journey} order @param {Booking} booking @param {ViewContext} context */
+function bookingActions(order, booking, { reload }) {
+  if (booking.status !== "confirmed") return [];
+  const { id, amount, currency, departs_at } = booking;
+  const hasOthers = order.bookings.some((other) => other.id !== id && other.status === "confirmed");
+  const cancel = () => userCommand(`/bookings/${id}/cancel`).then(reload);
+  const consequence = `We refund ${money(amount, currency)}. Your other trips stay booked.`;
+  return [
+    hasOthers && !hasPassed(departs_at) && confirmButton("Cancel this trip", consequence, cancel),
+  ];
+}
+
 /**
- * Reads the booking, and its payment only when that may have changed.
+ * Reads the order, and its payment only when that may have changed.
  * @param {string} id
  */
-function bookingLoader(id) {
+function orderLoader(id) {
   /** @type {Payment | null} */
   let payment = null;
   return async () => {
-    /** @type {Booking} */
-    const booking = (await userRequest("GET", `/bookings/${id}`)).data;
+    /** @type {Journey} */
+    const order = (await userRequest("GET", `/journeys/${id}`)).data;
     const current =
       payment?.transaction_id &&
-      payment.id === booking.payment_id &&
-      payment.status === booking.payment_status;
-    if (booking.payment_id && !current) {
-      payment = (await userRequest("GET", `/payments/${booking.payment_id}`)).data;
+      payment.id === order.payment_id &&
+      order.bookings.some(({ payment_status }) => payment_status === payment?.status);
+    if (order.payment_id && !current) {
+      payment = (await userRequest("GET", `/payments/${order.payment_id}`)).data;
     }
-    return { booking, payment };
+    return { order, payment };
   };
 }
 

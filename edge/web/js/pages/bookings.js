@@ -29,14 +29,15 @@ export async function bookingsPage({ query }) {
 function listing(booking) {
   const link = h("a", { href: `#/bookings/${booking.id}` }, booking.title);
   const details = joined(
-    timeOfDay(booking.departs_at),
+    timeOfDay(booking.departs_at, booking.time_zones[0]),
     count(booking.quantity, "ticket"),
     booking.seats.join(", ") || booking.zone,
+    booking.journey_id && "part of a journey",
   );
   return h(
     "li",
     "card listing",
-    dateTile(booking.departs_at),
+    dateTile(booking.departs_at, booking.time_zones[0]),
     h("div", "listing-title", h("h2", {}, link), statusBadge(booking)),
     h("p", "listing-detail", h("strong", {}, placeOf(booking)), details),
     h("p", "listing-price", h("strong", {}, money(booking.amount, booking.currency))),

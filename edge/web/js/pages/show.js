@@ -3,8 +3,10 @@
 import { request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
 import { currentUser, userRequest } from "../api/session.js";
+import { passengersOf } from "../checkout/passengers.js";
 import { Availability } from "../show/availability.js";
 import { followChanges } from "../show/changes.js";
+import { passengerList } from "../show/passenger-list.js";
 import { seatPicker } from "../show/seat-picker.js";
 import { Selection } from "../show/selection.js";
 import { initialLegs, scheduleLine, stopPicker } from "../show/stops.js";
@@ -17,15 +19,15 @@ import { backLink } from "../ui/layout.js";
 /** @import { Booking, Show } from "../api/types.js" */
 
 /** @param {import("../router.js").PageContext} context */
-export async function showPage({ id, signal }) {
+export async function showPage({ id, query, signal }) {
   /** @type {Show} */
   const show = (await request("GET", `/shows/${id}`)).data;
   const [availability, place, pending] = await Promise.all([
-    Availability.load(show, initialLegs(show)),
+    Availability.load(show, initialLegs(show, query)),
     show.waiting_room && currentUser() ? queuePlace(id) : null,
     currentUser() && pendingNotice(id),
   ]);
-  const selection = new Selection(availability);
+  const selection = new Selection(availability, passengersOf(query));
   const pass = place?.queue_token ?? null;
   const connection = followChanges(availability, signal);
   const seated = availability.map.seats.length > 0;
@@ -50,6 +52,7 @@ export async function showPage({ id, signal }) {
         "div",
         "stack sidebar",
         seated && zoneList(selection),
+        passengerList(selection),
         selectionSummary(selection, pass, signal),
       ),
     ),

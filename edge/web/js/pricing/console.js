@@ -1,4 +1,56 @@
-// The console's pages for pricing.
+// The console's page for price rules.
+
+import { consolePage, panel } from "../console/ui.js";
+import { h } from "../ui/dom.js";
+import { RuleEditor, languageHelp } from "./rule-editor.js";
+import { saveForm } from "./save-form.js";
+import { ruleScope } from "./scope.js";
+import { whatIf } from "./what-if.js";
 
 /** @type {import("../console/frame.js").Section[]} */
-export const sections = [];
+export const sections = [
+  {
+    label: "Pricing",
+    path: "/pricing",
+    permission: "pricing",
+    routes: [{ path: /^\/pricing$/, page: pricingPage }],
+  },
+];
+
+const FIELDS = [
+  { key: "when", label: "Condition", placeholder: "Always" },
+  { key: "price", label: "New price" },
+];
+
+const EXAMPLES = [
+  { name: "", when: "", price: "price" },
+  { name: "Children pay half", when: "passenger == 'child'", price: "price / 2" },
+  { name: "Early bird", when: "days_to_departure >= 21", price: "price * 80 / 100" },
+  { name: "Nearly full", when: "occupancy_percent >= 80", price: "price * 125 / 100" },
+];
+
+/** @param {import("../console/frame.js").ConsoleContext} context */
+async function pricingPage(context) {
+  const scope = ruleScope(context, "/pricing");
+  let { data: saved } = await scope.request("GET", "/operator/pricing");
+  const editor = new RuleEditor(saved.rules, FIELDS, EXAMPLES);
+  const preview = await whatIf(scope, editor, context.org.currency);
+  const save = async () => {
+    const body = { rules: editor.rules, if_version: saved.version };
+    saved = (await scope.request("PUT", "/operator/pricing", body).catch(editor.locate)).data;
+    preview.refresh();
+  };
+  const explanation =
+    "Each ticket starts at its zone's fare. Every rule whose condition holds then sets a new" +
+    " price, from top to bottom.";
+  return consolePage(
+    scope.title("Pricing"),
+    {
+      intro: "Rules adjust your fares. A reservation keeps the price at which it was made.",
+      actions: [scope.switcher],
+    },
+    panel("Rules", h("p", "muted", explanation), saveForm("Save rules", save, editor.element)),
+    preview.element,
+    languageHelp(saved.variables),
+  );
+}

@@ -5,9 +5,8 @@ import { request } from "../api/http.js";
 import { dateAndTime, money } from "../ui/format.js";
 import { Observable } from "./observable.js";
 
-/** @import { SeatMap, Show } from "../api/types.js" */
+/** @import { Passenger, SeatMap, Show, ZoneFares } from "../api/types.js" */
 /** @typedef {{from_stop: number, to_stop: number}} Legs */
-/** @typedef {{name: string, price: number}} Price */
 
 /** The number of `.zone-N` rules in seat-map.css. */
 const ZONE_COLORS = 6;
@@ -18,29 +17,28 @@ export class Availability extends Observable {
 
   /** @param {Show} show @param {Legs} legs */
   static async load(show, legs) {
-    const path = `/shows/${show.id}/zones?${legsQuery(legs)}`;
-    const [map, prices] = await Promise.all([fetchMap(show, legs, 0), request("GET", path)]);
-    return new Availability(show, legs, map, prices.data);
+    const [map, fares] = await Promise.all([fetchMap(show, legs, 0), fetchFares(show, legs)]);
+    return new Availability(show, legs, map, fares);
   }
 
-  /** @param {Show} show @param {Legs} legs @param {SeatMap} map @param {Price[]} prices */
-  constructor(show, legs, map, prices) {
+  /** @param {Show} show @param {Legs} legs @param {SeatMap} map @param {ZoneFares[]} fares */
+  constructor(show, legs, map, fares) {
     super();
     this.show = show;
     this.legs = this.#requestedLegs = legs;
     this.#definition = definition({ ...map, stops: show.stops });
     this.map = map;
     this.seats = seatsByName(map);
-    this.prices = prices;
+    this.fares = fares;
   }
 
   /** @param {Legs} legs */
   async setLegs(legs) {
     this.#requestedLegs = legs;
-    const { map, prices } = await Availability.load(this.show, legs);
+    const { map, fares } = await Availability.load(this.show, legs);
     if (legs !== this.#requestedLegs) return;
     this.legs = legs;
-    this.prices = prices;
+    this.fares = fares;
     this.#setMap(map);
   }
 
@@ -52,7 +50,11 @@ export class Availability extends Observable {
     const { legs } = this;
     const map = await fetchMap(this.show, legs, minVersion);
     if (definition(map) !== this.#definition) return false;
-    if (legs === this.legs && map.version > this.map.version) this.#setMap(map);
+    // Price rules can depend on the occupancy.
+    const fares = await fetchFares(this.show, legs);
+    if (legs !== this.legs || map.version <= this.map.version) return true;
+    this.fares = fares;
+    this.#setMap(map);
     return true;
   }
 
@@ -63,14 +65,14 @@ export class Availability extends Observable {
     this.notify();
   }
 
-  /** @param {string} zone */
-  price(zone) {
-    return this.prices.find(({ name }) => name === zone)?.price ?? 0;
+  /** @param {string} zone @param {Passenger} passenger */
+  price(zone, passenger = "adult") {
+    return this.fares.find((fare) => fare.zone === zone)?.prices[passenger] ?? 0;
   }
 
   /** @param {string} zone */
-  priceText(zone, quantity = 1) {
-    return money(this.price(zone) * quantity, this.show.currency);
+  priceText(zone) {
+    return money(this.price(zone), this.show.currency);
   }
 
   /** @param {string} zone */
@@ -112,6 +114,11 @@ function legsQuery({ from_stop, to_stop }) {
 async function fetchMap(show, legs, version) {
   const path = `/shows/${show.id}/seats?${legsQuery(legs)}&min_version=${version}`;
   return (await request("GET", path)).data;
+}
+
+/** @param {Show} show @param {Legs} legs @returns {Promise<ZoneFares[]>} */
+async function fetchFares(show, legs) {
+  return (await request("GET", `/shows/${show.id}/fares?${legsQuery(legs)}`)).data;
 }
 
 /** @param {SeatMap} map */

@@ -6,6 +6,7 @@ import { userRequest } from "../api/session.js";
 import { count } from "../ui/format.js";
 import { Observable } from "./observable.js";
 
+/** @import { Passenger } from "../api/types.js" */
 /** @typedef {{seats: string[], zone: string, quantity: number}} Choice */
 
 /** @type {Choice} */
@@ -22,13 +23,22 @@ export class Selection extends Observable {
    */
   #attempt = null;
 
-  /** @param {import("./availability.js").Availability} availability */
-  constructor(availability) {
+  /**
+   * @param {import("./availability.js").Availability} availability
+   * @param {Passenger[]} party The passengers that the link names.
+   */
+  constructor(availability, party) {
     super();
     this.availability = availability;
     this.#storageKey = `seatgrid.selection.${availability.show.id}`;
     /** @type {Choice} */
     this.choice = JSON.parse(sessionStorage.getItem(this.#storageKey) ?? "null") ?? EMPTY;
+    const stored = JSON.parse(sessionStorage.getItem(`${this.#storageKey}.passengers`) ?? "null");
+    /**
+     * By ticket. Tickets beyond its end are for adults.
+     * @type {Passenger[]}
+     */
+    this.passengers = (this.size > 0 && stored) || party;
     availability.subscribe(() => this.#dropUnavailable());
   }
 
@@ -40,10 +50,25 @@ export class Selection extends Observable {
     return this.choice.seats.flatMap((name) => this.availability.seats.get(name) ?? []);
   }
 
-  get total() {
+  /** @returns {{seat: string | null, zone: string, passenger: Passenger, price: number}[]} */
+  get tickets() {
     const { availability, choice } = this;
-    const unnamed = availability.price(choice.zone) * choice.quantity;
-    return this.seats.reduce((sum, seat) => sum + availability.price(seat.zone), unnamed);
+    return Array.from({ length: this.size }, (_, index) => {
+      const seat = choice.seats[index] ?? null;
+      const zone = availability.seats.get(seat)?.zone ?? choice.zone;
+      const passenger = this.passengers[index] ?? "adult";
+      return { seat, zone, passenger, price: availability.price(zone, passenger) };
+    });
+  }
+
+  get total() {
+    return this.tickets.reduce((sum, { price }) => sum + price, 0);
+  }
+
+  /** @param {number} index @param {Passenger} type */
+  setPassenger(index, type) {
+    this.#setPassengers(this.tickets.map(({ passenger }, at) => (at === index ? type : passenger)));
+    this.notify();
   }
 
   /** @param {string} zone */
@@ -81,6 +106,7 @@ export class Selection extends Observable {
       const headers = pass ? { "Queue-Token": pass } : undefined;
       const { data } = await userRequest("POST", "/bookings/reserve", { body, key, headers });
       sessionStorage.removeItem(this.#storageKey);
+      sessionStorage.removeItem(`${this.#storageKey}.passengers`);
       return data;
     } catch (error) {
       if (error instanceof ApiError && !error.outcomeUnknown) this.#attempt = null;
@@ -92,7 +118,14 @@ export class Selection extends Observable {
   #requestBody() {
     const { seats, zone, quantity } = this.choice;
     const { show, legs } = this.availability;
-    return { show_id: show.id, ...legs, ...(quantity ? { zone, quantity } : { seats }) };
+    const passengers = this.tickets.map(({ passenger }) => passenger);
+    return { show_id: show.id, ...legs, ...(quantity ? { zone, quantity } : { seats }), passengers };
+  }
+
+  /** @param {Passenger[]} passengers */
+  #setPassengers(passengers) {
+    this.passengers = passengers;
+    sessionStorage.setItem(`${this.#storageKey}.passengers`, JSON.stringify(passengers));
   }
 
   #pendingKey() {
@@ -127,6 +160,9 @@ export class Selection extends Observable {
     if (choice.seats.length + choice.quantity > limit) {
       this.notice = `You can book up to ${count(limit, "ticket")}.`;
     } else {
+      // A passenger leaves with their seat; the others keep theirs.
+      const kept = this.choice.seats.map((seat) => choice.seats.includes(seat));
+      if (kept.includes(true)) this.#setPassengers(this.passengers.filter((_, at) => kept[at] ?? true));
       this.choice = choice;
       this.notice = notice;
       sessionStorage.setItem(this.#storageKey, JSON.stringify(choice));

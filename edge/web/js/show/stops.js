@@ -13,10 +13,19 @@ import { dateAndTime, duration, joined, timeOfDay } from "../ui/format.js";
 const storageKey = (show) => `seatgrid.stops.${show.id}`;
 
 /**
- * The stops last chosen in this tab, or the longest journey.
+ * The stops in the link, those last chosen in this tab, or the longest journey.
  * @param {Show} show
+ * @param {URLSearchParams} query
  */
-export function initialLegs(show) {
+export function initialLegs(show, query) {
+  if (query.has("from")) {
+    const legs = validLegs(show, Number(query.get("from")), Number(query.get("to")));
+    sessionStorage.setItem(storageKey(show), JSON.stringify(legs));
+    // Otherwise a reload or a sign-in would undo a later choice.
+    const rest = new URLSearchParams([...query].filter(([name]) => !["from", "to"].includes(name)));
+    history.replaceState(null, "", `#/shows/${show.id}${rest.size ? `?${rest}` : ""}`);
+    return legs;
+  }
   const saved = JSON.parse(sessionStorage.getItem(storageKey(show)) ?? "{}");
   return validLegs(show, saved.from_stop, saved.to_stop);
 }
@@ -28,7 +37,8 @@ export function scheduleLine(availability) {
     const { show, legs } = availability;
     const [from, to] = [show.stops[legs.from_stop], show.stops[legs.to_stop]];
     const place = show.event_id ? show.venue : `${from.name} → ${to.name}`;
-    const time = joined(dateAndTime(from.departure), duration(from.departure, to.arrival));
+    const departure = dateAndTime(from.departure, show.time_zones[legs.from_stop]);
+    const time = joined(departure, duration(from.departure, to.arrival));
     fill(line, place && h("strong", {}, place), time);
   });
   return line;
@@ -100,8 +110,8 @@ function alightingStops({ stops }, from) {
 }
 
 /** @param {Show} show @param {number[]} indexes @param {"arrival" | "departure"} time */
-function options({ stops }, indexes, time) {
+function options({ stops, time_zones }, indexes, time) {
   return indexes.map((value) =>
-    h("option", { value }, joined(timeOfDay(stops[value][time]), stops[value].name)),
+    h("option", { value }, joined(timeOfDay(stops[value][time], time_zones[value]), stops[value].name)),
   );
 }

@@ -2,6 +2,8 @@
 
 import { ignoring } from "../api/http.js";
 import { currentUser } from "../api/session.js";
+import { PASSENGER_LABELS } from "../checkout/passengers.js";
+import { rememberQuote } from "../checkout/quoted.js";
 import { signInLink } from "../router.js";
 import { fill, h, setText } from "../ui/dom.js";
 import { form, submitButton } from "../ui/form.js";
@@ -25,7 +27,9 @@ export function selectionSummary(selection, pass, signal) {
     const queue = `#/queue/${show.id}?quantity=${selection.size}`;
     if (mustQueue) return location.assign(queue);
     if (!currentUser()) return location.assign(signInLink());
+    const quoted = selection.total;
     const booking = await selection.reserve(pass).catch(ignoring("QUEUE_REQUIRED"));
+    if (booking) rememberQuote(booking.id, quoted);
     if (!signal.aborted) location.assign(booking ? `#/bookings/${booking.id}` : queue);
   }
 
@@ -50,13 +54,14 @@ export function selectionSummary(selection, pass, signal) {
 }
 
 /** @param {Selection} selection */
-function lineItems({ availability, choice, seats, size }) {
-  /** @param {string} label @param {string} price */
-  const item = (label, price) => h("li", "spread", h("span", {}, label), h("span", {}, price));
+function lineItems({ availability, choice, tickets, total }) {
+  /** @param {string} label @param {number} price */
+  const item = (label, price) =>
+    h("li", "spread", h("span", {}, label), h("span", {}, money(price, availability.show.currency)));
   const { zone, quantity } = choice;
-  if (size === 0) return [h("li", "muted", "Nothing selected yet.")];
-  if (quantity) return [item(`${quantity} × ${zone}`, availability.priceText(zone, quantity))];
-  return seats.map((seat) =>
-    item(joined(`Seat ${seat.name}`, seat.zone), availability.priceText(seat.zone)),
+  if (tickets.length === 0) return [h("li", "muted", "Nothing selected yet.")];
+  if (quantity) return [item(`${quantity} × ${zone}`, total)];
+  return tickets.map(({ seat, zone, passenger, price }) =>
+    item(joined(`Seat ${seat}`, zone, passenger !== "adult" && PASSENGER_LABELS[passenger]), price),
   );
 }

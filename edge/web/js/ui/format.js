@@ -1,4 +1,4 @@
-// Prices and times as text. Times are in the shop's time zone.
+// Prices and times as text. Times are in the shop's time zone unless another is given.
 
 import { shop } from "../api/shop.js";
 
@@ -12,9 +12,14 @@ const EXPONENTS = [
   { digits: 4, codes: "CLF UYW" },
 ];
 
+/** The decimal places of an amount. @param {string} currency */
+export function currencyDigits(currency) {
+  return EXPONENTS.find(({ codes }) => codes.includes(currency))?.digits ?? 2;
+}
+
 /** @param {number} amount In minor units. @param {string} currency */
 export function money(amount, currency) {
-  const digits = EXPONENTS.find(({ codes }) => codes.includes(currency))?.digits ?? 2;
+  const digits = currencyDigits(currency);
   return (amount / 10 ** digits).toLocaleString(LOCALE, {
     style: "currency",
     currency,
@@ -36,24 +41,24 @@ export function joined(...parts) {
 }
 
 /** @param {string | null} time @param {Intl.DateTimeFormatOptions} fields */
-export function datePart(time, fields) {
-  return time ? new Date(time).toLocaleString(LOCALE, { ...fields, timeZone: shop.time_zone }) : "";
+export function datePart(time, fields, timeZone = shop.time_zone) {
+  return time ? new Date(time).toLocaleString(LOCALE, { ...fields, timeZone }) : "";
 }
 
 /** @param {string | null} time */
-export function timeOfDay(time) {
-  return datePart(time, { timeStyle: "short" });
+export function timeOfDay(time, timeZone = shop.time_zone) {
+  return datePart(time, { timeStyle: "short" }, timeZone);
 }
 
 /** @param {string | null} time */
-export function dateAndTime(time) {
+export function dateAndTime(time, timeZone = shop.time_zone) {
   const date = datePart(time, {
     weekday: "short",
     day: "numeric",
     month: "short",
     year: "numeric",
-  });
-  return joined(date, timeOfDay(time));
+  }, timeZone);
+  return joined(date, timeOfDay(time, timeZone));
 }
 
 /** @param {string | null} start @param {string | null} end */

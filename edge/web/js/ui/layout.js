@@ -48,15 +48,15 @@ export function backLink(label, href) {
   return h("a", { class: "icon-note back", href }, icon("back"), label);
 }
 
-/** @param {string | null} time */
-export function dateTile(time) {
+/** @param {string | null} time @param {string} [timeZone] */
+export function dateTile(time, timeZone) {
   if (!time) return h("div", "date-tile", icon("ticket"));
   return h(
     "time",
     { class: "date-tile", datetime: time },
-    h("span", {}, datePart(time, { weekday: "short" })),
-    h("strong", {}, datePart(time, { day: "numeric" })),
-    h("span", {}, datePart(time, { month: "short" })),
+    h("span", {}, datePart(time, { weekday: "short" }, timeZone)),
+    h("strong", {}, datePart(time, { day: "numeric" }, timeZone)),
+    h("span", {}, datePart(time, { month: "short" }, timeZone)),
   );
 }
 

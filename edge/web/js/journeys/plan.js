@@ -1,0 +1,164 @@
+// A journey before it is reserved. The page's URL holds all choices, so they survive signing in.
+
+import { ApiError, newIdempotencyKey, request } from "../api/http.js";
+import { queuePlace } from "../api/queue.js";
+import { userRequest } from "../api/session.js";
+import { MAX_PASSENGERS, PASSENGER_TYPES, passengersOf } from "../checkout/passengers.js";
+import { Observable } from "../show/observable.js";
+
+/** @import { Journey, Passenger, Show, ZoneFares } from "../api/types.js" */
+/** @typedef {{show: Show, from: number, to: number, zone: string, fares: ZoneFares[]}} Part */
+
+const MAX_TRIPS = 6;
+/** SHOW_ID:FROM:TO, optionally followed by :ZONE. */
+const TRIP = /^([\w-]+):(\d+):(\d+)(?::(.+))?$/;
+
+export class Plan extends Observable {
+  /**
+   * A reservation that is unanswered.
+   * @type {{body: string, key: string} | null}
+   */
+  #attempt = null;
+
+  /**
+   * Null if the query describes no journey.
+   * @param {URLSearchParams} query
+   */
+  static async load(query) {
+    const trips = query.getAll("trip").map((text) => TRIP.exec(text));
+    const valid = trips.filter((match) => match !== null);
+    if (!trips.length || trips.length > MAX_TRIPS || valid.length < trips.length) return null;
+    const parts = valid.map(async ([, id, from, to, zone]) => {
+      const [show, fares] = await Promise.all([request("GET", `/shows/${id}`), fetchFares(id, from, to)]);
+      return { show: show.data, from: Number(from), to: Number(to), zone, fares };
+    });
+    const passengers = passengersOf(query);
+    return new Plan(await Promise.all(parts), passengers.length ? passengers : ["adult"]);
+  }
+
+  /** @param {Part[]} parts @param {Passenger[]} passengers */
+  constructor(parts, passengers) {
+    super();
+    this.parts = parts;
+    this.passengers = passengers;
+    this.#chooseZones();
+  }
+
+  get currency() {
+    return this.parts[0].show.currency;
+  }
+
+  get total() {
+    return this.parts.reduce((sum, part) => sum + this.price(part, part.zone), 0);
+  }
+
+  /** Why the journey cannot be reserved, or an empty string. */
+  get obstacle() {
+    if (this.parts.some(({ show }) => show.currency !== this.currency)) {
+      return "These trips are sold in different currencies. Please book them separately.";
+    }
+    const full = this.parts.findIndex((part) => !part.fares.some((fare) => this.fits(fare)));
+    return full < 0 ? "" : `Trip ${full + 1} does not have enough free places.`;
+  }
+
+  /** @param {ZoneFares} fare */
+  fits({ available }) {
+    return available >= this.passengers.length;
+  }
+
+  /** For all passengers. @param {Part} part @param {string} zone */
+  price({ fares }, zone) {
+    const prices = fares.find((fare) => fare.zone === zone)?.prices;
+    return this.passengers.reduce((sum, type) => sum + (prices?.[type] ?? 0), 0);
+  }
+
+  /** @param {Passenger} type */
+  countOf(type) {
+    return this.passengers.filter((passenger) => passenger === type).length;
+  }
+
+  /** @param {Passenger} type @param {number} change */
+  canChange(type, change) {
+    const size = this.passengers.length + change;
+    return this.countOf(type) + change >= 0 && size >= 1 && size <= MAX_PASSENGERS;
+  }
+
+  /** @param {Passenger} type @param {number} change */
+  changePassengers(type, change) {
+    if (!this.canChange(type, change)) return;
+    this.passengers = PASSENGER_TYPES.flatMap((other) =>
+      Array(this.countOf(other) + (other === type ? change : 0)).fill(other),
+    );
+    this.#changed();
+  }
+
+  /** @param {Part} part @param {string} zone */
+  setZone(part, zone) {
+    part.zone = zone;
+    this.#changed();
+  }
+
+  /**
+   * Repeating an unanswered request reuses its key, so it cannot reserve twice.
+   * @returns {Promise<Journey>}
+   */
+  async reserve() {
+    const trips = this.parts.map(({ show, from, to, zone }) => ({
+      show_id: show.id,
+      from_stop: from,
+      to_stop: to,
+      zone,
+      passengers: this.passengers,
+    }));
+    const body = JSON.stringify(trips);
+    const key = this.#attempt?.body === body ? this.#attempt.key : newIdempotencyKey();
+    this.#attempt = { body, key };
+    const queued = this.parts.find(({ show }) => show.waiting_room);
+    const pass = queued && (await queuePlace(queued.show.id))?.queue_token;
+    const headers = pass ? { "Queue-Token": pass } : undefined;
+    try {
+      return (await userRequest("POST", "/journeys", { body: { trips }, key, headers })).data;
+    } catch (error) {
+      if (error instanceof ApiError && !error.outcomeUnknown) {
+        this.#attempt = null;
+        await Promise.allSettled(this.parts.map(refreshFares));
+        this.#changed();
+      }
+      throw error;
+    }
+  }
+
+  /** Keeps a zone that has room; otherwise takes the cheapest that has. */
+  #chooseZones() {
+    for (const part of this.parts) {
+      const zones = part.fares.filter((fare) => this.fits(fare)).map(({ zone }) => zone);
+      zones.sort((a, b) => this.price(part, a) - this.price(part, b));
+      if (!zones.includes(part.zone)) part.zone = zones[0] ?? part.zone ?? part.fares[0].zone;
+    }
+  }
+
+  #changed() {
+    this.#chooseZones();
+    const query = new URLSearchParams([
+      ...this.parts.map(({ show, from, to, zone }) => ["trip", `${show.id}:${from}:${to}:${zone}`]),
+      ["passengers", this.passengers.join(",")],
+    ]);
+    if (location.hash.startsWith("#/journey?")) history.replaceState(null, "", `#/journey?${query}`);
+    this.notify();
+  }
+}
+
+/** @param {Part} part */
+async function refreshFares(part) {
+  part.fares = await fetchFares(part.show.id, part.from, part.to);
+}
+
+/**
+ * @param {string} id
+ * @param {string | number} from
+ * @param {string | number} to
+ * @returns {Promise<ZoneFares[]>}
+ */
+async function fetchFares(id, from, to) {
+  return (await request("GET", `/shows/${id}/fares?from_stop=${from}&to_stop=${to}`)).data;
+}

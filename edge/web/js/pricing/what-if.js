@@ -1,0 +1,142 @@
+// What a ticket would cost under the rules in the editor, whether they are saved or not.
+
+import { PASSENGER_LABELS, PASSENGER_TYPES } from "../checkout/passengers.js";
+import { badge, fieldRow, panel, select, stats, table } from "../console/ui.js";
+import { fill, h } from "../ui/dom.js";
+import { field, form, submitButton } from "../ui/form.js";
+import { count, currencyDigits, money } from "../ui/format.js";
+
+/** @typedef {{rule: string, price: number | null, error: string | null}} Step */
+/** @typedef {{base_price: number, price: number, current_price: number, steps: Step[]}} Preview */
+
+const WEEKDAYS = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
+const GRID_OCCUPANCIES = [0, 25, 50, 75, 95];
+const GRID_HOURS = [60 * 24, 21 * 24, 7 * 24, 24, 2];
+
+/**
+ * @param {import("./scope.js").Scope} scope
+ * @param {import("./rule-editor.js").RuleEditor} editor
+ * @param {string} currency
+ */
+export async function whatIf(scope, editor, currency) {
+  const results = h("div", "stack");
+  /** @param {Record<string, string>} values */
+  const run = async (values) => {
+    const scenario = scenarioOf(values, currency);
+    const grid = GRID_HOURS.flatMap((hours) =>
+      GRID_OCCUPANCIES.map((occupancy_percent) => ({
+        ...scenario,
+        occupancy_percent,
+        minutes_to_departure: hours * 60,
+      })),
+    );
+    const body = { rules: editor.rules, scenarios: [scenario, ...grid] };
+    const answer = scope.request("POST", "/operator/pricing/preview", body);
+    /** @type {Preview[]} */
+    const [preview, ...cells] = (await answer.catch(editor.locate)).data;
+    fill(results, ...explanation(preview, currency), ...priceGrid(cells, currency));
+  };
+  const inputs = form(run, scenarioFields(currency), submitButton("Preview prices", "secondary"));
+  await run(Object.fromEntries([...new FormData(inputs)].map(([key, value]) => [key, `${value}`])));
+  const intro = "Try the rules above on a ticket before you save them.";
+  return {
+    element: panel("What if", h("p", "muted", intro), inputs, results),
+    refresh: () => inputs.requestSubmit(),
+  };
+}
+
+/** @param {string} currency */
+function scenarioFields(currency) {
+  const step = 10 ** -currencyDigits(currency);
+  /** @param {string} label @param {string} name @param {number} value @param {object} range */
+  const number = (label, name, value, range = {}) =>
+    field(label, { name, value, type: "number", min: 0, required: true, ...range });
+  const passengers = PASSENGER_TYPES.map((value) => ({ value, label: PASSENGER_LABELS[value] }));
+  const weekdays = WEEKDAYS.map((label, index) => ({ value: `${index + 1}`, label }));
+  const more = fieldRow(
+    field("Zone", { name: "zone", value: "Standard" }),
+    number("Legs", "legs", 1, { min: 1 }),
+    number("Seats left", "seats_left", 25),
+    select("Weekday", { name: "weekday", value: "3" }, weekdays),
+    number("Hour of departure", "hour", 12, { max: 23 }),
+    field("Origin", { name: "origin" }),
+    field("Destination", { name: "destination" }),
+  );
+  return h(
+    "div",
+    "stack",
+    fieldRow(
+      number(`Base fare (${currency})`, "fare", 20, { min: step, step }),
+      select("Passenger", { name: "passenger" }, passengers),
+      number("Occupancy (%)", "occupancy_percent", 50, { max: 100 }),
+      number("Days to departure", "days", 7, { step: "any", max: 3650 }),
+    ),
+    h("details", "rule-help", h("summary", {}, "More details"), more),
+  );
+}
+
+/** @param {Record<string, string>} values @param {string} currency */
+function scenarioOf({ fare, days, zone, passenger, origin, destination, ...numbers }, currency) {
+  return {
+    ...Object.fromEntries(Object.entries(numbers).map(([name, value]) => [name, Number(value)])),
+    base_price: Math.round(Number(fare) * 10 ** currencyDigits(currency)),
+    minutes_to_departure: Math.round(Number(days) * 24 * 60),
+    currency,
+    zone,
+    passenger,
+    origin,
+    destination,
+  };
+}
+
+/** @param {Preview} preview @param {string} currency */
+function explanation({ base_price, price, current_price, steps }, currency) {
+  /** @param {Step} step */
+  const effect = ({ price, error }) => {
+    if (error) return badge(`Skipped: ${error}`, "danger");
+    return price === null ? badge("Does not apply") : badge("Applies", "success");
+  };
+  /** @param {Step} step */
+  const after = ({ price }) => price !== null && money(price, currency);
+  const columns = [
+    { label: "Rule", cell: (/** @type {Step} */ step) => step.rule },
+    { label: "Effect", cell: effect },
+    { label: "New price", cell: after, numeric: true },
+  ];
+  return [
+    stats([
+      { label: "Base fare", value: money(base_price, currency) },
+      { label: "With the saved rules", value: money(current_price, currency) },
+      { label: "With the rules above", value: money(price, currency) },
+    ]),
+    steps.length > 0 && table("Steps", columns, steps),
+  ];
+}
+
+/** @param {Preview[]} cells By hours, then by occupancy. @param {string} currency */
+function priceGrid(cells, currency) {
+  /** @param {Preview} cell */
+  const price = ({ price, base_price }) => {
+    const tone = price === base_price ? "" : price > base_price ? "warning" : "success";
+    return h("td", `numeric ${tone}`, money(price, currency));
+  };
+  const rows = GRID_HOURS.map((hours, row) =>
+    h(
+      "tr",
+      {},
+      h("th", { scope: "row" }, hours < 24 ? count(hours, "hour") : count(hours / 24, "day")),
+      ...cells.slice(row * GRID_OCCUPANCIES.length).slice(0, GRID_OCCUPANCIES.length).map(price),
+    ),
+  );
+  const headers = GRID_OCCUPANCIES.map((percent) => h("th", { scope: "col" }, `${percent}% full`));
+  const head = h("thead", {}, h("tr", {}, h("th", { scope: "col" }, "Before"), ...headers));
+  const title = "The same ticket by time to departure and occupancy";
+  return [
+    h("h3", {}, title),
+    h(
+      "div",
+      { class: "price-grid", role: "group", "aria-label": title, tabindex: 0 },
+      h("table", {}, head, h("tbody", {}, ...rows)),
+    ),
+  ];
+}

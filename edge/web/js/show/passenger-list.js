@@ -1,0 +1,37 @@
+// A passenger type for each selected ticket, where the type changes the price.
+
+import { PASSENGER_LABELS, offeredTypes } from "../checkout/passengers.js";
+import { fill, h } from "../ui/dom.js";
+import { labelled } from "../ui/form.js";
+import { joined, money } from "../ui/format.js";
+
+/** @param {import("./selection.js").Selection} selection */
+export function passengerList(selection) {
+  const { availability } = selection;
+  const fields = h("div", "passenger-fields");
+  const card = h("section", "card stack", h("h2", {}, "Passengers"), fields);
+  let drawn = "";
+  selection.subscribe(() => {
+    const types = offeredTypes(availability.fares, selection.passengers);
+    const rows = selection.tickets.map(({ seat, zone }, index) => ({
+      label: seat ? `Passenger in ${seat}` : `Passenger ${index + 1}`,
+      prices: types.map((type) => money(availability.price(zone, type), availability.show.currency)),
+    }));
+    card.hidden = types.length < 2 || rows.length === 0;
+    // Drawing again would close an open list.
+    if (card.hidden || drawn === JSON.stringify(rows)) return;
+    drawn = JSON.stringify(rows);
+    const selects = rows.map(({ label, prices }, index) => {
+      const options = types.map((type, position) =>
+        h("option", { value: type }, joined(PASSENGER_LABELS[type], prices[position])),
+      );
+      const onchange = () => selection.setPassenger(index, types[select.selectedIndex]);
+      /** @type {HTMLSelectElement} */
+      const select = h("select", { name: "passenger", onchange }, ...options);
+      select.value = selection.tickets[index].passenger;
+      return labelled(label, select);
+    });
+    fill(fields, ...selects);
+  });
+  return card;
+}
