@@ -3,16 +3,13 @@
 With SQLite the process restarts. With PostgreSQL a second process finishes the work.
 """
 
-import signal
-from contextlib import contextmanager, suppress
-
-import httpx
 import pytest
 
 from harness.client import ok
-from harness.order import Order, await_idle
+from harness.crashes import crash_at, stopped_at
+from harness.order import Order
 from harness.shop import SHORT_HOLDS
-from harness.waiting import DEADLINE_S, until
+from harness.waiting import until
 
 CONFIRM_POINTS = [
     "webhook_recorded",
@@ -29,21 +26,6 @@ REFUND_POINTS = ["refund_sent", "refund_recorded"]
 def shop(new_shop, backend):
     edges = 2 if backend == "postgres" else 1
     return new_shop(backend, edges=edges, saga={"step_timeout_ms": 1000, "max_retries": 6})
-
-
-@contextmanager
-def crash_at(shop, point):
-    """The body must take `shop.edge` to the crash point. Recovery needs no further request."""
-    await_idle(shop)
-    shop.other_edge.kill()
-    shop.edge.restart(SEATGRID_CRASH_AT=point)
-    with suppress(httpx.TransportError):
-        yield
-    assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
-    shop.other_edge.start()
-    await_idle(shop)
-    if shop.edge is not shop.other_edge:
-        shop.edge.start()
 
 
 def capture_after_decline(order):
@@ -146,11 +128,8 @@ def test_crash_during_a_late_payment(shop, point, resold):
 def test_cancel_between_the_clusters_confirm_and_its_record(shop, canceller):
     order = Order(shop).begin()
     events = capture_after_decline(order)
-    shop.other_edge.kill()
-    shop.edge.restart(SEATGRID_CRASH_AT="seats_confirmed")
-    with suppress(httpx.TransportError):
+    with stopped_at(shop, "seats_confirmed"):
         shop.stripe.deliver(shop.edge, events[0])
-    assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
     if canceller == "operator":
         shop.cluster.cli("cancel", order.show["trip_id"], order.owners()[0]["hold"])
     for edge in shop.edges:

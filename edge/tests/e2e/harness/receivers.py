@@ -120,6 +120,22 @@ class WebhookReceiver(_JsonServer):
         return status, {}
 
 
+class RiskService(_JsonServer):
+    def __init__(self):
+        super().__init__()
+        self.requests, self.answer = [], (200, {"decision": "allow"})
+        self.may_answer = threading.Event()
+        self.may_answer.set()
+        self.settings = {"hook_url": f"{self.url}/risk", "hook_secret": webhook_secret()}
+        self.settings["hook_timeout_ms"] = DEADLINE_S * 1000
+
+    def respond(self, request):
+        body = request.rfile.read(int(request.headers["Content-Length"])).decode()
+        self.requests.append((body, dict(request.headers)))
+        self.may_answer.wait(DEADLINE_S)
+        return self.answer
+
+
 class Issuer(_JsonServer):
     def __init__(self):
         super().__init__()
