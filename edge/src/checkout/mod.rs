@@ -33,6 +33,7 @@ use crate::app::App;
 use crate::error::Result;
 use crate::http::Routes;
 use crate::payments::webhook;
+use crate::personal_data::Table;
 use crate::service::Service;
 use crate::store::jobs::{Job, JobKind, Progress};
 use crate::store::maintenance;
@@ -42,8 +43,44 @@ pub(crate) const SERVICE: Service = Service {
     routes,
     direct_routes: || self_replaying_routes().merge(webhook::routes()),
     tasks,
+    personal: PERSONAL_DATA,
     ..Service::NONE
 };
+
+/// Bookings and payments are accounting records, so they outlast the erasure of their user.
+const PERSONAL_DATA: &[Table] = &[
+    Table {
+        name: "bookings",
+        key: "id",
+        sealed: &[],
+        export: Some(
+            "SELECT b.id, journey_id, s.title, s.trip_id, from_stop, to_stop, seats, zone, quantity,
+                fares, amount, currency, b.status, refund_status, end_reason, b.created_at
+            FROM bookings b JOIN shows s ON s.id = b.show_id WHERE user_id = $1",
+        ),
+        erase: &[],
+    },
+    Table {
+        name: "payments",
+        key: "id",
+        sealed: &[],
+        export: Some(
+            "SELECT id, booking_id, status, amount, refunded_amount, currency, provider,
+                transaction_id, failed_reason, created_at
+            FROM payments WHERE booking_id IN (SELECT id FROM bookings WHERE user_id = $1)",
+        ),
+        erase: &[],
+    },
+    Table {
+        name: "reservation_requests",
+        key: "id",
+        sealed: &[],
+        export: Some(
+            "SELECT id, items, status, created_at FROM reservation_requests WHERE user_id = $1",
+        ),
+        erase: &["DELETE FROM reservation_requests WHERE user_id = $1"],
+    },
+];
 
 /// Routes that answer a retry with the booking's present state. A stored response could promise
 /// seats that were cancelled since.

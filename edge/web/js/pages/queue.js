@@ -20,7 +20,8 @@ export async function queuePage({ id, query, signal }) {
   if (!show.waiting_room && !signal.aborted) location.replace(`#/shows/${id}`);
   const number = h("strong");
   const position = h("p", { class: "queue-position", role: "status" }, "Your position ", number);
-  const room = { show_id: id, position, quantity: Number(query.get("quantity")) || 1 };
+  const next = `#${query.get("next") ?? `/shows/${id}`}`;
+  const room = { show_id: id, position, quantity: Number(query.get("quantity")) || 1, next };
   const view = await polledView(
     {
       load: async () => {
@@ -45,10 +46,10 @@ export async function queuePage({ id, query, signal }) {
 
 /**
  * @param {QueuePlace | null} place
- * @param {{show_id: string, position: HTMLElement, quantity: number}} room
+ * @param {{show_id: string, position: HTMLElement, quantity: number, next: string}} room
  * @param {ViewContext} context
  */
-function placeCard(place, { show_id, position, quantity }, { reload, signal }) {
+function placeCard(place, { show_id, position, quantity, next }, { reload, signal }) {
   const join = joinForm(show_id, quantity, reload);
   const leave = confirmButton("Leave the queue", "If you join again, you start at the back.", () =>
     userCommand("/queue/leave", { show_id }).then(reload),
@@ -68,7 +69,7 @@ function placeCard(place, { show_id, position, quantity }, { reload, signal }) {
         "It is your turn",
         "Choose and reserve your tickets now.",
         place.expires_at && countdown("Time to choose", place.expires_at, signal),
-        linkButton("Choose seats", `#/shows/${show_id}`),
+        linkButton("Choose seats", next),
       );
     case "sold_out":
       return statusCard(
