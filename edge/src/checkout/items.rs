@@ -89,9 +89,10 @@ impl Item {
         let Self { show, legs, request } = self;
         let mut tariff = Tariff::load(app, show, *legs).await?.fares();
         let passenger = |index| request.passengers.get(index).copied().unwrap_or_default();
-        let mut uniform_zone = None;
+        let mut uniform_zone: Option<&PricedZone> = None;
         if let Some(quantity) = request.quantity {
-            let zone = uniform_zone.insert(self.zone()?);
+            let zone = self.zone()?;
+            uniform_zone = Some(zone);
             if request.passengers.is_empty() {
                 tariff.add(zone, Passenger::Adult, quantity);
             }

@@ -91,7 +91,7 @@ async fn insert_limited(tx: &mut Transaction, new: &NewOrder) -> Result<Written>
 async fn insert(tx: &mut Transaction, orders: &[&Order]) -> Result<Vec<Written>> {
     let firsts = Vec::from_iter(orders.iter().map(|order| order.first()));
     let mut inserted = HashSet::<String>::from_iter(INSERT.run(tx, &firsts, bind).await?);
-    let (mut outcomes, mut others) = (Vec::with_capacity(orders.len()), Vec::new());
+    let (mut outcomes, mut others) = (Vec::with_capacity(orders.len()), Vec::<&Booking>::new());
     for order in orders {
         if inserted.remove(&order.id().to_string()) {
             others.extend(&order.bookings[1..]);

@@ -1,5 +1,7 @@
 //! The what-if preview: prices invented tickets under draft rules and under the saved ones.
 
+use std::sync::Arc;
+
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -135,7 +137,7 @@ async fn preview_prices(
     }
     let saved = app.pricing.rules.get(owner.tenant()).await?;
     let draft = match body.rules {
-        Some(draft) => rules::compile_draft(PriceRules(draft)).await?.into(),
+        Some(draft) => Arc::new(rules::compile_draft(PriceRules(draft)).await?),
         None => saved.clone(),
     };
     let currency = owner.org.as_ref().map_or("", |org| &org.currency);

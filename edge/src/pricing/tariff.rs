@@ -109,7 +109,7 @@ impl<'a> FareList<'a> {
             last.quantity += quantity;
             return;
         }
-        let known = self.prices.entry((&zone.name, passenger));
+        let known = self.prices.entry((zone.name.as_str(), passenger));
         let price = *known.or_insert_with(|| self.tariff.price(zone, passenger));
         self.fares.push(Fare { passenger, zone: zone.name.clone(), quantity, price });
     }

@@ -43,7 +43,7 @@ pub(super) struct Checker<T: 'static> {
     pub(super) reads: Vec<&'static Variable<T>>,
 }
 
-impl<T> Checker<T> {
+impl<T: 'static> Checker<T> {
     pub(super) fn new(variables: &'static [Variable<T>]) -> Self {
         Self { variables, reads: Vec::new() }
     }

@@ -22,7 +22,7 @@ pub(crate) struct Expression<T: 'static> {
 /// A line and a column, counted in characters from 1.
 type Position = (usize, usize);
 
-impl<T> Expression<T> {
+impl<T: 'static> Expression<T> {
     /// Errors name `field` and a position. Call this only from [`super::RuleSet::compile`], which
     /// runs on a large stack.
     pub(crate) fn compile(

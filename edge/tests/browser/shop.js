@@ -84,7 +84,7 @@ export class Shop {
 
   /** Opens a trip, by default a coach without stops or times, and sells it at 20 euros. */
   async newShow(trip = {}, ...publishFlags) {
-    const trip_id = randomUUID();
+    const trip_id = trip.trip_id ?? randomUUID();
     const layout = await sampleLayout("coach-50.json");
     await this.api("/trips", { trip_id, title: "Test trip", layout, ...trip });
     await this.publish([trip_id, ...publishFlags]);
