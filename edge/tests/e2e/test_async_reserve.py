@@ -79,7 +79,13 @@ def test_accepted_request_survives_a_crash(new_shop, backend, point):
 def test_queue_is_bounded_and_waits_for_the_cluster(new_shop, run_cluster, backend):
     with run_cluster() as cluster:
         saga = {"step_timeout_ms": 1000}
-        shop = new_shop(backend, cluster, edges=2 - (backend == "sqlite"), saga=saga, reserve_queue={"capacity": 3})
+        shop = new_shop(
+            backend,
+            cluster,
+            edges=2 - (backend == "sqlite"),
+            saga=saga,
+            reserve_queue={"capacity": 3},
+        )
         show, user = shop.show(), queueing(shop.user())
         cluster.stop()
         calls = [partial(user.at(e).reserve, show, zone="Floor", quantity=1) for e in shop.edges]

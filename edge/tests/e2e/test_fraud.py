@@ -68,7 +68,9 @@ def test_buyer_over_a_limit_takes_no_seats_but_can_retry(shop):
     assert over(user.reserve(show, "1B")) == "orders_per_hour"
     assert ok(user.keyed("k").reserve(show, "1A"), 201) == booking
     assert ok(shop.inventory(show).get("seats", min_version=version + 1))["version"] == version
-    shop.db.query("UPDATE bookings SET created_at = created_at - 3600000 WHERE user_id = ?", user.id)
+    shop.db.query(
+        "UPDATE bookings SET created_at = created_at - 3600000 WHERE user_id = ?", user.id
+    )
     ok(user.reserve(show, "1B"), 201)
 
 
@@ -99,7 +101,9 @@ def test_bad_policy_is_refused(sqlite_shop):
     owner = sqlite_shop.org().owner
     details = invalid(owner.put(PATH, rules=[rule("tickets > 1 && price > 2")]))
     assert details == {"field": "rules[0].when", "line": 1, "column": 16}
-    assert invalid(owner.put(PATH, limits={"unpaid_tickets": 0}))["field"] == "limits.unpaid_tickets"
+    assert (
+        invalid(owner.put(PATH, limits={"unpaid_tickets": 0}))["field"] == "limits.unpaid_tickets"
+    )
     invalid(owner.put(PATH, rules=[rule(decision="block")]))
     assert ok(owner.get(PATH))["version"] == 0
 

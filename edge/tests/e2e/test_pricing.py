@@ -83,7 +83,10 @@ def test_rules_see_the_boarding_stop(new_shop):
 def test_failing_rule_is_skipped_and_prices_stay_payable(sqlite_shop):
     org = sqlite_shop.org()
     show = org_show(org)
-    free, huge = rule("-5", "passenger == 'child'"), rule("price * price * price", "zone == 'First'")
+    free, huge = (
+        rule("-5", "passenger == 'child'"),
+        rule("price * price * price", "zone == 'First'"),
+    )
     ok(org.owner.put(PATH, rules=[rule("price / (legs - 2)"), free, huge]))
     assert fares(sqlite_shop.public, show) | {"student": 0, "senior": 0} == {
         "adult": FARE,

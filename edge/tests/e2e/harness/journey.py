@@ -62,7 +62,7 @@ class Journey:
 
     def assert_settled(self, *statuses):
         """The provider keeps exactly the price of the seats that the cluster has sold."""
-        until(self.bookings, lambda all: tuple(b["status"] for b in all) == statuses)
+        until(self.bookings, lambda found: tuple(b["status"] for b in found) == statuses)
         await_idle(self.shop)
         kept = 0
         for show, booking in zip(self.shows, self.bookings(), strict=True):

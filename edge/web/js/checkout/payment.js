@@ -58,7 +58,10 @@ function paymentStep({ id, bookings, amount, currency }, payment, { reload, sign
   const account = h("dl", {}, h("dt", {}, "Booking as"), h("dd", {}, currentUser()?.email));
   const price = h("strong", {}, money(amount, currency));
   const tickets = bookings.reduce((sum, { quantity }) => sum + quantity, 0);
-  const size = joined(bookings.length > 1 && count(bookings.length, "trip"), count(tickets, "ticket"));
+  const size = joined(
+    bookings.length > 1 && count(bookings.length, "trip"),
+    count(tickets, "ticket"),
+  );
   const total = h("p", "spread total", size, price);
   return form(start, account, total, submitButton("Continue to payment"));
 }

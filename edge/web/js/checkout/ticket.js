@@ -40,7 +40,8 @@ export function totalOf(bookings) {
  * @param {Booking} booking
  */
 export function endReason({ status, end_reason }) {
-  if (status !== "cancelled" || !end_reason || end_reason === "the booking was cancelled") return "";
+  if (status !== "cancelled" || !end_reason || end_reason === "the booking was cancelled")
+    return "";
   return `${end_reason[0].toUpperCase()}${end_reason.slice(1)}.`;
 }
 

@@ -59,7 +59,8 @@ export async function policyPage(context) {
   const fields = LIMITS.map(([name, label, hint]) =>
     field(label, { name, value: saved.limits[name], ...range }, hint),
   );
-  const order = "After a payment, the first rule whose condition holds decides. Without one, the order is allowed.";
+  const order =
+    "After a payment, the first rule whose condition holds decides. Without one, the order is allowed.";
   const hook = "This shop also asks an external risk service. The stricter decision applies.";
   return fraudPage(
     scope,

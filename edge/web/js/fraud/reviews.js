@@ -46,7 +46,8 @@ export async function reviewsPage(context) {
   const content = isHistory
     ? [history(reviews, org.time_zone)]
     : reviews.map((review) => reviewCard(review, scope, org.time_zone));
-  const empty = !content.length && h("p", "table-empty muted", "No orders are waiting for a review.");
+  const empty =
+    !content.length && h("p", "table-empty muted", "No orders are waiting for a review.");
   return fraudPage(scope, path, empty, ...content, pager(meta, `/console${path}`, query));
 }
 
@@ -59,14 +60,18 @@ function amountOf({ facts }) {
 function reviewCard(review, scope, timeZone) {
   const { id, buyer_name, buyer_email, reasons, bookings, due_at } = review;
   /** @param {string} verb */
-  const decide = (verb) => scope.request("POST", `/operator/reviews/${id}/${verb}`).then(reloadPage);
+  const decide = (verb) =>
+    scope.request("POST", `/operator/reviews/${id}/${verb}`).then(reloadPage);
   const trips = bookings.map((booking) =>
     h(
       "li",
       {},
       h("strong", {}, placeOf(booking) || booking.title),
       " ",
-      joined(dateAndTime(booking.departs_at, booking.time_zones[0]), count(booking.quantity, "ticket")),
+      joined(
+        dateAndTime(booking.departs_at, booking.time_zones[0]),
+        count(booking.quantity, "ticket"),
+      ),
     ),
   );
   const consequence = `The seats go back on sale and ${buyer_name} is refunded.`;
@@ -96,7 +101,8 @@ function reviewCard(review, scope, timeZone) {
 /** @param {Review} review */
 function buyerFacts({ facts }) {
   const minutes = facts.account_age_minutes;
-  const [unit, length] = minutes >= 1440 ? ["day", 1440] : minutes >= 60 ? ["hour", 60] : ["minute", 1];
+  const [unit, length] =
+    minutes >= 1440 ? ["day", 1440] : minutes >= 60 ? ["hour", 60] : ["minute", 1];
   const figures = Object.entries({
     "Account age": count(Math.floor(minutes / length), unit),
     "Earlier bookings": facts.confirmed_bookings,
@@ -105,7 +111,9 @@ function buyerFacts({ facts }) {
     "Tickets in a day": facts.tickets_last_day,
     "Declines in a day": facts.failed_payments_last_day,
   });
-  const items = figures.map(([term, value]) => h("div", {}, h("dt", {}, term), h("dd", {}, `${value}`)));
+  const items = figures.map(([term, value]) =>
+    h("div", {}, h("dt", {}, term), h("dd", {}, `${value}`)),
+  );
   return h("dl", "review-facts", ...items);
 }
 

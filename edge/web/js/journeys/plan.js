@@ -29,7 +29,10 @@ export class Plan extends Observable {
     const valid = trips.filter((match) => match !== null);
     if (!trips.length || trips.length > MAX_TRIPS || valid.length < trips.length) return null;
     const parts = valid.map(async ([, id, from, to, zone]) => {
-      const [show, fares] = await Promise.all([request("GET", `/shows/${id}`), fetchFares(id, from, to)]);
+      const [show, fares] = await Promise.all([
+        request("GET", `/shows/${id}`),
+        fetchFares(id, from, to),
+      ]);
       return { show: show.data, from: Number(from), to: Number(to), zone, fares };
     });
     const passengers = passengersOf(query);
@@ -143,7 +146,8 @@ export class Plan extends Observable {
       ...this.parts.map(({ show, from, to, zone }) => ["trip", `${show.id}:${from}:${to}:${zone}`]),
       ["passengers", this.passengers.join(",")],
     ]);
-    if (location.hash.startsWith("#/journey?")) history.replaceState(null, "", `#/journey?${query}`);
+    if (location.hash.startsWith("#/journey?"))
+      history.replaceState(null, "", `#/journey?${query}`);
     this.notify();
   }
 }

@@ -125,7 +125,10 @@ function priceGrid(cells, currency) {
       "tr",
       {},
       h("th", { scope: "row" }, hours < 24 ? count(hours, "hour") : count(hours / 24, "day")),
-      ...cells.slice(row * GRID_OCCUPANCIES.length).slice(0, GRID_OCCUPANCIES.length).map(price),
+      ...cells
+        .slice(row * GRID_OCCUPANCIES.length)
+        .slice(0, GRID_OCCUPANCIES.length)
+        .map(price),
     ),
   );
   const headers = GRID_OCCUPANCIES.map((percent) => h("th", { scope: "col" }, `${percent}% full`));

@@ -15,7 +15,9 @@ export function passengerList(selection) {
     const types = offeredTypes(availability.fares, selection.passengers);
     const rows = selection.tickets.map(({ seat, zone }, index) => ({
       label: seat ? `Passenger in ${seat}` : `Passenger ${index + 1}`,
-      prices: types.map((type) => money(availability.price(zone, type), availability.show.currency)),
+      prices: types.map((type) =>
+        money(availability.price(zone, type), availability.show.currency),
+      ),
     }));
     card.hidden = types.length < 2 || rows.length === 0;
     // Drawing again would close an open list.

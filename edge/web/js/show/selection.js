@@ -119,7 +119,12 @@ export class Selection extends Observable {
     const { seats, zone, quantity } = this.choice;
     const { show, legs } = this.availability;
     const passengers = this.tickets.map(({ passenger }) => passenger);
-    return { show_id: show.id, ...legs, ...(quantity ? { zone, quantity } : { seats }), passengers };
+    return {
+      show_id: show.id,
+      ...legs,
+      ...(quantity ? { zone, quantity } : { seats }),
+      passengers,
+    };
   }
 
   /** @param {Passenger[]} passengers */
@@ -162,7 +167,8 @@ export class Selection extends Observable {
     } else {
       // A passenger leaves with their seat; the others keep theirs.
       const kept = this.choice.seats.map((seat) => choice.seats.includes(seat));
-      if (kept.includes(true)) this.#setPassengers(this.passengers.filter((_, at) => kept[at] ?? true));
+      if (kept.includes(true))
+        this.#setPassengers(this.passengers.filter((_, at) => kept[at] ?? true));
       this.choice = choice;
       this.notice = notice;
       sessionStorage.setItem(this.#storageKey, JSON.stringify(choice));

@@ -112,6 +112,10 @@ function alightingStops({ stops }, from) {
 /** @param {Show} show @param {number[]} indexes @param {"arrival" | "departure"} time */
 function options({ stops, time_zones }, indexes, time) {
   return indexes.map((value) =>
-    h("option", { value }, joined(timeOfDay(stops[value][time], time_zones[value]), stops[value].name)),
+    h(
+      "option",
+      { value },
+      joined(timeOfDay(stops[value][time], time_zones[value]), stops[value].name),
+    ),
   );
 }

@@ -57,7 +57,12 @@ export function selectionSummary(selection, pass, signal) {
 function lineItems({ availability, choice, tickets, total }) {
   /** @param {string} label @param {number} price */
   const item = (label, price) =>
-    h("li", "spread", h("span", {}, label), h("span", {}, money(price, availability.show.currency)));
+    h(
+      "li",
+      "spread",
+      h("span", {}, label),
+      h("span", {}, money(price, availability.show.currency)),
+    );
   const { zone, quantity } = choice;
   if (tickets.length === 0) return [h("li", "muted", "Nothing selected yet.")];
   if (quantity) return [item(`${quantity} × ${zone}`, total)];

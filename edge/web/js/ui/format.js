@@ -52,12 +52,16 @@ export function timeOfDay(time, timeZone = shop.time_zone) {
 
 /** @param {string | null} time */
 export function dateAndTime(time, timeZone = shop.time_zone) {
-  const date = datePart(time, {
-    weekday: "short",
-    day: "numeric",
-    month: "short",
-    year: "numeric",
-  }, timeZone);
+  const date = datePart(
+    time,
+    {
+      weekday: "short",
+      day: "numeric",
+      month: "short",
+      year: "numeric",
+    },
+    timeZone,
+  );
   return joined(date, timeOfDay(time, timeZone));
 }
 
