@@ -5,17 +5,29 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::Channel;
+use super::{Channel, Message};
 use crate::app::App;
 use crate::auth::Admin;
 use crate::error::Result;
 use crate::http::{Page, Paging, Query, Routes};
 use crate::ids;
+use crate::personal_data::{Sealed, Table};
 use crate::store::jobs::Job;
 use crate::store::{Store, row, sql};
 use crate::time::Time;
 
-pub(crate) fn routes() -> Routes {
+pub(super) const TABLE: Table = Table {
+    name: "deliveries",
+    key: "id",
+    sealed: &["recipient", "error"],
+    export: Some(
+        "SELECT channel, template, recipient, booking_id, status, created_at FROM deliveries
+        WHERE user_id = $1 ORDER BY id",
+    ),
+    erase: &["DELETE FROM deliveries WHERE user_id = $1"],
+};
+
+pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(list_deliveries))
 }
 
@@ -31,25 +43,54 @@ struct Delivery {
     error: Option<String>,
     created_at: Time,
 }
-row!(Delivery: channel, template, recipient, booking_id, attempt, status, error, created_at);
+
+struct DeliveryRow {
+    channel: Channel,
+    template: String,
+    recipient: Sealed,
+    booking_id: Option<String>,
+    attempt: u32,
+    status: String,
+    /// A provider's error can quote the recipient.
+    error: Option<Sealed>,
+    created_at: Time,
+}
+row!(DeliveryRow: channel, template, recipient, booking_id, attempt, status, error, created_at);
+
+impl DeliveryRow {
+    fn open(&self, store: &Store) -> Result<Delivery> {
+        Ok(Delivery {
+            channel: self.channel,
+            template: self.template.clone(),
+            recipient: store.vault.open(&self.recipient)?,
+            booking_id: self.booking_id.clone(),
+            attempt: self.attempt,
+            status: self.status.clone(),
+            error: self.error.as_ref().map(|error| store.vault.open(error)).transpose()?,
+            created_at: self.created_at,
+        })
+    }
+}
 
 pub(super) async fn record(
     store: &Store,
     channel: Channel,
     job: &Job,
+    message: &Message,
     to: &str,
-    booking: Option<&str>,
     result: &Result<()>,
 ) -> Result<()> {
     let insert = "INSERT INTO deliveries
-        (id, channel, template, recipient, booking_id, attempt, status, error, created_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)";
-    let error = result.as_ref().err().map(ToString::to_string);
+        (id, channel, template, recipient, user_id, booking_id, attempt, status, error, created_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
+    let Message { template, user, booking, .. } = message;
+    let error = result.as_ref().err().map(|error| store.vault.seal(&error.to_string()));
     let status = if error.is_none() { "sent" } else { "failed" };
-    let (id, now) = (ids::new(), Time::now());
-    let insert =
-        sql!(insert, id, channel, job.template, to, booking, job.attempts, status, error, now);
-    insert.execute(&store.writer).await.map(drop)
+    let (id, to, now) = (ids::new(), store.vault.seal(to), Time::now());
+    sql!(insert, id, channel, template, to, user, booking, job.attempts, status, error, now)
+        .execute(&store.writer)
+        .await
+        .map(drop)
 }
 
 /// List notification attempts, newest first
@@ -60,5 +101,7 @@ async fn list_deliveries(
     _: Admin,
     Query(paging): Query<Paging>,
 ) -> Result<Page<Delivery>> {
-    paging.select(&app.store, "deliveries", "id DESC", |statement| statement).await
+    let page: Page<DeliveryRow> =
+        paging.select(&app.store, "deliveries", "id DESC", |statement| statement).await?;
+    Ok(page.with(page.data.iter().map(|row| row.open(&app.store)).collect::<Result<_>>()?))
 }

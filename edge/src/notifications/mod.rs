@@ -1,37 +1,61 @@
 //! E-mail and SMS, sent from the outbox.
 
 mod email;
-pub(crate) mod log;
+mod log;
+#[allow(dead_code)]
+mod message;
 mod sms;
 mod templates;
+mod variables;
 
 use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use utoipa::ToSchema;
 
 use self::email::Mailer;
+pub(crate) use self::message::Message;
 use self::sms::SmsSender;
-use self::templates::{Context, Templates};
+use self::templates::Templates;
 use crate::app::App;
-use crate::auth::{reset, users};
-use crate::checkout::bookings::{self, BookingStatus};
+use crate::auth::users;
 use crate::config::Config;
+use crate::crash;
 use crate::error::{Error, Result};
 use crate::payments::records as payments;
+use crate::personal_data::Table;
 use crate::service::Service;
 use crate::store::jobs::{Job, JobKind, Progress};
 use crate::store::{Transaction, sql, text_enum};
+use crate::time::Time;
 use crate::workers::Tasks;
-use crate::{crash, money};
 
-pub(crate) const SERVICE: Service = Service { direct_routes: log::routes, tasks, ..Service::NONE };
+pub(crate) const SERVICE: Service =
+    Service { direct_routes: log::routes, tasks, personal: &[log::TABLE, UNSENT], ..Service::NONE };
+
+const UNSENT: Table = Table {
+    name: "jobs",
+    key: "id",
+    sealed: &["message"],
+    export: None,
+    erase: &["DELETE FROM jobs WHERE message IS NOT NULL
+        AND (subject = $1 OR subject IN (SELECT id FROM bookings WHERE user_id = $1))"],
+};
+
+/// Dropped if the booking ends before it is sent.
+const BOOKING_CONFIRMED: &str = "booking_confirmed";
+/// Links to a new reset token.
+const PASSWORD_RESET: &str = "password_reset";
 
 fn tasks(tasks: &mut Tasks) {
     let retries = tasks.app.config.notifications.max_retries;
     for (channel, per_second) in channels(&tasks.app.config) {
         let run = move |app: App, job: Job| async move {
-            send(&app, channel, &job).await.map(|()| Progress::Done)
+            if let Some(message) = Message::of_job(&app.store, &job).await? {
+                send(&app, channel, &job, &message).await?;
+            }
+            Ok(Progress::Done)
         };
         tasks.paced_jobs(channel.job_kind(), retries, Some(per_second), run);
     }
@@ -52,13 +76,6 @@ impl Channel {
             Self::Sms => JobKind::SendSms,
         }
     }
-
-    fn recipient(self, user: &users::User) -> Option<&str> {
-        match self {
-            Self::Email => user.email.as_deref(),
-            Self::Sms => user.phone.as_deref(),
-        }
-    }
 }
 
 /// The subject of a password reset is a user; that of the others is a payment.
@@ -71,6 +88,24 @@ pub(crate) enum Template {
 }
 text_enum!(Template);
 
+pub(crate) async fn enqueue(
+    app: &App,
+    tx: &mut Transaction,
+    template: Template,
+    user: &str,
+    subject: &str,
+) -> Result<()> {
+    let mut message = Message::to_user(&template.to_string(), user);
+    if template != Template::PasswordReset {
+        let payment = payments::get(&mut **tx, subject).await?;
+        let amount = sql!("SELECT amount FROM payments WHERE id = $1", subject);
+        let amount = amount.count(&mut **tx).await?;
+        message = message.booking(payment.booking_id).value("refund", amount);
+        message = message.value("reason", payment.failed_reason);
+    }
+    message.enqueue(app, tx).await
+}
+
 pub(crate) struct Notifier {
     templates: Templates,
     mailer: Option<Mailer>,
@@ -80,14 +115,26 @@ pub(crate) struct Notifier {
 impl Notifier {
     pub(crate) fn new(config: &Config) -> Result<Self> {
         Ok(Self {
-            templates: Templates::new(config.notifications.templates.clone())?,
+            templates: Templates::new(config)?,
             mailer: config.email.as_ref().map(Mailer::new).transpose()?,
             sms: config.sms.as_ref().map(SmsSender::new).transpose()?,
         })
     }
 
-    async fn deliver(&self, channel: Channel, id: &str, to: &str, context: &Context) -> Result<()> {
-        let render = |extension| self.templates.render(extension, context);
+    fn suits(&self, channel: Channel, template: &str) -> bool {
+        channel == Channel::Email || self.templates.exists(&format!("{template}.sms"))
+    }
+
+    async fn deliver(
+        &self,
+        channel: Channel,
+        id: &str,
+        to: &str,
+        template: &str,
+        variables: &Value,
+    ) -> Result<()> {
+        let render =
+            |extension: &str| self.templates.render(&format!("{template}.{extension}"), variables);
         match (channel, &self.mailer, &self.sms) {
             (Channel::Email, Some(mailer), _) => {
                 mailer.send(id, to, &render("txt")?, render("html")?).await
@@ -105,57 +152,19 @@ pub(crate) fn channels(config: &Config) -> Vec<(Channel, NonZeroU32)> {
     email.into_iter().chain(sms).collect()
 }
 
-/// Enqueues a message on each channel that reaches the user.
-pub(crate) async fn enqueue(
-    app: &App,
-    tx: &mut Transaction,
-    template: Template,
-    user: &str,
-    subject: &str,
-) -> Result<()> {
-    let user = sql!("SELECT * FROM users WHERE id = $1", user).one(&mut **tx).await?;
-    for (channel, _) in channels(&app.config) {
-        let suitable = channel == Channel::Email || template != Template::PasswordReset;
-        if suitable && channel.recipient(&user).is_some() {
-            let job = Job::new(channel.job_kind(), subject);
-            Job { template: Some(template.to_string()), ..job }.enqueue(tx).await?;
-        }
+/// Makes one attempt as part of `job`, and logs it.
+pub(crate) async fn send(app: &App, channel: Channel, job: &Job, message: &Message) -> Result<()> {
+    if message.expires_at.is_some_and(Time::has_passed) {
+        return Ok(());
     }
-    Ok(())
-}
-
-pub(crate) async fn send(app: &App, channel: Channel, job: &Job) -> Result<()> {
-    let template = job.template.as_deref().unwrap_or_default().parse().map_err(Error::internal)?;
-    let Some(context) = context(app, template, &job.subject).await? else { return Ok(()) };
-    let Some(recipient) = channel.recipient(&context.user) else { return Ok(()) };
-    let result = app.notifier.deliver(channel, &job.id, recipient, &context).await;
+    let user = match &message.user {
+        Some(id) => Some(users::get(&app.store, id).await?),
+        None => None,
+    };
+    let Some(to) = message.recipient(channel, user.as_ref()) else { return Ok(()) };
+    let Some(variables) = variables::of(app, message, user.as_ref()).await? else { return Ok(()) };
+    let result = app.notifier.deliver(channel, &job.id, to, &message.template, &variables).await;
     crash::point("message_sent");
-    let booking = context.booking.as_ref().map(|booking| booking.id.as_str());
-    log::record(&app.store, channel, job, recipient, booking, &result).await?;
+    log::record(&app.store, channel, job, message, to, &result).await?;
     result
-}
-
-/// Returns `None` if the message is obsolete.
-async fn context(app: &App, template: Template, subject: &str) -> Result<Option<Context>> {
-    let (store, config) = (&app.store, &app.config);
-    if template == Template::PasswordReset {
-        let page = format!("reset?token={}", reset::issue(store, subject).await?);
-        return Ok(Some(Context::new(config, template, users::get(store, subject).await?, &page)));
-    }
-    let payment = payments::get(&store.reader, subject).await?;
-    let booking = bookings::get(store, payment.booking_id).await?;
-    if template == Template::BookingConfirmed && booking.status != BookingStatus::Confirmed {
-        return Ok(None);
-    }
-    let (user, booking) = (users::get(store, &booking.user_id).await?, booking.view(app).await?);
-    let base = Context::new(config, template, user, &format!("bookings/{}", booking.id));
-    let zone = config.time_zone()?;
-    let departs = booking.departs_at.map(|at| at.timestamp().to_zoned(zone));
-    Ok(Some(Context {
-        total: Some(money::format(booking.amount, &booking.currency)?),
-        departs: departs.map(|at| at.strftime("%a %-d %b %Y, %H:%M %Z").to_string()),
-        reason: payment.failed_reason,
-        booking: Some(booking),
-        ..base
-    }))
 }

@@ -3,82 +3,72 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use minijinja::value::Serde;
 use minijinja::{Environment, UndefinedBehavior};
-use serde::Serialize;
+use serde_json::Value;
 
-use super::Template;
-use crate::auth::users::User;
-use crate::checkout::bookings::BookingView;
-use crate::config::{Config, ProviderName};
+use crate::config::Config;
 use crate::error::{Error, Result};
+use crate::money;
 
 #[derive(rust_embed::Embed)]
 #[folder = "templates"]
 struct BuiltIn;
 
-/// The variables available to a template.
-#[derive(Serialize)]
-pub(super) struct Context {
-    pub(super) template: Template,
-    pub(super) shop: String,
-    pub(super) sandbox: bool,
-    pub(super) user: User,
-    pub(super) link: String,
-    pub(super) booking: Option<BookingView>,
-    pub(super) total: Option<String>,
-    pub(super) departs: Option<String>,
-    pub(super) reason: Option<String>,
-}
-
-impl Context {
-    /// `page` is the web shop's route that the message links to.
-    pub(super) fn new(config: &Config, template: Template, user: User, page: &str) -> Self {
-        Self {
-            template,
-            shop: config.shop_name.clone(),
-            sandbox: config.payments.provider == Some(ProviderName::Sandbox),
-            user,
-            link: format!("{}/#/{page}", config.public_url()),
-            booking: None,
-            total: None,
-            departs: None,
-            reason: None,
-        }
-    }
-}
-
 pub(super) struct Templates {
     overrides: Option<PathBuf>,
+    time_zone: TimeZone,
 }
 
 impl Templates {
-    pub(super) fn new(overrides: Option<PathBuf>) -> Result<Self> {
+    pub(super) fn new(config: &Config) -> Result<Self> {
+        let overrides = config.notifications.templates.clone();
         if let Some(path) = overrides.as_ref().filter(|path| !path.is_dir()) {
             let reason = format!("{} is not a directory", path.display());
             return Err(Error::invalid("edge.notifications.templates", reason));
         }
-        Ok(Self { overrides })
+        Ok(Self { overrides, time_zone: config.time_zone()? })
     }
 
-    /// Values are HTML-escaped if the extension is `html`.
-    pub(super) fn render(&self, extension: &str, context: &Context) -> Result<String> {
+    /// An unreadable file exists too, so that its job reports the error.
+    pub(super) fn exists(&self, file: &str) -> bool {
+        !matches!(load(self.overrides.as_deref(), file), Ok(None))
+    }
+
+    /// Values are HTML-escaped if the file's extension is `html`.
+    pub(super) fn render(&self, file: &str, variables: &Value) -> Result<String> {
         let mut engine = Environment::new();
         // A misspelt variable fails the job instead of leaving a gap in a ticket.
         engine.set_undefined_behavior(UndefinedBehavior::SemiStrict);
-        let overrides = self.overrides.clone();
+        let (overrides, shop_zone) = (self.overrides.clone(), self.time_zone.clone());
         engine.set_loader(move |name| load(overrides.as_deref(), name));
-        let template = engine.get_template(&format!("{}.{extension}", context.template));
-        template.and_then(|template| template.render(Serde(context))).map_err(Error::internal)
+        engine.add_filter("money", |amount: i64, currency: String| {
+            money::format(amount, &currency).map_err(failure)
+        });
+        engine.add_filter("time", move |time: String, zone: Option<String>| {
+            let zone = zone.map_or_else(|| Ok(shop_zone.clone()), |name| TimeZone::get(&name));
+            zone.and_then(|zone| Ok(local_time(time.parse()?, zone))).map_err(failure)
+        });
+        let template = engine.get_template(file);
+        template.and_then(|template| template.render(Serde(variables))).map_err(Error::internal)
     }
+}
+
+pub(super) fn local_time(time: Timestamp, zone: TimeZone) -> String {
+    time.to_zoned(zone).strftime("%a %-d %b %Y, %H:%M %Z").to_string()
+}
+
+fn failure(reason: impl ToString) -> minijinja::Error {
+    minijinja::Error::new(minijinja::ErrorKind::InvalidOperation, reason.to_string())
 }
 
 fn load(overrides: Option<&Path>, name: &str) -> Result<Option<String>, minijinja::Error> {
     match overrides.map(|directory| std::fs::read_to_string(directory.join(name))) {
         Some(Ok(text)) => Ok(Some(text.trim_start_matches('\u{feff}').replace("\r\n", "\n"))),
         Some(Err(error)) if error.kind() != ErrorKind::NotFound => {
-            let kind = minijinja::ErrorKind::InvalidOperation;
-            Err(minijinja::Error::new(kind, format!("cannot read the template {name}: {error}")))
+            Err(failure(format!("cannot read the template {name}: {error}")))
         }
         _ => Ok(BuiltIn::get(name).map(|file| String::from_utf8_lossy(&file.data).into_owned())),
     }
