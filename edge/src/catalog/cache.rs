@@ -56,7 +56,12 @@ impl ShowCache {
         if show.is_listed() { Ok(show) } else { Err(Error::not_found("show")) }
     }
 
-    pub(super) async fn list(&self, app: &App, filter: &ShowFilter, paging: Paging) -> Result<Page<ShowView>> {
+    pub(super) async fn list(
+        &self,
+        app: &App,
+        filter: &ShowFilter,
+        paging: Paging,
+    ) -> Result<Page<ShowView>> {
         let load = shows::upcoming(app, filter, paging);
         Ok(self.lists.try_get_with((filter.clone(), paging), load).await?)
     }

@@ -302,6 +302,7 @@ async fn page(
     paging: Paging,
     bind: impl Fn(Statement) -> Statement,
 ) -> Result<Page<ShowView>> {
-    let page: Page<Show> = paging.select(&app.store, source, "starts_at NULLS LAST, id", bind).await?;
+    let page: Page<Show> =
+        paging.select(&app.store, source, "starts_at NULLS LAST, id", bind).await?;
     Ok(page.with(page.data.iter().map(|show| ShowView::new(show, &app.config)).collect()))
 }

@@ -10,6 +10,7 @@ use utoipa::ToSchema;
 
 use crate::app::App;
 use crate::catalog::shows::{Show, TripState};
+use crate::catalog::time_zones;
 use crate::error::{Code, Error, Result};
 use crate::inventory::views::Stop;
 use crate::payments::records::{self as payments, PaymentStatus};
@@ -163,15 +164,16 @@ impl Booking {
     }
 
     pub(crate) async fn view(&self, app: &App) -> Result<BookingView> {
-        let mut view = self.view_without_payment(&*app.shows.get(&self.show_id).await?);
+        let mut view = self.view_without_payment(app, &*app.shows.get(&self.show_id).await?);
         if let (None, Some(id)) = (self.refund_status, &self.payment_id) {
             view.payment_status = Some(payments::get(&app.store.reader, id).await?.status);
         }
         Ok(view)
     }
 
-    pub(super) fn view_without_payment(&self, show: &Show) -> BookingView {
+    pub(super) fn view_without_payment(&self, app: &App, show: &Show) -> BookingView {
         let [origin, destination] = self.stops(show);
+        let time_zone = |stop: &Stop| time_zones::name(&show.time_zone(&stop.name, &app.config));
         let expires = self.is_unpaid() || self.status == BookingStatus::Expired;
         BookingView {
             id: self.id.to_string(),
@@ -185,6 +187,7 @@ impl Booking {
             to_stop: self.to_stop,
             origin: origin.name.clone(),
             destination: destination.name.clone(),
+            time_zones: [origin, destination].map(time_zone).into(),
             departs_at: origin.departure,
             arrives_at: destination.arrival,
             seats: self.seats.clone(),
@@ -219,6 +222,8 @@ pub(crate) struct BookingView {
     to_stop: u16,
     origin: String,
     destination: String,
+    /// Of the origin and the destination.
+    time_zones: Vec<String>,
     pub(crate) departs_at: Option<Time>,
     arrives_at: Option<Time>,
     seats: Vec<String>,

@@ -21,7 +21,7 @@ use crate::error::{Error, Result};
 use crate::fraud::limits;
 use crate::inventory::holds;
 use crate::time::Time;
-use crate::{crash, orgs, spans};
+use crate::{crash, spans};
 
 pub(crate) struct Placed {
     pub(crate) order: Arc<Order>,
@@ -46,7 +46,7 @@ pub(crate) async fn place(app: &App, user: &str, id: HoldId, items: &[Item]) -> 
     let tickets = items
         .iter()
         .zip(&quotes)
-        .map(|(item, quote)| (orgs::of_trip(&item.show.trip_id), quote.fares.quantity()));
+        .map(|(item, quote)| (item.show.tenant_id.as_str(), quote.fares.quantity()));
     let demands = limits::demands(app, Vec::from_iter(tickets)).await?;
     if !demands.is_empty() && app.fraud.was_over_limit(user) {
         Box::pin(check_limits(app, user, id, &demands)).await?;
@@ -153,7 +153,7 @@ impl Grant {
     pub(super) fn into_booking(self, user: &str, item: &Item, quote: Quote) -> Booking {
         Booking {
             id: self.id,
-            tenant_id: orgs::of_trip(&item.show.trip_id).to_owned(),
+            tenant_id: item.show.tenant_id.clone(),
             journey_id: None,
             user_id: user.to_owned(),
             show_id: item.show.id.clone(),

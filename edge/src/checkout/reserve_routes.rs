@@ -106,7 +106,7 @@ async fn try_reserve(app: &App, buyer: &Buyer, request: ReserveRequest) -> Resul
             mark_replayed(Created(Box::pin(order.first().view(app)).await?))
         }
         Outcome::Placed(Placed { order, .. }) => {
-            Created(order.first().view_without_payment(&items[0].show)).into_response()
+            Created(order.first().view_without_payment(app, &items[0].show)).into_response()
         }
     })
 }

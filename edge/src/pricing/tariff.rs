@@ -15,7 +15,6 @@ use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::Show;
 use crate::error::Result;
 use crate::inventory::cache::{Audience, Detail, ReadQuery};
-use crate::orgs;
 use crate::time::Time;
 
 pub(crate) struct Tariff {
@@ -30,14 +29,14 @@ pub(crate) struct Tariff {
 impl Tariff {
     /// Reads the trip, through the public cache, only if a rule needs its occupancy.
     pub(crate) async fn load(app: &App, show: &Show, legs: Legs) -> Result<Self> {
-        let rules = app.pricing.rules.get(orgs::of_trip(&show.trip_id)).await?;
+        let rules = app.pricing.rules.get(&show.tenant_id).await?;
         if !rules.reads_occupancy {
-            return Self::new(app, rules, show, legs, None);
+            return Ok(Self::new(app, rules, show, legs, None));
         }
         let query = ReadQuery::of_legs(legs);
         let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public);
         let read = Box::pin(read).await?;
-        Self::new(app, rules, show, legs, Some(&read.trip))
+        Ok(Self::new(app, rules, show, legs, Some(&read.trip)))
     }
 
     /// For a caller that has read the trip's totals for these legs.
@@ -47,9 +46,9 @@ impl Tariff {
         legs: Legs,
         trip: &pb::GetTripResponse,
     ) -> Result<Self> {
-        let rules = app.pricing.rules.get(orgs::of_trip(&show.trip_id)).await?;
+        let rules = app.pricing.rules.get(&show.tenant_id).await?;
         let trip = rules.reads_occupancy.then_some(trip);
-        Self::new(app, rules, show, legs, trip)
+        Ok(Self::new(app, rules, show, legs, trip))
     }
 
     fn new(
@@ -58,14 +57,14 @@ impl Tariff {
         show: &Show,
         legs: Legs,
         trip: Option<&pb::GetTripResponse>,
-    ) -> Result<Self> {
+    ) -> Self {
         let mut shared =
-            if rules.is_empty() { Ticket::default() } else { timetable_facts(app, show, legs)? };
+            if rules.is_empty() { Ticket::default() } else { timetable_facts(app, show, legs) };
         shared.occupancy_percent = trip.and_then(|trip| trip.totals).map_or(0, occupancy_percent);
         let zones = trip.into_iter().flat_map(|trip| &trip.zones);
         let seats_left =
             zones.map(|zone| (zone.zone.clone(), zone.totals.unwrap_or_default().free));
-        Ok(Self { rules, legs: legs.count(), shared, seats_left: seats_left.collect() })
+        Self { rules, legs: legs.count(), shared, seats_left: seats_left.collect() }
     }
 
     /// Of one ticket, in minor units.
@@ -119,13 +118,14 @@ impl<'a> FareList<'a> {
     }
 }
 
-fn timetable_facts(app: &App, show: &Show, legs: Legs) -> Result<Ticket> {
+fn timetable_facts(app: &App, show: &Show, legs: Legs) -> Ticket {
     let terms = &show.terms;
     let name = |stop: u16| terms.stops.get(usize::from(stop)).map(|stop| stop.name.clone());
     let origin = name(legs.from()).unwrap_or_default();
-    let (departure, zone) = (terms.boarding_ends(legs.from()), app.config.time_zone()?);
+    let (departure, zone) =
+        (terms.boarding_ends(legs.from()), show.time_zone(&origin, &app.config));
     let local = departure.map(|at| zone.to_datetime(at.timestamp()));
-    Ok(Ticket {
+    Ticket {
         currency: terms.currency.clone(),
         legs: legs.count().into(),
         origin,
@@ -134,7 +134,7 @@ fn timetable_facts(app: &App, show: &Show, legs: Legs) -> Result<Ticket> {
         weekday: local.map_or(0, |at| at.weekday().to_monday_one_offset().into()),
         hour: local.map_or(0, |at| at.hour().into()),
         ..Ticket::default()
-    })
+    }
 }
 
 pub(crate) fn minutes_until(departure: Option<Time>) -> i64 {
