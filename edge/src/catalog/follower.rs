@@ -1,4 +1,4 @@
-//! Follows the change feed, so that shows match their trips.
+//! Follows the change feed, so that shows match their trips and waitlist offers are noticed.
 //!
 //! This is not a consumer group: every process has caches to invalidate, and the offsets must be
 //! restored together with the database.
@@ -15,6 +15,7 @@ use super::sync;
 use crate::app::App;
 use crate::error::Result;
 use crate::store::sql;
+use crate::waitlist;
 
 /// Lets the changes of a busy shard accumulate between reads.
 const READ_INTERVAL: Duration = Duration::from_millis(100);
@@ -45,6 +46,7 @@ pub(crate) async fn follow(app: App, shard: u32) -> Result<()> {
         for trip in BTreeSet::from_iter(read.changes.iter().filter_map(redefined_trip)) {
             sync::run(&app, &trip.parse()?, None).await?;
         }
+        waitlist::notice(&app, &read.changes).await?;
         offset = read.next_offset;
         if !read.changes.is_empty() && saved_at.elapsed() >= CHECKPOINT_INTERVAL {
             save(&app, shard, offset).await?;

@@ -253,7 +253,7 @@ pub(super) fn cancelled() -> Error {
     Code::BOOKING_CANCELLED.error("the booking was cancelled")
 }
 
-pub(super) fn departed() -> Error {
+pub(crate) fn departed() -> Error {
     Code::from(pb::Code::SaleClosed).error("the sale has ended")
 }
 

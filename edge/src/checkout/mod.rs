@@ -4,7 +4,6 @@
 //! first (`transitions.rs`). Calls to the cluster and the provider happen outside transactions and
 //! are safe to repeat (`saga.rs`). A single booking is an order of one.
 
-#[allow(dead_code)]
 pub(crate) mod adopt;
 mod booking_routes;
 pub(crate) mod bookings;

@@ -106,7 +106,7 @@ pub(crate) async fn get(store: &Store, booking: HoldId) -> Result<Order> {
     of(store, bookings::get(store, booking).await?).await
 }
 
-pub(super) async fn exists(store: &Store, id: HoldId) -> Result<bool> {
+pub(crate) async fn exists(store: &Store, id: HoldId) -> Result<bool> {
     Ok(sql!("SELECT COUNT(*) FROM bookings WHERE id = $1", id).count(&store.reader).await? > 0)
 }
 

@@ -80,6 +80,7 @@ impl RateLimits {
             }
             (_, None) => (&self.general, None),
             ("/bookings/reserve" | "/v1/inventory/lock" | "/journeys", id) => (&self.reserve, id),
+            ("/waitlist", id) if !method.is_safe() => (&self.reserve, id),
             ("/payments" | "/v1/orders", id) => (&self.order, id),
             ("/bookings/{id}/cancel" | "/journeys/{id}/cancel" | "/payments/{id}/refund", id) => {
                 (&self.cancel, id)

@@ -35,6 +35,9 @@ static RECORDER: LazyLock<PrometheusHandle> = LazyLock::new(|| {
 fn describe() {
     describe_counter!("http_requests_total", "HTTP requests");
     describe_histogram!("http_request_duration_seconds", "Latency until the response headers");
+    describe_counter!("waitlist_joins_total", "Parties that joined a waitlist");
+    describe_counter!("waitlist_offers_total", "Waitlist offers sent to buyers");
+    describe_counter!("waitlist_missed_offers_total", "Offers that expired before they were sent");
     describe_counter!("booking_reservations_total", "Reservations granted");
     describe_counter!("booking_reservation_failures", "Reservations refused or failed");
     describe_counter!("circuit_breaker_rejections_total", "Calls rejected by an open breaker");

@@ -37,8 +37,6 @@ pub enum JobKind {
     RenderTicket,
     /// Sends an invitation to join an organisation.
     SendInvitation,
-    /// Turns a waitlist offer into a reservation.
-    OfferSeats,
 }
 text_enum!(JobKind);
 

@@ -1,5 +1,40 @@
-//! The waitlist of sold-out trips.
+//! The shop's side of the waitlist. The cluster keeps the order and makes the offers.
+//!
+//! A row records what the buyer asked for before the cluster is called. `sync.rs` then brings both
+//! sides into agreement, and repeats this until the entry is settled.
 
+mod entries;
+mod inventory;
+mod join;
+mod offers;
+mod shop_routes;
+mod staff_routes;
+mod sync;
+
+pub(crate) use self::sync::notice;
+use crate::personal_data::Table;
 use crate::service::Service;
+use crate::workers::Tasks;
 
-pub(crate) const SERVICE: Service = Service::NONE;
+pub(crate) const SERVICE: Service = Service {
+    routes: staff_routes::routes,
+    direct_routes: shop_routes::routes,
+    tasks,
+    personal: &[Table {
+        name: "waitlist_entries",
+        key: "id",
+        sealed: &[],
+        export: Some(
+            "SELECT id, show_id, party, status, created_at, ended_at FROM waitlist_entries
+            WHERE user_id = $1",
+        ),
+        erase: &["DELETE FROM waitlist_entries WHERE user_id = $1"],
+    }],
+    erase: Some(|app, user| Box::pin(sync::leave_all(app, user))),
+    ..Service::NONE
+};
+
+fn tasks(tasks: &mut Tasks) {
+    tasks.every("waitlist sync", 250, sync::run_due);
+    tasks.every("waitlist purge", 60_000, entries::purge);
+}

@@ -76,6 +76,8 @@ def unchanged(resources):
         tables = resources.shop.db.dump()
         for show in tables["shows"]:
             del show["revision"]
+        for entry in tables["waitlist_entries"]:
+            del entry["check_at"]
         return {name: tables[name] for name in tables.keys() - VOLATILE}, seat_map
 
     before = state()

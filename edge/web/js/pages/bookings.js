@@ -5,6 +5,7 @@ import { placeOf, statusBadge } from "../checkout/ticket.js";
 import { h } from "../ui/dom.js";
 import { count, joined, money, timeOfDay } from "../ui/format.js";
 import { dateTile, emptyList, pager } from "../ui/layout.js";
+import { waitlistsLink } from "../waitlist/links.js";
 
 /** @import { Booking, Envelope } from "../api/types.js" */
 
@@ -19,7 +20,7 @@ export async function bookingsPage({ query }) {
   return h(
     "div",
     "container page stack",
-    h("h1", {}, "My bookings"),
+    h("div", "spread", h("h1", {}, "My bookings"), waitlistsLink()),
     list,
     pager(meta, "/bookings", query),
   );

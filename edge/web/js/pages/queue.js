@@ -77,6 +77,7 @@ function placeCard(place, { show_id, position, quantity, next }, { reload, signa
         "Sold out",
         "You keep your place, and we let you in if tickets are returned.",
         position,
+        linkButton("Join the waitlist instead", `#/shows/${show_id}/waitlist`, "secondary"),
         leave,
       );
     case "closed":

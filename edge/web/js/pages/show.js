@@ -15,6 +15,7 @@ import { zoneList } from "../show/zones.js";
 import { countdown } from "../ui/countdown.js";
 import { h } from "../ui/dom.js";
 import { backLink } from "../ui/layout.js";
+import { waitlistNotice } from "../waitlist/links.js";
 
 /** @import { Booking, Show } from "../api/types.js" */
 
@@ -43,6 +44,7 @@ export async function showPage({ id, query, signal }) {
     backLink("All trips and events", "#/"),
     h("div", {}, h("h1", {}, show.title), scheduleLine(availability)),
     pending,
+    waitlistNotice(selection),
     pass && place?.expires_at && countdown("Time to choose", place.expires_at, signal),
     h(
       "div",

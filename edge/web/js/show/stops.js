@@ -88,7 +88,7 @@ export function stopPicker(availability) {
  * @param {number} to
  * @returns {Legs}
  */
-function validLegs(show, from, to) {
+export function validLegs(show, from, to) {
   const origins = boardingStops(show);
   const from_stop = origins.includes(from) ? from : (origins[0] ?? 0);
   const destinations = alightingStops(show, from_stop);

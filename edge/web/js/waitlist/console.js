@@ -1,4 +1,97 @@
-// The console's pages for waitlist.
+// The console's view of the organisation's waitlists.
+
+import { staffCommand, staffRequest } from "../console/api.js";
+import { confirmAction, consolePage, table } from "../console/ui.js";
+import { reloadPage } from "../router.js";
+import { h } from "../ui/dom.js";
+import { dateAndTime, joined } from "../ui/format.js";
+import { pager } from "../ui/layout.js";
+import { partyOf, placeOf, stageBadge, stageOf } from "./entry.js";
+
+/** @import { Envelope } from "../api/types.js" */
+/** @import { ConsoleContext } from "../console/frame.js" */
+/** @typedef {import("./entry.js").Entry & {full_name: string}} Party */
+/**
+ * @typedef {object} Summary
+ * @property {string} show_id
+ * @property {string} title
+ * @property {string | null} starts_at
+ * @property {number} waiting_parties
+ * @property {number} waiting_passengers
+ * @property {number} offers
+ * @property {number} booked
+ */
 
 /** @type {import("../console/frame.js").Section[]} */
-export const sections = [];
+export const sections = [
+  {
+    label: "Waitlists",
+    path: "/waitlist",
+    permission: "catalog",
+    routes: [
+      { path: /^\/waitlist$/, page: overviewPage },
+      { path: /^\/waitlist\/([\w-]+)$/, page: partiesPage },
+    ],
+  },
+];
+
+/** @param {string} path @param {URLSearchParams} query */
+function loadPage(path, query) {
+  return staffRequest("GET", `/operator/${path}?page=${Number(query.get("page")) || 1}`);
+}
+
+/** @param {ConsoleContext} context */
+async function overviewPage({ query, org }) {
+  /** @type {Envelope<Summary[]>} */
+  const { data, meta } = await loadPage("waitlists", query);
+  const intro = "Demand for sold-out trips. Seats that you free or add are offered to it first.";
+  const list = table(
+    "Waitlists",
+    [
+      {
+        label: "Trip",
+        cell: (row) => h("a", { href: `#/console/waitlist/${row.show_id}` }, row.title),
+      },
+      { label: "Departs", cell: (row) => dateAndTime(row.starts_at, org.time_zone) },
+      { label: "Parties waiting", numeric: true, cell: (row) => `${row.waiting_parties}` },
+      { label: "Passengers waiting", numeric: true, cell: (row) => `${row.waiting_passengers}` },
+      { label: "Offers made", numeric: true, cell: (row) => `${row.offers}` },
+      { label: "Booked", numeric: true, cell: (row) => `${row.booked}` },
+    ],
+    data,
+    "No buyer has joined a waitlist yet.",
+  );
+  return consolePage("Waitlists", { intro }, list, pager(meta, "/console/waitlist", query));
+}
+
+/** @param {ConsoleContext} context */
+async function partiesPage({ id, query, org }) {
+  /** @type {Envelope<Party[]>} */
+  const { data, meta } = await loadPage(`waitlists/${id}`, query);
+  const list = table(
+    "Parties",
+    [
+      { label: "Position", cell: (party) => `${party.position ?? "–"}` },
+      { label: "Buyer", cell: (party) => party.full_name },
+      { label: "Waits for", cell: (party) => joined(placeOf(party), partyOf(party)) },
+      { label: "Joined", cell: (party) => dateAndTime(party.created_at, org.time_zone) },
+      { label: "Status", cell: stageBadge },
+      { label: "Action", cell: (party) => stageOf(party) === "waiting" && removeButton(party) },
+    ],
+    data,
+    "No buyer has joined this waitlist.",
+  );
+  const header = {
+    intro: "Free seats go to the first party that they fit. Positions count all sales channels.",
+    back: { label: "All waitlists", href: "#/console/waitlist" },
+  };
+  const title = data[0] ? `Waitlist: ${data[0].title}` : "Waitlist";
+  return consolePage(title, header, list, pager(meta, `/console/waitlist/${id}`, query));
+}
+
+/** @param {Party} party */
+function removeButton({ id, full_name }) {
+  return confirmAction("Remove", `${full_name} loses their position and gets an e-mail.`, () =>
+    staffCommand(`/operator/waitlist-entries/${id}/remove`).then(reloadPage),
+  );
+}

@@ -1,7 +1,15 @@
-// The shop's pages and header links for waitlist.
+// The shop's pages and header links for the waitlist.
+
+import { entryPage } from "./entry-page.js";
+import { joinPage } from "./join-page.js";
+import { listPage } from "./list-page.js";
 
 /** @type {import("../router.js").Route[]} */
-export const routes = [];
+export const routes = [
+  { path: /^\/shows\/([\w-]+)\/waitlist$/, page: joinPage, access: "user" },
+  { path: /^\/waitlist$/, page: listPage, access: "user" },
+  { path: /^\/waitlist\/([\w-]+)$/, page: entryPage, access: "user" },
+];
 
 /** @type {import("../router.js").Link[]} */
 export const links = [];

@@ -1,0 +1,74 @@
+// A waitlist entry as text.
+
+import { h } from "../ui/dom.js";
+import { count, joined } from "../ui/format.js";
+
+/** @import { Booking, Passenger } from "../api/types.js" */
+
+/**
+ * @typedef {object} Offer
+ * @property {string} booking_id
+ * @property {Booking["status"]} status
+ * @property {string[]} seats
+ * @property {number} amount
+ * @property {string} currency
+ * @property {string} expires_at
+ */
+
+/**
+ * @typedef {object} Entry
+ * @property {string} id
+ * @property {string} show_id
+ * @property {string | null} event_id
+ * @property {string} title
+ * @property {string} venue
+ * @property {string} origin
+ * @property {string} destination
+ * @property {string | null} departs_at
+ * @property {string} time_zone
+ * @property {string | null} zone
+ * @property {boolean} adjacent
+ * @property {Passenger[]} passengers
+ * @property {"joining" | "waiting" | "offered" | "left" | "closed"} status
+ * @property {number | null} position
+ * @property {Offer | null} offer
+ * @property {string} created_at
+ */
+
+const BADGES = {
+  waiting: ["Waiting", "info"],
+  offered: ["Awaiting payment", "warning"],
+  booked: ["Booked", "success"],
+  expired: ["Offer expired", "neutral"],
+  cancelled: ["Cancelled", "neutral"],
+  left: ["Left", "neutral"],
+  closed: ["Closed", "neutral"],
+};
+
+/**
+ * The entry's status, or that of its offer.
+ * @param {Entry} entry
+ * @returns {keyof typeof BADGES}
+ */
+export function stageOf({ status, offer }) {
+  if (!offer) return status === "joining" ? "waiting" : status;
+  if (offer.status === "reserved" || offer.status === "paying") return "offered";
+  return offer.status === "expired" || offer.status === "cancelled" ? offer.status : "booked";
+}
+
+/** @param {Entry} entry */
+export function stageBadge(entry) {
+  const [label, tone] = BADGES[stageOf(entry)];
+  return h("span", `badge ${tone}`, label);
+}
+
+/** @param {Entry} entry */
+export function placeOf({ event_id, venue, origin, destination }) {
+  return event_id ? venue : `${origin} → ${destination}`;
+}
+
+/** @param {Entry} entry */
+export function partyOf({ passengers, zone, adjacent }) {
+  const together = adjacent && passengers.length > 1 && "seats together";
+  return joined(count(passengers.length, "ticket"), zone, together);
+}

@@ -1,0 +1,128 @@
+// The form that puts a party on a show's waitlist.
+
+import { ApiError, newIdempotencyKey, request } from "../api/http.js";
+import { queuePlace } from "../api/queue.js";
+import { userRequest } from "../api/session.js";
+import {
+  MAX_PASSENGERS,
+  PASSENGER_LABELS,
+  offeredTypes,
+  passengersOf,
+} from "../checkout/passengers.js";
+import { Availability } from "../show/availability.js";
+import { scheduleLine, stopPicker, validLegs } from "../show/stops.js";
+import { fill, h } from "../ui/dom.js";
+import { field, form, labelled, submitButton } from "../ui/form.js";
+import { joined } from "../ui/format.js";
+import { backLink } from "../ui/layout.js";
+
+/** @import { Passenger, Show } from "../api/types.js" */
+/** @import { Entry } from "./entry.js" */
+
+const STEPS = [
+  "When tickets become free, we reserve them for the first party that they fit.",
+  "You get an e-mail with the price and the time by which to pay.",
+  "Joining is free, and you can leave at any time.",
+];
+
+/** @param {import("../router.js").PageContext} context */
+export async function joinPage({ id, query, signal }) {
+  /** @type {Show} */
+  const show = (await request("GET", `/shows/${id}`)).data;
+  const legs = validLegs(show, Number(query.get("from")), Number(query.get("to")));
+  const [availability, mine] = await Promise.all([
+    Availability.load(show, legs),
+    userRequest("GET", "/waitlist"),
+  ]);
+  const open = /** @type {Entry[]} */ (mine.data).find(
+    ({ show_id, status }) => show_id === id && ["joining", "waiting"].includes(status),
+  );
+  if (open && !signal.aborted) location.replace(`#/waitlist/${open.id}`);
+  return h(
+    "div",
+    "container page narrow stack",
+    backLink(show.title, `#/shows/${id}`),
+    h("div", {}, h("h1", {}, "Join the waitlist"), scheduleLine(availability)),
+    !show.event_id && show.stops.length > 2 && stopPicker(availability),
+    h("div", "card", joinForm(availability, query)),
+  );
+}
+
+/** @param {Availability} availability @param {URLSearchParams} query */
+function joinForm(availability, query) {
+  const linked = passengersOf(query);
+  /** @type {Passenger[]} */
+  const party = linked.length ? linked : ["adult"];
+  const types = offeredTypes(availability.fares, party);
+  const counts = types.map((name) =>
+    field(types.length > 1 ? `${PASSENGER_LABELS[name]} tickets` : "Number of tickets", {
+      name,
+      type: "number",
+      min: types.length > 1 ? 0 : 1,
+      max: MAX_PASSENGERS,
+      required: true,
+      value: `${party.filter((type) => type === name).length}`,
+    }),
+  );
+  const together = h("input", { type: "checkbox", name: "adjacent" });
+  return form(
+    (values) => {
+      const passengers = types.flatMap((type) => Array(Number(values[type])).fill(type));
+      if (!passengers.length) throw new Error("Choose at least one ticket.");
+      return join(availability, {
+        passengers,
+        zone: values.zone || null,
+        adjacent: together.checked,
+      });
+    },
+    h("div", "waitlist-party", ...counts),
+    availability.map.zones.length > 1 && zoneField(availability, query.get("zone")),
+    availability.map.seats.length > 0 &&
+      h("label", "checkbox", together, "Only seats next to each other"),
+    h("ul", "waitlist-steps muted", ...STEPS.map((step) => h("li", {}, step))),
+    submitButton("Join the waitlist"),
+  );
+}
+
+/** @param {Availability} availability @param {string | null} linked */
+function zoneField(availability, linked) {
+  const { zones, totals } = availability.map;
+  const numbered = zones.filter((zone) => !zone.general_admission).length;
+  const soldOut = zones.find((zone) => zone.totals.free === 0 && totals.free > 0);
+  const select = h("select", { name: "zone" });
+  availability.subscribe(() => {
+    const chosen = select.options.length ? select.value : (linked ?? soldOut?.name);
+    const options = zones.map(({ name }) =>
+      h(
+        "option",
+        { value: name, selected: name === chosen },
+        joined(name, availability.priceText(name)),
+      ),
+    );
+    fill(select, numbered > 1 && h("option", { value: "" }, "Any numbered seat"), ...options);
+  });
+  return labelled(
+    "Category",
+    select,
+    "Today's adult prices. The price is set when we make the offer.",
+  );
+}
+
+/** @param {Availability} availability @param {object} party */
+async function join({ show, legs }, party) {
+  const pass = show.waiting_room && (await queuePlace(show.id))?.queue_token;
+  const body = { show_id: show.id, ...legs, ...party };
+  /** @type {Record<string, string>} */
+  const headers = pass ? { "Queue-Token": pass } : {};
+  try {
+    const { data } = await userRequest("POST", "/waitlist", {
+      body,
+      headers,
+      key: newIdempotencyKey(),
+    });
+    location.replace(`#/waitlist/${data.id}`);
+  } catch (error) {
+    if (!(error instanceof ApiError && error.code === "QUEUE_REQUIRED")) throw error;
+    location.assign(`#/queue/${show.id}`);
+  }
+}

@@ -1,0 +1,45 @@
+// The ways from other pages to the waitlist.
+
+import { hasPassed } from "../api/clock.js";
+import { fill, h } from "../ui/dom.js";
+import { linkButton } from "../ui/form.js";
+
+/** @import { Availability } from "../show/availability.js" */
+/** @import { Selection } from "../show/selection.js" */
+
+/**
+ * A notice for the show page, present while the party or a zone has run out of places.
+ * @param {Selection} selection
+ */
+export function waitlistNotice(selection) {
+  const { availability } = selection;
+  const notice = h("div", "notice info waitlist-notice");
+  availability.subscribe(() => {
+    const { show, legs } = availability;
+    const text = shortage(availability, selection.passengers.length);
+    const query = new URLSearchParams({ from: `${legs.from_stop}`, to: `${legs.to_stop}` });
+    if (selection.passengers.length) query.set("passengers", selection.passengers.join());
+    notice.hidden = !text;
+    fill(
+      notice,
+      h("p", {}, h("strong", {}, text), " We can reserve returned tickets for you."),
+      linkButton("Join the waitlist", `#/shows/${show.id}/waitlist?${query}`, "secondary"),
+    );
+  });
+  return notice;
+}
+
+export function waitlistsLink() {
+  return h("a", { href: "#/waitlist" }, "My waitlists");
+}
+
+/** @param {Availability} availability @param {number} party */
+function shortage({ show, legs, map }, party) {
+  const ends = [map.rules.sale_closes_at, show.stops[legs.from_stop].departure];
+  const opens = map.rules.sale_opens_at;
+  if (map.closed || map.frozen || ends.some(hasPassed) || (opens && !hasPassed(opens))) return "";
+  if (map.totals.free === 0) return "Sold out.";
+  if (map.totals.free < party) return "Not enough tickets are left for your party.";
+  const zones = map.zones.filter(({ totals }) => totals.free === 0).map(({ name }) => name);
+  return zones.length ? `Sold out: ${zones.join(", ")}.` : "";
+}
