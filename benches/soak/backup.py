@@ -1,26 +1,22 @@
 """A backup under load to a real S3 server, SeaweedFS, and its restore.
 
-Uses `weed` from $SEATGRID_WEED or PATH, or installs it with micromamba. $SEATGRID_SOAK_TRIPS
-overrides the number of trips.
+$SEATGRID_SOAK_TRIPS overrides the number of trips.
 """
 
 import contextlib
 import json
 import os
 import shutil
-import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import seaweed
 from nodes import CLIENT, IDS, Nodes, cluster, wait_for
 
-MASTER, VOLUME, FILER, S3 = (CLIENT + offset for offset in (30, 32, 34, 36))
-ACCESS_KEY, SECRET_KEY = "backup", "backup-secret"
 BACKUP, ARCHIVE = "s3://seatgrid/full", "s3://seatgrid/log"
 
 
@@ -44,50 +40,14 @@ SMALL = Size(
 )
 
 
-def weed() -> str:
-    if found := os.environ.get("SEATGRID_WEED") or shutil.which("weed"):
-        return found
-    prefix = Path(__file__).resolve().parents[2] / "target/seaweedfs"
-    if not (prefix / "bin/weed").exists():
-        install = ["micromamba", "create", "-qy", "-p", str(prefix), "-c", "conda-forge"]
-        subprocess.run([*install, "seaweedfs"], check=True, stdout=subprocess.DEVNULL)
-    return str(prefix / "bin/weed")
-
-
 @contextlib.contextmanager
 def s3_server() -> Iterator[None]:
-    """Runs SeaweedFS on loopback with an empty bucket, and points child processes at it."""
-    for name in list(os.environ):
-        if name.startswith("AWS_") or name.lower().endswith("_proxy"):
-            del os.environ[name]
-    os.environ.update(
-        AWS_ENDPOINT_URL=f"http://127.0.0.1:{S3}",
-        AWS_ACCESS_KEY_ID=ACCESS_KEY,
-        AWS_SECRET_ACCESS_KEY=SECRET_KEY,
-    )
-    ports = {"master": MASTER, "volume": VOLUME, "filer": FILER, "s3": S3}
-    flags = [f"-{name}.port={port}" for name, port in ports.items()]
-    flags += [f"-{name}.port.grpc={port + 1}" for name, port in ports.items()]
-    flags += ["-ip=127.0.0.1", "-s3", "-s3.port.iceberg=0", "-master.telemetry=false"]
-    flags += ["-master.volumeSizeLimitMB=1024", "-volume.max=32", "-volume.minFreeSpace=100MiB"]
-    with tempfile.TemporaryDirectory(prefix="seatgrid-s3-") as root:
-        log = Path(root, "weed.log")
-        with log.open("wb") as out:
-            command = [weed(), "server", f"-dir={root}", *flags]
-            server = subprocess.Popen(command, cwd=root, stdout=out, stderr=out)
-        try:
-            wait_for("the S3 server", lambda: "Start Seaweed S3 API Server" in log.read_text(), 90)
-            shell = [weed(), "shell", f"-master=127.0.0.1:{MASTER}.{MASTER + 1}"]
-            shell += [f"-filer=127.0.0.1:{FILER}.{FILER + 1}"]
-            create = b"s3.bucket.create -name seatgrid\n"
-            subprocess.run(shell, input=create, check=True, capture_output=True, timeout=90)
-            yield
-        except TimeoutError as error:
-            error.add_note(log.read_text()[-2000:])
-            raise
-        finally:
-            server.kill()
-            server.wait()
+    """Runs the S3 server, and points child processes at it."""
+    for name in filter(seaweed.is_foreign, list(os.environ)):
+        del os.environ[name]
+    with seaweed.s3_server(CLIENT + 30) as variables:
+        os.environ.update(variables)
+        yield
 
 
 def memory_mib(pid: int, field: str) -> float:
