@@ -153,6 +153,10 @@ pub(crate) enum Command {
     Node(node::Args),
     /// Serve the HTTP API and the web shop.
     Edge(edge::Args),
+    /// Check tickets by their QR codes, offline or through the edge.
+    ///
+    /// Prints one line per code. Exits with 0 if all were admitted, and with 4 if any was refused.
+    CheckIn(crate::commands::check_in::Args),
     /// Inspect, retry and reconcile checkout jobs.
     Saga(saga::Args),
     /// Manage accounts of the shop.

@@ -61,4 +61,5 @@ pub use self::error::Error;
 pub use self::operator::{Database, Operator};
 pub use self::server::Server;
 pub use self::store::jobs::{Job, JobKind, JobState};
+pub use self::tickets::check_in;
 pub use self::time::Time;

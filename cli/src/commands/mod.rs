@@ -8,6 +8,7 @@ pub(crate) mod booking;
 pub(crate) mod capacity;
 pub(crate) mod certs;
 pub(crate) mod channel;
+pub(crate) mod check_in;
 pub(crate) mod cluster;
 mod cluster_health;
 pub(crate) mod cluster_init;
@@ -102,6 +103,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Dev(args) => dev::run(context, args).await,
         Command::Node(args) => node::run(context, args).await,
         Command::Edge(args) => edge::run(context, args).await,
+        Command::CheckIn(args) => check_in::run(context, args).await,
         Command::Saga(args) => saga::run(context, args).await,
         Command::User(args) => user::run(context, args).await,
         Command::ApiKey(args) => api_key::run(context, args).await,

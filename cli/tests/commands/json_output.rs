@@ -91,6 +91,10 @@ certs list
 bench --systems null --loads 1x1 --rounds 1 --duration 50ms --trips 3 --trip-seats 40 --save r.json
 bench --save r.json --only-report --markdown r.md";
 
+/// Exits with 4. Real tickets are checked in the edge's tests.
+const CHECK_IN: &str = "check-in --keys keys.json not-a-code";
+const KEYS: &str = r#"{"keys": [{"kty": "OKP", "crv": "Ed25519", "kid": "a", "x": "AA"}]}"#;
+
 const STREAMS: [&str; 3] = [
     "trip watch t",
     "cluster health --watch",
@@ -115,6 +119,7 @@ fn every_command_prints_json() {
     let scratch = Scratch::new();
     // `capacity` is slow, and its test in `bench.rs` already reads its JSON.
     let covered = Vec::from_iter(SCRIPT.lines().chain(STREAMS).chain(["node", "dev", "capacity"]));
+    let covered = [covered, vec![CHECK_IN]].concat();
     // These need a secure cluster.
     let covered = [covered, crate::secure::SCRIPT.lines().collect()].concat();
     for command in commands(&scratch, "") {
@@ -133,6 +138,8 @@ fn every_command_prints_json() {
             id = created.to_owned();
         }
     }
+    std::fs::write(scratch.path("keys.json"), KEYS).unwrap();
+    assert_eq!(scratch.json(CHECK_IN, 4)["code"], "INVALID_TICKET");
     for line in STREAMS {
         drop(scratch.start(line));
     }

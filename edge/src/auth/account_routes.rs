@@ -13,7 +13,7 @@ use super::{SignedIn, reset};
 use crate::app::App;
 use crate::error::Result;
 use crate::http::{Accepted, Created, Data, Empty, Json, Routes};
-use crate::notifications::{self, Template};
+use crate::notifications::Message;
 use crate::store::sql;
 use crate::validate;
 
@@ -112,7 +112,7 @@ async fn forgot_password(
 ) -> Result<Accepted> {
     if let Some(user) = users::by_email(&app.store, &body.email).await? {
         let mut tx = app.store.begin().await?;
-        notifications::enqueue(&app, &mut tx, Template::PasswordReset, &user.id, &user.id).await?;
+        Message::to_user("password_reset", &user.id).enqueue(&app, &mut tx).await?;
         app.store.commit_jobs(tx).await?;
     }
     Ok(Accepted)

@@ -77,7 +77,6 @@ impl Booking {
     }
 
     /// One per ticket, in the order of the seats.
-    #[allow(dead_code)]
     pub(crate) fn passengers(&self) -> Vec<Passenger> {
         let listed = self.fares.passengers().chain(std::iter::repeat(Passenger::Adult));
         listed.take(self.quantity as usize).collect()

@@ -12,8 +12,8 @@ use crate::app::App;
 use crate::audit::{self, Actor};
 use crate::auth::Principal;
 use crate::auth::users::Role;
-use crate::crash;
 use crate::error::{Code, Result};
+use crate::{crash, tickets};
 
 /// Ends a booking in any status and refunds it, once however often this is called. The rest of a
 /// confirmed journey stays booked. `reason` is shown to the buyer.
@@ -48,6 +48,9 @@ pub(crate) async fn cancel_as(
     // Two cancellations then lock the audit logs in the same order.
     ending.sort_by(|a, b| a.tenant_id.cmp(&b.tenant_id));
     for booking in &ending {
+        if user.role != Role::Admin {
+            tickets::ensure_unused(&mut locked.tx, booking.id).await?;
+        }
         if user.id != booking.user_id {
             let (actor, id) = (Actor::user(&booking.tenant_id, &user.id), booking.id.to_string());
             let details = json!({"amount": booking.amount, "currency": booking.currency});

@@ -15,6 +15,7 @@ use crate::orgs::usage::{self, Meter};
 use crate::payments::records::{self as payments, Payment, PaymentStatus};
 use crate::store::jobs::{Job, JobKind};
 use crate::store::{Transaction, sql};
+use crate::tickets;
 use crate::time::Time;
 
 /// Changes to `order` and their events are written on commit. Dropping it rolls back.
@@ -81,6 +82,7 @@ impl<'a> Locked<'a> {
         for booking in &self.order.bookings {
             let message = Message::to_user("booking_confirmed", &booking.user_id);
             message.booking(booking.id).enqueue(self.app, &mut self.tx).await?;
+            tickets::refresh(&mut self.tx, booking.id).await?;
             *sold.entry(&booking.tenant_id).or_default() += booking.quantity;
         }
         for (tenant, quantity) in sold {
@@ -112,6 +114,9 @@ impl<'a> Locked<'a> {
             } else {
                 booking.refund_status = Some(PaymentStatus::Refunding);
                 *refund.get_or_insert(0) += booking.amount;
+            }
+            if booking.status == BookingStatus::Confirmed {
+                tickets::refresh(&mut self.tx, booking.id).await?;
             }
             booking.status = status;
             booking.end_reason = Some(reason.to_owned());

@@ -1,7 +1,18 @@
 //! `[edge.tickets]`
 
+use std::num::NonZeroU32;
+use std::path::PathBuf;
+
 use serde::Deserialize;
 
-use super::sections::section;
+use super::sections::{positive, section};
 
-section!(Tickets {});
+section!(Tickets {
+    storage: Option<String> = None,
+    redirect: bool = false,
+    link_ttl_s: NonZeroU32 = positive::<604_800>(),
+    grace_s: u32 = 86_400,
+    font: Option<PathBuf> = None,
+    fallback_fonts: Vec<PathBuf> = Vec::new(),
+    max_retries: u32 = 10,
+});

@@ -3,7 +3,7 @@
 use std::error::Error as _;
 use std::time::Duration;
 
-use reqwest::{Client, RequestBuilder, StatusCode, Url, redirect};
+use reqwest::{Client, ClientBuilder, RequestBuilder, StatusCode, Url, redirect};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -12,8 +12,11 @@ use crate::error::{Error, Result};
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) fn new() -> Result<Client> {
-    let builder = Client::builder().timeout(TIMEOUT).redirect(redirect::Policy::none());
-    builder.build().map_err(Error::internal)
+    builder().build().map_err(Error::internal)
+}
+
+pub(crate) fn builder() -> ClientBuilder {
+    Client::builder().timeout(TIMEOUT).redirect(redirect::Policy::none())
 }
 
 pub(crate) fn parse_url(key: &str, text: &str) -> Result<Url> {

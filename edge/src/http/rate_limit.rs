@@ -87,7 +87,8 @@ impl RateLimits {
             }
             ("/queue/status" | "/reservation-requests/{id}", id) => (&self.queue, id),
             (_, id)
-                if matches!(caller, Caller::Key(_)) && under(&["/trips", "/holds", "/feed"]) =>
+                if matches!(caller, Caller::Key(_))
+                    && under(&["/trips", "/holds", "/feed", "/check-ins"]) =>
             {
                 (&self.gateway, id)
             }

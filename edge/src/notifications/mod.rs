@@ -23,11 +23,10 @@ use crate::auth::users;
 use crate::config::Config;
 use crate::crash;
 use crate::error::{Error, Result};
-use crate::payments::records as payments;
 use crate::personal_data::Table;
 use crate::service::Service;
 use crate::store::jobs::{Job, JobKind, Progress};
-use crate::store::{Transaction, sql, text_enum};
+use crate::store::text_enum;
 use crate::time::Time;
 use crate::workers::Tasks;
 
@@ -78,34 +77,6 @@ impl Channel {
     }
 }
 
-/// The subject of a password reset is a user; that of the others is a payment.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Template {
-    BookingConfirmed,
-    PaymentRefunded,
-    PasswordReset,
-}
-text_enum!(Template);
-
-pub(crate) async fn enqueue(
-    app: &App,
-    tx: &mut Transaction,
-    template: Template,
-    user: &str,
-    subject: &str,
-) -> Result<()> {
-    let mut message = Message::to_user(&template.to_string(), user);
-    if template != Template::PasswordReset {
-        let payment = payments::get(&mut **tx, subject).await?;
-        let amount = sql!("SELECT amount FROM payments WHERE id = $1", subject);
-        let amount = amount.count(&mut **tx).await?;
-        message = message.booking(payment.booking_id).value("refund", amount);
-        message = message.value("reason", payment.failed_reason);
-    }
-    message.enqueue(app, tx).await
-}
-
 pub(crate) struct Notifier {
     templates: Templates,
     mailer: Option<Mailer>,
@@ -153,7 +124,7 @@ pub(crate) fn channels(config: &Config) -> Vec<(Channel, NonZeroU32)> {
 }
 
 /// Makes one attempt as part of `job`, and logs it.
-pub(crate) async fn send(app: &App, channel: Channel, job: &Job, message: &Message) -> Result<()> {
+async fn send(app: &App, channel: Channel, job: &Job, message: &Message) -> Result<()> {
     if message.expires_at.is_some_and(Time::has_passed) {
         return Ok(());
     }

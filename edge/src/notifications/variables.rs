@@ -11,6 +11,7 @@ use crate::checkout::bookings::{self, BookingStatus};
 use crate::config::ProviderName;
 use crate::error::Result;
 use crate::money;
+use crate::tickets::{self, Link};
 
 /// Returns `None` if the message is obsolete.
 pub(super) async fn of(app: &App, message: &Message, user: Option<&User>) -> Result<Option<Value>> {
@@ -20,6 +21,7 @@ pub(super) async fn of(app: &App, message: &Message, user: Option<&User>) -> Res
         "sandbox": config.payments.provider == Some(ProviderName::Sandbox),
         "user": user,
         "booking": null,
+        "ticket_link": null,
         "link": format!("{}/#/{}", config.public_url(), page(app, message).await?),
     });
     if let Some(id) = &message.booking {
@@ -28,7 +30,14 @@ pub(super) async fn of(app: &App, message: &Message, user: Option<&User>) -> Res
             return Ok(None);
         }
         let view = booking.view(app).await?;
-        let zone = config.time_zone()?;
+        let show = app.shows.get(&booking.show_id).await?;
+        let zone = show.time_zone(&booking.stops(&show)[0].name, config);
+        if tickets::are_issued(&booking, &show) {
+            let link = Link::new(app, booking.id);
+            let expires = local_time(link.expires_at.timestamp(), zone.clone());
+            variables["ticket_link"] = json!(link.url(app));
+            variables["ticket_link_expires"] = json!(expires);
+        }
         variables["total"] = json!(money::format(view.amount, &view.currency)?);
         variables["departs"] = json!(view.departs_at.map(|at| local_time(at.timestamp(), zone)));
         variables["booking"] = json!(view);

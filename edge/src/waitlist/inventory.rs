@@ -57,8 +57,11 @@ pub(super) async fn status(app: &App, show: &Show, hold: HoldId) -> Result<Optio
 /// The position of every waiting entry, including those of other sales channels.
 pub(super) async fn positions(app: &App, show: &Show) -> Result<HashMap<HoldId, u32>> {
     let (trip, mut positions) = (&show.trip_id, HashMap::new());
-    let mut request =
-        pb::ListWaitlistRequest { trip_id: trip.to_string(), page_size: 1000, ..Default::default() };
+    let mut request = pb::ListWaitlistRequest {
+        trip_id: trip.to_string(),
+        page_size: 1000,
+        ..Default::default()
+    };
     loop {
         let page = app.cluster.call(trip, |client| client.list_waitlist_page(request.clone()));
         let page = page.await?;

@@ -129,7 +129,13 @@ async fn stored(app: &App, new: &Entry) -> Result<Option<Entry>> {
 }
 
 /// Joining holds free places at once, so it passes the same checks as reserving them.
-async fn admit(app: &App, show: &Show, legs: Legs, new: &Entry, queue: &QueueHeaders) -> Result<()> {
+async fn admit(
+    app: &App,
+    show: &Show,
+    legs: Legs,
+    new: &Entry,
+    queue: &QueueHeaders,
+) -> Result<()> {
     if show.has_departed(legs.from()) {
         return Err(bookings::departed());
     }

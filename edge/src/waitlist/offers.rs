@@ -45,7 +45,8 @@ pub(super) async fn receive(
 }
 
 async fn deliver(app: &App, show: &Show, entry: &Entry, hold: &pb::GetHoldResponse) -> Result<()> {
-    let booking = adopt::reservation(app, show, &entry.user_id, hold, &entry.party.passengers).await?;
+    let booking =
+        adopt::reservation(app, show, &entry.user_id, hold, &entry.party.passengers).await?;
     crash::point("waitlist_offer_reserved");
     let deadline = Time(hold.expires_at_ms.cast_signed());
     let mut tx = app.store.begin().await?;

@@ -65,7 +65,9 @@ async fn list_waitlists(
             LEFT JOIN bookings b ON b.id = w.hold_id
         WHERE w.tenant_id = $1 GROUP BY s.id, s.title, s.starts_at) AS waitlists";
     let bind = |statement: Statement| statement.bind(&staff.org.id);
-    paging.select(&app.store, source, "waiting_passengers DESC, starts_at DESC, show_id", bind).await
+    paging
+        .select(&app.store, source, "waiting_passengers DESC, starts_at DESC, show_id", bind)
+        .await
 }
 
 /// List a show's waitlist entries in order of joining, open ones first

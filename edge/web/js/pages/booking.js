@@ -5,6 +5,7 @@ import { userCommand, userRequest } from "../api/session.js";
 import { outcomeCard } from "../checkout/outcome.js";
 import { paymentCard } from "../checkout/payment.js";
 import { ticket } from "../checkout/ticket.js";
+import { ticketActions } from "../tickets/actions.js";
 import { h } from "../ui/dom.js";
 import { confirmButton } from "../ui/form.js";
 import { money } from "../ui/format.js";
@@ -44,6 +45,7 @@ function bookingActions(order, booking, { reload }) {
   const cancel = () => userCommand(`/bookings/${id}/cancel`).then(reload);
   const consequence = `We refund ${money(amount, currency)}. Your other trips stay booked.`;
   return [
+    ticketActions(booking),
     hasOthers && !hasPassed(departs_at) && confirmButton("Cancel this trip", consequence, cancel),
   ];
 }

@@ -1,4 +1,129 @@
-// The console's pages for tickets.
+// The console's check-in page. A handheld scanner types the code and presses Enter.
+
+import { staffCommand, staffRequest } from "../console/api.js";
+import { confirmAction, consolePage, panel } from "../console/ui.js";
+import { fill, h, setText } from "../ui/dom.js";
+import { labelled, submitButton } from "../ui/form.js";
+import { count, dateAndTime, joined } from "../ui/format.js";
+import { cameraScanner } from "./camera.js";
+import { admitted, refused, verdict } from "./verdict.js";
+
+/**
+ * @typedef {object} BoardingTrip
+ * @property {string} trip_id
+ * @property {string} title
+ * @property {string | null} starts_at
+ * @property {number} booked
+ * @property {number} checked_in
+ */
 
 /** @type {import("../console/frame.js").Section[]} */
-export const sections = [];
+export const sections = [
+  {
+    label: "Check-in",
+    path: "/check-in",
+    permission: "check_in",
+    routes: [{ path: /^\/check-in$/, page: checkInPage }],
+  },
+];
+
+/** @param {import("../console/frame.js").ConsoleContext} context */
+async function checkInPage({ org, signal }) {
+  const trips = await tripChooser(org.time_zone);
+  const waiting = verdict("neutral", "Ready", "The result of each scan appears here.");
+  const result = h("div", { role: "status" }, waiting);
+
+  /** @param {string} id */
+  const undoButton = (id) =>
+    confirmAction("Undo check-in", "The ticket can then be used again.", async () => {
+      await staffRequest("DELETE", `/operator/check-ins/${id}`);
+      fill(result, verdict("neutral", "Check-in undone", "The ticket can be used again."));
+      trips.reload();
+    });
+
+  /** @param {string} code */
+  async function check(code) {
+    // The previous passenger's result must not be taken for this one's.
+    fill(result, verdict("neutral", "Checking", "Please wait."));
+    try {
+      const body = { code, trip_id: trips.selected() };
+      const { data } = await staffCommand("/operator/check-ins", body);
+      fill(result, admitted(data, org.time_zone, undoButton(data.ticket.id)));
+      trips.count(data.ticket.admits);
+    } catch (error) {
+      fill(result, refused(error, org.time_zone));
+    }
+  }
+
+  const scanner = panel(
+    "Scan a ticket",
+    trips.element,
+    codeForm(check, trips.element),
+    cameraScanner(check, signal),
+  );
+  const intro = "Each ticket is admitted once. Refunded tickets are refused.";
+  return consolePage("Check-in", { intro }, h("div", "check-in", scanner, result));
+}
+
+/** @param {(code: string) => Promise<void>} check @param {HTMLElement} trips */
+function codeForm(check, trips) {
+  const input = h("input", { name: "code", required: true, autocomplete: "off" });
+  const hint = "Use a scanner, or paste the text of the QR code.";
+  const element = h(
+    "form",
+    "stack",
+    labelled("Ticket code", input, hint),
+    submitButton("Check in"),
+  );
+  // Scans are queued: a form that ignores input while it is busy would drop one unnoticed.
+  let previous = Promise.resolve();
+  element.addEventListener("submit", (event) => {
+    event.preventDefault();
+    const code = input.value;
+    previous = previous.then(() => check(code));
+    input.value = "";
+    input.focus();
+  });
+  trips.addEventListener("change", () => input.focus());
+  return element;
+}
+
+/** @param {string} timeZone */
+async function tripChooser(timeZone) {
+  /** @returns {Promise<BoardingTrip[]>} */
+  const load = async () => (await staffRequest("GET", "/operator/boarding")).data;
+  let trips = await load();
+  const options = trips.map(({ trip_id, title, starts_at }) =>
+    h("option", { value: trip_id }, joined(dateAndTime(starts_at, timeZone), title)),
+  );
+  const any = h("option", { value: "" }, "Any trip");
+  const select = h("select", { name: "trip", onchange: () => reload() }, any, ...options);
+  const progress = h("p", "muted");
+  const current = () => trips.find(({ trip_id }) => trip_id === select.value);
+
+  function show() {
+    const trip = current();
+    const counts = trip && `${trip.checked_in} of ${count(trip.booked, "passenger")} checked in.`;
+    setText(progress, counts ?? "Choose a trip to refuse tickets for other trips.");
+  }
+
+  /** The counts are only informative, so a failure keeps the old ones. */
+  async function reload() {
+    show();
+    trips = await load().catch(() => trips);
+    show();
+  }
+
+  show();
+  return {
+    element: h("div", "trip-chooser", labelled("Trip", select), progress),
+    selected: () => select.value || null,
+    reload,
+    /** Counts locally, which leaves the rate limit to the scans. @param {number} passengers */
+    count(passengers) {
+      const trip = current();
+      if (trip) trip.checked_in += passengers;
+      show();
+    },
+  };
+}

@@ -1,10 +1,42 @@
-"""Access rules of the tickets routes."""
+"""Access rules of the ticket, check-in and report routes."""
+
+from functools import cached_property
 
 from harness import routes
+from harness.client import ok
+from harness.routes import ADMIN, BOOK, OWNER, PUBLIC, RIVAL, Rule, can
+from harness.tickets import Purchase, org_show
 
 
 class Resources(routes.Resources):
-    pass
+    @cached_property
+    def tickets(self):
+        return Purchase(self.shop, org_show(self.shop), "1A", user=self.owner).tickets()
+
+    def code(self):
+        return self.tickets["tickets"][0]["code"]
+
+    def ticketed_booking(self):
+        return self.tickets["tickets"][0]["booking_id"]
+
+    def used_ticket(self):
+        return ok(self.shop.gateway.post("check-ins", code=self.code()))["ticket"]["id"]
 
 
-RULES = []
+RULES = [
+    Rule("GET bookings/{ticketed_booking}/tickets", OWNER | ADMIN),
+    Rule("GET tickets/{ticketed_booking}/pdf", PUBLIC, {"token": "1-forged"}, refusals=(404,)),
+    Rule("GET /.well-known/ticket-keys.json", PUBLIC),
+    Rule("POST admin/ticket-keys/rotate", ADMIN, {"revoke_previous": False}),
+    Rule("POST check-ins", BOOK, {"code": "{code}"}),
+    Rule("POST operator/check-ins", can("check_in") - RIVAL, {"code": "{code}"}),
+    Rule("DELETE operator/check-ins/{used_ticket}", can("check_in") - RIVAL),
+    Rule("GET operator/boarding", can("check_in")),
+    *(
+        Rule(f"GET operator/reports/{report}{suffix}", can("reports"))
+        for report in ("sales", "load", "legs")
+        for suffix in ("", ".csv")
+    ),
+    Rule("GET admin/reports", ADMIN),
+    Rule("POST admin/reports/rebuild", ADMIN),
+]

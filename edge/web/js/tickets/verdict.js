@@ -1,0 +1,93 @@
+// The result of one scan.
+
+import { ApiError } from "../api/http.js";
+import { h } from "../ui/dom.js";
+import { describeError } from "../ui/errors.js";
+import { count, dateAndTime, joined } from "../ui/format.js";
+import { icon } from "../ui/icons.js";
+
+/** @import { Child } from "../ui/dom.js" */
+
+/**
+ * @typedef {object} Ticket
+ * @property {string} id
+ * @property {string} origin
+ * @property {string} destination
+ * @property {string | null} seat
+ * @property {string | null} zone
+ * @property {string | null} passenger
+ * @property {number} admits
+ * @property {string | null} departs_at
+ */
+/** @typedef {{ticket: Ticket, title: string, holder: string, outdated: boolean}} Admission */
+
+/** A ticket that departs later than this is probably for another day's trip. */
+const EARLY_MS = 12 * 3_600_000;
+
+/** @type {Record<string, string>} */
+const REFUSALS = {
+  FOREIGN_TICKET: "Another operator's ticket",
+  INVALID_TICKET: "Not a valid ticket",
+  TICKET_CANCELLED: "Cancelled and refunded",
+  TICKET_EXPIRED: "Expired",
+  TICKET_USED: "Already used",
+  WRONG_TRIP: "Wrong trip",
+};
+
+/** @param {Admission} admission @param {string} timeZone @param {Child} undo */
+export function admitted({ ticket, title, holder, outdated }, timeZone, undo) {
+  const early = ticket.departs_at && Date.parse(ticket.departs_at) - Date.now() > EARLY_MS;
+  const notes = [
+    outdated && "The seat or the times have changed since this ticket was printed.",
+    early && "This ticket departs in more than 12 hours. Check the date.",
+  ];
+  return verdict(
+    "success",
+    "Admitted",
+    holder,
+    ...notes.map((note) => note && h("p", "notice warning", note)),
+    facts(ticket, timeZone, title),
+    undo,
+  );
+}
+
+/** @param {unknown} error @param {string} timeZone */
+export function refused(error, timeZone) {
+  if (!(error instanceof ApiError) || !(error.code in REFUSALS)) {
+    return verdict("warning", "Not checked", describeError(error));
+  }
+  const { ticket, checked_in_at } = error.details;
+  const reason = checked_in_at
+    ? `Checked in on ${dateAndTime(checked_in_at, timeZone)}.`
+    : describeError(error);
+  return verdict("danger", REFUSALS[error.code], reason, ticket && facts(ticket, timeZone));
+}
+
+/**
+ * @param {"success" | "danger" | "warning" | "neutral"} tone
+ * @param {string} title
+ * @param {string} text
+ * @param {...Child} children
+ */
+export function verdict(tone, title, text, ...children) {
+  const symbol = icon(tone === "success" ? "check" : tone === "neutral" ? "ticket" : "alert");
+  const heading = h("div", {}, h("h2", {}, title), h("p", {}, h("bdi", {}, text)));
+  return h("div", "card verdict stack", h("div", `banner ${tone}`, symbol, heading), ...children);
+}
+
+/** @param {Ticket} ticket @param {string} timeZone @param {string} [title] */
+function facts(ticket, timeZone, title) {
+  const rows = [
+    ["Trip", title],
+    ["Journey", `${ticket.origin} → ${ticket.destination}`],
+    ["Departs", dateAndTime(ticket.departs_at, timeZone)],
+    ["Place", joined(ticket.seat && `Seat ${ticket.seat}`, ticket.zone)],
+    ["Fare", ticket.passenger ?? count(ticket.admits, "person")],
+  ];
+  const shown = rows.filter(([, value]) => value);
+  return h(
+    "dl",
+    "facts",
+    ...shown.map(([term, value]) => h("div", {}, h("dt", {}, term), h("dd", {}, value))),
+  );
+}
