@@ -11,7 +11,6 @@ mod bulk_insert;
 pub(crate) mod cancellation;
 mod counters;
 pub(crate) mod deadlines;
-#[allow(dead_code)]
 pub(crate) mod events;
 mod group_commit;
 pub(crate) mod items;

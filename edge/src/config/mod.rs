@@ -3,7 +3,6 @@
 pub(crate) mod fleet;
 pub(crate) mod fraud;
 pub(crate) mod orgs;
-pub(crate) mod reports;
 pub(crate) mod reserve_queue;
 pub(crate) mod search;
 mod sections;
@@ -28,6 +27,7 @@ const LIST_KEYS: &[&str] = &[
     "endpoints",
     "trusted_proxies",
     "cors_origins",
+    "fallback_fonts",
     "webhook_origins",
     "keys",
     "kinds",
@@ -69,7 +69,6 @@ pub struct Config {
     pub(crate) fraud: fraud::Fraud,
     pub(crate) reserve_queue: reserve_queue::ReserveQueue,
     pub(crate) tickets: tickets::Tickets,
-    pub(crate) reports: reports::Reports,
     pub(crate) waitlist: waitlist::Waitlist,
     pub(crate) orgs: orgs::Orgs,
     pub(crate) encryption: Encryption,
@@ -105,7 +104,6 @@ impl Default for Config {
             fraud: fraud::Fraud::default(),
             reserve_queue: reserve_queue::ReserveQueue::default(),
             tickets: tickets::Tickets::default(),
-            reports: reports::Reports::default(),
             waitlist: waitlist::Waitlist::default(),
             orgs: orgs::Orgs::default(),
             encryption: Encryption::default(),

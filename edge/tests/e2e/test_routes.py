@@ -22,7 +22,16 @@ from harness.routes import (
 from harness.rules import RULES
 
 # Background tasks write to these tables at any time.
-VOLATILE = {"schedules", "queues", "queue_entries", "catalog_offsets"}
+VOLATILE = {
+    "schedules",
+    "queues",
+    "queue_entries",
+    "catalog_offsets",
+    "report_cursors",
+    "report_sales",
+    "report_bookings",
+    "report_trips",
+}
 # These get a new account for each request.
 CHANGES_CALLER = {"POST auth/logout", "POST orgs"}
 

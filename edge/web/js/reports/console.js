@@ -1,4 +1,17 @@
-// The console's pages for reports.
+// The console's report pages.
+
+import { loadPage } from "./load.js";
+import { salesPage } from "./sales.js";
 
 /** @type {import("../console/frame.js").Section[]} */
-export const sections = [];
+export const sections = [
+  {
+    label: "Reports",
+    path: "/reports",
+    permission: "reports",
+    routes: [
+      { path: /^\/reports$/, page: salesPage },
+      { path: /^\/reports\/load$/, page: loadPage },
+    ],
+  },
+];

@@ -1,7 +1,0 @@
-//! `[edge.reports]`
-
-use serde::Deserialize;
-
-use super::sections::section;
-
-section!(Reports {});
