@@ -57,7 +57,7 @@ impl Services {
             trips: TripCache::new(cluster.clone()),
             watches: Watches::new(client),
             shows: ShowCache::new(store.clone()),
-            search: Search::new(&config, &store).await?,
+            search: Search::new(),
             auth: Authenticator::new(&config, &store).await?,
             booking_writer: BookingWriter::spawn(store.clone()),
             reserve_queue: ReserveQueue::spawn(&config, store.clone()),

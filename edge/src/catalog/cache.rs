@@ -82,7 +82,7 @@ impl ShowCache {
         Ok(self.seat_zones.try_get_with((trip.clone(), show.revision), load).await?)
     }
 
-    pub(super) fn invalidate(&self) {
+    pub(crate) fn invalidate(&self) {
         self.shows.invalidate_all();
         self.lists.invalidate_all();
     }

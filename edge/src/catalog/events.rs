@@ -1,13 +1,20 @@
 //! Events: an organizer's group of shows with common sale rules.
 
+use client_sdk::pb;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use utoipa::ToSchema;
 
+use super::performances;
 use super::shows::search_text;
+use crate::app::App;
+use crate::audit::{self, Actor};
+use crate::auth::Principal;
+use crate::auth::users::Role;
 use crate::error::{Code, Error, Result};
 use crate::store::{Store, Transaction, row, sql, text_enum};
 use crate::time::Time;
-use crate::{ids, validate};
+use crate::{ids, orgs, validate};
 
 const DEFAULT_MAX_PER_USER: u32 = 4;
 
@@ -24,6 +31,8 @@ text_enum!(Status);
 #[derive(Clone, Serialize, ToSchema)]
 pub(crate) struct Event {
     pub(crate) id: String,
+    #[serde(skip)]
+    pub(super) tenant_id: String,
     pub(crate) organizer_id: String,
     pub(super) slug: String,
     pub(super) name: String,
@@ -34,7 +43,8 @@ pub(crate) struct Event {
     /// Tickets that one user may have for each show.
     pub(super) max_per_user: u32,
 }
-row!(Event: id, organizer_id, slug, name, description, venue, status, sale_start_at, max_per_user);
+row!(Event: id, tenant_id, organizer_id, slug, name, description, venue, status, sale_start_at,
+    max_per_user);
 
 /// Creating an event needs `slug` and `name`. In an update, omitted fields keep their value.
 #[derive(Default, Deserialize, ToSchema)]
@@ -52,6 +62,19 @@ pub(crate) struct EventRequest {
 }
 
 impl Event {
+    /// An organisation's events are managed by its staff, whichever member created them.
+    pub(super) fn is_managed_by(&self, user: &Principal) -> bool {
+        user.role == Role::Admin || self.tenant_id == orgs::PLATFORM && user.id == self.organizer_id
+    }
+
+    pub(super) fn rules(&self, base: pb::SaleRules) -> pb::SaleRules {
+        pb::SaleRules {
+            sale_opens_at_ms: Time::to_wire(self.sale_start_at),
+            max_seats_per_buyer: self.max_per_user,
+            ..base
+        }
+    }
+
     fn updated(self, request: EventRequest) -> Result<Self> {
         if request.slug.is_some_and(|slug| slug != self.slug) {
             return Err(Error::invalid("slug", "cannot be changed"));
@@ -75,16 +98,16 @@ impl Event {
         })
     }
 
-    /// Returns the number of shows.
-    pub(super) async fn copy_to_shows(&self, tx: &mut Transaction) -> Result<u64> {
+    pub(super) async fn copy_to_shows(&self, tx: &mut Transaction) -> Result<()> {
         let update = "UPDATE shows SET title = $2, venue = $3, status = $4, search_text = $5
             WHERE event_id = $1";
         let search = search_text([&self.name, &self.venue]);
-        sql!(update, self.id, self.name, self.venue, self.status, search).execute(&mut **tx).await
+        let update = sql!(update, self.id, self.name, self.venue, self.status, search);
+        update.execute(&mut **tx).await.map(drop)
     }
 
-    /// Writes the event and its shows, and returns the number of shows.
-    async fn save(&self, tx: &mut Transaction) -> Result<u64> {
+    /// Writes the event and its shows.
+    async fn save(&self, tx: &mut Transaction) -> Result<()> {
         let update = "UPDATE events SET name = $2, description = $3, venue = $4, status = $5,
             sale_start_at = $6, max_per_user = $7 WHERE id = $1";
         let Self { id, name, description, venue, status, sale_start_at, max_per_user, .. } = self;
@@ -95,9 +118,22 @@ impl Event {
     }
 }
 
-/// Returns `None` if the slug is taken.
+pub(super) fn slug_taken() -> Error {
+    Code::CONFLICT.error("an event with this slug exists").detail("field", "slug")
+}
+
+/// Creates an event outside any organisation. Returns `None` if the slug is taken.
 pub(crate) async fn create(
     store: &Store,
+    organizer: &str,
+    request: EventRequest,
+) -> Result<Option<Event>> {
+    create_in(store, orgs::PLATFORM, organizer, request).await
+}
+
+pub(super) async fn create_in(
+    store: &Store,
+    tenant: &str,
     organizer: &str,
     request: EventRequest,
 ) -> Result<Option<Event>> {
@@ -107,43 +143,60 @@ pub(crate) async fn create(
         return Err(Error::invalid("slug", "must be 1 to 64 lowercase letters, digits or hyphens"));
     }
     let insert = "INSERT INTO events
-        (id, organizer_id, slug, name, description, venue, status, max_per_user, created_at)
-        VALUES ($1, $2, $3, '', '', '', 'published', $4, $5) ON CONFLICT DO NOTHING RETURNING *";
-    let insert = sql!(insert, ids::new(), organizer, slug, DEFAULT_MAX_PER_USER, Time::now());
+        (id, tenant_id, organizer_id, slug, name, description, venue, status, max_per_user,
+            created_at)
+        VALUES ($1, $2, $3, $4, '', '', '', 'published', $5, $6) ON CONFLICT DO NOTHING RETURNING *";
+    let insert =
+        sql!(insert, ids::new(), tenant, organizer, slug, DEFAULT_MAX_PER_USER, Time::now());
     let mut tx = store.begin().await?;
     let Some(blank) = insert.optional::<Event>(&mut *tx).await? else { return Ok(None) };
     let event = blank.updated(request)?;
     event.save(&mut tx).await?;
+    let actor = Actor::user(tenant, organizer);
+    audit::record(&mut tx, actor, "event.create", &event.id, json!({"slug": slug})).await?;
     tx.commit().await?;
     Ok(Some(event))
 }
 
-pub(super) async fn update(store: &Store, id: &str, request: EventRequest) -> Result<Event> {
-    let mut tx = store.begin().await?;
-    let old = lock(&mut tx, id).await?;
-    let old_rules = (old.sale_start_at, old.max_per_user);
-    let event = old.updated(request)?;
-    if event.save(&mut tx).await? > 0 && old_rules != (event.sale_start_at, event.max_per_user) {
-        let message = "sale_start_at and max_per_user are fixed once the event has shows";
-        return Err(Code::CONFLICT.error(message));
-    }
+/// New sale rules reach the shows after the commit. If that fails, the same request completes it.
+pub(super) async fn update(
+    app: &App,
+    actor: Actor<'_>,
+    id: &str,
+    request: EventRequest,
+) -> Result<Event> {
+    let sets_rules = request.sale_start_at.is_some() || request.max_per_user.is_some();
+    let mut tx = app.store.begin().await?;
+    let event = lock(&mut tx, id).await?.updated(request)?;
+    event.save(&mut tx).await?;
+    let Event { slug, status, sale_start_at, max_per_user, .. } = &event;
+    let details = json!({
+        "slug": slug, "status": status, "sale_start_at": sale_start_at, "max_per_user": max_per_user
+    });
+    audit::record(&mut tx, actor, "event.update", id, details).await?;
     tx.commit().await?;
+    app.shows.invalidate();
+    if sets_rules {
+        performances::update_rules(app, &event).await?;
+    }
     Ok(event)
 }
 
 /// Takes the event and its shows off sale. The rows stay, because past bookings refer to them.
-pub(super) async fn cancel(store: &Store, id: &str) -> Result<Event> {
+pub(super) async fn cancel(app: &App, actor: Actor<'_>, id: &str) -> Result<Event> {
     let select = "SELECT COUNT(*) FROM bookings b JOIN shows ON shows.id = b.show_id
         WHERE event_id = $1 AND (b.status IN ('confirming', 'review', 'confirmed')
             OR b.status IN ('reserved', 'paying') AND expires_at > $2)";
-    let mut tx = store.begin().await?;
+    let mut tx = app.store.begin().await?;
     let event = Event { status: Status::Cancelled, ..lock(&mut tx, id).await? };
     let live = sql!(select, id, Time::now()).count(&mut *tx).await?;
     if live > 0 {
         return Err(Code::CONFLICT.error("the event has live bookings").detail("bookings", live));
     }
     event.save(&mut tx).await?;
+    audit::record(&mut tx, actor, "event.delete", id, json!({"slug": event.slug})).await?;
     tx.commit().await?;
+    app.shows.invalidate();
     Ok(event)
 }
 

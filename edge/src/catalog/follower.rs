@@ -6,12 +6,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use client_sdk::ids::{ShardId, TripId};
+use client_sdk::ids::{HoldId, ShardId, TripId};
 use client_sdk::pb::{self, ChangeKind};
 use client_sdk::{FeedBatch, FeedStart};
 use tokio::time::{Instant, sleep};
 
-use super::sync;
+use super::{cancellation, sync};
 use crate::app::App;
 use crate::error::Result;
 use crate::store::sql;
@@ -47,6 +47,8 @@ pub(crate) async fn follow(app: App, shard: u32) -> Result<()> {
             sync::run(&app, &trip.parse()?, None).await?;
         }
         waitlist::notice(&app, &read.changes).await?;
+        let cancelled = read.changes.iter().filter_map(cancelled_hold).collect();
+        cancellation::end_each(&app, cancelled).await?;
         offset = read.next_offset;
         if !read.changes.is_empty() && saved_at.elapsed() >= CHECKPOINT_INTERVAL {
             save(&app, shard, offset).await?;
@@ -58,10 +60,16 @@ pub(crate) async fn follow(app: App, shard: u32) -> Result<()> {
     }
 }
 
+fn cancelled_hold(record: &pb::FeedChange) -> Option<HoldId> {
+    let change = record.change.as_ref().filter(|change| change.kind() == ChangeKind::Cancelled)?;
+    HoldId::from_slice(&change.hold_id).ok()
+}
+
+/// An opened trip has no show yet, or one that the deletion of its predecessor has ended.
 fn redefined_trip(record: &pb::FeedChange) -> Option<&str> {
-    use ChangeKind::{Archived, Deleted, Opened, TripCancelled, Updated};
+    use ChangeKind::{Archived, Deleted, TripCancelled, Updated};
     let kind = record.change.as_ref()?.kind();
-    matches!(kind, Opened | Updated | TripCancelled | Archived | Deleted).then_some(&record.trip_id)
+    matches!(kind, Updated | TripCancelled | Archived | Deleted).then_some(&record.trip_id)
 }
 
 /// Synchronises every show of the shard, and returns the offset to continue from.

@@ -36,7 +36,7 @@ pub(crate) struct PricedZone {
 
 impl PricedZone {
     /// `None` if the zone has no price of its own and there is no default.
-    pub(super) fn new(prices: &[Price], name: &str, general_admission: bool) -> Option<Self> {
+    pub(crate) fn new(prices: &[Price], name: &str, general_admission: bool) -> Option<Self> {
         let find = |zone| prices.iter().find(|price| price.zone.as_deref() == zone);
         let &Price { amount, per_leg, .. } = find(Some(name)).or_else(|| find(None))?;
         Some(Self { name: name.to_owned(), general_admission, amount, per_leg })
@@ -52,7 +52,7 @@ impl PricedZone {
 }
 
 /// Checks that every zone has exactly one price.
-pub(super) fn check(prices: &[Price], names: &[&str]) -> Result<()> {
+pub(crate) fn check(prices: &[Price], names: &[&str]) -> Result<()> {
     let invalid = |reason: String| Error::invalid("prices", reason);
     let mut priced = std::collections::HashSet::new();
     for price in prices {

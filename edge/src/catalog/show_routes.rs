@@ -6,27 +6,33 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
+use super::edit::{self, ShowCancellation, ShowEdit};
 use super::pricing::Price;
-use super::publish;
-use super::shows::{Offer, ShowFilter, ShowView};
+use super::shows::{self, Offer, Show, ShowFilter, ShowView};
 use super::time_zones::{self, TimeZones};
+use super::{events, publish};
 use crate::app::App;
-use crate::auth::Admin;
+use crate::audit::{self, Actor};
+use crate::auth::users::Role;
+use crate::auth::{Admin, Organizer, Principal};
 use crate::config::ProviderName;
 use crate::error::{Code, Result};
 use crate::http::{Created, Data, Json, Page, Paging, Path, Query, Routes};
 use crate::inventory::cache::{Audience, Detail, ReadQuery};
 use crate::inventory::views::Trip;
 use crate::inventory::watch::{self, Cursor};
+use crate::pricing::{Passenger, Tariff};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(get_shop))
         .routes(routes!(list_shows, publish_trip))
-        .routes(routes!(get_show))
+        .routes(routes!(get_show, update_show))
+        .routes(routes!(cancel_show))
         .routes(routes!(list_zones))
         .routes(routes!(get_show_seats))
         .routes(routes!(watch_show))
@@ -85,7 +91,7 @@ struct PublishRequest {
     responses((status = 201, body = Data<ShowView>)))]
 async fn publish_trip(
     State(app): State<App>,
-    _: Admin,
+    Admin(user): Admin,
     Json(body): Json<PublishRequest>,
 ) -> Result<Created<ShowView>> {
     let mut offer = Offer::new(&body.currency, body.prices, body.waiting_room)?
@@ -96,6 +102,9 @@ async fn publish_trip(
     }
     let show = publish::run(&app, &body.trip_id.parse()?, &offer, None).await?;
     let show = show.ok_or_else(|| Code::CONFLICT.error("the trip is on sale already"))?;
+    let (actor, details) =
+        (Actor::user(&show.tenant_id, &user.id), json!({"prices": offer.prices}));
+    audit::submit(&app.store, actor, "show.create", &show.id, details).await?;
     Ok(Created(ShowView::new(&show, &app.config)))
 }
 
@@ -105,11 +114,48 @@ async fn get_show(State(app): State<App>, Path(id): Path<String>) -> Result<Data
     Ok(ShowView::new(&*app.shows.published(&id).await?, &app.config).into())
 }
 
+async fn managed(app: &App, user: &Principal, id: &str) -> Result<Show> {
+    let show = shows::get(&app.store, id).await?;
+    let allowed = match &show.event_id {
+        Some(event) => events::get(&app.store, event).await?.is_managed_by(user),
+        None => user.role == Role::Admin,
+    };
+    if allowed { Ok(show) } else { Err(Code::FORBIDDEN.error("the show is not one of yours")) }
+}
+
+/// Change a show's times or prices, and notify its ticket holders
+#[utoipa::path(put, path = "/api/v1/shows/{id}", security(("token" = ["organizer"])),
+    responses((status = 200, body = Data<ShowView>)))]
+async fn update_show(
+    State(app): State<App>,
+    Organizer(user): Organizer,
+    Path(id): Path<String>,
+    Json(body): Json<ShowEdit>,
+) -> Result<Data<ShowView>> {
+    let show = managed(&app, &user, &id).await?;
+    edit::apply(&app, Actor::user(&show.tenant_id, &user.id), &show, body).await?;
+    Ok(ShowView::new(&shows::get(&app.store, &id).await?, &app.config).into())
+}
+
+/// Cancel a show, and notify and refund its ticket holders
+#[utoipa::path(post, path = "/api/v1/shows/{id}/cancel", security(("token" = ["organizer"])),
+    responses((status = 200, body = Data<ShowView>)))]
+async fn cancel_show(
+    State(app): State<App>,
+    Organizer(user): Organizer,
+    Path(id): Path<String>,
+    Json(body): Json<ShowCancellation>,
+) -> Result<Data<ShowView>> {
+    let show = managed(&app, &user, &id).await?;
+    edit::cancel(&app, Actor::user(&show.tenant_id, &user.id), &show, body).await?;
+    Ok(ShowView::new(&show, &app.config).into())
+}
+
 #[derive(Serialize, ToSchema)]
 struct Zone {
     name: String,
     general_admission: bool,
-    /// The price of one ticket between the given stops.
+    /// The price of one adult's ticket between the given stops.
     price: i64,
     total: u32,
     available: u32,
@@ -126,13 +172,14 @@ async fn list_zones(
     let show = app.shows.published(&id).await?;
     let legs = show.terms.legs(query.legs()?)?;
     let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await?;
+    let tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
     let by_name: HashMap<_, _> = read.trip.zones.iter().map(|zone| (&zone.zone, zone)).collect();
     let zones =
         show.terms.zones.iter().filter_map(|zone| Some((zone, by_name.get(&zone.name)?.totals?)));
     let zones = zones.map(|(zone, totals)| Zone {
         name: zone.name.clone(),
         general_admission: zone.general_admission,
-        price: zone.price(legs.count()),
+        price: tariff.price(zone, Passenger::Adult),
         total: totals.capacity,
         available: totals.free,
     });

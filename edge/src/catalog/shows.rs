@@ -24,7 +24,6 @@ use crate::{ids, money, validate};
 pub(crate) struct Show {
     pub(crate) id: String,
     /// The id of the trip's organisation, or `orgs::PLATFORM`.
-    #[allow(dead_code)]
     pub(crate) tenant_id: String,
     pub(crate) trip_id: TripId,
     pub(crate) event_id: Option<String>,
@@ -35,8 +34,15 @@ pub(crate) struct Show {
     pub(crate) trip_state: TripState,
     /// Changes whenever the terms or the layout may have changed.
     pub(super) revision: i64,
+    pub(super) sequence: i64,
+    pub(crate) bus_id: Option<String>,
+    pub(crate) schedule_id: Option<String>,
+    /// `None` if the trip has no schedule, or was edited by itself.
+    pub(crate) schedule_revision: Option<i64>,
+    pub(crate) cancel_reason: Option<String>,
 }
-row!(Show: id, tenant_id, trip_id, event_id, title, venue, status, terms, trip_state, revision);
+row!(Show: id, tenant_id, trip_id, event_id, title, venue, status, terms, trip_state, revision,
+    sequence, bus_id, schedule_id, schedule_revision, cancel_reason);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -69,11 +75,13 @@ pub(crate) struct Terms {
     pub(crate) capacity: u32,
     #[serde(default)]
     time_zones: TimeZones,
+    /// See [`layout_hash`].
+    layout: Option<u64>,
 }
 stored_as!(Terms, String, to_json, from_json);
 
 impl Terms {
-    /// Leaves out zones without a price.
+    /// Leaves out zones without a price. The trip must have been read with its seats.
     pub(super) fn new(trip: &pb::GetTripResponse, offer: &Offer) -> Self {
         let priced = |zone: &pb::ZoneTotals| {
             PricedZone::new(&offer.prices, &zone.zone, zone.general_admission)
@@ -92,10 +100,11 @@ impl Terms {
             max_payment_window_ms: rules.max_payment_window_ms,
             prices: Some(offer.prices.clone()),
             incarnation: Some(trip.incarnation),
+            layout: Some(layout_hash(trip)),
         }
     }
 
-    pub(super) fn offer(&self) -> Offer {
+    pub(crate) fn offer(&self) -> Offer {
         let by_zone = || self.zones.iter().map(PricedZone::to_price).collect();
         Offer {
             currency: self.currency.clone(),
@@ -121,6 +130,15 @@ impl Terms {
                 .eq(newer.stops.iter().map(|stop| &stop.name))
     }
 
+    /// Whether the `newer` terms are for other seats.
+    pub(crate) fn was_swapped(&self, newer: &Self) -> bool {
+        self.layout.is_some() && self.layout != newer.layout
+    }
+
+    pub(super) fn time_zone(&self, stop: &str, config: &Config) -> TimeZone {
+        self.time_zones.get(stop).or_else(|| config.time_zone().ok()).unwrap_or(TimeZone::UTC)
+    }
+
     pub(crate) fn leg_count(&self) -> u16 {
         self.stops.len() as u16 - 1
     }
@@ -138,11 +156,23 @@ impl Terms {
     }
 }
 
+/// Identifies the seats of a trip, whatever their state.
+pub(super) fn layout_hash(trip: &pb::GetTripResponse) -> u64 {
+    let mut hasher = xxhash_rust::xxh3::Xxh3::new();
+    for seat in &trip.seats {
+        for text in [&seat.name, &seat.zone] {
+            hasher.update(text.as_bytes());
+            hasher.update(&[0]);
+        }
+        hasher.update(&seat.attributes.to_le_bytes());
+    }
+    hasher.digest()
+}
+
 impl Show {
     /// The local time zone of the stop with this name.
     pub(crate) fn time_zone(&self, stop: &str, config: &Config) -> TimeZone {
-        let zone = self.terms.time_zones.get(stop).or_else(|| config.time_zone().ok());
-        zone.unwrap_or(TimeZone::UTC)
+        self.terms.time_zone(stop, config)
     }
 
     pub(crate) fn has_departed(&self, stop: u16) -> bool {
@@ -153,14 +183,14 @@ impl Show {
         self.is_listed() && !self.has_departed(stop)
     }
 
-    pub(super) fn is_listed(&self) -> bool {
+    pub(crate) fn is_listed(&self) -> bool {
         self.status == Status::Published && self.trip_state == TripState::Open
     }
 }
 
 #[derive(Clone, Serialize, ToSchema)]
 #[schema(as = Show)]
-pub(super) struct ShowView {
+pub(crate) struct ShowView {
     id: String,
     trip_id: String,
     event_id: Option<String>,
@@ -178,7 +208,7 @@ pub(super) struct ShowView {
 }
 
 impl ShowView {
-    pub(super) fn new(show: &Show, config: &Config) -> Self {
+    pub(crate) fn new(show: &Show, config: &Config) -> Self {
         let terms = &show.terms;
         let zone = |stop: &Stop| time_zones::name(&show.time_zone(&stop.name, config));
         let prices = terms.zones.iter().map(|zone| zone.price(terms.leg_count()));
@@ -204,8 +234,8 @@ impl ShowView {
 #[non_exhaustive]
 pub struct Offer {
     currency: String,
-    pub(super) prices: Vec<Price>,
-    waiting_room: bool,
+    pub(crate) prices: Vec<Price>,
+    pub(super) waiting_room: bool,
     pub(super) close_at_departure: bool,
     time_zones: Arc<TimeZones>,
 }
@@ -232,8 +262,8 @@ impl Offer {
         Self { close_at_departure, ..self }
     }
 
-    pub(crate) fn time_zones(self, time_zones: TimeZones) -> Self {
-        Self { time_zones: Arc::new(time_zones), ..self }
+    pub(crate) fn time_zones(self, time_zones: impl Into<Arc<TimeZones>>) -> Self {
+        Self { time_zones: time_zones.into(), ..self }
     }
 }
 
@@ -246,7 +276,7 @@ pub(crate) async fn get(store: &Store, id: &str) -> Result<Show> {
     find(store, id).await?.ok_or_else(|| Error::not_found("show"))
 }
 
-pub(super) async fn find(store: &Store, id: &str) -> Result<Option<Show>> {
+pub(crate) async fn find(store: &Store, id: &str) -> Result<Option<Show>> {
     sql!("SELECT * FROM shows WHERE id = $1", id).optional(&store.reader).await
 }
 
@@ -254,6 +284,11 @@ pub(super) async fn find(store: &Store, id: &str) -> Result<Option<Show>> {
 pub(super) fn search_text<'a>(parts: impl IntoIterator<Item = &'a String>) -> String {
     let parts = Vec::from_iter(parts.into_iter().map(|part| part.to_lowercase()));
     parts.join(" ").replace(char::is_control, " ")
+}
+
+/// Matches the `search_text` that contains `text`, given `ESCAPE '!'`.
+pub(crate) fn like_pattern(text: &str) -> String {
+    format!("%{}%", text.to_lowercase().replace('!', "!!").replace('%', "!%").replace('_', "!_"))
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Deserialize, IntoParams)]
@@ -280,13 +315,12 @@ pub(super) async fn upcoming(
         AND search_text LIKE $5 ESCAPE '!' AND search_text LIKE $6 ESCAPE '!'
         AND search_text LIKE $7 ESCAPE '!' AND search_text LIKE $8 ESCAPE '!'
         AND search_text LIKE $9 ESCAPE '!' AND search_text LIKE $10 ESCAPE '!'";
-    let words = validate::line("q", filter.q.as_deref().unwrap_or(""), 0..=200)?.to_lowercase();
-    let words = words.replace('!', "!!").replace('%', "!%").replace('_', "!_");
+    let words = validate::line("q", filter.q.as_deref().unwrap_or(""), 0..=200)?;
     let bind = |statement: Statement| {
         let statement = statement.bind(&Time::now()).bind(&filter.starts_after);
         let statement = statement.bind(&filter.starts_before).bind(&filter.trip_id);
         let words = words.split_whitespace().chain(std::iter::repeat("")).take(6);
-        words.fold(statement, |statement, word| statement.bind(&format!("%{word}%")))
+        words.fold(statement, |statement, word| statement.bind(&like_pattern(word)))
     };
     page(app, source, paging, bind).await
 }

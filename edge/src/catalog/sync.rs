@@ -1,18 +1,54 @@
 //! Copies a trip's present definition into its show and its bookings.
+//!
+//! The show's revision admits one writer per change, so the passengers hear of it once, however
+//! many processes see it.
 
 use client_sdk::ids::TripId;
-use client_sdk::pb;
+use client_sdk::{TripView, pb};
 
+use super::notices::{self, Passengers};
 use super::shows::{self, Offer, Show, Terms, TripState};
+use super::{cancellation, changes};
 use crate::app::App;
 use crate::checkout::reseat;
 use crate::error::Result;
+use crate::store::columns::to_json;
 use crate::store::sql;
+use crate::time::Time;
+
+/// The columns by which a show is listed.
+pub(super) struct Listed {
+    pub(super) title: String,
+    pub(super) search_text: String,
+    pub(super) starts_at: Option<Time>,
+    pub(super) until: Option<Time>,
+}
+
+impl Listed {
+    pub(super) fn new(trip: &pb::GetTripResponse, terms: &Terms) -> Self {
+        let title = if trip.title.is_empty() { &trip.trip_id } else { &trip.title };
+        let title = title.replace(char::is_control, " ");
+        let names = terms.stops.iter().map(|stop| &stop.name);
+        Self {
+            search_text: shows::search_text(names.chain([&title])),
+            title,
+            starts_at: terms.boarding_ends(0),
+            until: terms.boarding_ends(terms.leg_count() - 1),
+        }
+    }
+}
 
 /// Does nothing if the trip has no show. An `offer` replaces the show's.
 pub(crate) async fn run(app: &App, trip: &TripId, offer: Option<&Offer>) -> Result<()> {
     while let Some(show) = shows::find(&app.store, &shows::id_of(trip.as_str())).await? {
-        if try_sync(app, &show, offer).await? {
+        let written = match read(app, trip).await {
+            Ok((trip, holds)) if offer.is_some() || show.terms.describe(&trip) => {
+                write(app, &show, &trip, &holds, offer).await?
+            }
+            Err(error) if !error.is(pb::Code::TripNotFound) => return Err(error),
+            _ => remove(app, &show).await?,
+        };
+        if written {
             app.shows.invalidate();
             break;
         }
@@ -20,23 +56,51 @@ pub(crate) async fn run(app: &App, trip: &TripId, offer: Option<&Offer>) -> Resu
     Ok(())
 }
 
-/// Returns false if another task has written the show since it was read.
-async fn try_sync(app: &App, show: &Show, offer: Option<&Offer>) -> Result<bool> {
-    let id = &show.trip_id;
-    let (trip, holds) = match app.cluster.trip_with_holds(id).await {
-        Ok((trip, holds)) if offer.is_some() || show.terms.describe(&trip) => (trip, holds),
-        Err(error) if !error.is(pb::Code::TripNotFound) => return Err(error),
-        _ => {
-            let update = "UPDATE shows SET revision = revision + 1, trip_state = 'removed'
-                WHERE id = $1 AND revision = $2";
-            return Ok(sql!(update, show.id, show.revision).execute(&app.store.writer).await? == 1);
+/// A trip with its seats, and the live holds that refer to those seats and stops.
+async fn read(app: &App, id: &TripId) -> Result<(pb::GetTripResponse, Vec<pb::GetHoldResponse>)> {
+    let with_seats = || app.cluster.call(id, |client| client.trip(id, TripView::with_seats()));
+    loop {
+        let before = with_seats().await?;
+        let (trip, holds) = app.cluster.trip_with_holds(id).await?;
+        if (trip.incarnation, trip.version) == (before.incarnation, before.version) {
+            return Ok((before, holds));
         }
-    };
-    let terms = Terms::new(&trip, offer.unwrap_or(&show.terms.offer()));
+        let after = with_seats().await?;
+        if after.stops == trip.stops && shows::layout_hash(&after) == shows::layout_hash(&before) {
+            return Ok((after, holds));
+        }
+    }
+}
+
+/// Returns false if another task has written the show since it was read.
+async fn remove(app: &App, show: &Show) -> Result<bool> {
+    let update = "UPDATE shows SET revision = revision + 1, trip_state = 'removed'
+        WHERE id = $1 AND revision = $2";
+    let mut tx = app.store.begin().await?;
+    if sql!(update, show.id, show.revision).execute(&mut *tx).await? == 0 {
+        return Ok(false);
+    }
+    if show.trip_state != TripState::Removed {
+        changes::record(&mut tx, &[&show.id]).await?;
+    }
+    tx.commit().await?;
+    Ok(true)
+}
+
+/// Returns false if another task has written the show since it was read.
+async fn write(
+    app: &App,
+    show: &Show,
+    trip: &pb::GetTripResponse,
+    holds: &[pb::GetHoldResponse],
+    offer: Option<&Offer>,
+) -> Result<bool> {
+    let terms = Terms::new(trip, offer.unwrap_or(&show.terms.offer()));
     let state = if trip.cancelled {
         TripState::Cancelled
     } else if terms.zones.len() < trip.zones.len() {
-        tracing::warn!(trip = %id, "a new zone has no price; publish the trip again to sell it");
+        let trip = &show.trip_id;
+        tracing::warn!(%trip, "a new zone has no price; publish the trip again to sell it");
         TripState::Unpriced
     } else {
         TripState::Open
@@ -46,16 +110,23 @@ async fn try_sync(app: &App, show: &Show, offer: Option<&Offer>) -> Result<bool>
             title = CASE WHEN event_id IS NULL THEN $7 ELSE title END,
             search_text = CASE WHEN event_id IS NULL THEN $8 ELSE search_text END
         WHERE id = $1 AND revision = $2";
-    let (start, until) = (terms.boarding_ends(0), terms.boarding_ends(terms.leg_count() - 1));
-    let title = if trip.title.is_empty() { id.as_str() } else { &trip.title };
-    let title = title.replace(char::is_control, " ");
-    let search = shows::search_text(terms.stops.iter().map(|stop| &stop.name).chain([&title]));
-    let update = sql!(update, show.id, show.revision, state, terms, start, until, title, search);
+    let Listed { title, search_text, starts_at, until } = Listed::new(trip, &terms);
+    let update =
+        sql!(update, show.id, show.revision, state, terms, starts_at, until, title, search_text);
     let mut tx = app.store.begin().await?;
     if update.execute(&mut *tx).await? == 0 {
         return Ok(false);
     }
-    reseat::apply(&mut tx, show, &terms, &holds).await?;
-    tx.commit().await?;
+    let before = Passengers::read(&mut tx, &show.id).await?;
+    reseat::apply(&mut tx, show, &terms, holds).await?;
+    let change = notices::Change { show, terms: &terms, swapped: show.terms.was_swapped(&terms) };
+    change.notify(app, &mut tx, &before.holding(holds)).await?;
+    if state == TripState::Cancelled && show.trip_state != state {
+        cancellation::end_all(&mut tx, &show.id).await?;
+    }
+    if state != show.trip_state || to_json(&terms) != to_json(&show.terms) {
+        changes::record(&mut tx, &[&show.id]).await?;
+    }
+    app.store.commit_jobs(tx).await?;
     Ok(true)
 }

@@ -1,10 +1,8 @@
 //! The `[edge]` section and its environment overrides. `docs/EDGE.md` describes every key.
 
-pub(crate) mod fleet;
 pub(crate) mod fraud;
 pub(crate) mod orgs;
 pub(crate) mod reserve_queue;
-pub(crate) mod search;
 mod sections;
 pub(crate) mod sinks;
 pub(crate) mod tickets;
@@ -64,8 +62,6 @@ pub struct Config {
     pub(crate) sms: Option<Sms>,
     pub(crate) notifications: Notifications,
     pub(crate) waiting_room: WaitingRoom,
-    pub(crate) fleet: fleet::Fleet,
-    pub(crate) search: search::Search,
     pub(crate) fraud: fraud::Fraud,
     pub(crate) reserve_queue: reserve_queue::ReserveQueue,
     pub(crate) tickets: tickets::Tickets,
@@ -99,8 +95,6 @@ impl Default for Config {
             sms: None,
             notifications: Notifications::default(),
             waiting_room: WaitingRoom::default(),
-            fleet: fleet::Fleet::default(),
-            search: search::Search::default(),
             fraud: fraud::Fraud::default(),
             reserve_queue: reserve_queue::ReserveQueue::default(),
             tickets: tickets::Tickets::default(),

@@ -46,7 +46,6 @@ impl Paging {
     }
 
     /// This page of a list in memory.
-    #[allow(dead_code)]
     pub(crate) fn slice<T>(self, all: Vec<T>) -> Result<Page<T>> {
         let meta = Meta { page: self.page, per_page: self.per_page, total: all.len() as i64 };
         let rest = all.into_iter().skip(self.offset()? as usize);

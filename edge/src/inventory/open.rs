@@ -30,6 +30,11 @@ pub(super) fn routes() -> Routes {
 pub(crate) struct LayoutFile(Box<serde_json::value::RawValue>);
 
 impl LayoutFile {
+    /// The file's text, in the form that [`Layout::parse`] reads.
+    pub(crate) fn text(&self) -> String {
+        serde_json::from_str(self.0.get()).unwrap_or_else(|_| self.0.get().to_owned())
+    }
+
     /// Runs on a blocking thread, because a few lines can expand to 200,000 seats.
     pub(crate) async fn parse(self) -> Result<Layout> {
         let parsed =

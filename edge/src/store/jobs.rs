@@ -23,12 +23,8 @@ pub enum JobKind {
     ReleaseSeats,
     /// Refunds a payment.
     RefundPayment,
-    /// Opens the trips of a schedule.
-    PublishSchedule,
-    /// Applies an uploaded GTFS feed.
-    ImportTimetable,
-    /// Notifies or refunds the passengers of a changed trip.
-    ApplyTripChange,
+    /// Ends and refunds a booking that the cluster has cancelled.
+    EndBooking,
     /// Sends an e-mail.
     SendEmail,
     /// Sends an SMS.

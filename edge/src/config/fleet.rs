@@ -1,7 +1,0 @@
-//! `[edge.fleet]`
-
-use serde::Deserialize;
-
-use super::sections::section;
-
-section!(Fleet {});

@@ -1,7 +1,0 @@
-//! `[edge.search]`
-
-use serde::Deserialize;
-
-use super::sections::section;
-
-section!(Search {});

@@ -1,0 +1,206 @@
+//! Uploaded GTFS feeds, and what a run found in them.
+
+use std::collections::BTreeMap;
+
+use gtfs::sync::{Outcome, Status};
+use gtfs::{Feed, Options};
+use serde::{Deserialize, Serialize};
+use sqlx::AnyExecutor;
+use tokio::sync::Semaphore;
+use tokio::task::spawn_blocking;
+use utoipa::ToSchema;
+
+use crate::catalog::local::Day;
+use crate::catalog::pricing::Price;
+use crate::catalog::time_zones;
+use crate::error::{Error, Result};
+use crate::orgs::Org;
+use crate::store::columns::{from_json, stored_as, to_json};
+use crate::store::{row, sql, text_enum};
+use crate::time::Time;
+
+/// Bounds on the stored difference. The counts cover all trips.
+const MAX_LISTED_PER_STATUS: u64 = 50;
+const MAX_LISTED_WITH_BOOKINGS: usize = 1000;
+const MAX_DETAILS: usize = 8;
+
+/// A feed within the reader's limits can take several hundred megabytes while it is read.
+static READING: Semaphore = Semaphore::const_new(1);
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ImportState {
+    Uploaded,
+    Previewing,
+    Previewed,
+    Applying,
+    Applied,
+    Failed,
+}
+text_enum!(ImportState);
+
+#[derive(Serialize, ToSchema)]
+#[schema(as = TimetableImport)]
+pub(super) struct Import {
+    pub(super) id: String,
+    #[serde(skip)]
+    pub(super) tenant_id: String,
+    /// Uploads with the same name are versions of one timetable.
+    pub(super) name: String,
+    pub(super) time_zone: Option<String>,
+    pub(super) state: ImportState,
+    pub(super) feed: FeedSummary,
+    pub(super) settings: Option<ImportSettings>,
+    /// What the preview found, or what was applied.
+    pub(super) difference: Option<Difference>,
+    #[serde(skip)]
+    pub(super) forced: u32,
+    #[serde(skip)]
+    pub(super) run: i64,
+    /// Why it failed.
+    error: Option<String>,
+    created_at: Time,
+}
+row!(Import: id, tenant_id, name, time_zone, state, feed, settings, difference, forced, run, error,
+    created_at);
+
+#[derive(Serialize, Deserialize, ToSchema)]
+pub(crate) struct FeedSummary {
+    /// Rows of `trips.txt` that can be sold.
+    trips: u64,
+    pub(super) first_day: Day,
+    pub(super) last_day: Day,
+    time_zones: String,
+    skipped_rows: u64,
+    corrected_rows: u64,
+    /// The first rows of each reason.
+    warnings: Vec<String>,
+}
+stored_as!(FeedSummary, String, to_json, from_json);
+
+impl FeedSummary {
+    /// Fails if no trip of the feed ever runs.
+    pub(super) fn new(feed: &Feed) -> Result<Self> {
+        let report = feed.report();
+        let rows = report.skipped.examples.iter().chain(&report.notes.examples);
+        let warnings = Vec::from_iter(rows.map(|row| {
+            let what = row.what.replace(char::is_control, " ");
+            format!("{}, line {}: {what}: {}", row.file, row.line, row.reason)
+        }));
+        let Some((first, last)) = feed.service_span() else {
+            let cause = warnings.first().map(|first| format!("; {first}")).unwrap_or_default();
+            let error = Error::invalid("file", format!("no trip runs on any day{cause}"));
+            return Err(error.detail("warnings", warnings));
+        };
+        Ok(Self {
+            trips: report.trips,
+            first_day: Day::nearest(first),
+            last_day: Day::nearest(last),
+            time_zones: feed.time_zone(),
+            skipped_rows: report.skipped.total(),
+            corrected_rows: report.notes.total(),
+            warnings,
+        })
+    }
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ImportSettings {
+    /// The vehicle of new trips. Trips on sale keep their vehicle and prices.
+    pub(super) bus_id: String,
+    /// The first day, as a date of the feed.
+    pub(super) from: Day,
+    #[schema(minimum = 1, maximum = 366)]
+    pub(super) days: u32,
+    /// Moves all dates so that `from` falls on this one.
+    pub(super) shift_to: Option<Day>,
+    /// The default is the organisation's.
+    pub(super) currency: Option<String>,
+    pub(super) prices: Vec<Price>,
+    /// Matches stops by position instead of name, on trips that keep their number of stops.
+    #[serde(default)]
+    pub(super) rename_stops: bool,
+}
+stored_as!(ImportSettings, String, to_json, from_json);
+
+#[derive(Default, Serialize, Deserialize, ToSchema)]
+#[schema(as = TimetableDifference)]
+pub(crate) struct Difference {
+    /// Trips by status: `new`, `unchanged`, `changed`, `vanished` and others.
+    pub(super) counts: BTreeMap<String, u64>,
+    /// Holds and bookings that end.
+    bookings: u64,
+    /// Trips that could not be imported.
+    errors: u64,
+    /// Rows of `trips.txt` that may run on these days, but could not be read.
+    pub(super) unreadable_rows: u64,
+    /// The first trips of each status, and those with bookings that end.
+    trips: Vec<TripDifference>,
+}
+stored_as!(Difference, String, to_json, from_json);
+
+#[derive(Serialize, Deserialize, ToSchema)]
+struct TripDifference {
+    /// The feed's trip id and the day.
+    trip: String,
+    status: String,
+    details: Vec<String>,
+    bookings: u64,
+    error: Option<String>,
+}
+
+impl Difference {
+    pub(super) fn record(&mut self, mut outcome: Outcome, prefix: &str) {
+        if outcome.status == Status::Ignored {
+            return;
+        }
+        let status = to_json(&outcome.status).replace('"', "");
+        let count = self.counts.entry(status.clone()).or_default();
+        *count += 1;
+        let bookings = outcome.bookings.len() as u64;
+        self.bookings += bookings;
+        self.errors += u64::from(outcome.error.is_some());
+        let is_early = *count <= MAX_LISTED_PER_STATUS && outcome.status != Status::Unchanged;
+        let matters = bookings > 0 || outcome.error.is_some();
+        if is_early || matters && self.trips.len() < MAX_LISTED_WITH_BOOKINGS {
+            outcome.details.truncate(MAX_DETAILS);
+            self.trips.push(TripDifference {
+                trip: outcome.trip.strip_prefix(prefix).unwrap_or(&outcome.trip).to_owned(),
+                status,
+                details: outcome.details,
+                bookings,
+                error: outcome.error.map(|error| error.message),
+            });
+        }
+    }
+
+    /// Puts what needs attention first.
+    pub(super) fn sort(&mut self) {
+        self.trips.sort_by_cached_key(|trip| {
+            let harmless = trip.error.is_none() && trip.bookings == 0;
+            (harmless, trip.status == "new", trip.status.clone(), trip.trip.clone())
+        });
+    }
+}
+
+/// Begins the id of every trip of a timetable.
+pub(super) fn trip_prefix(org: &Org, name: &str) -> String {
+    format!("{}gtfs/{name}/", org.trip_prefix())
+}
+
+pub(super) async fn read(archive: Vec<u8>, prefix: String, zone: Option<&str>) -> Result<Feed> {
+    let zone = zone.map(|zone| time_zones::parse("time_zone", zone)).transpose()?;
+    let permit = READING.acquire().await.map_err(Error::internal)?;
+    let read = spawn_blocking(move || {
+        let _permit = permit;
+        gtfs::read_archive("the upload", archive, &Options::new(zone, prefix))
+    });
+    let feed = read.await.map_err(Error::internal)?;
+    feed.map_err(|error| Error::invalid("file", error.to_string().replace(char::is_control, " ")))
+}
+
+pub(super) async fn get(db: impl AnyExecutor<'_>, org: &str, id: &str) -> Result<Import> {
+    let select = sql!("SELECT * FROM imports WHERE tenant_id = $1 AND id = $2", org, id);
+    select.optional(db).await?.ok_or_else(|| Error::not_found("import"))
+}
