@@ -1,6 +1,8 @@
 // The list of trips and events.
 
 import { request } from "../api/http.js";
+import { journeyForm } from "../search/form.js";
+import { suggestStations } from "../search/station-field.js";
 import { h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { count, dayBounds, duration, money, timeOfDay } from "../ui/format.js";
@@ -11,8 +13,11 @@ import { dateTile, emptyList, pager } from "../ui/layout.js";
 
 /** @param {import("../router.js").PageContext} context */
 export async function catalogPage({ query }) {
-  /** @type {Envelope<Show[]>} */
-  const { data: shows, meta } = await request("GET", `/shows?${filter(query)}`);
+  /** @type {[Envelope<Show[]>, string[]]} */
+  const [{ data: shows, meta }, stations] = await Promise.all([
+    request("GET", `/shows?${filter(query)}`),
+    suggestStations(""),
+  ]);
   const heading = h(
     "div",
     "spread",
@@ -22,7 +27,11 @@ export async function catalogPage({ query }) {
   const results = shows.length
     ? [heading, h("ul", "listings", ...shows.map(listing)), pager(meta, "/", query)]
     : [emptyList("search", "No trips or events found", "Clear the search")];
-  return h("div", {}, searchHeader(query), h("div", "container page stack", ...results));
+  // A shop that sells only events has no stations to search between.
+  const words = wordSearch(query);
+  const header = hero(stations.length ? journeyForm(new URLSearchParams()) : words);
+  const list = h("div", "container page stack", stations.length > 0 && words, ...results);
+  return h("div", {}, header, list);
 }
 
 /** @param {URLSearchParams} query */
@@ -38,7 +47,7 @@ function filter(query) {
 }
 
 /** @param {URLSearchParams} query */
-function searchHeader(query) {
+function wordSearch(query) {
   const search = form(
     (values) => location.assign(`#/?${new URLSearchParams(values)}`),
     field("Where to, or what to see?", {
@@ -51,6 +60,11 @@ function searchHeader(query) {
     field("Date", { name: "date", type: "date", max: "2999-12-31", value: query.get("date") }),
     submitButton("Search"),
   );
+  return h("div", { class: "card search", role: "search", "aria-label": "Catalog" }, search);
+}
+
+/** @param {HTMLElement} search */
+function hero(search) {
   const benefits = h(
     "div",
     "benefits",
@@ -61,13 +75,7 @@ function searchHeader(query) {
   return h(
     "div",
     "hero",
-    h(
-      "div",
-      "container stack",
-      h("h1", {}, "Find your seat"),
-      h("div", { class: "card search", role: "search" }, search),
-      benefits,
-    ),
+    h("div", "container stack", h("h1", {}, "Find your seat"), search, benefits),
   );
 }
 
@@ -90,19 +98,21 @@ function listing(show) {
     h("small", {}, "from "),
     h("strong", {}, money(show.min_price, show.currency)),
   );
-  return h("li", "card listing", dateTile(show.starts_at), title, schedule(show), price);
+  const tile = dateTile(show.starts_at, show.time_zones[0]);
+  return h("li", "card listing", tile, title, schedule(show), price);
 }
 
 /** @param {Show} show */
-function schedule({ event_id, venue, stops, starts_at, ends_at }) {
-  /** @param {string | null} time @param {string} place */
-  const point = (time, place) => h("p", {}, h("strong", {}, timeOfDay(time)), place);
-  if (event_id) return h("div", "listing-detail", point(starts_at, venue));
+function schedule({ event_id, venue, stops, time_zones, starts_at, ends_at }) {
+  /** @param {string | null} time @param {number} stop @param {string} [place] */
+  const point = (time, stop, place = stops[stop].name) =>
+    h("p", {}, h("strong", {}, timeOfDay(time, time_zones[stop])), place);
+  if (event_id) return h("div", "listing-detail", point(starts_at, 0, venue));
   return h(
     "div",
     "listing-detail journey",
-    point(starts_at, stops[0].name),
+    point(starts_at, 0),
     h("small", {}, duration(starts_at, ends_at) || "to"),
-    point(ends_at, stops[stops.length - 1].name),
+    point(ends_at, stops.length - 1),
   );
 }

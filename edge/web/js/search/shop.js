@@ -1,7 +1,9 @@
-// The shop's pages and header links for search.
+// The shop's search page.
+
+import { resultsPage } from "./results.js";
 
 /** @type {import("../router.js").Route[]} */
-export const routes = [];
+export const routes = [{ path: /^\/search$/, page: resultsPage }];
 
 /** @type {import("../router.js").Link[]} */
 export const links = [];

@@ -1,0 +1,159 @@
+// The organisation's events, and the shows of one.
+
+import { staffRequest } from "../console/api.js";
+import {
+  badge,
+  checkbox,
+  confirmAction,
+  consolePage,
+  dialogButton,
+  fieldRow,
+  fileField,
+  panel,
+  select,
+  table,
+  textArea,
+} from "../console/ui.js";
+import { reloadPage } from "../router.js";
+import { h } from "../ui/dom.js";
+import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { pager } from "../ui/layout.js";
+import { go, read, readAll, write } from "./api.js";
+import { PriceFields, fromLocal, toLocal } from "./fields.js";
+import { tripTable } from "./trips.js";
+
+/** @import { ConsoleContext, Org } from "../console/frame.js" */
+
+/**
+ * @typedef {object} SaleEvent
+ * @property {string} id
+ * @property {string} slug
+ * @property {string} name
+ * @property {string} description
+ * @property {string} venue
+ * @property {"draft" | "published"} status
+ * @property {string | null} sale_start_at
+ * @property {number} max_per_user
+ */
+
+/** Not a valid slug, so that no event can have it. */
+const NEW = "_new";
+
+export async function eventsPage() {
+  /** @type {SaleEvent[]} */
+  const events = await readAll("/catalog/events");
+  const list = table(
+    "Events",
+    [
+      { label: "Name", cell: (it) => h("a", { href: `#/console/events/${it.slug}` }, it.name) },
+      { label: "Venue", cell: (it) => it.venue },
+      {
+        label: "Status",
+        cell: (it) => (it.status === "draft" ? badge("Draft") : badge("Published", "success")),
+      },
+    ],
+    events,
+    "No events yet.",
+  );
+  const actions = [linkButton("Add event", `#/console/events/${NEW}`)];
+  return consolePage("Events", { intro: "An event groups shows at one venue.", actions }, list);
+}
+
+/** @param {ConsoleContext} context */
+export async function eventPage({ id, org, query }) {
+  const back = { label: "Events", href: "#/console/events" };
+  if (id === NEW) return consolePage("Add event", { back }, h("div", "card", eventForm(org)));
+  const path = `/catalog/events/${id}`;
+  /** @type {SaleEvent} */
+  const event = await read(path);
+  const filter = new URLSearchParams({ event_id: event.id, page: query.get("page") ?? "1" });
+  const { data, meta } = await staffRequest("GET", `/catalog/trips?${filter}`);
+  const remove = () => write("DELETE", path).then(() => go("/events"));
+  const actions = [
+    addShowButton(path, org),
+    confirmAction(
+      "Delete event",
+      "Its shows go off sale. Cancel those with tickets first.",
+      remove,
+    ),
+  ];
+  return consolePage(
+    event.name,
+    { back, actions, intro: event.venue },
+    tripTable(data, "No upcoming shows."),
+    pager(meta, `/console/events/${id}`, query),
+    panel("Details", eventForm(org, event)),
+  );
+}
+
+/** @param {Org} org @param {SaleEvent} [event] */
+function eventForm({ time_zone }, event) {
+  const statuses = [
+    { value: "published", label: "Published" },
+    { value: "draft", label: "Draft" },
+  ];
+  const start = event?.sale_start_at && toLocal(event.sale_start_at, time_zone);
+  const limit = { name: "max_per_user", type: "number", min: 1, max: 1000, required: "" };
+  const slug = { name: "slug", required: "", maxlength: 64 };
+  return form(
+    async (values) => {
+      const body = {
+        ...values,
+        max_per_user: Number(values.max_per_user),
+        // The API cannot remove a start, but one in the past has the same effect.
+        sale_start_at: fromLocal(values.sale_start_at, time_zone) ?? (start ? new Date() : null),
+      };
+      const saved = await (event
+        ? write("PUT", `/catalog/events/${event.slug}`, body)
+        : write("POST", "/catalog/events", body));
+      go(`/events/${saved.slug}`);
+    },
+    fieldRow(
+      field("Event name", { name: "name", required: "", maxlength: 200, value: event?.name }),
+      field("Venue", { name: "venue", maxlength: 200, value: event?.venue }),
+      !event && field("Short name", slug, "Lowercase letters, digits and hyphens."),
+    ),
+    textArea("Description", { name: "description", maxlength: 10_000, value: event?.description }),
+    fieldRow(
+      select("Status", { name: "status", value: event?.status }, statuses),
+      field("Sale starts (optional)", {
+        name: "sale_start_at",
+        type: "datetime-local",
+        value: start,
+      }),
+      field("Tickets per buyer and show", { ...limit, value: event?.max_per_user ?? 4 }),
+    ),
+    submitButton("Save event", event ? "secondary" : "primary"),
+  );
+}
+
+/** @param {string} path @param {Org} org */
+function addShowButton(path, { time_zone, currency }) {
+  const prices = new PriceFields(currency, [], false);
+  /** @type {File | undefined} */
+  let file;
+  /** @param {Record<string, string>} values */
+  const submit = async (values) => {
+    await write("POST", `${path}/shows`, {
+      starts_at: fromLocal(values.starts_at, time_zone),
+      ends_at: fromLocal(values.ends_at, time_zone),
+      layout: await file?.text(),
+      currency,
+      prices: prices.read(values).map((price) => ({ ...price, zone: null })),
+      waiting_room: Boolean(values.queue),
+    });
+    reloadPage();
+  };
+  const layout = { name: "layout", required: "" };
+  return dialogButton(
+    "Add show",
+    "Put on sale",
+    submit,
+    field("Start", { name: "starts_at", type: "datetime-local", required: "" }, time_zone),
+    field("End (optional)", { name: "ends_at", type: "datetime-local" }),
+    fileField("Layout file", layout, (chosen) => (file = chosen)),
+    prices.show(["All zones"]),
+    h("small", {}, "The show’s page has a fare for each zone."),
+    checkbox("Buyers queue in a waiting room", { name: "queue" }),
+  );
+}

@@ -1,0 +1,162 @@
+// Form fields and headers that several of the fleet's pages share.
+
+import { consolePage, fieldRow, select, tabs } from "../console/ui.js";
+import { fill, h } from "../ui/dom.js";
+import { field, linkButton } from "../ui/form.js";
+import { currencyDigits, joined } from "../ui/format.js";
+
+/** @import { Child } from "../ui/dom.js" */
+/** @import { Bus, CrewMember, Price, Route, StaffMember } from "./api.js" */
+
+const DUTIES = { driver: "Driver", conductor: "Conductor", attendant: "Attendant" };
+const TIMETABLE_TABS = { schedules: "Schedules", routes: "Routes", imports: "GTFS uploads" };
+
+/** A fare and a price per leg for each zone. */
+export class PriceFields {
+  element = h("div", "stack");
+  /** @type {string[]} */
+  #zones = [];
+  #currency;
+  #initial;
+  #hasLegs;
+
+  /** @param {string} currency @param {Price[]} [initial] @param {boolean} [hasLegs] */
+  constructor(currency, initial = [], hasLegs = true) {
+    this.#currency = currency;
+    this.#initial = initial;
+    this.#hasLegs = hasLegs;
+  }
+
+  /** @param {string[]} zones */
+  show(zones) {
+    if (zones.join("\n") === this.#zones.join("\n")) return this.element;
+    this.#zones = zones;
+    const digits = currencyDigits(this.#currency);
+    /** @param {string} name @param {number | undefined} amount */
+    const input = (name, amount) => ({
+      name,
+      type: "number",
+      min: 0,
+      step: 10 ** -digits,
+      inputmode: "decimal",
+      required: "",
+      value: amount === undefined ? null : (amount / 10 ** digits).toFixed(digits),
+    });
+    const rows = zones.map((zone, index) => {
+      const price = priceOf(this.#initial, zone);
+      const prefix = zones.length > 1 ? `${zone}: ` : "";
+      const suffix = ` (${this.#currency})`;
+      return fieldRow(
+        field(`${prefix}Fare${suffix}`, input(`amount-${index}`, price?.amount)),
+        this.#hasLegs &&
+          field(`${prefix}Plus per leg${suffix}`, input(`leg-${index}`, price?.per_leg ?? 0)),
+      );
+    });
+    return fill(this.element, ...rows);
+  }
+
+  /** @param {Record<string, string>} values @returns {Price[]} */
+  read(values) {
+    /** @param {string} name */
+    const minor = (name) =>
+      Math.round(Number(values[name] ?? 0) * 10 ** currencyDigits(this.#currency));
+    return this.#zones.map((zone, index) => ({
+      zone,
+      amount: minor(`amount-${index}`),
+      per_leg: minor(`leg-${index}`),
+    }));
+  }
+}
+
+/** @param {Price[]} prices @param {string} zone */
+export function priceOf(prices, zone) {
+  return prices.find((price) => price.zone === zone) ?? prices.find((price) => !price.zone);
+}
+
+/**
+ * Chooses a vehicle, and shows the price fields of its zones.
+ * @param {Bus[]} buses
+ * @param {string | null | undefined} value
+ * @param {PriceFields} prices
+ */
+export function busField(buses, value, prices) {
+  const options = buses.map(({ id, plate, name, capacity }) => ({
+    value: id,
+    label: joined(plate, name, `${capacity} places`),
+  }));
+  const element = select("Vehicle", { name: "bus_id", value }, options);
+  const update = () =>
+    prices.show(buses[element.querySelector("select")?.selectedIndex ?? 0].zones);
+  element.addEventListener("change", update);
+  update();
+  return element;
+}
+
+/** @param {Route[]} routes @param {string} [value] */
+export function routeField(routes, value) {
+  const options = routes.map(({ id, name }) => ({ value: id, label: name }));
+  return select("Route", { name: "route_id", value }, options);
+}
+
+/** @param {StaffMember[]} staff @param {CrewMember[]} crew */
+export function crewFields(staff, crew) {
+  const duties = Object.entries(DUTIES).map(([value, label]) => ({ value, label }));
+  const options = [{ value: "", label: "Not on board" }, ...duties];
+  const fields = staff.map(({ user_id, full_name }) => {
+    const value = crew.find((member) => member.user_id === user_id)?.duty ?? "";
+    return select(full_name, { name: `crew-${user_id}`, value }, options);
+  });
+  return h("div", "crew-fields", ...fields);
+}
+
+/** @param {Record<string, string>} values @returns {CrewMember[]} */
+export function readCrew(values) {
+  return Object.entries(values)
+    .filter(([name, duty]) => name.startsWith("crew-") && duty)
+    .map(([name, duty]) => ({ user_id: name.slice("crew-".length), duty }));
+}
+
+/** What to add first, if there is no vehicle or no route. @param {Bus[]} buses @param {Route[]} [routes] */
+export function prerequisite(buses, routes) {
+  if (buses.length && routes?.length !== 0) return null;
+  const [noun, href] = buses.length ? ["route", "routes/new"] : ["vehicle", "fleet/new"];
+  const text = h("p", {}, `Trips need a ${noun}, and you have none yet.`);
+  return h("div", "card spread wrap", text, linkButton(`Add ${noun}`, `#/console/${href}`));
+}
+
+/**
+ * @param {keyof typeof TIMETABLE_TABS} current
+ * @param {string} intro
+ * @param {Child} action
+ * @param {...Child} children
+ */
+export function timetablePage(current, intro, action, ...children) {
+  const entries = Object.entries(TIMETABLE_TABS).map(([path, label]) => ({
+    label,
+    href: `#/console/${path}`,
+    current: path === current,
+  }));
+  const header = { intro, actions: [action] };
+  return consolePage(TIMETABLE_TABS[current], header, tabs("Timetable", entries), ...children);
+}
+
+/** The value of a datetime-local field for an instant. @param {string} time @param {string} timeZone */
+export function toLocal(time, timeZone) {
+  return new Date(time).toLocaleString("sv", { timeZone }).replace(" ", "T").slice(0, 16);
+}
+
+/** The instant of a datetime-local field's value, or null. @param {string} value @param {string} timeZone */
+export function fromLocal(value, timeZone) {
+  if (!value) return null;
+  const wall = Date.parse(`${value}Z`);
+  /** @param {number} instant */
+  const offset = (instant) =>
+    Date.parse(`${toLocal(new Date(instant).toJSON(), timeZone)}Z`) - instant;
+  // The offset can change within a day, so the one of the first estimate is checked again.
+  return new Date(wall - offset(wall - offset(wall))).toISOString();
+}
+
+/** YYYY-MM-DD. @param {string} timeZone */
+export function today(timeZone) {
+  return toLocal(new Date().toJSON(), timeZone).slice(0, 10);
+}

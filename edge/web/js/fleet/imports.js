@@ -1,0 +1,228 @@
+// GTFS uploads: choosing a file, previewing its difference, and applying it.
+
+import { staffUpload } from "../console/api.js";
+import {
+  badge,
+  checkbox,
+  consolePage,
+  fieldRow,
+  fileField,
+  panel,
+  stats,
+  table,
+} from "../console/ui.js";
+import { h } from "../ui/dom.js";
+import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { count, dateAndTime } from "../ui/format.js";
+import { polledView } from "../ui/polled-view.js";
+import { go, read, readAll, write } from "./api.js";
+import { PriceFields, busField, prerequisite, timetablePage, today } from "./fields.js";
+
+/** @import { ConsoleContext, Org } from "../console/frame.js" */
+/** @import { Bus, Price } from "./api.js" */
+
+/**
+ * @typedef {object} Difference
+ * @property {Record<string, number>} counts
+ * @property {number} bookings
+ * @property {number} errors
+ * @property {number} unreadable_rows
+ * @property {{trip: string, status: string, details: string[], bookings: number, error: string | null}[]} trips
+ */
+/**
+ * @typedef {object} Import
+ * @property {string} id
+ * @property {string} name
+ * @property {keyof typeof STATES} state
+ * @property {{trips: number, first_day: string, last_day: string, time_zones: string, warnings: string[], skipped_rows: number, corrected_rows: number}} feed
+ * @property {{bus_id: string, from: string, days: number, shift_to: string | null, prices: Price[], rename_stops: boolean} | null} settings
+ * @property {Difference | null} difference
+ * @property {string | null} error
+ * @property {string} created_at
+ */
+
+const STATES = /** @type {const} */ ({
+  uploaded: ["Uploaded", "neutral"],
+  previewing: ["Comparing", "info"],
+  previewed: ["Ready to apply", "warning"],
+  applying: ["Applying", "info"],
+  applied: ["Applied", "success"],
+  failed: ["Failed", "danger"],
+});
+/** @type {Record<string, string>} */
+const STATUSES = {
+  new: "New",
+  changed: "Changed",
+  vanished: "No longer runs",
+  unchanged: "Unchanged",
+  cancelled: "Cancelled earlier",
+  unreadable: "Unreadable, stays on sale",
+};
+const MAX_NEW_LISTED = 10;
+
+/** @param {ConsoleContext} context */
+export async function importsPage({ org }) {
+  /** @type {Import[]} */
+  const imports = await readAll("/operator/imports");
+  /** @type {File | undefined} */
+  let archive;
+  const name = { name: "name", required: "", maxlength: 20, value: imports[0]?.name ?? "main" };
+  const upload = form(
+    async ({ name, time_zone }) => {
+      if (!archive) return;
+      const query = new URLSearchParams({ name, ...(time_zone && { time_zone }) });
+      go(`/imports/${(await staffUpload(`/operator/imports?${query}`, archive)).data.id}`);
+    },
+    fileField(
+      "GTFS zip file",
+      { name: "file", required: "" },
+      (file) => (archive = file),
+      "Up to 32 MB.",
+    ),
+    fieldRow(
+      field("Timetable name", name, "Use the same name for every version of a feed."),
+      field("Time zone (optional)", { name: "time_zone" }, "Replaces that of the feed’s agencies."),
+    ),
+    submitButton("Upload"),
+  );
+  const list = table(
+    "Uploads",
+    [
+      { label: "Name", cell: (it) => h("a", { href: `#/console/imports/${it.id}` }, it.name) },
+      { label: "Uploaded", cell: (it) => dateAndTime(it.created_at, org.time_zone) },
+      { label: "Calendar", cell: ({ feed }) => `${feed.first_day} to ${feed.last_day}` },
+      { label: "Status", cell: (it) => badge(STATES[it.state][0], STATES[it.state][1]) },
+    ],
+    imports,
+    "No uploads yet.",
+  );
+  const intro = "An upload changes nothing until you have seen the difference and applied it.";
+  return timetablePage("imports", intro, null, h("div", "card", upload), list);
+}
+
+/** @param {ConsoleContext} context */
+export async function importPage({ id, org, signal }) {
+  const buses = await readAll("/operator/buses");
+  return polledView(
+    {
+      /** @returns {Promise<Import>} */
+      load: () => read(`/operator/imports/${id}`),
+      key: (upload) => JSON.stringify([upload.state, upload.settings]),
+      isSettled: (upload) => !isRunning(upload),
+      render: (upload, { reload }) => importView(upload, buses, org, reload),
+    },
+    signal,
+  );
+}
+
+/** @param {Import} upload */
+function isRunning({ state }) {
+  return state === "previewing" || state === "applying";
+}
+
+/** @param {Import} upload @param {Bus[]} buses @param {Org} org @param {() => Promise<void>} reload */
+function importView(upload, buses, org, reload) {
+  const { feed, state, difference, error } = upload;
+  const intro = `${count(feed.trips, "trip pattern")} from ${feed.first_day} to ${feed.last_day} · ${feed.time_zones}`;
+  const rows = `${count(feed.skipped_rows, "row")} skipped, ${feed.corrected_rows} corrected`;
+  const warnings = feed.warnings.map((warning) => h("li", {}, warning));
+  const progress =
+    state === "applying" ? "Applying the timetable" : "Comparing with the trips on sale";
+  return consolePage(
+    `Timetable “${upload.name}”`,
+    { back: { label: "GTFS uploads", href: "#/console/imports" }, intro },
+    warnings.length > 0 &&
+      h(
+        "details",
+        "notice warning feed-warnings",
+        h("summary", {}, rows),
+        h("ul", {}, ...warnings),
+      ),
+    error && h("p", "notice danger", `The import has failed: ${error}`),
+    isRunning(upload) && h("p", "notice info", `${progress}. You can leave this page meanwhile.`),
+    difference && !isRunning(upload) && differencePanel(upload, difference, reload),
+    !isRunning(upload) &&
+      (prerequisite(buses) ?? panel("Days and prices", settingsForm(upload, buses, org, reload))),
+  );
+}
+
+/** @param {Import} upload @param {Bus[]} buses @param {Org} org @param {() => Promise<void>} reload */
+function settingsForm({ id, feed, settings }, buses, org, reload) {
+  const now = today(org.time_zone);
+  const isPast = feed.last_day < now;
+  const prices = new PriceFields(org.currency, settings?.prices);
+  const from = settings?.from ?? (isPast || feed.first_day > now ? feed.first_day : now);
+  const days = { name: "days", type: "number", min: 1, max: 366, required: "" };
+  const shift = {
+    name: "shift_to",
+    type: "date",
+    value: settings ? settings.shift_to : isPast && now,
+  };
+  const rename = { name: "rename", checked: settings?.rename_stops };
+  return form(
+    async (values) => {
+      await write("POST", `/operator/imports/${id}/preview`, {
+        bus_id: values.bus_id,
+        from: values.from,
+        days: Number(values.days),
+        shift_to: values.shift_to || null,
+        prices: prices.read(values),
+        rename_stops: Boolean(values.rename),
+      });
+      await reload();
+    },
+    fieldRow(
+      field("First day", { name: "from", type: "date", required: "", value: from }),
+      field("Number of days", { ...days, value: settings?.days ?? 14 }),
+      field("Move to (optional)", shift, "Sells the first day’s trips on this date."),
+    ),
+    busField(buses, settings?.bus_id, prices),
+    prices.element,
+    h("small", {}, "The vehicle and prices are for new trips. Trips on sale keep theirs."),
+    checkbox("Stops were renamed: match them by position", rename),
+    submitButton("Preview changes", settings ? "secondary" : "primary"),
+  );
+}
+
+/** @param {Import} upload @param {Difference} difference @param {() => Promise<void>} reload */
+function differencePanel({ id, state }, difference, reload) {
+  const { counts, bookings, errors, unreadable_rows, trips } = difference;
+  const isApplied = state === "applied";
+  const figures = Object.keys({ new: 0, changed: 0, vanished: 0, unchanged: 0, ...counts }).map(
+    (status) => ({ label: STATUSES[status] ?? status, value: `${counts[status] ?? 0}` }),
+  );
+  let listedNew = 0;
+  const listed = trips.filter(
+    (it) => it.status !== "new" || it.error || ++listedNew <= MAX_NEW_LISTED,
+  );
+  const list = table(
+    "Trips that differ",
+    [
+      { label: "Trip", cell: (it) => it.trip },
+      { label: "Status", cell: (it) => STATUSES[it.status] ?? it.status },
+      { label: "Changes", cell: (it) => [...it.details, it.error].filter(Boolean).join("; ") },
+      { label: "Bookings affected", cell: (it) => `${it.bookings}`, numeric: true },
+    ],
+    listed,
+    "The trips on sale match the feed.",
+  );
+  const apply = form(
+    (values) =>
+      write("POST", `/operator/imports/${id}/apply`, { force: Boolean(values.force) }).then(reload),
+    bookings > 0 &&
+      checkbox("Also refund bookings whose stop is no longer served", { name: "force" }),
+    submitButton("Apply changes"),
+  );
+  const warning = `Affected bookings: ${bookings}. Trips that no longer run are cancelled and refunded.`;
+  return panel(
+    isApplied ? "Applied" : "Preview",
+    stats(figures),
+    !isApplied && bookings > 0 && h("p", "notice warning", warning),
+    errors > 0 && h("p", "notice danger", `${count(errors, "trip")} could not be imported.`),
+    unreadable_rows > 0 &&
+      h("p", "notice warning", `${count(unreadable_rows, "trip pattern")} cannot be read.`),
+    list,
+    listed.length > 0 && h("small", {}, "The table has the first trips of each status."),
+    isApplied ? h("div", {}, linkButton("See the trips", "#/console/trips", "secondary")) : apply,
+  );
+}

@@ -1,0 +1,123 @@
+// The list of routes, and the editor of a route's stops.
+
+import { checkbox, confirmAction, consolePage, table } from "../console/ui.js";
+import { fill, h } from "../ui/dom.js";
+import { button, field, form, linkButton, submitButton } from "../ui/form.js";
+import { iconButton } from "../ui/icons.js";
+import { go, read, readAll, write } from "./api.js";
+import { timetablePage } from "./fields.js";
+
+/** @import { ConsoleContext } from "../console/frame.js" */
+/** @import { Route, RouteStop } from "./api.js" */
+
+export async function routesPage() {
+  /** @type {Route[]} */
+  const routes = await readAll("/operator/routes");
+  /** @param {Route} route */
+  const length = ({ stops }) => {
+    const { minutes } = stops[stops.length - 1];
+    return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+  };
+  const list = table(
+    "Routes",
+    [
+      { label: "Name", cell: ({ id, name }) => h("a", { href: `#/console/routes/${id}` }, name) },
+      { label: "Stops", cell: ({ stops }) => stops.map((stop) => stop.name).join(" → ") },
+      { label: "Travel time", cell: length, numeric: true },
+    ],
+    routes,
+    "No routes yet.",
+  );
+  const intro = "A route lists its stops and the travel times between them, in one direction.";
+  return timetablePage("routes", intro, linkButton("Add route", "#/console/routes/new"), list);
+}
+
+/** @param {RouteStop[]} stops @returns {RouteStop[]} */
+function reversed(stops) {
+  const total = stops[stops.length - 1].minutes;
+  return stops.toReversed().map((stop, index) => {
+    const dwell_minutes = index === 0 ? 0 : stop.dwell_minutes;
+    const [no_boarding, no_alighting] = [stop.no_alighting, stop.no_boarding];
+    const minutes = total - stop.minutes - dwell_minutes;
+    return { ...stop, minutes, dwell_minutes, no_boarding, no_alighting };
+  });
+}
+
+/** @param {ConsoleContext} context */
+export async function routePage({ id, query, org }) {
+  const path = `/operator/routes/${id}`;
+  /** @type {Route | null} */
+  const route = id === "new" ? null : await read(path);
+  const opposite = query.has("reverse") && (await read(`/operator/routes/${query.get("reverse")}`));
+  const blank = () => ({ name: "", minutes: 0, dwell_minutes: 0, time_zone: org.time_zone });
+  const stops = route?.stops ?? (opposite ? reversed(opposite.stops) : [blank(), blank()]);
+  const list = h("ol", "route-stops");
+  const draw = () => fill(list, ...stops.map((_, index) => stopRow(stops, index, blank, draw)));
+  const zones = Intl.supportedValuesOf("timeZone").map((value) => h("option", { value }));
+  const editor = form(
+    async ({ name, force }) => {
+      // The ends have no waiting time, whatever they had as intermediate stops.
+      Object.assign(stops[0], { minutes: 0, dwell_minutes: 0 });
+      stops[stops.length - 1].dwell_minutes = 0;
+      const body = { name, stops, force: Boolean(force) };
+      await (route ? write("PUT", path, body) : write("POST", "/operator/routes", body));
+      go("/routes");
+    },
+    field("Route name", { name: "name", required: "", maxlength: 200, value: route?.name }),
+    h("p", "muted", "Minutes count from the departure at the first stop."),
+    draw(),
+    h("datalist", { id: "time-zones" }, ...zones),
+    button("Add stop", () => (stops.push(blank()), draw())),
+    route && checkbox("Refund passengers whose stop is no longer served", { name: "force" }),
+    submitButton("Save route"),
+  );
+  const remove = () => write("DELETE", path).then(() => go("/routes"));
+  const actions = route
+    ? [
+        linkButton("Add the way back", `#/console/routes/new?reverse=${id}`, "secondary"),
+        confirmAction("Delete route", "Single trips on this route stay on sale.", remove),
+      ]
+    : [];
+  const intro = route ? "Changes reach the upcoming trips of its schedules." : undefined;
+  const header = { back: { label: "Routes", href: "#/console/routes" }, actions, intro };
+  return consolePage(route?.name ?? "Add route", header, h("div", "card", editor));
+}
+
+/**
+ * Edits the stop in place.
+ * @param {RouteStop[]} stops
+ * @param {number} index
+ * @param {() => RouteStop} blank
+ * @param {() => void} draw
+ */
+function stopRow(stops, index, blank, draw) {
+  const stop = stops[index];
+  /** @param {string} label @param {keyof RouteStop} key @param {object} attributes */
+  const bound = (label, key, attributes) => {
+    const name = `stops[${index}].${key}`;
+    const element = field(label, { name, required: "", value: `${stop[key]}`, ...attributes });
+    const input = element.getElementsByTagName("input")[0];
+    input.addEventListener("input", () => {
+      Object.assign(stop, { [key]: input.type === "number" ? Number(input.value) : input.value });
+    });
+    return element;
+  };
+  const [isFirst, isLast] = [index === 0, index === stops.length - 1];
+  const number = { type: "number", min: 0 };
+  const insert = () => (stops.splice(index + 1, 0, blank()), draw());
+  const remove = () => (stops.splice(index, 1), draw());
+  return h(
+    "li",
+    {},
+    bound(`Stop ${index + 1}`, "name", { maxlength: 128 }),
+    isFirst ? h("span") : bound("Arrives after (min)", "minutes", number),
+    isFirst || isLast ? h("span") : bound("Waits (min)", "dwell_minutes", number),
+    bound("Time zone", "time_zone", { list: "time-zones" }),
+    h(
+      "div",
+      "toolbar",
+      iconButton("plus", `Insert after no. ${index + 1}`, insert),
+      stops.length > 2 && iconButton("minus", `Remove no. ${index + 1}`, remove),
+    ),
+  );
+}

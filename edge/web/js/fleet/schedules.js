@@ -1,0 +1,163 @@
+// The list of recurring schedules, and the form that adds or edits one.
+
+import { badge, checkbox, confirmAction, consolePage, fieldRow, table } from "../console/ui.js";
+import { h } from "../ui/dom.js";
+import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { askingToForce, go, read, readAll, write } from "./api.js";
+import {
+  PriceFields,
+  busField,
+  crewFields,
+  prerequisite,
+  readCrew,
+  routeField,
+  timetablePage,
+  today,
+} from "./fields.js";
+
+/** @import { ConsoleContext } from "../console/frame.js" */
+/** @import { CrewMember, Price } from "./api.js" */
+
+/**
+ * @typedef {object} Schedule
+ * @property {string} id
+ * @property {string} route
+ * @property {string} route_id
+ * @property {string} bus_id
+ * @property {string} departure
+ * @property {string[]} weekdays
+ * @property {string} first_day
+ * @property {string | null} last_day
+ * @property {string[]} except
+ * @property {number} horizon_days
+ * @property {string} currency
+ * @property {Price[]} prices
+ * @property {boolean} waiting_room
+ * @property {CrewMember[]} crew
+ * @property {number} trips
+ * @property {boolean} up_to_date
+ * @property {string | null} problem
+ */
+
+const WEEKDAYS = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
+
+export async function schedulesPage() {
+  /** @type {Schedule[]} */
+  const schedules = await readAll("/operator/schedules");
+  schedules.sort(
+    (a, b) => a.route.localeCompare(b.route) || a.departure.localeCompare(b.departure),
+  );
+  /** @param {Schedule} schedule */
+  const days = ({ weekdays }) =>
+    weekdays.length === WEEKDAYS.length
+      ? "Daily"
+      : WEEKDAYS.filter((day) => weekdays.includes(day.toLowerCase())).join(", ");
+  const list = table(
+    "Schedules",
+    [
+      { label: "Route", cell: (it) => h("a", { href: `#/console/schedules/${it.id}` }, it.route) },
+      { label: "Departs", cell: (it) => it.departure },
+      { label: "Days", cell: days },
+      { label: "Until", cell: (it) => it.last_day ?? "No end" },
+      { label: "Status", cell: status },
+      { label: "Trips on sale", cell: (it) => `${it.trips}`, numeric: true },
+    ],
+    schedules,
+    "No schedules yet.",
+  );
+  const intro = "A schedule puts one departure on sale, day after day.";
+  const action = linkButton("Add schedule", "#/console/schedules/new");
+  return timetablePage("schedules", intro, action, list);
+}
+
+/** @param {Schedule} schedule */
+function status({ problem, up_to_date }) {
+  if (problem) return badge("Needs attention", "danger");
+  return up_to_date ? badge("Up to date", "success") : badge("Updating", "info");
+}
+
+/** @param {ConsoleContext} context */
+export async function schedulePage({ id, org }) {
+  const path = `/operator/schedules/${id}`;
+  const [buses, routes, staff] = await Promise.all([
+    readAll("/operator/buses"),
+    readAll("/operator/routes"),
+    read("/orgs/staff"),
+  ]);
+  /** @type {Schedule | undefined} */
+  const schedule = id === "new" ? undefined : await read(path);
+  const back = { label: "Schedules", href: "#/console/schedules" };
+  const missing = prerequisite(buses, routes);
+  if (missing) return consolePage("Add schedule", { back }, missing);
+  const prices = new PriceFields(schedule?.currency ?? org.currency, schedule?.prices);
+  const editor = form(
+    (values) =>
+      askingToForce(async (force) => {
+        const body = { ...definition(values), prices: prices.read(values), force };
+        await (schedule ? write("PUT", path, body) : write("POST", "/operator/schedules", body));
+        go("/schedules");
+      }),
+    fieldRow(routeField(routes, schedule?.route_id), busField(buses, schedule?.bus_id, prices)),
+    ...dayFields(schedule, today(org.time_zone)),
+    h("h2", {}, "Prices"),
+    prices.element,
+    checkbox("Buyers queue in a waiting room", { name: "queue", checked: schedule?.waiting_room }),
+    h("h2", {}, "Crew"),
+    crewFields(staff, schedule?.crew ?? []),
+    submitButton(schedule ? "Save schedule" : "Publish schedule"),
+  );
+  const remove = () =>
+    askingToForce((force) =>
+      write("DELETE", `${path}?force=${force}`).then(() => go("/schedules")),
+    );
+  const actions = schedule && [
+    linkButton("Trips", `#/console/trips?schedule_id=${id}`, "secondary"),
+    confirmAction("Delete schedule", "Its upcoming trips are taken off sale.", remove),
+  ];
+  const intro = schedule && "Changes reach its upcoming trips, and their passengers are notified.";
+  return consolePage(
+    schedule ? `${schedule.route}, ${schedule.departure}` : "Add schedule",
+    { back, actions, intro },
+    schedule?.problem && h("p", "notice danger", `Not up to date: ${schedule.problem}`),
+    h("div", "card", editor),
+  );
+}
+
+/** @param {Schedule | undefined} schedule @param {string} firstDay */
+function dayFields(schedule, firstDay) {
+  const weekdays = WEEKDAYS.map((day) => {
+    const name = day.toLowerCase();
+    return checkbox(day, { name, checked: schedule?.weekdays.includes(name) ?? true });
+  });
+  const time = { name: "departure", type: "time", required: "", value: schedule?.departure };
+  const first = { name: "first_day", type: "date", value: schedule?.first_day ?? firstDay };
+  const horizon = { name: "horizon_days", type: "number", min: 1, max: 366, required: "" };
+  const except = { name: "except", value: schedule?.except.join(", ") };
+  return [
+    fieldRow(
+      field("Departure time", time, "Local time at the first stop."),
+      field("First day", { ...first, required: "" }),
+      field("Last day (optional)", { name: "last_day", type: "date", value: schedule?.last_day }),
+      field("Days on sale", { ...horizon, value: schedule?.horizon_days ?? 30 }, "Counting today."),
+    ),
+    h("fieldset", "weekdays", h("legend", {}, "Runs on"), ...weekdays),
+    field("Except on (optional)", except, "Dates such as 2030-12-25, separated by commas."),
+  ];
+}
+
+/** @param {Record<string, string>} values */
+function definition(values) {
+  const { route_id, bus_id, departure, first_day, last_day, except, horizon_days } = values;
+  return {
+    route_id,
+    bus_id,
+    departure,
+    first_day,
+    last_day: last_day || null,
+    weekdays: WEEKDAYS.map((day) => day.toLowerCase()).filter((day) => values[day]),
+    except: except.split(/[\s,;]+/).filter(Boolean),
+    horizon_days: Number(horizon_days),
+    waiting_room: Boolean(values.queue),
+    crew: readCrew(values),
+  };
+}

@@ -1,0 +1,107 @@
+// The list of the organisation's trips and shows, and the form for a single trip.
+
+import { currentUser } from "../api/session.js";
+import { staffRequest } from "../console/api.js";
+import { badge, checkbox, consolePage, fieldRow, table } from "../console/ui.js";
+import { h } from "../ui/dom.js";
+import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { dateAndTime } from "../ui/format.js";
+import { pager } from "../ui/layout.js";
+import { go, readAll, write } from "./api.js";
+import { PriceFields, busField, prerequisite, routeField, today } from "./fields.js";
+
+/** @import { ConsoleContext } from "../console/frame.js" */
+/** @import { Trip } from "./api.js" */
+
+/** @type {Record<Trip["state"], Parameters<typeof badge>>} */
+const STATES = {
+  on_sale: ["On sale", "success"],
+  hidden: ["Draft", "neutral"],
+  unpriced: ["Needs a price", "warning"],
+  departed: ["Departed", "neutral"],
+  cancelled: ["Cancelled", "danger"],
+  removed: ["Removed", "neutral"],
+};
+
+/** @param {Trip} trip */
+export function stateBadge(trip) {
+  return badge(...STATES[trip.state]);
+}
+
+/** @param {Trip[]} trips @param {string} emptyText */
+export function tripTable(trips, emptyText) {
+  /** @param {Trip} trip */
+  const start = ({ id, starts_at, time_zones }) =>
+    h("a", { href: `#/console/trips/${id}` }, dateAndTime(starts_at, time_zones[0]) || "No time");
+  return table(
+    "Trips",
+    [
+      { label: "Starts", cell: start },
+      { label: "Title", cell: (trip) => trip.title },
+      { label: "Vehicle or venue", cell: (trip) => trip.plate ?? trip.venue },
+      { label: "Status", cell: stateBadge },
+      { label: "Tickets", cell: (trip) => `${trip.tickets}`, numeric: true },
+      { label: "Places", cell: (trip) => `${trip.capacity}`, numeric: true },
+    ],
+    trips,
+    emptyText,
+  );
+}
+
+/** @param {ConsoleContext} context */
+export async function tripsPage({ query, org }) {
+  const { data, meta } = await staffRequest("GET", `/catalog/trips?${query}`);
+  const filter = form(
+    ({ q, date, crew }) => {
+      const values = { ...Object.fromEntries(query), page: "", q, date, crew };
+      go(`/trips?${new URLSearchParams(Object.entries(values).filter(([, value]) => value))}`);
+    },
+    field("Title or stop", { name: "q", type: "search", maxlength: 200, value: query.get("q") }),
+    field("Day", { name: "date", type: "date", max: "2999-12-31", value: query.get("date") }),
+    checkbox("My duties", { name: "crew", value: currentUser()?.id, checked: query.has("crew") }),
+    submitButton("Filter", "secondary"),
+  );
+  const actions = org.permissions.includes("catalog")
+    ? [
+        linkButton("Add single trip", "#/console/trips/new", "secondary"),
+        linkButton("Add schedule", "#/console/schedules/new"),
+      ]
+    : [];
+  const subject = query.has("bus_id") ? "vehicle" : query.has("schedule_id") && "schedule";
+  return consolePage(
+    "Trips",
+    {
+      intro: subject ? `The trips of one ${subject}.` : "Times are local to the first stop.",
+      actions,
+    },
+    h("div", "trip-filter", filter),
+    tripTable(data, query.size ? "No trips match." : "No upcoming trips."),
+    pager(meta, "/console/trips", query),
+  );
+}
+
+/** @param {ConsoleContext} context */
+export async function newTripPage({ org }) {
+  const [buses, routes] = await Promise.all(
+    ["buses", "routes"].map((it) => readAll(`/operator/${it}`)),
+  );
+  const header = { back: { label: "Trips", href: "#/console/trips" } };
+  const missing = prerequisite(buses, routes);
+  if (missing) return consolePage("Add single trip", header, missing);
+  const prices = new PriceFields(org.currency);
+  const editor = form(
+    async (values) => {
+      const { route_id, bus_id, date, departure } = values;
+      const body = { route_id, bus_id, date, departure, prices: prices.read(values) };
+      go(`/trips/${(await write("POST", "/catalog/trips", body)).id}`);
+    },
+    fieldRow(routeField(routes), busField(buses, null, prices)),
+    fieldRow(
+      field("Day", { name: "date", type: "date", required: "", value: today(org.time_zone) }),
+      field("Departure time", { name: "departure", type: "time", required: "" }),
+    ),
+    prices.element,
+    submitButton("Put on sale"),
+  );
+  return consolePage("Add single trip", header, h("div", "card", editor));
+}
