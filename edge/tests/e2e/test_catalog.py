@@ -27,7 +27,8 @@ def test_event_lifecycle(shop):
     show = shop.organizer.show(event)
     assert (show["event_id"], show["title"], show["min_price"]) == (event["id"], "Matinee", 4500)
     assert ids(shop.public, f"{path}/shows") == [show["id"]]
-    refused(shop.organizer.put(path, name="Matinee", max_per_user=3), 409, "CONFLICT")
+    ok(shop.organizer.put(path, max_per_user=3))
+    assert ok(shop.inventory(show).get("seats"))["rules"]["max_seats_per_buyer"] == 3
     ok(shop.organizer.delete(path))
     not_found(shop.public.get(path))
     not_found(shop.public.get(f"shows/{show['id']}"))
@@ -43,6 +44,20 @@ def test_event_with_live_bookings_is_kept(shop):
     ok(order.cancel())
     ok(shop.organizer.delete(path))
     order.assert_refunded()
+
+
+def test_organisation_sells_an_event(shop):
+    org = shop.org()
+    creator, slug = org.hire("manager"), unique("gala")
+    event = ok(creator.post("catalog/events", slug=slug, name="Gala", status="draft"), 201)
+    refused(shop.organizer.post("events", slug=slug, name="Copy"), 409, "CONFLICT")
+    show = ok(org.owner.post(f"catalog/events/{slug}/shows", **performance()), 201)
+    assert show["trip_id"].startswith(org.trip_prefix)
+    [listed] = ok(org.owner.get("catalog/trips", event_id=event["id"]))
+    assert (listed["id"], listed["state"], listed["title"]) == (show["id"], "hidden", "Gala")
+    not_found(creator.get(f"events/{slug}"))
+    ok(org.owner.put(f"catalog/events/{slug}", status="published"))
+    Order(shop, show).buy().assert_booked()
 
 
 def test_drafts_are_private(new_shop, backend):

@@ -20,6 +20,7 @@ from harness.routes import (
     operations,
 )
 from harness.rules import RULES
+from harness.waiting import until_equal
 
 # Background tasks write to these tables at any time.
 VOLATILE = {
@@ -81,6 +82,8 @@ def callers(shop):
 def unchanged(resources):
     def state():
         await_idle(resources.shop)
+        running = "SELECT id FROM imports WHERE state IN ('previewing', 'applying')"
+        until_equal(lambda: resources.shop.db.query(running), [])
         seat_map = ok(resources.inventory.get("seats"))
         tables = resources.shop.db.dump()
         for show in tables["shows"]:

@@ -60,7 +60,8 @@ def test_bookings_and_prices_follow_a_vehicle_swap(shop):
     for order in (paid, paying):
         [order.seat] = trip.lookup({"hold_id": order.booking["id"]})["seats"]
         assert ok(order.user.get(order.path))["seats"] == [order.seat]
-        order.assert_booked()
+        assert [owner["state"] for owner in order.owners()] == ["sold"]
+    paying.assert_booked()
     prices = {"Floor": 1500, "Panorama": 1500, "Standard": 1500}
     until_equal(lambda: zones(shop.other_edge.public, show, "price"), prices)
     until_equal(lambda: zones(shop.public, show, "price"), prices)
@@ -126,7 +127,6 @@ def test_cancelled_or_deleted_trip_leaves_the_shop(shop, delete):
     not_found(paid.user.reserve(show, "2A"))
     assert publish(shop, trip).status_code == (404 if delete else 410)
     refused(paid.confirm(), 410, "BOOKING_CANCELLED")
-    ok(paid.cancel())
     paid.await_payment("refunded")
 
 

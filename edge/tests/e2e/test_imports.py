@@ -1,0 +1,135 @@
+"""GTFS uploads: preview, apply, and bad files."""
+
+import pytest
+
+from harness.client import invalid, ok, refused
+from harness.fleet import Fleet, archive, day, feed
+from harness.order import Order
+from harness.shop import PRICES
+from harness.waiting import until
+
+TRIPS = {
+    "early": [("Aach", "08:00"), ("Bern", "09:00"), ("Celle", "10:00")],
+    "noon": [("Aach", "12:00"), ("Celle", "14:00")],
+    "late": [("Aach", "23:30"), ("Celle", "25:30")],
+}
+FILES = feed(TRIPS)
+
+
+@pytest.fixture
+def fleet(shop):
+    return Fleet(shop.org().owner)
+
+
+def by_name(fleet):
+    return {trip["trip_id"].rpartition("/")[2]: trip for trip in fleet.trips()}
+
+
+def test_new_version_is_previewed_and_then_applied(shop, fleet):
+    assert fleet.import_feed(FILES)["counts"] == {"new": 6}
+    before = by_name(fleet)
+    retimed, dropped = (Order(shop, before[f"{n}@{day(2)}"]).buy() for n in ("early", "noon"))
+    before = by_name(fleet)
+    early = [("Aach", "08:20"), *TRIPS["early"][1:]]
+    files = feed({"early": early, "late": TRIPS["late"], "extra": TRIPS["noon"]})
+    upload = ok(fleet.upload(archive(files)), 201)
+    refused(fleet.staff.post(f"operator/imports/{upload['id']}/apply"), 409, "CONFLICT")
+    preview = fleet.preview(upload)
+    assert preview["counts"] == {"new": 2, "changed": 2, "vanished": 2, "unchanged": 2}
+    assert (preview["trips"][0]["trip"], preview["bookings"]) == (f"noon@{day(2)}", 1)
+    assert by_name(fleet) == before
+
+    assert fleet.apply(upload) == preview
+    dropped.assert_refunded()
+    assert "08:20" in shop.mail.wait(retimed.user.email, 2).get_body(("plain",)).get_content()
+    states = {name: trip["state"] for name, trip in by_name(fleet).items()}
+    assert (states[f"noon@{day(3)}"], states[f"extra@{day(3)}"]) == ("cancelled", "on_sale")
+    assert fleet.preview(upload)["counts"] == {"unchanged": 6}
+
+
+def test_booking_at_a_removed_stop_needs_force(shop, fleet):
+    fleet.import_feed(FILES, days=1)
+    order = Order(shop, by_name(fleet)[f"early@{day(2)}"]).buy()
+    upload = ok(fleet.upload(archive(feed(TRIPS | {"early": TRIPS["early"][:2]}))), 201)
+    fleet.preview(upload, days=1)
+    assert fleet.apply(upload)["errors"] == 1
+    order.assert_booked()
+    fleet.preview(upload, days=1)
+    assert fleet.apply(upload, force=True)["errors"] == 0
+    order.assert_refunded()
+
+
+def test_timetables_with_other_names_are_left_alone(fleet):
+    fleet.import_feed(FILES, days=1)
+    other = ok(fleet.upload(archive(feed({"early": TRIPS["noon"]})), name="night"), 201)
+    assert fleet.preview(other, days=1)["counts"] == {"new": 1}
+
+
+def test_feed_saved_by_a_spreadsheet_is_the_same_feed(fleet):
+    fleet.import_feed(FILES, days=1)
+    saved = {
+        f"export/{name}": "\ufeff" + text.replace(",", ";").replace("\n", "\r\n")
+        for name, text in FILES.items()
+    }
+    assert fleet.preview(ok(fleet.upload(archive(saved)), 201), days=1)["counts"] == {
+        "unchanged": 3
+    }
+
+
+def edited(name, old, new):
+    return archive(FILES | {name: FILES[name].replace(old, new)})
+
+
+BAD_UPLOADS = {
+    "expected a zip archive": b"trip_id,stop_id\n",
+    "no folder with trips.txt": archive({"stops.txt": FILES["stops.txt"]}),
+    "stop_times.txt, line 1: missing column `stop_id`": edited("stop_times.txt", "stop_id", "x"),
+    "unknown time zone `Mars`": edited("agency.txt", "Europe/Berlin", "Mars"),
+    "calendar.txt, line 2": edited("calendar.txt", "20200101", "01/02/2020"),
+    "the line is longer": edited("stops.txt", "Aach", "A" * 300_000),
+}
+
+
+def test_bad_upload_names_its_cause_and_changes_nothing(fleet):
+    for cause, content in BAD_UPLOADS.items():
+        response = fleet.upload(content)
+        assert invalid(response)["field"] == "file"
+        assert cause in response.json()["error"]["message"]
+    assert ok(fleet.staff.get("operator/imports")) == fleet.trips() == []
+
+
+def test_unreadable_row_is_named_and_cancels_nothing(fleet):
+    fleet.import_feed(FILES, days=1)
+    upload = ok(fleet.upload(edited("stop_times.txt", "12:00:00,0,0", "12:00:00,0,x")), 201)
+    assert "stop_times.txt, line 5" in upload["feed"]["warnings"][0]
+    assert fleet.preview(upload, days=1)["counts"] == {"unchanged": 2, "unreadable": 1}
+
+
+def test_days_outside_the_calendar_or_in_the_past_are_refused(fleet):
+    path = f"operator/imports/{ok(fleet.upload(archive(FILES)), 201)['id']}/preview"
+    settings = {"bus_id": fleet.bus()["id"], "days": 2, "prices": PRICES}
+    for first in ("2100-01-01", day(-2)):
+        assert invalid(fleet.staff.post(path, **settings, **{"from": first}))["field"] == "from"
+
+
+def test_import_beyond_the_plan_is_refused(new_shop):
+    shop = new_shop(orgs={"default_plan": "small", "plans": {"small": {"trips": 5}}})
+    fleet = Fleet(shop.org().owner)
+    upload = ok(fleet.upload(archive(FILES)), 201)
+    fleet.preview(upload)
+    refused(fleet.staff.post(f"operator/imports/{upload['id']}/apply"), 409, "PLAN_LIMIT_REACHED")
+    assert fleet.trips() == []
+
+
+def test_import_is_completed_after_a_crash(new_shop):
+    shop = new_shop()
+    shop.edge.restart(SEATGRID_CRASH_AT="timetable_opened")
+    fleet = Fleet(shop.org().owner)
+    upload = ok(fleet.upload(archive(FILES)), 201)
+    fleet.preview(upload)
+    ok(fleet.staff.post(f"operator/imports/{upload['id']}/apply"), 202)
+    until(lambda: shop.edge.process.poll() is not None)
+    shop.db.query("UPDATE imports SET leased_until = 0")
+    shop.edge.start()
+    fleet.await_import(upload, "applied")
+    assert [trip["state"] for trip in fleet.trips()] == ["on_sale"] * 6
