@@ -118,28 +118,31 @@ class Deployment:
 
 
 @asynccontextmanager
-async def deploy(binary: Path) -> AsyncIterator[Deployment]:
+async def deploy(
+    binary: Path, node_binary: Path | None = None, nodes: int = 3, settings: str = ""
+) -> AsyncIterator[Deployment]:
     port = free_ports()
     address = f"127.0.0.1:{port + EDGE_PORT}"
-    endpoints = [f"http://127.0.0.1:{port + node}" for node in range(3)]
+    endpoints = [f"http://127.0.0.1:{port + node}" for node in range(nodes)]
     async with AsyncExitStack() as stack:
         # Inside the virtual environment, because /tmp may be in memory, where fsync is free.
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=sys.prefix)))
         config = CONFIG.format(port=port + EDGE_PORT, endpoints=json.dumps(endpoints))
-        (directory / "edge.toml").write_text(config)
+        (directory / "edge.toml").write_text(config + settings)
 
-        async def start(ready: str, *args: str) -> int:
+        async def start(program: Path, ready: str, *args: str) -> int:
             log = directory / f"{args[0]}.log"
-            process = stack.enter_context(running([str(binary), *args], log))
+            process = stack.enter_context(running([str(program), *args], log))
             await wait_for(args[0], lambda: ready in log.read_text() or process.poll() is not None)
             check(process.poll() is None, log.read_text())
             return process.pid
 
-        await start(endpoints[-1], "dev", "--no-edge", "--no-samples", f"--port={port}")
+        flags = "--no-edge", "--no-samples", f"--port={port}", f"--nodes={nodes}"
+        await start(node_binary or binary, endpoints[-1], "dev", *flags)
         # Listing trips needs a leader on every shard.
         ready = ["trip", "list", f"--endpoints={endpoints[0]}", f"--timeout={DEADLINE_S}s"]
         subprocess.run([binary, *ready], env=ENVIRONMENT, capture_output=True, check=True)
-        pid = await start(address, "edge", "--config=edge.toml")
+        pid = await start(binary, address, "edge", "--config=edge.toml")
         create = ["api-key", "create", "bench", "--scope=manage", "--config=edge.toml", "-ojson"]
         key = json.loads(subprocess.check_output([binary, *create], cwd=directory, env=ENVIRONMENT))
         database = stack.enter_context(closing(sqlite3.connect(directory / "edge.db", DEADLINE_S)))
