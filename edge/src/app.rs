@@ -16,6 +16,7 @@ use crate::fraud::Fraud;
 use crate::inventory::cache::TripCache;
 use crate::inventory::watch::Watches;
 use crate::notifications::Notifier;
+use crate::orgs::tenants::Tenants;
 use crate::payments::Provider;
 use crate::pricing::Pricing;
 use crate::search::Search;
@@ -25,11 +26,11 @@ use crate::tickets::Tickets;
 
 pub(crate) type App = Arc<Services>;
 
-#[allow(dead_code)]
 pub(crate) struct Services {
     pub(crate) config: Config,
     pub(crate) store: Store,
     pub(crate) cluster: Cluster,
+    pub(crate) tenants: Option<Tenants>,
     pub(crate) trips: TripCache,
     pub(crate) watches: Watches,
     pub(crate) shows: ShowCache,
@@ -54,6 +55,7 @@ impl Services {
         let store = Store::open(&config).await?;
         let cluster = Cluster::new(client.clone());
         Ok(Arc::new(Self {
+            tenants: Tenants::new(&config)?,
             trips: TripCache::new(cluster.clone()),
             watches: Watches::new(client),
             shows: ShowCache::new(store.clone()),

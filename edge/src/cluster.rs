@@ -1,26 +1,40 @@
-//! The shared SDK client, behind one circuit breaker per shard.
+//! The SDK clients, each behind one circuit breaker per shard.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::{Client, TripView, pb};
 use futures::{TryFutureExt as _, TryStreamExt as _};
+use parking_lot::RwLock;
 
 use crate::breaker::Breaker;
 use crate::error::Result;
+use crate::orgs;
 
 #[derive(Clone)]
 pub(crate) struct Cluster {
+    /// Has the edge's own credential, which reaches all trips.
     pub(crate) client: Client,
     breakers: Arc<[Breaker]>,
+    /// By organisation. Each has its own breakers, so that a revoked token affects no other.
+    tenants: Arc<RwLock<HashMap<String, &'static Self>>>,
 }
 
 impl Cluster {
     pub(crate) fn new(client: Client) -> Self {
         let breakers = (0..client.shard_count()).map(|_| Breaker::new("the trip's shard"));
-        Self { breakers: breakers.collect(), client }
+        Self { breakers: breakers.collect(), client, tenants: Arc::default() }
     }
 
+    /// Sends the calls for an organisation's trips through `client` from now on.
+    pub(crate) fn set_tenant(&self, org: &str, client: Client) {
+        // Running calls borrow the client, so it is never freed. There is one per organisation,
+        // and one more each time an operator revokes its token.
+        self.tenants.write().insert(org.to_owned(), Box::leak(Box::new(Self::new(client))));
+    }
+
+    /// Runs `call` as the tenant of the trip's organisation, if it has one.
     pub(crate) async fn call<'a, T, F>(
         &'a self,
         trip: &TripId,
@@ -29,9 +43,11 @@ impl Cluster {
     where
         F: Future<Output = Result<T, client_sdk::Error>>,
     {
-        let breaker = &self.breakers[self.client.shard_of(trip).get() as usize];
+        let tenant = self.tenants.read().get(orgs::of_trip(trip)).copied();
+        let Self { client, breakers, .. } = tenant.unwrap_or(self);
+        let breaker = &breakers[client.shard_of(trip).get() as usize];
         // SDK futures are large; boxing keeps them from being copied through every caller.
-        breaker.call(Box::pin(call(&self.client)).err_into()).await
+        breaker.call(Box::pin(call(client)).err_into()).await
     }
 
     /// A trip with its live holds and bookings, whose legs refer to the returned stops.

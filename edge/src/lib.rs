@@ -6,7 +6,6 @@
 #![warn(missing_docs)]
 
 mod app;
-#[allow(dead_code, unused_imports)]
 mod audit;
 mod auth;
 mod breaker;
@@ -28,17 +27,14 @@ mod journeys;
 pub mod money;
 mod notifications;
 mod operator;
-#[allow(dead_code, unused_imports)]
 mod orgs;
 mod payments;
-#[allow(dead_code, unused_imports)]
 mod personal_data;
 mod pricing;
 mod reports;
 mod rules;
 mod search;
 mod server;
-#[allow(dead_code)]
 mod service;
 mod sinks;
 mod spans;

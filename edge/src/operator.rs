@@ -2,8 +2,10 @@
 
 use client_sdk::Client;
 use client_sdk::ids::TripId;
+use serde_json::json;
 
 use crate::app::{App, Services};
+use crate::audit::{self, Actor};
 use crate::auth::api_keys::{self, NewApiKey, Scope};
 use crate::auth::password::Password;
 use crate::auth::users::{self, Profile, Role, User};
@@ -14,6 +16,7 @@ use crate::checkout::reconcile::{self, Reconciliation};
 use crate::checkout::restore;
 use crate::config::Config;
 use crate::error::{Error, Result};
+use crate::orgs::PLATFORM;
 use crate::store::jobs::{self, Job, JobState};
 use crate::store::{self, Store};
 
@@ -46,7 +49,10 @@ impl Database {
         role: Role,
     ) -> Result<User> {
         let profile = Profile { email, full_name, phone: "" };
-        users::create(&self.0, profile, password, role).await
+        let user = users::create(&self.0, profile, password, role).await?;
+        let actor = Actor::system(PLATFORM);
+        audit::submit(&self.0, actor, "user.create", &user.id, json!({"role": role})).await?;
+        Ok(user)
     }
 
     /// Looks a local account up by its e-mail address.
@@ -56,7 +62,7 @@ impl Database {
 
     /// Creates a key for the inventory API.
     pub async fn create_api_key(&self, name: &str, scope: Scope) -> Result<NewApiKey> {
-        api_keys::create(&self.0, name, scope).await
+        api_keys::create(&self.0, Actor::system(PLATFORM), name, scope).await
     }
 
     /// Lists unfinished jobs, dead letters first.

@@ -7,7 +7,8 @@ use std::time::Duration;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use governor::{Quota, RateLimiter};
-use tokio::sync::Semaphore;
+use sqlx::AssertSqlSafe;
+use tokio::sync::{Notify, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tracing::Instrument as _;
@@ -15,7 +16,7 @@ use tracing::Instrument as _;
 use crate::app::App;
 use crate::error::{Error, Result};
 use crate::store::jobs::{self, Job, JobKind, JobState, Progress};
-use crate::store::maintenance;
+use crate::store::{maintenance, sql};
 use crate::time::Time;
 use crate::{service, spans};
 
@@ -30,17 +31,20 @@ const PURGE_INTERVAL_S: u32 = 3600;
 
 /// Starts all tasks. They end after `app.shutdown` is cancelled.
 pub(crate) fn spawn(app: &App) -> JoinSet<()> {
-    let mut tasks = Tasks { app: app.clone(), running: JoinSet::new() };
+    let mut tasks = Tasks { app: app.clone(), running: JoinSet::new(), workers: Vec::new() };
     tasks.every("maintenance", 1000, maintain);
     for service in service::ALL {
         (service.tasks)(&mut tasks);
     }
+    let workers = std::mem::take(&mut tasks.workers);
+    tasks.spawn(dispatch(app.clone(), workers));
     tasks.running
 }
 
 pub(crate) struct Tasks {
     pub(crate) app: App,
     running: JoinSet<()>,
+    workers: Vec<Arc<Worker>>,
 }
 
 type Handler = dyn Fn(App, Job) -> BoxFuture<'static, Result<Progress>> + Send + Sync;
@@ -49,6 +53,8 @@ struct Worker {
     kind: JobKind,
     max_retries: u32,
     run: Box<Handler>,
+    /// Signalled when a job of this kind is due.
+    due: Notify,
 }
 
 impl Tasks {
@@ -106,7 +112,9 @@ impl Tasks {
     {
         let run: Box<Handler> = Box::new(move |app, job| run(app, job).boxed());
         let quota = per_second.map(|rate| Quota::per_second(rate).allow_burst(NonZeroU32::MIN));
-        self.spawn(work(self.app.clone(), Arc::new(Worker { kind, max_retries, run }), quota));
+        let worker = Arc::new(Worker { kind, max_retries, run, due: Notify::new() });
+        self.workers.push(worker.clone());
+        self.spawn(work(self.app.clone(), worker, quota));
     }
 }
 
@@ -117,12 +125,30 @@ async fn maintain(app: App) -> Result<()> {
     Ok(())
 }
 
+/// Polls for all kinds in one read, so that idle workers leave the writing connection alone.
+async fn dispatch(app: App, workers: Vec<Arc<Worker>>) {
+    let query: Arc<str> = jobs::due_kinds_query(workers.iter().map(|worker| worker.kind)).into();
+    let mut new_jobs = app.store.watch_jobs();
+    while !app.shutdown.is_cancelled() {
+        let due = sql!(AssertSqlSafe(query.clone()), Time::now());
+        match due.all::<(String,)>(&app.store.reader).await {
+            Ok(due) => {
+                for (kind,) in due {
+                    let waiting = workers.iter().filter(|worker| worker.kind.to_string() == kind);
+                    waiting.for_each(|worker| worker.due.notify_one());
+                }
+            }
+            Err(error) => tracing::warn!(%error, "cannot poll for jobs"),
+        }
+        drop(timeout(POLL_INTERVAL, new_jobs.changed()).await);
+    }
+}
+
 async fn work(app: App, worker: Arc<Worker>, quota: Option<Quota>) {
     let kind = worker.kind;
     let slots = Arc::new(Semaphore::new(JOBS_IN_FLIGHT_PER_KIND as usize));
     let limiter = quota.map(RateLimiter::direct);
     let lease_ms = u64::from(app.config.saga.step_timeout_ms.get()) + LEASE_MARGIN_MS;
-    let mut new_jobs = app.store.watch_jobs();
     while !app.shutdown.is_cancelled() {
         let slot = slots.clone().acquire_owned().await;
         if let Some(limiter) = &limiter {
@@ -139,7 +165,7 @@ async fn work(app: App, worker: Arc<Worker>, quota: Option<Quota>) {
                     drop(slot);
                 });
             }
-            Ok(None) => drop(timeout(POLL_INTERVAL, new_jobs.changed()).await),
+            Ok(None) => drop(app.shutdown.run_until_cancelled(worker.due.notified()).await),
             Err(error) => {
                 tracing::warn!(%kind, %error, "cannot lease jobs");
                 sleep(POLL_INTERVAL).await;

@@ -1,17 +1,31 @@
 //! The audit log of sensitive actions: one hash chain per organisation, and one for the platform.
 
+mod routes;
+mod verify;
+
 use serde_json::Value;
 
 use crate::error::Result;
 use crate::ids;
+use crate::personal_data::Table;
 use crate::service::Service;
 use crate::store::columns::to_json;
 use crate::store::{Store, Transaction, row, sql};
 use crate::time::Time;
 
-pub(crate) const SERVICE: Service = Service::NONE;
+pub(crate) const SERVICE: Service = Service {
+    direct_routes: routes::routes,
+    personal: &[Table {
+        name: "audit_entries",
+        export: Some(
+            "SELECT tenant_id, created_at, action, subject FROM audit_entries WHERE user_id = $1",
+        ),
+        ..Table::NONE
+    }],
+    ..Service::NONE
+};
 
-/// The log that an action goes to, and the user that caused it.
+/// The log that an action goes to, and the user or API key that caused it.
 #[derive(Clone, Copy)]
 pub(crate) struct Actor<'a> {
     tenant: &'a str,

@@ -14,7 +14,6 @@ use crate::app::App;
 use crate::error::Result;
 use crate::http::{Accepted, Created, Data, Empty, Json, Routes};
 use crate::notifications::Message;
-use crate::store::sql;
 use crate::validate;
 
 pub(super) fn routes() -> Routes {
@@ -170,8 +169,7 @@ async fn update_profile(
     let user = users::get(&app.store, &user.id).await?;
     let name = body.full_name.as_deref().map_or(Ok(user.full_name), users::full_name)?;
     let phone = body.phone.as_deref().map_or(Ok(user.phone), validate::phone)?;
-    let update = "UPDATE users SET full_name = $2, phone = $3 WHERE id = $1 RETURNING *";
-    Ok(sql!(update, user.id, name, phone).one::<User>(&app.store.writer).await?.into())
+    Ok(users::update(&app.store, &user.id, &name, phone.as_deref()).await?.into())
 }
 
 /// List the public keys that verify access tokens and queue passes

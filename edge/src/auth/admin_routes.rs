@@ -2,15 +2,18 @@
 
 use axum::extract::State;
 use serde::Deserialize;
+use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::api_keys::{self, ApiKey, NewApiKey, Scope};
-use super::users::{self, Role, User};
+use super::users::{self, Record, Role, User};
 use super::{Admin, sessions, signing};
 use crate::app::App;
+use crate::audit::{self, Actor};
 use crate::error::{Code, Error, Result};
 use crate::http::{Created, Data, Empty, Json, Page, Paging, Path, Query, Routes};
+use crate::orgs::PLATFORM;
 use crate::store::sql;
 
 pub(super) fn routes() -> Routes {
@@ -61,11 +64,13 @@ async fn set_role(
     }
     let mut tx = app.store.begin().await?;
     let update = sql!("UPDATE users SET role = $2 WHERE id = $1 RETURNING *", id, body.role);
-    let user: User = update.optional(&mut *tx).await?.ok_or_else(|| Error::not_found("user"))?;
+    let user: Record = update.optional(&mut *tx).await?.ok_or_else(|| Error::not_found("user"))?;
     sessions::revoke_all(&id).execute(&mut *tx).await?;
+    let actor = Actor::user(PLATFORM, &admin.id);
+    audit::record(&mut tx, actor, "user.change_role", &id, json!({"role": body.role})).await?;
     tx.commit().await?;
     app.auth.credentials.reload().await?;
-    Ok(user.into())
+    Ok(user.decrypt(&app.store)?.into())
 }
 
 /// Revoke a user's sessions
@@ -73,11 +78,15 @@ async fn set_role(
     responses((status = 200, body = Data<Empty>)))]
 async fn revoke_sessions(
     State(app): State<App>,
-    _: Admin,
+    Admin(admin): Admin,
     Path(id): Path<String>,
 ) -> Result<Data<Empty>> {
     let user = users::get(&app.store, &id).await?;
-    sessions::revoke_all(&user.id).execute(&app.store.writer).await?;
+    let mut tx = app.store.begin().await?;
+    sessions::revoke_all(&user.id).execute(&mut *tx).await?;
+    let actor = Actor::user(PLATFORM, &admin.id);
+    audit::record(&mut tx, actor, "user.revoke_sessions", &id, json!({})).await?;
+    tx.commit().await?;
     app.auth.credentials.reload().await?;
     Ok(Empty {}.into())
 }
@@ -102,10 +111,12 @@ struct ApiKeyRequest {
     responses((status = 201, body = Data<NewApiKey>)))]
 async fn create_api_key(
     State(app): State<App>,
-    _: Admin,
+    Admin(admin): Admin,
     Json(body): Json<ApiKeyRequest>,
 ) -> Result<Created<NewApiKey>> {
-    api_keys::create(&app.store, &body.name, body.scope).await.map(Created)
+    api_keys::create(&app.store, Actor::user(PLATFORM, &admin.id), &body.name, body.scope)
+        .await
+        .map(Created)
 }
 
 /// Revoke an API key
@@ -113,10 +124,10 @@ async fn create_api_key(
     responses((status = 200, body = Data<ApiKey>)))]
 async fn delete_api_key(
     State(app): State<App>,
-    _: Admin,
+    Admin(admin): Admin,
     Path(id): Path<String>,
 ) -> Result<Data<ApiKey>> {
-    let key = api_keys::delete(&app.store, &id).await?;
+    let key = api_keys::delete(&app.store, Actor::user(PLATFORM, &admin.id), &id).await?;
     app.auth.credentials.reload().await?;
     Ok(key.into())
 }
@@ -124,8 +135,8 @@ async fn delete_api_key(
 /// Sign new tokens with a new key
 #[utoipa::path(post, path = "/api/v1/admin/signing-keys/rotate", security(("token" = ["admin"])),
     responses((status = 200, body = Data<Empty>)))]
-async fn rotate_signing_key(State(app): State<App>, _: Admin) -> Result<Data<Empty>> {
-    signing::rotate(&app.store, &app.config).await?;
+async fn rotate_signing_key(State(app): State<App>, Admin(admin): Admin) -> Result<Data<Empty>> {
+    signing::rotate(&app.store, &app.config, Actor::user(PLATFORM, &admin.id)).await?;
     app.auth.credentials.reload().await?;
     Ok(Empty {}.into())
 }

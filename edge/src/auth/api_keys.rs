@@ -1,8 +1,10 @@
 //! API keys for the inventory API.
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use utoipa::ToSchema;
 
+use crate::audit::{self, Actor};
 use crate::error::{Code, Error, Result};
 use crate::store::{Store, row, sql, text_enum};
 use crate::time::Time;
@@ -61,12 +63,21 @@ pub struct NewApiKey {
     pub key: String,
 }
 
-pub(crate) async fn create(store: &Store, name: &str, scope: Scope) -> Result<NewApiKey> {
+pub(crate) async fn create(
+    store: &Store,
+    actor: Actor<'_>,
+    name: &str,
+    scope: Scope,
+) -> Result<NewApiKey> {
     let name = validate::line("name", name, 1..=100)?;
     let (id, key) = (ids::new(), format!("{PREFIX}{}", ids::secret()));
     let insert =
         "INSERT INTO api_keys (id, hash, name, scope, created_at) VALUES ($1, $2, $3, $4, $5)";
-    sql!(insert, id, ids::hash(&key), name, scope, Time::now()).execute(&store.writer).await?;
+    let mut tx = store.begin().await?;
+    sql!(insert, id, ids::hash(&key), name, scope, Time::now()).execute(&mut *tx).await?;
+    let details = json!({"name": name, "scope": scope});
+    audit::record(&mut tx, actor, "api_key.create", &id, details).await?;
+    tx.commit().await?;
     Ok(NewApiKey { id, name, scope, key })
 }
 
@@ -74,7 +85,12 @@ pub(super) async fn list(store: &Store) -> Result<Vec<ApiKey>> {
     sql!("SELECT * FROM api_keys ORDER BY id").all(&store.reader).await
 }
 
-pub(super) async fn delete(store: &Store, id: &str) -> Result<ApiKey> {
+pub(super) async fn delete(store: &Store, actor: Actor<'_>, id: &str) -> Result<ApiKey> {
     let delete = sql!("DELETE FROM api_keys WHERE id = $1 RETURNING *", id);
-    delete.optional(&store.writer).await?.ok_or_else(|| Error::not_found("API key"))
+    let mut tx = store.begin().await?;
+    let key: ApiKey =
+        delete.optional(&mut *tx).await?.ok_or_else(|| Error::not_found("API key"))?;
+    audit::record(&mut tx, actor, "api_key.revoke", id, json!({"name": key.name})).await?;
+    tx.commit().await?;
+    Ok(key)
 }

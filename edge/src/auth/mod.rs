@@ -29,6 +29,7 @@ use crate::config::Config;
 use crate::error::{Code, Error, Result};
 use crate::http::{Routes, header};
 use crate::ids;
+use crate::personal_data::Table;
 use crate::service::Service;
 use crate::store::Store;
 use crate::workers::Tasks;
@@ -38,7 +39,23 @@ use crate::workers::Tasks;
 const VERIFIED_TOKENS: u64 = 100_000;
 const VERIFIED_TTL: Duration = Duration::from_secs(60);
 
-pub(crate) const SERVICE: Service = Service { direct_routes: routes, tasks, ..Service::NONE };
+pub(crate) const SERVICE: Service =
+    Service { direct_routes: routes, tasks, personal: PERSONAL, ..Service::NONE };
+
+const PERSONAL: &[Table] = &[
+    Table { name: "users", sealed: &["email", "full_name", "phone"], ..Table::NONE },
+    Table {
+        name: "sessions",
+        export: Some("SELECT expires_at, revoked_at FROM sessions WHERE user_id = $1"),
+        ..Table::NONE
+    },
+    Table {
+        name: "idempotency_keys",
+        sealed: &["body"],
+        erase: &["DELETE FROM idempotency_keys WHERE user_id = $1"],
+        ..Table::NONE
+    },
+];
 
 fn tasks(tasks: &mut Tasks) {
     tasks.every("credential refresh", 1000, async |app: App| {

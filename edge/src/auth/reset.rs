@@ -1,9 +1,13 @@
 //! Single-use password reset tokens.
 
+use serde_json::json;
+
 use super::password::Password;
 use super::sessions;
+use crate::audit::{self, Actor};
 use crate::error::{Error, Result};
 use crate::ids;
+use crate::orgs::PLATFORM;
 use crate::store::{Store, sql};
 use crate::time::Time;
 
@@ -27,5 +31,7 @@ pub(super) async fn redeem(store: &Store, token: &str, password: String) -> Resu
     let (user,) = owner.ok_or_else(|| Error::invalid("token", "is invalid, used or expired"))?;
     sql!("UPDATE users SET password_hash = $2 WHERE id = $1", user, hash).execute(&mut *tx).await?;
     sessions::revoke_all(&user).execute(&mut *tx).await?;
+    let actor = Actor::user(PLATFORM, &user);
+    audit::record(&mut tx, actor, "user.reset_password", &user, json!({})).await?;
     Ok(tx.commit().await?)
 }

@@ -5,7 +5,7 @@ use utoipa::ToSchema;
 
 use super::credentials::Credentials;
 use super::signing::TokenKind;
-use super::users::{self, Role, User};
+use super::users::{self, Record, Role, User};
 use super::{Principal, invalid_token, password};
 use crate::app::App;
 use crate::error::{Code, Error, Result};
@@ -88,7 +88,8 @@ pub(super) async fn refresh(app: &App, token: &str) -> Result<Session> {
     issue(app, tx, user.ok_or_else(invalid_token)?, session).await
 }
 
-async fn issue(app: &App, mut tx: Transaction, user: User, sid: String) -> Result<Session> {
+async fn issue(app: &App, mut tx: Transaction, user: Record, sid: String) -> Result<Session> {
+    let user = user.decrypt(&app.store)?;
     let (now, expires_in) = (Time::now(), app.config.auth.access_ttl_s.get());
     let access_until = now.plus_s(expires_in);
     let refresh_until = now.plus_s(app.config.auth.refresh_ttl_s.get());

@@ -7,9 +7,11 @@ use jsonwebtoken::jwk::{Jwk, PublicKeyUse};
 use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use super::credentials::Credentials;
 use super::invalid_token;
+use crate::audit::{self, Actor};
 use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::ids;
@@ -112,7 +114,7 @@ pub(super) async fn ensure_key(store: &Store) -> Result<()> {
 }
 
 /// Adds a key. Older keys keep verifying until their tokens have expired.
-pub(super) async fn rotate(store: &Store, config: &Config) -> Result<()> {
+pub(super) async fn rotate(store: &Store, config: &Config, actor: Actor<'_>) -> Result<()> {
     let generation = last_generation(store).await? + 1;
     let longest_ttl_s = config.auth.access_ttl_s.max(config.waiting_room.pass_ttl_s).get();
     let expires_at = Time::now().plus_s(longest_ttl_s).plus_s(CLOCK_SKEW_S);
@@ -121,6 +123,7 @@ pub(super) async fn rotate(store: &Store, config: &Config) -> Result<()> {
     let mut tx = store.begin().await?;
     insert_key(generation)?.execute(&mut *tx).await?;
     sql!(retire, generation, expires_at).execute(&mut *tx).await?;
+    audit::record(&mut tx, actor, "signing_key.rotate", &generation.to_string(), json!({})).await?;
     Ok(tx.commit().await?)
 }
 

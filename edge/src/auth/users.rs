@@ -4,10 +4,12 @@ use serde::{Deserialize, Serialize};
 use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
-use super::password::Password;
+use super::password::{self, Password};
+use super::sessions;
 use crate::error::{Code, Error, Result};
 use crate::http::{Page, Paging};
-use crate::store::{Store, row, sql, text_enum};
+use crate::personal_data::Sealed;
+use crate::store::{Store, Transaction, row, sql, text_enum};
 use crate::time::Time;
 use crate::{ids, validate};
 
@@ -42,7 +44,40 @@ pub struct User {
     #[serde(skip)]
     pub(super) password_hash: Option<String>,
 }
-row!(User: id, email, full_name, phone, role, password_hash);
+
+impl User {
+    /// Passes for an account that has no password.
+    pub(crate) async fn check_password(self, given: String) -> Result<()> {
+        if self.password_hash.is_none() || password::verify(given, self.password_hash).await? {
+            return Ok(());
+        }
+        Err(Error::invalid("password", "is wrong"))
+    }
+}
+
+/// A row of `users`, as stored.
+pub(super) struct Record {
+    id: String,
+    email: Option<Sealed>,
+    full_name: Sealed,
+    phone: Option<Sealed>,
+    role: Role,
+    password_hash: Option<String>,
+}
+row!(Record: id, email, full_name, phone, role, password_hash);
+
+impl Record {
+    pub(super) fn decrypt(self, store: &Store) -> Result<User> {
+        Ok(User {
+            id: self.id,
+            email: store.vault.open_optional(self.email)?,
+            full_name: store.vault.open(&self.full_name)?,
+            phone: store.vault.open_optional(self.phone)?,
+            role: self.role,
+            password_hash: self.password_hash,
+        })
+    }
+}
 
 /// The unvalidated details of a new account.
 pub(crate) struct Profile<'a> {
@@ -65,11 +100,15 @@ pub(crate) async fn create(
     let (name, phone) = (full_name(profile.full_name)?, validate::phone(profile.phone)?);
     let hash = password.into_hash().await?;
     let insert = "INSERT INTO users
-        (id, login, email, password_hash, full_name, phone, role, created_at)
-        VALUES ($1, $2, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING RETURNING *";
-    let insert = sql!(insert, ids::new(), email, hash, name, phone, role, Time::now());
-    let user = insert.optional(&store.writer).await?;
-    user.ok_or_else(|| Code::EMAIL_TAKEN.error("an account with this e-mail address exists"))
+        (id, login, email_index, email, password_hash, full_name, phone, role, created_at)
+        VALUES ($1, $2, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT DO NOTHING RETURNING *";
+    let vault = &store.vault;
+    let (index, email, name) = (vault.index(&email), vault.seal(&email), vault.seal(&name));
+    let phone = phone.map(|phone| vault.seal(&phone));
+    let insert = sql!(insert, ids::new(), index, email, hash, name, phone, role, Time::now());
+    let user = insert.optional::<Record>(&store.writer).await?;
+    let taken = || Code::EMAIL_TAKEN.error("an account with this e-mail address exists");
+    user.ok_or_else(taken)?.decrypt(store)
 }
 
 pub(super) async fn upsert_external(
@@ -78,27 +117,83 @@ pub(super) async fn upsert_external(
     email: Option<String>,
     name: &str,
 ) -> Result<User> {
-    let upsert = "INSERT INTO users (id, login, email, full_name, role, created_at)
-        VALUES ($1, $2, $3, $4, 'user', $5)
-        ON CONFLICT (login, tenant_id) DO UPDATE SET email = COALESCE($3, users.email) RETURNING *";
-    sql!(upsert, ids::new(), login, email, name, Time::now()).one(&store.writer).await
+    let upsert = "INSERT INTO users (id, login, email, email_index, full_name, role, created_at)
+        VALUES ($1, $2, $3, $4, $5, 'user', $6) ON CONFLICT (login, tenant_id) DO UPDATE
+        SET email = COALESCE($3, users.email), email_index = COALESCE($4, users.email_index)
+        RETURNING *";
+    let vault = &store.vault;
+    let (email, index) = email.map(|email| (vault.seal(&email), vault.index(&email))).unzip();
+    let upsert = sql!(upsert, ids::new(), login, email, index, vault.seal(name), Time::now());
+    upsert.one::<Record>(&store.writer).await?.decrypt(store)
+}
+
+pub(super) async fn update(
+    store: &Store,
+    id: &str,
+    name: &str,
+    phone: Option<&str>,
+) -> Result<User> {
+    let update = "UPDATE users SET full_name = $2, phone = $3 WHERE id = $1 RETURNING *";
+    let (name, phone) = (store.vault.seal(name), phone.map(|phone| store.vault.seal(phone)));
+    sql!(update, id, name, phone).one::<Record>(&store.writer).await?.decrypt(store)
 }
 
 pub(crate) async fn get(store: &Store, id: &str) -> Result<User> {
     read(store, &store.reader, id).await
 }
 
-pub(crate) async fn read(_store: &Store, db: impl AnyExecutor<'_>, id: &str) -> Result<User> {
-    let user = sql!("SELECT * FROM users WHERE id = $1", id).optional(db).await?;
-    user.ok_or_else(|| Error::not_found("user"))
+pub(crate) async fn read(store: &Store, db: impl AnyExecutor<'_>, id: &str) -> Result<User> {
+    find(store, db, id).await?.ok_or_else(|| Error::not_found("user"))
+}
+
+pub(crate) async fn find(
+    store: &Store,
+    db: impl AnyExecutor<'_>,
+    id: &str,
+) -> Result<Option<User>> {
+    let user = sql!("SELECT * FROM users WHERE id = $1", id).optional::<Record>(db).await?;
+    user.map(|user| user.decrypt(store)).transpose()
 }
 
 pub(crate) async fn by_email(store: &Store, email: &str) -> Result<Option<User>> {
-    let login = validate::email(email)?;
-    sql!("SELECT * FROM users WHERE login = $1", login).optional(&store.reader).await
+    let select =
+        sql!("SELECT * FROM users WHERE login = $1", store.vault.index(&validate::email(email)?));
+    select.optional::<Record>(&store.reader).await?.map(|user| user.decrypt(store)).transpose()
 }
 
 pub(super) async fn list(store: &Store, email: Option<&str>, paging: Paging) -> Result<Page<User>> {
-    let email = email.map(validate::email).transpose()?;
-    paging.select(store, "users WHERE $1 IS NULL OR email = $1", "id", |s| s.bind(&email)).await
+    let index = email.map(validate::email).transpose()?.map(|email| store.vault.index(&email));
+    let source = "users WHERE $1 IS NULL OR email_index = $1";
+    let mut page: Page<Record> = paging.select(store, source, "id", |s| s.bind(&index)).await?;
+    let users = std::mem::take(&mut page.data).into_iter().map(|user| user.decrypt(store));
+    Ok(page.with(users.collect::<Result<_>>()?))
+}
+
+/// Leaves only the id, to which bookings refer, and ends the user's access.
+pub(crate) async fn anonymise(tx: &mut Transaction, id: &str) -> Result<()> {
+    let update = "UPDATE users SET login = 'erased:' || id, email = NULL, email_index = NULL,
+        password_hash = NULL, full_name = '', phone = NULL, role = 'user' WHERE id = $1";
+    sql!(update, id).execute(&mut **tx).await?;
+    sql!("DELETE FROM reset_tokens WHERE user_id = $1", id).execute(&mut **tx).await?;
+    sessions::revoke_all(id).execute(&mut **tx).await.map(drop)
+}
+
+/// Replaces the addresses by which accounts from before encryption are found with keyed hashes.
+pub(crate) async fn index_existing(store: &Store) -> Result<()> {
+    let select = "SELECT * FROM users WHERE email_index IS NULL AND email IS NOT NULL
+        ORDER BY id LIMIT 500";
+    let update = "UPDATE users SET email_index = $2,
+        login = CASE WHEN login LIKE '%@%' THEN $2 ELSE login END WHERE id = $1";
+    loop {
+        let batch: Vec<Record> = sql!(select).all(&store.reader).await?;
+        if batch.is_empty() {
+            return Ok(());
+        }
+        let mut tx = store.begin().await?;
+        for user in batch {
+            let email = store.vault.open_optional(user.email)?.unwrap_or_default();
+            sql!(update, user.id, store.vault.index(&email)).execute(&mut *tx).await?;
+        }
+        tx.commit().await?;
+    }
 }

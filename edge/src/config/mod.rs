@@ -37,7 +37,6 @@ const LIST_KEYS: &[&str] = &[
 #[derive(Clone, Debug, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
-#[allow(dead_code)]
 pub struct Config {
     /// The address to serve HTTP on.
     pub listen: SocketAddr,
@@ -120,6 +119,10 @@ pub struct ClusterAccess {
     pub key_file: Option<PathBuf>,
     /// A file with a bearer token, instead of a certificate.
     pub token_file: Option<PathBuf>,
+    /// A token with the role `ops`, with which the edge makes each organisation a tenant.
+    pub(crate) ops_token_file: Option<PathBuf>,
+    /// A certificate for the same purpose. Its key has the extension `key`.
+    pub(crate) ops_cert_file: Option<PathBuf>,
 }
 
 /// `[edge.tls]`
@@ -162,6 +165,7 @@ impl Config {
         }
         edge.time_zone()?;
         edge.check_urls()?;
+        edge.orgs.check_plan("edge.orgs.default_plan", &edge.orgs.default_plan)?;
         Ok(edge)
     }
 

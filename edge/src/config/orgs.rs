@@ -6,12 +6,24 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::sections::section;
+use crate::error::{Error, Result};
 
 section!(Orgs {
     self_service: bool = false,
+    max_per_user: u32 = 10,
     default_plan: String = "starter".into(),
     plans: BTreeMap<String, Plan> = built_in_plans(),
 });
+
+impl Orgs {
+    pub(crate) fn check_plan(&self, field: &str, name: &str) -> Result<()> {
+        if self.plans.contains_key(name) {
+            return Ok(());
+        }
+        let names = Vec::from_iter(self.plans.keys().map(String::as_str)).join(", ");
+        Err(Error::invalid(field, format!("must be one of the plans {names}")))
+    }
+}
 
 /// The limits of a subscription. A missing limit means none.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize, ToSchema)]

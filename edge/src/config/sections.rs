@@ -52,6 +52,7 @@ section!(RateLimits {
     reserve: Rate = Rate::of::<20, 10>(),
     order: Rate = Rate::of::<5, 5>(),
     cancel: Rate = Rate::of::<10, 10>(),
+    account: Rate = Rate::of::<10, 10>(),
     queue: Rate = Rate::of::<60, 10>(),
     browse: Rate = Rate::of::<1200, 200>(),
     general: Rate = Rate::of::<100, 20>(),

@@ -17,6 +17,7 @@ use super::{gateway, header};
 use crate::app::App;
 use crate::auth::Caller;
 use crate::error::{Code, Error, Result};
+use crate::personal_data::Sealed;
 use crate::store::{row, sql};
 use crate::time::Time;
 use crate::{ids, orgs};
@@ -57,7 +58,7 @@ pub(crate) fn mark_replayed(response: impl IntoResponse) -> Response {
 struct Stored {
     fingerprint: String,
     status: Option<u16>,
-    body: Option<String>,
+    body: Option<Sealed>,
 }
 row!(Stored: fingerprint, status, body);
 
@@ -85,7 +86,9 @@ async fn run_once(app: App, id: String, request: Request, next: Next) -> Result<
     let mut json: Value = serde_json::from_slice(&body).unwrap_or_else(|_| ids::hash(&body).into());
     json.sort_all_objects();
     let org = header(&parts.headers, orgs::HEADER).unwrap_or_default();
-    let fingerprint = ids::hash(format!("{} {} {org} {json}", parts.method, parts.uri));
+    let fingerprint =
+        app.store.vault.index(&format!("{} {} {org} {json}", parts.method, parts.uri));
+    let user = parts.extensions.get().and_then(Caller::id).map(str::to_owned);
     let route = parts.extensions.get().map_or("", MatchedPath::as_str);
     let (_, time_limit) = gateway::limits(&app, route, parts.extensions.get());
     if !claim(&app, &id, &fingerprint, time_limit).await? {
@@ -97,9 +100,10 @@ async fn run_once(app: App, id: String, request: Request, next: Next) -> Result<
     let body = to_bytes(body, usize::MAX).await.map_err(Error::internal)?;
     let record = if parts.status.is_success() {
         let update =
-            "UPDATE idempotency_keys SET status = $2, body = $3, expires_at = $4 WHERE id = $1";
-        let text = str::from_utf8(&body).map_err(Error::internal)?;
-        sql!(update, id, parts.status.as_u16(), text, Time::now().plus_s(RETENTION_S))
+            "UPDATE idempotency_keys SET status = $2, body = $3, expires_at = $4, user_id = $5
+            WHERE id = $1";
+        let text = app.store.vault.seal(str::from_utf8(&body).map_err(Error::internal)?);
+        sql!(update, id, parts.status.as_u16(), text, Time::now().plus_s(RETENTION_S), user)
     } else {
         sql!("DELETE FROM idempotency_keys WHERE id = $1 AND status IS NULL", id)
     };
@@ -123,6 +127,7 @@ async fn stored_response(app: &App, id: &str, fingerprint: &str) -> Result<Respo
         Some(stored) if stored.fingerprint != fingerprint => Err(Error::key_reused()),
         Some(Stored { status: Some(status), body: Some(body), .. }) => {
             let status = StatusCode::from_u16(status).map_err(Error::internal)?;
+            let body = app.store.vault.open(&body)?;
             Ok(mark_replayed((status, [(CONTENT_TYPE, "application/json")], body)))
         }
         _ => Err(Code::IDEMPOTENCY_IN_FLIGHT.error("a request with this key is still running")),

@@ -3,7 +3,6 @@
 mod assets;
 pub(crate) mod client;
 pub(crate) mod client_address;
-#[allow(dead_code)]
 mod csv;
 mod envelope;
 mod extract;
@@ -24,7 +23,6 @@ use axum::http::Uri;
 use axum::middleware::from_fn_with_state;
 use utoipa_axum::router::OpenApiRouter;
 
-#[allow(unused_imports)]
 pub(crate) use self::csv::{Cell, Csv};
 pub(crate) use self::envelope::{Accepted, Created, Data, Empty, Tagged};
 pub(crate) use self::extract::{Json, Path, Query, header};

@@ -33,6 +33,7 @@ pub(super) struct RateLimits {
     reserve: Option<Limiter>,
     order: Option<Limiter>,
     cancel: Option<Limiter>,
+    account: Option<Limiter>,
     queue: Option<Limiter>,
     browse: Option<Limiter>,
     general: Option<Limiter>,
@@ -52,6 +53,7 @@ impl RateLimits {
             reserve: limiter(config.reserve),
             order: limiter(config.order),
             cancel: limiter(config.cancel),
+            account: limiter(config.account),
             queue: limiter(config.queue),
             browse: limiter(config.browse),
             general: limiter(config.general),
@@ -69,9 +71,10 @@ impl RateLimits {
         let route = route.strip_prefix("/api/v1").unwrap_or(route);
         let under = |prefixes: &[&str]| prefixes.iter().any(|prefix| route.starts_with(prefix));
         let (limiter, account) = match (route, caller.id()) {
-            ("/auth/login" | "/auth/forgot-password" | "/auth/reset-password", _) => {
-                (&self.login, None)
-            }
+            (
+                "/auth/login" | "/auth/me/erase" | "/auth/forgot-password" | "/auth/reset-password",
+                _,
+            ) => (&self.login, None),
             ("/auth/register", _) => (&self.register, None),
             // The provider sends every buyer's events from a few addresses.
             ("/webhooks/stripe", _) => return Ok(()),
@@ -82,6 +85,8 @@ impl RateLimits {
             ("/bookings/reserve" | "/v1/inventory/lock" | "/journeys", id) => (&self.reserve, id),
             ("/waitlist", id) if !method.is_safe() => (&self.reserve, id),
             ("/payments" | "/v1/orders", id) => (&self.order, id),
+            ("/orgs" | "/orgs/invites", id) if !method.is_safe() => (&self.account, id),
+            ("/auth/me/export", id) => (&self.account, id),
             ("/bookings/{id}/cancel" | "/journeys/{id}/cancel" | "/payments/{id}/refund", id) => {
                 (&self.cancel, id)
             }

@@ -5,15 +5,18 @@ use axum::http::request::Parts;
 use client_sdk::ids::{CommandId, Fence, TripId};
 use client_sdk::{CancelTrip, Client, DeleteTrip, SetChannel, Transfer, new_command_id, pb};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::receipt::{Outcome, Receipt};
 use super::views::Entitlement;
 use crate::app::App;
+use crate::audit::{self, Actor};
 use crate::auth::{Booker, Manager};
 use crate::error::{Error, Result};
 use crate::http::{Data, Empty, IdempotencyKey, Json, Path, Query, Routes};
+use crate::orgs;
 use crate::time::Time;
 
 pub(super) fn routes() -> Routes {
@@ -30,6 +33,7 @@ pub(super) struct Management {
     pub(super) app: App,
     pub(super) trip: TripId,
     pub(super) id: CommandId,
+    api_key_id: String,
 }
 
 #[derive(Deserialize)]
@@ -44,13 +48,15 @@ impl FromRequestParts<App> for Management {
         let Manager(api_key) = Manager::from_request_parts(parts, app).await?;
         let Path(TripPath { trip }) = Path::from_request_parts(parts, app).await?;
         let id = IdempotencyKey::from_request_parts(parts, app).await?.command_id(&api_key.id);
-        Ok(Self { app: app.clone(), trip: trip.parse()?, id: id.unwrap_or_else(new_command_id) })
+        let (id, api_key_id) = (id.unwrap_or_else(new_command_id), api_key.id.clone());
+        Ok(Self { app: app.clone(), trip: trip.parse()?, id, api_key_id })
     }
 }
 
 impl Management {
     pub(super) async fn run<'a, F>(
         &'a self,
+        action: &str,
         command: impl FnOnce(&'a Client) -> F,
     ) -> Result<Outcome<TripReceipt>>
     where
@@ -59,6 +65,16 @@ impl Management {
         let pb::Receipt { replayed, version, moved, ended, .. } =
             self.app.cluster.call(&self.trip, command).await?;
         self.app.trips.record_update(&self.trip).await;
+        if !replayed {
+            let actor = Actor::user(orgs::of_trip(&self.trip), &self.api_key_id);
+            let details = json!({"moved": moved, "ended": ended});
+            let recorded =
+                audit::submit(&self.app.store, actor, action, self.trip.as_str(), details);
+            // The command has run, and the inventory API works without the database.
+            if let Err(error) = recorded.await {
+                tracing::error!(action, trip = %self.trip, %error, "cannot write the audit log");
+            }
+        }
         Ok(Outcome::new(replayed, TripReceipt { replayed, version, moved, ended }))
     }
 }
@@ -78,7 +94,8 @@ pub(super) struct TripReceipt {
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/cancel",
     security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
 async fn cancel_trip(call: Management, Json(_body): Json<Empty>) -> Result<Outcome<TripReceipt>> {
-    call.run(|client| client.cancel_trip(CancelTrip::new(&call.trip).id(call.id))).await
+    call.run("trip.cancel", |client| client.cancel_trip(CancelTrip::new(&call.trip).id(call.id)))
+        .await
 }
 
 #[derive(Deserialize, IntoParams, ToSchema)]
@@ -97,7 +114,7 @@ async fn delete_trip(
     Query(query): Query<Removal>,
 ) -> Result<Outcome<TripReceipt>> {
     let delete = DeleteTrip::new(&call.trip).id(call.id).force(query.force);
-    call.run(|client| client.delete_trip(delete)).await
+    call.run("trip.delete", |client| client.delete_trip(delete)).await
 }
 
 /// Remove a trip and report its bookings as archived
@@ -105,7 +122,7 @@ async fn delete_trip(
     security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
 async fn archive_trip(call: Management, Json(body): Json<Removal>) -> Result<Outcome<TripReceipt>> {
     let archive = DeleteTrip::new(&call.trip).id(call.id).force(body.force).archive(true);
-    call.run(|client| client.delete_trip(archive)).await
+    call.run("trip.archive", |client| client.delete_trip(archive)).await
 }
 
 /// Named seats, or a quota in a zone.
@@ -135,7 +152,8 @@ async fn set_channel(
     }
     let release_at_ms = Time::to_wire(release_at);
     let channel = pb::Channel { name, seats, zone, quota, release_at_ms, used: 0 };
-    call.run(|client| client.set_channel(SetChannel::new(&call.trip, channel).id(call.id))).await
+    let set = SetChannel::new(&call.trip, channel).id(call.id);
+    call.run("channel.set", |client| client.set_channel(set)).await
 }
 
 /// Remove a sales channel
@@ -145,7 +163,8 @@ async fn remove_channel(
     call: Management,
     Path((_trip, name)): Path<(String, String)>,
 ) -> Result<Outcome<TripReceipt>> {
-    call.run(|client| client.set_channel(SetChannel::remove(&call.trip, name).id(call.id))).await
+    let remove = SetChannel::remove(&call.trip, name).id(call.id);
+    call.run("channel.remove", |client| client.set_channel(remove)).await
 }
 
 #[derive(Deserialize, ToSchema)]

@@ -79,7 +79,8 @@ async fn update_trip(
 ) -> Result<Outcome<TripReceipt>> {
     let (force, version) = (body.force, body.if_version.unwrap_or(0));
     let update = UpdateTrip::new(&call.trip, body.into_wire().await?).id(call.id);
-    call.run(|client| client.update_trip(update.force(force).if_version(version))).await
+    let update = update.force(force).if_version(version);
+    call.run("trip.update", |client| client.update_trip(update)).await
 }
 
 #[derive(Deserialize, IntoParams)]

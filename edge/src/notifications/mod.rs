@@ -2,7 +2,6 @@
 
 mod email;
 mod log;
-#[allow(dead_code)]
 mod message;
 mod sms;
 mod templates;

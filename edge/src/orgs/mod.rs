@@ -1,8 +1,12 @@
 //! Organisations: the companies that sell through the shop, each a tenant of the cluster.
 
 mod access;
+mod invitations;
 pub(crate) mod plans;
 mod routes;
+mod staff;
+mod subscription_routes;
+pub(crate) mod tenants;
 pub(crate) mod usage;
 
 use client_sdk::ids::TripId;
@@ -11,11 +15,41 @@ use utoipa::ToSchema;
 
 pub(crate) use self::access::{HEADER, Member, Permission, Staff, StaffRole, can, role_of};
 use crate::error::{Error, Result};
+use crate::personal_data::Table;
 use crate::service::Service;
 use crate::store::{Store, Transaction, row, sql};
 use crate::time::Time;
 
-pub(crate) const SERVICE: Service = Service { routes: routes::routes, ..Service::NONE };
+pub(crate) const SERVICE: Service = Service {
+    routes: || {
+        routes::routes()
+            .merge(staff::routes())
+            .merge(invitations::routes())
+            .merge(subscription_routes::routes())
+    },
+    direct_routes: subscription_routes::admin_routes,
+    tasks: |tasks| tasks.every("tenant sync", tenants::SYNC_INTERVAL_MS, tenants::sync),
+    personal: PERSONAL,
+    ..Service::NONE
+};
+
+const PERSONAL: &[Table] = &[
+    Table { name: "organisations", sealed: &["cluster_token"], ..Table::NONE },
+    Table {
+        name: "staff",
+        export: Some("SELECT tenant_id, role, created_at FROM staff WHERE user_id = $1"),
+        ..Table::NONE
+    },
+    Table {
+        name: "invitations",
+        sealed: &["email"],
+        export: Some(
+            "SELECT i.tenant_id, i.email, i.role, expires_at
+            FROM invitations i JOIN users ON users.email_index = i.email_index WHERE users.id = $1",
+        ),
+        ..Table::NONE
+    },
+];
 
 /// The `tenant_id` of what belongs to no organisation.
 pub(crate) const PLATFORM: &str = "default";

@@ -2,11 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 
+use sqlx::AnyExecutor;
+use utoipa::ToSchema;
+
 use super::Org;
 use crate::app::App;
 use crate::config::orgs::Plan;
 use crate::error::{Code, Error, Result};
-use crate::store::text_enum;
+use crate::store::{sql, text_enum};
+use crate::time::Time;
 
 const PLAN_LIMIT_REACHED: Code = Code::new("PLAN_LIMIT_REACHED", 409);
 
@@ -51,6 +55,40 @@ pub(crate) async fn check_trips(app: &App, org: &Org, count: usize) -> Result<()
     if count == 0 || of(app, org)?.trips.is_none() {
         return Ok(());
     }
-    let open = app.cluster.client.usage(&org.trip_prefix()).await?.trips;
-    check(app, org, Resource::Trips, (open + count as u64).cast_signed())
+    check(app, org, Resource::Trips, open_trips(app, org).await? + count as i64)
+}
+
+async fn open_trips(app: &App, org: &Org) -> Result<i64> {
+    Ok(app.cluster.client.usage(&org.trip_prefix()).await?.trips.cast_signed())
+}
+
+/// Counts members and open invitations.
+pub(super) async fn staff_places(db: impl AnyExecutor<'_>, org: &str) -> Result<i64> {
+    let select = "SELECT (SELECT COUNT(*) FROM staff WHERE tenant_id = $1)
+        + (SELECT COUNT(*) FROM invitations WHERE tenant_id = $1 AND expires_at > $2)";
+    sql!(select, org, Time::now()).count(db).await
+}
+
+/// How much the organisation has of everything that plans limit.
+#[derive(Serialize, ToSchema)]
+#[schema(as = PlanUsage)]
+pub(super) struct Used {
+    trips: i64,
+    vehicles: i64,
+    schedules: i64,
+    price_rules: usize,
+    staff: i64,
+}
+
+pub(super) async fn used(app: &App, org: &Org) -> Result<Used> {
+    let select = "SELECT (SELECT COUNT(*) FROM buses WHERE tenant_id = $1),
+        (SELECT COUNT(*) FROM trip_schedules WHERE tenant_id = $1)";
+    let (vehicles, schedules): (i64, i64) = sql!(select, org.id).one(&app.store.reader).await?;
+    Ok(Used {
+        trips: open_trips(app, org).await?,
+        vehicles,
+        schedules,
+        price_rules: app.pricing.count_rules(&org.id).await?,
+        staff: staff_places(&app.store.reader, &org.id).await?,
+    })
 }

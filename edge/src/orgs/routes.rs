@@ -6,19 +6,19 @@ use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::{Org, PLATFORM, Permission, StaffRole};
+use super::{Org, PLATFORM, Permission, Staff, StaffRole, can, staff, tenants};
 use crate::app::App;
 use crate::audit::{self, Actor};
 use crate::auth::SignedIn;
 use crate::auth::users::Role;
 use crate::error::{Code, Error, Result};
 use crate::http::{Created, Data, Json, Routes};
-use crate::store::{columns, sql};
+use crate::store::{Transaction, columns, sql};
 use crate::time::Time;
-use crate::{money, validate};
+use crate::{ids, money, validate};
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(list_memberships, create_org))
+    Routes::new().routes(routes!(list_memberships, create_org)).routes(routes!(get_org, update_org))
 }
 
 /// An organisation, with the user's role in it.
@@ -79,7 +79,7 @@ fn org_id(given: Option<String>, name: &str) -> Result<String> {
         let words = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|it| !it.is_empty());
         let mut stem = Vec::from_iter(words).join("-");
         stem.truncate(MAX_ID_BYTES - 7);
-        let id = format!("{}-{}", stem.trim_end_matches('-'), &crate::ids::secret()[..6]);
+        let id = format!("{}-{}", stem.trim_end_matches('-'), &ids::secret()[..6]);
         id.trim_start_matches('-').to_owned()
     });
     let allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
@@ -125,19 +125,76 @@ async fn create_org(
         plan: app.config.orgs.default_plan.clone(),
         created_at: Time::now(),
     };
+    if tenants::is_in_use(&app, &org).await? {
+        return Err(id_taken());
+    }
     let insert = "INSERT INTO organisations
         (id, name, time_zone, currency, plan, created_by, created_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING";
     let Org { id, name, time_zone, currency, plan, created_at } = &org;
     let insert = sql!(insert, id, name, time_zone, currency, plan, user.id, created_at);
     let mut tx = app.store.begin().await?;
+    if user.role != Role::Admin {
+        ensure_below_limit(&app, &mut tx, &user.id).await?;
+    }
     if insert.execute(&mut *tx).await? == 0 {
         return Err(id_taken());
     }
-    let hire = "INSERT INTO staff (tenant_id, user_id, role, created_at) VALUES ($1, $2, $3, $4)";
-    sql!(hire, id, user.id, StaffRole::Owner, created_at).execute(&mut *tx).await?;
+    staff::add(&mut tx, id, &user.id, StaffRole::Owner).await?;
     let details = json!({"name": name, "plan": plan});
     audit::record(&mut tx, Actor::user(id, &user.id), "org.create", id, details).await?;
     tx.commit().await?;
+    tenants::sync_now(&app).await;
     Ok(Created(Membership::new(org, StaffRole::Owner)))
+}
+
+/// Otherwise one account could use up the cluster's tenants.
+async fn ensure_below_limit(app: &App, tx: &mut Transaction, user: &str) -> Result<()> {
+    sql!("UPDATE users SET role = role WHERE id = $1", user).execute(&mut **tx).await?;
+    let created = sql!("SELECT COUNT(*) FROM organisations WHERE created_by = $1", user);
+    let limit = app.config.orgs.max_per_user;
+    if created.count(&mut **tx).await? >= i64::from(limit) {
+        let message = format!("an account can create at most {limit} organisations");
+        return Err(Code::CONFLICT.error(message));
+    }
+    Ok(())
+}
+
+/// Read the selected organisation
+#[utoipa::path(get, path = "/api/v1/orgs/current", security(("token" = ["staff:view"])),
+    responses((status = 200, body = Data<Membership>)))]
+async fn get_org(staff: Staff<can::View>) -> Data<Membership> {
+    Membership::new(staff.org.clone(), staff.role).into()
+}
+
+/// Omitted fields keep their value. Existing schedules and prices do not change.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct UpdateOrgRequest {
+    #[schema(min_length = 1, max_length = 100)]
+    name: Option<String>,
+    time_zone: Option<String>,
+    currency: Option<String>,
+}
+
+/// Update the selected organisation
+#[utoipa::path(put, path = "/api/v1/orgs/current", security(("token" = ["staff:settings"])),
+    responses((status = 200, body = Data<Membership>)))]
+async fn update_org(
+    State(app): State<App>,
+    staff: Staff<can::Settings>,
+    Json(body): Json<UpdateOrgRequest>,
+) -> Result<Data<Membership>> {
+    let name = body.name.map(|name| validate::line("name", &name, 1..=100)).transpose()?;
+    let time_zone = body.time_zone.as_deref().map(time_zone).transpose()?;
+    let currency = body.currency.as_deref().map(currency).transpose()?;
+    let update = "UPDATE organisations SET name = COALESCE($2, name),
+        time_zone = COALESCE($3, time_zone), currency = COALESCE($4, currency)
+        WHERE id = $1 RETURNING *";
+    let mut tx = app.store.begin().await?;
+    let org: Org = sql!(update, staff.org.id, name, time_zone, currency).one(&mut *tx).await?;
+    let details = json!({"name": org.name, "time_zone": org.time_zone, "currency": org.currency});
+    audit::record(&mut tx, staff.actor(), "org.update", &org.id, details).await?;
+    tx.commit().await?;
+    Ok(Membership::new(org, staff.role).into())
 }

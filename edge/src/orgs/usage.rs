@@ -1,10 +1,11 @@
 //! Metered usage, counted by calendar month in UTC.
 
 use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 use super::PLATFORM;
 use crate::error::Result;
-use crate::store::{Transaction, sql, text_enum};
+use crate::store::{Store, Transaction, row, sql, text_enum};
 use crate::time::Time;
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -31,4 +32,25 @@ pub(crate) async fn add(
         DO UPDATE SET amount = usage_counters.amount + $4";
     let month = Time::now().timestamp().strftime("%Y-%m").to_string();
     sql!(upsert, tenant, month, meter, amount).execute(&mut **tx).await.map(drop)
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct MonthlyUsage {
+    /// In UTC.
+    #[schema(example = "2027-01")]
+    month: String,
+    trips_published: i64,
+    /// Including tickets that were refunded later.
+    tickets_sold: i64,
+    check_ins: i64,
+}
+row!(MonthlyUsage: month, trips_published, tickets_sold, check_ins);
+
+pub(super) async fn by_month(store: &Store, org: &str) -> Result<Vec<MonthlyUsage>> {
+    let select = "SELECT month,
+            MAX(CASE WHEN meter = 'trips_published' THEN amount ELSE 0 END) AS trips_published,
+            MAX(CASE WHEN meter = 'tickets_sold' THEN amount ELSE 0 END) AS tickets_sold,
+            MAX(CASE WHEN meter = 'check_ins' THEN amount ELSE 0 END) AS check_ins
+        FROM usage_counters WHERE tenant_id = $1 GROUP BY month ORDER BY month DESC LIMIT 24";
+    sql!(select, org).all(&store.reader).await
 }

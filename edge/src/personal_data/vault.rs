@@ -12,7 +12,8 @@ use crate::error::{Error, Result};
 use crate::ids;
 use crate::store::columns::stored_as;
 
-/// An encrypted column value: `KEY_ID:BASE64`, with the nonce before the ciphertext.
+/// An encrypted column value: `enc1.KEY_ID:BASE64`, with the nonce before the ciphertext. An erased
+/// value can be the empty string instead.
 #[derive(Clone)]
 pub(crate) struct Sealed(pub(super) String);
 stored_as!(Sealed, String, |sealed: &Sealed| sealed.0.clone(), |text| Ok(Sealed(text)));
@@ -59,7 +60,8 @@ impl Vault {
     pub(crate) async fn load(config: &Config, db: &AnyPool) -> Result<Self> {
         let keys = Vec::from_iter(keys::load(config, db).await?.iter().map(Key::new));
         let first = keys.first().ok_or_else(keys::missing)?;
-        let stored = Sealed(keys::shared(db, "index", &first.seal(&ids::secret()).0).await?);
+        let stored =
+            Sealed(keys::shared(db, keys::INDEX_KEY, &first.seal(&ids::secret()).0).await?);
         let secret = keys.iter().find_map(|key| key.open(&stored)).ok_or_else(keys::missing)?;
         Ok(Self { keys, index_key: hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()) })
     }
@@ -69,14 +71,54 @@ impl Vault {
     }
 
     pub(crate) fn open(&self, sealed: &Sealed) -> Result<String> {
+        if sealed.0.is_empty() {
+            return Ok(String::new());
+        }
         let text = self.keys.iter().find_map(|key| key.open(sealed));
         text.ok_or_else(|| {
             Error::internal("no key of edge.encryption.keys decrypts a stored value")
         })
     }
 
+    pub(crate) fn open_optional(&self, sealed: Option<Sealed>) -> Result<Option<String>> {
+        sealed.map(|sealed| self.open(&sealed)).transpose()
+    }
+
+    pub(super) fn current_prefix(&self) -> &str {
+        &self.keys[0].prefix
+    }
+
+    pub(super) fn current_id(&self) -> &str {
+        self.current_prefix().trim_start_matches("enc1.").trim_end_matches(':')
+    }
+
+    pub(super) fn has_former_keys(&self) -> bool {
+        self.keys.len() > 1
+    }
+
     /// A keyed hash, by which equal values are found without storing them.
     pub(crate) fn index(&self, text: &str) -> String {
         hex::encode(hmac::sign(&self.index_key, text.as_bytes()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_opens_only_unchanged_and_with_its_key() {
+        let (key, other) = (Key::new(&[1; 32]), Key::new(&[2; 32]));
+        let sealed = key.seal("Zoë 李");
+        assert_eq!(key.open(&sealed).as_deref(), Some("Zoë 李"));
+        assert_ne!(sealed.0, key.seal("Zoë 李").0);
+        assert_eq!(other.open(&Sealed(sealed.0.replace(&key.prefix, &other.prefix))), None);
+        for index in 0..sealed.0.len() {
+            let mut changed = sealed.0.clone();
+            let digit = if changed[index..].starts_with('A') { "B" } else { "A" };
+            changed.replace_range(index..=index, digit);
+            assert_eq!(key.open(&Sealed(changed)), None);
+            assert_eq!(key.open(&Sealed(sealed.0[..index].to_owned())), None);
+        }
     }
 }

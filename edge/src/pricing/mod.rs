@@ -11,6 +11,7 @@ mod tariff;
 pub(crate) use self::fares::{Fares, Passenger};
 use self::rule_set::PriceRules;
 pub(crate) use self::tariff::{Tariff, minutes_until};
+use crate::error::Result;
 use crate::rules::RuleSets;
 use crate::service::Service;
 use crate::store::Store;
@@ -28,5 +29,9 @@ pub(crate) struct Pricing {
 impl Pricing {
     pub(crate) fn new(store: &Store) -> Self {
         Self { rules: RuleSets::new(store.clone()) }
+    }
+
+    pub(crate) async fn count_rules(&self, tenant: &str) -> Result<usize> {
+        Ok(self.rules.read(tenant).await?.set.0.len())
     }
 }

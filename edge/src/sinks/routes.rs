@@ -2,15 +2,18 @@
 
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::dead_letters::{DeadLetter, DeadLetters};
 use super::status::{self, SinkStatus};
 use crate::app::App;
+use crate::audit::{self, Actor};
 use crate::auth::Admin;
 use crate::error::{Error, Result};
 use crate::http::{Data, Json, Page, Paging, Path, Query, Routes};
+use crate::orgs::PLATFORM;
 
 pub(crate) fn routes() -> Routes {
     Routes::new()
@@ -76,8 +79,13 @@ async fn redeliver(
     security(("token" = ["admin"])), responses((status = 200, body = Data<DeadLetterCount>)))]
 async fn discard_dead_letter(
     State(app): State<App>,
-    _: Admin,
+    Admin(admin): Admin,
     Path((sink, id)): Path<(String, String)>,
 ) -> Result<Data<DeadLetterCount>> {
-    Ok(DeadLetterCount { count: dead_letters(&app, &sink)?.remove(&id).await? }.into())
+    let count = dead_letters(&app, &sink)?.remove(&id).await?;
+    if count > 0 {
+        let (actor, details) = (Actor::user(PLATFORM, &admin.id), json!({"sink": sink}));
+        audit::submit(&app.store, actor, "dead_letter.discard", &id, details).await?;
+    }
+    Ok(DeadLetterCount { count }.into())
 }

@@ -31,8 +31,8 @@ pub enum JobKind {
     SendSms,
     /// Renders a booking's PDF ticket.
     RenderTicket,
-    /// Sends an invitation to join an organisation.
-    SendInvitation,
+    /// Erases the data of a deleted account.
+    EraseUser,
 }
 text_enum!(JobKind);
 
@@ -139,6 +139,17 @@ pub(crate) async fn lease(store: &Store, kind: JobKind, lease_ms: u64) -> Result
     );
     let now = Time::now();
     sql!(AssertSqlSafe(update), kind, now, now.plus_ms(lease_ms)).optional(&store.writer).await
+}
+
+/// The text of a query for those of `kinds` that have a job due at `$1`.
+pub(crate) fn due_kinds_query(kinds: impl Iterator<Item = JobKind>) -> String {
+    let probes = kinds.map(|kind| {
+        format!(
+            "SELECT CAST('{kind}' AS TEXT) WHERE EXISTS (
+                SELECT 1 FROM jobs WHERE kind = '{kind}' AND state = 'pending' AND run_at <= $1)"
+        )
+    });
+    Vec::from_iter(probes).join(" UNION ALL ")
 }
 
 /// Unfinished jobs, dead letters first.

@@ -18,6 +18,7 @@ pub(crate) async fn purge(store: &Store) -> Result<()> {
         "DELETE FROM sessions WHERE expires_at < $1 AND access_expires_at < $1",
         "DELETE FROM refresh_tokens WHERE expires_at < $1",
         "DELETE FROM reset_tokens WHERE expires_at < $1",
+        "DELETE FROM invitations WHERE expires_at < $1",
         "DELETE FROM signing_keys WHERE expires_at < $1",
         "DELETE FROM idempotency_keys WHERE expires_at < $1",
         "DELETE FROM queue_entries WHERE expires_at < $1 OR show_id IN (

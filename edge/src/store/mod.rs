@@ -23,7 +23,7 @@ pub(crate) use self::columns::{row, text_enum};
 pub(crate) use self::statement::{Row, Statement, sql};
 use crate::config::Config;
 use crate::error::{Error, Result};
-use crate::personal_data::Vault;
+use crate::personal_data::{self, Vault};
 
 pub(crate) type Transaction = sqlx::Transaction<'static, sqlx::Any>;
 
@@ -40,9 +40,11 @@ const MIGRATIONS: [(&str, &str); 9] = [
     ("waitlist", include_str!("../../migrations/0009_waitlist.sql")),
 ];
 
-/// `synchronous = FULL` makes commits survive a power cut in WAL mode.
+/// `synchronous = FULL` makes commits survive a power cut in WAL mode. `secure_delete` overwrites
+/// erased values where that needs no extra write.
 const SQLITE_SETUP: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
-    PRAGMA cache_size = -65536; PRAGMA wal_autocheckpoint = 16384; PRAGMA temp_store = MEMORY;";
+    PRAGMA cache_size = -65536; PRAGMA wal_autocheckpoint = 16384; PRAGMA temp_store = MEMORY;
+    PRAGMA secure_delete = FAST;";
 
 const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(5);
 const POSTGRES_CONNECTIONS: u32 = 16;
@@ -55,7 +57,6 @@ pub(crate) struct Store {
     pub(crate) writer: AnyPool,
     pub(crate) is_sqlite: bool,
     /// Encrypts the columns with personal data.
-    #[allow(dead_code)]
     pub(crate) vault: Arc<Vault>,
     /// Wakes this process's job workers ahead of their next poll.
     new_jobs: watch::Sender<()>,
@@ -88,7 +89,9 @@ impl Store {
         migrator().run(&writer).await.map_err(|error| invalid_url(error.to_string()))?;
         let vault = Arc::new(Vault::load(config, &writer).await?);
         let new_jobs = watch::Sender::new(());
-        Ok(Self { reader, writer, is_sqlite: file.is_some(), vault, new_jobs })
+        let store = Self { reader, writer, is_sqlite: file.is_some(), vault, new_jobs };
+        personal_data::encrypt_existing(&store).await?;
+        Ok(store)
     }
 
     /// Begins a write transaction. Using the pools while it is open can deadlock.

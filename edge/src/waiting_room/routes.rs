@@ -2,17 +2,20 @@
 
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::pass;
 use super::queue::{self, QueuePlace};
 use crate::app::App;
+use crate::audit::{self, Actor};
+use crate::auth::SignedIn;
 use crate::auth::users::{self, Role};
-use crate::auth::{Organizer, SignedIn};
 use crate::catalog::events;
 use crate::error::{Code, Result};
 use crate::http::{Data, Empty, Json, Query, Routes};
+use crate::orgs::{self, Permission};
 use crate::time::Time;
 use crate::validate;
 
@@ -93,22 +96,30 @@ struct QueuePass {
 }
 
 /// Issue a pass to a user without queueing
-#[utoipa::path(post, path = "/api/v1/queue/bypass", security(("token" = ["organizer"])),
+#[utoipa::path(post, path = "/api/v1/queue/bypass", security(("token" = [])),
     responses((status = 200, body = Data<QueuePass>)))]
 async fn bypass_queue(
     State(app): State<App>,
-    Organizer(caller): Organizer,
+    SignedIn(caller): SignedIn,
     Json(body): Json<BypassRequest>,
 ) -> Result<Data<QueuePass>> {
     let show = app.shows.published(&body.show_id).await?;
-    let allowed = match &show.event_id {
-        Some(event) => caller.is_admin_or(&events::get(&app.store, event).await?.organizer_id),
-        None => caller.role == Role::Admin,
+    let org = orgs::of_trip(&show.trip_id);
+    let allowed = match (caller.role, &show.event_id) {
+        (Role::Admin, _) => true,
+        (Role::Organizer, Some(event)) if org == orgs::PLATFORM => {
+            events::get(&app.store, event).await?.organizer_id == caller.id
+        }
+        _ => orgs::role_of(&app.store.reader, org, &caller.id)
+            .await?
+            .is_some_and(|role| role.may(Permission::Catalog)),
     };
     if !allowed {
         return Err(Code::FORBIDDEN.error("the show belongs to another organizer"));
     }
     let (user, valid) = (users::get(&app.store, &body.user_id).await?, pass::validity(&app));
     let expires_at = valid.end;
+    let (actor, details) = (Actor::user(org, &caller.id), json!({"user_id": user.id}));
+    audit::submit(&app.store, actor, "queue.bypass", &show.id, details).await?;
     Ok(QueuePass { queue_token: pass::issue(&app, &user.id, &show.id, valid)?, expires_at }.into())
 }

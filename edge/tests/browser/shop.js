@@ -44,6 +44,8 @@ export class Shop {
     const credentials = parseEnv(await readFile(join(this.dir, "credentials.env"), "utf8"));
     this.url = credentials.SEATGRID_URL;
     this.apiKey = credentials.SEATGRID_API_KEY;
+    const { SEATGRID_ADMIN_EMAIL: email, SEATGRID_ADMIN_PASSWORD: password } = credentials;
+    this.admin = { email, password };
   }
 
   async stop() {

@@ -1,6 +1,7 @@
 """Checks on every route of /openapi.json: the access matrix and malformed bodies."""
 
 import json
+from collections import Counter
 from contextlib import closing, contextmanager
 
 import pytest
@@ -17,6 +18,7 @@ from harness.routes import (
     STAFF,
     UNAUTHENTICATED,
     USERS,
+    can,
     operations,
 )
 from harness.rules import RULES
@@ -33,8 +35,6 @@ VOLATILE = {
     "report_bookings",
     "report_trips",
 }
-# These get a new account for each request.
-CHANGES_CALLER = {"POST auth/logout", "POST orgs"}
 
 
 @pytest.fixture(scope="module")
@@ -107,9 +107,19 @@ def send(client, request):
 def denial(rule, name):
     if name in UNAUTHENTICATED:
         return 401, "UNAUTHORIZED"
-    if name in USERS and rule.allowed >= OWNER or name in RIVAL and rule.allowed & STAFF:
+    if (name in USERS and rule.allowed >= OWNER) or (name in RIVAL and rule.allowed & STAFF):
         return 404, "NOT_FOUND"
     return 403, "FORBIDDEN"
+
+
+def new_account(shop, name, caller):
+    """Another caller with the same rights."""
+    if name in STAFF:
+        return shop.shared_org.hire(name.removeprefix("org "))
+    if name in RIVAL:
+        return shop.org().hire("owner")
+    role = caller.session["user"]["role"]
+    return shop.user() if role == "user" else shop.staff(role)
 
 
 def for_rules(rules):
@@ -117,7 +127,23 @@ def for_rules(rules):
 
 
 def test_every_route_has_a_rule(documented):
-    assert set(documented) == {rule.key for rule in RULES}
+    assert sorted(documented) == sorted(rule.key for rule in RULES)
+
+
+def test_the_document_states_each_staff_permission(documented):
+    for rule in RULES:
+        scopes = [
+            s for need in documented[rule.key].get("security", []) for s in need.get("token", [])
+        ]
+        needed = [scope.removeprefix("staff:") for scope in scopes if scope.startswith("staff:")]
+        if needed or rule.allowed & STAFF not in (set(), STAFF):
+            assert needed, rule.route
+            assert rule.allowed & STAFF == can(needed[0]) - RIVAL, rule.route
+
+
+def test_operation_ids_are_unique(documented):
+    ids = Counter(operation["operationId"] for operation in documented.values())
+    assert [name for name, count in ids.items() if count > 1] == []
 
 
 @for_rules([rule for rule in RULES if rule.allowed != PUBLIC])
@@ -139,13 +165,15 @@ def test_allowed_callers(shop, callers, documented, schema, rule):
     redundant = STAFF | RIVAL | {"intruder"} if rule.allowed >= USERS else set()
     for name in sorted(rule.allowed - redundant):
         caller = callers[name]
-        if rule.route in CHANGES_CALLER:
-            caller = shop.staff(caller.session["user"]["role"])
+        if rule.changes_caller:
+            caller = new_account(shop, name, caller)
         response = send(caller, rule.request(rule.resources(shop, callers["owner"], caller)))
         if rule.refusals:
             assert response.status_code in rule.refusals, name
             continue
         assert response.is_success, f"{name}: {response.text}"
+        if name in RIVAL:
+            assert shop.shared_org.id not in response.text
         assert str(response.status_code) in operation["responses"]
         if response.headers["Content-Type"] == "application/json":
             schema[operation["path"]][operation["method"]].validate_response(response)

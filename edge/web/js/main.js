@@ -2,7 +2,9 @@
 
 import { currentUser, onUserChange } from "./api/session.js";
 import { loadShop, shop } from "./api/shop.js";
+import { selectedOrgId } from "./console/api.js";
 import * as journeys from "./journeys/shop.js";
+import { invitationPage } from "./orgs/invitation.js";
 import { forgotPage, registerPage, resetPage, signInPage } from "./pages/auth.js";
 import { bookingPage } from "./pages/booking.js";
 import { bookingsPage } from "./pages/bookings.js";
@@ -32,6 +34,7 @@ const ROUTES = [
   { path: /^\/register$/, page: registerPage, access: "guest" },
   { path: /^\/forgot$/, page: forgotPage },
   { path: /^\/reset$/, page: resetPage },
+  { path: /^\/invite$/, page: invitationPage },
   {
     path: /^\/console(\/.*)?$/,
     // Buyers do not load the console.
@@ -48,6 +51,7 @@ function render() {
     byId("navigation"),
     ...SERVICES.flatMap((service) => service.links).map(({ label, href }) => link(label, href)),
     link("My bookings", "#/bookings"),
+    currentUser() && selectedOrgId() && link("Console", "#/console"),
     currentUser() ? link("Profile", "#/profile") : link("Sign in", signInLink()),
   );
   renderRoute(ROUTES);

@@ -80,13 +80,14 @@ fn config_text(dir: &Path, args: &Args) -> String {
     if args.secure
         && let Some(edge) = table.get_mut("edge").and_then(toml::Value::as_table_mut)
     {
-        let [ca, cert, key, shop_cert, shop_key] =
-            ["ca.crt", "edge.crt", "edge.key", "shop.crt", "shop.key"]
+        let [ca, cert, key, ops_cert, shop_cert, shop_key] =
+            ["ca.crt", "edge.crt", "edge.key", "admin.crt", "shop.crt", "shop.key"]
                 .map(|file| format!("{dir}/certs/{file}"));
         edge.extend(toml::toml! {
             cluster.ca_file = ca
             cluster.cert_file = cert
             cluster.key_file = key
+            cluster.ops_cert_file = ops_cert
             tls.cert_file = shop_cert
             tls.key_file = shop_key
         });

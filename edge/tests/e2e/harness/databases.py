@@ -37,6 +37,10 @@ class Sqlite(Database):
             connection.row_factory = sqlite3.Row
             return [dict(row) for row in connection.execute(sql, values)]
 
+    def script(self, sql):
+        with closing(sqlite3.connect(self.path, DEADLINE_S)) as connection:
+            connection.executescript(sql)
+
 
 class Postgres(Database):
     TABLES = "SELECT tablename AS name FROM pg_tables WHERE schemaname = 'public'"
@@ -49,6 +53,9 @@ class Postgres(Database):
         with psycopg.connect(self.url, autocommit=True, row_factory=dict_row) as connection:
             cursor = connection.execute(sql.replace("?", "%s"), values or None)
             return cursor.fetchall() if cursor.description else []
+
+    def script(self, sql):
+        self.query(sql)
 
     def create_database(self):
         name = unique("edge")

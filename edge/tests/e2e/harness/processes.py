@@ -93,6 +93,7 @@ class Cluster(Server):
     """One node, because elections between debug builds are unreliable on a loaded machine."""
 
     program = NODE_BINARY
+    credentials = ()
 
     def __init__(self, directory):
         super().__init__(directory / "dev.log")
@@ -100,7 +101,11 @@ class Cluster(Server):
         self.port = free_port(offsets=(0, 100, 200))
         self.endpoints = [f"http://127.0.0.1:{self.port}"]
 
-    def start(self, flags=("--no-edge", "--no-samples")):
+    def start(self, flags=("--no-edge", "--no-samples"), secure=False):
+        if secure:
+            flags, certs = (*flags, "--secure"), self.directory / "certs"
+            self.endpoints = [f"https://127.0.0.1:{self.port}"]
+            self.credentials = "--tls-ca", certs / "ca.crt", "--tls-cert", certs / "admin.crt"
         size = "--nodes", 1, "--shards", 2, "--reserve-mib", 1
         self.program = NODE_BINARY if "--no-edge" in flags else BINARY
         self.spawn("dev", "--dir", self.directory, "--port", self.port, *size, *flags)
@@ -119,7 +124,7 @@ class Cluster(Server):
         until(lambda: self._run("trip", "list", status=None).returncode == 0)
 
     def _run(self, *args, **options):
-        endpoints = "--endpoints", ",".join(self.endpoints)
+        endpoints = "--endpoints", ",".join(self.endpoints), *self.credentials
         return seatgrid(*endpoints, "-o", "json", *args, program=self.program, **options)
 
     def cli(self, *args):

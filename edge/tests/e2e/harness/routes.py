@@ -159,6 +159,8 @@ class Rule:
     refusals: tuple = ()
     # Makes the body of an upload from the resources. `fields` then go into the query.
     upload: object = None
+    # Each request gets a new account, because it signs the caller out or changes its memberships.
+    changes_caller: bool = False
     resources: type = Resources
 
     @property
@@ -235,7 +237,7 @@ RULES = [
     Rule("POST auth/register", PUBLIC, ACCOUNT),
     Rule("POST auth/login", PUBLIC, {"email": "{email}", "password": PASSWORD}),
     Rule("POST auth/refresh", PUBLIC, {"refresh_token": "{refresh_token}"}),
-    Rule("POST auth/logout", USERS),
+    Rule("POST auth/logout", USERS, changes_caller=True),
     Rule("POST auth/forgot-password", PUBLIC, {"email": "{new_email}"}),
     Rule("POST auth/reset-password", PUBLIC, {"token": "x", "password": PASSWORD}, (400,)),
     Rule("GET auth/me", USERS),

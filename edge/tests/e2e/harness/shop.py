@@ -137,9 +137,12 @@ class Shop:
         self.stripe, self.mail, self.sms = StripeAccount(stripe_url), Mailbox(), SmsGateway()
         self.edges = []
 
-    def start(self, edges=1, **overrides):
-        """Overrides are merged into the test defaults by section; `None` removes a section."""
-        settings = self._defaults()
+    def start(self, edges=1, access=None, **overrides):
+        """Overrides are merged into the test defaults by section; `None` removes a section.
+
+        `access` is the section `cluster`.
+        """
+        settings = self._defaults() | {"cluster": access}
         for name, value in overrides.items():
             settings[name] = settings.get(name, {}) | value if isinstance(value, dict) else value
         settings = {name: value for name, value in settings.items() if value is not None}

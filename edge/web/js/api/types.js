@@ -121,7 +121,12 @@
  */
 
 /**
- * @typedef {{id: string, email: string, full_name: string, phone: string | null, role: string}} User
+ * @typedef {object} User
+ * @property {string} id
+ * @property {string} email
+ * @property {string} full_name
+ * @property {string | null} phone
+ * @property {"user" | "organizer" | "admin"} role
  */
 /** @typedef {{access_token: string, refresh_token: string, user: User}} Session */
 /** @typedef {{page: number, per_page: number, total: number}} Paging */

@@ -2,6 +2,7 @@
 
 import { newIdempotencyKey } from "../api/http.js";
 import { userRequest } from "../api/session.js";
+import { reloadPage } from "../router.js";
 import { saveFile } from "../ui/download.js";
 
 /** @import { RequestOptions } from "../api/http.js" */
@@ -16,6 +17,16 @@ export function selectedOrgId() {
 /** @param {string} id */
 export function selectOrg(id) {
   for (const storage of [sessionStorage, localStorage]) storage.setItem(STORAGE_KEY, id);
+}
+
+/**
+ * Selects an organisation and shows its first page.
+ * @param {string} id
+ */
+export function openOrg(id) {
+  selectOrg(id);
+  if (location.hash === "#/console") reloadPage();
+  else location.assign("#/console");
 }
 
 /** @param {string} method @param {string} path @param {RequestOptions} [options] */

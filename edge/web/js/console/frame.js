@@ -1,10 +1,13 @@
 // The operator console: its navigation, and the routes below #/console.
 
-import { hasCode } from "../api/http.js";
-import { userRequest } from "../api/session.js";
+import { hasCode, ignoring } from "../api/http.js";
+import { currentUser, userRequest } from "../api/session.js";
 import { sections as fleet } from "../fleet/console.js";
 import { sections as fraud } from "../fraud/console.js";
+import { ADMIN_PAGES } from "../orgs/admin.js";
 import { sections as orgs } from "../orgs/console.js";
+import { capitalised } from "../orgs/roles.js";
+import { newOrgPage } from "../orgs/settings.js";
 import { errorPage, notFoundPage } from "../pages/error.js";
 import { sections as pricing } from "../pricing/console.js";
 import { sections as reports } from "../reports/console.js";
@@ -12,7 +15,8 @@ import { sections as tickets } from "../tickets/console.js";
 import { h } from "../ui/dom.js";
 import { statusCard } from "../ui/layout.js";
 import { sections as waitlist } from "../waitlist/console.js";
-import { selectOrg, selectedOrgId } from "./api.js";
+import { openOrg, selectOrg, selectedOrgId, staffRequest } from "./api.js";
+import { select } from "./ui.js";
 
 /** @import { PageContext } from "../router.js" */
 
@@ -45,27 +49,66 @@ const SECTIONS = [...fleet, ...pricing, ...waitlist, ...tickets, ...fraud, ...re
 
 /** @param {PageContext} context Its `id` is the path below #/console. */
 export async function consoleFrame(context) {
-  /** @type {Org[]} */
-  const memberships = (await userRequest("GET", "/orgs")).data;
-  const org = memberships.find(({ id }) => id === selectedOrgId()) ?? memberships[0];
-  if (!org) return notFoundPage();
-  selectOrg(org.id);
-  const allowed = SECTIONS.filter(({ permission }) => org.permissions.includes(permission));
-  const path = context.id || allowed[0]?.path;
+  const adminPages = currentUser()?.role === "admin" ? ADMIN_PAGES : [];
+  const choices = await organisations(adminPages.length > 0);
+  const org = choices.find(({ id }) => id === selectedOrgId()) ?? choices.at(0);
+  if (context.id === "/new" || (!org && !adminPages.length)) return newOrgPage();
+  if (org) selectOrg(org.id);
+  const allowed = SECTIONS.filter(({ permission }) => org?.permissions.includes(permission));
+  const path = context.id.length > 1 ? context.id : [...allowed, ...adminPages][0].path;
+  const adminPage = adminPages.find((page) => page.path === path);
   const section = SECTIONS.find(({ routes }) => routes.some((route) => route.path.test(path)));
-  const links = allowed.map((entry) =>
-    h(
+  /** @param {{label: string, path: string}} entry */
+  const link = (entry) => {
+    const current = entry === section || entry === adminPage;
+    return h(
       "a",
-      { href: `#/console${entry.path}`, "aria-current": entry === section && "page" },
+      { href: `#/console${entry.path}`, "aria-current": current && "page" },
       entry.label,
+    );
+  };
+  const others = [...adminPages, { label: "New organisation", path: "/new" }];
+  const side = h(
+    "div",
+    "console-side",
+    org && switcher(org, choices),
+    h(
+      "nav",
+      { "aria-label": "Console" },
+      ...allowed.map(link),
+      org && h("hr"),
+      ...others.map(link),
     ),
   );
-  return h(
-    "div",
-    "container page console",
-    h("div", "console-side", h("nav", { "aria-label": "Console" }, ...links)),
-    await content(section, path, { ...context, org }),
-  );
+  const page = adminPage?.page(context) ?? (org && content(section, path, { ...context, org }));
+  return h("div", "container page console", side, (await page) ?? notFoundPage());
+}
+
+/**
+ * The user's organisations, and the one that an admin has opened.
+ * @param {boolean} isAdmin
+ */
+async function organisations(isAdmin) {
+  /** @type {Org[]} */
+  const memberships = (await userRequest("GET", "/orgs")).data;
+  if (!isAdmin || !selectedOrgId()) return memberships;
+  /** @type {Org | undefined} */
+  const opened = (await staffRequest("GET", "/orgs/current").catch(ignoring("NOT_FOUND")))?.data;
+  return opened ? [opened, ...memberships.filter(({ id }) => id !== opened.id)] : memberships;
+}
+
+/** @param {Org} org @param {Org[]} choices */
+function switcher(org, choices) {
+  const role = capitalised(org.role);
+  if (choices.length === 1) {
+    return h("p", "console-org", h("strong", {}, org.name), h("small", {}, role));
+  }
+  const options = choices.map(({ id, name }) => ({ value: id, label: name }));
+  const field = select("Organisation", { name: "org", value: org.id }, options, role);
+  field.addEventListener("change", ({ target }) => {
+    if (target instanceof HTMLSelectElement) openOrg(target.value);
+  });
+  return field;
 }
 
 /** @param {Section | undefined} section @param {string} path @param {ConsoleContext} context */

@@ -44,7 +44,11 @@ export function table(label, columns, rows, emptyText = "Nothing here yet.") {
       "tr",
       {},
       ...columns.map((column) =>
-        h("td", { class: column.numeric && "numeric", "data-label": column.label }, column.cell(row)),
+        h(
+          "td",
+          { class: column.numeric && "numeric", "data-label": column.label },
+          column.cell(row),
+        ),
       ),
     ),
   );

@@ -1,4 +1,34 @@
-// The console's pages for orgs.
+// The console's pages for the organisation itself.
+
+import { auditPage } from "./audit.js";
+import { planPage } from "./plan.js";
+import { settingsPage } from "./settings.js";
+import { staffPage } from "./staff.js";
 
 /** @type {import("../console/frame.js").Section[]} */
-export const sections = [];
+export const sections = [
+  {
+    label: "Staff",
+    path: "/staff",
+    permission: "view",
+    routes: [{ path: /^\/staff$/, page: staffPage }],
+  },
+  {
+    label: "Plan and usage",
+    path: "/plan",
+    permission: "reports",
+    routes: [{ path: /^\/plan$/, page: planPage }],
+  },
+  {
+    label: "Audit log",
+    path: "/audit",
+    permission: "audit",
+    routes: [{ path: /^\/audit$/, page: ({ query }) => auditPage("/orgs/audit", "/audit", query) }],
+  },
+  {
+    label: "Settings",
+    path: "/settings",
+    permission: "settings",
+    routes: [{ path: /^\/settings$/, page: settingsPage }],
+  },
+];

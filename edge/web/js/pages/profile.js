@@ -1,9 +1,10 @@
-// The user's details, and signing out.
+// The user's details, their export and erasure, and signing out.
 
 import { storeSession, userRequest } from "../api/session.js";
 import { nameField } from "../ui/account-fields.js";
 import { fill, h } from "../ui/dom.js";
-import { field, form, submitButton } from "../ui/form.js";
+import { saveFile } from "../ui/download.js";
+import { confirmButton, field, form, submitButton } from "../ui/form.js";
 import { formPage } from "../ui/layout.js";
 
 export async function profilePage() {
@@ -30,6 +31,30 @@ export async function profilePage() {
     h("a", { class: "centered", href: "#/forgot" }, "Change password"),
     h("hr"),
     form(signOut, submitButton("Sign out", "secondary")),
+    h("hr"),
+    h("h2", {}, "Your data"),
+    form(exportData, submitButton("Download my data", "secondary")),
+    eraseButton(),
+  );
+}
+
+async function exportData() {
+  const { data } = await userRequest("GET", "/auth/me/export");
+  saveFile(new Blob([JSON.stringify(data, null, 2)], { type: "application/json" }), "my-data.json");
+}
+
+function eraseButton() {
+  const password = field("Your password", {
+    name: "password",
+    type: "password",
+    autocomplete: "current-password",
+    required: true,
+  });
+  return confirmButton(
+    "Delete account",
+    "Your name, contact details and tickets are erased for good. Payment records stay without them.",
+    (body) => userRequest("POST", "/auth/me/erase", { body }).then(() => storeSession(null)),
+    password,
   );
 }
 

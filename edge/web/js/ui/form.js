@@ -86,9 +86,10 @@ export function linkButton(label, href, kind = "primary") {
  * A button that asks before it does something irreversible.
  * @param {string} label
  * @param {string} consequence
- * @param {() => Promise<unknown>} action
+ * @param {(values: Record<string, string>) => Promise<unknown>} action
+ * @param {...Child} fields
  */
-export function confirmButton(label, consequence, action) {
+export function confirmButton(label, consequence, action, ...fields) {
   const dialog = h("dialog", { class: "card", "aria-label": label });
   const close = () => dialog.close();
   const choices = h(
@@ -100,9 +101,10 @@ export function confirmButton(label, consequence, action) {
   fill(
     dialog,
     form(
-      () => action().then(close),
+      (values) => action(values).then(close),
       h("h2", {}, `${label}?`),
       h("p", "muted", consequence),
+      ...fields,
       choices,
     ),
   );

@@ -1,0 +1,66 @@
+// The shop admin's list of all organisations.
+
+import { userRequest } from "../api/session.js";
+import { openOrg } from "../console/api.js";
+import { badge, consolePage, openDialog, select, table } from "../console/ui.js";
+import { reloadPage } from "../router.js";
+import { h } from "../ui/dom.js";
+import { button, submitButton } from "../ui/form.js";
+import { dateAndTime } from "../ui/format.js";
+import { pager } from "../ui/layout.js";
+import { auditPage } from "./audit.js";
+import { capitalised } from "./roles.js";
+
+/** @import { PageContext } from "../router.js" */
+/** @typedef {{id: string, name: string, plan: string, created_at: string}} Row */
+
+/** @type {{label: string, path: string, page: (context: PageContext) => Promise<HTMLElement>}[]} */
+export const ADMIN_PAGES = [
+  { label: "All organisations", path: "/admin", page: organisationsPage },
+  {
+    label: "Shop audit log",
+    path: "/admin/audit",
+    page: ({ query }) => auditPage("/admin/audit", "/admin/audit", query),
+  },
+];
+
+/** @param {PageContext} context */
+async function organisationsPage({ query }) {
+  const [{ data, meta }, plans] = await Promise.all([
+    userRequest("GET", `/admin/orgs?page=${Number(query.get("page")) || 1}`),
+    userRequest("GET", "/orgs/plans"),
+  ]);
+  const options = plans.data.map((/** @type {{name: string}} */ { name }) => ({
+    value: name,
+    label: capitalised(name),
+  }));
+  /** @param {Row} org */
+  const actions = ({ id, name, plan }) => {
+    const open = () => openOrg(id);
+    const change = () =>
+      openDialog(
+        `Plan of ${name}`,
+        submitButton("Save plan"),
+        (body) => userRequest("PUT", `/admin/orgs/${id}/plan`, { body }).then(reloadPage),
+        [select("Plan", { name: "plan", value: plan }, options)],
+      );
+    return h("div", "toolbar", button("Open", open), button("Change plan", change));
+  };
+  return consolePage(
+    "All organisations",
+    { intro: "As an admin you can open any organisation with an owner's rights." },
+    table(
+      "Organisations",
+      [
+        { label: "Name", cell: ({ name }) => h("strong", {}, name) },
+        { label: "Id", cell: ({ id }) => id },
+        { label: "Plan", cell: ({ plan }) => badge(capitalised(plan)) },
+        { label: "Created", cell: ({ created_at }) => dateAndTime(created_at) },
+        { label: "Actions", cell: actions },
+      ],
+      /** @type {Row[]} */ (data),
+      "No organisation has been created yet.",
+    ),
+    pager(meta, "/console/admin", query),
+  );
+}

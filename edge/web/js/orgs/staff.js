@@ -1,0 +1,143 @@
+// The organisation's members and open invitations.
+
+import { currentUser } from "../api/session.js";
+import { staffCommand, staffRequest } from "../console/api.js";
+import {
+  badge,
+  confirmAction,
+  consolePage,
+  dialogButton,
+  openDialog,
+  panel,
+  select,
+  table,
+} from "../console/ui.js";
+import { reloadPage } from "../router.js";
+import { h } from "../ui/dom.js";
+import { button, field, submitButton } from "../ui/form.js";
+import { dateAndTime } from "../ui/format.js";
+import { ROLES, capitalised } from "./roles.js";
+
+/** @import { ConsoleContext, Org } from "../console/frame.js" */
+/** @typedef {{user_id: string, full_name: string, email: string | null, role: string}} Member */
+/** @typedef {{id: string, email: string, role: string, expires_at: string}} Invitation */
+
+/** @param {ConsoleContext} context */
+export async function staffPage({ org }) {
+  const manages = org.permissions.includes("people");
+  const [members, invitations] = await Promise.all([
+    staffRequest("GET", "/orgs/staff"),
+    manages && staffRequest("GET", "/orgs/invites"),
+  ]);
+  const roles = Object.entries(ROLES).map(([role, text]) =>
+    h("div", {}, h("dt", {}, capitalised(role)), h("dd", {}, text)),
+  );
+  return consolePage(
+    "Staff",
+    { intro: `The people who work for ${org.name}.`, actions: [manages && inviteButton(org)] },
+    memberTable(org, members.data),
+    invitations && invitations.data.length > 0 && invitationPanel(org, invitations.data),
+    panel("What each role can use", h("dl", "definitions", ...roles)),
+  );
+}
+
+/** @param {Org} org @param {string} role */
+function mayAssign(org, role) {
+  return org.permissions.includes("people") && (role !== "owner" || org.role === "owner");
+}
+
+/** @param {Org} org @param {string} value */
+function roleField(org, value) {
+  const roles = Object.keys(ROLES).filter((role) => mayAssign(org, role));
+  const options = roles.map((role) => ({ value: role, label: capitalised(role) }));
+  return select("Role", { name: "role", value }, options);
+}
+
+/** @param {Org} org */
+function inviteButton(org) {
+  /** @param {Record<string, string>} body */
+  const invite = async (body) => {
+    const { link } = (await staffCommand("/orgs/invites", body)).data;
+    if (!link) return reloadPage();
+    const hint = `This shop sends no e-mail. Pass the link on to ${body.email}.`;
+    const copy = field("Link", { name: "link", value: link, readonly: true }, hint);
+    openDialog("Invitation created", submitButton("Done"), async () => reloadPage(), [copy]);
+  };
+  const email = field(
+    "E-mail address",
+    { name: "email", type: "email", required: true, autocomplete: "off" },
+    "The link in the invitation is valid for seven days.",
+  );
+  return dialogButton(
+    "Invite staff",
+    "Send invitation",
+    invite,
+    email,
+    roleField(org, "conductor"),
+  );
+}
+
+/** @param {Org} org @param {Member[]} members */
+function memberTable(org, members) {
+  return table(
+    "Members",
+    [
+      { label: "Name", cell: (member) => h("strong", {}, member.full_name) },
+      { label: "E-mail address", cell: (member) => member.email },
+      {
+        label: "Role",
+        cell: ({ role }) => badge(capitalised(role), role === "owner" ? "info" : "neutral"),
+      },
+      { label: "Actions", cell: (member) => memberActions(org, member) },
+    ],
+    members,
+    "This organisation has no staff. Invite an owner.",
+  );
+}
+
+/** @param {Org} org @param {Member} member */
+function memberActions(org, { user_id, full_name, role }) {
+  const path = `/orgs/staff/${user_id}`;
+  const change = () =>
+    openDialog(
+      `Role of ${full_name}`,
+      submitButton("Save role"),
+      (body) => staffRequest("PUT", path, { body }).then(reloadPage),
+      [roleField(org, role)],
+    );
+  const remove = () => staffRequest("DELETE", path).then(reloadPage);
+  const leave = () => staffCommand("/orgs/leave").then(reloadPage);
+  const isSelf = user_id === currentUser()?.id;
+  if (!isSelf && !mayAssign(org, role)) return null;
+  return h(
+    "div",
+    "toolbar",
+    mayAssign(org, role) && button("Change role", change),
+    isSelf
+      ? confirmAction("Leave", `You will need a new invitation to work for ${org.name}.`, leave)
+      : confirmAction("Remove", `${full_name} loses access to ${org.name} at once.`, remove),
+  );
+}
+
+/** @param {Org} org @param {Invitation[]} invitations */
+function invitationPanel(org, invitations) {
+  /** @param {Invitation} invitation */
+  const withdraw = ({ id, email, role }) =>
+    mayAssign(org, role) &&
+    confirmAction("Withdraw", `The link sent to ${email} stops working.`, () =>
+      staffRequest("DELETE", `/orgs/invites/${id}`).then(reloadPage),
+    );
+  return panel(
+    "Open invitations",
+    table(
+      "Open invitations",
+      [
+        { label: "E-mail address", cell: ({ email }) => email },
+        { label: "Role", cell: ({ role }) => badge(capitalised(role)) },
+        { label: "Expires", cell: ({ expires_at }) => dateAndTime(expires_at) },
+        { label: "Actions", cell: withdraw },
+      ],
+      invitations,
+    ),
+  );
+}
