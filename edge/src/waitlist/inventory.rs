@@ -9,7 +9,7 @@ use client_sdk::{Extend, HoldBest, JoinWaitlist, LeaveWaitlist, WaitlistStatus, 
 use super::entries::Entry;
 use crate::app::App;
 use crate::catalog::shows::Show;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::ids;
 
 pub(super) fn offer_ttl_ms(app: &App, show: &Show) -> u64 {
@@ -34,7 +34,10 @@ pub(super) async fn join(app: &App, show: &Show, entry: &Entry, legs: Legs) -> R
 /// Removes the entry or releases its offer, if either exists.
 pub(super) async fn leave(app: &App, show: &Show, hold: HoldId) -> Result<()> {
     let request = LeaveWaitlist::new(&show.trip_id, hold);
-    unless_refused(app.cluster.call(&show.trip_id, |client| client.leave_waitlist(request)).await)
+    match app.cluster.call(&show.trip_id, |client| client.leave_waitlist(request)).await {
+        Err(error) if is_temporary(&error) => Err(error),
+        _ => Ok(()),
+    }
 }
 
 /// Restarts the offer's time to live, once, if the trip's rules allow it.
@@ -42,7 +45,10 @@ pub(super) async fn extend(app: &App, show: &Show, hold: HoldId) -> Result<()> {
     let ttl = Duration::from_millis(offer_ttl_ms(app, show));
     let id = ids::derive(&["waitlist extension", &hold.to_string()]);
     let request = Extend { id, ..Extend::new(&show.trip_id, hold, ttl) };
-    unless_refused(app.cluster.call(&show.trip_id, |client| client.extend(request)).await)
+    match app.cluster.call(&show.trip_id, |client| client.extend(request)).await {
+        Err(error) if error.status() >= 500 => Err(error),
+        _ => Ok(()),
+    }
 }
 
 /// `None` if the cluster has neither the entry nor an offer.
@@ -75,9 +81,7 @@ pub(super) async fn positions(app: &App, show: &Show) -> Result<HashMap<HoldId, 
     }
 }
 
-fn unless_refused<T>(result: Result<T>) -> Result<()> {
-    match result {
-        Err(error) if error.is_temporary() => Err(error),
-        _ => Ok(()),
-    }
+/// An outage, missing permissions, a frozen sale or overload.
+pub(super) fn is_temporary(error: &Error) -> bool {
+    matches!(error.status(), 401 | 403 | 423 | 429 | 500..)
 }

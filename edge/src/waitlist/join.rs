@@ -69,7 +69,8 @@ pub(super) async fn join(
         return Err(error.detail("entry_id", entry.id));
     }
     if is_new && let Err(error) = inventory::join(app, &show, &entry, legs).await {
-        if !error.is_temporary() {
+        // Otherwise the outcome is unknown, and the next check completes the entry.
+        if error.status() < 500 {
             let delete = "DELETE FROM waitlist_entries WHERE id = $1 AND status = 'joining'";
             sql!(delete, entry.id).execute(&app.store.writer).await?;
         }

@@ -113,7 +113,7 @@ async fn advance(app: &App, show: &Show, entry: &Entry) -> Result<bool> {
         (None, Some(legs)) if entry.status == Status::Joining => {
             match inventory::join(app, show, entry, legs).await {
                 Ok(()) => drop(entry.change_to(&app.store.writer, Status::Waiting).await?),
-                Err(error) if error.is_temporary() => return Err(error),
+                Err(error) if inventory::is_temporary(&error) => return Err(error),
                 Err(_) => close(app, show, entry).await?,
             }
         }

@@ -8,7 +8,7 @@ from harness.client import invalid, not_found, ok, refused
 from harness.crashes import crash_at
 from harness.order import await_idle
 from harness.receivers import body_of
-from harness.shop import standing, stops
+from harness.shop import PASSWORD, standing, stops
 from harness.waiting import concurrently, until, until_equal
 from harness.waitlist import Party, SoldOut
 
@@ -150,6 +150,16 @@ def test_leaving_during_an_offer_leaves_no_seat_behind(shop):
             until_equal(lambda party=party: ok(party.user.get("bookings/pending")), [])
         else:
             assert party.await_offer()["status"] == "reserved"
+
+
+def test_an_erased_user_leaves_the_waitlist(shop):
+    sale = SoldOut(shop)
+    party = sale.join()
+    [exported] = ok(party.user.get("auth/me/export"))["records"]["waitlist_entries"]
+    assert exported["id"] == party.id
+    ok(party.user.post("auth/me/erase", password=PASSWORD), 202)
+    until_equal(lambda: shop.db.query("SELECT id FROM waitlist_entries WHERE id = ?", party.id), [])
+    assert sale.queue() == []
 
 
 def test_a_refused_request_leaves_no_entry(shop):
