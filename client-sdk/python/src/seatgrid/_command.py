@@ -12,7 +12,8 @@ from seatgrid._transport import Method
 T_co = TypeVar("T_co", covariant=True)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+# Not frozen, which would make it several times slower to build.
+@dataclass(slots=True, eq=False)
 class Command(Generic[T_co]):
     """Built by a function in `seatgrid.commands`. Sending it again is a retry."""
 

@@ -1,12 +1,14 @@
 """An event loop in a background thread, on which `Client` runs an `AsyncClient`."""
 
 import asyncio
+import contextlib
 import os
 import selectors
 import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
-from typing import Any, TypeVar
+from dataclasses import dataclass, field
+from typing import Any, Generic, TypeVar
 
 from seatgrid._failure import lost, to_error
 
@@ -19,12 +21,20 @@ def _new_loop() -> asyncio.AbstractEventLoop:
     return asyncio.SelectorEventLoop(selector())
 
 
+@dataclass(slots=True)
+class _Call(Generic[T]):
+    coroutine: Coroutine[Any, Any, T]
+    on_done: Callable[[asyncio.Task[T]], None]
+    task: asyncio.Task[T] = field(init=False)
+
+
 class LoopThread:
     def __init__(self) -> None:
         self.pid = os.getpid()
         self._loop = _new_loop()
         self._stop = asyncio.Event()
         self._is_stopped = False
+        self._calls: list[_Call[Any]] = []
         # Keeps a call from being scheduled after the loop's last iteration.
         self._lock = threading.Lock()
         self._thread = threading.Thread(target=self._run, name="seatgrid", daemon=True)
@@ -35,26 +45,37 @@ class LoopThread:
         return not self._is_stopped and self.pid == os.getpid()
 
     def submit(self, coroutine: Coroutine[Any, Any, T]) -> Future[T]:
-        if self.pid != os.getpid():
-            coroutine.close()
-            raise RuntimeError("a guard, watch or consumer cannot be used after a fork")
-        with self._lock:
-            if self._is_stopped:
-                coroutine.close()
-                raise to_error(lost("the client is closed", sent=False))
-            return asyncio.run_coroutine_threadsafe(coroutine, self._loop)
+        future: Future[T] = Future()
+        future.set_running_or_notify_cancel()
+
+        def finish(task: asyncio.Task[T]) -> None:
+            try:
+                result = task.result()
+            except BaseException as error:
+                future.set_exception(error)
+            else:
+                future.set_result(result)
+
+        self._enqueue(_Call(coroutine, finish))
+        return future
 
     def run(self, coroutine: Coroutine[Any, Any, T]) -> T:
-        if threading.current_thread() is self._thread:
+        if threading.get_ident() == self._thread.ident:
             coroutine.close()
             raise RuntimeError("a future's callback must not make blocking calls; use submit")
-        future = self.submit(coroutine)
+        # A bare lock is much cheaper to wait for than a future.
+        pending = threading.Lock()
+        pending.acquire()
+        call = _Call(coroutine, lambda _: pending.release())
+        self._enqueue(call)
         try:
-            return future.result()
+            pending.acquire()
         except BaseException:
-            # For KeyboardInterrupt and other exceptions from signal handlers.
-            future.cancel()
+            # KeyboardInterrupt, or another exception from a signal handler.
+            with contextlib.suppress(RuntimeError):
+                self._loop.call_soon_threadsafe(lambda: call.task.cancel())
             raise
+        return call.task.result()
 
     def call(self, function: Callable[[], T]) -> T:
         async def on_loop() -> T:
@@ -68,6 +89,26 @@ class LoopThread:
                 self._is_stopped = True
                 self._loop.call_soon_threadsafe(self._stop.set)
         self._thread.join()
+
+    def _enqueue(self, call: _Call[Any]) -> None:
+        if self.pid != os.getpid():
+            call.coroutine.close()
+            raise RuntimeError("a guard, watch or consumer cannot be used after a fork")
+        with self._lock:
+            if self._is_stopped:
+                call.coroutine.close()
+                raise to_error(lost("the client is closed", sent=False))
+            self._calls.append(call)
+            if len(self._calls) == 1:
+                # One wake-up serves all calls that arrive until the loop runs.
+                self._loop.call_soon_threadsafe(self._start_calls)
+
+    def _start_calls(self) -> None:
+        with self._lock:
+            calls, self._calls = self._calls, []
+        for call in calls:
+            call.task = self._loop.create_task(call.coroutine)
+            call.task.add_done_callback(call.on_done)
 
     def _run(self) -> None:
         with asyncio.Runner(loop_factory=lambda: self._loop) as runner:

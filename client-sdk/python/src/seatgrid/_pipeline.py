@@ -25,6 +25,10 @@ _MAX_MESSAGE_BYTES = 256 << 10
 _MAX_COMMAND_BYTES = (4 << 20) - 64
 _MAX_UINT32 = (1 << 32) - 1
 _MIN_SWEEP_INTERVAL = 0.02
+# A message costs the client and the node far more than a command. With this many commands in
+# flight, more are likely to follow, so the next message waits briefly for them.
+_BUSY_IN_FLIGHT = 4
+_LINGER = 0.001
 
 
 @dataclass(slots=True)
@@ -43,7 +47,7 @@ class _Slot:
 
 
 class Pipeline:
-    """Sends the commands of one event loop iteration in one message."""
+    """Sends concurrent commands together, and matches the replies by tag."""
 
     def __init__(self, connection: Connection, options: Options) -> None:
         self._connection = connection
@@ -112,12 +116,13 @@ class Pipeline:
 
     async def _write(self, stream: _Stream) -> object:
         while True:
-            request = self._next_request()
-            if request.commands:
+            if self._waiting and (request := self._next_request()).commands:
                 await stream.send_message(request)
             else:
                 self._has_work.clear()
                 await self._has_work.wait()
+                if len(self._waiting) < len(self._in_flight) >= _BUSY_IN_FLIGHT:
+                    await asyncio.sleep(_LINGER)
 
     def _next_request(self) -> pb.PipelineRequest:
         request, size, now = pb.PipelineRequest(), 0, self._loop.time()

@@ -148,8 +148,10 @@ class Session:
     async def _retry(
         self, target: str | int, attempt: _Attempt[T], in_doubt: bool, is_read: bool = False
     ) -> T:
-        deadline = asyncio.get_running_loop().time() + self.options.deadline
-        topology = await self.connect()
+        topology = self._own_topology()
+        deadline = topology.loop.time() + self.options.deadline
+        if topology.is_closed or not topology.shards:
+            await self.connect()
         shards = topology.shards
         number = shard_of(target, len(shards)) if isinstance(target, str) else target
         if not 0 <= number < len(shards):

@@ -76,7 +76,7 @@ def to_unix_ms(field: str, value: datetime | None) -> int:
 
 
 def from_unix_ms(ms: int) -> datetime:
-    return _EPOCH + min(ms, _LAST_MS) * _MILLISECOND
+    return datetime.fromtimestamp(min(ms, _LAST_MS) / 1000, UTC)
 
 
 def from_optional_unix_ms(ms: int) -> datetime | None:
