@@ -1,9 +1,11 @@
 """Threads, tasks, cancellation, forks and closing."""
 
 import asyncio
+import socket
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from dataclasses import replace
 
 import pytest
@@ -98,3 +100,13 @@ client.hold({trip!r}, "3A")
     done = subprocess.run(command, capture_output=True, text=True, timeout=120)
     assert (done.returncode, done.stderr) == (0, "")
     assert client.get_trip(trip).totals.held == 3
+
+
+def test_calls_that_fail_to_connect_each_report_their_own_command():
+    with socket.socket() as unreachable:
+        unreachable.bind(("127.0.0.1", 0))
+        endpoint = f"127.0.0.1:{unreachable.getsockname()[1]}"
+        with closing(Client(endpoint, options=sg.Options(deadline=0.2))) as client:
+            sent = [commands.hold("trip", seat) for seat in ("1A", "2A")]
+            errors = [future.exception() for future in list(map(client.submit, sent))]
+    assert [(type(it), it.command) for it in errors] == [(sg.UnavailableError, it) for it in sent]

@@ -149,6 +149,8 @@ def test_a_delivery_comes_again_until_it_is_committed(client, trip):
         assert [it.seats for it in changes] == [("1A",), ("1B",)]
         with pytest.raises(ZeroDivisionError), next(consumer):
             raise ZeroDivisionError
+        with next(consumer) as delivery:
+            client.reset_group(trip, shard, changes[0].offset)
         next(consumer).commit(1)
         with next(consumer) as delivery:
             assert delivery.changes == changes[1:]

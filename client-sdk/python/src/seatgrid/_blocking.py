@@ -127,7 +127,8 @@ class Tail(Subscription[FeedBatch]):
 class Delivery:
     """Changes of one shard, which delivers nothing more until they are committed or abandoned.
 
-    As a context manager, it commits at the end of the block, or abandons after an exception.
+    As a context manager, it commits at the end of the block, or abandons after an exception. If
+    that commit fails because of an outage or a lost lease, it only logs a warning.
     """
 
     def __init__(self, thread: LoopThread, delivery: AsyncDelivery) -> None:

@@ -12,6 +12,7 @@ from seatgrid._enums import Code
 from seatgrid._errors import RefusedError, SeatgridError
 from seatgrid._session import Session
 from seatgrid._tasks import BACKOFF_CAP, race
+from seatgrid._transport import log
 from seatgrid.v1 import feed_pb2 as pb
 
 
@@ -26,7 +27,8 @@ class GroupSettings:
 class AsyncDelivery:
     """Changes of one shard, which delivers nothing more until they are committed or abandoned.
 
-    As a context manager, it commits at the end of the block, or abandons after an exception.
+    As a context manager, it commits at the end of the block, or abandons after an exception. If
+    that commit fails because of an outage or a lost lease, it only logs a warning.
     """
 
     def __init__(self, lease: "Lease", batch: feed.FeedBatch) -> None:
@@ -71,7 +73,12 @@ class AsyncDelivery:
         if error_type is not None:
             self.abandon()
         elif self._settled.cancelled() or not self._settled.done():
-            await self.commit()
+            try:
+                await self.commit()
+            except SeatgridError as error:
+                if not error.retryable and error.code is not Code.GROUP_FENCED:
+                    raise
+                log.warning("changes of shard %d may be delivered again: %s", self.shard, error)
 
     def _settle(self, offset: int | None) -> None:
         if not self._settled.done():

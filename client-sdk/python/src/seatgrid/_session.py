@@ -1,6 +1,7 @@
 """Sends requests to the leader of a shard until a final reply or the deadline."""
 
 import asyncio
+import copy
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
 from typing import Any, Protocol, TypeVar
 
@@ -64,7 +65,11 @@ class Session:
             if self._discovery is None or self._discovery.done():
                 deadline = topology.loop.time() + self.options.deadline
                 self._discovery = self.spawn(topology.discover(deadline))
-            await asyncio.shield(self._discovery)
+            try:
+                await asyncio.shield(self._discovery)
+            except SeatgridError as error:
+                # Each waiting call attaches its own command.
+                raise copy.copy(error) from None
         return topology
 
     async def close(self) -> None:
