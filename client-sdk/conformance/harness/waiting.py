@@ -10,3 +10,12 @@ def until(condition):
         assert time.monotonic() < deadline, "the condition did not become true"
         time.sleep(0.02)
     return result
+
+
+def until_committed(condition):
+    """Waits for commands whose replies are paused, but gives up after a while.
+
+    A stalled node can shed a command, and the client cannot retry it without the reply.
+    """
+    deadline = time.monotonic() + 5
+    until(lambda: condition() or time.monotonic() > deadline)

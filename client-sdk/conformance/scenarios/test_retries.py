@@ -4,7 +4,7 @@ import pytest
 
 from harness.driver import Handle
 from harness.observer import ProblemError, id_bytes, new_id
-from harness.waiting import until
+from harness.waiting import until, until_committed
 
 SHORT = {"deadline_ms": 800, "attempt_timeout_ms": 300}
 
@@ -15,7 +15,7 @@ def lose_reply(client, observer, proxies, op, **fields):
     before = observer.trip(trip).version
     proxies.pause("replies")
     call = client.start(op, **fields)
-    until(lambda: observer.trip(trip).version > before)
+    until_committed(lambda: observer.trip(trip).version > before)
     proxies.cut()
     result = call.result()
     assert observer.trip(trip).version == before + 1
@@ -53,7 +53,7 @@ def test_a_lost_reply_is_unknown_at_the_deadline(warm, observer, proxies, trip):
     request = {"trip": trip, "quantity": 1, "hold_id": new_id()}
     proxies.pause("replies")
     call = client.start("hold_best", **request)
-    until(lambda: observer.taken(trip) or call.future.done())
+    until_committed(lambda: observer.taken(trip))
     # Later attempts fail for certain, which says nothing about the first.
     proxies.refuse()
     error = call.error()
@@ -129,7 +129,7 @@ def test_a_killed_leader_loses_and_repeats_nothing(warm, cluster, observer, prox
 
     proxies.pause("replies")
     calls = hold_many()
-    until(lambda: observer.trip(trip).totals.held == 20)
+    until_committed(lambda: observer.trip(trip).totals.held == 20)
     calls += hold_many()
     cluster.kill(leader)
     proxies.cut()

@@ -1,6 +1,17 @@
 """Leader routing, pipelining and backpressure."""
 
+from harness.observer import id_bytes, new_id
 from harness.waiting import until
+
+
+def start_holds(client, proxies, trip, count):
+    """Returns the calls, and a function that counts those that the client has sent."""
+    ids, request = (
+        [new_id() for _ in range(count)],
+        {"trip": trip, "zone": "Standing", "quantity": 1},
+    )
+    calls = [client.start("hold_quantity", **request, hold_id=it) for it in ids]
+    return calls, lambda: sum(bool(proxies.nodes_that_received(id_bytes(it))) for it in ids)
 
 
 def test_the_client_computes_the_shard_of_a_trip(client, observer, unique):
@@ -38,12 +49,12 @@ def test_commands_share_streams_and_do_not_wait_for_each_other(warm, observer, p
     client = warm()
     before = proxies.calls_started()
     proxies.pause("replies")
-    request = {"trip": trip, "zone": "Standing", "quantity": 1}
-    calls = [client.start("hold_quantity", **request) for _ in range(100)]
-    until(lambda: observer.trip(trip).totals.held == 100)
+    calls, sent = start_holds(client, proxies, trip, 100)
+    until(lambda: sent() == 100)
+    assert proxies.calls_started() - before < 50
     proxies.resume()
     assert len({call.result().fence for call in calls}) == 100
-    assert proxies.calls_started() - before < 50
+    assert observer.trip(trip).totals.held == 100
 
 
 def test_each_reply_reaches_its_own_caller(client, observer, trips):
@@ -65,13 +76,12 @@ def test_each_reply_reaches_its_own_caller(client, observer, trips):
 def test_commands_beyond_the_window_wait(warm, observer, proxies, trip):
     client = warm(window=4)
     proxies.pause("replies")
-    request = {"trip": trip, "zone": "Standing", "quantity": 1}
-    calls = [client.start("hold_quantity", **request) for _ in range(40)]
+    calls, sent = start_holds(client, proxies, trip, 40)
     # The driver answers this only after it has read the holds.
     client.shard_of(trip=trip)
-    until(lambda: observer.trip(trip).totals.held >= 4)
+    until(lambda: sent() >= 4)
     # The window applies to each of up to two streams.
-    assert observer.trip(trip).totals.held <= 8
+    assert sent() <= 8
     proxies.resume()
     assert len({call.result().hold_id for call in calls}) == 40
     assert observer.trip(trip).totals.held == 40
