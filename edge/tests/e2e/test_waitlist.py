@@ -97,9 +97,9 @@ def test_parties_on_different_legs_share_a_seat(shop):
 
 
 def test_free_places_are_offered_at_once(shop):
-    show, user = shop.show(layout=standing(2)), shop.user()
+    show, user = shop.organizer.show(shop.organizer.event(), layout=standing(2)), shop.user()
     entry = ok(user.post("waitlist", show_id=show["id"], passengers=PAIR), 201)
-    assert (entry["status"], entry["zone"], entry["offer"]["amount"]) == ("offered", "Floor", 3000)
+    assert (entry["status"], entry["zone"], entry["offer"]["amount"]) == ("offered", "Floor", 9000)
 
 
 def test_joining_is_idempotent(shop):
@@ -189,7 +189,7 @@ def test_limits_apply_when_joining(new_shop):
 def test_the_waitlist_does_not_bypass_a_waiting_room(sqlite_shop):
     sale = SoldOut(sqlite_shop, waiting_room=True)
     sale.free("1A")
-    refused(sale.request(sqlite_shop.user()), 403, "QUEUE_REQUIRED")
+    refused(sale.request(sqlite_shop.user()), 429, "QUEUE_REQUIRED")
     assert sale.join(passengers=PAIR).entry["position"] == 1
 
 

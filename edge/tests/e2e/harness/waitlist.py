@@ -1,6 +1,7 @@
 """A sold-out show and the parties that wait for it."""
 
 from harness.client import ok, unique
+from harness.shop import PRICES
 from harness.waiting import until
 
 TWO_SEATS = {"name": "Minibus", "zones": [{"name": "Standard"}], "rows": [["1A", "1B"]]}
@@ -9,10 +10,11 @@ TWO_SEATS = {"name": "Minibus", "zones": [{"name": "Standard"}], "rows": [["1A",
 class SoldOut:
     """Seats 1A and 1B, each sold by a gateway for the whole trip."""
 
-    def __init__(self, shop, org=None, **fields):
+    def __init__(self, shop, org=None, **offer):
         trip_id = (org.trip_prefix if org else "") + unique("trip")
-        self.shop, self.show = shop, shop.show(trip_id=trip_id, layout=TWO_SEATS, **fields)
-        self.trip = shop.inventory(self.show)
+        self.shop, self.trip = shop, shop.trip(trip_id=trip_id, layout=TWO_SEATS)
+        offer |= {"trip_id": trip_id, "currency": "EUR", "prices": PRICES[:1]}
+        self.show = ok(shop.admin.post("shows", **offer), 201)
         self.sold = {seat: self.trip.book(seat) for seat in ("1A", "1B")}
 
     def request(self, user, passengers=("adult",), **fields):
