@@ -13,10 +13,10 @@ from datetime import UTC, datetime
 import httpx
 import pytest
 
-from harness.client import invalid, ok, refused, unique
+from harness.client import invalid, ok, refused
 from harness.order import await_idle
-from harness.shop import CAPACITY, PRICES, REPLACEMENT, standing, stops
-from harness.tickets import Purchase, org_show
+from harness.shop import CAPACITY, PRICES, REPLACEMENT, stops
+from harness.tickets import Purchase, org_show, standing_show
 from harness.waiting import DEADLINE_S, from_now, until, until_equal
 
 SANDBOX = {"payments": {"provider": "sandbox"}}
@@ -252,7 +252,7 @@ def test_rebuilt_projections_equal_the_live_ones_after_kill_9(new_shop, backend)
     edges = 2 if backend == "postgres" else 1
     shop = new_shop(backend, edges=edges, **SANDBOX, saga={"step_timeout_ms": 2000})
     org, stop = shop.org(), threading.Event()
-    shows = [org_show(shop, org, layout=standing(5000), title=unique("trip")) for _ in range(3)]
+    shows = [standing_show(shop, 5000, org) for _ in range(3)]
 
     def events():
         return shop.db.query("SELECT COUNT(*) AS n FROM order_events WHERE kind = 'confirmed'")[0][

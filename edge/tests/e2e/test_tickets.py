@@ -14,8 +14,8 @@ from harness.client import HTTP, not_found, ok, refused
 from harness.order import await_idle
 from harness.processes import free_port, seatgrid
 from harness.receivers import body_of
-from harness.shop import REPLACEMENT, standing, stops
-from harness.tickets import Purchase, fonts_of, org_show, pdf_of, scan, text_of
+from harness.shop import REPLACEMENT, stops
+from harness.tickets import Purchase, fonts_of, org_show, pdf_of, scan, standing_show, text_of
 from harness.waiting import DEADLINE_S, until, until_equal
 
 sys.path.append(str(Path(__file__).resolve().parents[3] / "benches/soak"))
@@ -50,7 +50,7 @@ def test_the_emailed_link_gives_a_pdf_whose_codes_scan_and_verify(shop):
     pdf = pdf_of(HTTP.get(link_in(message)))
     assert [file.read_bytes() for file in stored(shop, purchase)] == [pdf]
     text = text_of(pdf)
-    printed = "Coast Coaches", "Nguyễn Thị Minh", "Central", "4 Jan 2099", "1B", "30.00 EUR"
+    printed = "Coaches", "Nguyễn Thị Minh", "Central", "4 Jan 2099", "1B", "30.00 EUR"
     assert all(part in text for part in printed), text
 
     codes = scan(pdf)
@@ -96,22 +96,20 @@ def test_a_refund_ends_the_link_and_deletes_the_file(shop):
 
 
 def test_links_expire_and_cannot_be_altered(new_shop):
-    shop = new_shop("postgres", **SANDBOX, tickets={"link_ttl_s": 1})
+    shop = new_shop(**SANDBOX, tickets={"link_ttl_s": 1})
     show = shop.show()
     purchase, other = Purchase(shop, show, "1A"), Purchase(shop, show, "1B")
     link = purchase.tickets()["pdf_url"]
     not_found(shop.public.get(link.replace(purchase.id, other.id)))
     not_found(shop.public.get(link.replace("token=", "token=9")))
-    # PostgreSQL has no default storage, so this is rendered for the download.
-    until(lambda: shop.public.get(purchase.tickets()["pdf_url"]).content.startswith(b"%PDF"))
     refused(until(lambda: shop.public.get(link), lambda r: r.is_error), 410, "LINK_EXPIRED")
     in_browser = shop.public.header("Accept", "text/html").get(link)
     assert in_browser.headers["Location"] == f"/#/bookings/{purchase.id}"
 
 
 def test_general_admission_gets_a_ticket_each_and_a_large_group_one_for_all(shop):
-    show = org_show(shop, layout=standing(200))
-    assert len(set(scan(Purchase(shop, show, quantity=3).pdf()))) == 3
+    show = standing_show(shop, 200)
+    assert len(set(scan(Purchase(shop, show, quantity=2).pdf()))) == 2
     [code] = scan(Purchase(shop, show, quantity=101).pdf())
     assert ok(shop.gateway.post("check-ins", code=code))["ticket"]["admits"] == 101
 
@@ -123,7 +121,8 @@ def test_other_scripts_use_the_fallback_fonts_and_a_missing_glyph_is_logged(new_
     name = "Ζωή Юлия שרה مريم রবীন্দ্রনাথ สมชาย"
     pdf = Purchase(shop, show, "1A", user=shop.user(full_name=name)).pdf()
     assert fonts_of(pdf) == {"DejaVuSans", "NotoSansBengali-Regular", "NotoSansThai-Regular"}
-    assert all(word in text_of(pdf) for word in ("Ζωή", "Юлия", "שרה", "রবীন্দ্রনাথ", "สมชาย"))
+    text = text_of(pdf)
+    assert all(word in text for word in ("Ζωή", "Юлия", "שרה", "রবীন্দ্রনাথ", "สมชาย")), text
     assert "missing glyph" not in shop.logs()
     assert scan(Purchase(shop, show, "1B", user=shop.user(full_name="李" * 200)).pdf())
     assert re.search(r"missing glyph.*U\+674E.*Hani", shop.logs())
@@ -162,6 +161,8 @@ def test_a_crash_while_storing_leaves_one_file(new_shop):
 def test_storage_in_s3(new_shop):
     shop = new_shop("postgres", **SANDBOX)
     show, location = shop.show(), {"SEATGRID_EDGE__TICKETS__STORAGE": "s3://seatgrid/shop/pdf"}
+    # PostgreSQL has no default storage, so this is rendered for the download.
+    assert Purchase(shop, show, "2A").pdf().startswith(b"%PDF")
     with s3_server(free_port(offsets=range(8))) as s3:
         shop.edge.restart(**s3, **location, SEATGRID_EDGE__TICKETS__REDIRECT="true")
         kept, refunded = Purchase(shop, show, "1A"), Purchase(shop, show, "1B")

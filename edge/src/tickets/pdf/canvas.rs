@@ -1,7 +1,7 @@
 //! Draws rectangles, QR codes and text that is fitted into a box.
 
 use krilla::color::rgb;
-use krilla::geom::{PathBuilder, Point, Rect};
+use krilla::geom::{PathBuilder, Point, Rect, Transform};
 use krilla::paint::Fill;
 use krilla::surface::Surface;
 use qrcode::{Color, EcLevel, QrCode};
@@ -61,14 +61,21 @@ impl<'a> Canvas<'a> {
     pub(super) fn qr_code(&mut self, text: &str, [left, top]: [f32; 2], size: f32) -> Result<()> {
         let code =
             QrCode::with_error_correction_level(text, EcLevel::M).map_err(Error::internal)?;
-        let (width, colours) = (code.width(), code.to_colors());
-        let module = size / width as f32;
-        let dark = (0..colours.len()).filter(|&index| colours[index] == Color::Dark);
-        let squares = dark.map(|index| {
-            let (column, row) = ((index % width) as f32, (index / width) as f32);
-            [left + column * module, top + row * module, module, module]
-        });
-        self.fill(squares, [0; 3]);
+        // Whole coordinates and one rectangle per run of dark modules keep the file small.
+        let mut runs = Vec::new();
+        for (y, row) in code.to_colors().chunks(code.width()).enumerate() {
+            let mut x = 0;
+            for run in row.chunk_by(|left, right| left == right) {
+                if run[0] == Color::Dark {
+                    runs.push([x as f32, y as f32, run.len() as f32, 1.0]);
+                }
+                x += run.len();
+            }
+        }
+        let module = size / code.width() as f32;
+        self.surface.push_transform(&Transform::from_row(module, 0.0, 0.0, module, left, top));
+        self.fill(runs, [0; 3]);
+        self.surface.pop();
         Ok(())
     }
 

@@ -5,10 +5,16 @@ import tempfile
 from pathlib import Path
 
 from harness.client import ok, unique
+from harness.shop import PRICES, standing
 
 
-def org_show(shop, org=None, **trip):
-    return shop.show(trip_id=(org or shop.shared_org).trip_prefix + unique("trip"), **trip)
+def org_show(shop, org=None, prices=PRICES, **fields):
+    trip = shop.trip(trip_id=(org or shop.shared_org).trip_prefix + unique("trip"), **fields)
+    return ok(shop.admin.post("shows", trip_id=trip.id, currency="EUR", prices=prices), 201)
+
+
+def standing_show(shop, capacity, org=None):
+    return org_show(shop, org, PRICES[:1], layout=standing(capacity))
 
 
 class Purchase:
