@@ -44,7 +44,7 @@ function loadPage(path, query) {
 async function overviewPage({ query, org }) {
   /** @type {Envelope<Summary[]>} */
   const { data, meta } = await loadPage("waitlists", query);
-  const intro = "Demand for sold-out trips. Seats that you free or add are offered to it first.";
+  const intro = "Seats that you free or add are offered to waiting buyers first.";
   const list = table(
     "Waitlists",
     [

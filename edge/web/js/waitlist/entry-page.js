@@ -75,12 +75,11 @@ function entryCard(entry, position, context) {
 
 /** @param {Entry} entry @param {HTMLElement} position @param {ViewContext} context */
 function waitingCard(entry, position, { reload }) {
-  const rule =
-    "Tickets go to the first party that they fit, so you may be served before or after your turn.";
+  const rule = "A party behind you can be served first if the free tickets do not fit yours.";
   return statusCard(
     "clock",
     "You are on the waitlist",
-    "When tickets become free, we reserve them and e-mail you. You can close this page.",
+    "We e-mail you when we have reserved tickets for you. You can close this page.",
     position,
     summary(entry),
     h("small", "muted", rule),

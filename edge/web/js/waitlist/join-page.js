@@ -76,7 +76,7 @@ function joinForm(availability, query) {
       });
     },
     h("div", "waitlist-party", ...counts),
-    availability.map.zones.length > 1 && zoneField(availability, query.get("zone")),
+    zoneField(availability, query.get("zone")),
     availability.map.seats.length > 0 &&
       h("label", "checkbox", together, "Only seats next to each other"),
     h("ul", "waitlist-steps muted", ...STEPS.map((step) => h("li", {}, step))),
@@ -95,7 +95,7 @@ function zoneField(availability, linked) {
     const options = zones.map(({ name }) =>
       h(
         "option",
-        { value: name, selected: name === chosen },
+        { value: zones.length > 1 ? name : "", selected: name === chosen },
         joined(name, availability.priceText(name)),
       ),
     );

@@ -1,7 +1,7 @@
 // The ways from other pages to the waitlist.
 
 import { hasPassed } from "../api/clock.js";
-import { fill, h } from "../ui/dom.js";
+import { h, setText } from "../ui/dom.js";
 import { linkButton } from "../ui/form.js";
 
 /** @import { Availability } from "../show/availability.js" */
@@ -13,18 +13,16 @@ import { linkButton } from "../ui/form.js";
  */
 export function waitlistNotice(selection) {
   const { availability } = selection;
-  const notice = h("div", "notice info waitlist-notice");
+  const [reason, link] = [h("strong"), linkButton("Join the waitlist", "#/")];
+  const text = h("p", {}, reason, " We can reserve returned tickets for you.");
+  const notice = h("div", "notice info waitlist-notice", text, link);
   availability.subscribe(() => {
     const { show, legs } = availability;
-    const text = shortage(availability, selection.passengers.length);
     const query = new URLSearchParams({ from: `${legs.from_stop}`, to: `${legs.to_stop}` });
     if (selection.passengers.length) query.set("passengers", selection.passengers.join());
-    notice.hidden = !text;
-    fill(
-      notice,
-      h("p", {}, h("strong", {}, text), " We can reserve returned tickets for you."),
-      linkButton("Join the waitlist", `#/shows/${show.id}/waitlist?${query}`, "secondary"),
-    );
+    link.href = `#/shows/${show.id}/waitlist?${query}`;
+    setText(reason, shortage(availability, selection.passengers.length));
+    notice.hidden = !reason.textContent;
   });
   return notice;
 }
