@@ -18,8 +18,11 @@ class Resources(routes.Resources):
     def entry(self):
         return self.sale.join(self.owner).id
 
+    def party(self):
+        return self.sale.join().id
+
     def awaited_show(self):
-        self.entry()
+        self.party()
         return self.sold_out_show()
 
 
@@ -30,5 +33,5 @@ RULES = [
     Rule("POST waitlist/{entry}/leave", OWNER),
     Rule("GET operator/waitlists", can("catalog")),
     Rule("GET operator/waitlists/{awaited_show}", can("catalog") - RIVAL),
-    Rule("POST operator/waitlist-entries/{entry}/remove", can("catalog") - RIVAL),
+    Rule("POST operator/waitlist-entries/{party}/remove", can("catalog") - RIVAL),
 ]
