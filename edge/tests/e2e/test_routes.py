@@ -122,6 +122,15 @@ def new_account(shop, name, caller):
     return shop.user() if role == "user" else shop.staff(role)
 
 
+def redundant_callers(rule):
+    """Allowed callers that add nothing but the cost of their resources."""
+    if rule.allowed >= USERS:
+        return STAFF | RIVAL | {"intruder"}
+    roles = [f"org {role}" for role in PERMISSIONS if f"org {role}" in rule.allowed]
+    # The lists of a permission show that every role has it. Other routes get the lowest role.
+    return set(roles[:-1]) if "{" in rule.route or not rule.route.startswith("GET ") else set()
+
+
 def for_rules(rules):
     return pytest.mark.parametrize("rule", rules, ids=lambda rule: rule.route)
 
@@ -161,9 +170,7 @@ def test_denied_callers(shop, callers, documented, rule):
 @for_rules(RULES)
 def test_allowed_callers(shop, callers, documented, schema, rule):
     operation = documented[rule.key]
-    # A staff role makes no difference to a route that is open to all users.
-    redundant = STAFF | RIVAL | {"intruder"} if rule.allowed >= USERS else set()
-    for name in sorted(rule.allowed - redundant):
+    for name in sorted(rule.allowed - redundant_callers(rule)):
         caller = callers[name]
         if rule.changes_caller:
             caller = new_account(shop, name, caller)

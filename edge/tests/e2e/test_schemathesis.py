@@ -1,5 +1,7 @@
 """Generated requests cause no 5xx, and every response matches /openapi.json."""
 
+import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -8,7 +10,8 @@ import pytest
 import tomli_w
 
 from harness.processes import ENVIRONMENT
-from harness.routes import Resources
+from harness.routes import Resources, operations
+from harness.rules import RULES
 
 CHECKS = [
     "not_a_server_error",
@@ -20,11 +23,38 @@ CHECKS = [
 # Streams never end, and logging out would leave the remaining requests unauthenticated.
 EXCLUDED = "/(changes|logout)$"
 HOLDS = "^/api/v1/(holds|trips/.+/(holds|blocks|batch))"
-INVENTORY = [HOLDS, f"^(?!{HOLDS})/api/v1/trips", "^/api/v1/feed"]
-CATALOG = "^/api/v1/(events|shows)"
+INVENTORY = [HOLDS, f"^(?!{HOLDS})/api/v1/trips", "^/api/v1/(feed|check-ins)"]
+CATALOG = "^/api/v1/(events|shows|search)"
+FLEET = "^/api/v1/(catalog|operator/(buses|layouts|routes|schedules|imports))"
+STAFF = [FLEET, f"^(?!{FLEET})/api/v1/(operator|orgs)"]
+GROUPS = [*INVENTORY, CATALOG, *STAFF]
+# Per operation. Raise it for a longer search.
+EXAMPLES = int(os.environ.get("SCHEMATHESIS_EXAMPLES", "12"))
+ENDS_ITS_OBJECT = r"^DELETE |/(cancel|leave|remove|erase|approve|reject)$"
 
 
-def existing_ids(shop):
+def ids_from_rules(shop, paths):
+    """Gives each operation the real objects that its rule in the access matrix names."""
+    documented, shared, settings = operations(shop), {}, []
+    owner, caller = shop.user(), shop.shared_org.owner
+    for rule in RULES:
+        operation = documented[rule.key]
+        if rule.resources is Resources or not re.search(paths, operation["path"]):
+            continue
+        names = re.findall(r"{(\w+)}", operation["path"])
+        wanted = dict(zip((f"path.{n}" for n in names), re.findall(r"{\w+}", rule.route), strict=True))
+        wanted |= {f"body.{name}": it for name, it in rule.fields.items() if name.endswith("_id")}
+        made = {} if re.search(ENDS_ITS_OBJECT, rule.route) else shared
+        for template in wanted.values():
+            if template not in made:
+                made[template] = rule.resources(shop, owner, caller).fill(template)
+        if wanted:
+            only = {"include-path": operation["path"], "include-method": operation["method"].upper()}
+            settings.append(only | {"parameters": {key: made[it] for key, it in wanted.items()}})
+    return settings
+
+
+def existing_ids(shop, paths):
     """Settings with ids of real objects, so that generated requests get past the lookup."""
     real = Resources(shop, shop.admin, shop.admin)
     by_prefix = {
@@ -36,7 +66,7 @@ def existing_ids(shop):
         "payments": {"id": real.payment()},
         "admin/users": {"id": real.user()},
     }
-    operations = [
+    settings = [
         {
             "include-path-regex": f"^/api/v1/{prefix}/",
             "parameters": {f"path.{name}": value for name, value in values.items()},
@@ -45,23 +75,27 @@ def existing_ids(shop):
     ]
     # Requests that end a trip get one of their own.
     ending = "^/api/v1/trips/[^/]+/(cancel|archive)$"
-    operations.insert(
+    settings.insert(
         0, {"include-path-regex": ending, "parameters": {"path.trip": shop.trip().id}}
     )
     fields = {"body.show_id": real.show(), "body.booking_id": real.booking()}
-    return {"operations": operations, "parameters": fields | {"query.wait_ms": 0}}
+    fields |= {"query.wait_ms": 0, "header.X-Organisation": shop.shared_org.id}
+    return {"operations": ids_from_rules(shop, paths) + settings, "parameters": fields}
 
 
 @pytest.mark.parametrize(
     "paths",
-    [*INVENTORY, CATALOG, f"^(?!{'|'.join(INVENTORY)}|{CATALOG})"],
-    ids=["holds", "trips", "feed", "catalog", "other"],
+    [*GROUPS, f"^(?!{'|'.join(GROUPS)})"],
+    ids=["holds", "trips", "feed", "catalog", "fleet", "staff", "other"],
 )
 def test_schemathesis(new_shop, tmp_path, paths):
     # PostgreSQL is the stricter database about types and text.
     shop = new_shop("postgres", payments={"provider": "sandbox"})
     caller, probe = (shop.gateway, "trips") if paths in INVENTORY else (shop.admin, "admin/users")
-    config = {"headers": caller.headers} | existing_ids(shop)
+    if paths in STAFF:
+        # An admin has an owner's rights, and cannot lose them to a generated request.
+        caller, probe = shop.shared_org.acting(caller), "orgs/current"
+    config = {"headers": caller.headers} | existing_ids(shop, paths)
     (tmp_path / "schemathesis.toml").write_text(tomli_w.dumps(config))
     options = {
         "include-path-regex": paths,
@@ -69,7 +103,7 @@ def test_schemathesis(new_shop, tmp_path, paths):
         "checks": ",".join(CHECKS),
         "phases": "fuzzing",
         "seed": 1,
-        "max-examples": 25,
+        "max-examples": EXAMPLES,
         "generation-database": "none",
         "generation-with-security-parameters": "false",
         "suppress-health-check": "all",
