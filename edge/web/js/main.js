@@ -15,15 +15,14 @@ import { queuePage } from "./pages/queue.js";
 import { showPage } from "./pages/show.js";
 import { display, renderRoute, signInLink } from "./router.js";
 import * as search from "./search/shop.js";
-import * as tickets from "./tickets/shop.js";
 import { byId, fill, h } from "./ui/dom.js";
 import * as waitlist from "./waitlist/shop.js";
 
-const SERVICES = [search, journeys, tickets, waitlist];
-
 /** @type {import("./router.js").Route[]} */
 const ROUTES = [
-  ...SERVICES.flatMap((service) => service.routes),
+  ...search.routes,
+  ...journeys.routes,
+  ...waitlist.routes,
   { path: /^\/?$/, page: catalogPage },
   { path: /^\/shows\/([\w-]+)$/, page: showPage },
   { path: /^\/queue\/([\w-]+)$/, page: queuePage, access: "user" },
@@ -49,7 +48,6 @@ function render() {
     h("a", { href, "aria-current": href === location.hash && "page" }, label);
   fill(
     byId("navigation"),
-    ...SERVICES.flatMap((service) => service.links).map(({ label, href }) => link(label, href)),
     link("My bookings", "#/bookings"),
     currentUser() && selectedOrgId() && link("Console", "#/console"),
     currentUser() ? link("Profile", "#/profile") : link("Sign in", signInLink()),

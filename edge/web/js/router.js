@@ -13,8 +13,6 @@ import { byId, fill, focusHeading } from "./ui/dom.js";
  * @property {"user" | "guest"} [access]
  */
 
-/** @typedef {{label: string, href: string}} Link */
-
 let controller = new AbortController();
 
 /** @param {Route[]} routes */

@@ -4,6 +4,3 @@ import { resultsPage } from "./results.js";
 
 /** @type {import("../router.js").Route[]} */
 export const routes = [{ path: /^\/search$/, page: resultsPage }];
-
-/** @type {import("../router.js").Link[]} */
-export const links = [];

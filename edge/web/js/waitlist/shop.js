@@ -1,4 +1,4 @@
-// The shop's pages and header links for the waitlist.
+// The shop's pages for the waitlist.
 
 import { entryPage } from "./entry-page.js";
 import { joinPage } from "./join-page.js";
@@ -10,6 +10,3 @@ export const routes = [
   { path: /^\/waitlist$/, page: listPage, access: "user" },
   { path: /^\/waitlist\/([\w-]+)$/, page: entryPage, access: "user" },
 ];
-
-/** @type {import("../router.js").Link[]} */
-export const links = [];

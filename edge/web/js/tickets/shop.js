@@ -1,7 +1,0 @@
-// The shop's pages and header links for tickets.
-
-/** @type {import("../router.js").Route[]} */
-export const routes = [];
-
-/** @type {import("../router.js").Link[]} */
-export const links = [];
