@@ -4,6 +4,13 @@
 ALTER TABLE jobs ADD COLUMN message TEXT;
 ALTER TABLE deliveries ADD COLUMN user_id TEXT;
 CREATE INDEX deliveries_by_user ON deliveries (user_id);
+-- Rows from before this migration are not encrypted yet.
+UPDATE deliveries SET user_id = COALESCE(
+    (SELECT user_id FROM bookings WHERE id = deliveries.booking_id),
+    (SELECT id FROM users WHERE login = deliveries.recipient));
+-- The keyed hash of the address, for a message that was not sent to an account.
+ALTER TABLE deliveries ADD COLUMN email_index TEXT;
+CREATE INDEX deliveries_by_email ON deliveries (email_index) WHERE email_index IS NOT NULL;
 
 -- The newest key signs, and all of them verify.
 CREATE TABLE ticket_keys (

@@ -22,7 +22,8 @@ pub(super) const TABLE: Table = Table {
     sealed: &["recipient", "error"],
     export: Some(
         "SELECT channel, template, recipient, booking_id, status, created_at FROM deliveries
-        WHERE user_id = $1 ORDER BY id",
+        WHERE user_id = $1 OR email_index = (SELECT email_index FROM users WHERE id = $1)
+        ORDER BY id",
     ),
     erase: &["DELETE FROM deliveries WHERE user_id = $1"],
 };
@@ -81,13 +82,15 @@ pub(super) async fn record(
     result: &Result<()>,
 ) -> Result<()> {
     let insert = "INSERT INTO deliveries
-        (id, channel, template, recipient, user_id, booking_id, attempt, status, error, created_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
+        (id, channel, template, recipient, user_id, booking_id, attempt, status, error, created_at,
+            email_index)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)";
     let Message { template, user, booking, .. } = message;
     let error = result.as_ref().err().map(|error| store.vault.seal(&error.to_string()));
     let status = if error.is_none() { "sent" } else { "failed" };
+    let index = user.is_none().then(|| store.vault.index(to));
     let (id, to, now) = (ids::new(), store.vault.seal(to), Time::now());
-    sql!(insert, id, channel, template, to, user, booking, job.attempts, status, error, now)
+    sql!(insert, id, channel, template, to, user, booking, job.attempts, status, error, now, index)
         .execute(&store.writer)
         .await
         .map(drop)

@@ -25,10 +25,13 @@ pub(super) async fn start(app: &App, requester: &str, id: &str) -> Result<()> {
     if requester == id {
         ensure_not_sole_owner(&mut tx, id).await?;
     }
-    // Invitations are found by the address, which is about to go.
+    // Invitations and their deliveries are found by the address, which is about to go.
     let invitations = "DELETE FROM invitations
         WHERE invited_by = $1 OR email_index = (SELECT email_index FROM users WHERE id = $1)";
     sql!(invitations, id).execute(&mut *tx).await?;
+    let deliveries = "DELETE FROM deliveries
+        WHERE email_index = (SELECT email_index FROM users WHERE id = $1)";
+    sql!(deliveries, id).execute(&mut *tx).await?;
     // At once, so that the account cannot count as another user's fellow owner.
     sql!("DELETE FROM staff WHERE user_id = $1", id).execute(&mut *tx).await?;
     users::anonymise(&mut tx, id).await?;

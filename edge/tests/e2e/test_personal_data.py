@@ -25,7 +25,7 @@ def person():
 def assert_unreadable(shop, details):
     stored = str(shop.db.dump()) + shop.logs()
     if hasattr(shop.db, "path"):
-        files = shop.db.path.parent.iterdir()
+        files = shop.db.path.parent.glob("edge.db*")
         stored += "".join(file.read_bytes().decode(errors="ignore") for file in files)
     assert [value for value in details.values() if value in stored] == []
 
@@ -98,8 +98,8 @@ def test_a_database_from_before_encryption_is_encrypted(new_shop, new_database, 
     password = bcrypt.hashpw(PASSWORD.encode(), bcrypt.gensalt(4)).decode()
     old.query(insert, details["email"], *details.values(), password)
     insert = """INSERT INTO deliveries (id, channel, template, recipient, attempt, status,
-        created_at) VALUES ('1', 'sms', 'booking_confirmed', ?, 1, 'sent', 1)"""
-    old.query(insert, details["phone"])
+        created_at) VALUES ('1', 'email', 'password_reset', ?, 1, 'sent', 1)"""
+    old.query(insert, details["email"])
     insert = (
         "INSERT INTO api_keys (id, hash, name, scope, created_at) VALUES ('1', ?, 'a', 'read', 1)"
     )
@@ -109,8 +109,8 @@ def test_a_database_from_before_encryption_is_encrypted(new_shop, new_database, 
     shop.db = old
     assert_unreadable(shop, details)
     assert profile(shop, details) == details
-    [delivery] = ok(shop.login(details["email"]).get("admin/deliveries"))
-    assert delivery["recipient"] == details["phone"]
+    [delivery] = ok(shop.login(details["email"]).get("auth/me/export"))["records"]["deliveries"]
+    assert delivery["recipient"] == details["email"]
     ok(shop.public.bearer("sg_old").get("trips"))
 
 

@@ -42,14 +42,19 @@ def ids_from_rules(shop, paths):
         if rule.resources is Resources or not re.search(paths, operation["path"]):
             continue
         names = re.findall(r"{(\w+)}", operation["path"])
-        wanted = dict(zip((f"path.{n}" for n in names), re.findall(r"{\w+}", rule.route), strict=True))
+        wanted = dict(
+            zip((f"path.{n}" for n in names), re.findall(r"{\w+}", rule.route), strict=True)
+        )
         wanted |= {f"body.{name}": it for name, it in rule.fields.items() if name.endswith("_id")}
         made = {} if re.search(ENDS_ITS_OBJECT, rule.route) else shared
         for template in wanted.values():
             if template not in made:
                 made[template] = rule.resources(shop, owner, caller).fill(template)
         if wanted:
-            only = {"include-path": operation["path"], "include-method": operation["method"].upper()}
+            only = {
+                "include-path": operation["path"],
+                "include-method": operation["method"].upper(),
+            }
             settings.append(only | {"parameters": {key: made[it] for key, it in wanted.items()}})
     return settings
 
@@ -75,9 +80,7 @@ def existing_ids(shop, paths):
     ]
     # Requests that end a trip get one of their own.
     ending = "^/api/v1/trips/[^/]+/(cancel|archive)$"
-    settings.insert(
-        0, {"include-path-regex": ending, "parameters": {"path.trip": shop.trip().id}}
-    )
+    settings.insert(0, {"include-path-regex": ending, "parameters": {"path.trip": shop.trip().id}})
     fields = {"body.show_id": real.show(), "body.booking_id": real.booking()}
     fields |= {"query.wait_ms": 0, "header.X-Organisation": shop.shared_org.id}
     return {"operations": ids_from_rules(shop, paths) + settings, "parameters": fields}

@@ -128,7 +128,7 @@ class Cluster(Server):
         return seatgrid(*endpoints, "-o", "json", *args, program=self.program, **options)
 
     def cli(self, *args):
-        return json.loads(self._run(*args).stdout)
+        return json.loads(self._run("--timeout", f"{DEADLINE_S}s", *args).stdout)
 
     def kill_node(self):
         """`seatgrid dev` restarts it a second later."""
