@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use gtfs::error::GtfsError;
 use gtfs::sync::{Outcome, Status};
 use gtfs::{Feed, Options};
 use serde::{Deserialize, Serialize};
@@ -197,7 +198,13 @@ pub(super) async fn read(archive: Vec<u8>, prefix: String, zone: Option<&str>) -
         gtfs::read_archive("the upload", archive, &Options::new(zone, prefix))
     });
     let feed = read.await.map_err(Error::internal)?;
-    feed.map_err(|error| Error::invalid("file", error.to_string().replace(char::is_control, " ")))
+    feed.map_err(|error| {
+        let reason = match error {
+            GtfsError::NotAZip { source, .. } => format!("expected a zip archive ({source})"),
+            other => other.to_string(),
+        };
+        Error::invalid("file", reason.replace(char::is_control, " "))
+    })
 }
 
 pub(super) async fn get(db: impl AnyExecutor<'_>, org: &str, id: &str) -> Result<Import> {

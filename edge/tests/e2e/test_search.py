@@ -59,7 +59,7 @@ def brute_force(rides, origin, destination, date):
     """The direct rides, and the times of the connections that nothing beats."""
     first = [r for r in rides if r[0] == origin and local(origin, r[2]).startswith(date)]
     direct = [ride for ride in first if ride[1] == destination]
-    through = {ride[4] for ride in rides if ride[:2] == (origin, destination)}
+    through = [ride for ride in rides if ride[:2] == (origin, destination)]
     changes = {
         (a[2], b[3])
         for a in first
@@ -68,7 +68,7 @@ def brute_force(rides, origin, destination, date):
         and 600 <= b[2] - a[3] <= 6 * 3600
         and a[4] != b[4]
         and not any(r[4] == a[4] and r[3] < a[3] for r in direct)
-        and not (b[4] in through and any(r[4] == b[4] and r[:2] == (origin, b[0]) for r in rides))
+        and not any(r[4] == b[4] and r[2] >= b[2] for r in through)
     }
 
     def beaten(one):
@@ -125,7 +125,7 @@ def test_seats_and_prices_are_those_of_the_legs(shop, line):
     assert first_class(coast, central) == []
     [result] = found(shop.public, central.upper(), coast)
     assert (result["price"], result["free"], result["minutes"]) == (1500, 42, 120)
-    assert result["parts"][0]["operator"] == "Coast Coaches"
+    assert result["parts"][0]["operator"] == ok(fleet.staff.get("orgs"))[0]["name"]
     ok(shop.inventory(trip).post("sale", action="freeze"))
     until_equal(lambda: found(shop.public, central, coast)[0]["availability"], "not_on_sale")
 

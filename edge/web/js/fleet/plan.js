@@ -34,6 +34,7 @@ export function seatingPlan({ name, capacity, zones, rows }) {
     h("p", {}, h("strong", {}, name), ` · ${count(capacity, "place")}`),
     h("ul", "plan-legend", ...legend),
     ...decks,
+    decks.length > 0 && h("small", {}, "The front is on the left. A dot marks an accessible seat."),
   );
 }
 

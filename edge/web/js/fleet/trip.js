@@ -111,11 +111,12 @@ function priceForm(trip) {
   const prices = new PriceFields(trip.currency, trip.prices, !trip.event_id);
   return form(
     async (values) => {
-      const body = { prices: prices.read(values), waiting_room: Boolean(values.queue) };
+      const all = prices.read(values).map((it, n) => ({ ...it, zone: trip.zones[n] ?? null }));
+      const body = { prices: all, waiting_room: Boolean(values.queue) };
       await write("PUT", pathOf(trip), body);
       reloadPage();
     },
-    prices.show(trip.zones),
+    prices.show(trip.state === "unpriced" ? [...trip.zones, "New zones"] : trip.zones),
     checkbox("Buyers queue in a waiting room", { name: "queue", checked: trip.waiting_room }),
     submitButton("Save prices", "secondary"),
   );

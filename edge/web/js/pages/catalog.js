@@ -25,12 +25,13 @@ export async function catalogPage({ query }) {
     h("p", "muted", count(meta.total, "result")),
   );
   const results = shows.length
-    ? [heading, h("ul", "listings", ...shows.map(listing)), pager(meta, "/", query)]
+    ? [h("ul", "listings", ...shows.map(listing)), pager(meta, "/", query)]
     : [emptyList("search", "No trips or events found", "Clear the search")];
   // A shop that sells only events has no stations to search between.
-  const words = wordSearch(query);
-  const header = hero(stations.length ? journeyForm(new URLSearchParams()) : words);
-  const list = h("div", "container page stack", stations.length > 0 && words, ...results);
+  const hasStations = stations.length > 0;
+  const words = wordSearch(query, !hasStations);
+  const header = hero(hasStations ? journeyForm(new URLSearchParams()) : words);
+  const list = h("div", "container page stack", heading, hasStations && words, ...results);
   return h("div", {}, header, list);
 }
 
@@ -46,8 +47,8 @@ function filter(query) {
   return search;
 }
 
-/** @param {URLSearchParams} query */
-function wordSearch(query) {
+/** @param {URLSearchParams} query @param {boolean} isMain */
+function wordSearch(query, isMain) {
   const search = form(
     (values) => location.assign(`#/?${new URLSearchParams(values)}`),
     field("Where to, or what to see?", {
@@ -58,9 +59,9 @@ function wordSearch(query) {
       value: query.get("q"),
     }),
     field("Date", { name: "date", type: "date", max: "2999-12-31", value: query.get("date") }),
-    submitButton("Search"),
+    submitButton("Search", isMain ? "primary" : "secondary"),
   );
-  return h("div", { class: "card search", role: "search", "aria-label": "Catalog" }, search);
+  return h("div", { class: isMain ? "card search" : "search", role: "search", "aria-label": "Catalog" }, search);
 }
 
 /** @param {HTMLElement} search */
