@@ -14,7 +14,7 @@ use crate::orgs::usage::{self, Meter};
 use crate::store::{Transaction, sql};
 
 /// Trips that are read concurrently and then written in one transaction.
-const BATCH_TRIPS: usize = 64;
+pub(crate) const BATCH_TRIPS: usize = 64;
 
 /// What the shows belong to.
 #[derive(Clone, Copy, Default)]

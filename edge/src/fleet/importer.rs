@@ -17,7 +17,7 @@ use super::buses;
 use super::imports::{self, Difference, Import, ImportSettings, ImportState};
 use crate::app::App;
 use crate::catalog::publish::{self, Origin};
-use crate::catalog::shows;
+use crate::catalog::shows::{self, Offer};
 use crate::catalog::sync;
 use crate::catalog::time_zones::{self, TimeZones};
 use crate::crash;
@@ -28,6 +28,7 @@ use crate::time::Time;
 
 const LEASE_S: u32 = 15;
 const RENEW_INTERVAL: Duration = Duration::from_secs(3);
+const PUBLISH_ATTEMPTS: u32 = 10;
 const MAX_TRIPS: u64 = 250_000;
 
 pub(super) async fn run_due(app: App) -> Result<()> {
@@ -66,13 +67,13 @@ pub(super) async fn run_due(app: App) -> Result<()> {
     Ok(())
 }
 
-/// Returns once the lease cannot be renewed.
+/// Returns once another run has the lease. A busy database only delays a renewal.
 async fn renew(app: App, id: String, run: i64) {
     let update = "UPDATE imports SET leased_until = $3 WHERE id = $1 AND run = $2";
     loop {
         tokio::time::sleep(RENEW_INTERVAL).await;
         let update = sql!(update, id, run, Time::now().plus_s(LEASE_S));
-        if !matches!(update.execute(&app.store.writer).await, Ok(1)) {
+        if matches!(update.execute(&app.store.writer).await, Ok(0)) {
             return;
         }
     }
@@ -126,10 +127,25 @@ async fn run(app: &App, import: &Import) -> Result<Difference> {
         crash::point("timetable_opened");
         let zones = Arc::new(stop_time_zones(&feed, &org));
         let origin = Origin { bus: Some(&bus.id), ..Origin::default() };
-        publish::all(app, &on_sale, &offer.time_zones(zones.clone()), origin).await?;
+        publish_all(app, &on_sale, &offer.time_zones(zones.clone()), origin).await?;
         update_time_zones(app, &changed, zones).await?;
     }
     Ok(difference)
+}
+
+/// Retries after a short outage, which is cheaper than running the whole import again.
+async fn publish_all(app: &App, trips: &[TripId], offer: &Offer, origin: Origin<'_>) -> Result<()> {
+    for batch in trips.chunks(publish::BATCH_TRIPS) {
+        let mut attempts = 1;
+        while let Err(error) = publish::all(app, batch, offer, origin).await {
+            if error.status() < 503 || attempts == PUBLISH_ATTEMPTS {
+                return Err(error);
+            }
+            attempts += 1;
+            tokio::time::sleep(RENEW_INTERVAL).await;
+        }
+    }
+    Ok(())
 }
 
 fn stop_time_zones(feed: &Feed, org: &Org) -> TimeZones {

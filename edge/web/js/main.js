@@ -58,7 +58,7 @@ function render() {
 try {
   await loadShop();
   fill(byId("shop-name"), shop.name);
-  fill(byId("time-zone"), `All times are in the ${shop.time_zone.replaceAll("_", " ")} time zone.`);
+  fill(byId("time-zone"), "Times are local to each stop or venue.");
   byId("sandbox").hidden = shop.payment_provider !== "sandbox";
   addEventListener("hashchange", render);
   onUserChange(render);
