@@ -49,7 +49,7 @@ pub struct Row {
     pub size: Option<Size>,
     /// The system's name.
     pub system: String,
-    /// The calling mode: `pipeline`, `unary`, `batch` or `transaction`.
+    /// The calling mode: see [`crate::system::System::caller`], or the name of a driver.
     pub caller: String,
     /// Arrivals per second, or `None` for a closed loop.
     pub rate: Option<f64>,

@@ -9,7 +9,10 @@ use crate::workload::{Kind, Workload};
 /// The calling mode of Seatgrid batches, which have no equivalent in the other systems.
 pub const BATCH: &str = "batch";
 
-/// Highest concurrency at which PostgreSQL and etcd are measured.
+/// The calling mode of the SDK's lanes, which bypass its ordinary calls.
+pub(crate) const LANE: &str = "lane";
+
+/// Highest concurrency at which PostgreSQL, etcd and HTTP are measured.
 const MAX_SLOW_OUTSTANDING: u64 = 1_024;
 
 /// A system with its client and durability settings.
@@ -53,12 +56,16 @@ pub enum System {
 /// How the client calls Seatgrid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Caller {
-    /// Over the SDK's pipelines.
+    /// Over the SDK's lanes, with seat numbers.
     Pipeline,
     /// Over pipelines, in batches of up to this many holds on one trip.
     Batch(u16),
     /// One unary call per hold.
     Unary,
+    /// `Client::hold` with seat names, on one shared client.
+    Sdk,
+    /// The edge's inventory API.
+    Http,
 }
 
 impl System {
@@ -96,12 +103,14 @@ impl System {
         }
     }
 
-    /// The calling mode: `pipeline`, `batch`, `unary` (one call or round trip per request) or
-    /// `transaction` (several round trips).
+    /// The calling mode: `pipeline`, `lane`, `batch`, `http`, `unary` (one call or round trip per
+    /// request) or `transaction` (several round trips).
     #[must_use]
     pub fn caller(&self, load: Load) -> &'static str {
         match self {
-            Self::Seatgrid { caller: Caller::Pipeline, .. } => "pipeline",
+            Self::Seatgrid { caller: Caller::Sdk, .. } => "pipeline",
+            Self::Seatgrid { caller: Caller::Pipeline, .. } => LANE,
+            Self::Seatgrid { caller: Caller::Http, .. } => "http",
             Self::Seatgrid { caller: Caller::Unary, .. } | Self::Etcd(_) | Self::NullCall => {
                 "unary"
             }
@@ -119,6 +128,9 @@ impl System {
             (Self::Seatgrid { caller: Caller::Batch(_), .. }, Kind::Hot) => {
                 Some("batches are atomic, so one taken seat refuses the whole batch")
             }
+            (Self::Seatgrid { caller: Caller::Http, .. }, Kind::Life | Kind::Turnover) => {
+                Some("the HTTP client only creates holds")
+            }
             (Self::Etcd(Leases::Shared), Kind::Lapse) => {
                 Some("holds that share a lease cannot expire individually")
             }
@@ -132,7 +144,9 @@ impl System {
     pub fn takes(&self, load: Load) -> bool {
         match self {
             Self::Postgres { way: SqlStrategy::ForUpdate, .. } => load.depth == 1,
-            Self::Postgres { .. } | Self::Etcd(_) => load.outstanding() <= MAX_SLOW_OUTSTANDING,
+            Self::Postgres { .. } | Self::Etcd(_) | Self::Seatgrid { caller: Caller::Http, .. } => {
+                load.outstanding() <= MAX_SLOW_OUTSTANDING
+            }
             Self::Seatgrid { .. } | Self::Redis { .. } | Self::Null | Self::NullCall => true,
         }
     }
@@ -143,7 +157,11 @@ impl System {
         let lines: &[&str] = match self {
             Self::Seatgrid { caller, .. } => {
                 let client = match caller {
-                    Caller::Pipeline => "the Rust SDK's lanes".to_owned(),
+                    Caller::Pipeline => "the Rust SDK's lanes, seat numbers".to_owned(),
+                    Caller::Sdk => "Client::hold with seat names, one shared client".to_owned(),
+                    Caller::Http => {
+                        "POST /api/v1/trips/{trip}/holds with an API key, no rate limits".to_owned()
+                    }
                     Caller::Batch(size) => {
                         format!("the Rust SDK's lanes, atomic batches of {size} holds on one trip")
                     }
@@ -155,7 +173,7 @@ impl System {
                 };
                 return vec![
                     "seatgrid dev: three processes, every hold flushed by two of them".to_owned(),
-                    "memory.reserve_mib = 512 and trips.passivate_after_s = 60 unless set on the \
+                    "memory.reserve_mib = 256 and trips.passivate_after_s = 60 unless set on the \
                      command line"
                         .to_owned(),
                     client,

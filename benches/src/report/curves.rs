@@ -3,7 +3,7 @@
 use super::format::{count, duration, min_max, ms, short};
 use super::html::Esc;
 use super::scale::{Linear, LogScale};
-use super::sections::{PEAK_P99_US, Role, Section, Series, throughput};
+use super::sections::{Role, Section, Series, throughput};
 use super::series::Styles;
 use crate::comparison::Trial;
 use crate::results::Row;
@@ -64,7 +64,7 @@ pub(super) fn draw(html: &mut String, styles: &Styles<'_>, section: &Section<'_>
             SIZE.1,
             panel.name
         );
-        grid(html, &x_axis, &y_axis, panel);
+        grid(html, &x_axis, &y_axis);
         // Draw Seatgrid last, on top.
         for curve in curves.iter().rev() {
             put_curve(html, (&x_axis, &y_axis), styles, section, panel, curve);
@@ -130,8 +130,8 @@ fn y(y_axis: &LogScale, latency_ms: f64) -> f64 {
     FRAME.3 - y_axis.share(latency_ms) * (FRAME.3 - FRAME.2)
 }
 
-/// Draws the axis ticks and the p99 limit for peaks.
-fn grid(svg: &mut String, x_axis: &Linear, y_axis: &LogScale, panel: &Panel) {
+/// Draws the axis ticks.
+fn grid(svg: &mut String, x_axis: &Linear, y_axis: &LogScale) {
     let (left, right, top, bottom) = FRAME;
     for mark in x_axis.marks() {
         let at = x(x_axis, mark);
@@ -153,14 +153,6 @@ fn grid(svg: &mut String, x_axis: &Linear, y_axis: &LogScale, panel: &Panel) {
             at + 4.0,
             duration(mark)
         );
-    }
-    let limit_ms = PEAK_P99_US / 1e3;
-    let share = y_axis.share(limit_ms);
-    if panel.name == "p99" && share > 0.0 && share < 1.0 {
-        let at = y(y_axis, limit_ms);
-        put!(svg, "<path class=limit d=\"M{left:.1} {at:.1}H{right:.1}\" />");
-        let (x, y) = (right - 4.0, at - 5.0);
-        put!(svg, "<text class=tick x={x:.0} y={y:.1} text-anchor=end>p99 limit</text>\n");
     }
     put!(
         svg,

@@ -62,10 +62,6 @@ fn put_section(text: &mut String, section: &Section<'_>) {
         put!(text, "\n### {}\n\n", escape(&table.caption));
         put_table(text, table);
     }
-    for series in section.without_peak() {
-        let name = escape(&format!("{}, {}", series.system, series.caller));
-        put!(text, "\nNo peak, because p99 exceeded the limit at every load: {name}.\n");
-    }
 }
 
 fn put_table(text: &mut String, table: &Table) {
@@ -123,7 +119,7 @@ fn code(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixtures::{example, row, slow};
+    use super::super::fixtures::{example, row};
     use super::*;
     use crate::results::Run;
 
@@ -170,12 +166,11 @@ mod tests {
     }
 
     #[test]
-    fn a_system_that_is_always_too_slow_is_named() {
+    fn a_system_without_trials_is_omitted() {
         let mut results = Results::default();
-        results.record(slow("Redis", 1, &[1.0], 1e9));
+        results.record(row("Redis", 1, &[1.0]));
         results.record(row("silent", 1, &[]));
         let text = markdown(&results);
-        assert!(text.contains("at every load: Redis, pipeline."), "{text}");
-        assert!(!text.contains("Peak throughput") && !text.contains("silent"));
+        assert!(text.contains("| Redis |") && !text.contains("silent"), "{text}");
     }
 }

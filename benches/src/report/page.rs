@@ -81,10 +81,6 @@ fn put_section(html: &mut String, styles: &Styles<'_>, number: usize, section: &
         curves::draw(html, styles, section, &section.closed);
         bars::draw(html, styles, section);
     }
-    for series in section.without_peak() {
-        let name = Esc(styles.name(series));
-        put!(html, "<p>No peak, because p99 exceeded the limit at every load: {name}.</p>");
-    }
     if !section.open.is_empty() {
         html.push_str(
             "<h3>Open loop: latency by arrival rate</h3>\n<p class=note>Each point is one rate. \

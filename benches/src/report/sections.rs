@@ -4,10 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::comparison::Trial;
 use crate::results::{Results, Row, Spread};
-use crate::system::BATCH;
-
-/// Highest median p99 latency at which a load can count as the peak.
-pub(super) const PEAK_P99_US: f64 = 100_000.0;
+use crate::system::{BATCH, LANE};
 
 /// The order of workloads; others follow by their names.
 const WORKLOADS: [&str; 3] = ["spread", "hot", "life"];
@@ -45,9 +42,9 @@ fn is_durable(system: &str) -> bool {
         .any(|loses| system.contains(loses))
 }
 
-/// Whether a row is Seatgrid with one hold per request, like the other systems.
+/// Whether a row is Seatgrid with one ordinary call per hold, like the other systems.
 fn is_comparable(row: &Row) -> bool {
-    is_ours(&row.system) && row.caller != BATCH
+    is_ours(&row.system) && ![BATCH, LANE].contains(&row.caller.as_str())
 }
 
 /// One workload's rows from one run. Runs are not compared, as machine conditions differ.
@@ -165,24 +162,17 @@ impl<'a> Section<'a> {
         self.closed.iter().copied().map(Series::of).collect()
     }
 
-    /// The fastest row of a series within [`PEAK_P99_US`].
+    /// The fastest row of a series, whatever its latency.
     pub(super) fn peak(&self, series: Series<'_>) -> Option<&'a Row> {
-        fastest(self.closed.iter().copied().filter(|row| {
-            Series::of(row) == series && row.figure(|trial| trial.p99_us).median <= PEAK_P99_US
-        }))
+        fastest(self.closed.iter().copied().filter(|row| Series::of(row) == series))
     }
 
-    /// The peaks of all series that have one, the highest first.
+    /// The peaks of all series, the highest first.
     pub(super) fn peaks(&self) -> Vec<&'a Row> {
         let mut peaks: Vec<&Row> =
             self.series().into_iter().filter_map(|series| self.peak(series)).collect();
         peaks.sort_by(|a, b| throughput(b).median.total_cmp(&throughput(a).median));
         peaks
-    }
-
-    /// The series that exceed the p99 limit at every load.
-    pub(super) fn without_peak(&self) -> Vec<Series<'a>> {
-        self.series().into_iter().filter(|series| self.peak(*series).is_none()).collect()
     }
 
     /// The highest peak among the durable, or the non-durable, third-party systems.
@@ -226,32 +216,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_peak_is_the_highest_throughput_within_the_p99_limit() {
+    fn the_fastest_peer_is_compared_whatever_its_latency() {
         let mut results = Results::default();
+        results.record(row("Seatgrid", 1, &[10.0]));
         results.record(row("Seatgrid", 64, &[90.0, 100.0, 110.0]));
-        results.record(slow("Seatgrid", 4096, &[500.0], PEAK_P99_US + 1.0));
-        results.record(slow("Redis", 64, &[40.0, 50.0, 45.0], PEAK_P99_US));
-        results.record(slow("Postgres", 64, &[900.0], PEAK_P99_US * 2.0));
+        results.record(slow("Redis", 64, &[40.0, 50.0, 45.0], 5e6));
+        results.record(row("Postgres", 64, &[2.0]));
         results.record(row("null server", 64, &[9_000.0]));
         let sections = sections(&results);
-        let section = &sections[0];
-        let (ours, other) = (section.ours(), section.best_other(true));
-        let (ours, other) = (ours.expect("one is fast"), other.expect("its p99 is just allowed"));
+        let (ours, other) = (sections[0].ours(), sections[0].best_other(true));
+        let (ours, other) = (ours.expect("it was measured"), other.expect("it was measured"));
         assert_eq!((ours.outstanding(), other.system.as_str()), (64, "Redis"));
         let ratio = ratio(ours, other).expect("it answered");
         let expected = Spread { least: 100.0 / 50.0, median: 90.0 / 40.0, most: 110.0 / 45.0 };
         assert_eq!(ratio, expected);
-        let slow: Vec<&str> = section.without_peak().iter().map(|series| series.system).collect();
-        assert_eq!(slow, ["Postgres"]);
-    }
-
-    #[test]
-    fn the_p99_limit_applies_to_the_median_trial() {
-        let mut results = Results::default();
-        for p99_us in [1.0, 2.0, PEAK_P99_US * 9.0] {
-            results.record(slow("Redis", 1, &[10.0], p99_us));
-        }
-        assert_eq!(sections(&results)[0].peaks().len(), 1);
     }
 
     #[test]
@@ -275,13 +253,14 @@ mod tests {
     }
 
     #[test]
-    fn batches_are_excluded_from_ratios() {
+    fn batches_and_lanes_are_excluded_from_ratios() {
         let mut results = Results::default();
         results.record(Row { caller: BATCH.to_owned(), ..row("Seatgrid", 64, &[900.0]) });
+        results.record(Row { caller: LANE.to_owned(), ..row("Seatgrid", 64, &[200.0]) });
         results.record(row("Seatgrid", 64, &[100.0]));
         let sections = sections(&results);
         let ours = sections[0].ours().expect("it has a peak");
-        assert_eq!((sections[0].peaks().len(), ours.caller.as_str()), (2, "pipeline"));
+        assert_eq!((sections[0].peaks().len(), ours.caller.as_str()), (3, "pipeline"));
     }
 
     #[test]

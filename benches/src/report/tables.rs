@@ -220,7 +220,7 @@ pub(super) fn runs(runs: &[Run]) -> Option<Table> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::fixtures::{row, slow};
+    use super::super::fixtures::row;
     use super::super::sections::sections;
     use super::*;
     use crate::results::Results;
@@ -235,7 +235,6 @@ mod tests {
     fn peaks_are_compared_with_our_highest() {
         let mut results = Results::default();
         results.record(row("Seatgrid", 64, &[90.0, 100.0, 110.0]));
-        results.record(slow("Seatgrid", 256, &[5_000.0], 100_001.0));
         results.record(row("Seatgrid", 1, &[10.0]));
         results.record(row("Redis", 1, &[40.0, 50.0, 45.0]));
         let unary = |row: Row| Row { caller: "unary".to_owned(), ..row };

@@ -1,7 +1,7 @@
 //! Explanatory text shared by the Markdown and HTML reports.
 
 use super::format::{count, times};
-use super::sections::{PEAK_P99_US, Role, Section, ratio, throughput};
+use super::sections::{Role, Section, ratio, throughput};
 use crate::results::Spread;
 use crate::system::System;
 
@@ -10,7 +10,6 @@ pub(super) const TITLE: &str = "Seatgrid benchmark comparison";
 
 /// The glossary, as terms and definitions.
 pub(super) fn terms() -> Vec<(&'static str, String)> {
-    let limit = count(PEAK_P99_US / 1e3);
     vec![
         (
             "replies",
@@ -35,10 +34,7 @@ pub(super) fn terms() -> Vec<(&'static str, String)> {
         ),
         (
             "peak",
-            format!(
-                "the highest median throughput in a closed loop among the loads whose median p99 \
-                 is at most {limit} ms."
-            ),
+            "the highest median throughput in a closed loop, at any latency.".to_owned(),
         ),
         (
             "trials",
@@ -50,7 +46,7 @@ pub(super) fn terms() -> Vec<(&'static str, String)> {
             "speedup",
             "Seatgrid’s throughput divided by the other system’s in the same round and run, shown \
              as the median and range. Above 1, Seatgrid is faster; a range that includes 1 is \
-             inconclusive. It uses Seatgrid’s fastest mode with one hold per request, while “same \
+             inconclusive. It uses Seatgrid’s fastest mode with one ordinary call per hold, while “same \
              caller” uses the other system’s calling mode."
                 .to_owned(),
         ),

@@ -145,6 +145,15 @@ impl Redis {
         &self.version
     }
 
+    pub(crate) fn url(&self) -> String {
+        format!("redis://{}", self.address)
+    }
+
+    /// The digest of the script that creates a hold.
+    pub(crate) fn hold_script(&self) -> String {
+        String::from_utf8_lossy(&self.scripts.hold).into_owned()
+    }
+
     /// The server process ids.
     #[must_use]
     pub fn processes(&self) -> Vec<u32> {

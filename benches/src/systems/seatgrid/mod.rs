@@ -1,8 +1,11 @@
-//! Seatgrid as three node processes, with pipeline, batch and unary clients.
+//! Seatgrid as three node processes, with clients for each way to call it.
 
 mod batch;
+mod calls;
+mod http;
 mod leaders;
 mod pipeline;
+mod sdk;
 mod unary;
 mod upkeep;
 
@@ -22,7 +25,9 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use tempfile::TempDir;
 
 use self::batch::BatchLane;
+use self::http::{Edge, HttpLane};
 pub use self::pipeline::PipelineLane;
+use self::sdk::SdkLane;
 pub use self::unary::UnaryLane;
 pub use self::upkeep::Upkeep;
 use super::Missing;
@@ -31,8 +36,11 @@ use super::server::{START_TIMEOUT, Server};
 use crate::lane::Answer;
 use crate::workload::{SeatRequest, Step, Workload};
 
-/// Client, peer and admin port offsets.
-const PORTS: [u16; 9] = [0, 1, 2, 100, 101, 102, 200, 201, 202];
+/// Port offset of the edge.
+const HTTP_PORT: u16 = 3;
+
+/// Client, HTTP, peer and admin port offsets.
+const PORTS: [u16; 10] = [0, 1, 2, HTTP_PORT, 100, 101, 102, 200, 201, 202];
 
 /// Concurrent `OpenTrip` calls.
 const OPENING: usize = 64;
@@ -50,6 +58,7 @@ pub struct Seatgrid {
     endpoints: Vec<String>,
     admins: [SocketAddr; 3],
     client: Client,
+    edge: Option<Edge>,
     /// Inventory generation, part of each trip id.
     epoch: u32,
     folder: TempDir,
@@ -66,7 +75,18 @@ impl Seatgrid {
         reserve_mib: u32,
         passivate_after_s: u32,
     ) -> Result<Self, Missing> {
-        Self::try_start(program, shards, reserve_mib, passivate_after_s)
+        Self::start_with(program, shards, reserve_mib, passivate_after_s, false).await
+    }
+
+    /// Like [`Self::start`], optionally with the edge.
+    pub(crate) async fn start_with(
+        program: &Path,
+        shards: u32,
+        reserve_mib: u32,
+        passivate_after_s: u32,
+        has_edge: bool,
+    ) -> Result<Self, Missing> {
+        Self::try_start(program, shards, reserve_mib, passivate_after_s, has_edge)
             .await
             .map_err(|why| Missing::NotStarted { program: "seatgrid", why })
     }
@@ -76,15 +96,22 @@ impl Seatgrid {
         shards: u32,
         reserve_mib: u32,
         passivate_after_s: u32,
+        has_edge: bool,
     ) -> io::Result<Self> {
         let (folder, ports) = (tempfile::tempdir()?, Ports::take(&PORTS)?);
-        let first = ports.address(0).port();
+        let (first, http) = (ports.address(0).port(), ports.address(HTTP_PORT));
         let admins = [200, 201, 202].map(|offset| ports.address(offset));
         let mut command = Command::new(program);
         command.args(["dev", "--no-samples", "--no-restart", "--dir", "data", "--port"]);
         command.arg(first.to_string()).args(["--shards", &shards.to_string()]);
-        // Not the flag: the program may be an older release that lacks it.
-        command.env("SEATGRID_DEV_NO_EDGE", "true");
+        if has_edge {
+            command.args(["--http-port", &http.port().to_string()]);
+            command.env_remove("SEATGRID_DEV_NO_EDGE");
+            command.env("SEATGRID_EDGE__RATE_LIMITS__ENABLED", "false");
+        } else {
+            // Not the flag: the program may be an older release that lacks it.
+            command.env("SEATGRID_DEV_NO_EDGE", "true");
+        }
         command.args(["--reserve-mib", &reserve_mib.to_string()]);
         command.args(["--passivate-after-s", &passivate_after_s.to_string()]);
         let server = Server::start(&mut command, folder.path(), ports)?;
@@ -96,7 +123,22 @@ impl Seatgrid {
         }
         let options = Options::default().deadline(START_TIMEOUT);
         let client = Client::connect(&endpoints, options).await.map_err(io::Error::other)?;
-        Ok(Self { server, endpoints, admins, client, epoch: 0, folder })
+        let edge = match has_edge {
+            true => Some(Edge::wait_for(http, &folder.path().join("data")).await?),
+            false => None,
+        };
+        Ok(Self { server, endpoints, admins, client, edge, epoch: 0, folder })
+    }
+
+    pub(crate) fn endpoints(&self) -> &[String] {
+        &self.endpoints
+    }
+
+    /// What precedes the number in the ids of the current trips.
+    pub(crate) fn trip_prefix(&self) -> String {
+        let mut prefix = String::new();
+        put_trip_prefix(self.epoch, &mut prefix);
+        prefix
     }
 
     /// The server process ids.
@@ -146,6 +188,19 @@ impl Seatgrid {
     /// If a node's metrics cannot be read.
     pub async fn upkeep(&self) -> io::Result<Upkeep> {
         Upkeep::of_nodes(&self.admins).await
+    }
+
+    /// Creates `count` lanes that share a new client with default options.
+    pub(crate) async fn sdk_lanes(&self, count: u32, depth: u32) -> io::Result<Vec<SdkLane>> {
+        let client = Client::connect(&self.endpoints, Options::default()).await;
+        let client = client.map_err(io::Error::other)?;
+        Ok((0..count).map(|_| SdkLane::new(&client, self.epoch, depth)).collect())
+    }
+
+    /// Connects a lane to the edge.
+    pub(crate) async fn http_lane(&self, depth: u32) -> io::Result<HttpLane> {
+        let edge = self.edge.as_ref().ok_or_else(|| io::Error::other("no edge is running"))?;
+        edge.lane(self.epoch, depth).await
     }
 
     /// Creates `count` pipeline lanes on a new client, each with `depth` requests in flight.
@@ -267,15 +322,23 @@ fn trip(epoch: u32, number: u32) -> TripId {
 }
 
 fn trip_name(epoch: u32, number: u32, into: &mut String) {
+    put_trip_prefix(epoch, into);
+    into.push_str(itoa::Buffer::new().format(number));
+}
+
+fn put_trip_prefix(epoch: u32, into: &mut String) {
     into.push_str("bench-");
     into.push_str(itoa::Buffer::new().format(epoch));
     into.push('-');
-    into.push_str(itoa::Buffer::new().format(number));
+}
+
+fn seat_name(number: u32) -> String {
+    (number + 1).to_string()
 }
 
 fn layout(seats: u32) -> pb::Layout {
     const ABREAST: u32 = 4;
-    let place = |n: u32| pb::Place { seat: (n + 1).to_string(), ..Default::default() };
+    let place = |n: u32| pb::Place { seat: seat_name(n), ..Default::default() };
     let row = |first: u32| pb::Row {
         deck: 0,
         places: (first..seats.min(first + ABREAST)).map(place).collect(),

@@ -1,4 +1,4 @@
-//! A client that uses the SDK's pipelines, as a Rust service would.
+//! A client that uses the SDK's lanes and seat numbers, which costs the least CPU.
 
 use std::collections::VecDeque;
 use std::io;

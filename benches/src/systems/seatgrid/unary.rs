@@ -9,12 +9,10 @@ use client_sdk::ids::HoldId;
 use client_sdk::pb::inventory_client::InventoryClient;
 use client_sdk::pb::{Code, Problem};
 use client_sdk::{Client, new_hold_id};
-use futures::future::BoxFuture;
-use futures::stream::FuturesUnordered;
-use futures::{FutureExt as _, StreamExt as _};
 use tonic::Status;
 use tonic::transport::Channel;
 
+use super::calls::Calls;
 use super::{REQUEST_TIMEOUT, Request, leaders, request};
 use crate::lane::{Answer, Lane};
 use crate::workload::{SeatRequest, Step};
@@ -32,7 +30,7 @@ pub struct UnaryLane {
     epoch: u32,
     /// The latest hold id of each token.
     holds: HashMap<u32, HoldId>,
-    in_flight: FuturesUnordered<BoxFuture<'static, (u32, Answer)>>,
+    in_flight: Calls<(u32, Answer)>,
 }
 
 impl UnaryLane {
@@ -45,7 +43,7 @@ impl UnaryLane {
         let known = leaders::known_by(endpoint).await?;
         let node = |endpoint: &String| leaders::connect(endpoint).map(InventoryClient::new);
         let nodes = known.nodes.iter().map(node).collect::<io::Result<_>>()?;
-        let (client, holds, in_flight) = (client.clone(), HashMap::new(), FuturesUnordered::new());
+        let (client, holds, in_flight) = (client.clone(), HashMap::new(), Calls::new());
         Ok(Self { client, nodes, leaders: known.leaders, epoch, holds, in_flight })
     }
 }
@@ -59,14 +57,11 @@ impl Lane for UnaryLane {
         let (trip, request) = request(self.epoch, ask, *hold);
         let leader = self.leaders[self.client.shard_of(&trip).get() as usize];
         let nodes = Arc::clone(&self.nodes);
-        self.in_flight.push(async move { (token, answer(&nodes, leader, request).await) }.boxed());
+        self.in_flight.push(async move { (token, answer(&nodes, leader, request).await) });
     }
 
     async fn answers(&mut self, into: &mut Vec<(u32, Answer)>) -> io::Result<()> {
-        into.extend(self.in_flight.next().await);
-        while let Some(Some(more)) = self.in_flight.next().now_or_never() {
-            into.push(more);
-        }
+        self.in_flight.finished(|answer| into.push(answer)).await;
         Ok(())
     }
 }

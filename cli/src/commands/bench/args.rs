@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use benches::comparison::Load;
+use benches::comparison::{Driver, Load};
 use benches::load_driver::MAX_SLICES;
 use benches::results::Size;
 use benches::system::{Caller, System};
@@ -28,6 +28,9 @@ pub(crate) struct Args {
     /// Systems to measure. Default: all.
     #[arg(long, value_enum, value_delimiter = ',')]
     systems: Vec<SystemChoice>,
+    /// A program that generates the load for seatgrid-driver and redis-driver. May be repeated.
+    #[arg(long = "driver", value_name = "NAME=COMMAND", conflicts_with_all = ["rates", "slice", "rest"])]
+    drivers: Vec<Driver>,
     /// Concurrency levels, as connections × requests in flight per connection.
     #[arg(long, value_name = "LANES×DEPTH", value_delimiter = ',', value_parser = load,
           default_values = ["1x1", "16x1", "64x1", "4x16", "256x1", "4x64", "4x112", "4x128", "4x256", "4x1024", "16x256", "32x256", "4x2500"])]
@@ -60,12 +63,12 @@ pub(crate) struct Args {
     /// Holds per batch for seatgrid-batch.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..=64))]
     batch: u16,
-    /// Seatgrid shard counts. Pipelines use each value, other clients only the first. On a single
-    /// machine one shard is fastest, because it batches best.
-    #[arg(long, value_delimiter = ',', default_values_t = [1])]
+    /// Seatgrid shard counts. seatgrid and seatgrid-lane use each value, other clients only the
+    /// first.
+    #[arg(long, value_delimiter = ',', default_values_t = [8])]
     shards: Vec<u32>,
     /// Memory each Seatgrid node reserves at startup, in MiB. Use 0 to measure actual usage.
-    #[arg(long, default_value_t = 512)]
+    #[arg(long, default_value_t = 256)]
     reserve_mib: u32,
     /// Idle seconds after which Seatgrid evicts a trip from memory.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=86_400))]
@@ -105,12 +108,18 @@ enum WorkloadChoice {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum SystemChoice {
-    /// Three nodes, SDK pipelines.
+    /// Three nodes, the SDK's ordinary calls with seat names.
     Seatgrid,
-    /// Three nodes, SDK pipelines, holds batched per trip.
+    /// Three nodes, SDK lanes with seat numbers.
+    SeatgridLane,
+    /// Three nodes, SDK lanes, holds batched per trip.
     SeatgridBatch,
     /// Three nodes, one unary call per hold.
     SeatgridUnary,
+    /// Three nodes and the edge, one HTTP request per hold.
+    SeatgridHttp,
+    /// Three nodes, load from each --driver.
+    SeatgridDriver,
     /// No persistence, Lua script.
     Redis,
     /// No persistence, SET NX per seat.
@@ -123,6 +132,8 @@ enum SystemChoice {
     RedisWait,
     /// Append-only file, fsync before each reply, WAIT for one replica.
     RedisAlwaysWait,
+    /// Like redis-always-wait, with load from each --driver.
+    RedisDriver,
     /// SELECT … FOR UPDATE in a transaction.
     PostgresForUpdate,
     /// Single statement.
@@ -140,13 +151,18 @@ enum SystemChoice {
 }
 
 impl SystemChoice {
+    fn uses_drivers(self) -> bool {
+        matches!(self, Self::SeatgridDriver | Self::RedisDriver)
+    }
+
     /// Expands this choice into the configurations to measure.
     fn systems(self, args: &Args) -> Vec<System> {
         let (reserve_mib, passivate_after_s) = (args.reserve_mib, args.passivate_after_s);
         let seatgrid = |caller| {
             let system =
                 |&shards: &u32| System::Seatgrid { shards, reserve_mib, passivate_after_s, caller };
-            let wanted = if caller == Caller::Pipeline { args.shards.len() } else { 1 };
+            let uses_all = matches!(self, Self::Seatgrid | Self::SeatgridLane);
+            let wanted = if uses_all { args.shards.len() } else { 1 };
             args.shards.iter().take(wanted).map(system).collect()
         };
         let lua = |persistence, replica| {
@@ -154,7 +170,9 @@ impl SystemChoice {
         };
         let postgres = |way, synchronous| vec![System::Postgres { way, synchronous }];
         match self {
-            Self::Seatgrid => seatgrid(Caller::Pipeline),
+            Self::Seatgrid | Self::SeatgridDriver => seatgrid(Caller::Sdk),
+            Self::SeatgridLane => seatgrid(Caller::Pipeline),
+            Self::SeatgridHttp => seatgrid(Caller::Http),
             Self::SeatgridBatch => seatgrid(Caller::Batch(args.batch)),
             Self::SeatgridUnary => seatgrid(Caller::Unary),
             Self::Redis => lua(Persistence::None, false),
@@ -165,7 +183,7 @@ impl SystemChoice {
             Self::RedisEverysec => lua(Persistence::EverySecond, false),
             Self::RedisAlways => lua(Persistence::Always, false),
             Self::RedisWait => lua(Persistence::None, true),
-            Self::RedisAlwaysWait => lua(Persistence::Always, true),
+            Self::RedisAlwaysWait | Self::RedisDriver => lua(Persistence::Always, true),
             Self::PostgresForUpdate => postgres(SqlStrategy::ForUpdate, true),
             Self::Postgres => postgres(SqlStrategy::OneStatement, true),
             Self::PostgresAsync => postgres(SqlStrategy::OneStatement, false),
@@ -179,27 +197,49 @@ impl SystemChoice {
 
 /// A system and a workload, measured in every round.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Case {
+pub(super) struct Case<'a> {
     pub(super) system: System,
+    /// Generates the load instead of the built-in client.
+    pub(super) driver: Option<&'a Driver>,
     pub(super) workload: Workload,
     /// Inventory size, if it overrides the workload's default.
     pub(super) size: Option<Size>,
 }
 
+impl Case<'_> {
+    /// The calling mode, or the driver's name.
+    pub(super) fn caller(&self, load: Load) -> &str {
+        self.driver.map_or(self.system.caller(load), Driver::name)
+    }
+}
+
 impl Args {
     /// Returns every combination of system and inventory size.
-    pub(super) fn cases(&self) -> Vec<Case> {
+    pub(super) fn cases(&self) -> Vec<Case<'_>> {
         use clap::ValueEnum as _;
         let wanted =
             if self.systems.is_empty() { SystemChoice::value_variants() } else { &self.systems };
         let (own, sizes) = (self.workload(), self.sizes());
-        let case = |system, size: Option<Size>| {
-            let workload =
-                size.map_or(own, |Size { trips, seats }| Workload { trips, seats, ..own });
-            Case { system, workload, size }
-        };
-        let systems = wanted.iter().flat_map(|which| which.systems(self));
-        systems.flat_map(|system| sizes.iter().map(move |&size| case(system, size))).collect()
+        let mut cases = Vec::new();
+        for which in wanted {
+            let drivers = match which.uses_drivers() {
+                true => self.drivers.iter().map(Some).collect(),
+                false => vec![None],
+            };
+            for system in which.systems(self) {
+                for &size in &sizes {
+                    let workload =
+                        size.map_or(own, |Size { trips, seats }| Workload { trips, seats, ..own });
+                    cases.extend(drivers.iter().map(|&driver| Case {
+                        system,
+                        driver,
+                        workload,
+                        size,
+                    }));
+                }
+            }
+        }
+        cases
     }
 
     /// The selected workload at its default size.
@@ -231,6 +271,12 @@ impl Args {
 
     /// Returns an error message if the options conflict.
     pub(super) fn usage_error(&self) -> Option<String> {
+        if self.drivers.is_empty() && self.systems.iter().any(|it| it.uses_drivers()) {
+            return Some("seatgrid-driver and redis-driver need --driver".to_owned());
+        }
+        if !self.drivers.is_empty() && (self.workload != WorkloadChoice::Spread || self.seats > 1) {
+            return Some("--driver supports only --workload spread with --seats 1".to_owned());
+        }
         let slices = self.slice.map(|slice| self.duration.div_duration_f64(slice));
         if slices.is_some_and(|slices| slices > f64::from(MAX_SLICES)) {
             return Some(format!("--duration divided by --slice may be at most {MAX_SLICES}"));

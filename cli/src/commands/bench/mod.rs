@@ -76,7 +76,7 @@ async fn measure(args: &Args) -> Result<Results, Failure> {
             let system = &case.system;
             // Run one system at a time, because idle servers also use CPU.
             let missing = run_trials(args, &program, (case, round), &mut results).await;
-            let caller = system.caller(args.loads[0]);
+            let caller = case.caller(args.loads[0]);
             let reasons = missing.iter().map(|why| format!("{}, {caller}: {why}", system.name()));
             results.absent.extend(reasons);
             if matches!(system, System::Seatgrid { .. }) {
@@ -96,7 +96,7 @@ async fn measure(args: &Args) -> Result<Results, Failure> {
 async fn run_trials(
     args: &Args,
     program: &Path,
-    (case, round): (&Case, u32),
+    (case, round): (&Case<'_>, u32),
     results: &mut Results,
 ) -> Vec<String> {
     let Case { system, workload, .. } = case;
@@ -122,8 +122,15 @@ async fn run_trials(
         let (slice, rest, seed) = (args.slice, args.rest, round.into());
         let driver = LoadDriver::closed(*workload, load.depth, args.duration);
         let driver = LoadDriver { arrivals, rest, slice, seed, ..driver };
-        let trial = match target.run_trial(load.lanes, driver).await {
-            Ok(trial) => Trial { round, ..trial },
+        let result = match case.driver {
+            Some(program) => target
+                .run_driver_trial(program, load.outstanding(), &driver)
+                .await
+                .map(|(trial, client)| (trial, Some(client))),
+            None => target.run_trial(load.lanes, driver).await.map(|trial| (trial, None)),
+        };
+        let (trial, client) = match result {
+            Ok((trial, client)) => (Trial { round, ..trial }, client),
             Err(error) => {
                 missing.push(format!("trial {}×{} failed: {error}", load.lanes, load.depth));
                 continue;
@@ -134,6 +141,7 @@ async fn run_trials(
         let mut configuration: Vec<String> =
             target.version().map(str::to_owned).into_iter().collect();
         configuration.extend(system.configuration());
+        configuration.extend(client.map(|client| format!("client: {client}")));
         results.configurations.insert(name, configuration);
         results.record(Row { turns: vec![trial], ..row });
         running = Some(target);
@@ -155,8 +163,8 @@ fn trial_loads(args: &Args, system: Option<&System>) -> Vec<(Load, Arrivals)> {
     }
 }
 
-fn row(args: &Args, case: &Case, (load, arrivals): (Load, Arrivals)) -> Row {
-    let &Case { system, workload, size } = case;
+fn row(args: &Args, case: &Case<'_>, (load, arrivals): (Load, Arrivals)) -> Row {
+    let &Case { system, workload, size, .. } = case;
     Row {
         run: 0,
         workload: workload.name().to_owned(),
@@ -164,7 +172,7 @@ fn row(args: &Args, case: &Case, (load, arrivals): (Load, Arrivals)) -> Row {
         legs: workload.legs,
         size,
         system: system.name(),
-        caller: system.caller(load).to_owned(),
+        caller: case.caller(load).to_owned(),
         rate: match arrivals {
             Arrivals::Closed => None,
             Arrivals::Open(rate) => Some(rate),

@@ -1,12 +1,15 @@
 //! Runs trials against the compared systems. Each system gets one trial per round, so background
 //! noise affects them all alike.
 
+mod driver;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
 
+pub use self::driver::Driver;
 use crate::cost::{self, Cost, CpuTicks};
 use crate::lane::Lane;
 use crate::load_driver::{self, LoadDriver, Measured};
@@ -146,8 +149,10 @@ impl Target {
         sync_disk();
         let running = match system {
             System::Seatgrid { shards, reserve_mib, passivate_after_s, caller } => {
+                let edge = caller == Caller::Http;
                 let started =
-                    Seatgrid::start(program, shards, reserve_mib, passivate_after_s).await?;
+                    Seatgrid::start_with(program, shards, reserve_mib, passivate_after_s, edge)
+                        .await?;
                 Running::Seatgrid(Box::new(started), caller)
             }
             System::Redis { asking, persistence, replica } => {
@@ -221,6 +226,13 @@ impl Target {
     async fn connect_and_measure(&self, count: u32, driver: &LoadDriver) -> io::Result<Pass> {
         let (workload, depth) = (&driver.workload, driver.depth);
         match &self.running {
+            Running::Seatgrid(seatgrid, Caller::Sdk) => {
+                self.measure(driver, seatgrid.sdk_lanes(count, depth).await?).await
+            }
+            Running::Seatgrid(seatgrid, Caller::Http) => {
+                self.measure(driver, connect_lanes(count, || seatgrid.http_lane(depth)).await?)
+                    .await
+            }
             Running::Seatgrid(seatgrid, Caller::Pipeline) => {
                 self.measure(driver, seatgrid.lanes(count, depth).await?).await
             }
