@@ -130,6 +130,10 @@ mutants! {
     ListensToADeposedLeader = "listens-to-a-deposed-leader",
     /// A leader derives its lease from its own election timeout instead of its followers'.
     IgnoresFollowerTimeouts = "ignores-follower-timeouts",
+    /// A leader counts a lease renewal when it sends it.
+    TrustsSentRenewals = "trusts-sent-renewals",
+    /// A follower votes and campaigns during a lease that it has renewed.
+    VotesDespiteRenewals = "votes-despite-renewals",
     /// A replica restarted with a shorter election timeout votes during a lease that it granted.
     ShortensLeaseOnRestart = "shortens-lease-on-restart",
     /// A vote request times out after the minimum election timeout.

@@ -52,8 +52,7 @@ pub fn seeds() -> Vec<Seed> {
         prev: id(8),
         leader_commit: id(7),
         entries: samples[..3].to_vec(),
-        end: false,
-        heartbeat: false,
+        ..Default::default()
     };
     let asked =
         pb::VoteRequest { envelope: envelope.clone(), vote, last: id(8), ..Default::default() };

@@ -10,32 +10,46 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use crate::group::Replica;
-use crate::group::shard_log::ShardLog as _;
+use crate::group::shard_log::Leadership;
 use crate::machine::Machine;
 
 /// Maximum election timeouts without a quorum before heartbeats stop. Chosen to outlast a disk or
 /// scheduler stall.
 const QUORUM_LOSS_TIMEOUTS: u32 = 4;
 
-/// Runs until the replica stops. `election_timeout` is the maximum election timeout.
-pub(crate) async fn check_quorum<M: Machine>(replica: Replica<M>, election_timeout: Duration) {
-    let mut unconfirmed_since = None;
-    let mut silent = false;
-    while !replica.has_stopped() {
-        let leadership = replica.leadership();
+/// The check-quorum state of one replica.
+#[derive(Debug, Default)]
+pub(super) struct CheckQuorum {
+    checked_at: Option<Instant>,
+    unconfirmed_since: Option<Instant>,
+    is_suspended: bool,
+}
+
+impl CheckQuorum {
+    /// Whether the replica may send heartbeats. Decided once per maximum election `timeout`.
+    pub(super) fn allows_heartbeats<M: Machine>(
+        &mut self,
+        replica: &Replica<M>,
+        leadership: Leadership,
+        timeout: Duration,
+        now: Instant,
+    ) -> bool {
+        if self.checked_at.is_some_and(|at| now < at + timeout) {
+            return !self.is_suspended;
+        }
+        self.checked_at = Some(now);
         // Followers do not respond until they have saved the new leader's vote.
         let is_new = replica.log().election_backoff().is_active();
         let unheard = leadership.leads && !leadership.confirmed && !is_new;
-        unconfirmed_since = unheard.then(|| unconfirmed_since.unwrap_or_else(Instant::now));
-        let too_long = |since: Instant| since.elapsed() >= election_timeout * QUORUM_LOSS_TIMEOUTS;
-        let now_silent = unconfirmed_since.is_some_and(too_long);
-        if now_silent != silent {
-            silent = now_silent;
-            if silent {
+        self.unconfirmed_since = unheard.then(|| self.unconfirmed_since.unwrap_or(now));
+        let suspends =
+            self.unconfirmed_since.is_some_and(|at| now >= at + timeout * QUORUM_LOSS_TIMEOUTS);
+        if std::mem::replace(&mut self.is_suspended, suspends) != suspends {
+            if suspends {
                 warn!(shard = replica.group(), "leader lost its quorum; suspending heartbeats");
             }
-            replica.set_sending_heartbeats(!silent);
+            replica.raft().runtime_config().heartbeat(!suspends);
         }
-        tokio::time::sleep(election_timeout).await;
+        !suspends
     }
 }

@@ -1,22 +1,42 @@
-//! Drives heartbeats and pauses openraft's timers while a replica is healthy.
+//! Drives the heartbeats of all replicas of a node, and pauses openraft's timers while a replica
+//! is healthy.
 //!
-//! openraft ticks every replica on a timer of its own, and each tick runs its core loop, which
-//! would dominate CPU use on a node with many shards. This task ticks once per heartbeat
-//! instead: a leader sends its heartbeat, and a follower with recent contact does nothing.
-//! openraft's timers resume as soon as a heartbeat is overdue, well before the election timeout, so
-//! election timing is unaffected.
+//! A tick or a heartbeat runs openraft's core loop, which would dominate CPU use on a node with many
+//! shards. One task therefore ticks once per heartbeat interval and sends each peer one message
+//! that renews the leases of all groups led here; see [`super::granted_lease`]. A group sends
+//! regular heartbeats while a follower does not renew. Otherwise it runs them only three times per
+//! lease, and those that would tell a follower nothing new are answered locally.
+//!
+//! A follower's timers resume when its election timeout is about to expire, so election timing is
+//! unaffected.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use openraft::AsyncRuntime as _;
+use openraft::async_runtime::watch::WatchReceiver as _;
+use parking_lot::Mutex;
+use rand::RngExt as _;
+use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use super::check_quorum::CheckQuorum;
+use crate::config::RaftConfig;
 use crate::group::Replica;
-use crate::group::shard_log::ShardLog as _;
+use crate::group::shard_log::{Leadership, ShardLog as _};
 use crate::machine::Machine;
+use crate::network::client::Links;
+use crate::network::link::Renewal;
+use crate::runtime::{Runtime, RuntimeRng};
 
 /// A leader shortens its interval to send this many heartbeats per election timeout of a follower.
 const MIN_HEARTBEATS_PER_TIMEOUT: u32 = 3;
+
+/// Regular heartbeats per lease of a group whose followers renew. openraft needs them to keep
+/// accepting proposals.
+const REFRESHES_PER_LEASE: u32 = 3;
 
 /// Heartbeat state of one replica.
 #[derive(Debug)]
@@ -24,17 +44,11 @@ pub(crate) struct HeartbeatState {
     started_at: Instant,
     /// Last contact with the leader, in microseconds since `started_at`; 0 if none.
     leader_contact_us: AtomicU64,
-    /// Whether the replica sends heartbeats while it leads.
-    sending: AtomicBool,
 }
 
 impl HeartbeatState {
     pub(crate) fn new() -> Self {
-        Self {
-            started_at: Instant::now(),
-            leader_contact_us: AtomicU64::new(0),
-            sending: AtomicBool::new(true),
-        }
+        Self { started_at: Instant::now(), leader_contact_us: AtomicU64::new(0) }
     }
 
     /// Records that a request from the leader was accepted.
@@ -49,42 +63,158 @@ impl HeartbeatState {
         let heard = Duration::from_micros(self.leader_contact_us.load(Ordering::Relaxed));
         !heard.is_zero() && self.started_at.elapsed() < heard + within
     }
+}
 
-    /// Enables or suspends heartbeats while the replica leads.
-    pub(crate) fn set_sending_heartbeats(&self, sending: bool) {
-        self.sending.store(sending, Ordering::Relaxed);
+/// Ticks the replicas of one node. Its task runs while there are any.
+pub(crate) struct HeartbeatTicker<M: Machine> {
+    config: Arc<RaftConfig>,
+    /// Weak, because the links close when the node is dropped.
+    links: Weak<Links>,
+    /// Replicas that the task has yet to take over; `None` while no task runs.
+    added: Mutex<Option<Vec<Replica<M>>>>,
+}
+
+/// A replica and what the ticker remembers about it.
+struct Ticked<M: Machine> {
+    replica: Replica<M>,
+    check_quorum: CheckQuorum,
+    timers_paused: bool,
+    /// The randomized wait between the end of the granted lease and a campaign, once drawn.
+    election_timeout: Option<Duration>,
+    /// Triggers a heartbeat. A task, so that a group with a full queue cannot delay the others.
+    trigger: Option<JoinHandle<()>>,
+}
+
+/// One tick of all replicas.
+struct Tick<'a> {
+    config: &'a RaftConfig,
+    now: Instant,
+    /// Whether every leader runs a regular heartbeat.
+    refreshes: bool,
+    /// The interval until the next tick.
+    interval: Duration,
+    /// By peer.
+    renewals: BTreeMap<u64, Vec<Renewal>>,
+}
+
+impl<M: Machine> HeartbeatTicker<M> {
+    pub(crate) fn new(config: Arc<RaftConfig>, links: &Arc<Links>) -> Arc<Self> {
+        Arc::new(Self { config, links: Arc::downgrade(links), added: Mutex::default() })
+    }
+
+    /// Ticks `replica` until it stops.
+    pub(crate) fn add(self: &Arc<Self>, replica: Replica<M>) {
+        let mut added = self.added.lock();
+        if added.is_none() {
+            // Through `Runtime`, so that a simulated pause stops the renewals.
+            drop(Runtime::spawn(Arc::clone(self).run()));
+        }
+        added.get_or_insert_default().push(replica);
+    }
+
+    async fn run(self: Arc<Self>) {
+        let (config, started_at) = (&*self.config, Instant::now());
+        let (mut replicas, mut interval) = (Vec::new(), config.heartbeat);
+        let mut refreshed_at = started_at;
+        loop {
+            let since_last = started_at.elapsed().as_nanos() % interval.as_nanos();
+            tokio::time::sleep(interval - Duration::from_nanos(since_last as u64)).await;
+            if !self.update(&mut replicas) {
+                return;
+            }
+            let now = Instant::now();
+            let refreshes = now + interval > refreshed_at + config.lease() / REFRESHES_PER_LEASE;
+            if refreshes {
+                refreshed_at = now;
+            }
+            let renewals = BTreeMap::new();
+            let mut tick = Tick { config, now, refreshes, interval: config.heartbeat, renewals };
+            replicas.iter_mut().for_each(|replica| replica.tick(&mut tick));
+            interval = tick.interval;
+            if let Some(links) = self.links.upgrade() {
+                tick.renewals.into_iter().for_each(|(peer, all)| links.renew_leases(peer, all));
+            }
+        }
+    }
+
+    /// Adds new replicas and removes stopped ones. Returns false if the task must end.
+    fn update(&self, replicas: &mut Vec<Ticked<M>>) -> bool {
+        let mut added = self.added.lock();
+        replicas.extend(added.take().into_iter().flatten().map(|replica| Ticked {
+            replica,
+            check_quorum: CheckQuorum::default(),
+            timers_paused: false,
+            election_timeout: None,
+            trigger: None,
+        }));
+        replicas.retain(|Ticked { replica, .. }| {
+            if replica.is_superseded() {
+                let replica = replica.clone();
+                tokio::spawn(async move { replica.stop().await });
+                return false;
+            }
+            !replica.has_stopped()
+        });
+        *added = (!replicas.is_empty()).then(Vec::new);
+        added.is_some()
     }
 }
 
-/// Runs until the replica stops. Ticks are aligned to `started_at`, so that a node's heartbeats to
-/// one peer are sent together.
-pub(crate) async fn tick_heartbeats<M: Machine>(
-    replica: Replica<M>,
-    heartbeat: Duration,
-    started_at: Instant,
-) {
-    let mut interval = heartbeat;
-    let mut timers_paused = false;
-    while !replica.has_stopped() {
-        let since_last = started_at.elapsed().as_nanos() % interval.as_nanos();
-        tokio::time::sleep(interval - Duration::from_nanos(since_last as u64)).await;
-        if replica.is_superseded() {
-            return replica.stop().await;
+impl<M: Machine> Ticked<M> {
+    fn tick(&mut self, tick: &mut Tick<'_>) {
+        self.replica.follow_membership();
+        let (leadership, timeout) = (self.replica.leadership(), tick.config.election_timeout_max);
+        let may_send =
+            self.check_quorum.allows_heartbeats(&self.replica, leadership, timeout, tick.now);
+        let is_fine = if leadership.leads { may_send } else { self.follows(tick.config) };
+        if is_fine != self.timers_paused {
+            self.timers_paused = is_fine;
+            self.replica.raft().runtime_config().tick(!is_fine);
         }
-        replica.follow_membership();
-        let (leadership, heartbeats) = (replica.leadership(), replica.heartbeats());
-        let sends = leadership.leads && heartbeats.sending.load(Ordering::Relaxed);
-        let shortest = replica.grants().shortest_timeout(leadership.term).filter(|_| sends);
-        interval = shortest.map_or(heartbeat, |it| heartbeat.min(it / MIN_HEARTBEATS_PER_TIMEOUT));
+        if leadership.leads && may_send {
+            self.lead(leadership, tick);
+        }
+    }
+
+    /// Whether a follower's timers stay paused. openraft does not see renewals and would campaign
+    /// too early.
+    fn follows(&mut self, config: &RaftConfig) -> bool {
         // Allow half an interval of jitter.
-        let is_fine =
-            sends || !leadership.leads && heartbeats.leader_seen_within(heartbeat * 3 / 2);
-        if is_fine != timers_paused {
-            timers_paused = is_fine;
-            replica.raft().runtime_config().tick(!timers_paused);
+        if self.replica.heartbeats().leader_seen_within(config.heartbeat * 3 / 2) {
+            self.election_timeout = None;
+            return true;
         }
-        if sends && replica.raft().trigger().heartbeat().await.is_err() {
-            return;
+        let range = config.election_timeout_min..=config.election_timeout_max;
+        let timeout = self.election_timeout.get_or_insert_with(|| RuntimeRng.random_range(range));
+        // The next tick would be late.
+        self.replica.granted_lease().ended_within(timeout.saturating_sub(config.heartbeat))
+    }
+
+    /// Queues a renewal for each follower, and runs a regular heartbeat if one is needed.
+    fn lead(&mut self, Leadership { term, handing_over, .. }: Leadership, tick: &mut Tick<'_>) {
+        let (replica, grants) = (&self.replica, self.replica.grants());
+        if let Some(timeout) = grants.shortest_timeout(term) {
+            tick.interval = tick.interval.min(timeout / MIN_HEARTBEATS_PER_TIMEOUT);
+        }
+        let mut needs_heartbeat = tick.refreshes;
+        let metrics = replica.raft().metrics();
+        for (&peer, acked) in metrics.borrow_watched().heartbeat.iter().flatten() {
+            if peer == replica.node_id() {
+                continue;
+            }
+            needs_heartbeat |= !grants.is_renewed(peer, term, tick.config.heartbeat);
+            // Renewals end if openraft's core hangs or stops sending heartbeats.
+            let age = acked.as_ref().map(|at| openraft::Instant::elapsed(&at.into_inner()));
+            if !handing_over && age.is_some_and(|age| age < tick.config.lease()) {
+                let renewal = Renewal { group: replica.group(), term, grants: Arc::clone(grants) };
+                tick.renewals.entry(peer).or_default().push(renewal);
+            }
+        }
+        if needs_heartbeat && self.trigger.as_ref().is_none_or(JoinHandle::is_finished) {
+            let raft = replica.raft().clone();
+            // Fails only if the replica has stopped.
+            self.trigger =
+                Some(tokio::spawn(async move { drop(raft.trigger().heartbeat().await) }));
         }
     }
 }

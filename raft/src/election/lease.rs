@@ -29,6 +29,8 @@ pub(crate) struct LeaseGrants {
     /// relies on.
     own_timeout: Duration,
     grants: Mutex<BTreeMap<u64, Grant>>,
+    /// The latest of the grants that were renewals; see [`super::granted_lease`].
+    renewals: Mutex<BTreeMap<u64, Grant>>,
 }
 
 /// Ordered by recency.
@@ -41,20 +43,44 @@ struct Grant {
 
 impl LeaseGrants {
     pub(crate) fn new(own_timeout: Duration) -> Self {
-        Self { own_timeout, grants: Mutex::default() }
+        Self { own_timeout, grants: Mutex::default(), renewals: Mutex::default() }
     }
 
     /// Records that `follower` accepted a request of `term` and reported `timeout_ms`.
     pub(crate) fn record(&self, follower: u64, term: u64, sent_at: Instant, timeout_ms: u64) {
+        let grant = self.grant(term, sent_at, timeout_ms);
+        // Heartbeats and entries use separate sessions, so responses can be reordered.
+        let mut grants = self.grants.lock();
+        grants.entry(follower).and_modify(|latest| *latest = grant.max(*latest)).or_insert(grant);
+    }
+
+    /// Like [`Self::record`], for a renewal.
+    pub(crate) fn record_renewal(
+        &self,
+        follower: u64,
+        term: u64,
+        sent_at: Instant,
+        timeout_ms: u64,
+    ) {
+        self.record(follower, term, sent_at, timeout_ms);
+        self.renewals.lock().insert(follower, self.grant(term, sent_at, timeout_ms));
+    }
+
+    /// Whether `follower` granted the renewal of the last tick, so that it needs no heartbeat.
+    pub(crate) fn is_renewed(&self, follower: u64, term: u64, heartbeat: Duration) -> bool {
+        self.renewals.lock().get(&follower).is_some_and(|grant| {
+            // Allow half an interval of jitter.
+            grant.term == term && grant.sent_at.elapsed() < (heartbeat * 3).min(grant.timeout) / 2
+        })
+    }
+
+    fn grant(&self, term: u64, sent_at: Instant, timeout_ms: u64) -> Grant {
         let reported = match timeout_ms {
             _ if planted(Mutant::IgnoresFollowerTimeouts) => self.own_timeout,
             0 => UNREPORTED_TIMEOUT,
             ms => Duration::from_millis(ms),
         };
-        let grant = Grant { term, sent_at, timeout: reported.min(self.own_timeout) };
-        // Heartbeats and entries use separate sessions, so responses can be reordered.
-        let mut grants = self.grants.lock();
-        grants.entry(follower).and_modify(|latest| *latest = grant.max(*latest)).or_insert(grant);
+        Grant { term, sent_at, timeout: reported.min(self.own_timeout) }
     }
 
     /// Whether the leader of `vote` and the followers with valid grants form a quorum.

@@ -1,12 +1,19 @@
-//! Leases in an in-memory cluster whose nodes have different election timeouts.
+//! Leases in an in-memory cluster: different election timeouts, and renewals.
 
 use std::time::Duration;
 
+use bytes::Bytes;
+use openraft::type_config::TypeConfigExt as _;
+use proto::pb;
+use tokio::time::Instant;
+
 use crate::disk::MemDisk;
 use crate::node::test_cluster::{
-    MemTransport, Member, config, initialize, start_on, stop, wait_for, wait_for_leader,
+    MemTransport, Member, config, envelope, initialize, start_all, start_on, stop, wait_for,
+    wait_for_leader,
 };
-use crate::{RaftConfig, ShardLog as _};
+use crate::types::TypeConfig;
+use crate::{OnFailure, RaftConfig, ShardLog as _};
 
 /// Starts a cluster with a lease much longer than that of [`config`]. Node 1 leads.
 async fn start_with_long_timeouts(network: &MemTransport) -> (Vec<Member>, [MemDisk; 3]) {
@@ -64,4 +71,75 @@ async fn a_wiped_replica_does_not_vote_during_a_lease_that_it_may_have_granted()
     tokio::time::sleep(Duration::from_millis(4_500)).await;
     assert!(wiped.has_caught_up(1, None) && !wiped.may_vote());
     wait_for(|| wiped.may_vote().then_some(())).await;
+}
+
+/// Starts a cluster, and waits until its followers' openraft has not heard from the leader, node 1,
+/// for several election timeouts.
+async fn start_idle(network: &MemTransport) -> Vec<Member> {
+    let nodes = start_all(network, [1; 3], 3).await;
+    assert_eq!(wait_for_leader(&nodes).await, 0);
+    let timeout = config(1).election_timeout_max;
+    for _ in 0..100 {
+        tokio::time::sleep(timeout / 10).await;
+        assert!(nodes[0].1.leadership().may_answer);
+    }
+    for (_, follower) in &nodes[1..] {
+        let heard_at = follower.raft().with_raft_state(|state| state.vote_last_modified()).await;
+        let heard_at = heard_at.expect("it runs").expect("it has a leader");
+        assert!(TypeConfig::now() > heard_at + timeout * 5, "it receives only renewals");
+    }
+    nodes
+}
+
+#[tokio::test(start_paused = true)]
+async fn renewals_keep_an_idle_leader_writable_and_block_votes() {
+    let nodes = start_idle(&MemTransport::default()).await;
+    let (leader, term) = (&nodes[0].1, nodes[0].1.leadership().term);
+    for pre_vote in [true, false] {
+        let request = pb::VoteRequest {
+            envelope: Some(pb::Envelope { from: 3, to: 2, ..envelope() }),
+            vote: Some(pb::RaftVote { term: term + 1, node_id: 3, committed: false }),
+            last: Some(pb::LogId { term, node_id: 1, index: 99 }),
+            pre_vote,
+            ..Default::default()
+        };
+        assert!(!nodes[1].0.peers().vote(request).await.expect("it responds").granted);
+    }
+    nodes[2].1.raft().trigger().elect(true).await.expect("it runs");
+    let before = leader.status().applied_index;
+    let failed: OnFailure = Box::new(|error| panic!("the proposal failed: {error:?}"));
+    leader.propose(term, Bytes::from_static(&[0; 8]), failed).await.expect("it runs");
+    wait_for(|| nodes.iter().all(|(_, it)| it.status().applied_index > before).then_some(())).await;
+    assert!(nodes.iter().all(|(_, it)| it.leadership().term == term));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_silent_idle_leader_is_replaced_after_the_election_timeout() {
+    let (nodes, config) = (start_idle(&MemTransport::default()).await, config(1));
+    // Its node stays connected, so only the timers notice.
+    nodes[0].1.stop().await;
+    let stopped_at = Instant::now();
+    wait_for_leader(&nodes).await;
+    let (took, lease) = (stopped_at.elapsed(), config.election_timeout_max);
+    assert!(took >= lease, "{took:?}");
+    assert!(took <= lease + config.election_timeout_max + config.heartbeat, "{took:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_idle_group_transfers_leadership_without_waiting_for_its_lease() {
+    let nodes = start_idle(&MemTransport::default()).await;
+    let started_at = Instant::now();
+    nodes[0].1.transfer_leadership(3).await.expect("it runs");
+    assert_eq!(wait_for_leader(&nodes).await, 2);
+    assert!(started_at.elapsed() < config(1).election_timeout_min);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_idle_leader_notices_a_wiped_follower() {
+    let network = MemTransport::default();
+    let mut nodes = start_idle(&network).await;
+    stop(&network, nodes.remove(2)).await;
+    let (_node, wiped) = start_on(&network, config(3), &MemDisk::new(), 1).await;
+    wait_for(|| wiped.may_vote().then_some(())).await;
+    assert_eq!(wiped.status().last_log_index, nodes[0].1.status().last_log_index);
 }

@@ -22,6 +22,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::config::RaftConfig;
+use crate::election::granted_lease::GrantedLease;
 use crate::election::heartbeat_ticker::HeartbeatState;
 use crate::election::lease::LeaseGrants;
 use crate::election::startup_lease::StartupLease;
@@ -37,7 +38,7 @@ use crate::network::client::{GroupNetwork, Links};
 use crate::network::thrifty_replication::ThriftyQuorum;
 use crate::network::version::BASE_VERSION;
 use crate::snapshot::ShardSnapshots;
-use crate::types::{LeaderId, OnComplete, TypeConfig, WriteResult};
+use crate::types::{LeaderId, OnComplete, TypeConfig, Vote, WriteResult};
 use crate::wal::GroupId;
 
 /// Lease periods without contact after which a leader is presumed gone. Elections have begun by
@@ -82,6 +83,7 @@ struct Inner {
     snapshots_written: AtomicU64,
     lease: Duration,
     grants: Arc<LeaseGrants>,
+    granted_lease: Arc<GrantedLease>,
     thrifty_quorum: Arc<ThriftyQuorum>,
     fence: Arc<EpochFence>,
     /// The term in which a leadership transfer began. Lease reads are disabled in that term.
@@ -136,6 +138,7 @@ impl<M: Machine> Replica<M> {
             snapshots_written: AtomicU64::new(0),
             lease: config.lease(),
             grants: parts.network.grants,
+            granted_lease: parts.network.granted_lease,
             thrifty_quorum: parts.network.quorum,
             fence: parts.network.fence,
             handing_over: AtomicU64::new(0),
@@ -169,8 +172,23 @@ impl<M: Machine> Replica<M> {
         &self.inner.log
     }
 
-    pub(crate) fn grants(&self) -> &LeaseGrants {
+    pub(crate) fn grants(&self) -> &Arc<LeaseGrants> {
         &self.inner.grants
+    }
+
+    pub(crate) fn granted_lease(&self) -> &GrantedLease {
+        &self.inner.granted_lease
+    }
+
+    /// Renews the lease of `leader`, if this replica still follows it.
+    pub(crate) fn renew_lease(&self, leader: Vote) -> bool {
+        let follows = |it: &RaftMetrics<TypeConfig>| it.running_state.is_ok() && it.vote == leader;
+        let follows = follows(&self.inner.raft.metrics().borrow_watched());
+        let is_renewed = follows && self.inner.granted_lease.renew(leader);
+        if is_renewed {
+            self.inner.heartbeats.record_leader_contact();
+        }
+        is_renewed
     }
 
     /// The replica's snapshots.
@@ -236,12 +254,6 @@ impl<M: Machine> Replica<M> {
         if self.may_vote() && !self.startup_lease().is_active() {
             self.inner.raft.runtime_config().elect(true);
         }
-    }
-
-    /// Enables or suspends heartbeats while this replica leads.
-    pub(crate) fn set_sending_heartbeats(&self, sending: bool) {
-        self.inner.heartbeats.set_sending_heartbeats(sending);
-        self.inner.raft.runtime_config().heartbeat(sending);
     }
 
     pub(crate) fn heartbeats(&self) -> &HeartbeatState {

@@ -32,6 +32,7 @@ use super::snapshot_sender::send_snapshot;
 use super::thrifty_replication::ThriftyQuorum;
 use super::throttle::Throttle;
 use super::{LinkError, Transport};
+use crate::election::granted_lease::GrantedLease;
 use crate::election::lease::LeaseGrants;
 use crate::group::epoch::EpochFence;
 use crate::log::codec;
@@ -39,7 +40,7 @@ use crate::log::store::LogStore;
 use crate::machine::OpenSnapshot;
 use crate::mutant::{Mutant, planted};
 use crate::runtime::override_timeout;
-use crate::types::{AppendRequest, AppendResult, TypeConfig, Vote};
+use crate::types::{AppendRequest, AppendResult, LogId, TypeConfig, Vote};
 use crate::wal::GroupId;
 
 /// How long a request waits for a peer that is not connected.
@@ -67,6 +68,9 @@ pub struct GroupNetwork {
     /// The followers that receive entries without delay.
     pub(crate) quorum: Arc<ThriftyQuorum>,
     pub(crate) grants: Arc<LeaseGrants>,
+    pub(crate) granted_lease: Arc<GrantedLease>,
+    /// The heartbeat interval.
+    pub(crate) heartbeat: Duration,
     pub(crate) fence: Arc<EpochFence>,
 }
 
@@ -89,7 +93,10 @@ impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
             quorum: Arc::clone(&self.quorum),
             grants: Arc::clone(&self.grants),
             delay_timer: LazyTimer::default(),
+            granted_lease: Arc::clone(&self.granted_lease),
+            heartbeat: self.heartbeat,
             sends_heartbeats: false,
+            last_heartbeat: None,
         }
     }
 
@@ -117,8 +124,21 @@ pub struct PeerClient {
     /// Ends a thrifty replication delay.
     delay_timer: LazyTimer,
     grants: Arc<LeaseGrants>,
+    granted_lease: Arc<GrantedLease>,
+    heartbeat: Duration,
     /// Whether openraft uses this client for heartbeats only.
     sends_heartbeats: bool,
+    last_heartbeat: Option<Heartbeat>,
+}
+
+/// A heartbeat that was sent to the follower.
+#[derive(PartialEq)]
+struct Heartbeat {
+    vote: Vote,
+    prev: Option<LogId>,
+    commit: Option<LogId>,
+    /// Whether the follower has confirmed that it has `prev`.
+    is_matched: bool,
 }
 
 fn unreachable(error: &LinkError) -> RpcError {
@@ -163,6 +183,16 @@ impl PeerClient {
         result
     }
 
+    /// Whether the follower has confirmed the same heartbeat and keeps renewing the lease.
+    /// Otherwise notes that this one is sent.
+    fn skips_heartbeat(&mut self, request: &AppendRequest) -> bool {
+        let (vote, prev, commit) = (request.vote, request.prev_log_id, request.leader_commit);
+        let skips = self.last_heartbeat == Some(Heartbeat { vote, prev, commit, is_matched: true })
+            && self.grants.is_renewed(self.target, vote.leader_id.term, self.heartbeat);
+        self.last_heartbeat = Some(Heartbeat { vote, prev, commit, is_matched: skips });
+        skips
+    }
+
     fn frame(&self, request: AppendRequest) -> pb::ReplicateRequest {
         pb::ReplicateRequest {
             envelope: Some(self.envelope.clone()),
@@ -173,6 +203,7 @@ impl PeerClient {
             entries: request.entries.iter().map(codec::encode_entry).collect(),
             end: false,
             heartbeat: self.sends_heartbeats,
+            renewals: Vec::new(),
         }
     }
 }
@@ -215,6 +246,9 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
                 answer = self.session.answer() => {
                     let result = self.client.handle_response(answer, self.waiting.pop_front());
                     self.failed = !matches!(result, Ok(Ok(_)));
+                    if let Some(sent) = &mut self.client.last_heartbeat {
+                        sent.is_matched = matches!(&result, Ok(Ok(has)) if *has == sent.prev);
+                    }
                     // A follower with a stalled disk still acknowledges heartbeats.
                     if !self.failed && !self.client.sends_heartbeats {
                         self.client.quorum.answered(self.client.target);
@@ -345,12 +379,18 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         S: Stream<Item = AppendRequest> + Send + Unpin + 'static,
     {
         Box::pin(async move {
-            let (mut session, mut first, mut drained) = (self.link.open(), None, false);
+            let mut first = if self.sends_heartbeats { input.next().await } else { None };
+            if let Some(request) = first.as_ref().filter(|it| self.skips_heartbeat(it)) {
+                return Ok(futures::stream::iter([Ok(Ok(request.prev_log_id))]).boxed());
+            }
+            let (mut session, mut drained) = (self.link.open(), false);
             if session.is_none() {
                 // openraft backs off only while producing the next request, so failing without
                 // polling `input` would spin. It also retries at once when it ends `input` because
                 // of an earlier error, so the wait below applies to that case too.
-                first = input.next().await;
+                if first.is_none() {
+                    first = input.next().await;
+                }
                 drained = first.is_none();
                 // Returns as soon as the link connects, so that a new leader is not delayed.
                 session = self.link.open_within(CONNECT_WAIT).await;
@@ -393,7 +433,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        if self.log.election_backoff().is_active() {
+        if self.log.election_backoff().is_active() || self.granted_lease.admit(false).is_none() {
             // A rejection with the lowest vote has no effect, whereas an error would be logged.
             return Ok(VoteResponse::new(Vote::new(0, 0), None, false));
         }

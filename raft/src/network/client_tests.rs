@@ -18,6 +18,7 @@ use super::client::{CONNECT_WAIT, GroupNetwork, Links, PeerClient};
 use super::thrifty_replication::{BATCH_DELAY, ThriftyQuorum};
 use super::{Inbound, LinkError, Transport};
 use crate::disk::MemDisk;
+use crate::election::granted_lease::GrantedLease;
 use crate::election::lease::LeaseGrants;
 use crate::log::store::LogStore;
 use crate::types::{AppendRequest, Entry, EntryPayload, Vote, log_id};
@@ -55,6 +56,7 @@ impl Transport for OfflineTransport {
                         result,
                         protocol,
                         supported_cluster_version,
+                        ..Default::default()
                     }),
                     frames,
                 ))
@@ -121,8 +123,18 @@ async fn client_of(
     let log = LogStore::new(opened.expect("a new log opens").0, 0);
     let grants = Arc::new(LeaseGrants::new(Duration::from_secs(1)));
     let (ack_reuse_window, fence) = (Duration::ZERO, Arc::default());
-    let mut network =
-        GroupNetwork { links, group: 0, log, ack_reuse_window, quorum, grants, fence };
+    let (granted_lease, heartbeat) = (Arc::new(GrantedLease::new(Duration::ZERO)), Duration::ZERO);
+    let mut network = GroupNetwork {
+        links,
+        group: 0,
+        log,
+        ack_reuse_window,
+        quorum,
+        grants,
+        granted_lease,
+        heartbeat,
+        fence,
+    };
     network.new_client(peer, &BasicNode::new("nowhere")).await
 }
 

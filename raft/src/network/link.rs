@@ -4,7 +4,7 @@
 //! number, by which responses are routed back in order. When the stream breaks, all its sessions
 //! end and the link reconnects.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -21,10 +21,16 @@ use super::round_trip::RoundTripMonitor;
 use super::version::{self, BASE_VERSION, PROTOCOL};
 use super::{Inbound, LINK_QUEUE_FRAMES, Transport};
 use crate::election::fast_failover::Disconnect;
+use crate::election::lease::LeaseGrants;
+use crate::mutant::{Mutant, planted};
+use crate::wal::GroupId;
 
 /// Pause before connecting again, so that a dead peer costs little and a restarted one is found
 /// soon.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(20);
+
+/// Unanswered renewal requests that are remembered. An older one would grant an expired lease.
+const MAX_PENDING_RENEWALS: usize = 16;
 
 /// Answers to one session. Unbounded, but openraft bounds the requests in flight.
 type Answers = mpsc::UnboundedSender<pb::ReplicateResponse>;
@@ -54,6 +60,40 @@ struct Connection {
     /// downgraded while it is disconnected.
     supported_version: u32,
     round_trips: RoundTripMonitor,
+    /// Whether the peer has reported that it accepts renewals.
+    renews_leases: bool,
+    /// Oldest first, which is also the order of the responses.
+    pending_renewals: VecDeque<PendingRenewals>,
+}
+
+/// A request to renew the lease of one group's leader.
+#[derive(Debug)]
+pub(crate) struct Renewal {
+    pub(crate) group: GroupId,
+    pub(crate) term: u64,
+    /// Records the renewal once it is granted.
+    pub(crate) grants: Arc<LeaseGrants>,
+}
+
+#[derive(Debug)]
+struct PendingRenewals {
+    session: u64,
+    sent_at: Instant,
+    renewals: Vec<Renewal>,
+}
+
+impl Connection {
+    /// Records the granted renewals, if `response` answers a renewal request.
+    fn record_renewals(&mut self, peer: u64, response: &pb::ReplicateResponse) {
+        let is_answered = |it: &mut PendingRenewals| it.session == response.session;
+        let Some(pending) = self.pending_renewals.pop_front_if(is_answered) else { return };
+        if response.result.is_some() {
+            return;
+        }
+        for (it, _) in pending.renewals.iter().zip(&response.renewed).filter(|(_, yes)| **yes) {
+            it.grants.record_renewal(peer, it.term, pending.sent_at, response.election_timeout_ms);
+        }
+    }
 }
 
 /// An ordered exchange of requests and responses, multiplexed on a link.
@@ -129,6 +169,32 @@ impl Link {
         self.connection.lock().as_ref().map_or(BASE_VERSION, |current| current.supported_version)
     }
 
+    /// Sends renewals, unless the peer is unreachable, congested or too old for them.
+    pub(super) fn renew_leases(&self, envelope: pb::Envelope, renewals: Vec<Renewal>) {
+        let mut connection = self.connection.lock();
+        let Some(connection) = connection.as_mut().filter(|it| it.renews_leases) else { return };
+        let (session, sent_at) =
+            (self.next_session.fetch_add(1, Ordering::Relaxed), Instant::now());
+        if planted(Mutant::TrustsSentRenewals) {
+            renewals
+                .iter()
+                .for_each(|it| it.grants.record_renewal(self.peer, it.term, sent_at, u64::MAX));
+        }
+        let to_wire = |it: &Renewal| pb::LeaseRenewal { group: it.group, term: it.term };
+        let frame = pb::ReplicateRequest {
+            envelope: Some(envelope),
+            session,
+            renewals: renewals.iter().map(to_wire).collect(),
+            ..Default::default()
+        };
+        if connection.out.try_send(frame).is_ok() {
+            if connection.pending_renewals.len() == MAX_PENDING_RENEWALS {
+                connection.pending_renewals.pop_front();
+            }
+            connection.pending_renewals.push_back(PendingRenewals { session, sent_at, renewals });
+        }
+    }
+
     fn connected(&self, out: mpsc::Sender<pb::ReplicateRequest>) {
         info!(peer = self.peer, addr = self.addr(), "connected to peer");
         *self.connection.lock() = Some(Connection {
@@ -136,6 +202,8 @@ impl Link {
             sessions: BTreeMap::new(),
             supported_version: BASE_VERSION,
             round_trips: RoundTripMonitor::default(),
+            renews_leases: false,
+            pending_renewals: VecDeque::new(),
         });
         self.came_up.notify_waiters();
     }
@@ -155,7 +223,9 @@ impl Link {
         // A rejection is not a report: it may come from another node at the peer's address.
         if !matches!(response.result, None | Some(Answer::Error(_))) {
             connection.supported_version = response.supported_cluster_version.max(BASE_VERSION);
+            connection.renews_leases = response.renews_leases;
         }
+        connection.record_renewals(self.peer, &response);
         if let Some(session) = connection.sessions.get(&response.session) {
             // The session may already have been dropped.
             let _ = session.send(response);

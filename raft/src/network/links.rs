@@ -9,7 +9,7 @@ use proto::pb;
 use tokio::sync::broadcast;
 
 use super::Transport;
-use super::link::Link;
+use super::link::{Link, Renewal};
 use super::settings::PeerSettings;
 use super::throttle::Throttle;
 use super::version::{BASE_VERSION, PROTOCOL};
@@ -111,6 +111,14 @@ impl Links {
     pub(crate) fn supported_version(&self, peer: u64) -> u32 {
         let link = self.peers.lock().links.get(&peer).and_then(Weak::upgrade);
         link.map_or(BASE_VERSION, |link| link.supported_version())
+    }
+
+    /// Asks `peer` to renew the leases of groups that this node leads.
+    pub(crate) fn renew_leases(&self, peer: u64, renewals: Vec<Renewal>) {
+        let link = self.peers.lock().links.get(&peer).and_then(Weak::upgrade);
+        if let Some(link) = link {
+            link.renew_leases(self.envelope(peer, 0), renewals);
+        }
     }
 
     pub(super) fn envelope(&self, to: u64, group: GroupId) -> pb::Envelope {

@@ -3,7 +3,8 @@
 //! [`grpc`] and the simulator implement [`Transport`]. [`link`] multiplexes groups over a stream,
 //! [`client`] sends requests and [`peer`] handles them. Three private modules reduce traffic:
 //! `match_probe` saves a new leader round trips, `commit_piggyback` removes commit-only requests,
-//! and `thrifty_replication` batches entries for followers outside the quorum.
+//! and `thrifty_replication` batches entries for followers outside the quorum. The heartbeats of
+//! all groups are coalesced into one lease renewal per peer.
 
 pub mod client;
 #[cfg(test)]

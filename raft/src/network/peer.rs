@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
-use openraft::raft::{StreamAppendError, TransferLeaderRequest, VoteRequest};
+use openraft::raft::{StreamAppendError, TransferLeaderRequest, VoteRequest, VoteResponse};
 use openraft::type_config::TypeConfigExt as _;
 use parking_lot::{Mutex, RwLock};
 use proto::pb;
@@ -96,9 +96,16 @@ impl<M: Machine> PeerHandler<M> {
         self.groups.write().remove(&group);
     }
 
-    /// Finds the target replica. Messages for another node or cluster are rejected, so that a
-    /// misconfigured address cannot disrupt this node.
+    /// Finds the target replica.
     fn route(&self, envelope: Option<&pb::Envelope>) -> Result<Replica<M>, LinkError> {
+        let group = self.check(envelope)?.group;
+        self.replica(group)
+            .ok_or_else(|| LinkError(format!("shard {group} is not running on this node")))
+    }
+
+    /// Rejects a message for another node or cluster, so that a misconfigured address cannot
+    /// disrupt this node.
+    fn check<'a>(&self, envelope: Option<&'a pb::Envelope>) -> Result<&'a pb::Envelope, LinkError> {
         let envelope = envelope.ok_or_else(|| LinkError("the message has no envelope".into()))?;
         if envelope.cluster_id != self.cluster_id || envelope.to != self.node_id {
             return Err(LinkError(format!(
@@ -109,9 +116,22 @@ impl<M: Machine> PeerHandler<M> {
         version::check((self.node_id, PROTOCOL), (envelope.from, envelope.protocol))
             .and_then(|()| self.settings.check_shards(envelope))
             .inspect_err(|error| self.log_incompatible(envelope.from, error))?;
-        self.replica(envelope.group).ok_or_else(|| {
-            LinkError(format!("shard {} is not running on this node", envelope.group))
-        })
+        Ok(envelope)
+    }
+
+    /// Answers coalesced heartbeats.
+    fn renew_leases(&self, frame: &pb::ReplicateRequest) -> pb::ReplicateResponse {
+        let from = match self.check(frame.envelope.as_ref()) {
+            Ok(envelope) => envelope.from,
+            Err(error) => return refusal(frame.session, error),
+        };
+        let groups = self.groups.read();
+        let renew = |it: &pb::LeaseRenewal| {
+            let leader = Vote::new_committed(it.term, from);
+            groups.get(&it.group).is_some_and(|replica| replica.renew_lease(leader))
+        };
+        let renewed = frame.renewals.iter().map(renew).collect();
+        pb::ReplicateResponse { session: frame.session, renewed, ..Default::default() }
     }
 
     fn log_incompatible(&self, peer: u64, error: &LinkError) {
@@ -134,6 +154,7 @@ impl<M: Machine> PeerHandler<M> {
             protocol: Some(PROTOCOL),
             supported_cluster_version: handler.supported_version(),
             election_timeout_ms: handler.settings.election_timeout_ms,
+            renews_leases: true,
             ..response
         };
         ReceiverStream::new(out).map(add_node_info).boxed()
@@ -157,6 +178,11 @@ impl<M: Machine> PeerHandler<M> {
             let session = frame.session;
             if frame.end {
                 sessions.remove(&session);
+                continue;
+            }
+            if !frame.renewals.is_empty() {
+                // If the receiver is gone, the stream is about to end.
+                let _ = answers.send(self.renew_leases(&frame)).await;
                 continue;
             }
             let serving = match sessions.entry(session) {
@@ -208,7 +234,13 @@ impl<M: Machine> PeerHandler<M> {
         );
         rpc.leadership_transfer = request.leadership_transfer;
         let raft = replica.raft();
-        let answer = if request.pre_vote { raft.pre_vote(rpc).await } else { raft.vote(rpc).await };
+        let admitted = replica.granted_lease().admit(request.leadership_transfer);
+        let answer = match &admitted {
+            // A rejection with the lowest vote has no effect, whereas an error would be logged.
+            None => Ok(VoteResponse::new(Vote::new(0, 0), None, false)),
+            Some(_) if request.pre_vote => raft.pre_vote(rpc).await,
+            Some(_) => raft.vote(rpc).await,
+        };
         let mut answer = answer.map_err(|e| LinkError(e.to_string()))?;
         if request.pre_vote && replica.log().election_backoff().is_active() {
             answer.vote_granted = false;
@@ -238,6 +270,8 @@ impl<M: Machine> PeerHandler<M> {
         replica.admit_leader(from)?;
         let last = request.last.map(codec::log_id_from_wire);
         let rpc = TransferLeaderRequest::new(from, request.to, last);
+        replica.granted_lease().release(from);
+        let _admitted = replica.granted_lease().admit(true);
         let answer = replica.raft().handle_transfer_leader(rpc).await;
         let refused = match answer {
             Ok(Ok(())) => String::new(),
@@ -361,9 +395,13 @@ async fn receive_records(
 }
 
 async fn refuse(answers: &mpsc::Sender<pb::ReplicateResponse>, session: u64, error: LinkError) {
-    let result = Some(pb::replicate_response::Result::Error(error.0));
     // If the receiver is gone, the session has already ended.
-    let _ = answers.send(pb::ReplicateResponse { session, result, ..Default::default() }).await;
+    let _ = answers.send(refusal(session, error)).await;
+}
+
+fn refusal(session: u64, error: LinkError) -> pb::ReplicateResponse {
+    let result = Some(pb::replicate_response::Result::Error(error.0));
+    pb::ReplicateResponse { session, result, ..Default::default() }
 }
 
 /// Feeds a session's requests to openraft and sends its answers back. `heartbeat` is the leader's
@@ -377,7 +415,7 @@ fn start_session<M: Machine>(
     // Unbounded, but the sender's openraft bounds the requests in flight.
     let (requests, stream) = mpsc::unbounded_channel();
     tokio::spawn(async move {
-        let received_at = TypeConfig::now();
+        let (received_at, granted_at) = (TypeConfig::now(), Instant::now());
         let results = replica.raft().stream_append(UnboundedReceiverStream::new(stream));
         let mut results = std::pin::pin!(results);
         loop {
@@ -392,6 +430,9 @@ fn start_session<M: Machine>(
             let Some(result) = result else { return };
             if !matches!(result, Ok(Err(StreamAppendError::HigherVote(_))) | Err(_)) {
                 replica.heartbeats().record_leader_contact();
+            }
+            if let (Some(leader), Ok(Ok(_))) = (heartbeat, &result) {
+                replica.granted_lease().grant(leader, granted_at);
             }
             let result = match result {
                 Ok(result) => write_answer(result),

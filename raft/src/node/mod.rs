@@ -15,6 +15,7 @@ pub use unsafe_recovery::{RecoveryAction, RecoveryMode, RecoveryPlan};
 
 use crate::config::RaftConfig;
 use crate::disk::Disk;
+use crate::election::heartbeat_ticker::HeartbeatTicker;
 use crate::group::recovery::RecoveryMarker;
 use crate::log::codec;
 use crate::log::store::{LogStore, slot};
@@ -106,7 +107,8 @@ pub struct RaftNode<M: Machine> {
     groups: Arc<[GroupSlot]>,
     links: Arc<Links>,
     handler: Arc<PeerHandler<M>>,
-    /// When opening began. The heartbeats of all replicas are aligned to this instant.
+    ticker: Arc<HeartbeatTicker<M>>,
+    /// When opening began.
     started_at: Instant,
 }
 
@@ -125,6 +127,7 @@ impl<M: Machine> Clone for RaftNode<M> {
             groups: Arc::clone(&self.groups),
             links: Arc::clone(&self.links),
             handler: Arc::clone(&self.handler),
+            ticker: Arc::clone(&self.ticker),
             started_at: self.started_at,
         }
     }
@@ -210,7 +213,9 @@ impl<M: Machine> RaftNode<M> {
             Links::with_settings(cluster_id.clone(), config.node_id, transport, settings.clone());
         let handler = PeerHandler::with_settings(cluster_id.clone(), config.node_id, settings);
         links.set_addresses(config.peers.clone());
-        Ok((Self { config: Arc::new(config), wal, groups, links, handler, started_at }, recovery))
+        let config = Arc::new(config);
+        let ticker = HeartbeatTicker::new(Arc::clone(&config), &links);
+        Ok((Self { config, wal, groups, links, handler, ticker, started_at }, recovery))
     }
 
     /// Sets the highest cluster version that this node supports; the default and minimum is 1.

@@ -7,9 +7,8 @@ use futures::future::BoxFuture;
 use tracing::{info, warn};
 
 use super::{OpenError, RaftNode};
-use crate::election::check_quorum::check_quorum;
 use crate::election::fast_failover::{FailoverTiming, campaign_on_disconnect};
-use crate::election::heartbeat_ticker::tick_heartbeats;
+use crate::election::granted_lease::GrantedLease;
 use crate::election::lease::LeaseGrants;
 use crate::election::startup_lease::{self, StartupLease};
 use crate::group::epoch::EpochFence;
@@ -146,6 +145,8 @@ impl<M: Machine> RaftNode<M> {
             ack_reuse_window: self.config.ack_reuse_window(),
             quorum: Arc::new(quorum),
             grants: Arc::new(LeaseGrants::new(self.config.election_timeout_max)),
+            granted_lease: Arc::new(GrantedLease::new(self.config.election_timeout_max)),
+            heartbeat: self.config.heartbeat,
             fence: Arc::new(EpochFence::new(term.unwrap_or(0))),
         })
     }
@@ -163,8 +164,7 @@ impl<M: Machine> RaftNode<M> {
         if !replica.may_vote() {
             tokio::spawn(marker.recover(replica.clone(), Arc::clone(&self.links), timeout));
         }
-        tokio::spawn(check_quorum(replica.clone(), timeout));
-        tokio::spawn(tick_heartbeats(replica.clone(), self.config.heartbeat, self.started_at));
+        self.ticker.add(replica.clone());
         tokio::spawn(campaign_on_disconnect(replica.clone(), self.links.disconnects(), timing));
     }
 
