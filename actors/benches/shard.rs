@@ -88,7 +88,7 @@ impl ShardLog for RecordingLog {
     }
 }
 
-/// A real clock, so that batching delays elapse. Holds do not expire for a minute.
+/// A real clock. Holds do not expire for a minute.
 struct Running(Instant);
 
 impl Clock for Running {
@@ -160,8 +160,12 @@ impl Replica {
 
     /// Commits what was proposed.
     async fn commit(&mut self) -> Vec<Bytes> {
-        // Mailbox barrier: returns after the earlier commands have been handled.
-        let _ = self.handle.audit(0).await;
+        loop {
+            let counts = self.handle.count().await;
+            if counts.waiting == 0 && self.tape.entries.lock().len() >= counts.in_flight {
+                break;
+            }
+        }
         let entries = std::mem::take(&mut *self.tape.entries.lock());
         for payload in &entries {
             self.apply(payload).await;

@@ -19,19 +19,22 @@ pub const MAX_ENTRIES_IN_FLIGHT: usize = 4;
 /// commands and the next entry.
 pub(crate) const MAX_BATCHES_TO_APPLY: usize = 1;
 
-/// Minimum commands for proposing an entry while another is in flight. Below this, the fixed cost
+/// Minimum commands per shard for a round that overlaps the last one. Below this, the fixed cost
 /// of an entry outweighs the wait.
 pub const MIN_FOLLOWING_COMMANDS: usize = 64;
 
-/// Entry size beyond which waiting for more commands gains nothing.
+/// Round size beyond which waiting for more commands gains nothing.
 pub const LARGE_ENTRY_COMMANDS: usize = 512;
 
-/// Entry size that marks the shard as busy and delays the next entry by [`PACE_MICROS`].
-pub const BUSY_COMMANDS: usize = 16;
+/// Round size that marks the node as busy and delays the next round by [`PACE_MICROS`].
+pub const BUSY_COMMANDS: usize = 8;
 
-/// Batching delay after an entry with [`BUSY_COMMANDS`]. It ends early once the queue reaches both
-/// that entry's size and [`MIN_FOLLOWING_COMMANDS`]. Larger entries save CPU, which lowers latency.
-pub const PACE_MICROS: u64 = 1_000;
+/// Batching delay after a round with [`BUSY_COMMANDS`] has ended. It ends early once as many
+/// commands wait as recent rounds had. Larger entries save CPU, which lowers latency.
+pub const PACE_MICROS: u64 = 500;
+
+/// How long after the start of a round its slow or stalled shards may delay the others.
+pub(crate) const MAX_ROUND_WAIT_MS: u64 = 10;
 
 /// Has no effect.
 #[deprecated(note = "every hold is checked before it is proposed")]

@@ -4,4 +4,5 @@ pub mod clock;
 pub mod entry;
 pub mod machine;
 pub(crate) mod outage;
+pub(crate) mod rounds;
 pub(crate) mod sequencer;

@@ -8,12 +8,12 @@ use crate::collections::prefetch::fetch_to_write;
 use crate::feed::GroupCommand;
 use crate::ids::{Timestamp, TripId};
 use crate::limits::{
-    BUSY_COMMANDS, LARGE_ENTRY_COMMANDS, MAX_COMMAND_BYTES, MAX_ENTRIES_IN_FLIGHT, MAX_ENTRY_BYTES,
-    MAX_ENTRY_COMMANDS, MAX_WAITING_BYTES, MAX_WAITING_COMMANDS, MIN_FOLLOWING_COMMANDS,
-    PACE_MICROS, queue_limit,
+    MAX_COMMAND_BYTES, MAX_ENTRIES_IN_FLIGHT, MAX_ENTRY_BYTES, MAX_ENTRY_COMMANDS,
+    MAX_WAITING_BYTES, MAX_WAITING_COMMANDS, queue_limit,
 };
 use crate::log::entry::{self, EntryWriter};
 use crate::log::outage::Outage;
+use crate::log::rounds::Backlog;
 use crate::request::{Failure, Waiter};
 use crate::seat_map::codec::Layouts;
 use crate::seat_map::{ClusterVersion, Command, EntrySettings};
@@ -39,8 +39,6 @@ pub(crate) struct Sequencer {
     entries_created: u64,
     waiting: usize,
     waiting_bytes: usize,
-    /// End of the batching delay, in monotonic microseconds.
-    batch_deadline: u64,
     /// Size of the previous entry, used as an estimate for the next.
     last_commands: usize,
     last_bytes: usize,
@@ -93,7 +91,6 @@ impl Sequencer {
             entries_created: 0,
             waiting: 0,
             waiting_bytes: 0,
-            batch_deadline: 0,
             last_commands: 0,
             last_bytes: 0,
         }
@@ -195,13 +192,9 @@ impl Sequencer {
         self.pending.push_back(PendingEntry { entry, waiters, arrival });
     }
 
-    /// Seals the next entry, if one is ready and the in-flight limit allows it.
-    pub(crate) fn next(
-        &mut self,
-        now_micros: u64,
-        stamp: impl FnOnce() -> Stamp,
-    ) -> Option<(u64, Bytes)> {
-        if self.in_flight.len() >= MAX_ENTRIES_IN_FLIGHT || !self.should_propose(now_micros) {
+    /// Seals the next entry, if there is one and the in-flight limit allows it.
+    pub(crate) fn next(&mut self, stamp: impl FnOnce() -> Stamp) -> Option<(u64, Bytes)> {
+        if self.in_flight.len() >= MAX_ENTRIES_IN_FLIGHT {
             return None;
         }
         let Some(PendingEntry { entry, waiters, arrival }) = self.pending.pop_front() else {
@@ -217,35 +210,19 @@ impl Sequencer {
             false => self.waiting_bytes.saturating_sub(entry.bytes()),
         };
         let (at, proposed_at_micros) = stamp();
-        let busy = entry.commands() >= BUSY_COMMANDS;
-        self.batch_deadline = if busy { proposed_at_micros + PACE_MICROS } else { 0 };
         (self.last_commands, self.last_bytes) = (entry.commands(), entry.bytes());
         let proposal = self.track(arrival, Proposed { waiters, proposed_at_micros });
         Some((proposal, entry.seal(at, proposal, self.settings(at))))
     }
 
-    /// Whether to propose now. Entries have a fixed cost, so a busy shard prefers large ones. While
-    /// entries are in flight or the batching delay runs, the queue must match both the in-flight
-    /// total and the previous entry. By then all closed-loop clients have sent their next command,
-    /// and open-loop load does not produce small entries.
-    fn should_propose(&self, now_micros: u64) -> bool {
-        let in_flight: usize =
-            self.in_flight.iter().map(|entry| entry.proposed.waiters.len()).sum();
-        let last = self.last_commands.min(LARGE_ENTRY_COMMANDS);
-        let enough = in_flight.max(last).clamp(MIN_FOLLOWING_COMMANDS, MAX_ENTRY_COMMANDS);
-        let delay_elapsed = now_micros >= self.batch_deadline;
-        self.in_flight.is_empty() && delay_elapsed || self.waiting >= enough
-    }
-
-    /// Remaining batching delay in microseconds, if a timer is needed to end it.
-    pub(crate) fn batch_delay(&self, now_micros: u64) -> Option<u64> {
-        let rest = self.batch_deadline.saturating_sub(now_micros);
-        (self.has_pending() && self.in_flight.is_empty() && rest > 0).then_some(rest)
-    }
-
-    /// Ends the batching delay.
-    pub(crate) fn end_batch_delay(&mut self) {
-        self.batch_deadline = 0;
+    /// What the shard has queued and in flight.
+    pub(crate) fn backlog(&self) -> Backlog {
+        let can_propose = self.has_pending() && self.in_flight.len() < MAX_ENTRIES_IN_FLIGHT;
+        let in_flight = self.in_flight.iter().map(|entry| entry.proposed.waiters.len().max(1));
+        Backlog {
+            waiting: if can_propose { self.waiting.max(1) } else { 0 },
+            in_flight: in_flight.sum(),
+        }
     }
 
     /// Queues an audit mark after the pending commands and returns its proposal id.
@@ -334,7 +311,7 @@ mod tests {
 
     use super::*;
     use crate::ids::CommandId;
-    use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS};
+    use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS, MIN_FOLLOWING_COMMANDS};
     use crate::request::{Answer, AnswerSink};
     use crate::seat_map::CommandBody;
 
@@ -362,55 +339,6 @@ mod tests {
     }
 
     #[test]
-    fn behind_a_large_entry_the_next_one_gathers_for_a_moment() {
-        let mut sequencer = Sequencer::new(7);
-        let fill = |sequencer: &mut Sequencer, commands| {
-            (0..commands).for_each(|_| push(sequencer, 0, true).expect("there is room"));
-        };
-        let send = |sequencer: &mut Sequencer, now| {
-            let (proposal, _) = sequencer.next(now, || (Timestamp::default(), now))?;
-            sequencer.complete(proposal)
-        };
-        fill(&mut sequencer, 1);
-        assert!(send(&mut sequencer, 10).is_some());
-        fill(&mut sequencer, BUSY_COMMANDS);
-        assert!(send(&mut sequencer, 11).is_some(), "no delay after a small entry");
-        fill(&mut sequencer, 1);
-        assert!(send(&mut sequencer, 12).is_none());
-        assert_eq!(sequencer.batch_delay(12), Some(PACE_MICROS - 1));
-        fill(&mut sequencer, MIN_FOLLOWING_COMMANDS - 1);
-        assert!(send(&mut sequencer, 13).is_some(), "it is large enough");
-        assert_eq!(sequencer.batch_delay(13), None, "nothing waits");
-        fill(&mut sequencer, 1);
-        assert!(send(&mut sequencer, 12 + PACE_MICROS).is_none());
-        assert!(send(&mut sequencer, 13 + PACE_MICROS).is_some());
-        fill(&mut sequencer, BUSY_COMMANDS);
-        assert!(send(&mut sequencer, 20_000).is_some());
-        fill(&mut sequencer, 1);
-        assert!(send(&mut sequencer, 20_000).is_none());
-        sequencer.end_batch_delay();
-        assert!(send(&mut sequencer, 20_000).is_some(), "whatever the clock says");
-    }
-
-    #[test]
-    fn an_entry_gathers_until_as_many_wait_as_went_with_the_last_one() {
-        let mut sequencer = Sequencer::new(7);
-        let mut begins_with = |commands, now| {
-            (0..commands).for_each(|_| push(&mut sequencer, 0, true).expect("there is room"));
-            let (proposal, _) = sequencer.next(now, || (Timestamp::default(), now))?;
-            sequencer.complete(proposal).map(|proposed| proposed.waiters.len())
-        };
-        assert_eq!(begins_with(200, 0), Some(200));
-        assert_eq!(begins_with(199, 1), None);
-        assert_eq!(begins_with(1, 1), Some(200), "all are back");
-        assert_eq!(begins_with(199, 1 + PACE_MICROS), Some(199), "it was long enough");
-        let large = 2 * LARGE_ENTRY_COMMANDS;
-        assert_eq!(begins_with(large, 2 * PACE_MICROS), Some(large));
-        assert_eq!(begins_with(LARGE_ENTRY_COMMANDS - 1, 2 * PACE_MICROS), None);
-        assert_eq!(begins_with(1, 2 * PACE_MICROS), Some(LARGE_ENTRY_COMMANDS));
-    }
-
-    #[test]
     fn a_shard_whose_oldest_command_waits_for_long_takes_no_more() {
         let mut sequencer = Sequencer::new(7);
         push(&mut sequencer, 1_000, true).expect("the queue is empty");
@@ -421,7 +349,7 @@ mod tests {
         let mut again = |now_ms| push_within(&mut sequencer, (now_ms, MAX_WAIT_AGAIN_MS), true);
         again(1_000 + MAX_WAIT_MS).expect("retries have a higher limit");
         assert_eq!(again(1_000 + MAX_WAIT_AGAIN_MS), Err(Failure::Overloaded));
-        sequencer.next(0, Default::default).expect("an entry");
+        sequencer.next(Default::default).expect("an entry");
         push(&mut sequencer, 1_000 + MAX_WAIT_MS, true).expect("the queue is empty again");
     }
 
@@ -429,7 +357,7 @@ mod tests {
     fn entries_that_the_log_has_not_taken_keep_their_order() {
         let mut sequencer = Sequencer::new(1);
         let stamp = || (Timestamp::from_unix_ms(1), 1);
-        let next = |sequencer: &mut Sequencer| sequencer.next(u64::MAX, stamp);
+        let next = |sequencer: &mut Sequencer| sequencer.next(stamp);
         let mut sealed = Vec::new();
         for count in [1, MIN_FOLLOWING_COMMANDS, 2 * MIN_FOLLOWING_COMMANDS] {
             (0..count).for_each(|_| push(&mut sequencer, 5, true).expect("there is room"));

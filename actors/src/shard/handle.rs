@@ -13,8 +13,8 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::read_queue::{PendingQuery, Read, ReadLimiter};
 use super::{
-    Counts, Mailbox, Page, Retention, Shard, ShardActor, ShardArgs, ShardMessage, Signals,
-    TenantLimits,
+    Counts, Mailbox, Page, Retention, Shard, ShardActor, ShardArgs, ShardMessage, ShardScheduler,
+    Signals, TenantLimits,
 };
 use crate::ids::{ShardId, TripId};
 use crate::limits::{
@@ -100,6 +100,16 @@ impl ShardHandle {
         retention: Retention,
         supervisor: ActorCell,
     ) -> Result<Self, SpawnErr> {
+        Self::spawn_in(ShardScheduler::start(), settings, retention, supervisor).await
+    }
+
+    /// Like [`ShardHandle::spawn_with`], for a shard that shares a scheduler with others.
+    pub async fn spawn_in(
+        scheduler: ShardScheduler,
+        settings: ShardSettings,
+        retention: Retention,
+        supervisor: ActorCell,
+    ) -> Result<Self, SpawnErr> {
         let signals = Arc::<Signals>::default();
         let (mailbox, read_limiter) =
             (Arc::new(Mailbox::default()), Arc::new(ReadLimiter::default()));
@@ -112,12 +122,12 @@ impl ShardHandle {
             passivate_after_ticks: u64::try_from(ticks).unwrap_or(u64::MAX),
             remember_bytes: settings.remember_bytes,
             retention,
+            scheduler,
             signals: Arc::clone(&signals),
             mailbox: Arc::clone(&mailbox),
             read_limiter: Arc::clone(&read_limiter),
         };
         let (actor, _) = ShardActor::spawn_linked(None, ShardActor, args, supervisor).await?;
-        actor.send_interval(Duration::from_millis(TICK_MS), || ShardMessage::Tick);
         Ok(Self {
             shard: settings.shard,
             actor,

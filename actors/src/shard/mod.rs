@@ -23,6 +23,7 @@ mod read;
 mod read_queue;
 mod reply_batch;
 mod retention;
+mod scheduler;
 mod snapshot;
 mod tenants;
 mod tick;
@@ -31,7 +32,6 @@ mod upgrade;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use mutants::{Mutant, planted};
@@ -43,6 +43,7 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 pub use handle::{ReadFailure, ShardHandle, ShardSettings};
 pub use read::Page;
 pub use retention::Retention;
+pub use scheduler::ShardScheduler;
 pub(crate) use snapshot::{Changed, RecordStep};
 pub use tenants::TenantLimits;
 
@@ -54,6 +55,7 @@ use self::lease_backoff::LeaseBackoff;
 use self::mailbox::Mailbox;
 use self::read_queue::{Read, ReadLimiter, ReadPermit, ReadQueue};
 use self::retention::Signals;
+use self::scheduler::{Member, Proposal, run_other_tasks};
 use self::snapshot::SnapshotThrottle;
 use crate::feed::{Feed, GroupCommand, Groups};
 use crate::ids::{ShardId, Timestamp, TripId};
@@ -61,6 +63,7 @@ use crate::limits::MAX_JOURNAL_CHANGES;
 use crate::log::clock::{Clock, LogClock};
 use crate::log::entry::EntryReader;
 use crate::log::machine::Restored;
+use crate::log::rounds::Backlog;
 use crate::log::sequencer::Sequencer;
 use crate::request::{CommandRequest, Failure};
 use crate::seat_map::limits::REMEMBER_MS;
@@ -100,8 +103,8 @@ pub(crate) enum ShardMessage {
     StopWaiting,
     /// Runs periodic work.
     Tick,
-    /// The batching delay has elapsed.
-    BatchTimeout,
+    /// A proposal round has begun, in which the shard takes part.
+    Propose,
     /// Runs the next expiry step.
     ExpiryStep,
     /// A read and its queue permit.
@@ -192,6 +195,7 @@ pub(crate) struct ShardArgs {
     /// Memory limit for idempotency records.
     pub(crate) remember_bytes: usize,
     pub(crate) retention: Retention,
+    pub(crate) scheduler: ShardScheduler,
     pub(crate) signals: Arc<Signals>,
     /// Commands in the mailbox, shared with the handles.
     pub(crate) mailbox: Arc<Mailbox>,
@@ -213,8 +217,7 @@ pub(crate) struct Shard {
     sequencer: Sequencer,
     /// Empty between actor messages.
     replies: ReplyBatch,
-    /// Whether the batching timer is running.
-    batch_timer_set: bool,
+    scheduler: Member,
     lease_backoff: LeaseBackoff,
     expiry: Expiry,
     /// Whether an expiry step is scheduled.
@@ -285,6 +288,7 @@ impl Actor for ShardActor {
         sequencer.outage.cap_ms = args.retention.max_outage_credit_ms;
         Ok(Shard {
             id: args.shard,
+            scheduler: args.scheduler.join(myself.clone()),
             myself,
             log: None,
             clock: LogClock::new(args.clock),
@@ -300,7 +304,6 @@ impl Actor for ShardActor {
             applied: Applied::default(),
             removals_written: 0,
             replies: ReplyBatch::default(),
-            batch_timer_set: false,
             hot_trips: HotTrips::default(),
             lease_backoff: LeaseBackoff::default(),
             expiry: Expiry::default(),
@@ -331,11 +334,16 @@ impl Actor for ShardActor {
         message: ShardMessage,
         shard: &mut Shard,
     ) -> Result<(), ActorProcessingErr> {
+        let is_step = matches!(message, ShardMessage::ReadStep | ShardMessage::AuditStep);
         let done = shard.dispatch(message);
         shard.replies.send();
         done?;
         shard.directory.spill.check()?;
-        shard.propose().await;
+        shard.scheduler.report(shard.backlog());
+        if is_step {
+            // Steps queue further steps, and the scheduler may be waiting for this thread.
+            run_other_tasks().await;
+        }
         Ok(())
     }
 }
@@ -354,10 +362,7 @@ impl Shard {
             ShardMessage::CheckLeader => self.check_leader(),
             ShardMessage::StopWaiting => self.stop_waiting(),
             ShardMessage::Tick => self.tick(),
-            ShardMessage::BatchTimeout => {
-                self.batch_timer_set = false;
-                self.sequencer.end_batch_delay();
-            }
+            ShardMessage::Propose => self.propose(),
             ShardMessage::ExpiryStep => self.expiry_step(),
             ShardMessage::Read(read, permit) => self.enqueue_read(read, permit),
             ShardMessage::ReadStep => self.read_step(),
@@ -396,39 +401,36 @@ impl Shard {
         Ok(())
     }
 
-    /// Proposes ready entries up to the in-flight limit.
-    async fn propose(&mut self) {
-        if self.lease_backoff.paused || !self.sequencer.has_pending() {
-            return;
-        }
-        let Some(log) = self.log.clone() else { return };
-        let leadership = log.leadership();
+    fn backlog(&self) -> Backlog {
+        let backlog = self.sequencer.backlog();
+        let may_propose = !self.lease_backoff.paused && self.log.is_some();
+        Backlog { waiting: if may_propose { backlog.waiting } else { 0 }, ..backlog }
+    }
+
+    /// Contributes the next entry to a round.
+    fn propose(&mut self) {
+        let proposal = self.seal();
+        self.scheduler.answer(proposal, self.backlog());
+    }
+
+    fn seal(&mut self) -> Option<Proposal> {
+        let log = self.log.clone().filter(|_| !self.lease_backoff.paused)?;
+        let term = log.leadership().term;
         // Candidates synchronize too: they may be elected before the log receives the proposal.
-        if leadership.term != self.clock_synced_term {
-            let Ok(newest) = log.newest_payload() else { return };
-            self.observe_last_entry(newest);
-            self.clock_synced_term = leadership.term;
+        if term != self.clock_synced_term {
+            // An unreadable log stops the replica. Until then, do not begin round after round.
+            let newest = log.newest_payload().inspect_err(|_| self.lease_backoff.paused = true);
+            self.observe_last_entry(newest.ok()?);
+            self.clock_synced_term = term;
         }
-        while let Some((proposal, payload)) =
-            self.sequencer.next(self.clock.micros(), || (self.clock.stamp(), self.clock.micros()))
-        {
-            if spans::is_followed() {
-                self.trace_proposal(&payload);
-            }
-            if proto::trace::is_enabled() {
-                self.sequencer.announce_proposal();
-            }
-            let actor = self.myself.clone();
-            let failed = move |error| {
-                // The actor may have stopped.
-                let _ = actor.cast(ShardMessage::ProposalFailed { proposal, error });
-            };
-            if log.propose(leadership.term, payload, Box::new(failed)).await.is_err() {
-                self.failed(proposal, ProposeError::Unknown);
-                self.replies.send();
-            }
+        let (id, payload) = self.sequencer.next(|| (self.clock.stamp(), self.clock.micros()))?;
+        if spans::is_followed() {
+            self.trace_proposal(&payload);
         }
-        self.start_batch_timer();
+        if proto::trace::is_enabled() {
+            self.sequencer.announce_proposal();
+        }
+        Some(Proposal { log, term, id, payload, actor: self.myself.clone() })
     }
 
     /// Adopts the time and version of the last log entry, which a new leader may not have applied.
@@ -442,16 +444,6 @@ impl Shard {
             last = (entry.at, entry.settings.outage_ms);
         }
         self.sequencer.outage.begin_term(last, self.clock.uncertainty_ms());
-    }
-
-    /// Starts the batching timer, so that pending commands are proposed even if no message arrives.
-    fn start_batch_timer(&mut self) {
-        if let Some(micros) = self.sequencer.batch_delay(self.clock.micros())
-            && !self.batch_timer_set
-        {
-            self.batch_timer_set = true;
-            self.myself.send_after(Duration::from_micros(micros), || ShardMessage::BatchTimeout);
-        }
     }
 
     fn leadership(&self) -> Leadership {

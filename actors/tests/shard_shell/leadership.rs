@@ -137,6 +137,7 @@ async fn asked_while_lapsed() -> (Arc<Rig>, tokio::task::JoinHandle<Answer>) {
     rig.log.lapsed.store(true, Ordering::SeqCst);
     let asking = Arc::clone(&rig);
     let asked = tokio::spawn(async move { asking.hold(1, "1A").await });
+    rig.wait_for("it is rejected", async |rig| rig.log.has_rejected.load(Ordering::SeqCst)).await;
     rig.wait_for("the command waits", async |rig| rig.handle.count().await.waiting == 1).await;
     (rig, asked)
 }
@@ -166,9 +167,12 @@ async fn a_leader_that_hears_no_quorum_for_long_sends_its_callers_away() {
 #[tokio::test]
 async fn a_stopping_shard_redirects_only_the_commands_that_it_has_not_proposed() {
     let rig = Rig::new(DEADLINE).await;
-    // All three reach the mailbox before the actor runs, so the first entry is never applied.
-    let (proposed, queued, ()) =
-        tokio::join!(rig.hold(1, "1A"), rig.hold(2, "1B"), rig.handle.stop());
+    rig.log.stalled.store(true, Ordering::SeqCst);
+    let queue_and_stop = async {
+        rig.wait_for("one is proposed", async |rig| rig.handle.count().await.in_flight == 1).await;
+        tokio::join!(rig.hold(2, "1B"), rig.handle.stop()).0
+    };
+    let (proposed, queued) = tokio::join!(rig.hold(1, "1A"), queue_and_stop);
     assert_eq!([proposed.code(), queued.code()], ["UNKNOWN_OUTCOME", "NOT_LEADER"]);
     assert_eq!(rig.hold(3, "1C").await.code(), "SHUTTING_DOWN");
 }

@@ -41,6 +41,10 @@ pub(crate) struct InstantLog {
     pub(crate) handing_over: AtomicBool,
     /// Whether the lease has expired, so that proposals are rejected.
     pub(crate) lapsed: AtomicBool,
+    /// Whether a proposal was rejected for that reason.
+    pub(crate) has_rejected: AtomicBool,
+    /// Whether proposals are accepted but never committed.
+    pub(crate) stalled: AtomicBool,
     pub(crate) moved: Arc<Notify>,
     pub(crate) newest: parking_lot::Mutex<Bytes>,
 }
@@ -54,6 +58,10 @@ impl ShardLog for InstantLog {
     ) -> BoxFuture<'_, Result<(), Stopped>> {
         if self.lapsed.load(Ordering::SeqCst) {
             failed(ProposeError::Lapsed(payload));
+            self.has_rejected.store(true, Ordering::SeqCst);
+            return Box::pin(async { Ok(()) });
+        }
+        if self.stalled.load(Ordering::SeqCst) {
             return Box::pin(async { Ok(()) });
         }
         let index = self.entries.fetch_add(1, Ordering::SeqCst) + 1;
@@ -176,6 +184,8 @@ impl Rig {
             other: AtomicU64::new(7),
             handing_over: AtomicBool::new(false),
             lapsed: AtomicBool::new(false),
+            has_rejected: AtomicBool::new(false),
+            stalled: AtomicBool::new(false),
             moved: Arc::default(),
             newest: parking_lot::Mutex::default(),
         });

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::ids::ShardId;
-use actors::shard::{ShardHandle, ShardSettings};
+use actors::shard::{ShardHandle, ShardScheduler, ShardSettings};
 use ractor::ActorCell;
 use raft::runtime::Gate;
 use raft::{Leadership, OpenError, RaftNode, Replica, ReplicaOrigin, ShardLog as _};
@@ -29,6 +29,7 @@ pub(super) struct Launcher {
     pub(super) clock: Arc<NodeClock>,
     pub(super) spindle: Arc<DiskLatency>,
     pub(super) supervisor: ActorCell,
+    pub(super) scheduler: ShardScheduler,
     pub(super) exits: Exits,
 }
 
@@ -50,7 +51,8 @@ impl Launcher {
             remember_bytes: world.storage.remember_bytes,
         };
         let retention = world.variant.retention(*number);
-        let handle = ShardHandle::spawn_with(settings, retention, self.supervisor.clone()).await;
+        let (scheduler, supervisor) = (self.scheduler.clone(), self.supervisor.clone());
+        let handle = ShardHandle::spawn_in(scheduler, settings, retention, supervisor).await;
         let handle = handle.expect("the supervisor runs as long as the process");
         let machine = Arc::new(Witness {
             machine: handle.machine().with_snapshot_pause(world.variant.snapshot_pause(*number)),

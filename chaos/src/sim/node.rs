@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::shard::ShardHandle;
+use actors::shard::{ShardHandle, ShardScheduler};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SupervisionEvent};
 use raft::disk::{Fault, MemDisk, PowerCut};
 use raft::network::peer::PeerHandler;
@@ -282,6 +282,7 @@ impl Process {
             clock: Arc::clone(&hardware.clock),
             spindle: Arc::clone(&hardware.spindle),
             supervisor: supervisor.clone(),
+            scheduler: ShardScheduler::start(),
             exits,
         };
         let shards = start_shards(&launcher, &mut hardware.rng, &mut tasks).await?;

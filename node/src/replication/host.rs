@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::machine::ShardMachine;
-use actors::shard::{Retention, ShardHandle, ShardSettings};
+use actors::shard::{Retention, ShardHandle, ShardScheduler, ShardSettings};
 use proto::ids::ShardId;
 use proto::pb::{ClusterMap, MemberState};
 use ractor::ActorCell;
@@ -69,6 +69,7 @@ impl HostHandle {
 
 pub(crate) struct Host {
     resources: Resources,
+    scheduler: ShardScheduler,
     /// The tasks of each running replica. Dropping them aborts them.
     running: BTreeMap<u32, JoinSet<()>>,
     /// The map that was last followed.
@@ -84,7 +85,8 @@ impl Host {
         let ((revision, seen), (orders, deletions)) =
             (watch::channel(0), mpsc::channel(DELETIONS_QUEUED));
         let (running, map) = (BTreeMap::new(), Arc::default());
-        let host = Self { resources, running, map, shares: 0, revision, deletions };
+        let scheduler = ShardScheduler::start();
+        let host = Self { resources, scheduler, running, map, shares: 0, revision, deletions };
         (host, HostHandle { revision: seen, deletions: orders })
     }
 
@@ -181,7 +183,9 @@ impl Host {
             passivate_after: self.resources.passivate_after,
             remember_bytes,
         };
-        let handle = ShardHandle::spawn_with(settings, retention, supervisor.clone()).await?;
+        let scheduler = self.scheduler.clone();
+        let handle =
+            ShardHandle::spawn_in(scheduler, settings, retention, supervisor.clone()).await?;
         let initial = self.initial_voters(shard).filter(|_| self.resources.create_shards);
         let origin = initial.clone().map_or(ReplicaOrigin::Joining, ReplicaOrigin::Initial);
         let start = raft.start_replica(shard, Arc::new(handle.machine()), origin);

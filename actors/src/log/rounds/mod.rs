@@ -1,0 +1,152 @@
+//! Proposal rounds: decides when the shards of a node propose, and which of them.
+//!
+//! Much of an entry's cost is fixed, and entries that reach the log together share wake-ups, peer
+//! messages and fsyncs. A round therefore begins when the previous one has ended, and takes an
+//! entry from every shard that has commands. Rounds overlap only if they are large or slow.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::limits::{
+    BUSY_COMMANDS, LARGE_ENTRY_COMMANDS, MAX_ENTRY_COMMANDS, MAX_ROUND_WAIT_MS,
+    MIN_FOLLOWING_COMMANDS, PACE_MICROS,
+};
+
+/// A shard's commands. An entry without commands counts as one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Backlog {
+    /// Commands that it could propose now.
+    pub(crate) waiting: usize,
+    pub(crate) in_flight: usize,
+}
+
+/// The rounds of one node.
+#[derive(Debug)]
+pub(crate) struct Rounds {
+    /// The shards with a backlog.
+    shards: BTreeMap<u64, Slot>,
+    totals: Totals,
+    /// When the last round began or, once it has, ended.
+    changed_at: Instant,
+    /// The commands of the last round.
+    last_commands: usize,
+    /// A decaying maximum of the commands per round.
+    peak_commands: usize,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Slot {
+    backlog: Backlog,
+    /// It was asked to propose and has not answered yet.
+    is_asked: bool,
+    /// It took part in the last round.
+    took_part: bool,
+}
+
+/// Sums over shards.
+#[derive(Clone, Copy, Debug, Default)]
+struct Totals {
+    waiting: usize,
+    in_flight: usize,
+    /// Shards with waiting commands and nothing in flight.
+    ready: usize,
+    /// Shards of the last round that are not done.
+    unfinished: usize,
+}
+
+impl Rounds {
+    pub(crate) fn new(now: Instant) -> Self {
+        let (shards, totals) = Default::default();
+        Self { shards, totals, changed_at: now, last_commands: 0, peak_commands: 0 }
+    }
+
+    /// Records a shard's backlog. `has_answered` means that it has proposed for its round.
+    pub(crate) fn report(
+        &mut self,
+        shard: u64,
+        backlog: Backlog,
+        has_answered: bool,
+        now: Instant,
+    ) {
+        let old = self.shards.get(&shard).copied().unwrap_or_default();
+        let new = Slot { backlog, is_asked: old.is_asked && !has_answered, ..old };
+        let was_running = self.totals.unfinished > 0;
+        self.totals.replace(old.totals(), new.totals());
+        if was_running && self.totals.unfinished == 0 {
+            self.changed_at = now;
+        }
+        if backlog == Backlog::default() && !new.is_asked {
+            self.shards.remove(&shard);
+        } else {
+            self.shards.insert(shard, new);
+        }
+    }
+
+    /// When the next round begins, unless a report changes that.
+    pub(crate) fn due(&self) -> Option<Instant> {
+        let is_busy = self.last_commands >= BUSY_COMMANDS;
+        let wait = match self.totals {
+            _ if self.is_full() => Duration::ZERO,
+            Totals { ready: 0, .. } => return None,
+            Totals { unfinished: 1.., .. } => Duration::from_millis(MAX_ROUND_WAIT_MS),
+            // Closed-loop clients are about to send their next commands.
+            Totals { waiting, .. } if is_busy && waiting < self.peak_commands => {
+                Duration::from_micros(PACE_MICROS)
+            }
+            _ => Duration::ZERO,
+        };
+        Some(self.changed_at + wait)
+    }
+
+    /// Begins a round and returns the shards that take part.
+    pub(crate) fn begin(&mut self, now: Instant) -> Vec<u64> {
+        let (is_full, mut members, mut commands) = (self.is_full(), Vec::new(), 0);
+        for (&shard, slot) in &mut self.shards {
+            let old = slot.totals();
+            slot.took_part = old.waiting > 0 && (is_full || old.in_flight == 0);
+            if slot.took_part {
+                slot.is_asked = true;
+                commands += old.waiting;
+                members.push(shard);
+            }
+            self.totals.replace(old, slot.totals());
+        }
+        (self.changed_at, self.last_commands) = (now, commands);
+        self.peak_commands = commands.max(self.peak_commands * 15 / 16);
+        members
+    }
+
+    /// Whether enough commands wait for a round that overlaps the last one. They must match both
+    /// the commands in flight and the last round, so that rounds do not shrink under load.
+    fn is_full(&self) -> bool {
+        let least = MIN_FOLLOWING_COMMANDS * self.shards.len().max(1);
+        let last = self.last_commands.min(LARGE_ENTRY_COMMANDS);
+        self.totals.waiting >= self.totals.in_flight.max(last).max(least).min(MAX_ENTRY_COMMANDS)
+    }
+}
+
+impl Slot {
+    fn totals(self) -> Totals {
+        let Backlog { mut waiting, mut in_flight } = self.backlog;
+        if self.is_asked {
+            in_flight += std::mem::take(&mut waiting);
+        }
+        let ready = usize::from(waiting > 0 && in_flight == 0);
+        let unfinished = usize::from(self.took_part && (self.is_asked || in_flight > 0));
+        Totals { waiting, in_flight, ready, unfinished }
+    }
+}
+
+impl Totals {
+    fn replace(&mut self, old: Self, new: Self) {
+        self.waiting = self.waiting + new.waiting - old.waiting;
+        self.in_flight = self.in_flight + new.in_flight - old.in_flight;
+        self.ready = self.ready + new.ready - old.ready;
+        self.unfinished = self.unfinished + new.unfinished - old.unfinished;
+    }
+}
+
+#[cfg(test)]
+mod tests;

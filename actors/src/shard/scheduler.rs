@@ -1,0 +1,193 @@
+//! Runs the proposal rounds and ticks of a node's shards, so that they share their wake-ups.
+
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use ractor::ActorRef;
+use raft::{ProposeError, ShardLog};
+use tokio::sync::Notify;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, interval_at};
+
+use super::ShardMessage;
+use crate::limits::TICK_MS;
+use crate::log::rounds::{Backlog, Rounds};
+
+/// The scheduler of one node's shards. Its tasks end when the last clone and shard are gone.
+#[derive(Clone)]
+pub struct ShardScheduler {
+    shared: Arc<Shared>,
+    _tasks: Arc<JoinSet<()>>,
+}
+
+struct Shared {
+    state: Mutex<State>,
+    /// Wakes the task that runs the rounds.
+    changed: Notify,
+}
+
+struct State {
+    rounds: Rounds,
+    actors: BTreeMap<u64, ActorRef<ShardMessage>>,
+    next_member: u64,
+    /// Sealed entries, bounded by each shard's in-flight limit.
+    sealed: Vec<Proposal>,
+    /// When the task looks at the rounds again without being woken.
+    alarm: Option<Instant>,
+}
+
+/// A sealed entry on its way to the log.
+pub(super) struct Proposal {
+    pub(super) log: Arc<dyn ShardLog>,
+    pub(super) term: u64,
+    pub(super) id: u64,
+    pub(super) payload: Bytes,
+    /// Is told if the proposal fails.
+    pub(super) actor: ActorRef<ShardMessage>,
+}
+
+/// One shard's registration with the scheduler.
+pub(super) struct Member {
+    scheduler: ShardScheduler,
+    id: u64,
+    reported: Backlog,
+}
+
+impl ShardScheduler {
+    /// Starts a scheduler on the current runtime, which should be that of the shard actors.
+    #[must_use]
+    pub fn start() -> Self {
+        let state = State {
+            rounds: Rounds::new(Instant::now()),
+            actors: BTreeMap::new(),
+            next_member: 0,
+            sealed: Vec::new(),
+            alarm: None,
+        };
+        let shared = Arc::new(Shared { state: Mutex::new(state), changed: Notify::new() });
+        let mut tasks = JoinSet::new();
+        tasks.spawn(Arc::clone(&shared).run_rounds());
+        tasks.spawn(Arc::clone(&shared).run_ticks());
+        Self { shared, _tasks: Arc::new(tasks) }
+    }
+
+    pub(super) fn join(self, actor: ActorRef<ShardMessage>) -> Member {
+        let mut state = self.shared.state.lock();
+        let id = state.next_member;
+        state.next_member += 1;
+        state.actors.insert(id, actor);
+        drop(state);
+        Member { scheduler: self, id, reported: Backlog::default() }
+    }
+}
+
+impl Member {
+    /// Reports the shard's backlog after it has handled a message.
+    pub(super) fn report(&mut self, backlog: Backlog) {
+        if backlog != self.reported {
+            self.update(backlog, false, None);
+        }
+    }
+
+    /// Answers [`ShardMessage::Propose`].
+    pub(super) fn answer(&mut self, proposal: Option<Proposal>, backlog: Backlog) {
+        self.update(backlog, true, proposal);
+    }
+
+    fn update(&mut self, backlog: Backlog, has_answered: bool, proposal: Option<Proposal>) {
+        self.reported = backlog;
+        let shared = &self.scheduler.shared;
+        let mut state = shared.state.lock();
+        state.rounds.report(self.id, backlog, has_answered, Instant::now());
+        state.sealed.extend(proposal);
+        let is_earlier = |due: Instant| state.alarm.is_none_or(|alarm| due < alarm);
+        if !state.sealed.is_empty() || state.rounds.due().is_some_and(is_earlier) {
+            shared.changed.notify_one();
+        }
+    }
+}
+
+impl Drop for Member {
+    fn drop(&mut self) {
+        self.answer(None, Backlog::default());
+        self.scheduler.shared.state.lock().actors.remove(&self.id);
+    }
+}
+
+impl Shared {
+    async fn run_rounds(self: Arc<Self>) {
+        let mut timer = pin!(tokio::time::sleep(Duration::ZERO));
+        loop {
+            // Commands that have arrived join the round, and all its shards seal their entries.
+            run_other_tasks().await;
+            let (sealed, alarm) = self.step(Instant::now());
+            for proposal in sealed {
+                proposal.send().await;
+            }
+            if let Some(alarm) = alarm.filter(|&alarm| alarm != timer.deadline()) {
+                timer.as_mut().reset(alarm);
+            }
+            tokio::select! {
+                biased;
+                () = self.changed.notified() => {}
+                () = &mut timer, if alarm.is_some() => {}
+            }
+        }
+    }
+
+    /// Begins a round if one is due. Returns the sealed entries and when the next round is due.
+    fn step(&self, now: Instant) -> (Vec<Proposal>, Option<Instant>) {
+        let state = &mut *self.state.lock();
+        if state.rounds.due().is_some_and(|due| due <= now) {
+            for actor in state.rounds.begin(now).iter().filter_map(|id| state.actors.get(id)) {
+                // A stopped actor leaves the round when its member is dropped.
+                let _ = actor.cast(ShardMessage::Propose);
+            }
+        }
+        state.alarm = state.rounds.due();
+        (std::mem::take(&mut state.sealed), state.alarm)
+    }
+
+    async fn run_ticks(self: Arc<Self>) {
+        let period = Duration::from_millis(TICK_MS);
+        let mut ticks = interval_at(Instant::now() + period, period);
+        loop {
+            ticks.tick().await;
+            for actor in self.state.lock().actors.values() {
+                // The actor may have stopped.
+                let _ = actor.cast(ShardMessage::Tick);
+            }
+        }
+    }
+}
+
+impl Proposal {
+    async fn send(self) {
+        let Self { log, term, id, payload, actor } = self;
+        let failed = move |error| {
+            // The actor may have stopped.
+            let _ = actor.cast(ShardMessage::ProposalFailed { proposal: id, error });
+        };
+        if log.propose(term, payload, Box::new(failed.clone())).await.is_err() {
+            failed(ProposeError::Unknown);
+        }
+    }
+}
+
+/// Moves the task to the back of the run queue. `yield_now` would also poll for I/O.
+pub(super) async fn run_other_tasks() {
+    let mut has_yielded = false;
+    std::future::poll_fn(|cx| {
+        if std::mem::replace(&mut has_yielded, true) {
+            return Poll::Ready(());
+        }
+        cx.waker().wake_by_ref();
+        Poll::Pending
+    })
+    .await;
+}
