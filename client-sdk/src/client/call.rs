@@ -117,7 +117,7 @@ async fn send(
     until: Instant,
 ) -> Result<Reply, Failure> {
     let pending = loop {
-        let pipe = node.pipe();
+        let pipe = node.pipe(resent);
         match pipe.submit(tracked.command(), resent, until.into_std()) {
             Ok(pending) => break pending,
             Err(SubmitError::TooLarge { bytes }) => return Err(too_large(bytes).into()),

@@ -332,6 +332,11 @@ impl Pipe {
         self.state.lock().slots.in_flight() > 0
     }
 
+    /// Whether the window has room and fewer than `commands` are in flight.
+    pub(crate) fn has_fewer_than(&self, commands: usize) -> bool {
+        self.state.lock().slots.has_room(commands.min(self.window))
+    }
+
     /// Closes the stream permanently.
     pub(crate) fn close(&self) {
         self.state.lock().closed = true;

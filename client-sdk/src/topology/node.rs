@@ -18,6 +18,9 @@ use crate::topology::refresh;
 /// Idle time before TCP keepalive probes start.
 const TCP_KEEPALIVE: Duration = Duration::from_secs(20);
 
+/// In-flight commands from which a stream shares its load with the others.
+const BUSY_COMMANDS: usize = 256;
+
 /// Has one connection per pipeline and another for all other calls, so that a large read cannot
 /// delay holds.
 #[derive(Debug)]
@@ -64,9 +67,11 @@ impl Node {
         })
     }
 
-    /// Picks a stream round-robin.
-    pub(crate) fn pipe(&self) -> &Arc<Pipe> {
-        self.pipe_of(self.next.fetch_add(1, Ordering::Relaxed))
+    /// Picks the first stream that is not busy, because fewer streams mean larger messages. Retries
+    /// rotate, so that they avoid a broken connection.
+    pub(crate) fn pipe(&self, is_retry: bool) -> &Arc<Pipe> {
+        let quiet = self.pipes.iter().find(|pipe| !is_retry && pipe.has_fewer_than(BUSY_COMMANDS));
+        quiet.unwrap_or_else(|| self.pipe_of(self.next.fetch_add(1, Ordering::Relaxed)))
     }
 
     /// Picks stream `number`, modulo the stream count.
