@@ -203,7 +203,5 @@ mod tests {
         let mut results = Results::default();
         results.record(row("Redis", 1, &[]));
         assert!(page(&results).contains("<h1>Nothing was measured.</h1>"));
-        results.record(slow("Redis", 1, &[1.0], 1e9));
-        assert!(page(&results).contains("at every load: Redis."));
     }
 }

@@ -23,13 +23,15 @@ fn every_client_mode_is_measured_and_reported() {
     let (save, markdown, page) = (path("all.json"), path("all.md"), path("all.html"));
     let kept = ["--save", &save, "--markdown", &markdown, "--report", &page];
     let work = ["bench", "--workload", "turnover", "--trips", "12", "--trip-seats", "64"];
-    let how = ["--loads", "2x32", "--rounds", "2", "--duration", "1s", "-o", "json"];
-    let systems = ["--systems", "seatgrid,seatgrid-batch,seatgrid-unary,null,null-unary"];
+    let how =
+        ["--shards", "1", "--loads", "2x32", "--rounds", "2", "--duration", "1s", "-o", "json"];
+    let systems =
+        ["--systems", "seatgrid,seatgrid-lane,seatgrid-batch,seatgrid-unary,null,null-unary"];
     let results = json(&seatgrid(&[&work[..], &how, &systems, &kept].concat()));
     assert_eq!(results["absent"], serde_json::json!([]), "no trial may fail");
     let rows = results["rows"].as_array().unwrap();
     let callers: Vec<&str> = rows.iter().map(|row| row["caller"].as_str().unwrap()).collect();
-    assert_eq!(callers, ["pipeline", "batch", "unary", "pipeline", "unary"]);
+    assert_eq!(callers, ["pipeline", "lane", "batch", "unary", "pipeline", "unary"]);
     for row in rows {
         let turns = row["turns"].as_array().unwrap();
         assert_eq!(turns.len(), 2, "{row}");
@@ -47,6 +49,31 @@ fn every_client_mode_is_measured_and_reported() {
     let told = seatgrid(&["bench", "--save", &save, "--only-report", "--markdown", &again]);
     assert!(told.status.success());
     assert_eq!(std::fs::read_to_string(&again).unwrap(), text);
+}
+
+/// A driver that checks its task and reports fixed figures.
+const DRIVER: &str = r#"read -r task
+case $task in *'"callers":4,'*) ;; *) exit 1 ;; esac
+echo ready
+echo '{"held":30,"taken":10,"failed":0,"total":50,"elapsed_ms":500,"p50_us":1,"p99_us":2,"p999_us":3,"client":"sh"}'
+cat
+"#;
+
+#[test]
+fn http_and_drivers_are_measured() {
+    let folder = tempfile::tempdir().unwrap();
+    let script = folder.path().join("driver.sh");
+    std::fs::write(&script, DRIVER).unwrap();
+    let driver = format!("--driver=Shell=sh {}", script.display());
+    let work = ["bench", "--systems=seatgrid-http,seatgrid-driver", "--trips=200", &driver];
+    let how = ["--shards=2", "--reserve-mib=0", "--loads=2x2", "--rounds=1", "--duration=1s"];
+    let results = json(&seatgrid(&[&work[..], &how, &["-ojson"]].concat()));
+    let results: Results = serde_json::from_value(results).unwrap();
+    let [http, shell] = &results.rows[..] else { panic!("{results:?}") };
+    assert_eq!((http.caller.as_str(), shell.caller.as_str()), ("http", "Shell"));
+    let trial = &http.turns[0];
+    assert!(trial.granted > 0 && trial.taken + trial.failed == 0, "{trial:?}");
+    assert_eq!(shell.turns[0].per_second, 80.0);
 }
 
 #[test]
@@ -67,7 +94,8 @@ fn sizes_rotate_between_rounds() {
 
 #[test]
 fn a_long_run_is_reported_in_slices() {
-    let work = ["bench", "--workload", "turnover", "--trips", "4", "--systems", "seatgrid"];
+    let work =
+        ["bench", "--workload", "turnover", "--trips", "4", "--systems", "seatgrid", "--shards=1"];
     let how = ["--loads", "2x64", "--rates", "200", "--rounds", "1", "--duration", "1200ms"];
     let results = json(&seatgrid(&[&work[..], &how, &["--slice", "300ms", "-o", "json"]].concat()));
     let turn = &results["rows"][0]["turns"][0];
@@ -134,6 +162,9 @@ fn invalid_sizes_are_rejected_before_starting() {
     assert_eq!(output.status.code(), Some(2));
     let text = String::from_utf8(output.stderr).unwrap();
     assert!(text.contains("--trips has 3 values but --trip-seats has 2"), "{text}");
+    let output = seatgrid(&["bench", "--systems", "redis-driver"]);
+    assert_eq!(output.status.code(), Some(2));
+    assert!(String::from_utf8(output.stderr).unwrap().contains("need --driver"));
     let output = seatgrid(&["bench", "--loads", "0x4"]);
     assert_eq!(output.status.code(), Some(2));
     assert!(String::from_utf8(output.stderr).unwrap().contains("LANESxDEPTH"));
