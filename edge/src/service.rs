@@ -37,7 +37,7 @@ pub(crate) struct Service {
     pub(crate) routes: fn() -> Routes,
     /// Routes that answer retries themselves, or whose response must not be stored.
     pub(crate) direct_routes: fn() -> Routes,
-    /// Routes that accept a file from a signed-in user, with its largest size in bytes.
+    /// Routes that accept a file from staff, with its largest size in bytes.
     pub(crate) uploads: &'static [(&'static str, usize)],
     /// Prefixes below `/api/v1` whose reads are in the rate limit class `browse`.
     pub(crate) browse: &'static [&'static str],

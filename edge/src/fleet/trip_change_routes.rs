@@ -70,7 +70,7 @@ async fn delay_trip(
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-struct SwapRequest {
+struct VehicleSwapRequest {
     bus_id: String,
     /// Needed if the vehicle has a zone that the trip's prices do not cover.
     prices: Option<Vec<Price>>,
@@ -79,7 +79,7 @@ struct SwapRequest {
     force: bool,
 }
 
-impl SwapRequest {
+impl VehicleSwapRequest {
     async fn plan(
         &self,
         app: &App,
@@ -108,7 +108,7 @@ async fn swap_vehicle(
     State(app): State<App>,
     staff: Staff<can::Fleet>,
     Path(id): Path<String>,
-    Json(body): Json<SwapRequest>,
+    Json(body): Json<VehicleSwapRequest>,
 ) -> Result<Data<CatalogTrip>> {
     let show = own(&app, &staff, &id).await?;
     let (change, offer) = body.plan(&app, &staff, &show).await?;
@@ -144,7 +144,7 @@ async fn preview_vehicle_swap(
     State(app): State<App>,
     staff: Staff<can::Fleet>,
     Path(id): Path<String>,
-    Json(body): Json<SwapRequest>,
+    Json(body): Json<VehicleSwapRequest>,
 ) -> Result<Data<SwapPlan>> {
     let show = own(&app, &staff, &id).await?;
     let request = pb::PreviewUpdateRequest {

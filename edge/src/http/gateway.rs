@@ -5,13 +5,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::body::{Body, HttpBody as _};
-use axum::extract::{ConnectInfo, MatchedPath, Request, State};
+use axum::extract::{ConnectInfo, FromRequestParts as _, MatchedPath, Request, State};
 use axum::http::{HeaderMap, HeaderValue};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use client_sdk::pb;
 use futures::StreamExt as _;
 use ipnet::IpNet;
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tracing::Instrument as _;
 
@@ -23,14 +24,18 @@ use super::{client_address, header};
 use crate::app::App;
 use crate::auth::Caller;
 use crate::error::{Code, Error, Result};
+use crate::orgs::{Staff, can};
 use crate::{service, spans};
 
 const MAX_REQUEST_ID_BYTES: usize = 128;
+/// Uploads are buffered, so this bounds their memory.
+const MAX_UPLOADS: usize = 8;
 
 pub(super) struct Gateway {
     app: App,
     proxies: Vec<IpNet>,
     rate_limits: RateLimits,
+    uploads: Semaphore,
     security: SecurityHeaders,
     metrics: RequestMetrics,
 }
@@ -69,6 +74,7 @@ impl Gateway {
             app: app.clone(),
             proxies: client_address::parse_proxies(&app.config.http.trusted_proxies)?,
             rate_limits: RateLimits::new(&app.config.rate_limits),
+            uploads: Semaphore::new(MAX_UPLOADS),
             security: SecurityHeaders::new(&app.config),
             metrics: RequestMetrics::new(),
         })
@@ -93,7 +99,17 @@ impl Gateway {
             request.extensions_mut().insert(caller);
         }
         let (max_bytes, time_limit) = limits(&self.app, route, request.extensions().get());
-        if !request.body().is_end_stream() {
+        let has_body = !request.body().is_end_stream();
+        let _upload_slot = if has_body && max_bytes > self.app.config.http.max_body_bytes {
+            // Checked before the body is read, so that only staff can take up the slots.
+            let (mut parts, body) = request.into_parts();
+            Box::pin(Staff::<can::View>::from_request_parts(&mut parts, &self.app)).await?;
+            request = Request::from_parts(parts, body);
+            Some(self.uploads.try_acquire().map_err(|_| Error::overloaded())?)
+        } else {
+            None
+        };
+        if has_body {
             let read = buffer(std::mem::take(request.body_mut()), max_bytes);
             *request.body_mut() = timeout(time_limit, read)
                 .await

@@ -61,6 +61,7 @@ fn tasks(tasks: &mut Tasks) {
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
+#[schema(as = DeliveryChannel)]
 pub(crate) enum Channel {
     Email,
     Sms,
