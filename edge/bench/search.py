@@ -6,6 +6,7 @@ time, so that both see the same load on the machine.
 
 import argparse
 import asyncio
+import json
 import random
 import statistics
 import time
@@ -15,8 +16,9 @@ from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
+from zoneinfo import ZoneInfo
 
-from deployment import BenchmarkError, Deployment, check, deploy, verdict
+from deployment import DEADLINE_S, BenchmarkError, Deployment, check, deploy, verdict
 from timetable import Ride, Timetable
 
 SEATS, FARE, PER_LEG = 12, 1000, 250
@@ -78,6 +80,18 @@ async def search(edge: Deployment, query: Query, **options: int) -> list[dict[st
     async with edge.http.get(f"{edge.url}/v1/search", params=parameters) as response:
         check(response.status in (200, 404), await response.text())
         return list((await response.json()).get("data", []))
+
+
+async def indexed(edge: Deployment, zone: ZoneInfo) -> None:
+    """Waits until search finds the show that was published last."""
+    newest = "SELECT id, terms FROM shows ORDER BY sequence DESC, id DESC LIMIT 1"
+    [(show, terms)] = edge.database.execute(newest)
+    first, second, *_ = json.loads(terms)["stops"]
+    day = datetime.fromisoformat(first["departure"]).astimezone(zone).date()
+    deadline = time.monotonic() + DEADLINE_S
+    while show not in str(await search(edge, (first["name"], second["name"], day), per_page=100)):
+        check(time.monotonic() < deadline, "timed out waiting for the search index")
+        await asyncio.sleep(0.2)
 
 
 def queries(timetable: Timetable, days: list[date], each: int, rng: random.Random) -> list[Query]:
@@ -164,8 +178,8 @@ async def main(args: argparse.Namespace) -> None:
         else:
             counts.append(sum([await operator.load(args, str(n), few) for n in range(10)]))
         print(f"{counts[0]} and {counts[1]} trips, imported in {time.monotonic() - started:.0f} s")
-        # The index follows the catalog by polling.
-        await asyncio.sleep(2)
+        for edge in (small, large):
+            await indexed(edge, timetable.zone)
         await compare(small, large, queries(timetable, days[:few], args.timed // few, rng))
         if args.scale == "days":
             await verify(large, timetable, queries(timetable, days, args.checked, rng))
