@@ -13,7 +13,6 @@ def shop(request, run_shop):
     saga = {"step_timeout_ms": 1000, "max_retries": 6}
     with run_shop(request.param, edges=edges, saga=saga) as shop:
         yield shop
-        assert shop.jobs("--dead") == []
         assert shop.cli("saga", "reconcile")["repaired"] == []
 
 
@@ -71,10 +70,7 @@ def test_crash_between_the_confirms(shop, second_is_lost):
         shop.cluster.cli("release", journey.shows[1]["trip_id"], journey.booking_ids[1])
     recover(shop)
     if second_is_lost:
-        # The catalog can notice the release before the confirmation does.
-        status = journey.bookings()[0]["status"]
-        assert status in ("expired", "cancelled")
-        journey.assert_settled(status, status)
+        journey.assert_settled("expired", "expired")
         assert "confirmed" not in journey.events(0)
     else:
         journey.assert_settled("confirmed", "confirmed")

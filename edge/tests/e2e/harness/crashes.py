@@ -5,14 +5,14 @@ from contextlib import contextmanager, suppress
 
 import httpx
 
-from harness.order import await_idle
+from harness.order import await_saga
 from harness.waiting import DEADLINE_S
 
 
 @contextmanager
 def stopped_at(shop, point):
     """The body must take `shop.edge` to the crash point. No edge process runs afterwards."""
-    await_idle(shop)
+    await_saga(shop)
     shop.other_edge.kill()
     shop.edge.restart(SEATGRID_CRASH_AT=point)
     with suppress(httpx.TransportError):
@@ -23,7 +23,7 @@ def stopped_at(shop, point):
 def recover(shop):
     """With two processes, the second finishes the jobs."""
     shop.other_edge.start()
-    await_idle(shop)
+    await_saga(shop)
     if shop.edge is not shop.other_edge:
         shop.edge.start()
 

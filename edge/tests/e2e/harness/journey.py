@@ -4,7 +4,7 @@ from collections import Counter
 from functools import partial
 
 from harness.client import ok, unique
-from harness.order import await_idle
+from harness.order import await_saga
 from harness.shop import stops
 from harness.waiting import until
 
@@ -63,7 +63,7 @@ class Journey:
     def assert_settled(self, *statuses):
         """The provider keeps exactly the price of the seats that the cluster has sold."""
         until(self.bookings, lambda found: tuple(b["status"] for b in found) == statuses)
-        await_idle(self.shop)
+        await_saga(self.shop)
         kept = 0
         for show, booking in zip(self.shows, self.bookings(), strict=True):
             holds = ok(self.shop.inventory(show).get("holds", buyer_id=self.user.id))["holds"]

@@ -78,7 +78,7 @@ class Order:
 
     def _audit(self):
         """Checks each attempt against the provider; returns the statuses of the captured ones."""
-        await_idle(self.shop)
+        await_saga(self.shop)
         stripe, statuses = self.shop.stripe, []
         sql = "SELECT * FROM payments WHERE booking_id = ? AND transaction_id IS NOT NULL"
         for payment in self.shop.db.query(sql, self.booking["id"]):
@@ -93,8 +93,13 @@ class Order:
         return sorted(statuses)
 
 
-def await_idle(shop):
+def await_idle(shop, except_kind=""):
     """Waits until no job is running or due soon. Jobs for the end of a payment window remain."""
     soon_ms = int(time.time() + 45) * 1000
-    sql = "SELECT * FROM jobs WHERE state = 'pending' AND run_at < ?"
-    until_equal(lambda: shop.db.query(sql, soon_ms), [])
+    sql = "SELECT * FROM jobs WHERE state = 'pending' AND run_at < ? AND kind <> ?"
+    until_equal(lambda: shop.db.query(sql, soon_ms, except_kind), [])
+
+
+def await_saga(shop):
+    """Ignores PDFs: on a busy machine, they can take longer than a crash test's step timeout."""
+    await_idle(shop, except_kind="render_ticket")

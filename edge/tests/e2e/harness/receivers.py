@@ -135,6 +135,9 @@ class RiskService(_JsonServer):
         self.may_answer.wait(DEADLINE_S)
         return self.answer
 
+    def handle_error(self, _request, _address):
+        """The edge closes the connection after its timeout, and when an answer is too large."""
+
 
 class Issuer(_JsonServer):
     def __init__(self):

@@ -56,7 +56,7 @@ function confirmedCard(order, context) {
     h(
       "div",
       "actions",
-      linkButton("Find more tickets", "#/"),
+      linkButton("Find more tickets", "#/", "secondary"),
       button("Print confirmation", () => print()),
     ),
     cancelButton(order, context),

@@ -67,7 +67,7 @@ function reviewCard(review, scope, timeZone) {
       "li",
       {},
       h("strong", {}, placeOf(booking) || booking.title),
-      " ",
+      " · ",
       joined(
         dateAndTime(booking.departs_at, booking.time_zones[0]),
         count(booking.quantity, "ticket"),
@@ -80,7 +80,7 @@ function reviewCard(review, scope, timeZone) {
     "toolbar",
     submitButton("Approve"),
     confirmAction("Reject and refund", consequence, () => decide("reject")),
-    h("small", {}, `Refunded automatically on ${dateAndTime(due_at, timeZone)}.`),
+    h("small", {}, `Without a decision, it is refunded on ${dateAndTime(due_at, timeZone)}.`),
   );
   return h(
     "article",
@@ -91,7 +91,7 @@ function reviewCard(review, scope, timeZone) {
       h("div", {}, h("h2", {}, buyer_name), h("p", "muted", buyer_email)),
       h("strong", {}, amountOf(review)),
     ),
-    h("p", "notice warning", reasons.join("; ")),
+    h("p", "notice warning", h("strong", {}, "Reason: "), reasons.join("; ")),
     h("ul", {}, ...trips),
     buyerFacts(review),
     form(() => decide("approve"), actions),

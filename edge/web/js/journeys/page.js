@@ -30,8 +30,8 @@ export async function journeyPage({ query, signal }) {
   ]);
   const intro =
     plan.parts.length > 1
-      ? "You get the best available seats on every trip, or none is reserved."
-      : "You get the best available seats.";
+      ? "We reserve the best available seats on all trips at once, and you pay once."
+      : "We reserve the best available seats.";
   return h(
     "div",
     "container page medium stack",
@@ -120,7 +120,12 @@ function passengerCard(plan) {
     });
     return h("li", "spread", label, h("div", "stepper", fewer, number, more));
   });
-  return h("section", "card stack", h("h2", {}, "Passengers"), h("ul", "stack", ...rows));
+  return h(
+    "section",
+    "card stack journey-party",
+    h("h2", {}, "Passengers"),
+    h("ul", "stack", ...rows),
+  );
 }
 
 /** @param {Plan} plan @param {AbortSignal} signal */

@@ -34,7 +34,7 @@ export async function whatIf(scope, editor, currency) {
     const answer = scope.request("POST", "/operator/pricing/preview", body);
     /** @type {Preview[]} */
     const [preview, ...cells] = (await answer.catch(editor.locate)).data;
-    fill(results, ...explanation(preview, currency), ...priceGrid(cells, currency));
+    fill(results, ...explanation(preview, currency), ...priceGrid(cells, preview.price, currency));
   };
   const inputs = form(run, scenarioFields(currency), submitButton("Preview prices", "secondary"));
   await run(Object.fromEntries([...new FormData(inputs)].map(([key, value]) => [key, `${value}`])));
@@ -113,11 +113,15 @@ function explanation({ base_price, price, current_price, steps }, currency) {
   ];
 }
 
-/** @param {Preview[]} cells By hours, then by occupancy. @param {string} currency */
-function priceGrid(cells, currency) {
+/**
+ * @param {Preview[]} cells By hours, then by occupancy.
+ * @param {number} reference Cells with another price are highlighted.
+ * @param {string} currency
+ */
+function priceGrid(cells, reference, currency) {
   /** @param {Preview} cell */
-  const price = ({ price, base_price }) => {
-    const tone = price === base_price ? "" : price > base_price ? "warning" : "success";
+  const price = ({ price }) => {
+    const tone = price === reference ? "" : price > reference ? "warning" : "success";
     return h("td", `numeric ${tone}`, money(price, currency));
   };
   const rows = GRID_HOURS.map((hours, row) =>
