@@ -137,7 +137,7 @@ def test_load_factor_counts_every_channel_on_each_leg(shop):
 
     # The new stop renumbers the legs, which the feed does not show.
     depot = {"name": "Depot", "departure": from_now(hours=23)}
-    ok(trip.post("update", layout=REPLACEMENT, stops=[depot, *stops(24, 25, 26)]))
+    ok(trip.post("update", layout=REPLACEMENT, stops=[depot, *stops(24, 25, 26)], force=True))
     until_equal(lambda: sold(org, show), [0, 4, 6])
     until_equal(lambda: report(org, "load")["total"]["capacity"], 3 * trip.totals()["capacity"])
     ok(trip.post("archive", force=True))
