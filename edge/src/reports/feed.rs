@@ -21,7 +21,7 @@ const READ_WAIT: Duration = Duration::from_secs(2);
 /// Lets the changes of a busy shard accumulate, since every batch is a commit.
 const READ_INTERVAL: Duration = Duration::from_millis(500);
 /// Bounds how long a transaction keeps reservations waiting on SQLite.
-const WRITES_PER_BATCH: usize = 250;
+const WRITES_PER_BATCH: usize = 100;
 const RELIST_INTERVAL: Duration = Duration::from_secs(2);
 /// On a node that keeps no feed, every change expires the cursor.
 const RESTART_INTERVAL: Duration = Duration::from_secs(1);

@@ -7,7 +7,7 @@ use sqlx::AssertSqlSafe;
 use utoipa::ToSchema;
 
 use super::periods::{Period, Scope};
-use super::ratio;
+use super::{among, ratio};
 use crate::catalog::shows::Show;
 use crate::error::{Error, Result};
 use crate::http::{Page, Paging};
@@ -127,13 +127,6 @@ pub(super) async fn each_trip(
 
 fn bind(statement: Statement, scope: &Scope) -> Statement {
     statement.bind(&scope.tenant).bind(&scope.start).bind(&scope.end).bind(&scope.show_id)
-}
-
-/// `HEAD IN (values) TAIL`. There must be at least one value.
-fn among(head: &'static str, values: &[&str], tail: &str) -> Statement {
-    let places = Vec::from_iter((1..=values.len()).map(|number| format!("${number}")));
-    let statement = sql!(AssertSqlSafe(format!("{head} IN ({}) {tail}", places.join(", "))));
-    values.iter().fold(statement, |statement, value| statement.bind(value))
 }
 
 struct Sold {

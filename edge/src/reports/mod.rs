@@ -14,7 +14,10 @@ mod periods;
 mod routes;
 mod sales;
 
+use sqlx::AssertSqlSafe;
+
 use crate::service::Service;
+use crate::store::{Statement, sql};
 use crate::workers::Tasks;
 
 pub(crate) const SERVICE: Service = Service {
@@ -33,4 +36,11 @@ fn tasks(tasks: &mut Tasks) {
 /// `part` of `whole` to four decimal places, or `None` if there is no whole.
 fn ratio(part: i64, whole: i64) -> Option<f64> {
     (whole > 0).then(|| (part as f64 / whole as f64 * 1e4).round() / 1e4)
+}
+
+/// `HEAD IN (values) TAIL`. There must be at least one value.
+fn among(head: &'static str, values: &[&str], tail: &str) -> Statement {
+    let places = Vec::from_iter((1..=values.len()).map(|number| format!("${number}")));
+    let statement = sql!(AssertSqlSafe(format!("{head} IN ({}) {tail}", places.join(", "))));
+    values.iter().fold(statement, |statement, value| statement.bind(value))
 }

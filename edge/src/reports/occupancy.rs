@@ -10,6 +10,7 @@ use client_sdk::ids::TripId;
 use client_sdk::pb::{self, ChangeKind as Kind};
 use serde::{Deserialize, Serialize};
 
+use super::among;
 use super::cursor::{self, Cursor};
 use crate::app::App;
 use crate::error::Result;
@@ -54,6 +55,17 @@ pub(super) async fn apply(
     let mut by_trip = BTreeMap::<&str, Vec<&pb::Change>>::new();
     for record in records {
         by_trip.entry(&record.trip_id).or_default().extend(&record.change);
+    }
+    // An import opens thousands of trips, and all that those need is to have no rows.
+    let mut opened = Vec::new();
+    by_trip.retain(|&trip, changes| {
+        let is_new = changes.last().is_some_and(|change| change.kind() == Kind::Opened);
+        opened.extend(is_new.then_some(trip));
+        !is_new
+    });
+    if !opened.is_empty() {
+        among("DELETE FROM report_bookings WHERE trip_id", &opened, "").execute(&mut **tx).await?;
+        among("DELETE FROM report_trips WHERE trip_id", &opened, "").execute(&mut **tx).await?;
     }
     for (trip, changes) in by_trip {
         let trip: TripId = trip.parse()?;

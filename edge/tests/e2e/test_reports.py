@@ -155,6 +155,17 @@ def test_trips_that_do_not_run_are_no_capacity(sqlite_shop):
     assert report(org, "load")["total"] == {"sold": 0, "capacity": 2 * CAPACITY, "load_factor": 0}
 
 
+def test_a_trip_that_is_opened_again_starts_empty(shop):
+    org = shop.org()
+    show = org_show(shop, org)
+    trip = shop.inventory(show)
+    trip.book("1A")
+    ok(trip.post("archive", force=True))
+    assert sold(org, show) == [1, 1]
+    shop.trip(trip_id=trip.id)
+    assert sold(org, show) == [0, 0]
+
+
 def test_sales_before_publication_count(sqlite_shop):
     shop, org = sqlite_shop, sqlite_shop.org()
     trip = shop.trip(trip_id=org.trip_prefix + "late")
