@@ -16,7 +16,7 @@ from harness.processes import free_port, seatgrid
 from harness.receivers import body_of
 from harness.shop import REPLACEMENT, stops
 from harness.tickets import Purchase, fonts_of, org_show, pdf_of, scan, standing_show, text_of
-from harness.waiting import DEADLINE_S, until, until_equal
+from harness.waiting import DEADLINE_S, from_now, until, until_equal
 
 sys.path.append(str(Path(__file__).resolve().parents[3] / "benches/soak"))
 from seaweed import s3_server
@@ -93,6 +93,17 @@ def test_a_refund_ends_the_link_and_deletes_the_file(shop):
     assert stored(shop, purchase) == []
     unpaid = ok(purchase.user.reserve(purchase.show, "2A"), 201)
     refused(purchase.user.get(f"bookings/{unpaid['id']}/tickets"), 409, "CONFLICT")
+
+
+def test_erasure_deletes_the_file(shop):
+    purchase = Purchase(shop, org_show(shop), "1A", user=shop.user(full_name="Erin Erased"))
+    link = purchase.tickets()["pdf_url"]
+    ok(shop.inventory(purchase.show).post("update", stops=stops(-3, -2, -1)))
+    until(lambda: ok(purchase.user.get(purchase.path))["departs_at"] < from_now())
+    assert stored(shop, purchase)
+    ok(shop.admin.post(f"admin/users/{purchase.user.id}/erase"), 202)
+    assert stored(shop, purchase) == []
+    assert "Erin" not in text_of(pdf_of(shop.public.get(link)))
 
 
 def test_links_expire_and_cannot_be_altered(new_shop):
