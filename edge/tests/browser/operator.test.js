@@ -20,7 +20,11 @@ test("an operator sells, checks in and cancels, and the money adds up", async (t
   await publishTimetable(manager);
 
   // 19.90 for the adult and 9.95 for the child, each way.
-  const family = await register(await visit(t, "/register", { viewport: PHONE }), "zoe@example.com", "Ζωή Müller");
+  const family = await register(
+    await visit(t, "/register", { viewport: PHONE }),
+    "zoe@example.com",
+    "Ζωή Müller",
+  );
   await bookReturn(family);
   const [outbound, inbound] = [await download(family, 0), await download(family, 1)];
   assert.match(outbound.text, /Coast Coaches[^]*Ζωή Müller[^]*Child/);
@@ -84,7 +88,9 @@ async function publishTimetable(manager) {
   const { page } = manager;
   await page.goto("/#/console/fleet/new");
   const buffer = Buffer.from(JSON.stringify(LAYOUT));
-  await page.getByLabel("Layout file").setInputFiles({ name: "a.json", mimeType: "text/plain", buffer });
+  await page
+    .getByLabel("Layout file")
+    .setInputFiles({ name: "a.json", mimeType: "text/plain", buffer });
   await manager.assertSees("Standard: 2 seats");
   await manager.submit("Save vehicle", { Plate: "B-SG 2" });
   await page.getByRole("link", { name: "B-SG 2" }).waitFor();
@@ -148,7 +154,9 @@ async function download({ page }, index) {
     .slice(0, -1)
     .map((_, number) => {
       run("pdftoppm", "-f", number + 1, "-singlefile", "-gray", "-", image);
-      return execFileSync("zbarimg", ["-q", "--raw", "--nodbus", `${image}.pgm`], { encoding: "utf8" }).trim();
+      return execFileSync("zbarimg", ["-q", "--raw", "--nodbus", `${image}.pgm`], {
+        encoding: "utf8",
+      }).trim();
     });
   return { text, codes };
 }

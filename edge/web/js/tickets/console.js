@@ -53,6 +53,7 @@ async function checkInPage({ org, signal }) {
     } catch (error) {
       fill(result, refused(error, org.time_zone));
     }
+    result.scrollIntoView({ block: "nearest" });
   }
 
   const scanner = panel(

@@ -77,12 +77,13 @@ export function verdict(tone, title, text, ...children) {
 
 /** @param {Ticket} ticket @param {string} timeZone @param {string} [title] */
 function facts(ticket, timeZone, title) {
+  const fare = ticket.passenger?.replace(/^./, (first) => first.toUpperCase());
   const rows = [
     ["Trip", title],
     ["Journey", `${ticket.origin} → ${ticket.destination}`],
     ["Departs", dateAndTime(ticket.departs_at, timeZone)],
     ["Place", joined(ticket.seat && `Seat ${ticket.seat}`, ticket.zone)],
-    ["Fare", ticket.passenger ?? count(ticket.admits, "person")],
+    ["Fare", fare ?? count(ticket.admits, "person")],
   ];
   const shown = rows.filter(([, value]) => value);
   return h(
