@@ -108,7 +108,7 @@ def denial(rule, name):
     if name in UNAUTHENTICATED:
         return 401, "UNAUTHORIZED"
     if (name in USERS and rule.allowed >= OWNER) or (name in RIVAL and rule.allowed & STAFF):
-        return 404, "NOT_FOUND"
+        return 404, rule.not_found
     return 403, "FORBIDDEN"
 
 

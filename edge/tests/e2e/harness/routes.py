@@ -161,6 +161,8 @@ class Rule:
     upload: object = None
     # Each request gets a new account, because it signs the caller out or changes its memberships.
     changes_caller: bool = False
+    # The error code for another user's or organisation's object.
+    not_found: str = "NOT_FOUND"
     resources: type = Resources
 
     @property

@@ -29,7 +29,12 @@ RULES = [
     Rule("GET /.well-known/ticket-keys.json", PUBLIC),
     Rule("POST admin/ticket-keys/rotate", ADMIN, {"revoke_previous": False}),
     Rule("POST check-ins", BOOK, {"code": "{code}"}),
-    Rule("POST operator/check-ins", can("check_in") - RIVAL, {"code": "{code}"}),
+    Rule(
+        "POST operator/check-ins",
+        can("check_in") - RIVAL,
+        {"code": "{code}"},
+        not_found="FOREIGN_TICKET",
+    ),
     Rule("DELETE operator/check-ins/{used_ticket}", can("check_in") - RIVAL),
     Rule("GET operator/boarding", can("check_in")),
     *(
