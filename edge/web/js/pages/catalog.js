@@ -61,7 +61,11 @@ function wordSearch(query, isMain) {
     field("Date", { name: "date", type: "date", max: "2999-12-31", value: query.get("date") }),
     submitButton("Search", isMain ? "primary" : "secondary"),
   );
-  return h("div", { class: isMain ? "card search" : "search", role: "search", "aria-label": "Catalog" }, search);
+  return h(
+    "div",
+    { class: isMain ? "card search" : "search", role: "search", "aria-label": "Catalog" },
+    search,
+  );
 }
 
 /** @param {HTMLElement} search */
