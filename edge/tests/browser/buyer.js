@@ -52,8 +52,9 @@ export class Buyer {
 
   async assertSees(text) {
     const match = this.page.getByText(text).filter({ visible: true }).first();
-    await match.waitFor().catch(async () => {
-      assert.fail(`${text} is not in:\n${await this.page.locator("body").innerText()}`);
+    await match.waitFor().catch(async (error) => {
+      const body = await this.page.locator("body").innerText();
+      assert.fail(`${error.message}\n${text} is not in:\n${body}`);
     });
   }
 

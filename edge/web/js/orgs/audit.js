@@ -1,5 +1,6 @@
 // Searching and verifying an audit log.
 
+import { shop } from "../api/shop.js";
 import { staffRequest } from "../console/api.js";
 import { consolePage, panel, table } from "../console/ui.js";
 import { assign, fill, h } from "../ui/dom.js";
@@ -44,7 +45,7 @@ export async function auditPage(api, path, query) {
   );
   return consolePage(
     "Audit log",
-    { intro: "Sensitive actions, newest first." },
+    { intro: `Sensitive actions, newest first. Times are in ${shop.time_zone}.` },
     search,
     entryTable(data),
     pager(meta, `/console${path}`, query),
