@@ -6,6 +6,7 @@ from harness.client import invalid, not_found, ok, refused, unique
 from harness.orgs import invitation_token
 from harness.receivers import body_of
 from harness.shop import address
+from harness.tickets import Purchase, org_show
 from harness.waiting import concurrently, until
 
 
@@ -168,6 +169,20 @@ def test_a_plan_limits_staff_until_an_admin_changes_it(shop):
     assert usage["cluster_tenant"] is None
     ok(shop.admin.put(f"admin/orgs/{org.id}/plan", plan="business"))
     ok(org.invite(address()), 201)
+
+
+def test_usage_is_metered_per_organisation(new_shop, backend):
+    shop = new_shop(backend, payments={"provider": "sandbox"})
+    org, other = shop.org(), shop.org()
+    show = org_show(shop, org)
+    ok(shop.user().reserve(show, "2A"), 201)
+    code = Purchase(shop, show, "1A", "1B").codes()[0]
+    ok(org.owner.post("operator/check-ins", code=code))
+    assert org.owner.post("operator/check-ins", code=code).is_client_error
+    months = ok(org.owner.get("orgs/usage"))["months"]
+    expected = {"trips_published": 1, "tickets_sold": 2, "check_ins": 1}
+    assert {meter: sum(month[meter] for month in months) for meter in expected} == expected
+    assert ok(other.owner.get("orgs/usage"))["months"] == []
 
 
 @pytest.fixture(scope="module")
