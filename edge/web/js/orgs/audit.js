@@ -88,14 +88,14 @@ function describe(details) {
 function verifyPanel(api) {
   const result = h("p", { class: "notice", role: "status" });
   /** @param {Record<string, string>} values */
-  const verify = async ({ contains }) => {
+  const verify = async ({ hash }) => {
     fill(result);
     /** @type {{intact: boolean, problem: string, verified_through: number, entries: number, hash: string}} */
     let state;
     let after = 0;
     do {
       const query = new URLSearchParams({ after: `${after}` });
-      if (contains.trim()) query.set("contains", contains);
+      if (hash.trim()) query.set("contains", hash);
       state = (await staffRequest("GET", `${api}/verify?${query}`)).data;
       after = state.verified_through;
     } while (state.intact && after < state.entries);
@@ -118,7 +118,7 @@ function verifyPanel(api) {
     result,
     form(
       verify,
-      field("Saved hash (optional)", { name: "contains", autocomplete: "off" }, hint),
+      field("Saved hash (optional)", { name: "hash", autocomplete: "off" }, hint),
       submitButton("Verify the log"),
     ),
   );
