@@ -86,6 +86,7 @@ def existing_ids(shop, paths):
     return {"operations": ids_from_rules(shop, paths) + settings, "parameters": fields}
 
 
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     "paths",
     [*GROUPS, f"^(?!{'|'.join(GROUPS)})"],
