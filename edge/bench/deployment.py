@@ -119,7 +119,11 @@ class Deployment:
 
 @asynccontextmanager
 async def deploy(
-    binary: Path, node_binary: Path | None = None, nodes: int = 3, settings: str = ""
+    binary: Path,
+    node_binary: Path | None = None,
+    nodes: int = 3,
+    settings: str = "",
+    dev_flags: tuple[str, ...] = (),
 ) -> AsyncIterator[Deployment]:
     port = free_ports()
     address = f"127.0.0.1:{port + EDGE_PORT}"
@@ -138,7 +142,7 @@ async def deploy(
             return process.pid
 
         flags = "--no-edge", "--no-samples", f"--port={port}", f"--nodes={nodes}"
-        await start(node_binary or binary, endpoints[-1], "dev", *flags)
+        await start(node_binary or binary, endpoints[-1], "dev", *flags, *dev_flags)
         # Listing trips needs a leader on every shard.
         ready = ["trip", "list", f"--endpoints={endpoints[0]}", f"--timeout={DEADLINE_S}s"]
         subprocess.run([binary, *ready], env=ENVIRONMENT, capture_output=True, check=True)
