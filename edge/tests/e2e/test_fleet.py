@@ -43,12 +43,12 @@ def test_vehicle_from_a_capacity_or_a_layout_file(fleet):
     assert ok(staff.put(f"operator/buses/{coach['id']}", layout=MINIBUS))["capacity"] == 15
 
 
-def test_bad_layout_names_its_line_and_adds_no_vehicle(fleet):
+def test_bad_layout_names_its_cause_and_adds_no_vehicle(fleet):
     response = fleet.staff.post(
         "operator/buses", plate="X", layout="name: X\nzone: Z\n1A 1B\n2A 1B"
     )
     assert invalid(response)["field"] == "layout"
-    assert all(text in response.json()["error"]["message"] for text in ("1B", "file:4"))
+    assert all(text in response.json()["error"]["message"] for text in ("1B", "row 2"))
     assert ok(fleet.staff.get("operator/buses")) == []
 
 
