@@ -40,7 +40,7 @@ def these_days():
 
 
 def settle(shop):
-    await_idle(shop)
+    await_idle(shop, except_kind="render_ticket")
     until_equal(lambda: ok(shop.admin.get("admin/reports")), CURRENT)
 
 

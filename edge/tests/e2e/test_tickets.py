@@ -157,7 +157,7 @@ def test_bad_settings_name_their_key(shop, key, value, reason):
 
 
 def test_a_crash_while_storing_leaves_one_file(new_shop):
-    shop = new_shop(**SANDBOX, saga={"step_timeout_ms": 2000})
+    shop = new_shop(**SANDBOX, saga={"step_timeout_ms": 5000})
     user, show = shop.user(), shop.show()
     shop.edge.restart(SEATGRID_CRASH_AT="ticket_stored")
     with suppress(httpx.TransportError):

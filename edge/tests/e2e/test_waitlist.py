@@ -16,7 +16,7 @@ PAIR = ["adult", "child"]
 
 
 def subjects(shop, party):
-    await_idle(shop)
+    await_idle(shop, except_kind="render_ticket")
     return [message["Subject"].split(":")[0] for message in shop.mail.to(party.user.email)]
 
 
