@@ -16,7 +16,7 @@ PAIR = ["adult", "child"]
 
 
 def subjects(shop, party):
-    await_idle(shop, except_kind="render_ticket")
+    await_idle(shop)
     return [message["Subject"].split(":")[0] for message in shop.mail.to(party.user.email)]
 
 
