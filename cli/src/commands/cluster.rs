@@ -1,7 +1,7 @@
 //! `seatgrid cluster`: status, leadership transfer and snapshots.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Subcommand;
 use client_sdk::ids::{NodeId, ShardId};
@@ -102,7 +102,7 @@ async fn snapshot(client: &Client) -> Result<usize, Failure> {
     let mut writing = JoinSet::new();
     for endpoint in nodes.clone() {
         let client = client.clone();
-        writing.spawn(async move { client.snapshot_now(&endpoint).await });
+        writing.spawn(async move { snapshot_node(&client, &endpoint).await });
     }
     let mut replicas = 0;
     loop {
@@ -121,6 +121,19 @@ async fn snapshot(client: &Client) -> Result<usize, Failure> {
     }
     bar.finish_and_clear();
     Ok(replicas)
+}
+
+/// Retries an unavailable node until the client's deadline, because it may still be starting.
+async fn snapshot_node(client: &Client, endpoint: &str) -> Result<pb::SnapshotNowResponse, Error> {
+    let deadline = Instant::now() + client.options().deadline;
+    loop {
+        match client.snapshot_now(endpoint).await {
+            Err(Error::Unavailable { .. }) if Instant::now() + POLL_INTERVAL < deadline => {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+            result => return result,
+        }
+    }
 }
 
 /// Returns the latest snapshot index by node and shard, skipping unreachable nodes.
