@@ -138,8 +138,8 @@ fn a_backup_under_load_restores_into_another_cluster() {
     assert!(backup["shards"][0]["record_objects"] == 1 && backup["shards"][0]["log_objects"] == 1);
     assert_eq!(old.run("backup verify copy")["id"], backup["id"]);
 
-    let new = Site::new("new", &[7, 8]);
-    for id in [7, 8] {
+    let new = Site::new("new", &[7, 8, 9]);
+    for id in [7, 8, 9] {
         assert_eq!(digests(&new.restore(id, &copy)), digests(&backup));
     }
     let mut nodes = new.start_all();
@@ -148,9 +148,10 @@ fn a_backup_under_load_restores_into_another_cluster() {
     assert!(new.book("a", "4A")["fence"].as_u64() > lost["fence"].as_u64());
 
     // A node with an empty disk is rebuilt from its peers, as in any cluster.
+    new.digests();
     drop(nodes.pop());
-    fs::remove_dir_all(new.scratch.path("8")).unwrap();
-    nodes.push(new.start(8));
+    fs::remove_dir_all(new.scratch.path("9")).unwrap();
+    nodes.push(new.start(9));
     new.book("a", "5A");
     new.digests();
 }
