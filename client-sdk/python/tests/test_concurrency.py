@@ -12,6 +12,7 @@ import pytest
 
 import seatgrid as sg
 from seatgrid import AsyncClient, Client, HoldState, commands
+from seatgrid._retry import RetryBudget
 
 
 def test_one_thread_keeps_many_commands_in_flight(endpoint, patient, name):
@@ -21,6 +22,18 @@ def test_one_thread_keeps_many_commands_in_flight(endpoint, patient, name):
         futures = [client.submit(commands.hold_quantity(name, "Floor", 1)) for _ in range(1100)]
         ids = sorted(future.result().id for future in futures)
         assert [hold.id for hold in client.list_holds(name)] == ids
+
+
+def test_attempts_that_reach_no_node_need_no_retry_token(endpoint, patient, name, monkeypatch):
+    async def main():
+        async with AsyncClient(endpoint, options=options) as client:
+            await client.open_trip(name, sg.Layout(zones=[sg.Zone("Floor", 40)]))
+            monkeypatch.setattr(RetryBudget, "withdraw", lambda *_: False)
+            await asyncio.gather(*(client.hold_quantity(name, "Floor", 1) for _ in range(40)))
+            return (await client.get_trip(name)).totals.held
+
+    options = replace(patient, window=8, max_waiting=8)
+    assert asyncio.run(main()) == 40
 
 
 def test_a_guard_releases_after_an_exception_but_not_after_detach(client, trip):
@@ -66,8 +79,9 @@ def test_closing_ends_iterations_and_calls(client, trip):
         rest = threads.submit(list, watch)
         client.close()
         assert rest.result() == []
-    with pytest.raises(sg.UnavailableError, match="the client is closed"):
+    with pytest.raises(sg.InvalidRequestError, match="the client is closed") as raised:
         client.hold(trip, "1A")
+    assert not raised.value.retryable
 
 
 def test_closing_leaves_no_tasks(endpoint, patient, trip):

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 import seatgrid
-from seatgrid import Attribute, Code, GroupState, ShardFeed
+from seatgrid import Attribute, Code, GroupState, ShardFeed, commands
 from seatgrid._balance import join_group, plan
 from seatgrid._failure import failed, to_error
-from seatgrid._retry import RetryBudget
+from seatgrid._retry import RetryBudget, Unanswered
 from seatgrid._topology import shard_of
 from seatgrid.v1 import inventory_pb2, types_pb2
 
@@ -51,6 +51,13 @@ def test_each_code_has_the_exception_that_its_table_row_implies():
 
 def test_trips_hash_to_the_shards_of_the_nodes():
     assert [shard_of(f"trip-{n}", 8) for n in range(12)] == [2, 0, 5, 4, 1, 5, 0, 7, 5, 6, 5, 6]
+
+
+def test_a_retry_with_another_ttl_is_still_marked_as_resent():
+    first, unanswered = commands.hold("trip", "1A", ttl=60), Unanswered()
+    unanswered.add(first)
+    assert commands.hold("trip", "1A", ttl=55, hold_id=first.id) in unanswered
+    assert commands.hold("trip", "1A", ttl=60) not in unanswered
 
 
 def test_the_retry_budget_refills_with_calls_and_time():

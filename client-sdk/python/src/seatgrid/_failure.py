@@ -34,8 +34,10 @@ _INVALID = {
 class AttemptError(Exception):
     """One attempt failed. Never reaches the application."""
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: Problem, *, sent: bool = True) -> None:
         self.problem = problem
+        #: False if the attempt failed before it left the client.
+        self.sent = sent
         self.code = Code(problem.code)
 
     @property
@@ -58,13 +60,18 @@ class AttemptError(Exception):
         return f"{text}: {seats}" if seats else text
 
 
-def failed(code: Code, message: str) -> AttemptError:
-    return AttemptError(Problem(code=f"CODE_{code.name}", message=message))
+def failed(code: Code, message: str, *, sent: bool = True) -> AttemptError:
+    return AttemptError(Problem(code=f"CODE_{code.name}", message=message), sent=sent)
 
 
 def lost(message: str, *, sent: bool) -> AttemptError:
     """An attempt that got no reply."""
-    return failed(Code.UNKNOWN_OUTCOME if sent else Code.UNAVAILABLE, message)
+    return failed(Code.UNKNOWN_OUTCOME if sent else Code.UNAVAILABLE, message, sent=sent)
+
+
+def closed() -> InvalidRequestError:
+    """The error of a call on a closed client. It is final, so that retry loops end."""
+    return InvalidRequestError(Code.INVALID_ARGUMENT, "the client is closed")
 
 
 def to_error(failure: AttemptError, *, in_doubt: bool = False) -> SeatgridError:

@@ -10,7 +10,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
-from seatgrid._failure import lost, to_error
+from seatgrid._failure import closed
 
 T = TypeVar("T")
 
@@ -97,7 +97,7 @@ class LoopThread:
         with self._lock:
             if self._is_stopped:
                 call.coroutine.close()
-                raise to_error(lost("the client is closed", sent=False))
+                raise closed()
             self._calls.append(call)
             if len(self._calls) == 1:
                 # One wake-up serves all calls that arrive until the loop runs.

@@ -43,7 +43,7 @@ class _Slot:
     def fail(self, error: AttemptError) -> None:
         if not self.reply.done():
             # Each caller gets its own exception, because raising one extends its traceback.
-            self.reply.set_exception(AttemptError(error.problem))
+            self.reply.set_exception(AttemptError(error.problem, sent=error.sent))
 
 
 class Pipeline:
@@ -74,7 +74,7 @@ class Pipeline:
             raise failed(Code.TOO_LARGE, message)
         if len(self._waiting) >= self._options.max_waiting:
             message = f"{len(self._waiting)} commands are waiting for {self._connection.address}"
-            raise failed(Code.OVERLOADED, message)
+            raise failed(Code.OVERLOADED, message, sent=False)
         slot = _Slot(self._loop.create_future(), command, size, resent, deadline)
         self._waiting.append(slot)
         self._has_work.set()

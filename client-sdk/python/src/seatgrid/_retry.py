@@ -61,4 +61,7 @@ class Unanswered:
 
 
 def _key(command: Command[Any]) -> int:
-    return hash(tuple(message.SerializeToString() for message in command.messages))
+    """A command's identity. A retry can differ in other fields, such as a recomputed TTL."""
+    if command.id is None:
+        return hash(tuple(message.SerializeToString() for message in command.messages))
+    return hash((command.trip, command.subject, command.id, command.decode))

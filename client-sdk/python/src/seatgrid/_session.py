@@ -9,7 +9,7 @@ from google.protobuf.message import Message
 
 from seatgrid._command import Command
 from seatgrid._errors import InternalError, SeatgridError, UnknownOutcomeError, invalid
-from seatgrid._failure import AttemptError, lost, to_error
+from seatgrid._failure import AttemptError, closed, to_error
 from seatgrid._options import Credentials, Options
 from seatgrid._retry import RetryBudget, Unanswered
 from seatgrid._tasks import backoff, ignore_result
@@ -60,7 +60,7 @@ class Session:
     async def connect(self) -> Topology:
         topology = self._own_topology()
         if topology.is_closed:
-            raise to_error(lost("the client is closed", sent=False))
+            raise closed()
         if not topology.shards:
             if self._discovery is None or self._discovery.done():
                 deadline = topology.loop.time() + self.options.deadline
@@ -174,25 +174,29 @@ class Session:
                 break
             if failure.problem.HasField("leader"):
                 topology.learn(failure.problem.leader)
-            if shard.leader not in (None, node) and redirects < _MAX_REDIRECTS:
+            has_time = topology.loop.time() + _MIN_ATTEMPT_TIME < deadline
+            if shard.leader not in (None, node) and redirects < _MAX_REDIRECTS and has_time:
                 redirects += 1
                 continue
             topology.refresh_soon()
-            if not await self._back_off(topology, shard, failure.retry_after, failures, deadline):
+            if not await self._back_off(topology, shard, failure, failures, deadline):
                 break
             failures += 1
         raise to_error(failure, in_doubt=in_doubt)
 
     async def _back_off(
-        self, topology: Topology, shard: Shard, delay: float, failures: int, deadline: float
+        self, topology: Topology, shard: Shard, last: AttemptError, failures: int, deadline: float
     ) -> bool:
-        """Waits for a new leader, or for the delay and a retry token. False ends the call."""
-        leader, now = shard.leader, topology.loop.time
+        """Waits for a new leader, or for the delay and a retry token. False ends the call.
+
+        The retry budget protects nodes, so it is not charged after an attempt that reached none.
+        """
+        leader, now, delay = shard.leader, topology.loop.time, last.retry_after
         while now() + (pause := delay + backoff(failures)) + _MIN_ATTEMPT_TIME < deadline:
             await shard.sleep(pause)
             if topology.is_closed:
                 break
-            if shard.leader is not leader or self._budget.withdraw(now()):
+            if shard.leader is not leader or not last.sent or self._budget.withdraw(now()):
                 return True
             delay, failures = 0, failures + 1
         return False
