@@ -6,6 +6,7 @@ time, so that both see the same load on the machine.
 
 import argparse
 import asyncio
+import itertools
 import json
 import random
 import statistics
@@ -23,6 +24,7 @@ from timetable import Ride, Timetable
 
 SEATS, FARE, PER_LEG = 12, 1000, 250
 SETTINGS = 'orgs = { self_service = true, default_plan = "unlimited" }\n'
+MAX_PAGE = 100
 PREFIX = "org.rail:gtfs/"
 
 Query = tuple[str, str, date]
@@ -82,6 +84,16 @@ async def search(edge: Deployment, query: Query, **options: int) -> list[dict[st
         return list((await response.json()).get("data", []))
 
 
+async def all_results(edge: Deployment, query: Query) -> list[dict[str, Any]]:
+    results: list[dict[str, Any]] = []
+    for page in itertools.count(1):
+        found = await search(edge, query, per_page=MAX_PAGE, page=page)
+        results += found
+        if len(found) < MAX_PAGE:
+            break
+    return results
+
+
 async def indexed(edge: Deployment, zone: ZoneInfo) -> None:
     """Waits until search finds the show that was published last."""
     newest = "SELECT id, terms FROM shows ORDER BY sequence DESC, id DESC LIMIT 1"
@@ -89,7 +101,7 @@ async def indexed(edge: Deployment, zone: ZoneInfo) -> None:
     first, second, *_ = json.loads(terms)["stops"]
     day = datetime.fromisoformat(first["departure"]).astimezone(zone).date()
     deadline = time.monotonic() + DEADLINE_S
-    while show not in str(await search(edge, (first["name"], second["name"], day), per_page=100)):
+    while show not in str(await all_results(edge, (first["name"], second["name"], day))):
         check(time.monotonic() < deadline, "timed out waiting for the search index")
         await asyncio.sleep(0.2)
 
@@ -129,12 +141,11 @@ async def verify(edge: Deployment, timetable: Timetable, asked: list[Query]) -> 
 
     for query, rides in zip(asked, expected, strict=True):
         found = []
-        for page in range(1, len(rides) // 100 + 2):
-            for result in await search(edge, query, per_page=100, page=page):
-                [part] = result["parts"]
-                ends = [part[end][key] for key in ("stop", "local_time") for end in ("from", "to")]
-                ride = Ride(part["trip_id"].removeprefix(f"{PREFIX}0/"), *ends)
-                found.append((ride, result["free"], result["price"]))
+        for result in await all_results(edge, query):
+            [part] = result["parts"]
+            ends = [part[end][key] for key in ("stop", "local_time") for end in ("from", "to")]
+            ride = Ride(part["trip_id"].removeprefix(f"{PREFIX}0/"), *ends)
+            found.append((ride, result["free"], result["price"]))
         difference = set(found) ^ set(map(offer, rides))
         check(not difference and len(found) == len(rides), f"{query} differs: {sorted(difference)}")
     total, empty = sum(map(len, expected)), expected.count([])
