@@ -33,6 +33,7 @@ mod personal_data;
 mod pricing;
 mod reports;
 mod rules;
+pub mod s3;
 mod search;
 mod server;
 mod service;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::TryStreamExt as _;
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::aws::AmazonS3Builder;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
@@ -127,39 +127,11 @@ fn directory(path: PathBuf, shown: &str, create: bool) -> Result<Arc<dyn ObjectS
 }
 
 /// Builds the client for `BUCKET/PREFIX`. This sends no request.
-fn bucket(url: &str, mut builder: AmazonS3Builder) -> Result<Arc<dyn ObjectStore>, Failure> {
-    use AmazonS3ConfigKey as Setting;
-    let (bucket, prefix) = url.split_once('/').unwrap_or((url, ""));
-    let is_name = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
-    // The URL is not quoted, because it may contain credentials.
-    if bucket.is_empty() || !bucket.chars().all(is_name) {
-        return Err(Failure::usage("expected s3://BUCKET/PREFIX, with a valid bucket name")
-            .hint("pass credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"));
-    }
-    let prefix = Path::parse(prefix)
-        .map_err(|error| Failure::usage(escape::inline(&format!("invalid S3 prefix: {error}"))))?;
-    // The library would otherwise try the EC2 metadata address, and time out on other machines.
-    let sources: [&[Setting]; 5] = [
-        &[Setting::AccessKeyId],
-        &[Setting::WebIdentityTokenFile, Setting::RoleArn],
-        &[Setting::ContainerCredentialsRelativeUri],
-        &[Setting::ContainerCredentialsFullUri, Setting::ContainerAuthorizationTokenFile],
-        &[Setting::MetadataEndpoint],
-    ];
-    let is_set = |setting: &Setting| builder.get_config_value(setting).is_some();
-    if !sources.iter().any(|settings| settings.iter().all(is_set)) {
-        return Err(Failure::usage("there are no S3 credentials in the environment").hint(
-            "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_METADATA_ENDPOINT to use an \
-             instance role",
-        ));
-    }
-    let endpoint = builder.get_config_value(&Setting::S3Endpoint);
-    let endpoint = endpoint.or_else(|| builder.get_config_value(&Setting::Endpoint));
-    if endpoint.is_some_and(|endpoint| endpoint.starts_with("http://")) {
-        builder = builder.with_allow_http(true);
-    }
+fn bucket(url: &str, builder: AmazonS3Builder) -> Result<Arc<dyn ObjectStore>, Failure> {
+    let (builder, prefix) = edge::s3::locate(url, builder)
+        .map_err(|error| Failure::usage(escape::inline(&error.to_string())))?;
     let retry = RetryConfig { retry_timeout: RETRY_TIMEOUT, ..RetryConfig::default() };
-    let s3 = builder.with_bucket_name(bucket).with_retry(retry).build();
+    let s3 = builder.with_retry(retry).build();
     let s3 = s3.map_err(|error| Failure::usage(format!("invalid S3 settings: {error}")))?;
     Ok(Arc::new(PrefixStore::new(s3, prefix)))
 }

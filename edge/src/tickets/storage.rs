@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::TryStreamExt as _;
-use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Setting};
+use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::signer::{Method, Signer as _};
@@ -17,6 +17,7 @@ use super::content::Content;
 use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::ids;
+use crate::s3;
 use crate::store::columns::to_json;
 use crate::store::sqlite_file;
 
@@ -85,38 +86,9 @@ impl Storage {
 
     /// Sends no request.
     fn bucket(location: &str, redirect: bool) -> Result<Self> {
-        let (bucket, prefix) = location.split_once('/').unwrap_or((location, ""));
-        let is_name = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
-        if bucket.is_empty() || !bucket.chars().all(is_name) {
-            return Err(Error::invalid(KEY, "must be s3://BUCKET/PREFIX, without credentials"));
-        }
-        let builder = AmazonS3Builder::from_env();
-        // Without any of these, the library would ask the EC2 metadata address on every machine.
-        let sources = [
-            Setting::AccessKeyId,
-            Setting::WebIdentityTokenFile,
-            Setting::ContainerCredentialsRelativeUri,
-            Setting::ContainerCredentialsFullUri,
-            Setting::MetadataEndpoint,
-        ];
-        let is_set = |setting: &Setting| builder.get_config_value(setting).is_some();
-        let is_complete = |setting: &Setting| match setting {
-            Setting::WebIdentityTokenFile => is_set(&Setting::RoleArn),
-            Setting::ContainerCredentialsFullUri => {
-                is_set(&Setting::ContainerAuthorizationTokenFile)
-            }
-            _ => true,
-        };
-        if !sources.iter().any(|setting| is_set(setting) && is_complete(setting)) {
-            let reason = "there are no S3 credentials; set AWS_ACCESS_KEY_ID and \
-                AWS_SECRET_ACCESS_KEY, or AWS_METADATA_ENDPOINT for an instance role";
-            return Err(Error::invalid(KEY, reason));
-        }
-        let endpoint = builder.get_config_value(&Setting::S3Endpoint);
-        let endpoint = endpoint.or_else(|| builder.get_config_value(&Setting::Endpoint));
+        let (builder, prefix) = s3::locate(location, AmazonS3Builder::from_env())
+            .map_err(|error| Error::invalid(KEY, error))?;
         let s3 = builder
-            .with_allow_http(endpoint.is_some_and(|url| url.starts_with("http://")))
-            .with_bucket_name(bucket)
             // The job is retried, and a download renders the file instead.
             .with_retry(RetryConfig { max_retries: 1, ..RetryConfig::default() })
             .build()
@@ -124,7 +96,7 @@ impl Storage {
         Ok(Self {
             signer: redirect.then(|| s3.clone()),
             objects: Arc::new(s3),
-            prefix: Path::parse(prefix).map_err(|error| Error::invalid(KEY, error))?,
+            prefix,
             attributes: Attributes::from_iter([
                 (Attribute::ContentType, MEDIA_TYPE),
                 (Attribute::ContentDisposition, DISPOSITION),
