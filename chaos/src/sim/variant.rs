@@ -33,8 +33,8 @@ pub(crate) struct Variant {
     pub(super) has_consumers: bool,
     /// Whether changes leave the feed during the run.
     pub(crate) has_short_feed: bool,
-    /// The longest pause of a snapshot after each trip.
-    snapshot_pause_ms: u64,
+    /// The shortest and longest pause of a snapshot after each trip.
+    pub(super) snapshot_pause_ms: (u64, u64),
 }
 
 impl Variant {
@@ -53,9 +53,9 @@ impl Variant {
             has_consumers: rng.per_mille(500),
             has_short_feed: rng.per_mille(300),
             snapshot_pause_ms: if rng.per_mille(300) {
-                1_500
+                (0, 1_500)
             } else {
-                plan.storage.snapshot_step_ms
+                (0, plan.storage.snapshot_step_ms)
             },
         }
     }
@@ -80,7 +80,8 @@ impl Variant {
     }
 
     pub(super) fn snapshot_pause(self, process: u64) -> Duration {
-        Duration::from_millis(self.rng(process, "snapshots").between(0, self.snapshot_pause_ms))
+        let (shortest, longest) = self.snapshot_pause_ms;
+        Duration::from_millis(self.rng(process, "snapshots").between(shortest, longest))
     }
 
     fn rng(self, process: u64, part: &str) -> SeededRng {

@@ -17,6 +17,10 @@ use crate::workload::{Called, TTL_DEFAULT_MS};
 /// A few batches exceed this idempotency budget.
 const TINY_BUDGET_BYTES: usize = 16 << 10;
 
+/// Lets commands execute and spill while a snapshot is written. The snapshot then has spilled
+/// records that are newer than their trip's record, and replay must not see them.
+const LONG_PAUSE_MS: (u64, u64) = (2_000, 5_000);
+
 /// With their releases, more than 65,536 idempotency records.
 const RUSH_HOLDS: usize = 33_000;
 
@@ -35,8 +39,13 @@ pub(super) async fn with_little_memory(
     script: Script,
 ) -> Result<(), String> {
     let mut retries = Retries::prepare(nemesis, script).await?;
-    nemesis.cluster.world.storage.remember_bytes = TINY_BUDGET_BYTES;
+    // A snapshot pauses after the busy trip only if another one follows it.
+    retries.script.open(0).await?;
+    let world = &mut nemesis.cluster.world;
+    world.storage.remember_bytes = TINY_BUDGET_BYTES;
+    let usual_pause = std::mem::replace(&mut world.variant.snapshot_pause_ms, LONG_PAUSE_MS);
     restart_all(nemesis, Timing::production()).await?;
+    nemesis.cluster.world.variant.snapshot_pause_ms = usual_pause;
     retries.keep_busy(nemesis, WITHIN_WINDOW).await;
     retries.restart_and_resend(nemesis).await?;
     nemesis.work_until(retries.started_at + AFTER_WINDOW).await;

@@ -17,20 +17,24 @@ pub(super) struct Script {
     pub(super) client: Client,
     /// Marks each request as a retry, so that refusals reach the log too.
     resender: Client,
+    opened: Vec<TripId>,
 }
 
 impl Script {
     pub(super) fn new(world: &World, mut rng: SeededRng) -> Self {
         let service = start_service(world, rng.fork("service"));
         let client = Client::new(Arc::clone(&service), world.clone(), rng.fork("client"), 0);
-        Self { client, resender: Client::new(service, world.clone(), rng.fork("resender"), 1_000) }
+        let resender = Client::new(service, world.clone(), rng.fork("resender"), 1_000);
+        Self { client, resender, opened: Vec::new() }
     }
 
-    /// Opens the scenario's trip on `shard`.
+    /// Opens a new trip on `shard`.
     pub(super) async fn open(&mut self, shard: u32) -> Result<TripId, String> {
-        let trip =
-            (FIRST_TRIP..u64::MAX).map(trip_id).find(|trip| self.client.shard(trip).get() == shard);
+        let trip = (FIRST_TRIP..u64::MAX)
+            .map(trip_id)
+            .find(|trip| self.client.shard(trip).get() == shard && !self.opened.contains(trip));
         let trip = trip.expect("trip ids hash to every shard");
+        self.opened.push(trip.clone());
         self.execute(&trip, CommandBody::Open(Arc::new(coach(FIRST_TRIP)))).await?;
         Ok(trip)
     }
