@@ -52,6 +52,9 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 /// Timeout of a vote RPC, which includes the voter's fsync and any queued before it.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// The smoothed latency moves by one part in this many towards each sample, as in TCP (RFC 6298).
+const LATENCY_SMOOTHING: u32 = 8;
+
 type RpcError = RPCError<TypeConfig>;
 
 /// Creates the peer clients of one group.
@@ -91,6 +94,7 @@ impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
             refusal: None,
             timer: LazyTimer::default(),
             quorum: Arc::clone(&self.quorum),
+            latency: Duration::ZERO,
             grants: Arc::clone(&self.grants),
             delay_timer: LazyTimer::default(),
             granted_lease: Arc::clone(&self.granted_lease),
@@ -121,6 +125,8 @@ pub struct PeerClient {
     /// Expires a held commit-only request.
     timer: LazyTimer,
     quorum: Arc<ThriftyQuorum>,
+    /// The follower's smoothed acknowledgement latency.
+    latency: Duration,
     /// Ends a thrifty replication delay.
     delay_timer: LazyTimer,
     grants: Arc<LeaseGrants>,
@@ -179,6 +185,12 @@ impl PeerClient {
         let result = read_answer(answer);
         if let (Ok(Ok(_)), Some((term, sent_at))) = (&result, sent) {
             self.grants.record(self.target, term, sent_at, timeout_ms);
+            // A follower with a stalled disk still acknowledges heartbeats.
+            if !self.sends_heartbeats {
+                let kept = self.latency * (LATENCY_SMOOTHING - 1);
+                self.latency = (kept + sent_at.elapsed()) / LATENCY_SMOOTHING;
+                self.quorum.answered(self.target, self.latency);
+            }
         }
         result
     }
@@ -249,10 +261,6 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
                     if let Some(sent) = &mut self.client.last_heartbeat {
                         sent.is_matched = matches!(&result, Ok(Ok(has)) if *has == sent.prev);
                     }
-                    // A follower with a stalled disk still acknowledges heartbeats.
-                    if !self.failed && !self.client.sends_heartbeats {
-                        self.client.quorum.answered(self.client.target);
-                    }
                     return Some(result);
                 }
                 () = self.client.delay_timer.until(self.delayed_until), if delayed => {
@@ -261,8 +269,8 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
                 request = self.input.next(), if !self.drained && !delayed => match request {
                     None => self.drained = true,
                     Some(request) => {
-                        let PeerClient { quorum, target, .. } = &*self.client;
-                        self.delayed_until = quorum.delay_after(&request, *target);
+                        let PeerClient { quorum, target, latency, .. } = &*self.client;
+                        self.delayed_until = quorum.delay_after(&request, *target, *latency);
                         if let Err(result) = self.probe_match(&request).await {
                             self.failed = true;
                             return Some(result);
@@ -272,7 +280,8 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
                         {
                             return Some(Ok(Ok(Some(has))));
                         }
-                        if let Some(request) = self.piggyback.pass(request)
+                        let batch_delay = self.client.quorum.batch_delay();
+                        if let Some(request) = self.piggyback.pass(request, batch_delay)
                             && let Err(result) = self.send(request).await
                         {
                             return Some(result);

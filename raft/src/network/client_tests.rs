@@ -15,7 +15,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::client::{CONNECT_WAIT, GroupNetwork, Links, PeerClient};
-use super::thrifty_replication::{BATCH_DELAY, ThriftyQuorum};
+use super::thrifty_replication::{MIN_BATCH_DELAY, ThriftyQuorum};
 use super::{Inbound, LinkError, Transport};
 use crate::disk::MemDisk;
 use crate::election::granted_lease::GrantedLease;
@@ -220,7 +220,7 @@ async fn one_of_two_followers_is_sent_small_entries_together() {
         let quorum = Arc::new(ThriftyQuorum::of(0, &[2, 3]));
         let mut client = client_of(peer, Some(Duration::ZERO), Arc::clone(&quorum)).await;
         tokio::time::advance(PAUSE).await;
-        [2, 3].into_iter().for_each(|peer| quorum.answered(peer));
+        [2, 3].into_iter().for_each(|peer| quorum.answered(peer, Duration::ZERO));
         let (began, (tell, told)) = (Instant::now(), std::sync::mpsc::channel());
         let requests = (1..=2).map(move |index| {
             tell.send(began.elapsed()).unwrap();
@@ -235,5 +235,5 @@ async fn one_of_two_followers_is_sent_small_entries_together() {
     }
     asked_after.sort();
     assert_eq!(asked_after[0], Duration::ZERO);
-    assert!((BATCH_DELAY..2 * BATCH_DELAY).contains(&asked_after[1]), "{asked_after:?}");
+    assert!((MIN_BATCH_DELAY..2 * MIN_BATCH_DELAY).contains(&asked_after[1]), "{asked_after:?}");
 }

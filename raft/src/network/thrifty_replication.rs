@@ -2,12 +2,13 @@
 //!
 //! Commit latency depends only on a quorum. Thrifty Paxos omits the other replicas (Moraru,
 //! Andersen and Kaminsky, *There Is More Consensus in Egalitarian Parliaments*, SOSP 2013). Here
-//! they instead receive a few milliseconds of small entries at a time, which saves messages, fsyncs
-//! and wake-ups. Large entries, and the first entry after an idle period, go to all followers
-//! immediately.
+//! they instead receive small entries in batches, which saves messages, fsyncs and wake-ups. The
+//! batching delay grows with the quorum's latency, and therefore with load. Large entries, and the
+//! first entry after an idle period, go to all followers immediately.
 //!
 //! The quorum consists of the followers that campaign first on failover, so those have the newest
-//! entries. Batching stops while any of them is unresponsive or lagging.
+//! entries. Batching stops while any of them is unresponsive, lagging or slower than the follower
+//! that would be delayed.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -21,14 +22,22 @@ use crate::election::fast_failover::rank_among;
 use crate::types::{AppendRequest, EntryPayload};
 use crate::wal::GroupId;
 
-/// Batching delay for followers outside the quorum.
-pub(super) const BATCH_DELAY: Duration = Duration::from_millis(2);
+/// The batching delay is this multiple of the quorum's latency.
+const DELAY_FACTOR: u32 = 8;
+pub(super) const MIN_BATCH_DELAY: Duration = Duration::from_millis(2);
 
-/// A quorum member is unresponsive after this long without an acknowledgement.
-const ACK_TIMEOUT: Duration = Duration::from_millis(5);
+/// Also the most that a stalled quorum member can add to a commit.
+const MAX_BATCH_DELAY: Duration = Duration::from_millis(20);
+
+/// A quorum member is unresponsive after this long without an acknowledgement, or after the
+/// batching delay if that is longer.
+const MIN_ACK_TIMEOUT: Duration = Duration::from_millis(5);
+
+/// How much slower a quorum member may be than a follower that is delayed.
+const LATENCY_TOLERANCE: Duration = Duration::from_millis(2);
 
 /// Payload size from which a request is not worth batching further.
-const FULL_REQUEST_BYTES: usize = 32 << 10;
+const FULL_REQUEST_BYTES: usize = 256 << 10;
 
 /// The followers that a leader replicates to without delay.
 #[derive(Debug)]
@@ -43,6 +52,8 @@ struct Member {
     peer: u64,
     /// Last acknowledgement, in microseconds since `started_at`.
     answered_us: AtomicU64,
+    /// Its smoothed acknowledgement latency, in microseconds.
+    latency_us: AtomicU64,
     /// Its last request was full, so its acknowledgements are for old entries.
     is_behind: AtomicBool,
 }
@@ -73,6 +84,7 @@ impl ThriftyQuorum {
         let member = |peer| Member {
             peer,
             answered_us: AtomicU64::new(0),
+            latency_us: AtomicU64::new(0),
             is_behind: AtomicBool::new(false),
         };
         let mut first = self.first.write();
@@ -81,32 +93,57 @@ impl ThriftyQuorum {
         }
     }
 
-    /// Records an acknowledgement.
-    pub(super) fn answered(&self, peer: u64) {
+    /// Records an acknowledgement, and the peer's smoothed latency.
+    pub(super) fn answered(&self, peer: u64, latency: Duration) {
         if let Some(member) = self.first.read().iter().find(|member| member.peer == peer) {
-            member.answered_us.store(self.now(), Ordering::Relaxed);
+            member.answered_us.store(micros(self.started_at.elapsed()), Ordering::Relaxed);
+            member.latency_us.store(micros(latency), Ordering::Relaxed);
         }
     }
 
-    /// The earliest time for the next request to `peer`, if it should be delayed.
-    pub(super) fn delay_after(&self, request: &AppendRequest, peer: u64) -> Option<Instant> {
+    /// The current batching delay.
+    pub(super) fn batch_delay(&self) -> Duration {
+        batch_delay_at(latency_of(&self.first.read()))
+    }
+
+    /// The earliest time for the next request to `peer`, if it should be delayed. `latency` is the
+    /// peer's smoothed latency.
+    pub(super) fn delay_after(
+        &self,
+        request: &AppendRequest,
+        peer: u64,
+        latency: Duration,
+    ) -> Option<Instant> {
         let first = self.first.read();
         if let Some(member) = first.iter().find(|member| member.peer == peer) {
             member.is_behind.store(is_full(request), Ordering::Relaxed);
             return None;
         }
-        let since = self.now().saturating_sub(ACK_TIMEOUT.as_micros() as u64);
+        let quorum_latency = latency_of(&first);
+        let delay = batch_delay_at(quorum_latency);
+        let since = micros(self.started_at.elapsed().saturating_sub(delay.max(MIN_ACK_TIMEOUT)));
         let keeps_up = |member: &Member| {
             let answers = member.answered_us.load(Ordering::Relaxed) > since;
             answers && !member.is_behind.load(Ordering::Relaxed)
         };
-        let delayed = !request.entries.is_empty() && !is_full(request);
-        (delayed && first.iter().all(keeps_up)).then(|| Instant::now() + BATCH_DELAY)
+        let is_small = !request.entries.is_empty() && !is_full(request);
+        let is_quorum_fast = quorum_latency <= latency + LATENCY_TOLERANCE;
+        (is_small && is_quorum_fast && first.iter().all(keeps_up)).then(|| Instant::now() + delay)
     }
+}
 
-    fn now(&self) -> u64 {
-        u64::try_from(self.started_at.elapsed().as_micros()).unwrap_or(u64::MAX)
-    }
+/// The latency of the slowest member.
+fn latency_of(quorum: &[Member]) -> Duration {
+    let slowest = quorum.iter().map(|member| member.latency_us.load(Ordering::Relaxed)).max();
+    Duration::from_micros(slowest.unwrap_or(0))
+}
+
+fn batch_delay_at(quorum_latency: Duration) -> Duration {
+    (quorum_latency * DELAY_FACTOR).clamp(MIN_BATCH_DELAY, MAX_BATCH_DELAY)
+}
+
+fn micros(duration: Duration) -> u64 {
+    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
 
 /// Whether the request is too large to benefit from batching.
@@ -158,13 +195,14 @@ mod tests {
     async fn other_followers_are_delayed_while_the_quorum_keeps_up() {
         let quorum = ThriftyQuorum::of(0, &[2, 3]);
         tokio::time::advance(Duration::from_secs(1)).await;
-        let rest =
-            |request, peer| quorum.delay_after(&request, peer).map(|until| until - Instant::now());
+        let rest = |request, peer| {
+            quorum.delay_after(&request, peer, Duration::ZERO).map(|until| until - Instant::now())
+        };
         assert_eq!(rest(request(1, 100), 3), None, "no acknowledgement yet");
-        quorum.answered(3);
+        quorum.answered(3, Duration::ZERO);
         assert_eq!(rest(request(1, 100), 3), None, "the quorum has not responded");
-        quorum.answered(2);
-        assert_eq!(rest(request(1, 100), 3), Some(BATCH_DELAY));
+        quorum.answered(2, Duration::ZERO);
+        assert_eq!(rest(request(1, 100), 3), Some(MIN_BATCH_DELAY));
         assert_eq!(rest(request(1, 100), 2), None, "the leader waits for its answer");
         assert_eq!(rest(request(0, 0), 3), None, "a question");
         assert_eq!(rest(request(1, FULL_REQUEST_BYTES), 3), None, "a large entry");
@@ -172,8 +210,26 @@ mod tests {
         assert_eq!(rest(request(MAX_REQUEST_ENTRIES, 1), 2), None);
         assert_eq!(rest(request(1, 100), 3), None, "the first is behind");
         assert_eq!(rest(request(1, 100), 2), None);
-        assert_eq!(rest(request(1, 100), 3), Some(BATCH_DELAY), "it is no more");
-        tokio::time::advance(ACK_TIMEOUT).await;
+        assert_eq!(rest(request(1, 100), 3), Some(MIN_BATCH_DELAY), "it is no more");
+        tokio::time::advance(MIN_ACK_TIMEOUT).await;
         assert_eq!(rest(request(1, 100), 3), None, "it does not answer any more");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_delay_follows_the_latency_unless_the_other_follower_is_faster() {
+        let (quorum, ms) = (ThriftyQuorum::of(0, &[2, 3]), Duration::from_millis);
+        tokio::time::advance(Duration::from_secs(1)).await;
+        let delay = |other| {
+            quorum.delay_after(&request(1, 100), 3, ms(other)).map(|until| until - Instant::now())
+        };
+        quorum.answered(2, ms(1));
+        assert_eq!(delay(1), Some(ms(8)));
+        quorum.answered(2, ms(10));
+        assert_eq!(delay(8), Some(MAX_BATCH_DELAY));
+        assert_eq!(delay(7), None, "the other follower commits sooner");
+        tokio::time::advance(MAX_BATCH_DELAY - ms(1)).await;
+        assert_eq!(delay(10), Some(MAX_BATCH_DELAY));
+        tokio::time::advance(ms(1)).await;
+        assert_eq!(delay(10), None, "the quorum has stalled");
     }
 }
