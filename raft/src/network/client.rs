@@ -1,6 +1,7 @@
 //! The sending side of peer RPCs: implements openraft's network traits.
 
-use std::collections::VecDeque;
+mod append_stream;
+
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,9 +24,9 @@ use proto::pb::replicate_response::Result as Answer;
 use tokio::time::Instant;
 use tracing::warn;
 
-use super::commit_piggyback::CommitPiggyback;
+use self::append_stream::AppendStream;
 use super::lazy_timer::LazyTimer;
-use super::link::{Link, Session};
+use super::link::Link;
 pub use super::links::Links;
 use super::match_probe::MatchProbe;
 use super::snapshot_sender::send_snapshot;
@@ -220,132 +221,6 @@ impl PeerClient {
     }
 }
 
-/// The state of one AppendEntries session.
-struct AppendStream<'s, S> {
-    client: &'s mut PeerClient,
-    session: Session,
-    input: S,
-    piggyback: CommitPiggyback,
-    /// `input` is not polled before this time; see [`ThriftyQuorum`].
-    delayed_until: Option<Instant>,
-    /// The term and send time of each request in flight, oldest first.
-    waiting: VecDeque<(u64, Instant)>,
-    /// No more requests follow.
-    drained: bool,
-    failed: bool,
-}
-
-impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<'_, S> {
-    /// Sends requests until a response arrives. A piggybacked request gets no response of its own;
-    /// openraft treats responses as cumulative.
-    async fn next(&mut self) -> Option<Result<AppendResult, RpcError>> {
-        loop {
-            if self.failed {
-                return None;
-            }
-            if self.drained
-                && let Some(last) = self.piggyback.take()
-                && let Err(result) = self.send(last).await
-            {
-                return Some(result);
-            }
-            if self.drained && self.waiting.is_empty() {
-                return None;
-            }
-            let (held_until, delayed) = (self.piggyback.until(), self.delayed_until.is_some());
-            tokio::select! {
-                biased;
-                answer = self.session.answer() => {
-                    let result = self.client.handle_response(answer, self.waiting.pop_front());
-                    self.failed = !matches!(result, Ok(Ok(_)));
-                    if let Some(sent) = &mut self.client.last_heartbeat {
-                        sent.is_matched = matches!(&result, Ok(Ok(has)) if *has == sent.prev);
-                    }
-                    return Some(result);
-                }
-                () = self.client.delay_timer.until(self.delayed_until), if delayed => {
-                    self.delayed_until = None;
-                }
-                request = self.input.next(), if !self.drained && !delayed => match request {
-                    None => self.drained = true,
-                    Some(request) => {
-                        let PeerClient { quorum, target, latency, .. } = &*self.client;
-                        self.delayed_until = quorum.delay_after(&request, *target, *latency);
-                        if let Err(result) = self.probe_match(&request).await {
-                            self.failed = true;
-                            return Some(result);
-                        }
-                        if self.waiting.is_empty()
-                            && let Some(has) = self.client.probe.answer(&request)
-                        {
-                            return Some(Ok(Ok(Some(has))));
-                        }
-                        let batch_delay = self.client.quorum.batch_delay();
-                        if let Some(request) = self.piggyback.pass(request, batch_delay)
-                            && let Err(result) = self.send(request).await
-                        {
-                            return Some(result);
-                        }
-                    }
-                },
-                () = self.client.timer.until(held_until) => {
-                    if let Some(request) = self.piggyback.take()
-                        && let Err(result) = self.send(request).await
-                    {
-                        return Some(result);
-                    }
-                }
-            }
-        }
-    }
-
-    async fn send(&mut self, request: AppendRequest) -> Result<(), Result<AppendResult, RpcError>> {
-        let last = request.entries.last().filter(|_| planted(Mutant::TakesSentForStored));
-        let stored = last.map(|last| last.log_id);
-        self.waiting.push_back((request.vote.leader_id.term, Instant::now()));
-        if self.session.send(self.client.frame(request)).await {
-            return stored.map_or(Ok(()), |last| Err(Ok(Ok(Some(last)))));
-        }
-        self.failed = true;
-        Err(Err(broken()))
-    }
-}
-
-impl<S> AppendStream<'_, S> {
-    /// Probes the follower's match index once per term. `Err` holds the result to return to
-    /// openraft.
-    async fn probe_match(
-        &mut self,
-        request: &AppendRequest,
-    ) -> Result<(), Result<AppendResult, RpcError>> {
-        if !self.waiting.is_empty() {
-            return Ok(());
-        }
-        let PeerClient { probe, log, .. } = &mut *self.client;
-        let Some(last) = probe.next_probe(request, log) else { return Ok(()) };
-        let next_probe = AppendRequest {
-            vote: request.vote,
-            prev_log_id: Some(last),
-            entries: Vec::new(),
-            leader_commit: None,
-        };
-        let asked = Instant::now();
-        if !self.session.send(self.client.frame(next_probe)).await {
-            return Err(Err(broken()));
-        }
-        let answer = self.session.answer().await;
-        match self.client.handle_response(answer, Some((request.vote.leader_id.term, asked))) {
-            Ok(Ok(_)) => self.client.probe.has(last, Instant::now()),
-            // Fall back to openraft's search. A conflict ends the session, so open a new one.
-            Ok(Err(StreamAppendError::Conflict(_))) => {
-                self.session = self.client.link.open().ok_or_else(|| Err(broken()))?;
-            }
-            told => return Err(told),
-        }
-        Ok(())
-    }
-}
-
 fn read_answer(answer: pb::ReplicateResponse) -> Result<AppendResult, RpcError> {
     match answer.result {
         Some(Answer::Matched(id)) => Ok(Ok(Some(codec::log_id_from_wire(id)))),
@@ -408,20 +283,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                 let why = format!("{} is not connected", self.link.addr());
                 return Err(unreachable(&LinkError(why)));
             };
-            let (piggyback, delayed_until, waiting) =
-                (CommitPiggyback::new(self.ack_reuse_window), None, VecDeque::new());
-            let (client, input) = (self, futures::stream::iter(first).chain(input));
-            let failed = false;
-            let running = AppendStream {
-                client,
-                session,
-                input,
-                piggyback,
-                delayed_until,
-                waiting,
-                drained,
-                failed,
-            };
+            let input = futures::stream::iter(first).chain(input);
+            let running = AppendStream::new(self, session, input, drained);
             let answers = futures::stream::unfold(running, |mut running| async move {
                 running.next().await.map(|answer| (answer, running))
             });
