@@ -237,3 +237,20 @@ async fn one_of_two_followers_is_sent_small_entries_together() {
     assert_eq!(asked_after[0], Duration::ZERO);
     assert!((MIN_BATCH_DELAY..2 * MIN_BATCH_DELAY).contains(&asked_after[1]), "{asked_after:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_latency_of_a_quorum_member_sets_the_batching_delay() {
+    let quorum = Arc::new(ThriftyQuorum::of(0, &[2, 3]));
+    let mut client = client_of(2, Some(Duration::ZERO), Arc::clone(&quorum)).await;
+    tokio::time::sleep(PAUSE).await;
+    assert_eq!(quorum.batch_delay(), MIN_BATCH_DELAY);
+    let requests = futures::stream::iter([request()]);
+    let appended = client.stream_append(requests, RPCOption::new(PAUSE)).await;
+    let Ok(mut answers) = appended else { panic!("the peer is connected") };
+    assert!(futures::poll!(answers.next()).is_pending(), "the request is in flight");
+    let latency = Duration::from_millis(16);
+    tokio::time::advance(latency).await;
+    assert!(matches!(answers.next().await, Some(Ok(Ok(None)))));
+    // The first sample counts for an eighth, and the delay is eight times the smoothed latency.
+    assert_eq!(quorum.batch_delay(), latency);
+}
