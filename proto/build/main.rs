@@ -24,9 +24,20 @@ const FILES: &[&str] = &[
     "seatgrid/v1/security.proto",
 ];
 
-/// Large oneof variants. Boxing them keeps every element of a command or reply list small.
-const LARGE: [&str; 2] =
-    [".seatgrid.v1.PipelineCommand.command.open_trip", ".seatgrid.v1.PipelineReply.reply.problem"];
+/// Large, rare fields. Boxing them keeps every element of a command or reply list small.
+const LARGE: &[&str] = &[
+    ".seatgrid.v1.PipelineCommand.command.open_trip",
+    ".seatgrid.v1.PipelineReply.reply.problem",
+    ".seatgrid.v1.FeedChange.definition",
+    ".seatgrid.v1.HoldResponse.places",
+    ".seatgrid.v1.ExtendResponse.places",
+    ".seatgrid.v1.BeginPaymentResponse.places",
+    ".seatgrid.v1.ConfirmResponse.places",
+    ".seatgrid.v1.CancelResponse.places",
+    ".seatgrid.v1.SwapResponse.places",
+    ".seatgrid.v1.TransferResponse.places",
+    ".seatgrid.v1.JoinWaitlistResponse.places",
+];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo:rerun-if-changed=proto");

@@ -24,7 +24,7 @@ check_fields! {
 
     // `SeatHold` and `HoldEnd`.
     HoldRequest { trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms }
-        prost_only { seats, reference, channel, entitlements };
+        prost_only { seats, reference, channel, entitlements, from_stop, to_stop };
     ConfirmRequest { trip_id, hold_id, command_id, fence, late };
     ReleaseRequest { trip_id, hold_id, command_id };
     Legs { from, to };
@@ -32,8 +32,9 @@ check_fields! {
     // `ReplyWriter`.
     PipelineReply { tag, reply };
     HoldResponse { fence, expires_at_ms, position, state }
-        prost_only { seats, replayed, superseded };
-    ConfirmResponse { position, reacquired, fence, state } prost_only { replayed, superseded };
+        prost_only { seats, replayed, superseded, places };
+    ConfirmResponse { position, reacquired, fence, state }
+        prost_only { replayed, superseded, places };
     ReleaseResponse { position, state } prost_only { replayed };
     Problem { code, blocking, retry_at_ms, alternatives, position } prost_only {
         message, field, retry_after_ms, leader, fence, requested, available, replayed

@@ -14,8 +14,10 @@ impl ClusterVersion {
     pub const V2: Self = Self(2);
     /// Guaranteed idempotency window, outage credit, trip management and the change feed.
     pub const V3: Self = Self(3);
+    /// Stop identity, consent to losses in updates, bounded apply and self-contained changes.
+    pub const V4: Self = Self(4);
     /// The highest version that this build supports.
-    pub const LATEST: Self = Self::V3;
+    pub const LATEST: Self = Self::V4;
 
     /// Returns `None` if this build does not support the version.
     pub fn new(number: u32) -> Option<Self> {

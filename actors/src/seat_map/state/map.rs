@@ -143,6 +143,12 @@ impl SeatMap {
         self.settings.version >= ClusterVersion::V3
     }
 
+    /// Whether the rules of cluster version 4 apply.
+    #[inline]
+    pub(in crate::seat_map) fn is_v4(&self) -> bool {
+        self.settings.version >= ClusterVersion::V4
+    }
+
     /// The current layout.
     #[inline]
     pub fn layout(&self) -> &Layout {

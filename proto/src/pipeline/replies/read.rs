@@ -69,6 +69,7 @@ fn held(reply: &[u8]) -> Option<HoldResponse> {
         state,
         replayed: false,
         superseded: false,
+        places: None,
     })
 }
 
@@ -86,6 +87,7 @@ fn confirmed(reply: &[u8]) -> Option<ConfirmResponse> {
         state,
         replayed: false,
         superseded: false,
+        places: None,
     })
 }
 
