@@ -36,10 +36,10 @@ pub async fn run(endpoint: &str) -> Result<Confirmed, Error> {
     };
     println!("held {} until {}", held.seats.join(" "), held.expires_at);
 
-    // This sends the hold's fencing token, so it fails if the seats changed in the meantime.
-    let confirmed = client.confirm(&held).await?;
-    println!("confirmed at {}", confirmed.position);
-    Ok(confirmed)
+    // A vehicle swap can reseat a hold, so the ticket takes its seats from this reply.
+    let booked = client.book(&held).await?;
+    println!("confirmed {} at {}", booked.seats.join(" "), booked.confirmed.position);
+    Ok(booked.confirmed)
 }
 
 #[allow(dead_code)]

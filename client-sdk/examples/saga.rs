@@ -8,7 +8,7 @@ use seatgrid_client_sdk::ids::TripId;
 use seatgrid_client_sdk::layout::Layout;
 use seatgrid_client_sdk::pb::{Code, LatePolicy};
 use seatgrid_client_sdk::{
-    BeginPayment, Client, Confirm, Error, HoldBest, HoldGuard, OpenTrip, Options,
+    BeginPayment, Client, Confirm, Error, HoldBest, HoldGuard, OpenTrip, Options, Outcome,
 };
 
 /// A coach with two rows.
@@ -50,7 +50,7 @@ async fn checkout(
     pay: impl AsyncFnOnce() -> bool,
 ) -> Result<Checkout, Error> {
     let best = HoldBest::new(trip, 2).adjacent().ttl(Duration::from_secs(60));
-    let guard: HoldGuard = client.guard(client.hold_best(best).await?);
+    let guard: HoldGuard = client.hold_guarded(best).await?;
 
     // The hold cannot expire during the payment window.
     let window = BeginPayment::from(guard.held()).window(Duration::from_secs(120));
@@ -64,12 +64,15 @@ async fn checkout(
     let held = guard.into_held();
     let confirm = Confirm::from(&held).late(LatePolicy::Reacquire);
     loop {
-        match client.confirm(confirm.clone()).await {
-            Ok(_) => return Ok(Checkout::Booked(held.seats)),
+        match client.send(confirm.clone()).await.and_then(Outcome::check) {
+            // A vehicle swap may have reseated the hold during the payment.
+            Ok(Outcome { places, .. }) => {
+                return Ok(Checkout::Booked(places.map_or(held.seats, |now| now.seats)));
+            }
             Err(error) if error.is_retryable() => {}
             // Only this checkout pays for the hold, so an earlier attempt must have confirmed it.
             Err(Error::Refused(no)) if no.code == Code::HoldConfirmed => {
-                return Ok(Checkout::Booked(held.seats));
+                return Ok(Checkout::Booked(client.get_hold(trip, held.hold).await?.seats));
             }
             Err(Error::Refused(_)) => return Ok(Checkout::Refunded),
             Err(error) => return Err(error),

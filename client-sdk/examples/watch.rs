@@ -22,7 +22,7 @@ pub async fn run(endpoint: &str) -> Result<SeatMapView, Error> {
     client.open_trip(OpenTrip::new(&trip, &coach)).await?;
 
     // The watch reconnects automatically and resumes without gaps.
-    let mut watch = client.watch(&trip, 0);
+    let mut watch = client.watch(&trip, 0).with_owners();
     let mut view = SeatMapView::default();
     show(&mut view, watch.next().await?);
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use proto::code::{Actor, Retry, meaning};
 use proto::ids::{Fence, ShardId, Timestamp};
-use proto::pb::{BlockingSeat, Code, HoldState, Problem};
+use proto::pb::{BlockingSeat, Code, HoldPlaces, HoldState, Problem};
 
 use crate::reply::position::Position;
 
@@ -106,6 +106,8 @@ pub struct Refusal {
     pub superseded: bool,
     /// The hold's present state, if the command is superseded and the hold is still retained.
     pub state: Option<HoldState>,
+    /// The hold's present places, if the command is superseded and the hold has not ended.
+    pub places: Option<Box<HoldPlaces>>,
 }
 
 /// The details of [`Error::Invalid`].
@@ -263,6 +265,7 @@ impl Refusal {
             replayed: problem.replayed,
             superseded: false,
             state: None,
+            places: None,
         }
     }
 }

@@ -7,7 +7,8 @@
 //! let client = Client::connect(["http://127.0.0.1:7001"], Options::default()).await?;
 //! let trip = TripId::new("coach-101")?;
 //! let held = client.hold(Hold::seats(&trip, ["14A", "14B"])).await?;
-//! client.confirm(&held).await?;
+//! let booked = client.book(&held).await?;
+//! println!("ticket for {}", booked.seats.join(" "));
 //! # Ok(())
 //! # }
 //! ```
@@ -20,6 +21,7 @@
 //! - [`Credentials`] sets up TLS and authentication.
 //! - [`HoldGuard`] releases a hold on drop.
 //! - [`Watch`] streams a trip's changes, and [`SeatMapView`] applies them.
+//! - [`TripReplica`] rebuilds a trip, leg by leg, from a watch or from the change feed.
 //! - [`Outcome`] tells whether a result was replayed, and whether it still applies.
 //! - [`FeedTail`] and [`Consumer`] read the durable change feed of all trips.
 //! - [`Lane`] keeps thousands of commands in flight from one task.
@@ -42,6 +44,7 @@ pub mod layout;
 mod manifest;
 mod options;
 mod pipeline;
+mod replica;
 mod reply;
 pub mod request;
 mod retry;
@@ -77,19 +80,20 @@ pub use self::credentials::Credentials;
 pub use self::deprecated::SNAPSHOT_PATIENCE;
 pub use self::error::{Error, Invalid, Refusal};
 pub use self::feed::{Consumer, Delivery, FeedBatch, FeedStart, FeedTail, GroupOptions};
-pub use self::layout::wire::{attribute_bits, wire_layout};
+pub use self::layout::wire::{attribute_bits, attribute_names, layout_seats, wire_layout};
 pub use self::manifest::{Manifest, text_cell};
 pub use self::options::Options;
+pub use self::replica::{ReplicaError, TripReplica};
 pub use self::reply::outcome::Outcome;
 pub use self::reply::position::Position;
 pub use self::reply::{
-    Batched, Blocked, Confirmed, Done, Extended, Held, Opened, PaymentBegun, Reduced, Swapped,
-    Transferred,
+    Batched, Blocked, Booked, Confirmed, Done, Extended, Held, Opened, PaymentBegun, Reduced,
+    Swapped, Transferred,
 };
 pub use self::request::id::{new_command_id, new_hold_id};
 pub use self::request::{
-    Batch, BeginPayment, Block, Cancel, CancelTrip, Confirm, DeleteTrip, Extend, Hold, HoldBest,
-    HoldQuantity, HoldWith, JoinWaitlist, LeaveWaitlist, OpenTrip, OpenTripWith, Release,
+    Batch, BeginPayment, Block, Cancel, CancelTrip, CancelWith, Confirm, DeleteTrip, Extend, Hold,
+    HoldBest, HoldQuantity, HoldWith, JoinWaitlist, LeaveWaitlist, OpenTrip, OpenTripWith, Release,
     SaleAction, SetChannel, SetSale, Swap, Transfer, Unblock, UpdateTrip, source_tag,
 };
 pub use self::watch::view::{Gap, SeatMapView, SeatView};

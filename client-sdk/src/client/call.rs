@@ -4,7 +4,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use proto::ids::ShardId;
+use proto::ids::{CommandId, ShardId};
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pipeline::replies::Answer;
@@ -24,13 +24,21 @@ use crate::topology::node::Node;
 pub(crate) type Shared = retry::Shared<Node>;
 
 impl Shared {
-    /// Sends a command to the leader of `shard`, retrying until the deadline.
-    pub(crate) async fn execute(&self, shard: ShardId, command: &Command) -> Result<Reply, Error> {
+    /// Sends a command to the leader of `shard`, retrying until the deadline. Also returns whether
+    /// an earlier attempt may have executed.
+    pub(crate) async fn execute(
+        &self,
+        shard: ShardId,
+        command: &Command,
+    ) -> Result<(Reply, bool), Error> {
         let deadline = Instant::now() + self.options.deadline;
         let timeout = self.options.attempt_timeout;
         let tracked = self.unanswered.track(command);
-        let attempt =
-            |node, resent| send(node, &tracked, resent, deadline.min(Instant::now() + timeout));
+        let mut was_resent = false;
+        let attempt = |node, resent| {
+            was_resent = resent;
+            send(node, command, &tracked, resent, deadline.min(Instant::now() + timeout))
+        };
         let is_retry = tracked.is_retry();
         let span = spans::command(shard, command);
         let attempts = self.further_attempts(is_retry, shard, deadline, attempt);
@@ -39,7 +47,7 @@ impl Shared {
         if !answer.as_ref().is_err_and(Error::may_have_executed) {
             tracked.answered();
         }
-        answer
+        answer.map(|reply| (reply, was_resent))
     }
 
     /// Makes a unary call to the leader of `shard`. `call` receives the attempt's timeout and
@@ -63,7 +71,7 @@ impl Shared {
         F: FnMut(Arc<Node>, Duration) -> R,
         R: Future<Output = Result<T, tonic::Status>>,
     {
-        self.unary_attempts(timeout, shard, |node, left, _| call(node, left)).await
+        self.unary_attempts(timeout, shard, None, |node, left, _| call(node, left)).await
     }
 
     /// Sends `message` to the leader of `shard`, and marks attempts after a lost reply as resent.
@@ -77,6 +85,21 @@ impl Shared {
     where
         R: Future<Output = Result<tonic::Response<T>, tonic::Status>>,
     {
+        self.tracked_rpc(timeout, shard, None, message, call).await
+    }
+
+    /// Like [`Self::rpc`]. With the `id` of a command, an unknown outcome also marks later calls.
+    pub(crate) async fn tracked_rpc<M: Clone, T, R>(
+        &self,
+        timeout: Duration,
+        shard: ShardId,
+        id: Option<CommandId>,
+        message: M,
+        call: impl Fn(Channel, tonic::Request<M>) -> R,
+    ) -> Result<T, Error>
+    where
+        R: Future<Output = Result<tonic::Response<T>, tonic::Status>>,
+    {
         let attempt = |node: Arc<Node>, left, resent| {
             let mut request = timed(message.clone(), left);
             if resent {
@@ -84,13 +107,14 @@ impl Shared {
             }
             call(node.channel.clone(), request)
         };
-        Ok(self.unary_attempts(timeout, shard, attempt).await?.into_inner())
+        Ok(self.unary_attempts(timeout, shard, id, attempt).await?.into_inner())
     }
 
     async fn unary_attempts<T, R>(
         &self,
         timeout: Duration,
         shard: ShardId,
+        id: Option<CommandId>,
         mut call: impl FnMut(Arc<Node>, Duration, bool) -> R,
     ) -> Result<T, Error>
     where
@@ -103,7 +127,18 @@ impl Shared {
             bounded(call(node.clone(), left, resent), node, until)
         };
         let span = spans::call(shard);
-        let answer = self.attempts(shard, deadline, attempt).instrument(span.clone()).await;
+        let tracked = id.map(|id| self.unanswered.track_unary(id));
+        let is_retry = tracked.as_ref().is_some_and(TrackedCall::is_retry);
+        tracked.iter().for_each(|tracked| tracked.set_in_doubt(true));
+        let answer = self
+            .further_attempts(is_retry, shard, deadline, attempt)
+            .instrument(span.clone())
+            .await;
+        if let Some(tracked) = tracked
+            && !answer.as_ref().is_err_and(Error::may_have_executed)
+        {
+            tracked.answered();
+        }
         spans::record_result(&span, &answer);
         answer
     }
@@ -112,13 +147,14 @@ impl Shared {
 /// One attempt over a pipeline.
 async fn send(
     node: Arc<Node>,
+    command: &Command,
     tracked: &TrackedCall<'_>,
     resent: bool,
     until: Instant,
 ) -> Result<Reply, Failure> {
     let pending = loop {
         let pipe = node.pipe(resent);
-        match pipe.submit(tracked.command(), resent, until.into_std()) {
+        match pipe.submit(command, resent, until.into_std()) {
             Ok(pending) => break pending,
             Err(SubmitError::TooLarge { bytes }) => return Err(too_large(bytes).into()),
             Err(SubmitError::Throttled) => return Err(throttled().into()),

@@ -7,11 +7,11 @@ use proto::pb::pipeline_reply::Reply;
 use crate::client::Client;
 use crate::error::Error;
 use crate::reply::{
-    Batched, Blocked, Confirmed, Done, Extended, Held, PaymentBegun, Reduced, Swapped,
+    Batched, Blocked, Booked, Confirmed, Done, Extended, Held, PaymentBegun, Reduced, Swapped,
 };
 use crate::request::{
-    Batch, BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, HoldWith,
-    Release, SetSale, Swap, Unblock,
+    Batch, BeginPayment, Block, CancelWith, Confirm, Extend, HoldWith, Release, SetSale, Swap,
+    Unblock,
 };
 
 impl Client {
@@ -21,19 +21,19 @@ impl Client {
         self.execute_outcome(trip, command).await?.into_current()
     }
 
-    /// Holds specific seats atomically.
-    pub async fn hold(&self, request: Hold) -> Result<Held, Error> {
-        self.send(request).await?.into_current()
+    /// Holds places atomically. Accepts every kind of hold, with or without optional fields.
+    pub async fn hold(&self, request: impl Into<HoldWith>) -> Result<Held, Error> {
+        self.send(request.into()).await?.into_current()
     }
 
     /// Holds seats chosen by the server.
-    pub async fn hold_best(&self, request: HoldBest) -> Result<Held, Error> {
-        self.send(request).await?.into_current()
+    pub async fn hold_best(&self, request: impl Into<HoldWith>) -> Result<Held, Error> {
+        self.send(request.into()).await?.into_current()
     }
 
     /// Holds places in a general-admission zone.
-    pub async fn hold_quantity(&self, request: HoldQuantity) -> Result<Held, Error> {
-        self.send(request).await?.into_current()
+    pub async fn hold_quantity(&self, request: impl Into<HoldWith>) -> Result<Held, Error> {
+        self.send(request.into()).await?.into_current()
     }
 
     /// Sends a hold of any kind with optional fields.
@@ -57,7 +57,16 @@ impl Client {
         self.send(request.into()).await?.into_current()
     }
 
-    /// Turns a hold into a booking.
+    /// Confirms a hold and returns its present places, which a vehicle swap may have changed.
+    pub async fn book(&self, held: &Held) -> Result<Booked, Error> {
+        let outcome = self.send(Confirm::from(held)).await?.check()?;
+        let (moved, places) = (outcome.moved(), outcome.places.map(|places| *places));
+        let seats = places.as_ref().map_or(&held.seats, |places| &places.seats).clone();
+        Ok(Booked { seats, moved, places, confirmed: outcome.value })
+    }
+
+    /// Turns a hold into a booking, without returning its places. To issue a ticket, use
+    /// [`Client::book`], or [`Client::send`] and [`Outcome::places`](crate::Outcome::places).
     pub async fn confirm(&self, request: impl Into<Confirm>) -> Result<Confirmed, Error> {
         self.send(request.into()).await?.into_current()
     }
@@ -68,8 +77,8 @@ impl Client {
     }
 
     /// Cancels all or part of a booking.
-    pub async fn cancel(&self, request: Cancel) -> Result<Reduced, Error> {
-        self.send(request).await?.into_current()
+    pub async fn cancel(&self, request: impl Into<CancelWith>) -> Result<Reduced, Error> {
+        self.send(request.into()).await?.into_current()
     }
 
     /// Atomically exchanges seats of a hold or booking.

@@ -8,26 +8,30 @@ use tokio::task::JoinHandle;
 use tracing::Instrument as _;
 
 use crate::client::Client;
+use crate::client::operation::Operation;
 use crate::error::Error;
-use crate::reply::{Confirmed, Done, Extended, Held};
-use crate::request::{Confirm, Extend, Hold, Release};
+use crate::reply::{Booked, Confirmed, Done, Extended, Held, PaymentBegun, Swapped};
+use crate::request::{BeginPayment, Extend, HoldWith, Release, Swap};
 
 /// Releases its hold on drop, unless the hold was confirmed or released.
 ///
 /// The release runs in the background with the usual retries. If it fails, the hold expires
-/// normally.
+/// normally. If a client has several guards of one hold, only the last one releases it.
 #[derive(Debug)]
 #[must_use = "dropping the guard releases the hold"]
 pub struct HoldGuard {
     client: Client,
-    /// `None` after `confirm`, `release` or `into_held`.
-    held: Option<Held>,
+    held: Held,
+    disarmed: bool,
     runtime: Handle,
     extender: Option<JoinHandle<()>>,
 }
 
 impl Client {
-    /// Holds specific seats and returns a guard that releases them on drop.
+    /// Holds places and returns a guard that releases them on drop.
+    ///
+    /// If another request has created the hold with the same id, that request may be paying for it,
+    /// so this guard releases it only through [`HoldGuard::release`].
     ///
     /// After [`Error::Unknown`] nothing is released. Resend the same request to get its result.
     ///
@@ -35,10 +39,14 @@ impl Client {
     /// If this future is dropped, for example by a timeout, the call finishes in the background and
     /// releases any seats it obtained. To try again, build a new request: the old id would fail
     /// with `HOLD_RELEASED`.
-    pub async fn hold_guarded(&self, request: Hold) -> Result<HoldGuard, Error> {
-        let client = self.clone();
+    pub async fn hold_guarded(&self, request: impl Into<HoldWith>) -> Result<HoldGuard, Error> {
+        let (client, request): (_, HoldWith) = (self.clone(), request.into());
         // Always wait for the reply, because a release that overtook its hold would do nothing.
-        let call = async move { client.hold(request).await.map(|held| client.guard(held)) };
+        let call = async move {
+            let outcome = client.send(request).await?;
+            let owned = outcome.is_own();
+            outcome.into_current().map(|held| HoldGuard::new(client, held, owned))
+        };
         tokio::spawn(call.in_current_span()).await.unwrap_or_else(|error| {
             match error.try_into_panic() {
                 Ok(panic) => std::panic::resume_unwind(panic),
@@ -50,47 +58,79 @@ impl Client {
     }
 
     /// Wraps an existing hold in a guard. Must be called within a tokio runtime.
+    ///
+    /// If other processes may send the same hold id, use [`Client::hold_guarded`].
     pub fn guard(&self, held: Held) -> HoldGuard {
-        let (client, runtime) = (self.clone(), Handle::current());
-        HoldGuard { client, held: Some(held), runtime, extender: None }
+        HoldGuard::new(self.clone(), held, true)
     }
 }
 
 impl HoldGuard {
-    /// The guarded hold.
-    #[must_use = "this only borrows the hold"]
-    pub fn held(&self) -> &Held {
-        self.held.as_ref().expect("only consuming methods clear the hold")
+    fn new(client: Client, held: Held, owned: bool) -> Self {
+        let runtime = Handle::current();
+        client.guarded.add(&held, owned);
+        Self { client, held, disarmed: false, runtime, extender: None }
     }
 
-    /// Turns the hold into a booking.
+    /// The guarded hold, as of the last call of a method of this guard.
+    #[must_use = "this only borrows the hold"]
+    pub fn held(&self) -> &Held {
+        &self.held
+    }
+
+    /// Confirms the hold and returns its present places.
     ///
     /// If the call fails or is cancelled, the hold is not released, because it may have been
-    /// confirmed. To retry, clone [`HoldGuard::held`] beforehand and pass it to
-    /// [`Client::confirm`].
-    pub async fn confirm(mut self) -> Result<Confirmed, Error> {
-        let request = Confirm::from(self.held());
+    /// confirmed. To retry, clone [`HoldGuard::held`] beforehand and pass it to [`Client::book`].
+    pub async fn book(mut self) -> Result<Booked, Error> {
         self.stop_extending();
-        self.held = None;
-        self.client.confirm(request).await
+        self.disarmed = true;
+        self.client.book(&self.held).await
+    }
+
+    /// Like [`HoldGuard::book`], without the places.
+    pub async fn confirm(self) -> Result<Confirmed, Error> {
+        Ok(self.book().await?.confirmed)
     }
 
     /// Releases the hold and waits for the result.
     pub async fn release(mut self) -> Result<Done, Error> {
-        let request = Release::from(self.held());
         self.stop_extending();
-        let released = self.client.release(request).await?;
-        self.held = None;
+        let released = self.client.release(&self.held).await?;
+        self.disarmed = true;
         Ok(released)
     }
 
     /// Extends the hold to `ttl` from now.
     pub async fn extend(&mut self, ttl: Duration) -> Result<Extended, Error> {
-        let held = self.held();
-        let request = Extend::new(&held.trip, held.hold, ttl);
-        let extended = self.client.extend(request).await?;
-        self.held_mut().expires_at = extended.expires_at;
+        let extended = self.send(Extend::new(&self.held.trip, self.held.hold, ttl)).await?;
+        self.held.expires_at = extended.expires_at;
         Ok(extended)
+    }
+
+    /// Starts a payment with the trip's maximum window.
+    pub async fn begin_payment(&mut self) -> Result<PaymentBegun, Error> {
+        let begun = self.send(BeginPayment::from(&self.held)).await?;
+        self.held.expires_at = begun.pinned_until;
+        Ok(begun)
+    }
+
+    /// Exchanges seats, and keeps the new fencing token for the confirm.
+    pub async fn swap(
+        &mut self,
+        give: impl IntoIterator<Item = impl Into<String>>,
+        take: impl IntoIterator<Item = impl Into<String>>,
+    ) -> Result<Swapped, Error> {
+        let swap = Swap::new(&self.held.trip, self.held.hold, give, take).fence(self.held.fence);
+        let swapped = self.send(swap.clone()).await?;
+        self.held.fence = swapped.fence;
+        // An older node does not report the places.
+        for (given, taken) in swap.give.iter().zip(swap.take) {
+            if let Some(seat) = self.held.seats.iter_mut().find(|seat| *seat == given) {
+                *seat = taken;
+            }
+        }
+        Ok(swapped)
     }
 
     /// Extends the hold to `ttl` now and every `ttl / 3`, until the guard is dropped or the hold
@@ -118,12 +158,17 @@ impl HoldGuard {
     /// Disarms the guard and returns the hold.
     #[must_use = "the hold is now yours to confirm or release"]
     pub fn into_held(mut self) -> Held {
-        self.stop_extending();
-        self.held.take().expect("only consuming methods clear the hold")
+        self.disarmed = true;
+        self.held.clone()
     }
 
-    fn held_mut(&mut self) -> &mut Held {
-        self.held.as_mut().expect("only consuming methods clear the hold")
+    /// Sends a command for the hold and records its present seats.
+    async fn send<R: Operation>(&mut self, request: R) -> Result<R::Output, Error> {
+        let outcome = self.client.send(request).await?.check()?;
+        if let Some(places) = outcome.places {
+            self.held.seats = places.seats;
+        }
+        Ok(outcome.value)
     }
 
     fn stop_extending(&mut self) {
@@ -136,8 +181,8 @@ impl HoldGuard {
 impl Drop for HoldGuard {
     fn drop(&mut self) {
         self.stop_extending();
-        if let Some(held) = self.held.take() {
-            release_later(&self.runtime, &self.client, Release::from(&held));
+        if self.client.guarded.remove(&self.held, self.disarmed) {
+            release_later(&self.runtime, &self.client, Release::from(&self.held));
         }
     }
 }

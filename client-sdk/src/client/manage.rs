@@ -3,7 +3,7 @@
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
 use proto::ids::{Fence, ShardId, TripId};
-use proto::limits::MAX_RESPONSE_BYTES;
+use proto::limits::{MAX_PAGE_SIZE, MAX_RESPONSE_BYTES};
 use proto::pb::management_client::ManagementClient;
 use proto::pb::{self, Code, Problem};
 
@@ -21,10 +21,10 @@ const PREVIEW_ATTEMPTS: usize = 3;
 /// Calls a `Management` method. These can visit every booking of a trip, so an attempt gets half
 /// of the deadline.
 macro_rules! call {
-    ($client:ident, $method:ident, $shard:expr, $request:expr) => {{
+    ($client:ident, $method:ident, $shard:expr, $id:expr, $request:expr) => {{
         let timeout = $client.options().attempt_timeout.max($client.options().deadline / 2);
         let call = |channel, request| async move { management(channel).$method(request).await };
-        $client.shared.rpc(timeout, $shard, $request, call).await
+        $client.shared.tracked_rpc(timeout, $shard, $id, $request, call).await
     }};
 }
 
@@ -73,12 +73,14 @@ impl Client {
         'restart: for _ in 0..PREVIEW_ATTEMPTS {
             let mut plan = page(String::new()).await?;
             while !plan.next_page_token.is_empty() {
-                let next = match page(plan.next_page_token).await {
-                    Ok(next) if next.version == plan.version => next,
+                let next = match page(std::mem::take(&mut plan.next_page_token)).await {
+                    Ok(next) if is_same_plan(&plan, &next) => next,
                     Err(error) if error.code() != Code::VersionMismatch => return Err(error),
                     _ => continue 'restart,
                 };
                 plan.moves.extend(next.moves);
+                plan.allocations.extend(next.allocations);
+                plan.retimings.extend(next.retimings);
                 plan.next_page_token = next.next_page_token;
             }
             return Ok(plan);
@@ -92,7 +94,7 @@ impl Client {
         &self,
         request: pb::PreviewUpdateRequest,
     ) -> Result<pb::PreviewUpdateResponse, Error> {
-        call!(self, preview_update, self.shard_of(&TripId::new(&request.trip_id)?), request)
+        call!(self, preview_update, self.shard_of(&TripId::new(&request.trip_id)?), None, request)
     }
 
     /// Streams the matching holds and bookings, ordered by trip id and hold id. Each page is read
@@ -122,8 +124,38 @@ impl Client {
             "" => ShardId::new(0),
             trip => self.shard_of(&TripId::new(trip)?),
         };
-        call!(self, list_holds, shard, request)
+        call!(self, list_holds, shard, None, request)
     }
+
+    /// Returns all blocks of a trip, ordered by id.
+    pub async fn list_blocks(&self, trip: &TripId) -> Result<Vec<pb::BlockInfo>, Error> {
+        let mut request = pb::ListBlocksRequest {
+            trip_id: trip.as_str().to_owned(),
+            page_size: MAX_PAGE_SIZE,
+            ..Default::default()
+        };
+        let mut blocks = Vec::new();
+        loop {
+            let page = self.list_blocks_page(request.clone()).await?;
+            blocks.extend(page.blocks);
+            if page.next_page_token.is_empty() {
+                return Ok(blocks);
+            }
+            request.page_token = page.next_page_token;
+        }
+    }
+
+    /// Returns one page of [`Client::list_blocks`].
+    pub async fn list_blocks_page(
+        &self,
+        request: pb::ListBlocksRequest,
+    ) -> Result<pb::ListBlocksResponse, Error> {
+        call!(self, list_blocks, self.shard_of(&TripId::new(&request.trip_id)?), None, request)
+    }
+}
+
+fn is_same_plan(first: &pb::PreviewUpdateResponse, next: &pb::PreviewUpdateResponse) -> bool {
+    first.plan_id == next.plan_id && (first.plan_id != 0 || first.version == next.version)
 }
 
 impl Operation for UpdateTrip {
@@ -131,7 +163,7 @@ impl Operation for UpdateTrip {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         let shard = client.shard_of(&self.trip);
-        outcome(call!(client, update_trip, shard, self.into_request())?.receipt)
+        outcome(call!(client, update_trip, shard, Some(self.id), self.into_request())?.receipt)
     }
 }
 
@@ -140,7 +172,10 @@ impl Operation for CancelTrip {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         let shard = client.shard_of(&self.trip);
-        outcome(call!(client, cancel_trip, shard, self.into_request())?.receipt)
+        if self.if_version != 0 || self.if_incarnation != 0 {
+            client.require_support(&self.trip, "if_version").await?;
+        }
+        outcome(call!(client, cancel_trip, shard, Some(self.id), self.into_request())?.receipt)
     }
 }
 
@@ -149,7 +184,7 @@ impl Operation for DeleteTrip {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         let shard = client.shard_of(&self.trip);
-        outcome(call!(client, delete_trip, shard, self.into_request())?.receipt)
+        outcome(call!(client, delete_trip, shard, Some(self.id), self.into_request())?.receipt)
     }
 }
 
@@ -158,7 +193,7 @@ impl Operation for SetChannel {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         let shard = client.shard_of(&self.trip);
-        outcome(call!(client, set_channel, shard, self.into_request())?.receipt)
+        outcome(call!(client, set_channel, shard, Some(self.id), self.into_request())?.receipt)
     }
 }
 
@@ -166,9 +201,16 @@ impl Operation for Transfer {
     type Output = Transferred;
 
     async fn run(self, client: &Client) -> Result<Outcome<Transferred>, Error> {
-        let reply = call!(client, transfer, client.shard_of(&self.trip), self.into_request())?;
+        let reply = call!(
+            client,
+            transfer,
+            client.shard_of(&self.trip),
+            Some(self.id),
+            self.into_request()
+        )?;
         outcome(reply.receipt)?
             .with_state(reply.state(), reply.superseded)
+            .with_places(reply.places)
             .promising(Code::HoldFenced, reply.receipt.and_then(|receipt| receipt.position))
             .try_map(|receipt| Ok(Transferred { fence: Fence::new(reply.fence), receipt }))
     }

@@ -6,6 +6,7 @@ pub(crate) mod cluster;
 mod commands;
 pub(crate) mod faults;
 pub(crate) mod guard;
+mod guarded;
 pub(crate) mod lane;
 mod manage;
 mod membership;
@@ -13,6 +14,7 @@ mod open_trip;
 pub(crate) mod operation;
 pub(crate) mod reads;
 mod security;
+mod support;
 pub(crate) mod waitlist;
 
 use std::sync::Arc;
@@ -31,6 +33,7 @@ use crate::topology::refresh;
 #[derive(Clone, Debug)]
 pub struct Client {
     pub(crate) shared: Arc<Shared>,
+    guarded: Arc<guarded::GuardedHolds>,
 }
 
 impl Client {
@@ -68,7 +71,7 @@ impl Client {
             tokio::time::sleep(pause).await;
         }
         tokio::spawn(refresh::keep_fresh(Arc::downgrade(&shared)));
-        Ok(Self { shared })
+        Ok(Self { shared, guarded: Arc::default() })
     }
 
     /// The shard that owns a trip.

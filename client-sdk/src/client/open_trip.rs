@@ -28,7 +28,7 @@ const PART_BYTES: usize = 256 << 10;
 
 impl Client {
     /// Opens a trip for sale. Repeating an identical request returns the original result.
-    pub async fn open_trip(&self, request: OpenTrip) -> Result<Opened, Error> {
+    pub async fn open_trip(&self, request: impl Into<OpenTripWith>) -> Result<Opened, Error> {
         self.open_trip_with(request.into()).await
     }
 
@@ -52,7 +52,7 @@ impl Operation for OpenTripWith {
     async fn run(self, client: &Client) -> Result<Outcome<Opened>, Error> {
         let (shard, request) = (client.shard_of(&self.trip), self.request);
         let opened = if request.encoded_len() <= PIPELINED_BYTES {
-            match client.shared.execute(shard, &Command::OpenTrip(request.into())).await? {
+            match client.shared.execute(shard, &Command::OpenTrip(request.into())).await?.0 {
                 Reply::Opened(opened) => opened,
                 other => return Err(unexpected("open_trip", &other)),
             }

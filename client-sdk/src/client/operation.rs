@@ -5,14 +5,15 @@ use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 
 use crate::client::Client;
+use crate::client::support::newer_field;
 use crate::error::Error;
 use crate::reply::outcome::{Outcome, status};
 use crate::reply::{
     Batched, Blocked, Confirmed, Done, Extended, Held, PaymentBegun, Reduced, Swapped, unexpected,
 };
 use crate::request::{
-    Batch, BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, HoldWith,
-    Release, Request as _, SetSale, Swap, Unblock,
+    Batch, BeginPayment, Block, Cancel, CancelWith, Confirm, Extend, Hold, HoldBest, HoldQuantity,
+    HoldWith, Release, Request as _, SetSale, Swap, Unblock,
 };
 use crate::spans;
 
@@ -41,8 +42,13 @@ impl Client {
         trip: &TripId,
         command: &Command,
     ) -> Result<Outcome<Reply>, Error> {
-        let reply = self.shared.execute(self.shard_of(trip), command).await?;
-        status(command, &reply).try_map(|()| Ok(reply))
+        if let Some(field) = newer_field(command) {
+            self.require_support(trip, field).await?;
+        }
+        let (reply, resent) = self.shared.execute(self.shard_of(trip), command).await?;
+        let mut status = status(command, &reply);
+        status.resent = resent;
+        status.try_map(|()| Ok(reply))
     }
 }
 
@@ -145,6 +151,14 @@ impl Operation for Release {
 }
 
 impl Operation for Cancel {
+    type Output = Reduced;
+
+    async fn run(self, client: &Client) -> Result<Outcome<Reduced>, Error> {
+        CancelWith::from(self).run(client).await
+    }
+}
+
+impl Operation for CancelWith {
     type Output = Reduced;
 
     async fn run(self, client: &Client) -> Result<Outcome<Reduced>, Error> {

@@ -10,6 +10,7 @@ use proto::pb::{self, Code};
 use crate::client::Client;
 use crate::client::manage::outcome;
 use crate::client::operation::Operation;
+use crate::client::support::stop_field;
 use crate::credentials::Channel;
 use crate::error::Error;
 use crate::reply::outcome::Outcome;
@@ -38,9 +39,10 @@ pub enum WaitlistStatus {
 }
 
 macro_rules! call {
-    ($client:ident, $method:ident, $shard:expr, $request:expr) => {{
+    ($client:ident, $method:ident, $shard:expr, $id:expr, $request:expr) => {{
         let call = |channel, request| async move { waitlist(channel).$method(request).await };
-        $client.shared.rpc($client.options().attempt_timeout, $shard, $request, call).await
+        let timeout = $client.options().attempt_timeout;
+        $client.shared.tracked_rpc(timeout, $shard, $id, $request, call).await
     }};
 }
 
@@ -70,7 +72,7 @@ impl Client {
             hold_id: Bytes::copy_from_slice(hold.as_bytes()),
             ..Default::default()
         };
-        match call!(self, get_waitlist_entry, self.shard_of(trip), request)?.status {
+        match call!(self, get_waitlist_entry, self.shard_of(trip), None, request)?.status {
             Some(Status::Waiting(entry)) => Ok(WaitlistStatus::Waiting(entry)),
             Some(Status::Offer(hold)) => Ok(WaitlistStatus::Offered(hold)),
             None => Err(Error::protocol("the response has neither an entry nor an offer")),
@@ -82,7 +84,7 @@ impl Client {
         &self,
         request: pb::ListWaitlistRequest,
     ) -> Result<pb::ListWaitlistResponse, Error> {
-        call!(self, list_waitlist, self.shard_of(&TripId::new(&request.trip_id)?), request)
+        call!(self, list_waitlist, self.shard_of(&TripId::new(&request.trip_id)?), None, request)
     }
 }
 
@@ -90,11 +92,15 @@ impl Operation for JoinWaitlist {
     type Output = Joined;
 
     async fn run(self, client: &Client) -> Result<Outcome<Joined>, Error> {
+        if let Some(field) = stop_field(&self.from_stop, &self.to_stop) {
+            client.require_support(&self.hold.trip, field).await?;
+        }
         let (shard, hold) = (client.shard_of(&self.hold.trip), self.hold.id);
-        let reply = call!(client, join_waitlist, shard, self.into_request())?;
+        let reply = call!(client, join_waitlist, shard, Some(hold.into()), self.into_request())?;
         let queue_position = (reply.queue_position > 0).then_some(reply.queue_position);
         outcome(reply.receipt)?
             .with_state(reply.state(), reply.superseded)
+            .with_places(reply.places)
             .promising(Code::HoldFenced, reply.receipt.and_then(|receipt| receipt.position))
             .try_map(|receipt| Ok(Joined { hold, queue_position, receipt }))
     }
@@ -105,7 +111,7 @@ impl Operation for LeaveWaitlist {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         let shard = client.shard_of(&self.trip);
-        outcome(call!(client, leave_waitlist, shard, self.into_request())?.receipt)
+        outcome(call!(client, leave_waitlist, shard, Some(self.id), self.into_request())?.receipt)
     }
 }
 

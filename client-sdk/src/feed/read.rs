@@ -161,7 +161,13 @@ fn read_request(
     wait: Duration,
 ) -> pb::ReadFeedRequest {
     let wait_ms = u32::try_from(wait.as_millis()).unwrap_or(u32::MAX);
-    pb::ReadFeedRequest { shard: shard.get(), from: Some(from.into()), max_changes, wait_ms }
+    pb::ReadFeedRequest {
+        shard: shard.get(),
+        from: Some(from.into()),
+        max_changes,
+        wait_ms,
+        large_layouts: true,
+    }
 }
 
 /// Turns a `CURSOR_EXPIRED` refusal into the error that names the shard.

@@ -36,6 +36,36 @@ pub fn wire_layout(layout: &Layout) -> pb::Layout {
     pb::Layout { name: layout.name.clone(), zones: zones.collect(), rows }
 }
 
+/// The seats of a layout, all free, with the numbers that the nodes give them.
+#[must_use]
+pub fn layout_seats(layout: &pb::Layout) -> Vec<pb::SeatInfo> {
+    let mut seats = Vec::new();
+    for (row, pb::Row { deck, places }) in (0..).zip(&layout.rows) {
+        for (place, seat) in (0..).zip(places).filter(|(_, place)| !place.seat.is_empty()) {
+            let zone = layout.zones.get(seat.zone as usize);
+            seats.push(pb::SeatInfo {
+                number: seats.len() as u32,
+                name: seat.seat.clone(),
+                zone: zone.map(|zone| zone.name.clone()).unwrap_or_default(),
+                attributes: seat.attributes,
+                row: Some(row),
+                place,
+                deck: *deck,
+                rank: seat.rank,
+                state: pb::SeatState::Free.into(),
+            });
+        }
+    }
+    seats
+}
+
+/// The names that layout files use for the attributes in a bitmask.
+#[must_use]
+pub fn attribute_names(bits: u32) -> Vec<&'static str> {
+    let is_set = |one: &Attribute| bits & attribute_bits([*one].into_iter().collect()) != 0;
+    Attribute::ALL.into_iter().filter(is_set).map(Attribute::name).collect()
+}
+
 /// Converts attributes to the bitmask used by the gRPC API.
 #[must_use]
 pub fn attribute_bits(attributes: Attributes) -> u32 {

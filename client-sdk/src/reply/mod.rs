@@ -46,7 +46,21 @@ pub struct PaymentBegun {
     pub position: Position,
 }
 
-/// The result of confirming a hold.
+/// A confirmed booking with its present places. Issue the ticket from this.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Booked {
+    /// The present seat names. Unless the booking has changed, they are [`Held::seats`].
+    pub seats: Vec<String>,
+    /// Whether a trip update or a swap has replaced places since the hold was granted.
+    pub moved: bool,
+    /// The present seats or zone, and legs. If `None`, they are exactly those that were granted.
+    pub places: Option<pb::HoldPlaces>,
+    /// The fencing token and log position.
+    pub confirmed: Confirmed,
+}
+
+/// The result of confirming a hold. [`Booked`] also has its places.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Confirmed {
     /// Whether the hold had expired and its seats were reacquired.

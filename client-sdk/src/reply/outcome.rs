@@ -20,6 +20,11 @@ pub struct Outcome<T> {
     pub state: Option<HoldState>,
     /// Whether the hold or block has since ended, lost or changed places, or changed its buyer.
     pub superseded: bool,
+    /// The hold's present places. If a new hold or a confirm has none here, they are exactly those
+    /// that were granted. Nodes without cluster version 4 never report them.
+    pub places: Option<Box<pb::HoldPlaces>>,
+    /// Whether an earlier attempt of this client may have executed the pipelined command.
+    pub(crate) resent: bool,
     /// Set if `value` promises places and is superseded.
     refusal: Option<Box<Refusal>>,
 }
@@ -41,8 +46,31 @@ impl<T> Outcome<T> {
         Ok(self.check()?.value)
     }
 
+    /// Whether a trip update or a swap has given the hold other places than it was granted.
+    #[must_use]
+    pub fn moved(&self) -> bool {
+        self.places.as_ref().is_some_and(|places| places.moved)
+    }
+
+    /// Whether this client created the hold and no other request is known to use it.
+    pub(crate) fn is_own(&self) -> bool {
+        !self.replayed || self.resent && self.state == Some(HoldState::Held)
+    }
+
     pub(crate) fn new(value: T, replayed: bool) -> Self {
-        Self { value, replayed, state: None, superseded: false, refusal: None }
+        Self {
+            value,
+            replayed,
+            state: None,
+            superseded: false,
+            places: None,
+            resent: false,
+            refusal: None,
+        }
+    }
+
+    pub(crate) fn with_places(self, places: Option<Box<pb::HoldPlaces>>) -> Self {
+        Self { places, ..self }
     }
 
     pub(crate) fn with_state(self, state: HoldState, superseded: bool) -> Self {
@@ -75,8 +103,12 @@ impl<T> Outcome<T> {
             let problem = Problem { position, replayed: true, ..Problem::new(code, "") };
             let message = format!("the command succeeded earlier, but {reason} since");
             let refusal = Refusal::new(problem, message);
-            self.refusal =
-                Some(Box::new(Refusal { superseded: true, state: self.state, ..refusal }));
+            self.refusal = Some(Box::new(Refusal {
+                superseded: true,
+                state: self.state,
+                places: self.places.clone(),
+                ..refusal
+            }));
         }
         self
     }
@@ -85,8 +117,8 @@ impl<T> Outcome<T> {
         self,
         convert: impl FnOnce(T) -> Result<U, Error>,
     ) -> Result<Outcome<U>, Error> {
-        let Self { value, replayed, state, superseded, refusal } = self;
-        Ok(Outcome { value: convert(value)?, replayed, state, superseded, refusal })
+        let Self { value, replayed, state, superseded, places, resent, refusal } = self;
+        Ok(Outcome { value: convert(value)?, replayed, state, superseded, places, resent, refusal })
     }
 }
 
@@ -95,7 +127,9 @@ pub(crate) fn status(command: &Command, reply: &Reply) -> Outcome<()> {
     let plain = |replayed| Outcome::new((), replayed);
     macro_rules! of_hold {
         ($reply:ident) => {
-            plain($reply.replayed).with_state($reply.state(), $reply.superseded)
+            plain($reply.replayed)
+                .with_state($reply.state(), $reply.superseded)
+                .with_places($reply.places.clone())
         };
     }
     match reply {

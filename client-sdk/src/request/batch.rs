@@ -1,18 +1,25 @@
 //! Atomic batches.
 
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
 use proto::ids::{CommandId, TripId};
 use proto::pb;
 use proto::pb::pipeline_command::Command;
+use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use super::{
-    BeginPayment, Block, Cancel, Confirm, Extend, Hold, HoldBest, HoldQuantity, HoldWith, Release,
-    Request, SetSale, Swap, Unblock, command_bytes,
+    BeginPayment, Block, CancelWith, Confirm, Extend, HoldWith, Release, Request, SetSale, Swap,
+    Unblock, command_bytes,
 };
 use crate::request::id::new_command_id;
 
 /// Executes several commands on one trip atomically.
 ///
 /// Replies are in command order. The batch is rejected if a command names a different trip.
+///
+/// A retry must have the same ids in all its commands: resend a clone, or use
+/// [`Batch::derive_ids`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Batch {
     /// The trip.
@@ -23,13 +30,13 @@ pub struct Batch {
 }
 
 macro_rules! batch_commands {
-    ($($method:ident $request:ident $what:literal;)*) => {
+    ($($method:ident($given:ty) $request:ident $what:literal;)*) => {
         impl Batch {
             $(
                 #[doc = concat!("Adds a command that ", $what, ".")]
                 #[must_use]
-                pub fn $method(self, request: $request) -> Self {
-                    self.add(request)
+                pub fn $method(self, request: $given) -> Self {
+                    self.add::<$request>(request.into())
                 }
             )*
         }
@@ -37,19 +44,19 @@ macro_rules! batch_commands {
 }
 
 batch_commands! {
-    hold Hold "holds specific seats";
-    hold_best HoldBest "holds seats chosen by the server";
-    hold_quantity HoldQuantity "holds places of a zone";
-    hold_with HoldWith "holds places, with optional fields";
-    extend Extend "extends a hold";
-    begin_payment BeginPayment "starts a payment";
-    confirm Confirm "turns a hold into a booking";
-    release Release "releases a hold";
-    cancel Cancel "cancels all or part of a booking";
-    swap Swap "exchanges seats";
-    block Block "withdraws seats from sale";
-    unblock Unblock "puts seats back on sale";
-    set_sale SetSale "pauses, resumes or closes the sale";
+    hold(impl Into<HoldWith>) HoldWith "holds specific seats";
+    hold_best(impl Into<HoldWith>) HoldWith "holds seats chosen by the server";
+    hold_quantity(impl Into<HoldWith>) HoldWith "holds places of a zone";
+    hold_with(HoldWith) HoldWith "holds places, with optional fields";
+    extend(Extend) Extend "extends a hold";
+    begin_payment(BeginPayment) BeginPayment "starts a payment";
+    confirm(Confirm) Confirm "turns a hold into a booking";
+    release(Release) Release "releases a hold";
+    cancel(impl Into<CancelWith>) CancelWith "cancels all or part of a booking";
+    swap(Swap) Swap "exchanges seats";
+    block(Block) Block "withdraws seats from sale";
+    unblock(Unblock) Unblock "puts seats back on sale";
+    set_sale(SetSale) SetSale "pauses, resumes or closes the sale";
 }
 
 impl Batch {
@@ -71,11 +78,62 @@ impl Batch {
         self.commands.is_empty()
     }
 
-    fn add(mut self, request: impl Request) -> Self {
+    /// Sets the batch's id, and replaces the ids of the commands added so far with
+    /// [`Batch::derived_id`]. Building the same batch again is then a retry.
+    ///
+    /// This includes the ids of new holds and blocks, also where later commands refer to them.
+    #[must_use]
+    pub fn derive_ids(mut self, id: CommandId) -> Self {
+        self.id = id;
+        let mut replaced = BTreeMap::<Bytes, Bytes>::new();
+        let commands = self.commands.iter_mut().filter_map(|part| part.command.as_mut());
+        for (index, (own, target)) in commands.map(ids_mut).enumerate() {
+            if let Some(target) = target
+                && let Some(derived) = replaced.get(&*target)
+            {
+                target.clone_from(derived);
+            }
+            // The node derives the ids that are left out.
+            if !own.is_empty() {
+                let derived = command_bytes(Self::derived_id(id, index));
+                replaced.insert(std::mem::replace(own, derived.clone()), derived);
+            }
+        }
+        self
+    }
+
+    /// The id that [`Batch::derive_ids`] gives to the command at `index`. Stable across releases.
+    #[must_use]
+    pub fn derived_id(batch: CommandId, index: usize) -> CommandId {
+        let hash = xxh3_128_with_seed(batch.as_bytes(), index as u64);
+        CommandId::from_u128(hash | 1).expect("the lowest bit is set")
+    }
+
+    fn add<R: Request>(mut self, request: R) -> Self {
         let tag = u32::try_from(self.commands.len()).unwrap_or(u32::MAX);
         let command = Some(request.into_command());
         self.commands.push(pb::PipelineCommand { tag, command, ..Default::default() });
         self
+    }
+}
+
+/// A command's own id, and that of the existing hold or block that it acts on.
+fn ids_mut(command: &mut Command) -> (&mut Bytes, Option<&mut Bytes>) {
+    match command {
+        Command::Hold(r) => (&mut r.hold_id, None),
+        Command::HoldBest(r) => (&mut r.hold_id, None),
+        Command::HoldQuantity(r) => (&mut r.hold_id, None),
+        Command::Extend(r) => (&mut r.command_id, Some(&mut r.hold_id)),
+        Command::BeginPayment(r) => (&mut r.command_id, Some(&mut r.hold_id)),
+        Command::Confirm(r) => (&mut r.command_id, Some(&mut r.hold_id)),
+        Command::Release(r) => (&mut r.command_id, Some(&mut r.hold_id)),
+        Command::Cancel(r) => (&mut r.command_id, Some(&mut r.hold_id)),
+        Command::Swap(r) => (&mut r.command_id, Some(&mut r.hold_id)),
+        Command::Unblock(r) => (&mut r.command_id, Some(&mut r.block_id)),
+        Command::Block(r) => (&mut r.command_id, None),
+        Command::SetSale(r) => (&mut r.command_id, None),
+        Command::OpenTrip(r) => (&mut r.command_id, None),
+        Command::Batch(r) => (&mut r.command_id, None),
     }
 }
 

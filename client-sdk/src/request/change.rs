@@ -89,6 +89,16 @@ pub struct Cancel {
     pub quantity: u32,
 }
 
+/// A [`Cancel`] with optional fields.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CancelWith {
+    /// The booking and its places to cancel.
+    pub cancel: Cancel,
+    /// The expected fencing token, or `None` to skip the check.
+    pub fence: Option<Fence>,
+}
+
 /// Atomically exchanges seats of a hold or booking.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Swap {
@@ -166,7 +176,7 @@ impl Cancel {
         Self { trip: trip.clone(), hold, id: None, seats: Vec::new(), quantity: 0 }
     }
 
-    /// Cancels the given seats.
+    /// Cancels the given seats. An empty list selects the whole booking.
     #[must_use]
     pub fn seats(
         trip: &TripId,
@@ -176,10 +186,30 @@ impl Cancel {
         Self { seats: strings(seats), id: Some(new_command_id()), ..Self::all(trip, hold) }
     }
 
-    /// Cancels `quantity` places of a general-admission booking.
+    /// Cancels `quantity` places of a general-admission booking. 0 selects the whole booking.
     #[must_use]
     pub fn quantity(trip: &TripId, hold: HoldId, quantity: u32) -> Self {
         Self { quantity, id: Some(new_command_id()), ..Self::all(trip, hold) }
+    }
+
+    /// Fails with `HOLD_FENCED` if the booking has another fencing token, as it does after a
+    /// transfer. Needs cluster version 4.
+    #[must_use]
+    pub fn fence(self, fence: Fence) -> CancelWith {
+        CancelWith { cancel: self, fence: Some(fence) }
+    }
+}
+
+impl From<Cancel> for CancelWith {
+    fn from(cancel: Cancel) -> Self {
+        Self { cancel, fence: None }
+    }
+}
+
+/// Cancels the whole booking, whichever places it has by now. Does not check the fence.
+impl From<&Held> for CancelWith {
+    fn from(held: &Held) -> Self {
+        Cancel::all(&held.trip, held.hold).into()
     }
 }
 
@@ -284,18 +314,20 @@ impl Request for Release {
     }
 }
 
-impl Request for Cancel {
+impl Request for CancelWith {
     fn trip(&self) -> &TripId {
-        &self.trip
+        &self.cancel.trip
     }
 
     fn into_command(self) -> Command {
+        let Cancel { trip, hold, id, seats, quantity } = self.cancel;
         Command::Cancel(pb::CancelRequest {
-            trip_id: self.trip.as_str().to_owned(),
-            hold_id: hold_bytes(self.hold),
-            command_id: self.id.map(command_bytes).unwrap_or_default(),
-            seats: self.seats,
-            quantity: self.quantity,
+            trip_id: trip.as_str().to_owned(),
+            hold_id: hold_bytes(hold),
+            command_id: id.map(command_bytes).unwrap_or_default(),
+            seats,
+            quantity,
+            fence: self.fence.map_or(0, Fence::get),
         })
     }
 }

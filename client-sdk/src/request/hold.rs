@@ -113,6 +113,12 @@ hold_settings!(HoldBest);
 hold_settings!(HoldQuantity);
 
 impl Hold {
+    /// The same as [`Hold::seats`].
+    #[must_use]
+    pub fn new(trip: &TripId, seats: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        Self::seats(trip, seats)
+    }
+
     /// Holds seats by name.
     #[must_use]
     pub fn seats(trip: &TripId, seats: impl IntoIterator<Item = impl Into<String>>) -> Self {

@@ -16,17 +16,27 @@ pub struct UpdateTrip {
     pub id: CommandId,
     /// The changes. Absent or empty fields keep their value.
     pub update: pb::TripUpdate,
-    /// Ends the bookings that do not fit, instead of failing with `BOOKINGS_AFFECTED`.
+    /// Ends the bookings that do not fit and shrinks allocations, instead of failing with
+    /// `BOOKINGS_AFFECTED`.
     pub force: bool,
     /// The version that the trip must have, or 0 to skip the check.
     pub if_version: u64,
+    /// The `plan_id` that the update must have, or 0 to skip the check.
+    pub if_plan: u64,
 }
 
 impl UpdateTrip {
     /// Creates the request with a new id.
     #[must_use]
     pub fn new(trip: &TripId, update: pb::TripUpdate) -> Self {
-        Self { trip: trip.clone(), id: new_command_id(), update, force: false, if_version: 0 }
+        Self {
+            trip: trip.clone(),
+            id: new_command_id(),
+            update,
+            force: false,
+            if_version: 0,
+            if_plan: 0,
+        }
     }
 
     /// Sets the id, for example to retry an earlier request.
@@ -43,11 +53,29 @@ impl UpdateTrip {
         self
     }
 
-    /// Requires the version of a preview, so that exactly its plan is applied.
+    /// Fails with `VERSION_MISMATCH` unless the trip has this version.
     #[must_use]
     pub fn if_version(mut self, if_version: u64) -> Self {
         self.if_version = if_version;
         self
+    }
+
+    /// Fails with `VERSION_MISMATCH` unless the update has the `plan_id` of this preview. Sales
+    /// that the update leaves alone do not change the id.
+    #[must_use]
+    pub fn if_plan(mut self, if_plan: u64) -> Self {
+        self.if_plan = if_plan;
+        self
+    }
+
+    /// Applies exactly the previewed plan, or fails with `VERSION_MISMATCH`. Checks its id, or the
+    /// trip's version on a cluster that has no plan ids.
+    #[must_use]
+    pub fn as_previewed(self, plan: &pb::PreviewUpdateResponse) -> Self {
+        match plan.plan_id {
+            0 => self.if_version(plan.version),
+            id => self.if_plan(id),
+        }
     }
 
     pub(crate) fn into_request(self) -> pb::UpdateTripRequest {
@@ -57,6 +85,7 @@ impl UpdateTrip {
             update: Some(self.update),
             force: self.force,
             if_version: self.if_version,
+            if_plan: self.if_plan,
         }
     }
 }
@@ -69,13 +98,17 @@ pub struct CancelTrip {
     pub trip: TripId,
     /// The idempotency key.
     pub id: CommandId,
+    /// The version that the trip must have, or 0 to skip the check.
+    pub if_version: u64,
+    /// The incarnation that the trip must have, or 0 to skip the check.
+    pub if_incarnation: u64,
 }
 
 impl CancelTrip {
     /// Creates the request with a new id.
     #[must_use]
     pub fn new(trip: &TripId) -> Self {
-        Self { trip: trip.clone(), id: new_command_id() }
+        Self { trip: trip.clone(), id: new_command_id(), if_version: 0, if_incarnation: 0 }
     }
 
     /// Sets the id, for example to retry an earlier request.
@@ -85,10 +118,28 @@ impl CancelTrip {
         self
     }
 
+    /// Fails with `VERSION_MISMATCH` unless the trip has this version, so that only the bookings
+    /// listed at that version end. Needs cluster version 4.
+    #[must_use]
+    pub fn if_version(mut self, if_version: u64) -> Self {
+        self.if_version = if_version;
+        self
+    }
+
+    /// Fails with `VERSION_MISMATCH` if the trip has been deleted and opened again. Needs cluster
+    /// version 4.
+    #[must_use]
+    pub fn if_incarnation(mut self, if_incarnation: u64) -> Self {
+        self.if_incarnation = if_incarnation;
+        self
+    }
+
     pub(crate) fn into_request(self) -> pb::CancelTripRequest {
         pb::CancelTripRequest {
             trip_id: self.trip.as_str().to_owned(),
             command_id: command_bytes(self.id),
+            if_version: self.if_version,
+            if_incarnation: self.if_incarnation,
         }
     }
 }

@@ -25,7 +25,7 @@ use proto::pb;
 use proto::pb::pipeline_command::Command;
 
 pub use self::batch::Batch;
-pub use self::change::{BeginPayment, Cancel, Confirm, Extend, Release, Swap};
+pub use self::change::{BeginPayment, Cancel, CancelWith, Confirm, Extend, Release, Swap};
 pub use self::hold::{Hold, HoldBest, HoldQuantity};
 pub use self::manage::{CancelTrip, DeleteTrip, SetChannel, Transfer, UpdateTrip};
 pub use self::options::HoldWith;

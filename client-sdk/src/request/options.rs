@@ -1,11 +1,13 @@
 //! Optional fields that every kind of hold accepts.
 
-use proto::ids::{HoldId, TripId};
+use std::time::Duration;
+
+use proto::ids::{BuyerId, HoldId, Legs, TripId};
 use proto::pb::pipeline_command::Command;
 
-use super::{Hold, HoldBest, HoldQuantity, Request};
+use super::{Hold, HoldBest, HoldQuantity, Request, hold_bytes, wire_legs, wire_ms};
 
-/// A hold of any kind with optional fields. Send it with [`hold_with`](crate::Client::hold_with).
+/// A hold of any kind with optional fields. Send it with [`hold`](crate::Client::hold).
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct HoldWith {
@@ -14,28 +16,70 @@ pub struct HoldWith {
     command: Command,
 }
 
+/// Sets a field that all kinds of hold have.
+macro_rules! set {
+    ($hold:ident . $field:ident = $value:expr) => {
+        match &mut $hold.command {
+            Command::Hold(hold) => hold.$field = $value,
+            Command::HoldBest(hold) => hold.$field = $value,
+            Command::HoldQuantity(hold) => hold.$field = $value,
+            _ => unreachable!("built only from holds"),
+        }
+    };
+}
+
 impl HoldWith {
+    /// Sets the id, for example to retry an earlier request.
+    #[must_use]
+    pub fn id(mut self, id: HoldId) -> Self {
+        self.id = id;
+        set!(self.hold_id = hold_bytes(id));
+        self
+    }
+
+    /// Sets the buyer.
+    #[must_use]
+    pub fn buyer(mut self, buyer: BuyerId) -> Self {
+        set!(self.buyer_id = buyer.as_str().to_owned());
+        self
+    }
+
+    /// Sets the legs.
+    #[must_use]
+    pub fn legs(mut self, legs: Legs) -> Self {
+        set!(self.legs = wire_legs(Some(legs)));
+        self
+    }
+
+    /// Sets the time to live.
+    #[must_use]
+    pub fn ttl(mut self, ttl: Duration) -> Self {
+        set!(self.ttl_ms = wire_ms(Some(ttl)));
+        self
+    }
+
+    /// Names the boarding and alighting stop, each by id, else station, else name. An empty text is
+    /// that end of the trip. Needs cluster version 4.
+    ///
+    /// If the hold also has legs, it fails with `VERSION_MISMATCH` unless they connect these stops.
+    #[must_use]
+    pub fn between(mut self, from: impl Into<String>, to: impl Into<String>) -> Self {
+        set!(self.from_stop = from.into());
+        set!(self.to_stop = to.into());
+        self
+    }
+
     /// Sets the caller's order number, which `get_hold` returns. At most 128 bytes.
     #[must_use]
     pub fn reference(mut self, reference: impl Into<String>) -> Self {
-        match &mut self.command {
-            Command::Hold(hold) => hold.reference = reference.into(),
-            Command::HoldBest(hold) => hold.reference = reference.into(),
-            Command::HoldQuantity(hold) => hold.reference = reference.into(),
-            _ => unreachable!("built only from holds"),
-        }
+        set!(self.reference = reference.into());
         self
     }
 
     /// Takes the places from a sales channel's allocation.
     #[must_use]
     pub fn channel(mut self, channel: impl Into<String>) -> Self {
-        match &mut self.command {
-            Command::Hold(hold) => hold.channel = channel.into(),
-            Command::HoldBest(hold) => hold.channel = channel.into(),
-            Command::HoldQuantity(hold) => hold.channel = channel.into(),
-            _ => unreachable!("built only from holds"),
-        }
+        set!(self.channel = channel.into());
         self
     }
 
@@ -60,6 +104,12 @@ impl HoldWith {
 macro_rules! from_holds {
     ($($name:ident),+) => {$(
         impl $name {
+            /// See [`HoldWith::between`].
+            #[must_use]
+            pub fn between(self, from: impl Into<String>, to: impl Into<String>) -> HoldWith {
+                HoldWith::from(self).between(from, to)
+            }
+
             /// See [`HoldWith::reference`].
             #[must_use]
             pub fn reference(self, reference: impl Into<String>) -> HoldWith {

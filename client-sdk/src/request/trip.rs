@@ -75,21 +75,41 @@ impl OpenTrip {
         self
     }
 
-    /// Tags the trip with its origin, such as the [`source_tag`] of a timetable.
+    /// See [`OpenTripWith::source`].
     #[must_use]
     pub fn source(self, source: u64) -> OpenTripWith {
-        let mut open = OpenTripWith::from(self);
-        open.request.source = source;
-        open
+        OpenTripWith::from(self).source(source)
+    }
+
+    /// See [`OpenTripWith::source_key`].
+    #[must_use]
+    pub fn source_key(self, key: impl Into<String>) -> OpenTripWith {
+        OpenTripWith::from(self).source_key(key)
     }
 }
 
-/// An [`OpenTrip`] with optional fields, for [`open_trip_with`](crate::Client::open_trip_with).
+/// An [`OpenTrip`] with optional fields.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct OpenTripWith {
     pub(crate) trip: TripId,
     pub(crate) request: pb::OpenTripRequest,
+}
+
+impl OpenTripWith {
+    /// Tags the trip with its origin, such as the [`source_tag`] of a timetable.
+    #[must_use]
+    pub fn source(mut self, source: u64) -> Self {
+        self.request.source = source;
+        self
+    }
+
+    /// Identifies the trip within its source, in at most 512 bytes. Needs cluster version 4.
+    #[must_use]
+    pub fn source_key(mut self, key: impl Into<String>) -> Self {
+        self.request.source_key = key.into();
+        self
+    }
 }
 
 impl From<OpenTrip> for OpenTripWith {
@@ -101,7 +121,7 @@ impl From<OpenTrip> for OpenTripWith {
             layout: Some(open.layout),
             stops: open.stops,
             rules: Some(open.rules),
-            source: 0,
+            ..Default::default()
         };
         Self { trip: open.trip, request }
     }

@@ -19,13 +19,31 @@ pub struct JoinWaitlist {
     pub channel: String,
     /// The buyer's entitlements. Build the mask with [`crate::attribute_bits`].
     pub entitlements: u32,
+    /// The boarding stop; see [`JoinWaitlist::between`].
+    pub from_stop: String,
+    /// The alighting stop.
+    pub to_stop: String,
 }
 
 impl JoinWaitlist {
     /// Waits for `hold`.
     #[must_use]
     pub fn new(hold: HoldBest) -> Self {
-        Self { hold, reference: String::new(), channel: String::new(), entitlements: 0 }
+        Self {
+            hold,
+            reference: String::new(),
+            channel: String::new(),
+            entitlements: 0,
+            from_stop: String::new(),
+            to_stop: String::new(),
+        }
+    }
+
+    /// Names the stops, like [`HoldWith::between`](crate::HoldWith::between).
+    #[must_use]
+    pub fn between(mut self, from: impl Into<String>, to: impl Into<String>) -> Self {
+        (self.from_stop, self.to_stop) = (from.into(), to.into());
+        self
     }
 
     /// Sets the caller's order number, which the offer and its changes carry.
@@ -50,7 +68,7 @@ impl JoinWaitlist {
     }
 
     pub(crate) fn into_request(self) -> pb::JoinWaitlistRequest {
-        let Self { hold, reference, channel, entitlements } = self;
+        let Self { hold, reference, channel, entitlements, from_stop, to_stop } = self;
         pb::JoinWaitlistRequest {
             trip_id: hold.trip.as_str().to_owned(),
             hold_id: hold_bytes(hold.id),
@@ -66,6 +84,8 @@ impl JoinWaitlist {
             reference,
             channel,
             entitlements,
+            from_stop,
+            to_stop,
         }
     }
 }

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use proto::ids::CommandId;
 use proto::pb::pipeline_command::Command;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -29,34 +30,50 @@ pub(crate) struct Unanswered {
 #[derive(Debug)]
 pub(crate) struct TrackedCall<'a> {
     all: &'a Unanswered,
-    command: &'a Command,
+    command: Subject<'a>,
     /// Whether an earlier call with this command had an unknown outcome.
     is_retry: bool,
     /// Whether the command may have executed or may still execute.
     in_doubt: AtomicBool,
 }
 
+/// What a call sends.
+#[derive(Clone, Copy, Debug)]
+enum Subject<'a> {
+    Pipelined(&'a Command),
+    Unary(CommandId),
+}
+
 impl Unanswered {
     /// Starts tracking a call.
     pub(crate) fn track<'a>(&'a self, command: &'a Command) -> TrackedCall<'a> {
+        self.start(Subject::Pipelined(command))
+    }
+
+    /// Starts tracking a unary command.
+    pub(crate) fn track_unary(&self, id: CommandId) -> TrackedCall<'_> {
+        self.start(Subject::Unary(id))
+    }
+
+    fn start<'a>(&'a self, command: Subject<'a>) -> TrackedCall<'a> {
         let is_retry = self.any.load(Ordering::Relaxed) && self.has(command);
         TrackedCall { all: self, command, is_retry, in_doubt: is_retry.into() }
     }
 
     #[cold]
-    fn has(&self, command: &Command) -> bool {
+    fn has(&self, command: Subject<'_>) -> bool {
         let key = key(command);
         self.change(|commands| commands.has(key))
     }
 
     #[cold]
-    fn add(&self, command: &Command) {
+    fn add(&self, command: Subject<'_>) {
         let key = key(command);
         self.change(|commands| commands.add(key));
     }
 
     #[cold]
-    fn remove(&self, command: &Command) {
+    fn remove(&self, command: Subject<'_>) {
         let key = key(command);
         self.change(|commands| commands.remove(key));
     }
@@ -73,11 +90,7 @@ impl Unanswered {
     }
 }
 
-impl<'a> TrackedCall<'a> {
-    pub(crate) fn command(&self) -> &'a Command {
-        self.command
-    }
-
+impl TrackedCall<'_> {
     /// Whether an earlier call with this command had an unknown outcome.
     pub(crate) fn is_retry(&self) -> bool {
         self.is_retry
@@ -106,7 +119,11 @@ impl Drop for TrackedCall<'_> {
 }
 
 /// Hashes a command's identity: its type, target and id.
-fn key(command: &Command) -> u64 {
+fn key(subject: Subject<'_>) -> u64 {
+    let command = match subject {
+        Subject::Pipelined(command) => command,
+        Subject::Unary(id) => return xxh3_64_with_seed(id.as_bytes(), 0),
+    };
     let (kind, about, id): (u64, &[u8], &[u8]) = match command {
         Command::Hold(r) => (1, &r.hold_id, &[]),
         Command::HoldBest(r) => (2, &r.hold_id, &[]),
@@ -118,7 +135,7 @@ fn key(command: &Command) -> u64 {
             (6 ^ (r.late as u64) << 8 ^ r.fence << 16, &r.hold_id, &r.command_id)
         }
         Command::Release(r) => (7, &r.hold_id, &r.command_id),
-        Command::Cancel(r) => (8, &r.hold_id, &r.command_id),
+        Command::Cancel(r) => (8 ^ r.fence << 16, &r.hold_id, &r.command_id),
         Command::Swap(r) => (9, &r.hold_id, &r.command_id),
         Command::Block(r) => (10, &[], &r.command_id),
         Command::Unblock(r) => (11, &r.block_id, &r.command_id),

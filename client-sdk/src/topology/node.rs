@@ -1,7 +1,7 @@
 //! The client's connections to one node.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use proto::limits::{CONNECTION_WINDOW_BYTES, FRAME_BYTES, STREAM_WINDOW_BYTES};
@@ -31,6 +31,8 @@ pub(crate) struct Node {
     pub(crate) channel: Channel,
     /// The node's circuit breaker.
     pub(crate) health: Arc<Health>,
+    /// Set once the node is known to read the request fields of cluster version 4.
+    pub(crate) supports_version_4: OnceLock<()>,
     pipes: Vec<Arc<Pipe>>,
     next: AtomicUsize,
 }
@@ -62,6 +64,7 @@ impl Node {
             endpoint: uri,
             channel: dialer.channel(&target),
             health,
+            supports_version_4: OnceLock::new(),
             pipes,
             next: AtomicUsize::new(0),
         })

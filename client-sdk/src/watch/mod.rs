@@ -18,6 +18,7 @@ use crate::retry::backoff::Backoff;
 
 /// An event from a [`Watch`].
 #[derive(Clone, Debug, PartialEq)]
+#[expect(clippy::large_enum_variant, reason = "almost every event is a change")]
 pub enum Event {
     /// The trip's full state. Sent at the start, after an update of the trip, and whenever missed
     /// changes are no longer retained. Versions restart if the trip was deleted and opened again.
@@ -33,6 +34,7 @@ pub struct Watch {
     trip: TripId,
     shard: ShardId,
     sequence: Sequence,
+    owners: bool,
     stream: Option<Streaming<pb::WatchResponse>>,
     backoff: Backoff,
     /// Counts connection attempts, to rotate through nodes while the leader is unknown.
@@ -56,6 +58,7 @@ impl Client {
             trip: trip.clone(),
             shard: self.shard_of(trip),
             sequence: Sequence { last: from_version, incarnation },
+            owners: false,
             stream: None,
             backoff: Backoff::new(options.backoff_base, options.backoff_cap),
             turn: 0,
@@ -64,6 +67,13 @@ impl Client {
 }
 
 impl Watch {
+    /// Asks for snapshots that list every hold, booking and block, at about 60 bytes each. A
+    /// [`TripReplica`](crate::TripReplica) or view needs them to be exact on every leg.
+    #[must_use]
+    pub fn with_owners(self) -> Self {
+        Self { owners: true, stream: None, ..self }
+    }
+
     /// The version of the last event.
     #[must_use]
     pub fn version(&self) -> u64 {
@@ -122,6 +132,7 @@ impl Watch {
             trip_id: self.trip.as_str().to_owned(),
             from_version: self.sequence.last,
             incarnation: self.sequence.incarnation,
+            owners: self.owners,
         });
         // A node without a replica then redirects the watch instead of relaying it.
         proto::metadata::disable_forwarding(request.metadata_mut());
@@ -181,6 +192,7 @@ struct Sequence {
 }
 
 #[derive(Debug, PartialEq)]
+#[expect(clippy::large_enum_variant, reason = "almost every event is a change")]
 enum Step {
     Deliver(Event),
     /// An event that was delivered already.
@@ -222,7 +234,7 @@ impl Sequence {
 }
 
 /// Whether this is a trip's last change.
-fn removes_trip(change: &pb::Change) -> bool {
+pub(crate) fn removes_trip(change: &pb::Change) -> bool {
     matches!(change.kind(), pb::ChangeKind::Deleted | pb::ChangeKind::Archived)
         && change.hold_id.is_empty()
 }

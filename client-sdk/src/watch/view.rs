@@ -2,26 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use proto::pb;
-use proto::pb::{ChangeKind, SeatState};
+use proto::pb::SeatState;
 
-use crate::watch::{Event, removes_trip};
+use crate::replica::TripReplica;
+use crate::watch::Event;
 
-/// The state of every seat on a trip, built from [`Event`]s.
+/// The state of every seat on a trip, built from [`Event`]s. Each seat shows its least available
+/// leg; [`SeatMapView::replica`] has the state per leg.
 ///
-/// The view does not track legs: each seat shows the state set by its latest change, even if that
-/// covered only some legs. For availability on specific legs, use
-/// [`Client::trip`](crate::Client::trip).
+/// On a trip with several legs, use [`Watch::with_owners`](crate::Watch::with_owners). Otherwise
+/// the first change of a seat that was taken in the snapshot replaces its state on all legs.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SeatMapView {
-    version: u64,
-    frozen: bool,
-    closed: bool,
-    cancelled: bool,
-    removed: bool,
+    replica: TripReplica,
     seats: BTreeMap<u32, SeatView>,
-    /// The previous state of the seats just swapped out, which their replacements inherit.
-    swapping: Option<SeatState>,
 }
 
 /// One seat of a view.
@@ -46,34 +40,40 @@ pub struct Gap {
 }
 
 impl SeatMapView {
+    /// The trip's stops, owners and state per leg.
+    #[must_use]
+    pub fn replica(&self) -> &TripReplica {
+        &self.replica
+    }
+
     /// The version of the last change that the view has seen.
     #[must_use]
     pub fn version(&self) -> u64 {
-        self.version
+        self.replica.version()
     }
 
     /// Whether the sale is paused.
     #[must_use]
     pub fn is_frozen(&self) -> bool {
-        self.frozen
+        self.replica.is_frozen()
     }
 
     /// Whether the sale is permanently closed.
     #[must_use]
     pub fn is_closed(&self) -> bool {
-        self.closed
+        self.replica.is_closed()
     }
 
     /// Whether the trip is cancelled.
     #[must_use]
     pub fn is_cancelled(&self) -> bool {
-        self.cancelled
+        self.replica.is_cancelled()
     }
 
     /// Whether the trip was deleted or archived.
     #[must_use]
     pub fn is_removed(&self) -> bool {
-        self.removed
+        self.replica.is_removed()
     }
 
     /// A seat by its number.
@@ -98,87 +98,29 @@ impl SeatMapView {
     /// # Errors
     /// Fails if a change is out of sequence, which never happens with a [`Watch`](crate::Watch).
     pub fn apply(&mut self, event: &Event) -> Result<(), Gap> {
+        self.replica.apply(event)?;
         match event {
-            Event::Snapshot(trip) => {
-                self.replace(trip);
-                Ok(())
+            Event::Snapshot(_) => {
+                let seats = self.replica.seats().map(|seat| {
+                    let (name, zone) = (seat.name.clone(), seat.zone.clone());
+                    (seat.number, SeatView { name, zone, state: seat.state() })
+                });
+                self.seats = seats.collect();
             }
-            Event::Change(change) => self.change(change),
-        }
-    }
-
-    fn replace(&mut self, trip: &pb::GetTripResponse) {
-        let seat = |seat: &pb::SeatInfo| {
-            let (name, zone) = (seat.name.clone(), seat.zone.clone());
-            (seat.number, SeatView { name, zone, state: seat.state() })
-        };
-        *self = Self {
-            version: trip.version,
-            frozen: trip.frozen,
-            closed: trip.closed,
-            cancelled: trip.cancelled,
-            removed: false,
-            seats: trip.seats.iter().map(seat).collect(),
-            swapping: None,
-        };
-    }
-
-    fn change(&mut self, change: &pb::Change) -> Result<(), Gap> {
-        if change.version != self.version + 1 {
-            return Err(Gap { after: self.version, found: change.version });
-        }
-        self.version = change.version;
-        match change.kind() {
-            ChangeKind::Frozen => self.frozen = true,
-            ChangeKind::Thawed => self.frozen = false,
-            ChangeKind::Closed => self.closed = true,
-            ChangeKind::TripCancelled => (self.closed, self.cancelled) = (true, true),
-            _ if removes_trip(change) => (self.closed, self.removed) = (true, true),
-            ChangeKind::SwappedOut => {
-                let first = change.seats.first().and_then(|number| self.seats.get(number));
-                self.swapping = first.map(|seat| seat.state);
-                self.set(&change.seats, SeatState::Free);
-            }
-            ChangeKind::SwappedIn => {
-                let state = self.swapping.take().unwrap_or(SeatState::Held);
-                self.set(&change.seats, state);
-            }
-            kind => {
-                if let Some(state) = state_after(kind) {
-                    self.set(&change.seats, state);
+            Event::Change(change) => {
+                for seat in change.seats.iter().filter_map(|&number| self.replica.seat(number)) {
+                    self.seats.entry(seat.number).and_modify(|view| view.state = seat.state());
                 }
             }
         }
         Ok(())
-    }
-
-    fn set(&mut self, numbers: &[u32], state: SeatState) {
-        for number in numbers {
-            if let Some(seat) = self.seats.get_mut(number) {
-                seat.state = state;
-            }
-        }
-    }
-}
-
-/// The seat state after a change, or `None` if it is unaffected.
-fn state_after(kind: ChangeKind) -> Option<SeatState> {
-    match kind {
-        ChangeKind::Held => Some(SeatState::Held),
-        ChangeKind::PaymentBegun => Some(SeatState::Paying),
-        ChangeKind::Confirmed | ChangeKind::Reacquired => Some(SeatState::Sold),
-        ChangeKind::Released
-        | ChangeKind::Expired
-        | ChangeKind::Cancelled
-        | ChangeKind::Unblocked => Some(SeatState::Free),
-        ChangeKind::Blocked => Some(SeatState::Blocked),
-        _ => None,
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proto::pb::{self, ChangeKind};
 
     fn snapshot(version: u64) -> Event {
         let seat = |number: u32| pb::SeatInfo {

@@ -1,0 +1,67 @@
+//! Keeps requests from nodes that would silently ignore their guards or stops.
+
+use std::sync::Arc;
+
+use proto::ids::TripId;
+use proto::pb;
+use proto::pb::management_client::ManagementClient;
+use proto::pb::pipeline_command::Command;
+
+use crate::client::Client;
+use crate::client::call::timed;
+use crate::error::Error;
+use crate::topology::node::Node;
+
+impl Client {
+    /// Fails if the trip's leader predates cluster version 4, which also added `ListBlocks`. A newer
+    /// node refuses `field` itself until that version is active.
+    pub(super) async fn require_support(&self, trip: &TripId, field: &str) -> Result<(), Error> {
+        let probe = |node: Arc<Node>, left| async move {
+            if node.supports_version_4.get().is_some() {
+                return Ok(true);
+            }
+            let request = pb::ListBlocksRequest {
+                trip_id: trip.to_string(),
+                page_size: 1,
+                ..Default::default()
+            };
+            match ManagementClient::new(node.channel.clone())
+                .list_blocks(timed(request, left))
+                .await
+            {
+                Err(status) if status.code() == tonic::Code::Unimplemented => Ok(false),
+                Err(status) => Err(status),
+                Ok(_) => {
+                    node.supports_version_4.get_or_init(|| ());
+                    Ok(true)
+                }
+            }
+        };
+        // Boxed to keep the future of every other command small.
+        match Box::pin(self.shared.unary(self.shard_of(trip), probe)).await {
+            Ok(false) => Err(Error::invalid(field, format!("{field} needs cluster version 4"))),
+            // An earlier call with the same id may have executed.
+            Err(error) if error.is_retryable() => {
+                Err(Error::Unknown { message: error.to_string() })
+            }
+            // The request itself reports a missing trip or permission.
+            _ => Ok(()),
+        }
+    }
+}
+
+/// A field of the command that needs cluster version 4.
+pub(super) fn newer_field(command: &Command) -> Option<&'static str> {
+    match command {
+        Command::Hold(r) => stop_field(&r.from_stop, &r.to_stop),
+        Command::HoldBest(r) => stop_field(&r.from_stop, &r.to_stop),
+        Command::HoldQuantity(r) => stop_field(&r.from_stop, &r.to_stop),
+        Command::Cancel(r) => (r.fence != 0).then_some("fence"),
+        Command::Batch(r) => r.commands.iter().find_map(|part| newer_field(part.command.as_ref()?)),
+        _ => None,
+    }
+}
+
+pub(super) fn stop_field(from: &str, to: &str) -> Option<&'static str> {
+    if from.is_empty() { (!to.is_empty()).then_some("to_stop") } else { Some("from_stop") }
+}
