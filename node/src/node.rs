@@ -96,7 +96,7 @@ pub enum StartError {
     /// A certificate or key is unreadable or unsuitable.
     #[error("invalid [tls] files: {0}")]
     Tls(String),
-    /// The node could not join its cluster, or was removed from it.
+    /// The node could not join its cluster, was removed from it, or lacks settings of its file.
     #[error("{0}")]
     Membership(String),
     /// `[auth]` is enabled without what it depends on.
@@ -155,7 +155,8 @@ impl Node {
     /// Opens the data directory, starts the node's replicas and listens.
     ///
     /// # Errors
-    /// See [`StartError`].
+    /// See [`StartError`]. Also fails if the file of `config` has settings that only
+    /// [`StartOptions`] can hold, such as `[tls]`; use [`Node::start_with`] then.
     pub fn start<'a>(
         config: &'a Config,
         id: u64,
@@ -182,6 +183,7 @@ impl Node {
         data_dir: &Path,
         options: StartOptions,
     ) -> Result<Self, StartError> {
+        config.check_options(&options).map_err(StartError::Membership)?;
         // Fail on a bad token or address before the slow WAL recovery.
         let Prepared { directory, faults, tls, ports } =
             prepare(config, id, data_dir, &options).await?;

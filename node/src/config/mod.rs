@@ -3,6 +3,7 @@
 
 mod host_port;
 mod nodes;
+mod required;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -308,7 +309,9 @@ impl Config {
             .map_err(|e| error(e.span(), e.message().to_owned()))?;
         config.raft.fit_default_minimum();
         let checked = config.check().and_then(|()| options.check_addresses(&config));
-        checked.map(|()| config).map_err(|(span, reason)| error(Some(span), reason))
+        checked
+            .map(|()| config.requiring(&options))
+            .map_err(|(span, reason)| error(Some(span), reason))
     }
 
     /// Looks up a member by node id.

@@ -54,6 +54,22 @@ pub(crate) struct NodeTables {
     nodes: Vec<NodeTable>,
 }
 
+impl NodeTables {
+    pub(super) fn is_from_file(&self) -> bool {
+        !self.nodes.is_empty()
+    }
+
+    /// Whether a node sets a key that a [`Member`] lacks.
+    pub(super) fn has_optional_keys(&self) -> bool {
+        self.nodes.iter().any(|node| {
+            node.client_listen.is_some()
+                || node.peer_listen.is_some()
+                || !node.zone.is_empty()
+                || node.weight != default_weight()
+        })
+    }
+}
+
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct NodeTable {

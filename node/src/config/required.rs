@@ -1,0 +1,103 @@
+//! Keeps a node from starting without the settings of its file that [`Config`] has no field for.
+//!
+//! Callers may construct a `Config` field by field, so it cannot gain one. Parsing instead records
+//! which of these settings the file uses in the spans of the node ids, which only validation reads.
+
+use toml::Spanned;
+
+use super::Config;
+use crate::StartOptions;
+
+/// Starts a span whose length is a bitmask of [`settings`]. No file is this long.
+const MARKER: usize = usize::MAX / 2;
+
+/// The settings that a node reads from `options`, and whether each differs from its default.
+fn settings(options: &StartOptions) -> [(&'static str, bool); 6] {
+    // The program installs the `[tracing]` exporter, and the last two are not in the file.
+    let StartOptions {
+        tls,
+        auth,
+        membership,
+        retention,
+        audit,
+        cluster,
+        tracing: _,
+        max_cluster_version: _,
+        join: _,
+    } = options;
+    [
+        ("[tls]", tls.is_some()),
+        ("[auth]", *auth != Default::default()),
+        ("[membership]", *membership != Default::default()),
+        ("[retention]", *retention != Default::default()),
+        ("[audit]", *audit != Default::default()),
+        ("a node's listen address, zone or weight", cluster.has_optional_keys()),
+    ]
+}
+
+impl Config {
+    /// Records the settings that the same file has given to `options`.
+    pub(super) fn requiring(mut self, options: &StartOptions) -> Self {
+        let used = settings(options).into_iter().enumerate().filter(|(_, (_, is_set))| *is_set);
+        let mask: usize = used.map(|(bit, _)| 1 << bit).sum();
+        for node in self.cluster.nodes.iter_mut().filter(|_| mask != 0) {
+            node.id = Spanned::new(MARKER..MARKER + mask, *node.id.get_ref());
+        }
+        self
+    }
+
+    /// Fails if `options` were not read from a file and lack settings that this file has.
+    pub(crate) fn check_options(&self, options: &StartOptions) -> Result<(), String> {
+        let mut spans = self.cluster.nodes.iter().map(|node| node.id.span());
+        let mask = spans.find(|span| span.start == MARKER).map_or(0, |span| span.len());
+        let ignored: Vec<_> = settings(options)
+            .into_iter()
+            .enumerate()
+            .filter_map(|(bit, (name, is_set))| (mask & (1 << bit) != 0 && !is_set).then_some(name))
+            .collect();
+        if ignored.is_empty() || options.cluster.is_from_file() {
+            return Ok(());
+        }
+        Err(format!(
+            "the configuration file sets {}; pass `StartOptions::read` to `Node::start_with`",
+            ignored.join(", ")
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::Node;
+
+    const FILE: &str = "[cluster]\nid = 'a'\n[[cluster.nodes]]\nid = 1\nclient = '127.0.0.1:1'\n\
+                        peer = '127.0.0.1:2'\nadmin = '127.0.0.1:3'\n";
+
+    #[tokio::test]
+    async fn a_node_does_not_start_without_settings_of_its_file() {
+        let secure =
+            "[tls]\nca_file = 'a'\ncert_file = 'b'\nkey_file = 'c'\n[auth]\nenabled = true";
+        for (more, named) in [
+            (secure, "sets [tls], [auth];"),
+            ("[membership]\ncreate_shards = false", "[membership]"),
+            ("[retention]\nfeed_s = 5", "[retention]"),
+            ("[audit]\ninterval_s = 0", "[audit]"),
+            ("zone = 'a'", "zone"),
+            ("peer_listen = '127.0.0.1:4'", "listen address"),
+        ] {
+            let (path, text) = (Path::new("c.toml"), format!("{FILE}{more}"));
+            let (config, dir) = (Config::parse(path, &text).unwrap(), tempfile::tempdir().unwrap());
+            let error = Node::start(&config, 1, dir.path()).await.err().unwrap().to_string();
+            assert!(error.contains(named), "{error}");
+            assert_eq!(config.check_options(&StartOptions::parse(path, &text).unwrap()), Ok(()));
+        }
+    }
+
+    #[test]
+    fn sections_that_state_the_defaults_need_no_options() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster.toml");
+        assert_eq!(Config::read(&path).unwrap().check_options(&StartOptions::default()), Ok(()));
+    }
+}
