@@ -3,11 +3,13 @@
 //! Offsets and consumer groups are replicated. Retention is local to each replica. The shard actor
 //! only appends and selects pages; readers load and decode them on other threads.
 
+mod definition;
 mod groups;
 mod reader;
 mod record;
 mod writer;
 
+pub use definition::Definition;
 pub(crate) use groups::Groups;
 pub use groups::{Group, GroupAction, GroupCommand, GroupError, MAX_GROUPS, MAX_LEASE_MS};
 pub use reader::{Cursor, FeedBatch, FeedError, TripState};
@@ -16,6 +18,7 @@ pub use record::FeedChange;
 pub(crate) use record::decode_page;
 pub(crate) use writer::{Feed, KEY_PREFIX};
 
+use crate::ids::TripId;
 use crate::seat_map::{Change, Journal, SeatMap};
 
 /// Runs `work` on a seat map outside a shard, and returns the changes that a feed would get. Unlike
@@ -28,6 +31,30 @@ pub fn record_changes<T>(
     map.hand_over_changes(&mut journal);
     let result = map.with_journal(&mut journal, work);
     (result, journal.changes().cloned().collect())
+}
+
+/// Like [`record_changes`] for one command, but returns the changes as a feed stores and delivers
+/// them. Their offsets are 0.
+pub fn record_feed<T>(
+    trip: &TripId,
+    map: &mut SeatMap,
+    work: impl FnOnce(&mut SeatMap) -> T,
+) -> (T, Vec<FeedChange>) {
+    let (mut journal, old_layout) = (Journal::with_feed(1), map.trip().layout.clone());
+    map.hand_over_changes(&mut journal);
+    let result = map.with_journal(&mut journal, work);
+    let changes = journal.unsent().map(std::mem::take).unwrap_or_default();
+    let mut earlier = record::replaced_layout(&changes);
+    let layouts = [old_layout, map.trip().layout.clone()];
+    let find = |digest| layouts.iter().find(|layout| layout.digest() == digest).cloned();
+    let deliver = |(change, detail)| {
+        let mut stored = record::StoredChange::default();
+        stored.set(trip.as_str(), &change, detail, map, &mut earlier);
+        let mut delivered = stored.load(0)?;
+        delivered.load_definition(&find).map(|()| delivered)
+    };
+    let changes: Option<_> = changes.into_iter().map(deliver).collect();
+    (result, changes.expect("the changes were just stored"))
 }
 
 /// The retained part of a shard's feed, and its consumer groups.

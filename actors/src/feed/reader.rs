@@ -84,6 +84,7 @@ impl Selection {
     pub(crate) fn batch(
         self,
         snapshots: &ShardSnapshots,
+        layouts: Resolver<'_>,
         cursor: Cursor,
         max: usize,
     ) -> Result<FeedBatch, FeedError> {
@@ -103,6 +104,10 @@ impl Selection {
         }
         let first = changes.first().map_or(self.end_offset.max(from), |first| first.offset);
         changes.truncate(max);
+        changes
+            .iter_mut()
+            .try_for_each(|one| one.load_definition(layouts))
+            .ok_or_else(|| ReadFailure::Damaged("a definition in the feed is malformed".into()))?;
         Ok(FeedBatch {
             next_offset: first + changes.len() as u64,
             changes,

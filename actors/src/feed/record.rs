@@ -1,16 +1,23 @@
 //! The stored form of the feed. A page is a header and changes, each protobuf with a length.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use prost::Message as _;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::ids::{BuyerId, HoldId, Legs, LogPosition, SeatNo, Timestamp, TripId, ZoneNo};
+use super::definition::{Definition, StoredDefinition};
+use crate::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, SeatNo, Timestamp, TripId, ZoneNo};
 use crate::seat_map::codec::{self, Resolver};
-use crate::seat_map::{Change, ChangeDetail, ChangeKind, Class, HoldOptions, Layout, Places};
+use crate::seat_map::{
+    Change, ChangeDetail, ChangeKind, Class, HoldOptions, Layout, Note, OwnerState, Places, SeatMap,
+};
 
 /// Size of a page's Bloom filter of trip ids. With 750 trips it gives 1 % false positives.
 const FILTER_BYTES: usize = 1 << 10;
+
+/// By discriminant.
+const CLASSES: [Class; 4] = [Class::Held, Class::Paying, Class::Sold, Class::Blocked];
 
 /// A change as the feed delivers it.
 #[derive(Clone, Debug, PartialEq)]
@@ -26,19 +33,32 @@ pub struct FeedChange {
     pub names: Vec<String>,
     /// The optional fields of its hold.
     pub options: HoldOptions,
+    /// Its hold, booking or block afterwards, from cluster version 4 on.
+    pub owner: Option<OwnerState>,
+    /// The trip after an opening or update, from cluster version 4 on.
+    pub definition: Option<Box<Definition>>,
+    stored_definition: Option<Box<StoredDefinition>>,
     before: Option<Class>,
     replaced: Vec<u8>,
 }
 
 impl FeedChange {
+    /// Fills in `definition`. Returns `None` if it cannot be decoded.
+    pub(super) fn load_definition(&mut self, layouts: Resolver<'_>) -> Option<()> {
+        if let Some(stored) = self.stored_definition.take() {
+            self.definition = Some(Box::new(stored.load(self.detail(layouts)?, layouts)?));
+        }
+        Some(())
+    }
+
     pub(super) fn detail(&self, layouts: Resolver<'_>) -> Option<ChangeDetail> {
         let replaced = (!self.replaced.is_empty()).then(|| {
             codec::from_bytes(&self.replaced, |reader| codec::get_replaced(reader, layouts))
         });
         Some(ChangeDetail {
             before: self.before,
-            options: None,
             replaced: replaced.transpose().ok()?.map(Box::new),
+            ..ChangeDetail::default()
         })
     }
 }
@@ -114,17 +134,70 @@ pub(super) struct StoredChange {
     options: Option<Box<HoldOptions>>,
     #[prost(bytes = "vec", tag = "15")]
     replaced: Vec<u8>,
+    #[prost(message, optional, tag = "16")]
+    owner: Option<StoredOwner>,
+    #[prost(message, optional, boxed, tag = "17")]
+    definition: Option<Box<StoredDefinition>>,
+}
+
+/// The fence and the deadline are relative to the change, which makes them short.
+#[derive(prost::Message)]
+struct StoredOwner {
+    #[prost(uint32, optional, tag = "1")]
+    class: Option<u32>,
+    #[prost(uint64, tag = "2")]
+    fence_age: u64,
+    #[prost(sint64, optional, tag = "3")]
+    expires_in_ms: Option<i64>,
+    #[prost(string, optional, tag = "4")]
+    previous_buyer: Option<String>,
+    #[prost(string, optional, tag = "5")]
+    note: Option<String>,
+}
+
+impl StoredOwner {
+    fn of(owner: OwnerState, change: &Change) -> Self {
+        let OwnerState { class, fence, expires_at, previous_buyer, note } = owner;
+        let from_now = |at: Timestamp| at.as_unix_ms().wrapping_sub(change.at.as_unix_ms());
+        Self {
+            class: class.map(|class| class as u32),
+            fence_age: change.pos.packed().wrapping_sub(fence.get()),
+            expires_in_ms: expires_at.map(|at| from_now(at).cast_signed()),
+            previous_buyer: previous_buyer.map(|buyer| buyer.as_str().to_owned()),
+            note: note.map(|note| note.as_str().to_owned()),
+        }
+    }
+
+    fn load(self, change: &Change) -> OwnerState {
+        let at = |ms| Timestamp::from_unix_ms(change.at.as_unix_ms().wrapping_add_signed(ms));
+        OwnerState {
+            class: self.class.and_then(|class| CLASSES.get(class as usize).copied()),
+            fence: Fence::new(change.pos.packed().wrapping_sub(self.fence_age)),
+            expires_at: self.expires_in_ms.map(at),
+            previous_buyer: self.previous_buyer.and_then(|id| BuyerId::new(&id).ok()).map(Box::new),
+            note: self.note.map(|text| Box::new(Note::new(&text))),
+        }
+    }
+}
+
+/// The layout before a command, if the command was an update.
+pub(super) fn replaced_layout(changes: &[(Change, ChangeDetail)]) -> Option<Arc<Layout>> {
+    changes.iter().find_map(|(_, detail)| Some(Arc::clone(&detail.replaced.as_ref()?.open.layout)))
 }
 
 impl StoredChange {
-    /// Overwrites every field and reuses the buffers.
+    /// Overwrites every field and reuses the buffers. `map` is the trip after the command. `earlier`
+    /// starts as its [`replaced_layout`], and is cleared at the update.
     pub(super) fn set(
         &mut self,
         trip: &str,
         change: &Change,
         detail: ChangeDetail,
-        layout: &Layout,
+        map: &SeatMap,
+        earlier: &mut Option<Arc<Layout>>,
     ) {
+        earlier.take_if(|_| detail.replaced.is_some());
+        let layout = earlier.as_deref().unwrap_or(map.layout());
         let Change { version, pos, at, kind, hold, buyer, legs, places } = change;
         trip.clone_into(&mut self.trip);
         (self.version, self.position, self.at_ms, self.kind) =
@@ -154,13 +227,16 @@ impl StoredChange {
         }
         self.before = detail.before.unwrap_or_default() as u32;
         self.options = detail.options;
+        self.owner = detail.owner.map(|owner| StoredOwner::of(owner, change));
+        self.definition = (matches!(kind, ChangeKind::Opened | ChangeKind::Updated) && map.is_v4())
+            .then(|| Box::new(StoredDefinition::of(map, detail.channels.into())));
         self.replaced.clear();
         if let Some(replaced) = detail.replaced {
             codec::put_replaced(&mut self.replaced, &replaced);
         }
     }
 
-    fn load(self, offset: u64) -> Option<FeedChange> {
+    pub(super) fn load(self, offset: u64) -> Option<FeedChange> {
         let places = match self.quantity {
             0 => Places::Seats(self.numbers.into_iter().map(SeatNo::new).collect()),
             count => Places::Quantity {
@@ -181,12 +257,13 @@ impl StoredChange {
         Some(FeedChange {
             offset,
             trip: TripId::new(&self.trip).ok()?,
+            owner: self.owner.map(|owner| owner.load(&change)),
+            definition: None,
+            stored_definition: self.definition,
             change,
             names: self.names,
             options: self.options.map(|options| *options).unwrap_or_default(),
-            before: [Class::Held, Class::Paying, Class::Sold, Class::Blocked]
-                .get(self.before as usize)
-                .copied(),
+            before: CLASSES.get(self.before as usize).copied(),
             replaced: self.replaced,
         })
     }

@@ -1,14 +1,12 @@
 //! Appends changes to pages, applies retention and selects pages for readers.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use prost::Message as _;
 
 use super::reader::{Cursor, FeedError, Selection};
-use super::record::{PageHeader, StoredChange};
+use super::record::{PageHeader, StoredChange, replaced_layout};
 use crate::ids::{Timestamp, TripId};
-use crate::seat_map::{Change, ChangeDetail, Layout};
+use crate::seat_map::{Change, ChangeDetail, SeatMap};
 use crate::shard::Changed;
 use crate::storage::page_log::{PageLog, PageRef};
 
@@ -56,19 +54,16 @@ impl Feed {
         self.pages.bytes() + self.open.len()
     }
 
-    /// Takes the changes of one command. `layout` is the trip's layout after it.
+    /// Takes the changes of one command. `map` is the trip after it.
     pub(crate) fn append(
         &mut self,
         trip: &str,
         changes: &mut Vec<(Change, ChangeDetail)>,
-        layout: &Layout,
+        map: &SeatMap,
     ) {
-        let mut earlier = changes
-            .iter()
-            .find_map(|(_, detail)| Some(Arc::clone(&detail.replaced.as_ref()?.open.layout)));
+        let mut earlier = replaced_layout(changes);
         for (change, detail) in changes.drain(..) {
-            earlier.take_if(|_| detail.replaced.is_some());
-            self.scratch.set(trip, &change, detail, earlier.as_deref().unwrap_or(layout));
+            self.scratch.set(trip, &change, detail, map, &mut earlier);
             self.scratch.encode_length_delimited(&mut self.open).expect("a Vec grows as needed");
             self.header.add_trip(trip);
             self.header.end_offset += 1;

@@ -31,22 +31,23 @@ mod model;
 mod state;
 
 pub use crate::collections::InlineVec;
-pub use commands::{Move, UpdatePreview};
+pub use commands::{AllocationChange, Move, Retiming, UpdatePreview};
 #[expect(deprecated)]
 pub use deprecated::{Coming, Few, PlainHold};
 pub(crate) use model::ChangeDetail;
 pub use model::{
     Adjacent, Attributes, BatchFault, BeginPayment, Block, Blocking, CODES, Cancel, Change,
-    ChangeKind, Channel, Check, Class, ClusterVersion, Command, CommandBody, Confirm,
-    EntrySettings, ExpireNow, Extend, Grant, Hold, HoldBest, HoldOptions, HoldQuantity, HoldState,
-    InvalidOption, Join, LatePolicy, Lateness, Layout, LayoutDigest, LayoutFault, LayoutSpec,
-    Manage, Note, Open, Outcome, Part, Place, Places, Receipt, Refusal, Rejection, RejectionCode,
-    Release, Reply, ReplyStatus, Rules, SeatList, SeatRef, SeatSpec, Seats, Span, Stock, Stop,
-    Swap, Taken, Transfer, TripFault, TripPolicy, Unblock, Update, WaitlistEntry, Winners,
-    WithOptions, ZoneKind, ZoneRef, ZoneSpec, derived_id, limits,
+    ChangeKind, Channel, Check, Class, ClusterVersion, Command, CommandBody, Conditions, Confirm,
+    EntrySettings, ExpireNow, Extend, Grant, Hold, HoldBest, HoldOptions, HoldPlaces, HoldQuantity,
+    HoldState, InvalidOption, Join, LatePolicy, Lateness, Layout, LayoutDigest, LayoutFault,
+    LayoutSpec, Manage, Note, Open, Outcome, OwnerState, Part, Place, Places, Receipt, Refusal,
+    Rejection, RejectionCode, Release, Reply, ReplyStatus, Rules, SeatList, SeatRef, SeatSpec,
+    Seats, Span, Stock, Stop, StopDetails, Swap, Taken, Transfer, TripDetails, TripFault,
+    TripGuard, TripPolicy, Unblock, Update, WaitlistEntry, Winners, WithOptions, ZoneKind,
+    ZoneMapping, ZoneRef, ZoneSpec, derived_id, limits,
 };
 pub(crate) use state::Rewind;
 pub use state::{
     Counts, HoldDetails, HoldFilter, HoldView, Journal, KeptPages, Link, Owner, PagesToWrite,
-    SeatMap, SeatStory, SpillStore, View, invariants,
+    RetiredIds, SeatMap, SeatStory, SpillStore, View, invariants,
 };

@@ -308,10 +308,19 @@ pub(super) fn decided(
     let layout = names_seats
         .then(|| if replayed { map.definition_at(position) } else { map.trip() }.layout.clone());
     let needs_status = replayed
-        || matches!(
-            outcome,
-            Ok(Reply::Extended { .. } | Reply::Swapped(_) | Reply::Batch(_) | Reply::Managed(_))
-        );
+        || match outcome {
+            Ok(Reply::Held(_)) => command.body.names_stops(),
+            Ok(Reply::Confirmed { hold, .. }) => map.may_have_moved(hold),
+            Ok(
+                Reply::Extended { .. }
+                | Reply::Paying { .. }
+                | Reply::Cancelled { left: 1.., .. }
+                | Reply::Swapped(_)
+                | Reply::Batch(_)
+                | Reply::Managed(_),
+            ) => true,
+            _ => false,
+        };
     let status =
         needs_status.then(|| Box::new(map.status(command, &outcome, replayed.then_some(position))));
     Response { answer: Answer::Decided { outcome, position, layout }, status }

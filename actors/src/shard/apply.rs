@@ -117,7 +117,7 @@ impl Shard {
             } else if self.retention.feed_bytes == 0 {
                 self.feed.skip_to(self.feed.end_offset() + changes.len() as u64, context.at);
             } else {
-                self.feed.append(cell.id.as_str(), changes, trip.map().layout());
+                self.feed.append(cell.id.as_str(), changes, trip.map());
             }
         }
         changes.clear();
@@ -190,7 +190,6 @@ impl Shard {
                 }
                 self.metrics.expired_holds +=
                     u64::from(trip.map().swept()) * u64::from(context.own);
-                let has = Load::of(trip.map());
                 let origin = (trip.map().decided_at(), trip.map().was_replayed());
                 let managed = if let Ok(Reply::Managed(receipt)) = outcome {
                     Some((receipt, trip.map().is_removed()))
@@ -198,12 +197,14 @@ impl Shard {
                     None
                 };
                 let answer = wanted.then(|| decided(trip.map(), origin, command, outcome));
+                let retired = if trip.map().is_removed() { trip.map_mut().retire() } else { None };
+                let has = Load::of(trip.map());
                 self.directory.load_changed(had, has);
                 self.emit_changes(context, number);
                 match managed {
                     Some((receipt, true)) => {
                         let until = context.at.plus_ms(context.settings.idempotency_window_ms);
-                        self.remove_trip(number, (position, until), command, receipt);
+                        self.remove_trip(number, (position, until), command, (receipt, retired));
                     }
                     Some((_, false)) => self.directory.intern_layout(number),
                     None => {}
@@ -229,16 +230,20 @@ impl Shard {
         trip: &str,
         command: &Command,
     ) -> Result<Option<Answer>, String> {
-        let Some((open, policy)) = command.body.opens() else {
+        let Some((open, _)) = command.body.opens() else {
             let outcome = Err(Refusal::TripNotFound);
             return Ok(Some(Answer::Decided { outcome, position, layout: None }));
         };
         let id = TripId::new(trip).map_err(|e| e.to_string())?;
         let layout = self.directory.layouts.intern(&open.layout);
         self.audit_before_change(self.directory.next_number());
-        let opened = guarded(|| SeatMap::open_with(context.at, position, command.id, open, policy));
+        let opened = guarded(|| SeatMap::open_by(context.at, position, command));
         Ok(Some(match opened {
             Ok(Ok(mut map)) => {
+                map.configure(context.settings);
+                if let Some(ids) = self.retired_ids((context.at, position), trip)? {
+                    map.inherit(ids);
+                }
                 map.share_layout(layout);
                 map.hand_over_changes(&mut self.journal);
                 let outcome = Ok(map.opened());

@@ -1,5 +1,6 @@
 //! Deduplicates deletions. A trip's own records go with it, so the shard keeps this outcome. A retry
-//! then gets the first answer, and cannot delete a new trip of the same id.
+//! then gets the first answer, and cannot delete a new trip of the same id. The shard also passes
+//! the ids of all other commands on to such a trip, which refuses them.
 
 use prost::Message as _;
 use xxhash_rust::xxh3::xxh3_64;
@@ -8,7 +9,9 @@ use super::Shard;
 use super::admit::Response;
 use crate::ids::{CommandId, LogPosition, Timestamp};
 use crate::request::Answer;
-use crate::seat_map::{Command, Manage, Receipt, Refusal, Reply, ReplyStatus, SpillStore as _};
+use crate::seat_map::{
+    Command, Manage, Receipt, Refusal, Reply, ReplyStatus, RetiredIds, SpillStore as _, derived_id,
+};
 
 #[derive(prost::Message)]
 struct Tombstone {
@@ -54,16 +57,36 @@ impl Shard {
         }))
     }
 
+    /// The ids of the last deleted trip of this id, while any is within its window.
+    pub(super) fn retired_ids(
+        &self,
+        (at, position): (Timestamp, LogPosition),
+        trip: &str,
+    ) -> Result<Option<RetiredIds>, String> {
+        let stored = self.directory.spill.try_get(retired_key(trip), position.packed(), at)?;
+        stored.map(|bytes| RetiredIds::decode(&bytes[..])).transpose().map_err(|e| e.to_string())
+    }
+
     /// Removes a trip and keeps the outcome until `until`.
     pub(super) fn remove_trip(
         &mut self,
         number: u32,
         (position, until): (LogPosition, Timestamp),
         command: &Command,
-        receipt: Receipt,
+        (receipt, retired): (Receipt, Option<RetiredIds>),
     ) {
+        let trip = self.directory.cells()[number as usize].id.as_str();
+        if let Some(ids) = retired {
+            let until = Timestamp::from_unix_ms(ids.until_ms);
+            self.directory.spill.put(
+                retired_key(trip),
+                position.packed(),
+                until,
+                &ids.encode_to_vec(),
+            );
+        }
         if let Some(&Manage::Delete { archive, force }) = command.body.manage() {
-            let key = key(self.directory.cells()[number as usize].id.as_str(), command);
+            let key = key(trip, command);
             let tombstone = Tombstone { position: position.packed(), receipt, archive, force };
             self.directory.spill.put(key, position.packed(), until, &tombstone.encode_to_vec());
         }
@@ -74,4 +97,9 @@ impl Shard {
 /// The top bit keeps it apart from the log positions under which trips spill.
 fn key(trip: &str, command: &Command) -> (u64, CommandId) {
     (xxh3_64(trip.as_bytes()) | 1 << 63, command.id)
+}
+
+/// No trip is opened at log position 0, so that scope is free.
+fn retired_key(trip: &str) -> (u64, CommandId) {
+    (0, derived_id::of_open(trip))
 }

@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 
 use super::{ReadFailure, Shard, ShardHandle, ShardMessage};
 use crate::feed::{
-    Cursor, FeedBatch, FeedError, FeedInfo, Group, GroupCommand, GroupError, TripState,
+    Cursor, FeedBatch, FeedChange, FeedError, FeedInfo, Group, GroupCommand, GroupError, TripState,
 };
 use crate::ids::{LogIndex, LogPosition, Timestamp, TripId};
 use crate::log::entry::EntryReader;
@@ -27,8 +27,10 @@ impl ShardHandle {
     /// Reads up to `max` changes from this replica. With 0 it only resolves the cursor.
     pub async fn read_feed(&self, cursor: Cursor, max: usize) -> Result<FeedBatch, FeedError> {
         self.read_pages(
-            move |shard| shard.feed.select(cursor),
-            move |pages, snapshots| pages.batch(snapshots, cursor, max),
+            move |shard| Ok((shard.feed.select(cursor)?, shard.directory.layouts.clone())),
+            move |(pages, layouts), snapshots| {
+                pages.batch(snapshots, &|digest| layouts.get(digest), cursor, max)
+            },
         )
         .await
     }
@@ -51,6 +53,15 @@ impl ShardHandle {
         trip: TripState,
         after: u64,
     ) -> Result<Vec<Change>, FeedError> {
+        Ok(self.recent_feed(trip, after).await?.into_iter().map(|one| one.change).collect())
+    }
+
+    /// Like [`ShardHandle::recent_changes`], with all that the feed has except definitions.
+    pub async fn recent_feed(
+        &self,
+        trip: TripState,
+        after: u64,
+    ) -> Result<Vec<FeedChange>, FeedError> {
         let id = trip.id.clone();
         let select = move |shard: &Shard| {
             Ok(shard.feed.select_trip(&id, Timestamp::default(), MAX_TRIP_PAGES))
@@ -59,7 +70,7 @@ impl ShardHandle {
             let mut changes = Vec::new();
             pages.visit(snapshots, &trip, |one| {
                 let is_wanted = one.change.version > after;
-                changes.extend(is_wanted.then_some(one.change));
+                changes.extend(is_wanted.then_some(one));
                 is_wanted
             })?;
             changes.reverse();

@@ -26,7 +26,7 @@ use crate::request::{Answer, CommandRequest, Failure};
 use crate::seat_map::SeatMap;
 use crate::telemetry::metrics::ShardMetrics;
 use crate::trips::audit::Audit;
-use crate::trips::watch::WatchEvent;
+use crate::trips::watch::{TripEvent, WatchEvent, WatchQueue};
 
 /// Why a read failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -282,7 +282,26 @@ impl ShardHandle {
         trip: TripId,
         has: Option<u64>,
     ) -> Result<mpsc::Receiver<WatchEvent>, ReadFailure> {
-        let (queue, events) = mpsc::channel(WATCH_QUEUE);
+        self.add_watcher(trip, has, WatchQueue::Plain).await
+    }
+
+    /// Like [`ShardHandle::watch`], with the state of each change's owner.
+    pub async fn watch_events(
+        &self,
+        trip: TripId,
+        has: Option<u64>,
+    ) -> Result<mpsc::Receiver<TripEvent>, ReadFailure> {
+        self.add_watcher(trip, has, WatchQueue::Full).await
+    }
+
+    async fn add_watcher<T>(
+        &self,
+        trip: TripId,
+        has: Option<u64>,
+        queue: fn(mpsc::Sender<T>) -> WatchQueue,
+    ) -> Result<mpsc::Receiver<T>, ReadFailure> {
+        let (sender, events) = mpsc::channel(WATCH_QUEUE);
+        let queue = queue(sender);
         self.submit_read(|reply| Read::Watch { trip, has, queue, reply }).await??;
         Ok(events)
     }

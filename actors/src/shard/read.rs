@@ -3,8 +3,6 @@
 use std::ops::Bound;
 use std::sync::atomic::Ordering;
 
-use tokio::sync::mpsc;
-
 use super::read_queue::Query;
 use super::{Counts, ReadFailure, Shard};
 use crate::ids::TripId;
@@ -12,7 +10,7 @@ use crate::seat_map::ClusterVersion;
 use crate::seat_map::limits::REMEMBER_MS;
 use crate::trips::directory::Slot;
 use crate::trips::trip::guarded;
-use crate::trips::watch::WatchEvent;
+use crate::trips::watch::WatchQueue;
 
 /// Trips of a shard in the order of their ids.
 #[derive(Clone, Debug, Default)]
@@ -37,6 +35,8 @@ impl Shard {
         match self.directory.activate(number) {
             Ok(Some(trip)) => {
                 trip.touched_at_tick = tick;
+                // A preview depends on the apply rules, which a loaded trip does not have yet.
+                trip.map_mut().configure(self.version.into());
                 // A panic drops the reply channel, so the caller sees a stopped replica.
                 let _ = trip.query(&mut self.journal, |map| guarded(|| query.run(Ok(map))));
                 self.directory.spill.clear_failure();
@@ -50,7 +50,7 @@ impl Shard {
         &mut self,
         trip: &TripId,
         has: Option<u64>,
-        queue: mpsc::Sender<WatchEvent>,
+        queue: WatchQueue,
     ) -> Result<(), ReadFailure> {
         let number = self.directory.find(trip.as_str()).ok_or(ReadFailure::NotFound)?;
         let activated = self.directory.activate(number);

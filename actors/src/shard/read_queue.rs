@@ -4,13 +4,13 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 
 use super::{ReadFailure, Shard, ShardMessage};
 use crate::ids::TripId;
 use crate::limits::{MAX_READ_STEP_MICROS, MAX_WAITING_READS, READ_SHARE, READ_STEP_MICROS};
 use crate::seat_map::SeatMap;
-use crate::trips::watch::WatchEvent;
+use crate::trips::watch::WatchQueue;
 
 /// A read request.
 pub(crate) enum Read {
@@ -32,7 +32,7 @@ pub(crate) enum Read {
         /// The version that the watcher has.
         has: Option<u64>,
         /// Receives the events.
-        queue: mpsc::Sender<WatchEvent>,
+        queue: WatchQueue,
         /// Whether the trip can be watched.
         reply: oneshot::Sender<Result<(), ReadFailure>>,
     },

@@ -72,9 +72,9 @@ pub(crate) fn kind(body: &CommandBody) -> usize {
         CommandBody::ExpireNow(_) => 17,
         CommandBody::Forget { .. } => 18,
         CommandBody::Manage(manage) => match **manage {
-            Manage::Open(..) => 0,
+            Manage::Open(..) | Manage::OpenDetailed(..) => 0,
             Manage::Update(_) => 19,
-            Manage::CancelTrip => 20,
+            Manage::CancelTrip | Manage::CancelTripIf(_) => 20,
             Manage::Delete { .. } | Manage::ArchiveIfDue => 21,
             Manage::SetChannel(_) => 22,
             Manage::Transfer(_) => 23,

@@ -322,7 +322,10 @@ fn hash(id: &str) -> u32 {
 
 /// A shard's layouts, deduplicated by digest.
 #[derive(Clone, Default)]
-pub(crate) struct Layouts(HashMap<LayoutDigest, (Arc<Layout>, Recorded), FixedState>);
+pub(crate) struct Layouts(Arc<LayoutMap>);
+
+/// Copied on write, because every read of the feed takes it to another thread.
+type LayoutMap = HashMap<LayoutDigest, (Arc<Layout>, Recorded), FixedState>;
 
 impl Layouts {
     pub(crate) fn get(&self, digest: LayoutDigest) -> Option<Arc<Layout>> {
@@ -335,15 +338,17 @@ impl Layouts {
 
     /// The shared copy of a layout.
     pub(crate) fn intern(&mut self, layout: &Arc<Layout>) -> Arc<Layout> {
-        let entry = self.0.entry(layout.digest());
-        Arc::clone(&entry.or_insert_with(|| (Arc::clone(layout), Recorded::No)).0)
+        self.get(layout.digest()).unwrap_or_else(|| {
+            Arc::make_mut(&mut self.0).insert(layout.digest(), (Arc::clone(layout), Recorded::No));
+            Arc::clone(layout)
+        })
     }
 
     pub(crate) fn restored(&mut self, layout: Arc<Layout>) {
-        self.0.insert(layout.digest(), (layout, Recorded::Yes));
+        Arc::make_mut(&mut self.0).insert(layout.digest(), (layout, Recorded::Yes));
     }
 
     pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (&Arc<Layout>, &mut Recorded)> {
-        self.0.values_mut().map(|(layout, recorded)| (&*layout, recorded))
+        Arc::make_mut(&mut self.0).values_mut().map(|(layout, recorded)| (&*layout, recorded))
     }
 }

@@ -1,12 +1,12 @@
 //! Trip watchers and their events.
 
+use std::cell::OnceCell;
 use std::sync::Arc;
 
 use tokio::sync::mpsc;
-use tokio::sync::mpsc::error::TrySendError;
 
 use crate::limits::MAX_WATCHERS_PER_TRIP;
-use crate::seat_map::{Change, Layout, SeatMap};
+use crate::seat_map::{Change, Layout, OwnerState, SeatMap};
 
 /// An event sent to a watcher.
 #[derive(Clone, Debug)]
@@ -17,10 +17,36 @@ pub enum WatchEvent {
     Change(Change, Arc<Layout>),
 }
 
+/// Like [`WatchEvent`], with a shared snapshot and the state of a change's owner.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum TripEvent {
+    /// The trip's full current state.
+    Snapshot(Arc<SeatMap>),
+    /// The next change, with the layout for resolving seat names.
+    Change(Change, Option<OwnerState>, Arc<Layout>),
+}
+
+impl From<TripEvent> for WatchEvent {
+    fn from(event: TripEvent) -> Self {
+        match event {
+            TripEvent::Snapshot(map) => Self::Snapshot(Box::new(Arc::unwrap_or_clone(map))),
+            TripEvent::Change(change, _, layout) => Self::Change(change, layout),
+        }
+    }
+}
+
+/// Where a watcher's events go.
+#[derive(Debug)]
+pub(crate) enum WatchQueue {
+    Plain(mpsc::Sender<WatchEvent>),
+    Full(mpsc::Sender<TripEvent>),
+}
+
 /// A watcher's queue and the last version sent to it.
 #[derive(Debug)]
 struct Watcher {
-    queue: mpsc::Sender<WatchEvent>,
+    queue: WatchQueue,
     /// `None` before the first snapshot.
     has: Option<u64>,
 }
@@ -40,7 +66,7 @@ impl Watchers {
     }
 
     /// Adds a watcher; false when there are too many.
-    pub(crate) fn add(&mut self, queue: mpsc::Sender<WatchEvent>, has: Option<u64>) -> bool {
+    pub(crate) fn add(&mut self, queue: WatchQueue, has: Option<u64>) -> bool {
         if self.0.len() >= MAX_WATCHERS_PER_TRIP {
             return false;
         }
@@ -51,42 +77,35 @@ impl Watchers {
     /// Sends each watcher its missing changes until its queue is full. A watcher gets a snapshot if
     /// those changes have left the journal.
     pub(crate) fn send(&mut self, map: &SeatMap) {
-        self.0.retain_mut(|watcher| watcher.send(map));
+        let snapshot = OnceCell::new();
+        self.0.retain_mut(|Watcher { queue, has }| match queue {
+            WatchQueue::Plain(queue) => send(queue, has, map, &snapshot),
+            WatchQueue::Full(queue) => send(queue, has, map, &snapshot),
+        });
     }
 }
 
-impl Watcher {
-    /// Returns false if the receiver is closed.
-    fn send(&mut self, map: &SeatMap) -> bool {
-        if self.has == Some(map.version()) {
-            return !self.queue.is_closed();
-        }
-        let known = self.has.filter(|&has| has <= map.version());
-        let Some(changes) = known.and_then(|has| map.changes_since(has)) else {
-            let snapshot = WatchEvent::Snapshot(Box::new(map.clone()));
-            return self.try_send(snapshot, map.version()).unwrap_or(true);
-        };
-        for change in changes {
-            let version = change.version;
-            let event = WatchEvent::Change(change.clone(), Arc::clone(&map.trip().layout));
-            match self.try_send(event, version) {
-                Some(true) => {}
-                Some(false) => return false,
-                None => return true,
-            }
-        }
-        true
+/// Returns false if the receiver is closed. All watchers share one `snapshot`.
+fn send<T: From<TripEvent>>(
+    queue: &mpsc::Sender<T>,
+    has: &mut Option<u64>,
+    map: &SeatMap,
+    snapshot: &OnceCell<Arc<SeatMap>>,
+) -> bool {
+    if *has == Some(map.version()) || queue.capacity() == 0 {
+        return !queue.is_closed();
     }
-
-    /// Returns `None` if the queue is full, otherwise whether the receiver is open.
-    fn try_send(&mut self, event: WatchEvent, version: u64) -> Option<bool> {
-        match self.queue.try_send(event) {
-            Ok(()) => {
-                self.has = Some(version);
-                Some(true)
-            }
-            Err(TrySendError::Closed(_)) => Some(false),
-            Err(TrySendError::Full(_)) => None,
+    if let Some(entries) = has.and_then(|has| map.entries_since(has)) {
+        for (change, owner) in entries {
+            let Ok(slot) = queue.try_reserve() else { break };
+            let layout = Arc::clone(&map.trip().layout);
+            slot.send(TripEvent::Change(change.clone(), owner.cloned(), layout).into());
+            *has = Some(change.version);
         }
+    } else if let Ok(slot) = queue.try_reserve() {
+        let snapshot = snapshot.get_or_init(|| Arc::new(map.clone()));
+        slot.send(TripEvent::Snapshot(Arc::clone(snapshot)).into());
+        *has = Some(map.version());
     }
+    !queue.is_closed()
 }

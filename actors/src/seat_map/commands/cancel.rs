@@ -1,30 +1,39 @@
 //! Cancel: frees all or part of a booking.
 
-use proto::ids::Timestamp;
+use proto::ids::{Fence, Timestamp};
 
-use super::lookup;
+use super::{confirm, lookup};
 use crate::seat_map::model::{
-    Cancel, ChangeKind, HoldState, Outcome, Part, Places, Record, Refusal, Reply,
+    Cancel, ChangeKind, Conditions, HoldState, Outcome, Part, Places, Record, Refusal, Reply,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// Checks that the booking contains the places. Returns its slot and the places to free.
+/// Checks the booking, its fence and its places. Returns its slot and the places to free.
 pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
     cancel: &Cancel,
+    conditions: &Conditions,
 ) -> Result<(u32, Places), Refusal> {
     let (found, state) = lookup::find(map, at, cancel.hold)?;
     match state {
-        HoldState::Sold => Ok((found.slot, part_of(&found.record, &cancel.part)?)),
+        HoldState::Sold => {
+            confirm::check_fence(&found.record, conditions.fence.map(Fence::new))?;
+            Ok((found.slot, part_of(&found.record, &cancel.part)?))
+        }
         HoldState::Expired => Err(lookup::expired(map, at, &found.record)),
         _ => Err(Refusal::HoldNotConfirmed),
     }
 }
 
 /// Frees the places; the rest stays booked.
-pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, cancel: &Cancel) -> Outcome {
-    let (slot, freed) = check(map, ctx.at, cancel)?;
+pub(super) fn apply(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    cancel: &Cancel,
+    conditions: &Conditions,
+) -> Outcome {
+    let (slot, freed) = check(map, ctx.at, cancel, conditions)?;
     let left = shrink(map, ctx, slot, freed, (HoldState::Cancelled, ChangeKind::Cancelled));
     Ok(Reply::Cancelled { hold: cancel.hold, left })
 }

@@ -3,6 +3,7 @@
 
 use proto::ids::{Legs, LogPosition, SeatNo, ZoneNo};
 
+use super::ride;
 use crate::seat_map::model::bounds::{check_seat_count, unknown_seat, unknown_zone};
 use crate::seat_map::model::limits::MAX_SEATS_PER_COMMAND;
 use crate::seat_map::model::{
@@ -20,6 +21,7 @@ impl SeatMap {
 
     /// Turns a command into its canonical form, which is valid until the trip is updated.
     pub fn canonical(&self, command: &mut Command) -> Result<(), Refusal> {
+        ride::resolve_body(self.route(), &mut command.body)?;
         self.canonical_under(&self.terms, &self.open, &mut command.body)
     }
 
@@ -207,7 +209,9 @@ pub(crate) fn is_canonical(body: &CommandBody) -> bool {
             numbered && block.legs != Span::Whole
         }
         CommandBody::Unblock(unblock) => is_canonical_part(&unblock.part),
-        CommandBody::WithOptions(with) => is_canonical(&with.base),
+        CommandBody::WithOptions(with) => {
+            !with.conditions.names_stops() && is_canonical(&with.base)
+        }
         CommandBody::Batch(commands) => commands.iter().all(|command| {
             matches!(command.body, CommandBody::Batch(_)) || is_canonical(&command.body)
         }),

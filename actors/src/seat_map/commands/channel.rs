@@ -139,10 +139,9 @@ pub(super) fn set(
 ) -> Result<Receipt, Refusal> {
     check_channel(spec)?;
     let index = map.channels.iter().position(|channel| channel.spec.name == spec.name);
-    if spec.seats.is_empty() && spec.quota == 0 {
+    let reported = if spec.places() == 0 {
         Access::new(map, ctx.at, &spec.name)?;
-        map.channels.retain(|channel| channel.spec.name != spec.name);
-        waitlist::remove_channel(map, &spec.name);
+        remove(map, &spec.name)
     } else {
         let channel = check(map, ctx.at, spec)?;
         match index {
@@ -153,9 +152,17 @@ pub(super) fn set(
                     .because(format!("a trip has at most {MAX_CHANNELS} channels")));
             }
         }
-    }
-    map.record_update(ctx, None);
+        spec.clone()
+    };
+    map.record_update(ctx, None, vec![reported]);
     Ok(Receipt::default())
+}
+
+/// Removes a channel, and returns it as the feed reports that.
+pub(super) fn remove(map: &mut SeatMap, name: &str) -> Channel {
+    map.channels.retain(|channel| channel.spec.name != name);
+    waitlist::remove_channel(map, name);
+    Channel { name: name.to_owned(), ..Channel::default() }
 }
 
 /// Checks that the places exist and, unless they are already released, can be reserved.

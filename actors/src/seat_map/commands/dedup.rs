@@ -13,8 +13,8 @@ use crate::seat_map::codec::values::history::{self, Item};
 use crate::seat_map::codec::values::stored_outcome::StoredOutcome;
 use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
 use crate::seat_map::model::{
-    Command, CommandBody, Manage, Open, Outcome, Record, Refusal, Reply, TripPolicy, derived_id,
-    hold_of,
+    Command, CommandBody, Manage, Open, Outcome, Record, Refusal, Reply, TripDetails, TripPolicy,
+    derived_id, hold_of,
 };
 use crate::seat_map::state::registry::Stored;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -49,7 +49,7 @@ impl SeatMap {
     #[inline]
     pub(super) fn variant_id(&self, command: &Command) -> Option<CommandId> {
         let has_variants =
-            matches!(command.body, CommandBody::Cancel(_) | CommandBody::BeginPayment(_));
+            matches!(command.body.base(), CommandBody::Cancel(_) | CommandBody::BeginPayment(_));
         (has_variants && self.is_v3() && derived_id::is_derived(command))
             .then(|| derived_id::variant(command.id, fingerprint::of(&command.body)))
     }
@@ -74,6 +74,8 @@ impl SeatMap {
             (position, if same { Ok(record.first_reply()) } else { Err(Refusal::IdReused) })
         };
         Some(match stored {
+            Stored::Retired if id == self.opened_by => (self.opened_at, self.opened_again(body)),
+            Stored::Retired => (self.opened_at, Err(Refusal::IdReused)),
             Stored::Live(slot) => created(self.registry.record(slot)),
             Stored::Finished(Finished::Record(record)) => created(&record),
             Stored::Finished(Finished::Command { fingerprint, position, answer, .. }) => {
@@ -108,8 +110,8 @@ impl SeatMap {
     /// The outcome of a command that has the id of `Open`, with the first or current definition.
     fn opened_again(&self, body: &CommandBody) -> Outcome {
         let (open, policy) = body.opens().ok_or(Refusal::IdReused)?;
-        let given = definition_fingerprint(open, policy);
-        let same = given == definition_fingerprint(&self.open, self.policy)
+        let given = definition_fingerprint(open, policy, &body.opening_details());
+        let same = given == definition_fingerprint(&self.open, self.policy, &self.trip_details)
             || Some(given) == self.first_definition;
         if same { Ok(opened(open)) } else { Err(Refusal::IdReused) }
     }
@@ -186,8 +188,15 @@ fn is_temporary(command: &Command, refusal: &Refusal) -> bool {
     !is_refunded && derived_id::is_derived(command)
 }
 
-pub(super) fn definition_fingerprint(open: &Arc<Open>, policy: TripPolicy) -> u64 {
-    fingerprint::of(&Manage::Open(Arc::clone(open), TripPolicy { source: 0, ..policy }).into())
+pub(super) fn definition_fingerprint(
+    open: &Arc<Open>,
+    policy: TripPolicy,
+    details: &TripDetails,
+) -> u64 {
+    let details = TripDetails::new(details.stops.clone(), String::new());
+    fingerprint::of(
+        &Manage::open(Arc::clone(open), TripPolicy { source: 0, ..policy }, details).into(),
+    )
 }
 
 /// The reply to opening a trip.

@@ -46,6 +46,14 @@ impl SeatMap {
         Ok(map)
     }
 
+    /// Like [`SeatMap::open`], for any command that opens a trip. Others get `TripNotFound`.
+    pub fn open_by(at: Timestamp, pos: LogPosition, command: &Command) -> Result<Self, Refusal> {
+        let (open, policy) = command.body.opens().ok_or(Refusal::TripNotFound)?;
+        let mut map = Self::open_with(at, pos, command.id, open, policy)?;
+        map.trip_details = command.body.opening_details();
+        map.trip_details.check(open.stops.len()).map(|()| map)
+    }
+
     /// The reply to the `Open` command.
     pub fn opened(&self) -> Reply {
         dedup::opened(&self.open)
@@ -140,7 +148,9 @@ impl SeatMap {
             CommandBody::BeginPayment(payment) => payment::check(self, at, payment).map(drop),
             CommandBody::Confirm(confirm) => confirm::check(self, at, confirm).map(drop),
             CommandBody::Release(release) => release::check(self, at, release).map(drop),
-            CommandBody::Cancel(cancel) => cancel::check(self, at, cancel).map(drop),
+            CommandBody::Cancel(cancel) => {
+                cancel::check(self, at, cancel, body.conditions()).map(drop)
+            }
             CommandBody::Swap(swap) => swap::check(self, at, swap).map(drop),
             CommandBody::Block(block) => block::check(self, at, block),
             CommandBody::Unblock(unblock) => block::check_unblock(self, at, unblock).map(drop),
@@ -169,11 +179,10 @@ impl SeatMap {
             return self.again(known);
         }
         let canonical = self.to_canonical(command);
-        let ctx = ApplyContext {
-            at,
-            pos,
-            fingerprint: fingerprint::of(&canonical.as_deref().unwrap_or(command).body),
-        };
+        // Earlier stop ids are not kept, so a retry could not be resolved like the original.
+        let hashed = canonical.as_deref().ok().filter(|_| !command.body.names_stops());
+        let fingerprint = fingerprint::of(&hashed.unwrap_or(command).body);
+        let ctx = ApplyContext { at, pos, fingerprint };
         let outcome = canonical.and_then(|canonical| {
             let is_batch = matches!(command.body, CommandBody::Batch(_));
             self.decide(
@@ -198,7 +207,7 @@ impl SeatMap {
             CommandBody::BeginPayment(payment) => payment::apply(self, ctx, payment),
             CommandBody::Confirm(confirm) => confirm::apply(self, ctx, confirm),
             CommandBody::Release(release) => release::apply(self, ctx, release),
-            CommandBody::Cancel(cancel) => cancel::apply(self, ctx, cancel),
+            CommandBody::Cancel(cancel) => cancel::apply(self, ctx, cancel, body.conditions()),
             CommandBody::Swap(swap) => swap::apply(self, ctx, swap),
             CommandBody::Block(block) => block::apply(self, ctx, id, block),
             CommandBody::Unblock(unblock) => block::apply_unblock(self, ctx, unblock),
@@ -226,9 +235,12 @@ impl SeatMap {
         manage: &Manage,
     ) -> Result<Receipt, Refusal> {
         match manage {
-            Manage::Open(..) => Err(Refusal::TripExists),
+            Manage::Open(..) | Manage::OpenDetailed(..) => Err(Refusal::TripExists),
             Manage::Update(update) => update::apply(self, ctx, update),
             Manage::CancelTrip => Ok(lifecycle::cancel(self, ctx)),
+            Manage::CancelTripIf(guard) => {
+                lifecycle::check_guard(self, *guard).map(|()| lifecycle::cancel(self, ctx))
+            }
             Manage::Delete { archive, force } => lifecycle::delete(self, ctx, *archive, *force),
             Manage::ArchiveIfDue => lifecycle::archive_if_due(self, ctx),
             Manage::SetChannel(spec) => channel::set(self, ctx, spec),

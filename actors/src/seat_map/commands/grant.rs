@@ -5,7 +5,7 @@ use proto::ids::{BuyerId, HoldId, Legs, Timestamp};
 
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
 use crate::seat_map::model::{
-    ChangeKind, Extra, Grant, HoldOptions, HoldState, Outcome, Places, Refusal, Reply, Stop,
+    ChangeKind, Extra, Grant, HoldOptions, HoldState, Outcome, Places, Refusal, Reply,
 };
 use crate::seat_map::state::mutations::NewRecord;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -68,13 +68,13 @@ pub(super) fn check(
 
 /// A stop without a time counts as left at the next known one.
 fn has_departed(map: &SeatMap, at: Timestamp, legs: Legs) -> bool {
-    let mut stops = map.open.stops[usize::from(legs.from())..].iter();
+    let mut stops = usize::from(legs.from())..map.open.stops.len();
     stops.find_map(|stop| closes_at(map, stop)).is_some_and(|time| time <= at)
 }
 
 /// When a stop with a known time closes, if the trip closes at departure.
-pub(super) fn closes_at(map: &SeatMap, stop: &Stop) -> Option<Timestamp> {
-    let departure_ms = stop.departs_at.or(stop.arrives_at)?.as_unix_ms();
+pub(super) fn closes_at(map: &SeatMap, stop: usize) -> Option<Timestamp> {
+    let departure_ms = map.route().departure(stop)?.as_unix_ms();
     Some(Timestamp::from_unix_ms(departure_ms.saturating_add_signed(map.policy.close_offset_ms)))
 }
 

@@ -1,8 +1,24 @@
 //! CancelTrip, Delete and ArchiveIfDue: the end of a trip.
 
 use super::waitlist;
-use crate::seat_map::model::{ChangeKind, HoldState, Receipt, Refusal, RejectionCode};
+use crate::seat_map::model::{ChangeKind, HoldState, Receipt, Refusal, RejectionCode, TripGuard};
 use crate::seat_map::state::{ApplyContext, SeatMap};
+
+/// Refuses a trip that has changed, or was deleted and opened again.
+pub(super) fn check_guard(map: &SeatMap, guard: TripGuard) -> Result<(), Refusal> {
+    if guard.incarnation.is_some_and(|incarnation| incarnation != map.opened_at.packed()) {
+        return Err(RejectionCode::VersionMismatch.because("the trip was deleted and opened again"));
+    }
+    guard.version.map_or(Ok(()), |version| check_version(map, version))
+}
+
+pub(super) fn check_version(map: &SeatMap, expected: u64) -> Result<(), Refusal> {
+    if expected == map.version {
+        return Ok(());
+    }
+    Err(RejectionCode::VersionMismatch
+        .because(format!("the trip is at version {}, not {expected}", map.version)))
+}
 
 /// Closes the sale and ends every hold, booking, block and waitlist entry.
 pub(super) fn cancel(map: &mut SeatMap, ctx: ApplyContext) -> Receipt {

@@ -70,7 +70,7 @@ pub(super) fn find_places(map: &SeatMap, at: Timestamp, join: &Join) -> Result<P
 
 /// Holds places from [`find_places`] for an entry that is not, or no longer, on the waitlist.
 pub(super) fn make(map: &mut SeatMap, ctx: ApplyContext, entry: &WaitlistEntry, places: Places) {
-    let Join { hold, request, options } = &entry.join;
+    let Join { hold, request, options, .. } = &entry.join;
     map.record_waitlist_change(ctx, ChangeKind::WaitlistOffered, &entry.join);
     let ctx = ApplyContext { fingerprint: entry.fingerprint, ..ctx };
     grant::hold(map, ctx, *hold, &hold_best::request(request, options), places)
@@ -84,7 +84,7 @@ pub(super) fn next_wake(map: &SeatMap, at: Timestamp) -> Option<Timestamp> {
     let releases =
         map.channels.iter().map(|channel| Timestamp::from_unix_ms(channel.spec.release_at_ms));
     let window = [rules.sale_opens_at, rules.sale_closes_at].into_iter().flatten();
-    let departures = map.open.stops.iter().filter(|_| map.policy.close_at_departure);
+    let departures = (0..map.open.stops.len()).filter(|_| map.policy.close_at_departure);
     let departures = departures.filter_map(|stop| grant::closes_at(map, stop));
     releases.chain(window).chain(departures).filter(|&time| time > at).min()
 }

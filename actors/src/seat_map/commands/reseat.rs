@@ -1,31 +1,27 @@
 //! Finds places for a trip's holds, bookings and blocks under a new definition.
 //!
 //! A record keeps seats of the same name, zone and restrictions, unless that splits its party. The
-//! others are reseated, restricted seats and large parties first. If a booking does not fit, the
-//! search is repeated with bookings ahead of all holds and blocks.
+//! others are reseated, restricted seats and large parties first. If a booking or payment does not
+//! fit, the search is repeated with bookings first, then payments, then holds and blocks.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use proto::ids::{BuyerId, Legs, SeatNo, Timestamp, ZoneNo};
+use proto::ids::{Legs, SeatNo};
 
-use super::channel::Access;
-use super::choose::{self, Search};
-use super::together;
+use super::companions::{self, Partner};
+use super::reseat_party::{NO_ROOM, NO_ZONE, Party};
 use crate::seat_map::model::limits::MAX_RESEAT_WORK;
 use crate::seat_map::model::{
-    Adjacent, Attributes, Class, HoldBest, HoldState, Layout, Open, Places, Record, Refusal,
-    RejectionCode, SeatList, Span,
+    Attributes, Class, HoldState, Layout, LayoutMatch, Open, Places, Record, Refusal,
+    RejectionCode, Replaced, TripPolicy,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::channels::by_zone;
 use crate::seat_map::state::revisions::map_legs;
 
 const NO_STOP: &str = "it can no longer board or alight at its stop";
-const NO_ZONE: &str = "the layout does not have its zone";
-const NO_ROOM: &str = "its zone has too few free places";
-const NO_SEAT_OF_KIND: &str = "its zone has too few accessible, companion or women-only seats";
 const NO_BLOCKED_SEAT: &str = "the blocked seats do not exist or are needed for bookings";
 
 /// A record's places and legs in the new numbering.
@@ -36,42 +32,64 @@ pub(super) struct Placement {
     pub(super) moved: bool,
 }
 
-type Placed = (u32, Result<Placement, &'static str>);
+/// A record's slot, and its placement or why it has none.
+pub(super) type Placed = (u32, Result<Placement, &'static str>);
 
-/// Places every live record. `stops` has the new index of each old stop.
+/// Places every live record.
 pub(super) fn place_all(
     old: &SeatMap,
     open: &Arc<Open>,
-    stops: &[Option<u16>],
+    policy: TripPolicy,
+    replaced: &Replaced,
 ) -> Result<Vec<Placed>, Refusal> {
-    let is_booking = |slot: &u32| old.registry.record(*slot).state == HoldState::Sold;
-    let (bookings, others): (Vec<_>, Vec<_>) = old.live_slots().into_iter().partition(is_booking);
+    let tier = |slot: &u32| match old.registry.record(*slot).state {
+        HoldState::Sold => 0,
+        HoldState::Paying if old.is_v4() => 1,
+        _ => 2,
+    };
+    let (mut slots, layouts) = (old.live_slots(), replaced.layouts(open));
+    slots.sort_by_cached_key(tier);
+    let partners = match old.is_v4() && layouts.old != layouts.new {
+        true => companions::separated(old, &slots, layouts),
+        false => BTreeMap::new(),
+    };
     let attempt = |tiers: &[&[u32]]| {
         let mut planner = Planner {
             old,
             new: SeatMap::empty(Arc::clone(open), old.opened_by),
-            stops,
+            stops: &replaced.stops,
+            layouts,
+            partners: &partners,
+            pair_seats: BTreeMap::new(),
             placed: Vec::new(),
         };
+        (planner.new.policy, planner.new.settings) = (policy, old.settings);
         planner.new.set_channels(old.channel_specs());
         tiers.iter().try_for_each(|tier| planner.place(tier)).map(|()| planner.placed)
     };
     let lost = |placed: &[Placed]| {
-        placed.iter().filter(|(slot, to)| to.is_err() && is_booking(slot)).count()
+        [0, 1].map(|of| placed.iter().filter(|(slot, to)| to.is_err() && tier(slot) == of).count())
     };
-    let first = attempt(&[&[&bookings[..], &others].concat()])?;
-    if lost(&first) == 0 || others.is_empty() {
+    let first = attempt(&[&slots])?;
+    let tiers: Vec<_> = slots.chunk_by(|a, b| tier(a) == tier(b)).collect();
+    if lost(&first) == [0, 0] || tiers.len() == 1 {
         return Ok(first);
     }
-    let second = attempt(&[&bookings, &others])?;
+    let second = attempt(&tiers)?;
     Ok(if lost(&second) < lost(&first) { second } else { first })
 }
 
 struct Planner<'a> {
     old: &'a SeatMap,
-    /// Only its occupancy and counters are filled.
+    /// Only its rules, occupancy and counters are filled.
     new: SeatMap,
+    /// The new index of each old stop.
     stops: &'a [Option<u16>],
+    layouts: LayoutMatch<'a>,
+    /// By slot.
+    partners: &'a BTreeMap<u32, Partner>,
+    /// Where the first record of each pair was seated, by [`Partner::order`].
+    pair_seats: BTreeMap<usize, SeatNo>,
     placed: Vec<Placed>,
 }
 
@@ -85,7 +103,7 @@ impl Planner<'_> {
                 self.commit(slot, Err(NO_STOP));
                 continue;
             };
-            match self.keep(record, legs) {
+            match self.keep(record, legs).filter(|_| !self.partners.contains_key(&slot)) {
                 Some(places) => self.commit(slot, places.map(|places| (places, legs))),
                 None => moving.push((slot, record, legs)),
             }
@@ -97,16 +115,23 @@ impl Planner<'_> {
                 format!("{count} places need new seats; this layout allows {max} per update");
             return Err(RejectionCode::InvalidTrip.because(message));
         }
-        moving.sort_by_cached_key(|(_, record, legs)| {
+        moving.sort_by_cached_key(|(slot, record, legs)| {
             let is_ordinary = record
                 .places
                 .seats()
                 .iter()
-                .all(|&seat| restrictions(&old.open.layout, seat).is_empty());
-            (is_ordinary, Reverse(record.places.count()), legs.from())
+                .all(|&seat| old.layout().restrictions(seat).is_empty());
+            let pair = self.partners.get(slot).map(|pair| (pair.order, pair.accessible != *slot));
+            (
+                is_ordinary,
+                !self.is_accompanied(*slot),
+                pair,
+                Reverse(record.places.count()),
+                legs.from(),
+            )
         });
-        for (slot, record, legs) in moving {
-            self.commit(slot, self.reseat(record, legs).map(|places| (places, legs)));
+        for (slot, _, legs) in moving {
+            self.commit(slot, self.reseat(slot, legs).map(|places| (places, legs)));
         }
         Ok(())
     }
@@ -121,12 +146,29 @@ impl Planner<'_> {
             places.seats().iter().for_each(|&seat| self.new.occupancy.take(seat, legs, slot));
             by_zone(&self.new.open.layout, &places)
                 .for_each(|(zone, count)| self.new.counters.add(zone, legs, Class::Sold, count));
-            let same = self.layout().same_places(&self.old.open.layout, &record.places);
-            let moved =
-                same.as_ref() != Some(&places) || map_legs(self.stops, record.legs) != Some(legs);
+            if let Some(partner) = self.partners.get(&slot) {
+                let seat =
+                    companions::seat_with(self.layouts.new, places.seats(), Attributes::ACCESSIBLE);
+                self.pair_seats.entry(partner.order).or_insert(seat.unwrap_or(places.seats()[0]));
+            }
+            let moved = !self.is_same(&record.places, &places)
+                || map_legs(self.stops, record.legs) != Some(legs);
             Placement { places, legs, moved }
         });
         self.placed.push((slot, placement));
+    }
+
+    /// Whether only the numbering differs. Feed readers follow seats by their exact names, and
+    /// undoing the update must lead back to the old zone.
+    fn is_same(&self, old: &Places, new: &Places) -> bool {
+        let keeps_name = |seat: &SeatNo| {
+            self.layouts.new.seat_named(&self.layouts.old.seats()[seat.index()].name).is_some()
+        };
+        let is_traceable = || match old {
+            Places::Seats(seats) => seats.iter().all(keeps_name),
+            Places::Quantity { .. } => self.layouts.old_places(new).as_ref() == Some(old),
+        };
+        self.layouts.places(old).as_ref() == Some(new) && (!self.old.is_v4() || is_traceable())
     }
 
     /// A block of the whole trip stays one. Other blocks shrink to their remaining stops.
@@ -149,7 +191,7 @@ impl Planner<'_> {
     fn keep(&self, record: &Record, legs: Legs) -> Option<Result<Places, &'static str>> {
         let (old, new) = (&self.old.open.layout, self.layout());
         let is_free = |seat: &SeatNo| self.new.occupancy.is_free(*seat, legs);
-        match (&record.places, new.same_places(old, &record.places)) {
+        match (&record.places, self.layouts.places(&record.places)) {
             (_, Some(places @ Places::Quantity { zone, count })) => {
                 let fits = self.new.counters.most_taken(zone, legs) + count <= new.capacity(zone);
                 Some(fits.then_some(places).ok_or(NO_ROOM))
@@ -174,69 +216,19 @@ impl Planner<'_> {
         }
     }
 
-    /// Seats each kind of seat of the party in turn, near the first.
-    fn reseat(&self, record: &Record, legs: Legs) -> Result<Places, &'static str> {
-        let old = &self.old.open.layout;
-        let mut groups = BTreeMap::new();
-        for &seat in record.places.seats() {
-            let (spec, required) = (&old.seats()[seat.index()], restrictions(old, seat));
-            let zone = self.layout().same_zone(old, spec.zone).ok_or(NO_ZONE)?;
-            let group =
-                groups.entry((required.is_empty(), required.bits(), zone)).or_insert_with(|| {
-                    HoldBest {
-                        buyer: BuyerId::default(),
-                        quantity: 0,
-                        zone: None,
-                        required,
-                        wanted: spec.attributes,
-                        avoided: Attributes::NONE,
-                        adjacent: Adjacent::Preferred,
-                        legs: Span::Legs(legs),
-                        ttl_ms: 0,
-                    }
-                });
-            group.quantity += 1;
-            group.wanted = group.wanted.shared_with(spec.attributes);
-        }
-        let (mut places, mut first) = (Places::none(), None);
-        for ((is_ordinary, _, zone), group) in groups {
-            let seats = self.search(record, &group, zone, first).ok_or(if is_ordinary {
-                NO_ROOM
-            } else {
-                NO_SEAT_OF_KIND
-            })?;
-            first.get_or_insert(seats[0]);
-            places = places.with(&Places::Seats(seats));
-        }
-        Ok(places)
+    fn reseat(&self, slot: u32, legs: Legs) -> Result<Places, &'static str> {
+        let (record, is_accompanied) = (self.old.registry.record(slot), self.is_accompanied(slot));
+        let near = self.partners.get(&slot).and_then(|partner| self.pair_seats.get(&partner.order));
+        Party { new: &self.new, layouts: self.layouts, record, legs, is_accompanied }
+            .reseat(near.copied())
     }
 
-    /// Takes seats of another channel only as a last resort. Release times are ignored, so that a
-    /// preview stays valid.
-    fn search(
-        &self,
-        record: &Record,
-        group: &HoldBest,
-        zone: ZoneNo,
-        near: Option<SeatNo>,
-    ) -> Option<SeatList> {
-        let access = Access::of(&self.new, Timestamp::default(), record);
-        let filters: [&dyn Fn(SeatNo) -> bool; 2] = [&|seat| access.allows(seat), &|_| true];
-        filters.into_iter().find_map(|allowed| {
-            let search = Search::new(&self.new, group, zone, allowed);
-            match near {
-                Some(seat) => together::near(&search, seat),
-                None => choose::side_by_side(&search)
-                    .ok()
-                    .map(|(_, seats)| seats)
-                    .or_else(|| Some(together::closest(&search, 1)?.1)),
-            }
-        })
+    fn is_accompanied(&self, slot: u32) -> bool {
+        let seats = self.old.registry.record(slot).places.seats();
+        let has = |kind| companions::seat_with(self.layouts.old, seats, kind).is_some();
+        self.partners.contains_key(&slot)
+            || self.old.is_v4() && has(Attributes::ACCESSIBLE) && has(Attributes::COMPANION)
     }
-}
-
-fn restrictions(layout: &Layout, seat: SeatNo) -> Attributes {
-    layout.seats()[seat.index()].attributes.shared_with(Attributes::KEPT)
 }
 
 /// The number of pairs of adjacent seats.

@@ -1,10 +1,13 @@
 //! Relates an outcome to the present state of its hold.
 
-use proto::ids::LogPosition;
+use std::sync::Arc;
+
+use proto::ids::{HoldId, LogPosition};
 
 use crate::seat_map::codec::values::history::{self, Item};
 use crate::seat_map::model::{
-    ChangeKind, Command, CommandBody, Manage, Outcome, Record, Refusal, Reply, ReplyStatus, hold_of,
+    ChangeKind, Command, CommandBody, HoldPlaces, Manage, Outcome, Record, Refusal, Reply,
+    ReplyStatus, hold_of,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -24,6 +27,22 @@ impl SeatMap {
                 ..ReplyStatus::default()
             },
         }
+    }
+
+    /// False if a live hold is certain to have the places and legs that it was granted.
+    pub(crate) fn may_have_moved(&self, hold: HoldId) -> bool {
+        let extra = || self.registry.record(self.registry.live_slot(hold)?).extra.as_deref();
+        !self.revisions.is_empty() || extra().is_some_and(|extra| extra.first.is_some())
+    }
+
+    fn present_places(&self, record: &Record) -> Option<HoldPlaces> {
+        let is_move = |item| matches!(item, Item::Step(step) if step.kind == ChangeKind::SwappedIn);
+        record.state.counts_for_buyer().then(|| HoldPlaces {
+            places: record.places.clone(),
+            legs: record.legs,
+            layout: Arc::clone(&self.open.layout),
+            moved: history::items(&record.ext.history).any(is_move),
+        })
     }
 
     fn reply_status(
@@ -54,6 +73,7 @@ impl SeatMap {
         let Some(hold) = created.or(offer).or(hold_of(&command.body)) else { return status };
         let found = self.registry.find_hold(hold, self.clock);
         status.state = found.as_ref().map(|found| found.record.state);
+        status.places = found.as_ref().and_then(|found| self.present_places(&found.record));
         let ended_it = matches!(
             reply,
             Reply::Released { .. }

@@ -3,66 +3,13 @@
 use std::sync::Arc;
 
 use super::dedup::definition_fingerprint;
-use super::reseat::{self, Placement};
-use super::waitlist;
-use crate::seat_map::model::bounds::unknown_zone;
-use crate::seat_map::model::limits::MAX_REVISIONS;
+use super::plan::Plan;
+use super::{channel, lifecycle, waitlist};
 use crate::seat_map::model::{
-    ChangeKind, Layout, Open, Places, Receipt, Refusal, RejectionCode, Replaced, Stop, Update,
-    ZoneKind,
+    ChangeKind, Channel, Receipt, Refusal, RejectionCode, Replaced, Update,
 };
 use crate::seat_map::state::revisions::Revision;
-use crate::seat_map::state::{ApplyContext, HoldDetails, SeatMap};
-
-/// What an update would do.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct UpdatePreview<'a> {
-    /// The new definition.
-    pub trip: Arc<Open>,
-    /// Holds, bookings and blocks that keep their places.
-    pub kept: usize,
-    /// The others. Those that do not fit come first.
-    pub moves: Vec<Move<'a>>,
-}
-
-/// A hold, booking or block that cannot keep its places.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct Move<'a> {
-    /// Its present state.
-    pub from: HoldDetails<'a>,
-    /// Its places in the new layout, or why it does not fit.
-    pub to: Result<Places, &'static str>,
-}
-
-struct Plan {
-    open: Arc<Open>,
-    replaced: Replaced,
-    /// Whether the old definition must be kept.
-    is_revision: bool,
-    /// Every live record by slot.
-    placements: Vec<(u32, Result<Placement, &'static str>)>,
-}
-
-impl SeatMap {
-    /// Plans an update without applying it.
-    pub fn preview(&self, update: &Update) -> Result<UpdatePreview<'_>, Refusal> {
-        let Plan { open, placements, .. } = plan(self, update)?;
-        let total = placements.len();
-        let changed = placements
-            .into_iter()
-            .filter(|(_, to)| !matches!(to, Ok(Placement { moved: false, .. })));
-        let mut moves: Vec<_> = changed
-            .map(|(slot, to)| Move {
-                from: self.details(self.registry.record(slot)),
-                to: to.map(|to| to.places),
-            })
-            .collect();
-        moves.sort_by_key(|one| one.to.is_ok());
-        Ok(UpdatePreview { trip: open, kept: total - moves.len(), moves })
-    }
-}
+use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Moved holds keep their fences, so that a payment in progress can still be confirmed.
 pub(super) fn apply(
@@ -70,8 +17,9 @@ pub(super) fn apply(
     ctx: ApplyContext,
     update: &Update,
 ) -> Result<Receipt, Refusal> {
-    let Plan { open, replaced, is_revision, placements } = check(map, update)?;
-    waitlist::redefine(map, ctx, &open, &replaced.stops);
+    let Plan { open, policy, details, replaced, is_revision, placements, channels } =
+        check(map, update)?;
+    waitlist::redefine(map, ctx, &open, &replaced);
     let (mut moved, mut ended) = (Vec::new(), 0);
     let revision = map.revision() + u32::from(is_revision);
     for (slot, placement) in placements {
@@ -91,20 +39,21 @@ pub(super) fn apply(
         }
         (record.places, record.legs, record.ext.revision) = (to.places, to.legs, revision);
     }
-    map.first_definition
-        .get_or_insert_with(|| definition_fingerprint(&replaced.open, replaced.policy));
+    map.first_definition.get_or_insert_with(|| {
+        definition_fingerprint(&replaced.open, replaced.policy, &replaced.details)
+    });
     if is_revision {
         map.revisions.push(Revision {
-            definition: replaced.clone(),
+            // Old records and retries do not refer to details.
+            definition: Replaced { details: Arc::default(), ..replaced.clone() },
             until_position: ctx.pos,
             until_version: map.version + 1,
         });
     }
-    let source = update.source.unwrap_or(map.policy.source);
-    map.policy = update.rules.as_ref().map_or(map.policy, |(_, policy)| *policy);
-    map.policy.source = source;
+    let channels = change_channels(map, channels);
+    (map.policy, map.trip_details) = (policy, details);
     map.redefine(open);
-    map.record_update(ctx, Some(replaced));
+    map.record_update(ctx, Some(replaced), channels);
     let receipt = Receipt { moved: moved.len() as u32, ended, ..Receipt::default() };
     for (slot, places) in moved {
         map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedIn, slot, places);
@@ -113,122 +62,44 @@ pub(super) fn apply(
 }
 
 fn check(map: &SeatMap, update: &Update) -> Result<Plan, Refusal> {
-    if let Some(expected) = update.if_version.filter(|&version| version != map.version) {
+    update.if_version.map_or(Ok(()), |version| lifecycle::check_version(map, version))?;
+    let plan = Plan::new(map, update)?;
+    if update.if_plan.is_some_and(|id| id != plan.id(map)) {
         return Err(RejectionCode::VersionMismatch
-            .because(format!("the trip is at version {}, not {expected}", map.version)));
+            .because("the update no longer does what its plan listed; preview it again"));
     }
-    let plan = plan(map, update)?;
-    let unfit: Vec<_> = plan
-        .placements
-        .iter()
-        .filter_map(|(slot, to)| Some((*slot, *to.as_ref().err()?)))
-        .collect();
-    if let Some((slot, reason)) = unfit.first().filter(|_| !update.force) {
-        let (count, hold) = (unfit.len(), map.registry.record(*slot).id);
-        let message =
-            format!("holds, bookings or blocks would not fit ({count}), such as {hold}: {reason}");
-        return Err(RejectionCode::BookingsAffected.because(message));
+    if !update.force {
+        check_lossless(map, &plan)?;
     }
     Ok(plan)
 }
 
-fn plan(map: &SeatMap, update: &Update) -> Result<Plan, Refusal> {
-    let old = &map.open;
-    let (rules, policy) = update.rules.clone().unwrap_or_else(|| (old.rules.clone(), map.policy));
-    let open = Arc::new(Open {
-        title: update.title.as_ref().unwrap_or(&old.title).clone(),
-        stops: update.stops.as_ref().unwrap_or(&old.stops).clone(),
-        layout: resize(update.layout.as_ref().unwrap_or(&old.layout), &update.capacities)?,
-        rules,
-    });
-    open.check().and(policy.check()).map_err(invalid)?;
-    let unchanged: Vec<_> = (0..=open.leg_count()).map(Some).collect();
-    let stops = match update.rename_stops {
-        false => match_stops(&old.stops, &open.stops),
-        true if old.stops.len() == open.stops.len() => unchanged.clone(),
-        true => return Err(invalid("renaming stops must not change their number")),
+/// Refuses a plan that ends a record or shrinks an allocation.
+fn check_lossless(map: &SeatMap, plan: &Plan) -> Result<(), Refusal> {
+    let mut unfit = plan.moves().filter_map(|(slot, to)| Some((*slot, *to.as_ref().err()?)));
+    let message = if let Some((slot, reason)) = unfit.next() {
+        let (count, hold) = (1 + unfit.count(), map.registry.record(slot).id);
+        format!("holds, bookings or blocks would not fit ({count}), such as {hold}: {reason}")
+    } else if let Some(loss) = plan.allocations(map).iter().find(|change| change.shrinks()) {
+        let name =
+            loss.block.map_or(format!("channel {}", loss.channel), |id| format!("block {id}"));
+        format!("{name} would shrink from {} to {} places", loss.places, loss.new_places)
+    } else {
+        return Ok(());
     };
-    let is_revision = stops != unchanged || !resolves_alike(old, &open);
-    if is_revision && map.revisions.len() >= MAX_REVISIONS {
-        return Err(invalid(format!(
-            "seats, stops and default rules can change at most {MAX_REVISIONS} times"
-        )));
-    }
-    let placements = reseat::place_all(map, &open, &stops)?;
-    Ok(Plan {
-        open,
-        replaced: Replaced { open: Arc::clone(old), policy: map.policy, stops },
-        is_revision,
-        placements,
-    })
+    Err(RejectionCode::BookingsAffected.because(message))
 }
 
-fn invalid(why: impl ToString) -> Refusal {
-    RejectionCode::InvalidTrip.because(why.to_string())
-}
-
-/// Whether names and defaults mean the same in both definitions.
-fn resolves_alike(old: &Open, new: &Open) -> bool {
-    let [was, is] = [old, new].map(|open| {
-        let zones: Vec<_> = open
-            .layout
-            .zones()
-            .iter()
-            .map(|zone| (&zone.name, zone.kind == ZoneKind::Numbered))
-            .collect();
-        (
-            open.rules.ttl_default_ms,
-            open.rules.payment_window_ms,
-            open.rules.late,
-            zones,
-            open.layout.seats(),
-        )
-    });
-    was == is
-}
-
-fn resize(layout: &Arc<Layout>, capacities: &[(Box<str>, u32)]) -> Result<Arc<Layout>, Refusal> {
-    if capacities.is_empty() {
-        return Ok(Arc::clone(layout));
-    }
-    if capacities.len() > layout.zones().len() {
-        return Err(invalid("there are more capacities than zones"));
-    }
-    let mut spec = layout.spec().clone();
-    for (name, new) in capacities {
-        let zone = layout.find_zone(name).ok_or_else(|| unknown_zone(name))?;
-        let ZoneKind::GeneralAdmission { capacity } = &mut spec.zones[zone.index()].kind else {
-            return Err(Refusal::WrongZone { zone, general_admission: false });
-        };
-        *capacity = *new;
-    }
-    Layout::ranked(spec, layout.ranks().to_vec()).map(Arc::new).map_err(invalid)
-}
-
-/// The new index of each old stop, by the longest common subsequence of their names. This is
-/// replicated state, so it must not depend on how a diff library breaks ties.
-fn match_stops(old: &[Stop], new: &[Stop]) -> Vec<Option<u16>> {
-    // `common[i][j]` is the length for `old[i..]` and `new[j..]`.
-    let mut common = vec![vec![0_u16; new.len() + 1]; old.len() + 1];
-    for i in (0..old.len()).rev() {
-        for j in (0..new.len()).rev() {
-            common[i][j] = if old[i].name == new[j].name {
-                common[i + 1][j + 1] + 1
-            } else {
-                common[i + 1][j].max(common[i][j + 1])
-            };
+/// Replaces or removes channels ahead of [`SeatMap::redefine`], which resolves them. Returns them as
+/// the feed reports them.
+fn change_channels(map: &mut SeatMap, changes: Vec<(Channel, Channel)>) -> Vec<Channel> {
+    let change = |(_, new): (Channel, Channel)| {
+        if new.places() == 0 {
+            return channel::remove(map, &new.name);
         }
-    }
-    let (mut matched, mut i, mut j) = (vec![None; old.len()], 0, 0);
-    while i < old.len() && j < new.len() {
-        if old[i].name == new[j].name {
-            matched[i] = Some(j as u16);
-            (i, j) = (i + 1, j + 1);
-        } else if common[i + 1][j] >= common[i][j + 1] {
-            i += 1;
-        } else {
-            j += 1;
-        }
-    }
-    matched
+        let own = map.channels.iter_mut().filter(|channel| channel.spec.name == new.name);
+        own.for_each(|channel| channel.spec = new.clone());
+        new
+    };
+    changes.into_iter().map(change).collect()
 }

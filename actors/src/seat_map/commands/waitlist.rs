@@ -4,12 +4,12 @@
 
 use proto::ids::{CommandId, HoldId, Timestamp, ZoneNo};
 
-use super::{grant, offer, release};
+use super::{grant, offer, release, ride};
 use crate::seat_map::codec::values::fingerprint;
 use crate::seat_map::model::limits::{MAX_WAITLIST_ENTRIES, MAX_WAITLIST_WORK};
 use crate::seat_map::model::{
     ChangeKind, HoldBest, Join, Layout, Manage, Open, Places, Receipt, Refusal, RejectionCode,
-    Release, Span, WaitlistEntry, ZoneKind, ZoneRef,
+    Release, Replaced, Span, WaitlistEntry, ZoneKind, ZoneRef,
 };
 use crate::seat_map::state::revisions::map_legs;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -35,6 +35,7 @@ pub(super) fn check_join(
         return Ok(Admission::Known);
     }
     let mut join = join.clone();
+    ride::resolve(map.route(), &mut join.conditions, &mut join.request.legs)?;
     map.canonical_best(&mut join.request)?;
     match offer::find_places(map, at, &join) {
         Ok(places) => return Ok(Admission::Offer(join, places)),
@@ -195,10 +196,10 @@ pub(super) fn remove_channel(map: &mut SeatMap, name: &str) {
 
 /// Adapts the entries to the definition that is about to replace the current one. Drops those that
 /// lose their zone or a stop, and the last ones if a larger layout exceeds the work limit.
-pub(super) fn redefine(map: &mut SeatMap, ctx: ApplyContext, new: &Open, stops: &[Option<u16>]) {
+pub(super) fn redefine(map: &mut SeatMap, ctx: ApplyContext, new: &Open, old: &Replaced) {
     let mut total_work = 0;
     map.retain_waitlist(|map, entry| {
-        let adapted = adapt(map.layout(), &entry.join.request, new, stops).filter(|request| {
+        let adapted = adapt(old, &entry.join.request, new).filter(|request| {
             total_work += work(&new.layout, request);
             total_work <= MAX_WAITLIST_WORK
         });
@@ -211,14 +212,14 @@ pub(super) fn redefine(map: &mut SeatMap, ctx: ApplyContext, new: &Open, stops: 
     });
 }
 
-fn adapt(old: &Layout, request: &HoldBest, new: &Open, stops: &[Option<u16>]) -> Option<HoldBest> {
+fn adapt(old: &Replaced, request: &HoldBest, new: &Open) -> Option<HoldBest> {
     let zone = match &request.zone {
-        Some(zone) => Some(ZoneRef::Number(new.layout.same_zone(old, zone.number())?)),
+        Some(zone) => Some(ZoneRef::Number(old.layouts(new).zone(zone.number())?)),
         None => None,
     };
     Some(HoldBest {
         zone,
-        legs: Span::Legs(map_legs(stops, request.legs.legs())?),
+        legs: Span::Legs(map_legs(&old.stops, request.legs.legs())?),
         ttl_ms: request.ttl_ms.clamp(new.rules.ttl_min_ms, new.rules.ttl_max_ms),
         ..request.clone()
     })

@@ -6,9 +6,10 @@
 use proto::ids::CommandId;
 
 use super::command::{Command, CommandBody, Part, Seats, Stock, ZoneRef};
+use super::details::check_details;
 use super::limits::{
     MAX_BATCH, MAX_CHANNEL_NAME_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND,
-    MAX_ZONE_NAME_BYTES,
+    MAX_ZONE_NAME_BYTES, MAX_ZONES,
 };
 use super::manage::{Channel, Manage, Update};
 use super::open::{check_stops, check_title};
@@ -58,15 +59,20 @@ fn check_body(id: CommandId, body: &CommandBody) -> Result<(), Refusal> {
 fn check_manage(manage: &Manage) -> Result<(), Refusal> {
     match manage {
         Manage::Open(open, policy) => Ok(open.check().and(policy.check())?),
+        Manage::OpenDetailed(open, policy, details) => {
+            open.check().and(policy.check())?;
+            details.check(open.stops.len())
+        }
         Manage::Update(update) => check_update(update),
         Manage::SetChannel(channel) => check_channel(channel),
         Manage::JoinWaitlist(join) => {
             let invalid =
                 |error: InvalidOption| RejectionCode::InvalidArgument.because(error.to_string());
-            join.options.validate().map_err(invalid)?;
+            join.options.validate().and(join.conditions.validate_stops()).map_err(invalid)?;
             join.request.zone.as_ref().map_or(Ok(()), check_zone)
         }
         Manage::CancelTrip
+        | Manage::CancelTripIf(_)
         | Manage::Delete { .. }
         | Manage::ArchiveIfDue
         | Manage::Transfer(_)
@@ -76,7 +82,23 @@ fn check_manage(manage: &Manage) -> Result<(), Refusal> {
 
 fn check_update(update: &Update) -> Result<(), Refusal> {
     update.title.as_deref().map_or(Ok(()), check_title)?;
-    Ok(update.stops.as_deref().map_or(Ok(()), check_stops)?)
+    update.stops.as_deref().map_or(Ok(()), check_stops)?;
+    check_update_details(update)
+}
+
+/// Checks the fields that need cluster version 4.
+pub(crate) fn check_update_details(update: &Update) -> Result<(), Refusal> {
+    let Update { stops, stop_details, source_key, zone_mapping, layout, .. } = update;
+    let stop_count = stops.as_ref().map_or(0, |stops| stops.len());
+    check_details(stop_details, stop_count, source_key.as_deref().unwrap_or_default())?;
+    if zone_mapping.len() > layout.as_ref().map_or(0, |_| MAX_ZONES) {
+        let cause = format!("a zone mapping needs a layout, and has at most {MAX_ZONES} zones");
+        return Err(RejectionCode::InvalidArgument.because(cause));
+    }
+    let mut names = zone_mapping.keys().chain(zone_mapping.values());
+    names
+        .find(|name| name.len() > MAX_ZONE_NAME_BYTES)
+        .map_or(Ok(()), |name| Err(unknown_zone(name)))
 }
 
 pub(crate) fn check_channel(channel: &Channel) -> Result<(), Refusal> {

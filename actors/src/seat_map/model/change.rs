@@ -2,9 +2,12 @@
 
 use std::sync::Arc;
 
-use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp};
+use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 
-use super::manage::TripPolicy;
+use super::command::Note;
+use super::details::TripDetails;
+use super::layout_match::{LayoutMatch, ZoneMapping};
+use super::manage::{Channel, TripPolicy};
 use super::open::Open;
 use super::options::HoldOptions;
 use super::refusal::Class;
@@ -121,6 +124,22 @@ impl ChangeKind {
     }
 }
 
+/// A hold, booking or block after a [`Change`]. Recorded from cluster version 4 on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OwnerState {
+    /// The class of the changed places; `None` if they became free.
+    pub class: Option<Class>,
+    /// Its fence.
+    pub fence: Fence,
+    /// The deadline of a hold.
+    pub expires_at: Option<Timestamp>,
+    /// The buyer before a transfer.
+    pub previous_buyer: Option<Box<BuyerId>>,
+    /// The reason for a block, if it has one.
+    pub note: Option<Box<Note>>,
+}
+
 /// What the change feed stores beside a [`Change`].
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ChangeDetail {
@@ -129,6 +148,9 @@ pub(crate) struct ChangeDetail {
     pub(crate) options: Option<Box<HoldOptions>>,
     /// The definition that an update replaced.
     pub(crate) replaced: Option<Box<Replaced>>,
+    /// The channels that an update set. One without places was removed.
+    pub(crate) channels: Box<[Channel]>,
+    pub(crate) owner: Option<OwnerState>,
 }
 
 /// A trip's definition before an update.
@@ -136,6 +158,15 @@ pub(crate) struct ChangeDetail {
 pub(crate) struct Replaced {
     pub(crate) open: Arc<Open>,
     pub(crate) policy: TripPolicy,
+    pub(crate) details: Arc<TripDetails>,
     /// The new index of each stop; `None` if it was removed.
     pub(crate) stops: Vec<Option<u16>>,
+    pub(crate) zones: ZoneMapping,
+}
+
+impl Replaced {
+    /// Relates its layout to that of the definition that replaced it.
+    pub(crate) fn layouts<'a>(&'a self, new: &'a Open) -> LayoutMatch<'a> {
+        LayoutMatch { old: &self.open.layout, new: &new.layout, zones: &self.zones }
+    }
 }

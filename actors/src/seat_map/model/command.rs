@@ -5,6 +5,8 @@ use std::sync::Arc;
 use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, Timestamp, ZoneNo};
 
 use super::attributes::Attributes;
+use super::conditions::Conditions;
+use super::details::TripDetails;
 use super::limits::MAX_NOTE_BYTES;
 use super::manage::{Manage, TripPolicy};
 use super::open::{LatePolicy, Open};
@@ -70,18 +72,19 @@ pub enum CommandBody {
     ExpireNow(ExpireNow),
     /// Several commands, all or none. They are bounded, have distinct ids and are not batches.
     Batch(Vec<Command>),
-    /// A hold of any kind with optional fields; see [`CommandBody::with_options`].
+    /// A hold or cancel with optional fields; see [`CommandBody::with_options`].
     WithOptions(Box<WithOptions>),
     /// A management command.
     Manage(Box<Manage>),
 }
 
-/// A hold command and its validated, non-empty options.
+/// A command with its validated options and conditions, of which at least one is set.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct WithOptions {
     pub(crate) base: CommandBody,
     pub(crate) options: HoldOptions,
+    pub(crate) conditions: Conditions,
 }
 
 impl CommandBody {
@@ -94,7 +97,41 @@ impl CommandBody {
             return Err(InvalidOption { field: "options", reason: "apply only to holds".into() });
         }
         options.validate()?;
-        Ok(Self::WithOptions(Box::new(WithOptions { base: self, options })))
+        let conditions = Conditions::default();
+        Ok(Self::WithOptions(Box::new(WithOptions { base: self, options, conditions })))
+    }
+
+    /// Attaches stops to a hold, after its options, or a fence to a cancel. Empty conditions leave
+    /// the command unchanged.
+    pub fn with_conditions(self, conditions: Conditions) -> Result<Self, InvalidOption> {
+        match self.base() {
+            _ if conditions.is_empty() => return Ok(self),
+            Self::Hold(_) | Self::HoldBest(_) | Self::HoldQuantity(_) => {
+                conditions.validate_stops()?
+            }
+            Self::Cancel(_) if !conditions.names_stops() => {}
+            _ => {
+                let reason = "do not apply to this command".into();
+                return Err(InvalidOption { field: "conditions", reason });
+            }
+        }
+        Ok(Self::WithOptions(Box::new(match self {
+            Self::WithOptions(with) => WithOptions { conditions, ..*with },
+            base => WithOptions { base, options: HoldOptions::default(), conditions },
+        })))
+    }
+
+    /// The conditions of a hold or cancel; empty for other commands.
+    pub fn conditions(&self) -> &Conditions {
+        if let Self::WithOptions(with) = self { &with.conditions } else { Conditions::NONE }
+    }
+
+    /// Whether it is a hold that names its stops, or a batch with one.
+    pub(crate) fn names_stops(&self) -> bool {
+        match self {
+            Self::Batch(commands) => commands.iter().any(|command| command.body.names_stops()),
+            _ => self.conditions().names_stops(),
+        }
     }
 
     /// The command without its options.
@@ -116,8 +153,18 @@ impl CommandBody {
     pub fn opens(&self) -> Option<(&Arc<Open>, TripPolicy)> {
         match (self, self.manage()) {
             (Self::Open(open), _) => Some((open, TripPolicy::default())),
-            (_, Some(Manage::Open(open, policy))) => Some((open, *policy)),
+            (_, Some(Manage::Open(open, policy) | Manage::OpenDetailed(open, policy, _))) => {
+                Some((open, *policy))
+            }
             _ => None,
+        }
+    }
+
+    /// The rest of the definition, if the command opens a trip.
+    pub(crate) fn opening_details(&self) -> Arc<TripDetails> {
+        match self.manage() {
+            Some(Manage::OpenDetailed(.., details)) => Arc::clone(details),
+            _ => Arc::default(),
         }
     }
 
@@ -134,7 +181,7 @@ impl CommandBody {
     #[must_use]
     pub fn is_checkout(&self) -> bool {
         matches!(
-            self,
+            self.base(),
             Self::BeginPayment(_) | Self::Confirm(_) | Self::Release(_) | Self::Cancel(_)
         )
     }
@@ -142,6 +189,8 @@ impl CommandBody {
     /// The lowest cluster version at which the command may be logged.
     pub fn min_version(&self) -> ClusterVersion {
         match self {
+            Self::Manage(manage) if manage.needs_v4() => ClusterVersion::V4,
+            Self::WithOptions(with) if !with.conditions.is_empty() => ClusterVersion::V4,
             Self::Manage(_) => ClusterVersion::V3,
             Self::Open(open) if open.layout.is_ranked() => ClusterVersion::V3,
             Self::Open(_)
@@ -430,7 +479,7 @@ impl Note {
 
 /// The hold or block that a command is about.
 pub(crate) fn hold_of(body: &CommandBody) -> Option<HoldId> {
-    match body {
+    match body.base() {
         CommandBody::Extend(extend) => Some(extend.hold),
         CommandBody::BeginPayment(payment) => Some(payment.hold),
         CommandBody::Confirm(confirm) => Some(confirm.hold),

@@ -29,7 +29,7 @@ pub fn of_join(hold: HoldId) -> CommandId {
 
 /// The id of a payment, confirm, release or cancel. Other commands need their own.
 pub fn of(body: &CommandBody) -> Option<CommandId> {
-    Some(match body {
+    Some(match body.base() {
         CommandBody::BeginPayment(pay) => hash(pay.hold.as_bytes(), Seed::BeginPayment),
         CommandBody::Confirm(confirm) => of_confirm(confirm.hold, confirm.fence, confirm.late),
         CommandBody::Release(release) => hash(release.hold.as_bytes(), Seed::Release),

@@ -13,7 +13,6 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use super::attributes::Attributes;
 use super::layout_check;
 use super::layout_check::LayoutFault;
-use super::reply::Places;
 
 /// An unvalidated layout, the input to [`Layout::new`].
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -339,38 +338,9 @@ impl Layout {
         if names.is_empty() { Ok(()) } else { Err(LayoutFault::DuplicateNames { names }) }
     }
 
-    /// The places of this layout with the same names, in the same zones, as `places` of `from`.
-    pub(crate) fn same_places(&self, from: &Self, places: &Places) -> Option<Places> {
-        match places {
-            Places::Seats(seats) => {
-                let mut seats: Vec<_> =
-                    seats.iter().map(|&seat| self.same_seat(from, seat)).collect::<Option<_>>()?;
-                seats.sort_unstable();
-                seats.is_sorted_by(|a, b| a < b).then(|| Places::Seats(seats.into()))
-            }
-            Places::Quantity { zone, count } => {
-                Some(Places::Quantity { zone: self.same_zone(from, *zone)?, count: *count })
-            }
-        }
-    }
-
-    /// The seat with the name, zone and restrictions of a seat of `from`.
-    pub(crate) fn same_seat(&self, from: &Self, seat: SeatNo) -> Option<SeatNo> {
-        let old = from.seat(seat)?;
-        let number = self.find_seat(&old.name)?;
-        let new = &self.seats()[number.index()];
-        let [was, is] = [old, new].map(|seat| seat.attributes.shared_with(Attributes::KEPT));
-        let (old_zone, new_zone) = (&from.zone(old.zone)?.name, &self.zone(new.zone)?.name);
-        (was == is && old_zone.nfc().eq(new_zone.nfc())).then_some(number)
-    }
-
-    /// The zone with the name and kind of a zone of `from`.
-    pub(crate) fn same_zone(&self, from: &Self, zone: ZoneNo) -> Option<ZoneNo> {
-        let old = from.zone(zone)?;
-        let number = self.find_zone(&old.name)?;
-        let [was, is] =
-            [old, &self.zones()[number.index()]].map(|zone| zone.kind == ZoneKind::Numbered);
-        (was == is).then_some(number)
+    /// The restricted attributes of a seat that exists.
+    pub(crate) fn restrictions(&self, seat: SeatNo) -> Attributes {
+        self.seats()[seat.index()].attributes.shared_with(Attributes::KEPT)
     }
 
     /// The zone of this name.
@@ -385,6 +355,8 @@ impl PartialEq for Layout {
         self.digest == other.digest
     }
 }
+
+impl Eq for Layout {}
 
 impl fmt::Debug for Layout {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -6,7 +6,9 @@ use proto::ids::{BuyerId, Fence, HoldId};
 
 use super::attributes::Attributes;
 use super::command::CommandBody;
+use super::details::{StopDetails, TripDetails};
 use super::layout::Layout;
+use super::layout_match::ZoneMapping;
 use super::open::{Open, Rules, Stop, TripFault};
 use super::waitlist::Join;
 
@@ -37,6 +39,47 @@ pub enum Manage {
     JoinWaitlist(Join),
     /// Remove a waiting party, or release the hold that it was offered.
     LeaveWaitlist(HoldId),
+    /// Like [`Manage::Open`], with details.
+    OpenDetailed(Arc<Open>, TripPolicy, Arc<TripDetails>),
+    /// Like [`Manage::CancelTrip`], unless the trip has changed.
+    CancelTripIf(TripGuard),
+}
+
+impl Manage {
+    /// Opens a trip. Only details that are set need cluster version 4.
+    pub fn open(open: Arc<Open>, policy: TripPolicy, details: TripDetails) -> Self {
+        match details.is_empty() {
+            true => Self::Open(open, policy),
+            false => Self::OpenDetailed(open, policy, Arc::new(details)),
+        }
+    }
+
+    pub(super) fn needs_v4(&self) -> bool {
+        match self {
+            Self::OpenDetailed(..) | Self::CancelTripIf(_) => true,
+            Self::Update(update) => update.needs_v4(),
+            Self::JoinWaitlist(join) => !join.conditions.is_empty(),
+            Self::Open(..)
+            | Self::CancelTrip
+            | Self::Delete { .. }
+            | Self::ArchiveIfDue
+            | Self::SetChannel(_)
+            | Self::Transfer(_)
+            | Self::LeaveWaitlist(_) => false,
+        }
+    }
+}
+
+/// The state that a trip must have. `None` skips a check.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct TripGuard {
+    /// Its version.
+    #[prost(uint64, optional, tag = "1")]
+    pub version: Option<u64>,
+    /// The packed log position at which it was opened.
+    #[prost(uint64, optional, tag = "2")]
+    pub incarnation: Option<u64>,
 }
 
 impl From<Manage> for CommandBody {
@@ -84,7 +127,7 @@ impl TripPolicy {
 pub struct Update {
     /// The display title.
     pub title: Option<Box<str>>,
-    /// All stops. They are matched to the current ones by name, in order.
+    /// All stops. They are matched to the current ones in order: by id, name and time.
     pub stops: Option<Box<[Stop]>>,
     /// Match stops by index instead.
     pub rename_stops: bool,
@@ -94,12 +137,29 @@ pub struct Update {
     pub capacities: Vec<(Box<str>, u32)>,
     /// The new vehicle.
     pub layout: Option<Arc<Layout>>,
-    /// End what does not fit instead of refusing.
+    /// End what does not fit and shrink allocations, instead of refusing.
     pub force: bool,
     /// Refuse unless the trip has this version.
     pub if_version: Option<u64>,
     /// See [`TripPolicy::source`].
     pub source: Option<u64>,
+    /// The details of `stops`, by index. May be shorter.
+    pub stop_details: Vec<StopDetails>,
+    /// See [`TripDetails::source_key`].
+    pub source_key: Option<String>,
+    /// Where the zones go in `layout`, if that is not evident.
+    pub zone_mapping: ZoneMapping,
+    /// Refuse unless a preview has this plan id.
+    pub if_plan: Option<u64>,
+}
+
+impl Update {
+    pub(crate) fn needs_v4(&self) -> bool {
+        !self.stop_details.is_empty()
+            || self.source_key.is_some()
+            || !self.zone_mapping.is_empty()
+            || self.if_plan.is_some()
+    }
 }
 
 /// Seats or a quota reserved for one seller. It uses names, which survive a change of layout.
@@ -121,6 +181,13 @@ pub struct Channel {
     /// When unsold places go on general sale, in Unix milliseconds; 0 for never.
     #[prost(uint64, tag = "5")]
     pub release_at_ms: u64,
+}
+
+impl Channel {
+    /// The number of its seats, or its quota.
+    pub(crate) fn places(&self) -> u32 {
+        self.quota.max(self.seats.len() as u32)
+    }
 }
 
 /// Gives a booking to another buyer, under a new fence.

@@ -4,9 +4,12 @@ mod attributes;
 pub(super) mod bounds;
 mod change;
 mod command;
+mod conditions;
 pub mod derived_id;
+mod details;
 mod layout;
 mod layout_check;
+mod layout_match;
 pub mod limits;
 mod manage;
 mod open;
@@ -19,7 +22,7 @@ mod version;
 mod waitlist;
 
 pub use attributes::Attributes;
-pub use change::{Change, ChangeKind};
+pub use change::{Change, ChangeKind, OwnerState};
 pub(crate) use change::{ChangeDetail, Replaced};
 pub(super) use command::hold_of;
 pub use command::{
@@ -27,9 +30,14 @@ pub use command::{
     HoldBest, HoldQuantity, Note, Part, Release, SeatList, Seats, Span, Stock, Swap, Unblock,
     WithOptions, ZoneRef,
 };
+pub use conditions::Conditions;
+pub(super) use details::Route;
+pub use details::{StopDetails, TripDetails};
 pub use layout::{Layout, LayoutDigest, LayoutSpec, Place, SeatSpec, ZoneKind, ZoneSpec};
 pub use layout_check::LayoutFault;
-pub use manage::{Channel, Manage, Receipt, Transfer, TripPolicy, Update};
+pub(super) use layout_match::LayoutMatch;
+pub use layout_match::ZoneMapping;
+pub use manage::{Channel, Manage, Receipt, Transfer, TripGuard, TripPolicy, Update};
 pub use open::{LatePolicy, Open, Rules, Stop, TripFault};
 pub use options::{HoldOptions, InvalidOption};
 pub use record::HoldState;
@@ -37,6 +45,6 @@ pub(super) use record::{Extra, NONE, Record, RecordExt};
 pub use refusal::{
     BatchFault, Blocking, CODES, Class, Refusal, Rejection, RejectionCode, SeatRef, Taken, Winners,
 };
-pub use reply::{Check, Grant, Lateness, Outcome, Places, Reply, ReplyStatus};
+pub use reply::{Check, Grant, HoldPlaces, Lateness, Outcome, Places, Reply, ReplyStatus};
 pub use version::{ClusterVersion, EntrySettings};
 pub use waitlist::{Join, WaitlistEntry};

@@ -48,16 +48,8 @@ impl HoldOptions {
     /// Checks the lengths and characters of the texts.
     pub fn validate(&self) -> Result<(), InvalidOption> {
         let Self { reference, channel, entitlements: _ } = self;
-        for (field, text, max) in [
-            ("reference", reference, MAX_REFERENCE_BYTES),
-            ("channel", channel, MAX_CHANNEL_NAME_BYTES),
-        ] {
-            if text.len() > max || text.contains(char::is_control) {
-                let reason = format!("must be at most {max} bytes, without control characters");
-                return Err(InvalidOption { field, reason });
-            }
-        }
-        Ok(())
+        InvalidOption::check_text("reference", reference, MAX_REFERENCE_BYTES)?;
+        InvalidOption::check_text("channel", channel, MAX_CHANNEL_NAME_BYTES)
     }
 }
 
@@ -69,6 +61,16 @@ pub struct InvalidOption {
     pub field: &'static str,
     /// The rule that it violates.
     pub reason: String,
+}
+
+impl InvalidOption {
+    pub(super) fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), Self> {
+        if text.len() > max || text.contains(char::is_control) {
+            let reason = format!("must be at most {max} bytes, without control characters");
+            return Err(Self { field, reason });
+        }
+        Ok(())
+    }
 }
 
 impl fmt::Display for InvalidOption {

@@ -210,6 +210,8 @@ pub enum RejectionCode {
     VersionMismatch = 5,
     /// The waitlist has reached its limit. Try again later.
     WaitlistFull = 6,
+    /// The named stops do not identify one ride. Correct them, or give the legs.
+    InvalidLegs = 7,
 }
 
 impl RejectionCode {
@@ -229,6 +231,7 @@ impl RejectionCode {
     fn number(self) -> usize {
         match self {
             Self::InvalidTrip => 5,
+            Self::InvalidLegs => 11,
             Self::InvalidArgument => 35,
             Self::NotEntitled => 36,
             Self::WrongChannel => 37,

@@ -1,8 +1,11 @@
 //! Replies to successful commands.
 
+use std::sync::Arc;
+
 use proto::ids::{Fence, HoldId, Legs, LogPosition, Timestamp, ZoneNo};
 
 use super::command::SeatList;
+use super::layout::Layout;
 use super::manage::Receipt;
 use super::record::HoldState;
 use super::refusal::Refusal;
@@ -113,6 +116,22 @@ pub struct ReplyStatus {
     pub superseded: bool,
     /// The status of each reply of a batch.
     pub parts: Vec<ReplyStatus>,
+    /// The present places of the command's hold, unless it has ended.
+    pub places: Option<HoldPlaces>,
+}
+
+/// The places that a hold or booking has now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HoldPlaces {
+    /// Its places in `layout`.
+    pub places: Places,
+    /// Its legs.
+    pub legs: Legs,
+    /// The trip's current layout.
+    pub layout: Arc<Layout>,
+    /// Whether an update or swap has given it other places than it was granted.
+    pub moved: bool,
 }
 
 /// What a hold was granted.

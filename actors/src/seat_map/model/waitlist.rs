@@ -3,6 +3,7 @@
 use proto::ids::{HoldId, LogPosition, Timestamp};
 
 use super::command::HoldBest;
+use super::conditions::Conditions;
 use super::options::HoldOptions;
 
 /// A request for a hold that is granted as soon as places are free.
@@ -15,12 +16,14 @@ pub struct Join {
     pub request: HoldBest,
     /// The optional fields of the hold.
     pub options: HoldOptions,
+    /// Its stops. They are turned into legs when it joins.
+    pub conditions: Conditions,
 }
 
 impl Join {
     /// A request without options.
     pub fn new(hold: HoldId, request: HoldBest) -> Self {
-        Self { hold, request, options: HoldOptions::default() }
+        Self { hold, request, options: HoldOptions::default(), conditions: Conditions::default() }
     }
 }
 

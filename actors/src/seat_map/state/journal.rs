@@ -8,7 +8,7 @@ use std::fmt;
 
 use crate::collections::prefetch::fetch_whole;
 use crate::seat_map::model::limits::MAX_CHANGES;
-use crate::seat_map::model::{Change, ChangeDetail};
+use crate::seat_map::model::{Change, ChangeDetail, OwnerState};
 
 /// The end of a chain.
 pub(crate) const NOWHERE: u64 = u64::MAX;
@@ -36,6 +36,7 @@ struct Ring {
 
 struct Entry {
     change: Change,
+    owner: Option<OwnerState>,
     /// The number of the change of the same trip before this one, or [`NOWHERE`].
     before: u64,
 }
@@ -63,10 +64,11 @@ impl Journal {
     /// Appends a change linked to `before` and returns its number.
     #[inline]
     pub(crate) fn push(&mut self, before: u64, change: Change, detail: ChangeDetail) -> u64 {
+        let owner = detail.owner.clone();
         if let Some(unsent) = self.unsent() {
             unsent.push((change.clone(), detail));
         }
-        self.0.get_or_insert_with(|| Box::new(Ring::new(MAX_CHANGES))).push(before, change)
+        self.0.get_or_insert_with(|| Box::new(Ring::new(MAX_CHANGES))).push(before, change, owner)
     }
 
     /// The number of the next change.
@@ -86,12 +88,15 @@ impl Journal {
     }
 
     /// The changes of a chain that are still kept, newest first.
-    pub(crate) fn chain(&self, newest: u64) -> impl Iterator<Item = &Change> {
+    pub(crate) fn chain(
+        &self,
+        newest: u64,
+    ) -> impl Iterator<Item = (&Change, Option<&OwnerState>)> {
         let mut at = newest;
         std::iter::from_fn(move || {
             let entry = self.0.as_ref()?.get(at)?;
             at = entry.before;
-            Some(&entry.change)
+            Some((&entry.change, entry.owner.as_ref()))
         })
     }
 
@@ -110,13 +115,13 @@ impl Ring {
     }
 
     #[inline]
-    fn push(&mut self, before: u64, change: Change) -> u64 {
+    fn push(&mut self, before: u64, change: Change, owner: Option<OwnerState>) -> u64 {
         let number = self.next;
         // A cloned trip still refers to a change in the journal of its original.
         let before = if before < number { before } else { NOWHERE };
         match self.entries.get_mut(self.at) {
-            Some(place) => *place = Entry { change, before },
-            None => self.entries.push(Entry { change, before }),
+            Some(place) => *place = Entry { change, owner, before },
+            None => self.entries.push(Entry { change, owner, before }),
         }
         self.go_to(number + 1, self.at + 1);
         // Overwriting an entry reads it first, and it is unlikely to be cached.

@@ -14,7 +14,9 @@ use super::registry::Registry;
 use super::revisions::Revision;
 use super::terms::Terms;
 use super::waitlist::Waitlist;
-use crate::seat_map::model::{Change, ClusterVersion, EntrySettings, Layout, Open, TripPolicy};
+use crate::seat_map::model::{
+    Change, ClusterVersion, EntrySettings, Layout, Open, OwnerState, Route, TripDetails, TripPolicy,
+};
 
 /// The state of one trip. Fields used by every hold come first, to reduce cache misses.
 #[derive(Clone)]
@@ -70,6 +72,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) opened_by: CommandId,
     /// The trip definition. This is the first field outside the hot prefix.
     pub(in crate::seat_map) open: Arc<Open>,
+    /// The rest of the definition.
+    pub(in crate::seat_map) trip_details: Arc<TripDetails>,
     /// Log position of the `Open` command.
     pub(in crate::seat_map) opened_at: LogPosition,
     /// How many places every buyer has; empty unless the trip limits it.
@@ -123,6 +127,7 @@ impl SeatMap {
             occupancy: Occupancy::new(seats, legs),
             counters: Counters::new(zones, legs),
             open,
+            trip_details: Arc::default(),
             opened_by,
             opened_at: LogPosition::default(),
             buyers: Buyers::default(),
@@ -145,7 +150,7 @@ impl SeatMap {
 
     /// Whether the rules of cluster version 4 apply.
     #[inline]
-    pub(in crate::seat_map) fn is_v4(&self) -> bool {
+    pub(crate) fn is_v4(&self) -> bool {
         self.settings.version >= ClusterVersion::V4
     }
 
@@ -158,6 +163,15 @@ impl SeatMap {
     /// The sale rules that [`Open`] does not have.
     pub fn policy(&self) -> TripPolicy {
         self.policy
+    }
+
+    /// The identity and expected times of the stops, and the source key.
+    pub fn trip_details(&self) -> &TripDetails {
+        &self.trip_details
+    }
+
+    pub(in crate::seat_map) fn route(&self) -> Route<'_> {
+        Route { stops: &self.open.stops, details: &self.trip_details }
     }
 
     /// Whether the trip was cancelled.
@@ -183,9 +197,7 @@ impl SeatMap {
     /// When the trip's policy archives it.
     pub fn archive_at(&self) -> Option<Timestamp> {
         let after_ms = Some(self.policy.archive_after_ms).filter(|&ms| ms > 0)?;
-        let last =
-            self.open.stops.iter().filter_map(|stop| stop.arrives_at.max(stop.departs_at)).max()?;
-        Some(last.plus_ms(after_ms))
+        Some(self.route().end()?.plus_ms(after_ms))
     }
 
     /// Replaces the layout with an equal one that other trips share.
@@ -268,15 +280,22 @@ impl SeatMap {
     /// The changes after `version`, oldest first. Returns `None` if some were evicted or `version`
     /// is in the future; the caller must then reload the view.
     pub fn changes_since(&self, version: u64) -> Option<impl Iterator<Item = &Change>> {
+        Some(self.entries_since(version)?.map(|(change, _)| change))
+    }
+
+    /// Like [`SeatMap::changes_since`], with the state of each change's owner.
+    pub(crate) fn entries_since(
+        &self,
+        version: u64,
+    ) -> Option<impl Iterator<Item = (&Change, Option<&OwnerState>)>> {
         let behind = usize::try_from(self.version.checked_sub(version)?).ok()?;
-        let mut changes: Vec<&Change> = self.changes().take(behind).collect();
-        changes.reverse();
-        (changes.len() == behind).then(|| changes.into_iter())
+        let entries: Vec<_> = self.journal.chain(self.last_change).take(behind).collect();
+        (entries.len() == behind).then(|| entries.into_iter().rev())
     }
 
     /// The trip's changes that the journal has, newest first.
     pub(in crate::seat_map) fn changes(&self) -> impl Iterator<Item = &Change> {
-        self.journal.chain(self.last_change)
+        self.journal.chain(self.last_change).map(|(change, _)| change)
     }
 }
 

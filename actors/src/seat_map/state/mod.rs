@@ -30,5 +30,5 @@ pub use pages::{KeptPages, PagesToWrite};
 pub use prefetch::Link;
 pub use queries::{HoldDetails, HoldFilter};
 pub(crate) use rewind::Rewind;
-pub use spill::SpillStore;
+pub use spill::{RetiredIds, SpillStore};
 pub use view::{Counts, HoldView, Owner, SeatStory, View};

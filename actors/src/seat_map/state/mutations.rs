@@ -7,10 +7,10 @@ use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp};
 use super::counters::Counters;
 use super::journal::NOWHERE;
 use super::map::{ApplyContext, SeatMap};
-use crate::seat_map::codec::values::history;
+use crate::seat_map::codec::values::history::{self, Item};
 use crate::seat_map::model::{
-    Change, ChangeDetail, ChangeKind, Class, Extra, HoldState, Join, Places, Record, RecordExt,
-    Replaced,
+    Change, ChangeDetail, ChangeKind, Channel, Class, Extra, HoldState, Join, Note, OwnerState,
+    Places, Record, RecordExt, Replaced,
 };
 
 /// A hold or block to create.
@@ -195,7 +195,8 @@ impl SeatMap {
         let detail = ChangeDetail {
             before: record.state.class(),
             options: record.options().cloned().map(Box::new),
-            replaced: None,
+            owner: self.is_v4().then(|| owner_state(record, kind)),
+            ..ChangeDetail::default()
         };
         self.version += 1;
         let change = Change { version: self.version, pos, at, kind, hold, buyer, legs, places };
@@ -256,8 +257,13 @@ impl SeatMap {
         &mut self,
         ctx: ApplyContext,
         replaced: Option<Replaced>,
+        channels: Vec<Channel>,
     ) {
-        let detail = ChangeDetail { replaced: replaced.map(Box::new), ..ChangeDetail::default() };
+        let detail = ChangeDetail {
+            replaced: replaced.map(Box::new),
+            channels: channels.into(),
+            ..ChangeDetail::default()
+        };
         self.push_trip_change((ctx.at, ctx.pos), ChangeKind::Updated, detail);
         self.last_change = NOWHERE;
     }
@@ -287,6 +293,32 @@ impl SeatMap {
     #[inline]
     pub(in crate::seat_map) fn counts(&self, buyer: &BuyerId, state: HoldState) -> bool {
         self.terms.max_seats_per_buyer != 0 && !buyer.is_anonymous() && state.counts_for_buyer()
+    }
+}
+
+/// The state of a record once the change is complete.
+#[inline]
+fn owner_state(record: &Record, kind: ChangeKind) -> OwnerState {
+    use ChangeKind::*;
+    let state = match kind {
+        Paying => HoldState::Paying,
+        Confirmed => HoldState::Sold,
+        _ => record.state,
+    };
+    let frees = matches!(kind, Released | Expired | Cancelled | Unblocked | SwappedOut);
+    let previous_buyer = || {
+        let buyers = history::items(&record.ext.history).filter_map(|item| match item {
+            Item::BuyerReplaced(buyer) => Some(buyer),
+            Item::Step(_) | Item::Outcome(_) => None,
+        });
+        buyers.last().filter(|buyer| !buyer.is_anonymous()).map(Box::new)
+    };
+    OwnerState {
+        class: state.class().filter(|_| !frees),
+        fence: record.fence,
+        expires_at: state.can_expire().then_some(record.deadline),
+        previous_buyer: if kind == Transferred { previous_buyer() } else { None },
+        note: (!record.note().is_empty()).then(|| Box::new(Note::new(record.note()))),
     }
 }
 

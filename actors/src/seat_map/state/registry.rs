@@ -41,6 +41,8 @@ pub(crate) enum Stored {
     /// The slot of a live record.
     Live(u32),
     Finished(Finished),
+    /// A deleted trip of the same id used it.
+    Retired,
 }
 
 /// The result of an id lookup.
@@ -104,7 +106,7 @@ impl Registry {
         match self.find(id, at) {
             Some(Known::Live(slot)) => Some(Stored::Live(slot)),
             Some(Known::Finished(entry)) => Some(Stored::Finished(entry.read())),
-            None => self.spill.get(id, at).map(Stored::Finished),
+            None => self.spill.get(id, at),
         }
     }
 
@@ -139,6 +141,7 @@ impl Registry {
     pub(crate) fn find_hold(&self, id: HoldId, at: Timestamp) -> Option<Found<'_>> {
         match self.lookup(id.into(), at)? {
             Stored::Live(slot) => Some(Found { slot, record: Cow::Borrowed(self.record(slot)) }),
+            Stored::Retired => None,
             Stored::Finished(finished) => match finished {
                 Finished::Record(record) => Some(Found { slot: NONE, record: Cow::Owned(record) }),
                 Finished::Command { .. } => None,

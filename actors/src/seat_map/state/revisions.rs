@@ -8,11 +8,12 @@ use std::sync::Arc;
 use proto::ids::{Legs, LogPosition};
 
 use super::buyers::Buyers;
+use super::channels::by_zone;
 use super::counters::Counters;
 use super::map::SeatMap;
 use super::occupancy::Occupancy;
 use super::terms::Terms;
-use crate::seat_map::model::{Open, Record, Replaced};
+use crate::seat_map::model::{LayoutMatch, Open, Record, Replaced, ZoneMapping};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Revision {
@@ -71,11 +72,24 @@ impl SeatMap {
         if record.ext.revision != self.revision() {
             current.keep_first_grant();
             current.legs = self.current_legs(record.ext.revision as usize, record.legs)?;
+            let (old, zones) = (&self.definition_of(record).layout, &self.zones_since(record));
             current.places =
-                self.open.layout.same_places(&self.definition_of(record).layout, &record.places)?;
+                LayoutMatch { old, new: self.layout(), zones }.places(&record.places)?;
             current.ext.revision = self.revision();
         }
         Some(current)
+    }
+
+    /// The current names of a finished record's zones.
+    fn zones_since(&self, record: &Record) -> ZoneMapping {
+        let (layout, mut zones) = (&self.definition_of(record).layout, ZoneMapping::new());
+        for (zone, _) in by_zone(layout, &record.places) {
+            zones.entry(layout.zones()[zone.index()].name.to_string()).or_insert_with_key(|name| {
+                let later = self.revisions[record.ext.revision as usize..].iter();
+                later.fold(name, |name, old| old.definition.zones.get(name).unwrap_or(name)).clone()
+            });
+        }
+        zones
     }
 
     /// Switches to a definition that the live records already refer to, and rebuilds the indexes.

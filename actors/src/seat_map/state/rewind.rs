@@ -23,6 +23,7 @@ impl Rewind {
         (map.frozen, map.closed, map.cancelled) = (now.frozen, now.closed, now.cancelled);
         (map.policy, map.version, map.position, map.opened_at) =
             (now.policy, now.version, now.position, now.opened_at);
+        map.trip_details = Arc::clone(&now.trip_details);
         let owners = now.registry.records().filter_map(|(_, record)| {
             Some((record.id, (record.state.class()?, record.legs, record.places.clone())))
         });
@@ -69,9 +70,9 @@ impl Rewind {
             |new| u16::try_from(old.stops.iter().position(|&stop| stop == Some(new))?).ok();
         for (_, legs, places) in self.owners.values_mut() {
             *legs = Legs::new(old_stop(legs.from())?, old_stop(legs.to())?).ok()?;
-            *places = old.open.layout.same_places(&self.map.open.layout, places)?;
+            *places = old.layouts(&self.map.open).old_places(places)?;
         }
-        self.map.policy = old.policy;
+        (self.map.policy, self.map.trip_details) = (old.policy, Arc::clone(&old.details));
         self.map.redefine(Arc::clone(&old.open));
         Some(())
     }

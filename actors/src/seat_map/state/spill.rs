@@ -4,11 +4,13 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use mutants::{Mutant, planted};
-use proto::ids::{CommandId, Timestamp};
+use proto::ids::{CommandId, LogPosition, Timestamp};
 
 use super::idempotency::Entry;
 use super::map::SeatMap;
+use super::registry::Stored;
 use crate::seat_map::codec::values::finished::{self, Finished};
+use crate::seat_map::model::HoldState;
 
 /// Storage for spilled entries. A key is a number that identifies the trip, and a command id.
 ///
@@ -35,6 +37,23 @@ pub(crate) struct Spill {
     pub(crate) until: Timestamp,
     /// The store and the trip's number in it.
     store: Option<(Arc<dyn SpillStore>, u64)>,
+    /// The number of a deleted trip of the same id, which this one continues to use.
+    pub(crate) inherited_scope: Option<u64>,
+    /// Entries from before this position are those of deleted trips.
+    opened_at: LogPosition,
+}
+
+/// Locates the command ids of a deleted trip in the [`SpillStore`].
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct RetiredIds {
+    #[prost(uint64, tag = "1")]
+    scope: u64,
+    #[prost(uint64, tag = "2")]
+    count: u64,
+    /// When the last of them expires, in Unix milliseconds.
+    #[prost(uint64, tag = "3")]
+    pub until_ms: u64,
 }
 
 /// How long entries are kept.
@@ -47,10 +66,15 @@ pub(crate) struct Window {
 
 impl Spill {
     #[inline]
-    pub(super) fn get(&self, id: CommandId, now: Timestamp) -> Option<Finished> {
+    pub(super) fn get(&self, id: CommandId, now: Timestamp) -> Option<Stored> {
         let (store, trip) = self.store.as_ref().filter(|_| now < self.until)?;
         let below = if planted(Mutant::ReadsLaterSpills) { u64::MAX } else { self.count };
-        store.get((*trip, id), below, now).map(|entry| finished::read(&entry))
+        let entry = finished::read(&store.get((*trip, id), below, now)?);
+        let position = match &entry {
+            Finished::Record(record) => record.decided_at(),
+            Finished::Command { position, .. } => *position,
+        };
+        Some(if position < self.opened_at { Stored::Retired } else { Stored::Finished(entry) })
     }
 
     pub(super) fn put(&mut self, id: CommandId, entry: Entry<'_>, window: Window) {
@@ -72,7 +96,41 @@ impl Spill {
 impl SeatMap {
     /// Sets where idempotency entries go when they leave memory. Without a store they are lost.
     pub fn spill_to(&mut self, store: Arc<dyn SpillStore>) {
-        self.registry.spill.store = Some((store, self.opened_at.packed()));
+        self.registry.spill.store = Some((store, self.spill_scope()));
+        self.registry.spill.opened_at = self.opened_at;
+    }
+
+    /// Spills the ids of a removed trip that are within their window. Returns `None` before cluster
+    /// version 4. The state must not be used afterwards.
+    pub fn retire(&mut self) -> Option<RetiredIds> {
+        if !self.is_v4() {
+            return None;
+        }
+        // Archived bookings are still live.
+        for slot in self.live_slots() {
+            let record = self.registry.record_mut(slot);
+            if record.granted_at.plus_ms(self.settings.idempotency_window_ms) > self.clock {
+                (record.state, record.ext) = (HoldState::Cancelled, Default::default());
+                self.registry.finish(slot, self.clock);
+                self.spill(Timestamp::default());
+            }
+        }
+        self.spill(Timestamp::MAX);
+        let Spill { count, until, .. } = self.registry.spill;
+        let ids = RetiredIds { scope: self.spill_scope(), count, until_ms: until.as_unix_ms() };
+        (until > self.clock).then_some(ids)
+    }
+
+    /// Makes a new trip refuse the ids of the deleted trip that it replaces, so that a late retry
+    /// cannot act on it. Call this before [`SeatMap::spill_to`].
+    pub fn inherit(&mut self, RetiredIds { scope, count, until_ms }: RetiredIds) {
+        let spill = &mut self.registry.spill;
+        (spill.inherited_scope, spill.count) = (Some(scope), count);
+        spill.until = Timestamp::from_unix_ms(until_ms);
+    }
+
+    fn spill_scope(&self) -> u64 {
+        self.registry.spill.inherited_scope.unwrap_or(self.opened_at.packed())
     }
 
     /// Spills the entries over the trip's limit, and those that finished before `before`. This runs

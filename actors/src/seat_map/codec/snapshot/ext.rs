@@ -8,7 +8,7 @@ use crate::seat_map::codec::values::open::{Resolver, get_replaced, put_replaced}
 use crate::seat_map::codec::values::wire::{from_bytes, invalid, to_bytes};
 use crate::seat_map::model::bounds::check_channel;
 use crate::seat_map::model::limits::{MAX_CHANNELS, MAX_REVISIONS};
-use crate::seat_map::model::{Channel, TripPolicy, WaitlistEntry};
+use crate::seat_map::model::{Channel, TripDetails, TripPolicy, WaitlistEntry};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::revisions::Revision;
 
@@ -34,6 +34,10 @@ pub(super) struct StateExt {
     waitlist: Vec<StoredEntry>,
     #[prost(uint64, optional, tag = "10")]
     waitlist_wake_at_ms: Option<u64>,
+    #[prost(message, optional, tag = "11")]
+    details: Option<TripDetails>,
+    #[prost(uint64, optional, tag = "12")]
+    spill_scope: Option<u64>,
 }
 
 #[derive(PartialEq, prost::Message)]
@@ -100,6 +104,8 @@ impl StateExt {
                 .as_ref()
                 .and_then(|list| list.wake_at)
                 .map(Timestamp::as_unix_ms),
+            details: (!map.trip_details.is_empty()).then(|| TripDetails::clone(&map.trip_details)),
+            spill_scope: map.registry.spill.inherited_scope,
         };
         (ext != Self::default()).then_some(ext)
     }
@@ -115,6 +121,9 @@ impl StateExt {
             || self.channels.len() > MAX_CHANNELS
             || self.channels.iter().any(|channel| check_channel(channel).is_err())
             || self.revisions.len() > MAX_REVISIONS
+            || self.details.as_ref().is_some_and(|details| {
+                details.is_empty() || details.check(map.open.stops.len()).is_err()
+            })
         {
             return invalid("set of tagged fields");
         }
@@ -122,6 +131,8 @@ impl StateExt {
         map.registry.spill.count = self.spilled;
         map.registry.spill.until = Timestamp::from_unix_ms(self.spilled_until_ms);
         map.policy = self.policy.unwrap_or_default();
+        map.trip_details = self.details.unwrap_or_default().into();
+        map.registry.spill.inherited_scope = self.spill_scope;
         map.cancelled = self.cancelled;
         map.first_definition = self.first_definition;
         map.set_channels(self.channels);

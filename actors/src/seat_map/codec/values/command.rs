@@ -12,14 +12,17 @@ use crate::seat_map::model::limits::{
     MAX_BATCH, MAX_NOTE_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND, MAX_ZONE_NAME_BYTES,
 };
 use crate::seat_map::model::{
-    Adjacent, Attributes, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow,
-    Extend, Hold, HoldBest, HoldQuantity, Note, Part, Release, Seats, Span, Stock, Swap, Unblock,
-    WithOptions, ZoneRef,
+    Adjacent, Attributes, BeginPayment, Block, Cancel, Command, CommandBody, Conditions, Confirm,
+    ExpireNow, Extend, Hold, HoldBest, HoldQuantity, Note, Part, Release, Seats, Span, Stock, Swap,
+    Unblock, WithOptions, ZoneRef,
 };
 use proto::ids::Fence;
 
 /// Tag of the options that may precede a command body.
 const WITH_OPTIONS: u8 = 21;
+
+/// Tag of the conditions that may precede the options.
+const WITH_CONDITIONS: u8 = 23;
 
 /// Writes a command: its id, its tag, its fields.
 pub(crate) fn put(out: &mut Vec<u8>, command: &Command, layouts: Layouts) {
@@ -104,9 +107,15 @@ fn put_body(out: &mut Vec<u8>, body: &CommandBody, layouts: Layouts) {
             }
         }
         CommandBody::WithOptions(with) => {
-            let WithOptions { base, options } = &**with;
-            out.push(WITH_OPTIONS);
-            put_message(out, options);
+            let WithOptions { base, options, conditions } = &**with;
+            if !conditions.is_empty() {
+                out.push(WITH_CONDITIONS);
+                put_message(out, conditions);
+            }
+            if !options.is_empty() {
+                out.push(WITH_OPTIONS);
+                put_message(out, options);
+            }
             put_body(out, base, layouts);
         }
         CommandBody::Batch(commands) => {
@@ -126,13 +135,23 @@ pub(crate) fn get(
     outer: bool,
 ) -> Result<Command, DecodeError> {
     let id = reader.command_id()?;
-    let (options, tag) = match reader.byte()? {
+    let (conditions, tag) = match reader.byte()? {
+        WITH_CONDITIONS => (Some(reader.message::<Conditions>()?), reader.byte()?),
+        tag => (None, tag),
+    };
+    let (options, tag) = match tag {
         WITH_OPTIONS => (Some(reader.options()?), reader.byte()?),
         tag => (None, tag),
     };
     let mut body = get_body(reader, tag, resolver, outer)?;
     if let Some(options) = options {
         body = body.with_options(options).or_else(|error| invalid(error.field))?;
+    }
+    if let Some(conditions) = conditions {
+        if conditions.is_empty() {
+            return invalid("set of conditions");
+        }
+        body = body.with_conditions(conditions).or_else(|error| invalid(error.field))?;
     }
     Ok(Command { id, body })
 }

@@ -81,8 +81,11 @@ pub(crate) fn of(body: &CommandBody) -> u64 {
             hasher.about(19, hold.map_or(0, HoldId::as_u128), 0);
         }
         CommandBody::WithOptions(with) => {
-            let WithOptions { base, options } = &**with;
+            let WithOptions { base, options, conditions } = &**with;
             hasher.about(21, of(base).into(), xxh3_64(&options.encode_to_vec()));
+            if !conditions.is_empty() {
+                hasher.word(xxh3_64(&conditions.encode_to_vec()));
+            }
         }
         CommandBody::Batch(commands) => {
             hasher.word(17);

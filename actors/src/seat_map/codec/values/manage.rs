@@ -9,7 +9,10 @@ use super::error::DecodeError;
 use super::open::{self, Layouts, Resolver};
 use super::wire::{Reader, from_bytes, invalid, put_message, to_bytes};
 use super::{command, layout};
-use crate::seat_map::model::{Attributes, HoldOptions, Join, Manage, Transfer, TripPolicy, Update};
+use crate::seat_map::model::{
+    Attributes, Conditions, HoldOptions, Join, Manage, StopDetails, Transfer, TripPolicy, Update,
+    ZoneMapping,
+};
 
 #[derive(prost::Message)]
 struct StoredUpdate {
@@ -33,6 +36,14 @@ struct StoredUpdate {
     if_version: Option<u64>,
     #[prost(fixed64, optional, tag = "10")]
     source: Option<u64>,
+    #[prost(message, repeated, tag = "11")]
+    stop_details: Vec<StopDetails>,
+    #[prost(string, optional, tag = "12")]
+    source_key: Option<String>,
+    #[prost(btree_map = "string, string", tag = "13")]
+    zone_mapping: ZoneMapping,
+    #[prost(fixed64, optional, tag = "14")]
+    if_plan: Option<u64>,
 }
 
 #[derive(prost::Message)]
@@ -71,23 +82,34 @@ pub(crate) struct StoredJoin {
     request: Vec<u8>,
     #[prost(message, required, tag = "3")]
     options: HoldOptions,
+    #[prost(message, optional, tag = "4")]
+    conditions: Option<Conditions>,
 }
 
 impl StoredJoin {
-    pub(crate) fn of(Join { hold, request, options }: &Join) -> Self {
+    pub(crate) fn of(Join { hold, request, options, conditions }: &Join) -> Self {
         Self {
             hold: hold.as_bytes().to_vec(),
             request: to_bytes(|out| command::put_best(out, request)),
             options: options.clone(),
+            conditions: (!conditions.is_empty()).then(|| conditions.clone()),
         }
     }
 
     pub(crate) fn load(self) -> Result<Join, DecodeError> {
-        self.options.validate().or_else(|error| invalid(error.field))?;
+        if self.conditions.as_ref().is_some_and(Conditions::is_empty) {
+            return invalid("set of conditions");
+        }
+        let conditions = self.conditions.unwrap_or_default();
+        self.options
+            .validate()
+            .and(conditions.validate_stops())
+            .or_else(|error| invalid(error.field))?;
         Ok(Join {
             hold: HoldId::from_slice(&self.hold).or(invalid("hold id"))?,
             request: from_bytes(&self.request, command::get_best)?,
             options: self.options,
+            conditions,
         })
     }
 }
@@ -131,6 +153,16 @@ pub(crate) fn put(out: &mut Vec<u8>, manage: &Manage, layouts: Layouts) {
             out.push(9);
             out.extend_from_slice(hold.as_bytes());
         }
+        Manage::OpenDetailed(trip, policy, details) => {
+            out.push(10);
+            open::put(out, trip, layouts);
+            put_message(out, policy);
+            put_message(out, &**details);
+        }
+        Manage::CancelTripIf(guard) => {
+            out.push(11);
+            put_message(out, guard);
+        }
     }
 }
 
@@ -156,13 +188,32 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Man
         }
         8 => Manage::JoinWaitlist(reader.message::<StoredJoin>()?.load()?),
         9 => Manage::LeaveWaitlist(reader.hold()?),
+        10 => Manage::OpenDetailed(
+            Arc::new(open::get(reader, resolver)?),
+            reader.message()?,
+            Arc::new(reader.message()?),
+        ),
+        11 => Manage::CancelTripIf(reader.message()?),
         _ => return invalid("command"),
     })
 }
 
 fn store_update(update: &Update) -> StoredUpdate {
-    let Update { title, stops, rename_stops, rules, capacities, layout, force, if_version, source } =
-        update;
+    let Update {
+        title,
+        stops,
+        rename_stops,
+        rules,
+        capacities,
+        layout,
+        force,
+        if_version,
+        source,
+        stop_details,
+        source_key,
+        zone_mapping,
+        if_plan,
+    } = update;
     StoredUpdate {
         title: title.as_deref().map(String::from),
         stops: stops.as_ref().map(|stops| to_bytes(|out| open::put_stops(out, stops))),
@@ -177,6 +228,10 @@ fn store_update(update: &Update) -> StoredUpdate {
         force: *force,
         if_version: *if_version,
         source: *source,
+        stop_details: stop_details.clone(),
+        source_key: source_key.clone(),
+        zone_mapping: zone_mapping.clone(),
+        if_plan: *if_plan,
     }
 }
 
@@ -204,5 +259,9 @@ fn load_update(stored: StoredUpdate) -> Result<Update, DecodeError> {
         force: stored.force,
         if_version: stored.if_version,
         source: stored.source,
+        stop_details: stored.stop_details,
+        source_key: stored.source_key,
+        zone_mapping: stored.zone_mapping,
+        if_plan: stored.if_plan,
     })
 }

@@ -6,7 +6,9 @@ use super::error::DecodeError;
 use super::layout;
 use super::wire::{Reader, invalid, put_message, put_moment, put_number, put_text};
 use crate::seat_map::model::limits::{MAX_LEGS, MAX_STOP_NAME_BYTES, MAX_TITLE_BYTES};
-use crate::seat_map::model::{LatePolicy, Layout, LayoutDigest, Open, Replaced, Rules, Stop};
+use crate::seat_map::model::{
+    LatePolicy, Layout, LayoutDigest, Open, Replaced, Rules, Stop, TripDetails, ZoneMapping,
+};
 
 /// Looks up a layout by digest in the caller's cache or store.
 pub type Resolver<'a> = &'a dyn Fn(LayoutDigest) -> Option<Arc<Layout>>;
@@ -135,13 +137,28 @@ pub(crate) fn get_late(byte: u8) -> Result<LatePolicy, DecodeError> {
     }
 }
 
+/// Ends a replaced definition, unless it is empty. It is empty before cluster version 4.
+#[derive(PartialEq, prost::Message)]
+struct ReplacedExt {
+    #[prost(message, required, tag = "1")]
+    details: TripDetails,
+    #[prost(btree_map = "string, string", tag = "2")]
+    zones: ZoneMapping,
+}
+
 /// Writes a definition that an update replaced. A removed stop is 0, others their new index plus 1.
-pub(crate) fn put_replaced(out: &mut Vec<u8>, Replaced { open, policy, stops }: &Replaced) {
+pub(crate) fn put_replaced(out: &mut Vec<u8>, replaced: &Replaced) {
+    let Replaced { open, policy, details, stops, zones } = replaced;
     put(out, open, Layouts::ByDigest);
     put_message(out, policy);
     stops.iter().for_each(|stop| put_number(out, stop.map_or(0, |stop| u64::from(stop) + 1)));
+    let ext = ReplacedExt { details: TripDetails::clone(details), zones: zones.clone() };
+    if ext != ReplacedExt::default() {
+        put_message(out, &ext);
+    }
 }
 
+/// Reads a replaced definition, which must be the last value of `reader`.
 pub(crate) fn get_replaced(
     reader: &mut Reader<'_>,
     resolver: Resolver<'_>,
@@ -151,5 +168,11 @@ pub(crate) fn get_replaced(
         return invalid("trip");
     }
     let stops = open.stops.iter().map(|_| Ok(reader.small::<u16>("stop")?.checked_sub(1)));
-    Ok(Replaced { stops: stops.collect::<Result<_, _>>()?, open: Arc::new(open), policy })
+    let stops = stops.collect::<Result<_, _>>()?;
+    let ext = (!reader.is_at_end()).then(|| reader.message()).transpose()?;
+    if ext == Some(ReplacedExt::default()) {
+        return invalid("set of tagged fields");
+    }
+    let ReplacedExt { details, zones } = ext.unwrap_or_default();
+    Ok(Replaced { open: Arc::new(open), policy, details: Arc::new(details), stops, zones })
 }

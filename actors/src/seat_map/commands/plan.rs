@@ -1,0 +1,233 @@
+//! Works out what an update does, without changing the trip.
+
+use std::sync::Arc;
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::preview::{AllocationChange, Retiming};
+use super::reseat::{self, Placed, Placement};
+use super::{match_stops, match_zones, reallocate};
+use crate::seat_map::codec::values::open::{self, Layouts};
+use crate::seat_map::codec::values::wire::{put_message, put_moment, put_places, put_text};
+use crate::seat_map::model::bounds::{check_update_details, unknown_zone};
+use crate::seat_map::model::limits::MAX_REVISIONS;
+use crate::seat_map::model::{
+    Channel, HoldState, Layout, Open, Refusal, RejectionCode, Replaced, Route, StopDetails,
+    TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping,
+};
+use crate::seat_map::state::SeatMap;
+
+/// A new definition, and where the trip's records and channels go in it.
+pub(super) struct Plan {
+    pub(super) open: Arc<Open>,
+    pub(super) policy: TripPolicy,
+    pub(super) details: Arc<TripDetails>,
+    pub(super) replaced: Replaced,
+    /// Whether the old definition must be kept.
+    pub(super) is_revision: bool,
+    /// Every live record.
+    pub(super) placements: Vec<Placed>,
+    /// The channels that change, each as it is and as it will be.
+    pub(super) channels: Vec<(Channel, Channel)>,
+}
+
+impl Plan {
+    pub(super) fn new(map: &SeatMap, update: &Update) -> Result<Self, Refusal> {
+        check_update_details(update)?;
+        let old = &map.open;
+        let (rules, policy) =
+            update.rules.clone().unwrap_or_else(|| (old.rules.clone(), map.policy));
+        let policy = TripPolicy { source: update.source.unwrap_or(map.policy.source), ..policy };
+        let open = Arc::new(Open {
+            title: update.title.as_ref().unwrap_or(&old.title).clone(),
+            stops: update.stops.as_ref().unwrap_or(&old.stops).clone(),
+            layout: resize(update.layout.as_ref().unwrap_or(&old.layout), &update.capacities)?,
+            rules,
+        });
+        open.check().and(policy.check()).map_err(invalid)?;
+        let stops = match_all_stops(map, update)?;
+        let zones = match map.is_v4() && update.layout.is_some() {
+            true => match_zones::renamed(&old.layout, &open.layout, &update.zone_mapping)?,
+            false => ZoneMapping::new(),
+        };
+        let keeps_stops = stops.iter().copied().eq((0..=open.leg_count()).map(Some));
+        let is_revision = !keeps_stops || !zones.is_empty() || !resolves_alike(old, &open);
+        if is_revision && map.revisions.len() >= MAX_REVISIONS {
+            return Err(invalid(format!(
+                "seats, stops and default rules can change at most {MAX_REVISIONS} times"
+            )));
+        }
+        let details = Arc::new(new_details(map, update, &stops));
+        let replaced = Replaced {
+            open: Arc::clone(old),
+            policy: map.policy,
+            details: Arc::clone(&map.trip_details),
+            stops,
+            zones,
+        };
+        let placements = reseat::place_all(map, &open, policy, &replaced)?;
+        let layouts = replaced.layouts(&open);
+        let channels =
+            match map.is_v4() && (layouts.old != layouts.new || !layouts.zones.is_empty()) {
+                true => reallocate::channels(map, layouts, open.leg_count(), &placements),
+                false => Vec::new(),
+            };
+        Ok(Self { open, policy, details, replaced, is_revision, placements, channels })
+    }
+
+    /// The records that move or do not fit.
+    pub(super) fn moves(&self) -> impl Iterator<Item = &Placed> {
+        self.placements.iter().filter(|(_, to)| !matches!(to, Ok(Placement { moved: false, .. })))
+    }
+
+    pub(super) fn allocations(&self, map: &SeatMap) -> Vec<AllocationChange> {
+        let channels = self.channels.iter().map(|(old, new)| AllocationChange {
+            channel: old.name.clone(),
+            block: None,
+            places: old.places(),
+            new_places: new.places(),
+            new_seats: new.seats.clone(),
+            new_zone: if new.quota > 0 { new.zone.clone() } else { String::new() },
+        });
+        let blocks = self.moves().filter(|_| map.is_v4()).filter_map(|(slot, to)| {
+            let (record, new) = (map.registry.record(*slot), &to.as_ref().ok()?.places);
+            let names = new.seats().iter().map(|seat| &self.open.layout.seats()[seat.index()].name);
+            (new.count() < record.places.count()).then(|| AllocationChange {
+                block: Some(record.id),
+                places: record.places.count(),
+                new_places: new.count(),
+                new_seats: names.map(ToString::to_string).collect(),
+                ..AllocationChange::default()
+            })
+        });
+        channels.chain(blocks).collect()
+    }
+
+    pub(super) fn retimings(&self, map: &SeatMap) -> impl Iterator<Item = Retiming> {
+        let new = Route { stops: &self.open.stops, details: &self.details };
+        self.placements.iter().filter_map(move |(slot, to)| {
+            let record = map.registry.record(*slot);
+            let rides = [(map.route(), record.legs), (new, to.as_ref().ok()?.legs)];
+            let departure = rides.map(|(route, legs)| route.departure(legs.from().into()));
+            let arrival = rides.map(|(route, legs)| route.arrival(legs.to().into()));
+            let is_retimed = departure[0] != departure[1] || arrival[0] != arrival[1];
+            (is_retimed && !record.state.is_block()).then_some(Retiming {
+                hold: record.id,
+                departure,
+                arrival,
+            })
+        })
+    }
+
+    /// A hash of both definitions and of everything that a preview lists. It is never 0.
+    pub(super) fn id(&self, map: &SeatMap) -> u64 {
+        let out = &mut map.opened_at.packed().to_le_bytes().to_vec();
+        open::put_replaced(out, &self.replaced);
+        open::put(out, &self.open, Layouts::ByDigest);
+        put_message(out, &self.policy);
+        put_message(out, &*self.details);
+        self.channels
+            .iter()
+            .flat_map(|(old, new)| [old, new])
+            .for_each(|one| put_message(out, one));
+        // A sum does not depend on the order, which changes when a hold is confirmed.
+        let mut id = xxh3_64(out);
+        for (slot, to) in self.moves() {
+            let record = map.registry.record(*slot);
+            record.id.as_bytes()[..].clone_into(out);
+            put_text(out, record.buyer.as_str());
+            put_places(out, &record.places);
+            match to {
+                Ok(to) => put_places(out, &to.places),
+                // Consent to ending a hold does not cover the booking that it has become.
+                Err(_) => out.push(u8::from(record.state == HoldState::Sold)),
+            }
+            id = id.wrapping_add(xxh3_64(out));
+        }
+        for Retiming { hold, departure, .. } in self.retimings(map) {
+            hold.as_bytes()[..].clone_into(out);
+            put_moment(out, departure[1]);
+            id = id.wrapping_add(xxh3_64(out));
+        }
+        id.max(1)
+    }
+}
+
+/// The new index of each old stop.
+fn match_all_stops(map: &SeatMap, update: &Update) -> Result<Vec<Option<u16>>, Refusal> {
+    let old = map.route();
+    Ok(match update.stops.as_deref() {
+        Some(stops) if !update.rename_stops && map.is_v4() => {
+            let details = &TripDetails::new(update.stop_details.clone(), String::new());
+            match_stops::by_identity(old, Route { stops, details })
+        }
+        Some(stops) if !update.rename_stops => match_stops::by_name(old.stops, stops),
+        Some(stops) if stops.len() != old.stops.len() => {
+            return Err(invalid("renaming stops must not change their number"));
+        }
+        _ => (0..=map.open.leg_count()).map(Some).collect(),
+    })
+}
+
+/// A stop that is given without identity keeps that of its match. A caller that knows only names
+/// therefore does not erase the ids.
+fn new_details(map: &SeatMap, update: &Update, matched: &[Option<u16>]) -> TripDetails {
+    let old = &map.trip_details;
+    let source_key = update.source_key.as_ref().unwrap_or(&old.source_key).clone();
+    let Some(stops) = &update.stops else { return TripDetails::new(old.stops.clone(), source_key) };
+    let mut details = update.stop_details.clone();
+    details.resize(stops.len(), StopDetails::default());
+    for (old, index) in old.stops.iter().zip(matched) {
+        let Some(index) = *index else { continue };
+        let new = &mut details[usize::from(index)];
+        if new.id.is_empty() && new.station.is_empty() {
+            (new.id, new.station) = (old.id.clone(), old.station.clone());
+            if new.platform.is_empty() {
+                new.platform.clone_from(&old.platform);
+            }
+        }
+    }
+    TripDetails::new(details, source_key)
+}
+
+fn invalid(why: impl ToString) -> Refusal {
+    RejectionCode::InvalidTrip.because(why.to_string())
+}
+
+/// Whether names and defaults mean the same in both definitions.
+fn resolves_alike(old: &Open, new: &Open) -> bool {
+    let [was, is] = [old, new].map(|open| {
+        let zones: Vec<_> = open
+            .layout
+            .zones()
+            .iter()
+            .map(|zone| (&zone.name, zone.kind == ZoneKind::Numbered))
+            .collect();
+        (
+            open.rules.ttl_default_ms,
+            open.rules.payment_window_ms,
+            open.rules.late,
+            zones,
+            open.layout.seats(),
+        )
+    });
+    was == is
+}
+
+fn resize(layout: &Arc<Layout>, capacities: &[(Box<str>, u32)]) -> Result<Arc<Layout>, Refusal> {
+    if capacities.is_empty() {
+        return Ok(Arc::clone(layout));
+    }
+    if capacities.len() > layout.zones().len() {
+        return Err(invalid("there are more capacities than zones"));
+    }
+    let mut spec = layout.spec().clone();
+    for (name, new) in capacities {
+        let zone = layout.find_zone(name).ok_or_else(|| unknown_zone(name))?;
+        let ZoneKind::GeneralAdmission { capacity } = &mut spec.zones[zone.index()].kind else {
+            return Err(Refusal::WrongZone { zone, general_admission: false });
+        };
+        *capacity = *new;
+    }
+    Layout::ranked(spec, layout.ranks().to_vec()).map(Arc::new).map_err(invalid)
+}

@@ -1,0 +1,185 @@
+//! Searches new seats for one hold or booking.
+
+use std::collections::BTreeMap;
+
+use proto::ids::{BuyerId, Legs, SeatNo, Timestamp, ZoneNo};
+
+use super::channel::Access;
+use super::choose::{self, Search};
+use super::companions::{self, ROW_DISTANCE};
+use super::together;
+use crate::seat_map::model::{
+    Adjacent, Attributes, HoldBest, LayoutMatch, Places, Record, SeatList, Span,
+};
+use crate::seat_map::state::SeatMap;
+
+pub(super) const NO_ZONE: &str = "the layout does not have its zone";
+pub(super) const NO_ROOM: &str = "its zone has too few free places";
+const NO_SEAT_OF_KIND: &str = "its zone has too few accessible, companion or women-only seats";
+
+/// A party's seats by whether they are ordinary, their restrictions and their new zone.
+type Groups = BTreeMap<(bool, u32, ZoneNo), HoldBest>;
+
+/// A record that needs other seats.
+pub(super) struct Party<'a> {
+    /// The trip under its new definition, with the places that are assigned so far.
+    pub(super) new: &'a SeatMap,
+    pub(super) layouts: LayoutMatch<'a>,
+    pub(super) record: &'a Record,
+    pub(super) legs: Legs,
+    /// Whether it has both an accessible and a companion seat, alone or with its partner.
+    pub(super) is_accompanied: bool,
+}
+
+impl Party<'_> {
+    /// Seats each kind of seat in turn, close to `near` or else to the first.
+    pub(super) fn reseat(&self, mut near: Option<SeatNo>) -> Result<Places, &'static str> {
+        let mut places = Places::none();
+        for ((is_ordinary, _, zone), group) in self.groups()? {
+            let is_unused = |seat| places.seats().binary_search(&seat).is_err();
+            let search = |group: &HoldBest| self.search(group, zone, near, &is_unused);
+            let seats = match (group.required, near) {
+                _ if !self.new.is_v4() => search(&group),
+                (Attributes::NONE, _) => search(&group).or_else(|| search(&self.widened(&group))),
+                (Attributes::ACCESSIBLE, None) if self.is_accompanied => {
+                    self.beside_companion(&group, zone).or_else(|| search(&group))
+                }
+                (Attributes::COMPANION, Some(seat)) if self.is_accompanied => {
+                    self.beside_accessible(&group, seat, search)
+                }
+                _ => search(&group),
+            };
+            let seats = seats.ok_or(if is_ordinary { NO_ROOM } else { NO_SEAT_OF_KIND })?;
+            near.get_or_insert(seats[0]);
+            places = places.with(&Places::Seats(seats));
+        }
+        Ok(places)
+    }
+
+    /// Restricted seats that are not available become ordinary ones, where the rules allow it.
+    fn groups(&self) -> Result<Groups, &'static str> {
+        let (mut groups, mut available) = (Groups::new(), BTreeMap::new());
+        for &seat in self.record.places.seats() {
+            let spec = &self.layouts.old.seats()[seat.index()];
+            let zone = self.layouts.zone(spec.zone).ok_or(NO_ZONE)?;
+            let mut one = self.request(spec.attributes);
+            if !one.required.is_empty() && self.may_give_up(one.required) {
+                let left = available.entry((one.required.bits(), zone));
+                match left.or_insert_with(|| self.count_free(&one, zone)) {
+                    0 => one = ordinary(&one),
+                    left => *left -= 1,
+                }
+            }
+            groups
+                .entry((one.required.is_empty(), one.required.bits(), zone))
+                .and_modify(|group| {
+                    group.quantity += 1;
+                    group.wanted = group.wanted.shared_with(one.wanted);
+                })
+                .or_insert(one);
+        }
+        Ok(groups)
+    }
+
+    /// A request for one seat with these attributes.
+    fn request(&self, attributes: Attributes) -> HoldBest {
+        HoldBest {
+            buyer: BuyerId::default(),
+            quantity: 1,
+            zone: None,
+            required: attributes.shared_with(Attributes::KEPT),
+            wanted: attributes,
+            avoided: Attributes::NONE,
+            adjacent: Adjacent::Preferred,
+            legs: Span::Legs(self.legs),
+            ttl_ms: 0,
+        }
+    }
+
+    /// Without an entitlement rule any buyer could take such a seat, so it implies no need.
+    fn may_give_up(&self, kind: Attributes) -> bool {
+        self.new.is_v4() && self.new.policy.entitlements & kind.bits() == 0
+    }
+
+    fn count_free(&self, request: &HoldBest, zone: ZoneNo) -> usize {
+        let mut count = 0;
+        Search::new(self.new, request, zone, &|_| true).each_run(&mut |run| {
+            count += run.len;
+            count >= self.record.places.seats().len()
+        });
+        count
+    }
+
+    /// Also accepts the accessible and companion seats that the rules sell to any buyer.
+    fn widened(&self, group: &HoldBest) -> HoldBest {
+        let open = match self.new.policy.companion_needs_accessible {
+            true => Attributes::ACCESSIBLE,
+            false => Attributes::ACCESSIBLE | Attributes::COMPANION,
+        };
+        let open = open.without(Attributes::from_bits(self.new.policy.entitlements));
+        HoldBest { wanted: group.wanted | open, ..group.clone() }
+    }
+
+    /// Accessible seats with a free companion seat close by, or else a free ordinary one.
+    fn beside_companion(&self, group: &HoldBest, zone: ZoneNo) -> Option<SeatList> {
+        let (layout, companion) = (self.layouts.new, Attributes::COMPANION);
+        let choices = [(companion, 1), (companion, ROW_DISTANCE), (Attributes::NONE, 1)];
+        choices.into_iter().find_map(|(kind, reach)| {
+            let suits = |other| {
+                layout.restrictions(other) == kind && self.new.occupancy.is_free(other, self.legs)
+            };
+            self.search(group, zone, None, &|seat| {
+                companions::around(layout, seat, reach).any(suits)
+            })
+        })
+    }
+
+    /// Companion seats, unless they are far from the accessible seat and ordinary ones are closer.
+    fn beside_accessible(
+        &self,
+        group: &HoldBest,
+        accessible: SeatNo,
+        search: impl Fn(&HoldBest) -> Option<SeatList>,
+    ) -> Option<SeatList> {
+        let distance = |seats: &SeatList| {
+            seats.iter().map(|&seat| companions::distance(self.layouts.new, seat, accessible)).min()
+        };
+        let seats = search(group)?;
+        if distance(&seats) <= Some(ROW_DISTANCE) || !self.may_give_up(group.required) {
+            return Some(seats);
+        }
+        search(&ordinary(group))
+            .filter(|closer| distance(closer) < distance(&seats))
+            .or(Some(seats))
+    }
+
+    /// Takes seats of another channel only as a last resort. Release times are ignored, so that a
+    /// preview stays valid.
+    fn search(
+        &self,
+        group: &HoldBest,
+        zone: ZoneNo,
+        near: Option<SeatNo>,
+        suits: &dyn Fn(SeatNo) -> bool,
+    ) -> Option<SeatList> {
+        let access = Access::of(self.new, Timestamp::default(), self.record);
+        let filters: [&dyn Fn(SeatNo) -> bool; 2] =
+            [&|seat| access.allows(seat) && suits(seat), suits];
+        filters.into_iter().find_map(|allowed| {
+            let search = Search::new(self.new, group, zone, allowed);
+            match near {
+                Some(seat) => together::near(&search, seat),
+                None => choose::side_by_side(&search)
+                    .ok()
+                    .map(|(_, seats)| seats)
+                    .or_else(|| Some(together::closest(&search, 1)?.1)),
+            }
+        })
+    }
+}
+
+/// The request without its restrictions.
+fn ordinary(request: &HoldBest) -> HoldBest {
+    let wanted = request.wanted.without(Attributes::KEPT);
+    HoldBest { required: Attributes::NONE, wanted, ..request.clone() }
+}

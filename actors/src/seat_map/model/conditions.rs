@@ -1,0 +1,44 @@
+//! Optional fields that are checked when a command runs, and are not kept with its hold.
+
+use super::limits::MAX_STOP_NAME_BYTES;
+use super::options::InvalidOption;
+
+/// The stops of a hold, or the fence of a cancel. They need cluster version 4.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct Conditions {
+    /// The boarding stop by id, station or name. With [`super::Span::Whole`] it selects the legs;
+    /// otherwise the legs must begin there.
+    #[prost(string, tag = "1")]
+    pub from_stop: String,
+    /// Likewise, the alighting stop.
+    #[prost(string, tag = "2")]
+    pub to_stop: String,
+    /// The fence that the booking must have.
+    #[prost(uint64, optional, tag = "3")]
+    pub fence: Option<u64>,
+}
+
+impl Conditions {
+    pub(crate) const NONE: &Self =
+        &Self { from_stop: String::new(), to_stop: String::new(), fence: None };
+
+    /// Whether no field is set.
+    pub fn is_empty(&self) -> bool {
+        !self.names_stops() && self.fence.is_none()
+    }
+
+    pub(crate) fn names_stops(&self) -> bool {
+        !self.from_stop.is_empty() || !self.to_stop.is_empty()
+    }
+
+    /// Checks the conditions of a hold or waitlist entry.
+    pub(crate) fn validate_stops(&self) -> Result<(), InvalidOption> {
+        let Self { from_stop, to_stop, fence } = self;
+        if fence.is_some() {
+            return Err(InvalidOption { field: "fence", reason: "applies only to cancels".into() });
+        }
+        InvalidOption::check_text("from_stop", from_stop, MAX_STOP_NAME_BYTES)?;
+        InvalidOption::check_text("to_stop", to_stop, MAX_STOP_NAME_BYTES)
+    }
+}

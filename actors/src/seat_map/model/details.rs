@@ -1,0 +1,130 @@
+//! The parts of a trip's definition that need cluster version 4.
+
+use proto::ids::Timestamp;
+
+use super::limits::MAX_STOP_NAME_BYTES;
+use super::open::Stop;
+use super::refusal::{Refusal, RejectionCode};
+
+/// Fits a timetable's route id, trip id and departure time.
+const MAX_SOURCE_KEY_BYTES: usize = 512;
+
+/// The identity and the expected times of a [`Stop`]. All fields are optional.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct StopDetails {
+    /// A stable id. A trip may visit it more than once.
+    #[prost(string, tag = "1")]
+    pub id: String,
+    /// The id of the station that the stop is part of.
+    #[prost(string, tag = "2")]
+    pub station: String,
+    /// Display text.
+    #[prost(string, tag = "3")]
+    pub platform: String,
+    /// Unix milliseconds; 0 for as planned.
+    #[prost(uint64, tag = "4")]
+    pub expected_arrival_ms: u64,
+    /// Unix milliseconds; 0 for as planned.
+    #[prost(uint64, tag = "5")]
+    pub expected_departure_ms: u64,
+}
+
+impl StopDetails {
+    pub(crate) const NONE: &Self = &Self {
+        id: String::new(),
+        station: String::new(),
+        platform: String::new(),
+        expected_arrival_ms: 0,
+        expected_departure_ms: 0,
+    };
+}
+
+/// What a trip's definition has in addition to [`super::Open`] and [`super::TripPolicy`].
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct TripDetails {
+    /// By stop index, without the empty ones at the end.
+    #[prost(message, repeated, tag = "1")]
+    pub(crate) stops: Vec<StopDetails>,
+    /// Identifies the trip within its source. Opaque.
+    #[prost(string, tag = "2")]
+    pub source_key: String,
+}
+
+impl TripDetails {
+    /// `stops` is indexed like the trip's stops, and may be shorter.
+    pub fn new(mut stops: Vec<StopDetails>, source_key: String) -> Self {
+        while stops.pop_if(|last| last == StopDetails::NONE).is_some() {}
+        Self { stops, source_key }
+    }
+
+    /// Whether no field is set.
+    pub fn is_empty(&self) -> bool {
+        self.stops.is_empty() && self.source_key.is_empty()
+    }
+
+    /// The details of the stop with this index.
+    pub fn stop(&self, index: usize) -> &StopDetails {
+        self.stops.get(index).unwrap_or(StopDetails::NONE)
+    }
+
+    pub(crate) fn check(&self, stop_count: usize) -> Result<(), Refusal> {
+        check_details(&self.stops, stop_count, &self.source_key)
+    }
+}
+
+pub(super) fn check_details(
+    stops: &[StopDetails],
+    stop_count: usize,
+    source_key: &str,
+) -> Result<(), Refusal> {
+    let is_too_long = |stop: &StopDetails| {
+        stop.id.len().max(stop.station.len()).max(stop.platform.len()) > MAX_STOP_NAME_BYTES
+    };
+    let cause = if stops.len() > stop_count {
+        format!("there are details for {} stops, but only {stop_count} stops", stops.len())
+    } else if let Some(stop) = stops.iter().position(is_too_long) {
+        format!("the id, station or platform of stop {stop} exceeds {MAX_STOP_NAME_BYTES} bytes")
+    } else if source_key.len() > MAX_SOURCE_KEY_BYTES {
+        format!("the source key exceeds {MAX_SOURCE_KEY_BYTES} bytes")
+    } else {
+        return Ok(());
+    };
+    Err(RejectionCode::InvalidTrip.because(cause))
+}
+
+/// A trip's stops with their details.
+#[derive(Clone, Copy)]
+pub(crate) struct Route<'a> {
+    pub(crate) stops: &'a [Stop],
+    pub(crate) details: &'a TripDetails,
+}
+
+impl Route<'_> {
+    /// The expected departure, else the planned one, else the arrival.
+    pub(crate) fn departure(self, index: usize) -> Option<Timestamp> {
+        let (arrival, departure) = self.times(index);
+        departure.or(arrival)
+    }
+
+    /// The expected arrival, else the planned one, else the departure.
+    pub(crate) fn arrival(self, index: usize) -> Option<Timestamp> {
+        let (arrival, departure) = self.times(index);
+        arrival.or(departure)
+    }
+
+    /// The latest time of any stop.
+    pub(crate) fn end(self) -> Option<Timestamp> {
+        (0..self.stops.len()).flat_map(|index| <[_; 2]>::from(self.times(index))).max()?
+    }
+
+    fn times(self, index: usize) -> (Option<Timestamp>, Option<Timestamp>) {
+        let (stop, details) = (&self.stops[index], self.details.stop(index));
+        let expected = |ms| (ms > 0).then(|| Timestamp::from_unix_ms(ms));
+        (
+            expected(details.expected_arrival_ms).or(stop.arrives_at),
+            expected(details.expected_departure_ms).or(stop.departs_at),
+        )
+    }
+}

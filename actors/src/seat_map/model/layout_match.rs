@@ -1,0 +1,76 @@
+//! Finds the places of one layout in another.
+
+use std::collections::BTreeMap;
+
+use proto::ids::{SeatNo, ZoneNo};
+use unicode_normalization::UnicodeNormalization as _;
+
+use super::layout::{Layout, ZoneKind};
+use super::reply::Places;
+
+/// The new name of each zone that has one, by its old name.
+pub type ZoneMapping = BTreeMap<String, String>;
+
+/// A layout and its replacement.
+#[derive(Clone, Copy)]
+pub(crate) struct LayoutMatch<'a> {
+    pub(crate) old: &'a Layout,
+    pub(crate) new: &'a Layout,
+    pub(crate) zones: &'a ZoneMapping,
+}
+
+impl<'a> LayoutMatch<'a> {
+    /// The new places with the same names, in the matching zones.
+    pub(crate) fn places(self, places: &Places) -> Option<Places> {
+        convert(places, |seat| self.seat(seat), |zone| self.zone(zone))
+    }
+
+    /// The inverse of [`LayoutMatch::places`]. Of several merged zones it returns one.
+    pub(crate) fn old_places(self, places: &Places) -> Option<Places> {
+        let old_zone = |zone| {
+            let name = &*self.new.zone(zone)?.name;
+            let renamed = || self.zones.iter().find(|(_, new)| *new == name);
+            let same = self.old.find_zone(name).filter(|&old| self.zone(old) == Some(zone));
+            same.or_else(|| self.old.find_zone(renamed()?.0))
+        };
+        convert(places, |seat| self.old.find_seat(&self.new.seat(seat)?.name), old_zone)
+    }
+
+    /// The new seat with the same name and restrictions, in the matching zone.
+    pub(crate) fn seat(self, seat: SeatNo) -> Option<SeatNo> {
+        let old = self.old.seat(seat)?;
+        let number = self.new.find_seat(&old.name)?;
+        let wanted = self.zone_name(old.zone)?;
+        let zone = &*self.new.zone(self.new.zone_of(number))?.name;
+        let is_alike = self.old.restrictions(seat) == self.new.restrictions(number);
+        (is_alike && (wanted == zone || wanted.nfc().eq(zone.nfc()))).then_some(number)
+    }
+
+    /// The matching zone, if it is of the same kind.
+    pub(crate) fn zone(self, zone: ZoneNo) -> Option<ZoneNo> {
+        let number = self.new.find_zone(self.zone_name(zone)?)?;
+        let [was, is] = [self.old.zone(zone)?, self.new.zone(number)?]
+            .map(|zone| zone.kind == ZoneKind::Numbered);
+        (was == is).then_some(number)
+    }
+
+    fn zone_name(self, zone: ZoneNo) -> Option<&'a str> {
+        let name = &*self.old.zone(zone)?.name;
+        Some(self.zones.get(name).map_or(name, String::as_str))
+    }
+}
+
+fn convert(
+    places: &Places,
+    to_seat: impl Fn(SeatNo) -> Option<SeatNo>,
+    to_zone: impl Fn(ZoneNo) -> Option<ZoneNo>,
+) -> Option<Places> {
+    match places {
+        Places::Seats(seats) => {
+            let mut seats: Vec<_> = seats.iter().copied().map(to_seat).collect::<Option<_>>()?;
+            seats.sort_unstable();
+            seats.is_sorted_by(|a, b| a < b).then(|| Places::Seats(seats.into()))
+        }
+        &Places::Quantity { zone, count } => Some(Places::Quantity { zone: to_zone(zone)?, count }),
+    }
+}
