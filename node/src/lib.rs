@@ -29,10 +29,11 @@ pub mod telemetry;
 pub mod text_file;
 mod wire;
 
-/// Error conversions that let simulated nodes reply like real ones.
+/// Conversions that let simulated nodes reply like real ones.
 #[doc(hidden)]
 pub mod simulation {
-    pub use crate::wire::{failure_problem, read_problem};
+    pub use crate::wire::feed::change as feed_change;
+    pub use crate::wire::{failure_problem, owners, read_problem};
 }
 
 pub use config::{Config, ConfigError};

@@ -171,7 +171,7 @@ fn buyer(body: &CommandBody) -> Option<&BuyerId> {
 
 /// The existing hold that a command refers to.
 fn hold(body: &CommandBody) -> Option<HoldId> {
-    match body {
+    match body.base() {
         CommandBody::Extend(about) => Some(about.hold),
         CommandBody::BeginPayment(about) => Some(about.hold),
         CommandBody::Confirm(about) => Some(about.hold),

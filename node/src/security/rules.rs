@@ -156,7 +156,7 @@ pub(super) fn of(path: &str) -> Option<Rule> {
         ("Feed", "ReadFeed" | "DescribeFeed") => needs(READ),
         ("Feed", "UpdateGroup") => needs(CONSUME),
 
-        ("Management", "ListHolds") => needs(READ),
+        ("Management", "ListHolds" | "ListBlocks") => needs(READ),
         ("Management", "Transfer") => needs(BOOK),
         ("Management", "PreviewUpdate" | "SetChannel") => needs(MANAGE),
         ("Management", "UpdateTrip") => audited!(MANAGE, Trips, |r: UpdateTripRequest| r.trip_id),

@@ -4,7 +4,7 @@ use actors::feed::TripState;
 use actors::ids::TripId;
 use actors::seat_map::{ChangeKind, SeatMap, Span};
 use actors::shard::{ReadFailure, ShardHandle};
-use actors::watch::WatchEvent;
+use actors::watch::TripEvent;
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
 use proto::ids::ShardId;
@@ -43,7 +43,10 @@ impl ChangesService {
         // Removing the shard ends the events, and a plain end would mean that the trip is gone.
         let moved = async move { local.is_removed().then(|| table.not_here(shard).into_status()) };
         let moved = stream::once(moved).flat_map(stream::iter).map(Err);
-        Ok(events.map(move |event| encode(event, &trip, shard)).chain(moved).boxed())
+        Ok(events
+            .map(move |event| encode(event, &trip, shard, request.owners))
+            .chain(moved)
+            .boxed())
     }
 }
 
@@ -81,33 +84,42 @@ async fn subscribe(
     handle: &ShardHandle,
     trip: &TripId,
     request: &pb::WatchRequest,
-) -> Result<BoxStream<'static, WatchEvent>, ReadFailure> {
+) -> Result<BoxStream<'static, TripEvent>, ReadFailure> {
     let is_outdated = request.incarnation != 0
         && handle.read(trip.clone(), true, SeatMap::opened_at).await?.packed()
             != request.incarnation;
     let has = Some(request.from_version).filter(|&version| version > 0 && !is_outdated);
-    let mut events = handle.watch(trip.clone(), has).await?;
+    let mut events = handle.watch_events(trip.clone(), has).await?;
     let mut first = Vec::from_iter(events.try_recv().ok());
-    if let ([WatchEvent::Snapshot(map)], Some(has)) = (&first[..], has)
-        && let Ok(missed) = handle.recent_changes(TripState::of(trip.clone(), map), has).await
-        && missed.first().is_some_and(|change| change.version - 1 == has)
-        && missed.iter().all(|change| change.kind != ChangeKind::Updated)
+    if let ([TripEvent::Snapshot(map)], Some(has)) = (&first[..], has)
+        && let Ok(missed) = handle.recent_feed(TripState::of(trip.clone(), map), has).await
+        && missed.first().is_some_and(|one| one.change.version - 1 == has)
+        && missed.iter().all(|one| one.change.kind != ChangeKind::Updated)
     {
         first = missed
             .into_iter()
-            .map(|change| WatchEvent::Change(change, map.trip().layout.clone()))
+            .map(|one| TripEvent::Change(one.change, one.owner, map.trip().layout.clone()))
             .collect();
     }
     Ok(stream::iter(first).chain(ReceiverStream::new(events)).boxed())
 }
 
-fn encode(event: WatchEvent, trip: &TripId, shard: ShardId) -> Result<pb::WatchResponse, Status> {
+fn encode(
+    event: TripEvent,
+    trip: &TripId,
+    shard: ShardId,
+    with_owners: bool,
+) -> Result<pb::WatchResponse, Status> {
     let event = match event {
-        WatchEvent::Snapshot(map) => {
+        TripEvent::Snapshot(map) => {
             let view = wire::trip_view(&map, trip, shard, Span::Whole, 0..u32::MAX);
-            Event::Snapshot(view.map_err(Problem::into_status)?)
+            let owners = if with_owners { wire::owners(&map) } else { Vec::new() };
+            Event::Snapshot(pb::GetTripResponse { owners, ..view.map_err(Problem::into_status)? })
         }
-        WatchEvent::Change(change, layout) => Event::Change(wire::change(&change, shard, &layout)),
+        TripEvent::Change(change, owner, layout) => {
+            Event::Change(wire::with_owner(wire::change(&change, shard, &layout), owner))
+        }
+        _ => return Err(Problem::new(Code::Internal, "unknown kind of watch event").into_status()),
     };
     Ok(pb::WatchResponse { event: Some(event) })
 }

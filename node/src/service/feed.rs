@@ -63,12 +63,12 @@ impl FeedService {
             tokio::select! {
                 () = shard.feed_reaches(next) => {}
                 () = sleep(Duration::from_millis(request.wait_ms.min(MAX_WAIT_MS).into())) => {}
-                () = local.removed() => return Ok(feed::batch(batch, shard.shard())),
+                () = local.removed() => return Ok(feed::batch(batch, shard.shard(), request.large_layouts)),
                 () = closed(self.node.closing.clone()) => {}
             }
             batch = self.read(shard, Cursor::Offset(next), max).await?;
         }
-        Ok(feed::batch(batch, shard.shard()))
+        Ok(feed::batch(batch, shard.shard(), request.large_layouts))
     }
 
     /// Like [`Self::poll`], and keeps waiting while there are only changes of other tenants.

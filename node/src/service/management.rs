@@ -15,7 +15,7 @@ use super::reply_sinks::encode;
 use crate::security::scope;
 use crate::state::NodeState;
 use crate::state::peers::Client;
-use crate::wire::{Origin, Routed, holds, manage, query};
+use crate::wire::{Origin, Routed, holds, manage, preview, query};
 
 /// Serves `seatgrid.v1.Management`.
 pub(crate) struct ManagementService {
@@ -135,9 +135,21 @@ impl Management for ManagementService {
         request: Request<pb::PreviewUpdateRequest>,
     ) -> Result<Response<pb::PreviewUpdateResponse>, Status> {
         let call = self.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
-        let local = |body| self.node.run_query(manage::preview(body));
+        let local = |body| self.node.run_query(preview::query(body));
         let remote =
             |to: Client, request| async move { to.management().preview_update(request).await };
+        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+    }
+
+    async fn list_blocks(
+        &self,
+        request: Request<pb::ListBlocksRequest>,
+    ) -> Result<Response<pb::ListBlocksResponse>, Status> {
+        let body = request.get_ref();
+        let call = self.forwarder.call(body.mode().into(), &body.trip_id, &request)?;
+        let local = |body| self.node.run_query(holds::list_blocks(&body));
+        let remote =
+            |to: Client, request| async move { to.management().list_blocks(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }
 

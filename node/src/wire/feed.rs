@@ -8,9 +8,9 @@ use actors::seat_map::Places;
 use proto::pb::feed_cursor::At;
 use proto::pb::{self, Code, LeaderHint, Problem};
 
-use super::failure_problem;
 use super::holds::fill_page;
-use super::view::change_in_zone;
+use super::view::{change_in_zone, with_owner};
+use super::{definition, failure_problem};
 
 pub(crate) fn cursor(wire: Option<pb::FeedCursor>) -> Cursor {
     match wire.and_then(|cursor| cursor.at) {
@@ -21,13 +21,15 @@ pub(crate) fn cursor(wire: Option<pb::FeedCursor>) -> Cursor {
     }
 }
 
-pub(crate) fn batch(batch: FeedBatch, shard: ShardId) -> pb::ReadFeedResponse {
-    let changes = fill_page(batch.changes.into_iter().map(|one| change(one, shard)));
+pub(crate) fn batch(batch: FeedBatch, shard: ShardId, large_layouts: bool) -> pb::ReadFeedResponse {
+    let changes = fill_page(batch.changes.into_iter().map(|one| change(one, shard, large_layouts)));
     let next_offset = changes.last().map_or(batch.next_offset, |last| last.offset + 1);
     pb::ReadFeedResponse { changes, next_offset, end_offset: batch.end_offset }
 }
 
-fn change(mut one: FeedChange, shard: ShardId) -> pb::FeedChange {
+/// A change as `ReadFeed` returns it.
+#[must_use]
+pub fn change(mut one: FeedChange, shard: ShardId, large_layouts: bool) -> pb::FeedChange {
     let zone = match one.change.places {
         Places::Quantity { count, .. } => (one.names.pop().unwrap_or_default(), count),
         Places::Seats(_) => Default::default(),
@@ -35,7 +37,10 @@ fn change(mut one: FeedChange, shard: ShardId) -> pb::FeedChange {
     pb::FeedChange {
         offset: one.offset,
         trip_id: one.trip.to_string(),
-        change: Some(change_in_zone(&one.change, shard, zone)),
+        change: Some(with_owner(change_in_zone(&one.change, shard, zone), one.owner)),
+        definition: one
+            .definition
+            .map(|new| Box::new(definition::of_change(*new, one.change.kind, large_layouts))),
         seat_names: one.names,
         reference: one.options.reference,
         channel: one.options.channel,

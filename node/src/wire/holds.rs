@@ -1,7 +1,9 @@
 //! Reads and lists of holds.
 
 use actors::ids::{HoldId, ShardId, TripId};
-use actors::seat_map::{HoldDetails, HoldFilter, HoldState, Layout, Places, SeatMap, Span};
+use actors::seat_map::{
+    HoldDetails, HoldFilter, HoldState, Layout, Places, ReplyStatus, SeatMap, Span,
+};
 use prost::Message;
 use proto::pb::{self, Code, Problem};
 
@@ -68,6 +70,14 @@ pub(super) fn describe(
     }
 }
 
+/// The present places of a reply's hold.
+pub(super) fn places(status: &ReplyStatus) -> Option<Box<pb::HoldPlaces>> {
+    let now = status.places.as_ref()?;
+    let (zone, quantity) = quantity(&now.places, &now.layout);
+    let (seats, legs) = (seat_names(&now.places, &now.layout), Some(legs_out(now.legs)));
+    Some(Box::new(pb::HoldPlaces { seats, zone, quantity, legs, moved: now.moved }))
+}
+
 pub(super) fn seat_names(places: &Places, layout: &Layout) -> Vec<String> {
     places.seats().iter().map(|&seat| seat_name(Some(layout), seat).into()).collect()
 }
@@ -124,6 +134,40 @@ pub(crate) fn list(
         Ok(pb::ListHoldsResponse { holds, next_page_token, version: map.version() })
     };
     Ok(Query { trip, stale: request.mode() == pb::ReadMode::Stale, read })
+}
+
+/// Queries a page of a trip's blocks. A page token is the id of the last block.
+pub(crate) fn list_blocks(
+    request: &pb::ListBlocksRequest,
+) -> Result<Query<impl ReadFn<pb::ListBlocksResponse> + use<>>, Problem> {
+    let (trip, size) = (trip_id(&request.trip_id)?, page_size(request.page_size));
+    let mut filter = HoldFilter::default();
+    filter.states = vec![HoldState::Blocked];
+    if !request.page_token.is_empty() {
+        filter.after = Some(request.page_token.parse().map_err(|_| invalid_page_token())?);
+    }
+    let read = move |map: &SeatMap, _| {
+        let found = map.list_holds(&filter, size + 1);
+        let blocks = fill_page(found.iter().take(size).map(describe_block));
+        let last =
+            (blocks.len() < found.len()).then(|| found[blocks.len() - 1].hold.id.to_string());
+        let next_page_token = last.unwrap_or_default();
+        Ok(pb::ListBlocksResponse { blocks, next_page_token, version: map.version() })
+    };
+    Ok(Query { trip, stale: request.mode() == pb::ReadMode::Stale, read })
+}
+
+fn describe_block(HoldDetails { hold, layout, .. }: &HoldDetails<'_>) -> pb::BlockInfo {
+    let (zone, quantity) = quantity(&hold.places, layout);
+    pb::BlockInfo {
+        block_id: id(hold.id),
+        seats: seat_names(&hold.places, layout),
+        zone,
+        quantity,
+        legs: Some(legs_out(hold.legs)),
+        reason: hold.note.as_str().to_owned(),
+        created_at_ms: hold.granted_at.as_unix_ms(),
+    }
 }
 
 /// Takes items until they exceed [`PAGE_BYTES`].

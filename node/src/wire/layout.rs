@@ -6,7 +6,7 @@ use actors::ids::{SeatNo, Timestamp, ZoneNo};
 use actors::seat_map::limits::{MAX_LEGS, MAX_PLACES, MAX_ROWS, MAX_ZONES};
 use actors::seat_map::{
     Attributes, CommandBody, Layout, LayoutFault, LayoutSpec, Manage, Open, Refusal, Rules,
-    SeatSpec, Stop, TripPolicy, ZoneKind, ZoneSpec,
+    SeatSpec, Stop, StopDetails, TripDetails, TripPolicy, ZoneKind, ZoneSpec,
 };
 use proto::limits::MAX_DECODED_LIST_BYTES;
 use proto::pb::{self, Code, Problem};
@@ -25,6 +25,7 @@ const _: () = {
 
 /// Validates the request and builds the command body.
 pub(super) fn open(r: pb::OpenTripRequest) -> Result<CommandBody, Problem> {
+    let details = TripDetails::new(stop_details(&r.stops)?, r.source_key);
     let (title, stops) = (title(r.title)?, stops(r.stops)?);
     let layout =
         layout(r.layout.ok_or_else(|| Problem::invalid("layout", "a layout is required"))?)?;
@@ -32,10 +33,10 @@ pub(super) fn open(r: pb::OpenTripRequest) -> Result<CommandBody, Problem> {
     policy.source = r.source;
     let open = Arc::new(Open { title, stops, layout, rules });
     // A plain trip can be opened at any cluster version.
-    Ok(if policy == TripPolicy::default() {
+    Ok(if policy == TripPolicy::default() && details.is_empty() {
         CommandBody::Open(open)
     } else {
-        Manage::Open(open, policy).into()
+        Manage::open(open, policy, details).into()
     })
 }
 
@@ -104,6 +105,27 @@ fn spec(wire: pb::Layout) -> Result<(LayoutSpec, Vec<u16>), Problem> {
         spec.rows.push(places);
     }
     Ok((spec, ranks))
+}
+
+/// Empty if no stop has details, so that the request does not need cluster version 4.
+pub(super) fn stop_details(wire: &[pb::Stop]) -> Result<Vec<StopDetails>, Problem> {
+    let mut all = Vec::new();
+    for (number, stop) in wire.iter().enumerate() {
+        let text = |text: &str, field: &str| {
+            check_text(text, || format!("stops[{number}].{field}")).map(|()| text.to_owned())
+        };
+        let mut details = StopDetails::default();
+        details.id = text(&stop.id, "id")?;
+        details.station = text(&stop.station, "station")?;
+        details.platform = text(&stop.platform, "platform")?;
+        details.expected_arrival_ms = stop.expected_arrival_ms;
+        details.expected_departure_ms = stop.expected_departure_ms;
+        if details != StopDetails::default() {
+            all.resize(number, StopDetails::default());
+            all.push(details);
+        }
+    }
+    Ok(all)
 }
 
 /// A trip without stops is an event, modelled as a single leg.

@@ -1,13 +1,13 @@
 //! Converts the messages of the `Management` service.
 
 use actors::seat_map::{
-    Attributes, Channel, Command, Manage, Receipt, ReplyStatus, SeatMap, Transfer, Update,
+    Attributes, Channel, Command, Manage, Receipt, ReplyStatus, Transfer, TripGuard, Update,
 };
 use proto::pb::{self, Problem};
 
-use super::query::{Query, ReadFn};
 use super::request::{command_id, fence};
-use super::{Origin, Routed, buyer_id, hold_id, holds, layout, refusal_problem, trip_id};
+use super::text::check_text;
+use super::{Origin, Routed, buyer_id, hold_id, holds, layout, trip_id};
 
 pub(super) fn route(trip: &str, id: &[u8], manage: Manage) -> Result<Routed, Problem> {
     Ok(Routed {
@@ -20,11 +20,17 @@ pub(crate) fn update_trip(r: pb::UpdateTripRequest) -> Result<Routed, Problem> {
     let mut update = update(r.update)?;
     update.force = r.force;
     update.if_version = (r.if_version > 0).then_some(r.if_version);
+    update.if_plan = (r.if_plan > 0).then_some(r.if_plan);
     route(&r.trip_id, &r.command_id, Manage::Update(Box::new(update)))
 }
 
 pub(crate) fn cancel_trip(r: pb::CancelTripRequest) -> Result<Routed, Problem> {
-    route(&r.trip_id, &r.command_id, Manage::CancelTrip)
+    let mut guard = TripGuard::default();
+    guard.version = (r.if_version > 0).then_some(r.if_version);
+    guard.incarnation = (r.if_incarnation > 0).then_some(r.if_incarnation);
+    let is_guarded = guard != TripGuard::default();
+    let cancel = if is_guarded { Manage::CancelTripIf(guard) } else { Manage::CancelTrip };
+    route(&r.trip_id, &r.command_id, cancel)
 }
 
 pub(crate) fn delete_trip(r: pb::DeleteTripRequest) -> Result<Routed, Problem> {
@@ -49,10 +55,11 @@ pub(crate) fn transfer(r: pb::TransferRequest) -> Result<Routed, Problem> {
     route(&r.trip_id, &r.command_id, Manage::Transfer(transfer))
 }
 
-fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
+pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
     let wire = wire.ok_or_else(|| Problem::invalid("update", "an update is required"))?;
     let mut update = Update::default();
     update.title = wire.title.map(layout::title).transpose()?;
+    update.stop_details = layout::stop_details(&wire.stops)?;
     update.stops = (!wire.stops.is_empty()).then(|| layout::stops(wire.stops)).transpose()?;
     update.rename_stops = wire.rename_stops;
     update.rules = wire.rules.map(layout::rules).transpose()?;
@@ -60,6 +67,15 @@ fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
         wire.capacities.into_iter().map(|new| (new.zone.into(), new.capacity)).collect();
     update.layout = wire.layout.map(layout::layout).transpose()?;
     update.source = wire.source;
+    update.source_key = wire.source_key;
+    for pb::ZoneMapping { old_zone, new_zone } in wire.zone_mapping {
+        [&old_zone, &new_zone]
+            .iter()
+            .try_for_each(|name| check_text(name, || "zone_mapping".into()))?;
+        if update.zone_mapping.insert(old_zone, new_zone).is_some() {
+            return Err(Problem::invalid("zone_mapping", "an old zone is listed twice"));
+        }
+    }
     Ok(update)
 }
 
@@ -81,42 +97,6 @@ pub(crate) fn transferred(
         fence: origin.position.packed(),
         state: holds::state(status.state).into(),
         superseded: status.superseded,
+        places: holds::places(status),
     }
-}
-
-/// Queries a dry run. A page token is the number of moves to skip.
-pub(crate) fn preview(
-    r: pb::PreviewUpdateRequest,
-) -> Result<Query<impl ReadFn<pb::PreviewUpdateResponse>>, Problem> {
-    let (trip, update) = (trip_id(&r.trip_id)?, update(r.update)?);
-    let skip: usize = match r.page_token.as_str() {
-        "" => 0,
-        token => token.parse().map_err(|_| holds::invalid_page_token())?,
-    };
-    let id = trip.clone();
-    let read = move |map: &SeatMap, shard| {
-        let plan = map.preview(&update).map_err(|refusal| refusal_problem(&refusal, None, true))?;
-        let (total, unfit) = (plan.moves.len(), plan.moves.partition_point(|one| one.to.is_err()));
-        let moves = holds::fill_page(plan.moves.into_iter().skip(skip).map(|one| {
-            pb::Move {
-                hold: Some(holds::describe(map, &id, shard, one.from)),
-                new_seats: one
-                    .to
-                    .as_ref()
-                    .map(|places| holds::seat_names(places, &plan.trip.layout))
-                    .unwrap_or_default(),
-                unfit_reason: one.to.err().unwrap_or_default().to_owned(),
-            }
-        }));
-        let next = skip + moves.len();
-        Ok(pb::PreviewUpdateResponse {
-            version: map.version(),
-            kept: plan.kept as u32,
-            moved: (total - unfit) as u32,
-            unfit: unfit as u32,
-            moves,
-            next_page_token: if next < total { next.to_string() } else { String::new() },
-        })
-    };
-    Ok(Query { trip, stale: false, read })
 }

@@ -1,10 +1,12 @@
 //! Conversions between protobuf messages and seat map types.
 
+mod definition;
 pub(crate) mod feed;
 pub(crate) mod holds;
 mod incoming;
 mod layout;
 pub(crate) mod manage;
+pub(crate) mod preview;
 mod problem;
 pub(crate) mod query;
 mod reply;
@@ -20,4 +22,5 @@ pub(crate) use problem::{not_leader, put_taken, refusal_problem};
 pub(crate) use reply::{Origin, reply};
 pub(crate) use request::{Routed, buyer_id, hold_id, legs, new_command_id, route, trip_id};
 pub(crate) use trip_parts::TripParts;
-pub(crate) use view::{change, explain, trip_view};
+pub use view::owners;
+pub(crate) use view::{change, explain, trip_view, with_owner};

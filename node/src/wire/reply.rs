@@ -31,6 +31,7 @@ pub(crate) fn reply(
         status.map_or((false, false), |status| (status.replayed, status.superseded));
     let state =
         holds::state(status.map_or_else(|| implied_state(reply), |status| status.state)).into();
+    let places = status.and_then(holds::places);
     let position = Some(origin.wire());
     match reply {
         Reply::Opened { places, legs } => Wire::Opened(pb::OpenTripResponse {
@@ -49,6 +50,7 @@ pub(crate) fn reply(
             replayed,
             state,
             superseded,
+            places,
         }),
         Reply::Extended { expires_at, .. } => Wire::Extended(pb::ExtendResponse {
             expires_at_ms: expires_at.as_unix_ms(),
@@ -56,6 +58,7 @@ pub(crate) fn reply(
             replayed,
             state,
             superseded,
+            places,
         }),
         Reply::Paying { expires_at, .. } => Wire::PaymentBegun(pb::BeginPaymentResponse {
             pinned_until_ms: expires_at.as_unix_ms(),
@@ -63,6 +66,7 @@ pub(crate) fn reply(
             replayed,
             state,
             superseded,
+            places,
         }),
         Reply::Confirmed { fence, late, .. } => Wire::Confirmed(pb::ConfirmResponse {
             position,
@@ -71,6 +75,7 @@ pub(crate) fn reply(
             replayed,
             state,
             superseded,
+            places,
         }),
         Reply::Released { .. } => Wire::Released(pb::ReleaseResponse { position, replayed, state }),
         Reply::Cancelled { left, .. } => Wire::Cancelled(pb::CancelResponse {
@@ -79,6 +84,7 @@ pub(crate) fn reply(
             replayed,
             state,
             superseded,
+            places,
         }),
         Reply::Swapped(grant) => Wire::Swapped(pb::SwapResponse {
             position,
@@ -86,6 +92,7 @@ pub(crate) fn reply(
             replayed,
             state,
             superseded,
+            places,
         }),
         Reply::Blocked { .. } => {
             Wire::Blocked(pb::BlockResponse { position, replayed, superseded })

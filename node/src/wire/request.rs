@@ -3,9 +3,9 @@
 use actors::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, TripId};
 use actors::seat_map::limits::{MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND};
 use actors::seat_map::{
-    Adjacent, Attributes, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, Extend, Hold,
-    HoldBest, HoldOptions, HoldQuantity, LatePolicy, Note, Part, Release, SeatList, Seats, Span,
-    Stock, Swap, Unblock, ZoneRef, derived_id,
+    Adjacent, Attributes, BeginPayment, Block, Cancel, Command, CommandBody, Conditions, Confirm,
+    Extend, Hold, HoldBest, HoldOptions, HoldQuantity, InvalidOption, LatePolicy, Note, Part,
+    Release, SeatList, Seats, Span, Stock, Swap, Unblock, ZoneRef, derived_id,
 };
 use proto::limits::{MAX_BATCH_COMMANDS, MAX_DECODED_LIST_BYTES};
 use proto::pb::{self, Code, Problem, pipeline_command::Command as Wire};
@@ -94,7 +94,12 @@ fn hold(r: pb::HoldRequest) -> Result<Command, Problem> {
         }
     };
     let body = Hold { buyer: buyer_id(&r.buyer_id)?, seats, legs: legs(r.legs)?, ttl_ms: r.ttl_ms };
-    new_hold(&r.hold_id, CommandBody::Hold(body), (r.reference, r.channel, r.entitlements))
+    new_hold(
+        &r.hold_id,
+        CommandBody::Hold(body),
+        (r.reference, r.channel, r.entitlements),
+        stops(r.from_stop, r.to_stop),
+    )
 }
 
 fn hold_best(r: pb::HoldBestRequest) -> Result<Command, Problem> {
@@ -109,7 +114,12 @@ fn hold_best(r: pb::HoldBestRequest) -> Result<Command, Problem> {
         legs: legs(r.legs)?,
         ttl_ms: r.ttl_ms,
     };
-    new_hold(&r.hold_id, CommandBody::HoldBest(body), (r.reference, r.channel, r.entitlements))
+    new_hold(
+        &r.hold_id,
+        CommandBody::HoldBest(body),
+        (r.reference, r.channel, r.entitlements),
+        stops(r.from_stop, r.to_stop),
+    )
 }
 
 fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<Command, Problem> {
@@ -120,18 +130,37 @@ fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<Command, Problem> {
         legs: legs(r.legs)?,
         ttl_ms: r.ttl_ms,
     };
-    new_hold(&r.hold_id, CommandBody::HoldQuantity(body), (r.reference, r.channel, 0))
+    new_hold(
+        &r.hold_id,
+        CommandBody::HoldQuantity(body),
+        (r.reference, r.channel, 0),
+        stops(r.from_stop, r.to_stop),
+    )
 }
 
 fn new_hold(
     id: &[u8],
     body: CommandBody,
     fields: (String, String, u32),
+    stops: Conditions,
 ) -> Result<Command, Problem> {
     let mut options = HoldOptions::default();
     (options.reference, options.channel, options.entitlements) = fields;
-    let body = body.with_options(options).map_err(|e| Problem::invalid(e.field, &e.reason))?;
+    let body = body
+        .with_options(options)
+        .and_then(|body| body.with_conditions(stops))
+        .map_err(invalid_option)?;
     Ok(Command { id: hold_id(id)?.into(), body })
+}
+
+pub(super) fn stops(from: String, to: String) -> Conditions {
+    let mut conditions = Conditions::default();
+    (conditions.from_stop, conditions.to_stop) = (from, to);
+    conditions
+}
+
+pub(super) fn invalid_option(error: InvalidOption) -> Problem {
+    Problem::invalid(error.field, &error.reason)
 }
 
 fn extend(r: &pb::ExtendRequest) -> Result<Command, Problem> {
@@ -159,9 +188,13 @@ pub(super) fn hold_end(end: &HoldEnd<'_>) -> Result<Command, Problem> {
 
 fn cancel(r: pb::CancelRequest) -> Result<Command, Problem> {
     let hold = hold_id(&r.hold_id)?;
-
+    let mut conditions = Conditions::default();
+    conditions.fence = fence(r.fence).map(Fence::get);
     let body = Cancel { hold, part: part(r.seats, r.quantity)? };
-    with_id(&r.command_id, CommandBody::Cancel(body))
+    with_id(
+        &r.command_id,
+        CommandBody::Cancel(body).with_conditions(conditions).map_err(invalid_option)?,
+    )
 }
 
 fn swap(r: pb::SwapRequest) -> Result<Command, Problem> {

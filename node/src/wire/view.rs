@@ -5,13 +5,14 @@ use std::ops::Range;
 
 use actors::ids::{HoldId, Legs, LogPosition, SeatNo};
 use actors::seat_map::{
-    Change, ChangeKind, Channel, Class, Counts, HoldView, LatePolicy, Layout, Places, SeatMap,
-    Span, ZoneKind,
+    Change, ChangeKind, Class, Counts, HoldView, Layout, OwnerState, Places, SeatMap, Span,
+    ZoneKind,
 };
 use bytes::Bytes;
 use proto::ids::{ShardId, TripId, ZoneNo};
 use proto::pb::{self, Code, Problem};
 
+use super::definition::{channel, rules, stops};
 use super::problem::legs_out;
 use super::reply::Origin;
 
@@ -48,21 +49,14 @@ pub(crate) fn trip_view(
 ) -> Result<pb::GetTripResponse, Problem> {
     let legs = resolve(map, span)?;
     let (view, open) = (map.view(), map.trip());
-    let zones: Vec<pb::ZoneTotals> = (0..)
-        .zip(open.layout.zones())
-        .map(|(number, zone)| pb::ZoneTotals {
-            zone: zone.name.to_string(),
-            general_admission: zone.kind != ZoneKind::Numbered,
-            totals: Some(zone_totals(map, ZoneNo::new(number), legs)),
-        })
-        .collect();
+    let zones = zone_totals(map, legs);
     let sum = zones.iter().filter_map(|zone| zone.totals).fold(pb::Totals::default(), add);
     let has_more = !page.is_empty() && (page.end as usize) < open.layout.seats().len();
     Ok(pb::GetTripResponse {
         trip_id: trip.to_string(),
         title: open.title.to_string(),
-        stops: open.stops.iter().map(stop).collect(),
-        rules: Some(rules(map)),
+        stops: stops(&open.stops, map.trip_details()),
+        rules: Some(rules(&open.rules, map.policy())),
         version: map.version(),
         position: origin(shard, map.position()),
         frozen: view.is_frozen(),
@@ -75,13 +69,10 @@ pub(crate) fn trip_view(
         channels: map.channels().map(channel).collect(),
         incarnation: map.opened_at().packed(),
         source: map.policy().source,
+        source_key: map.trip_details().source_key.clone(),
+        owners: Vec::new(),
         live_holds: u32::try_from(view.live_holds()).unwrap_or(u32::MAX),
     })
-}
-
-fn channel((spec, used): (&Channel, u32)) -> pb::Channel {
-    let Channel { name, seats, zone, quota, release_at_ms, .. } = spec.clone();
-    pb::Channel { name, seats, zone, quota, release_at_ms, used }
 }
 
 fn add(sum: pb::Totals, other: pb::Totals) -> pb::Totals {
@@ -97,69 +88,57 @@ fn add(sum: pb::Totals, other: pb::Totals) -> pb::Totals {
 
 /// Counts each numbered seat once, by its most permanent state on any of the legs. General
 /// admission zones report their fullest leg.
-fn zone_totals(map: &SeatMap, zone: ZoneNo, legs: Legs) -> pb::Totals {
-    let layout = &map.trip().layout;
-    let numbered = layout.zone(zone).is_some_and(|zone| zone.kind == ZoneKind::Numbered);
-    let counts = if numbered {
-        let mut counts = Counts { capacity: layout.capacity(zone), ..Counts::default() };
-        let states = layout.seats().iter().zip(map.view().seats(legs));
-        for (_, class) in states.filter(|(seat, _)| seat.zone == zone) {
-            match class {
-                None => {}
-                Some(Class::Held) => counts.held += 1,
-                Some(Class::Paying) => counts.paying += 1,
-                Some(Class::Sold) => counts.sold += 1,
-                Some(Class::Blocked) => counts.blocked += 1,
-            }
+fn zone_totals(map: &SeatMap, legs: Legs) -> Vec<pb::ZoneTotals> {
+    let (layout, view) = (map.layout(), map.view());
+    let zones = (0..).map(ZoneNo::new).zip(layout.zones());
+    let counts = zones.map(|(number, zone)| match zone.kind {
+        ZoneKind::Numbered => Counts { capacity: layout.capacity(number), ..Counts::default() },
+        ZoneKind::GeneralAdmission { .. } => {
+            let on_legs = (legs.from()..legs.to()).map(|leg| view.zone(number, leg));
+            on_legs.min_by_key(Counts::free).unwrap_or_default()
         }
-        counts
-    } else {
-        let on_legs = (legs.from()..legs.to()).map(|leg| map.view().zone(zone, leg));
-        on_legs.min_by_key(Counts::free).unwrap_or_default()
-    };
-    pb::Totals {
-        capacity: counts.capacity,
-        free: counts.free(),
-        held: counts.held,
-        paying: counts.paying,
-        sold: counts.sold,
-        blocked: counts.blocked,
+    });
+    let mut counts: Vec<_> = counts.collect();
+    for (seat, class) in layout.seats().iter().zip(view.seats(legs)) {
+        let counts = &mut counts[seat.zone.index()];
+        match class {
+            None => {}
+            Some(Class::Held) => counts.held += 1,
+            Some(Class::Paying) => counts.paying += 1,
+            Some(Class::Sold) => counts.sold += 1,
+            Some(Class::Blocked) => counts.blocked += 1,
+        }
     }
+    let totals = layout.zones().iter().zip(counts).map(|(zone, counts)| {
+        let Counts { capacity, held, paying, sold, blocked } = counts;
+        pb::ZoneTotals {
+            zone: zone.name.to_string(),
+            general_admission: zone.kind != ZoneKind::Numbered,
+            totals: Some(pb::Totals { capacity, free: counts.free(), held, paying, sold, blocked }),
+        }
+    });
+    totals.collect()
 }
 
-fn stop(stop: &actors::seat_map::Stop) -> pb::Stop {
-    pb::Stop {
-        name: stop.name.to_string(),
-        arrival_ms: stop.arrives_at.map_or(0, |at| at.as_unix_ms()),
-        departure_ms: stop.departs_at.map_or(0, |at| at.as_unix_ms()),
-        no_boarding: !stop.boarding,
-        no_alighting: !stop.alighting,
-    }
-}
-
-fn rules(map: &SeatMap) -> pb::SaleRules {
-    let (rules, policy) = (&map.trip().rules, map.policy());
-    let late = match rules.late {
-        LatePolicy::Refuse => pb::LatePolicy::Refuse,
-        LatePolicy::Reacquire => pb::LatePolicy::Reacquire,
+/// Every live hold, booking and block, as a watch's snapshot lists them.
+#[must_use]
+pub fn owners(map: &SeatMap) -> Vec<pb::Owner> {
+    let owner = |hold: HoldView| {
+        let (zone, quantity) = quantity(&hold.places, map.layout());
+        pb::Owner {
+            hold_id: id(hold.id),
+            buyer_id: hold.buyer.as_str().to_owned(),
+            state: state(hold.state.class()).into(),
+            legs: Some(legs_out(hold.legs)),
+            seats: hold.places.seats().iter().map(|seat| seat.get()).collect(),
+            zone,
+            quantity,
+            fence: hold.fence.get(),
+            expires_at_ms: if hold.state.can_expire() { hold.expires_at.as_unix_ms() } else { 0 },
+            reason: hold.note.as_str().to_owned(),
+        }
     };
-    pb::SaleRules {
-        sale_opens_at_ms: rules.sale_opens_at.map_or(0, |at| at.as_unix_ms()),
-        sale_closes_at_ms: rules.sale_closes_at.map_or(0, |at| at.as_unix_ms()),
-        max_seats_per_buyer: rules.max_seats_per_buyer,
-        max_seats_per_hold: rules.max_seats_per_hold,
-        min_hold_ttl_ms: rules.ttl_min_ms,
-        default_hold_ttl_ms: rules.ttl_default_ms,
-        max_hold_ttl_ms: rules.ttl_max_ms,
-        max_payment_window_ms: rules.payment_window_ms,
-        hold_cap_ms: rules.hold_cap_ms,
-        late: late.into(),
-        close_at_departure: policy.close_at_departure,
-        close_offset_ms: policy.close_offset_ms,
-        entitlements: policy.entitlements,
-        companion_needs_accessible: policy.companion_needs_accessible,
-        archive_after_ms: policy.archive_after_ms,
-    }
+    map.view().live().into_iter().map(owner).collect()
 }
 
 fn state(class: Option<Class>) -> pb::SeatState {
@@ -290,6 +269,23 @@ pub(super) fn change_in_zone(
         seats: change.places.seats().iter().map(|seat| seat.get()).collect(),
         zone,
         quantity,
+        ..Default::default()
+    }
+}
+
+/// Adds the state of the change's hold, booking or block.
+pub(crate) fn with_owner(change: pb::Change, owner: Option<OwnerState>) -> pb::Change {
+    let Some(owner) = owner else { return change };
+    pb::Change {
+        state: state(owner.class).into(),
+        fence: owner.fence.get(),
+        expires_at_ms: owner.expires_at.map_or(0, |at| at.as_unix_ms()),
+        previous_buyer_id: owner
+            .previous_buyer
+            .map(|id| id.as_str().to_owned())
+            .unwrap_or_default(),
+        reason: owner.note.map(|note| note.as_str().to_owned()).unwrap_or_default(),
+        ..change
     }
 }
 

@@ -10,6 +10,7 @@ use proto::pb::{self, Code, Problem, ReadMode};
 
 use super::problem::legs_out;
 use super::query::{Query, ReadFn, page_size};
+use super::request::{invalid_option, stops};
 use super::view::id;
 use super::{Origin, Routed, buyer_id, hold_id, holds, legs, manage, trip_id};
 
@@ -29,7 +30,8 @@ pub(crate) fn join(r: pb::JoinWaitlistRequest) -> Result<Routed, Problem> {
     let options = &mut join.options;
     (options.reference, options.channel, options.entitlements) =
         (r.reference, r.channel, r.entitlements);
-    options.validate().map_err(|error| Problem::invalid(error.field, &error.reason))?;
+    options.validate().map_err(invalid_option)?;
+    join.conditions = stops(r.from_stop, r.to_stop);
     let id = derived_id::of_join(join.hold);
     let command = Command { id, body: Manage::JoinWaitlist(join).into() };
     Ok(Routed { trip: trip_id(&r.trip_id)?, command })
@@ -45,6 +47,7 @@ pub(crate) fn joined(
         queue_position: receipt.queue_position,
         state: holds::state(status.state).into(),
         superseded: status.superseded,
+        places: holds::places(status),
     }
 }
 

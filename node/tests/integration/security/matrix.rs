@@ -22,6 +22,7 @@ const EXPECTED: &str = "
     brioct Cluster.GetTopology
     briot  Inventory.GetTrip Inventory.GetHold Inventory.ListTrips Inventory.ExplainSeat
     briot  Changes.Watch Management.ListHolds Feed.ReadFeed Feed.DescribeFeed Security.GetUsage
+    briot  Management.ListBlocks
     briot  Waitlist.GetWaitlistEntry Waitlist.ListWaitlist
     biot   Feed.UpdateGroup
     bit    Inventory.Batch Inventory.Pipeline

@@ -1,0 +1,111 @@
+//! Converts a trip's definition to protobuf.
+
+use actors::feed::Definition;
+use actors::ids::SeatNo;
+use actors::seat_map::{
+    ChangeKind, Channel, LatePolicy, Layout, Rules, Stop, StopDetails, TripDetails, TripPolicy,
+    ZoneKind, ZoneMapping,
+};
+use proto::pb;
+
+/// Larger layouts are sent in the feed only on request. This many seats take under 1 MiB.
+const MAX_DEFAULT_LAYOUT_SEATS: usize = 10_000;
+
+pub(super) fn of_change(
+    new: Definition,
+    kind: ChangeKind,
+    large_layouts: bool,
+) -> pb::TripDefinition {
+    let has_layout = kind == ChangeKind::Opened || new.is_layout_replaced;
+    let may_send = large_layouts || new.open.layout.seats().len() <= MAX_DEFAULT_LAYOUT_SEATS;
+    pb::TripDefinition {
+        title: new.open.title.into(),
+        stops: stops(&new.open.stops, &new.details),
+        rules: Some(rules(&new.open.rules, new.policy)),
+        layout: (has_layout && may_send).then(|| layout(&new.open.layout)),
+        layout_omitted: has_layout && !may_send,
+        stop_mapping: new.stop_mapping.iter().map(|stop| stop.map_or(-1, i32::from)).collect(),
+        zone_mapping: zone_mapping(new.zone_mapping),
+        channels: new.channels.iter().map(|spec| channel((spec, 0))).collect(),
+        incarnation: new.opened_at.packed(),
+        source: new.policy.source,
+        source_key: new.details.source_key,
+    }
+}
+
+pub(super) fn stops(stops: &[Stop], details: &TripDetails) -> Vec<pb::Stop> {
+    let stop = |(index, stop): (usize, &Stop)| {
+        let StopDetails {
+            id, station, platform, expected_arrival_ms, expected_departure_ms, ..
+        } = details.stop(index).clone();
+        pb::Stop {
+            name: stop.name.to_string(),
+            arrival_ms: stop.arrives_at.map_or(0, |at| at.as_unix_ms()),
+            departure_ms: stop.departs_at.map_or(0, |at| at.as_unix_ms()),
+            no_boarding: !stop.boarding,
+            no_alighting: !stop.alighting,
+            id,
+            station,
+            platform,
+            expected_arrival_ms,
+            expected_departure_ms,
+        }
+    };
+    stops.iter().enumerate().map(stop).collect()
+}
+
+pub(super) fn rules(rules: &Rules, policy: TripPolicy) -> pb::SaleRules {
+    let late = match rules.late {
+        LatePolicy::Refuse => pb::LatePolicy::Refuse,
+        LatePolicy::Reacquire => pb::LatePolicy::Reacquire,
+    };
+    pb::SaleRules {
+        sale_opens_at_ms: rules.sale_opens_at.map_or(0, |at| at.as_unix_ms()),
+        sale_closes_at_ms: rules.sale_closes_at.map_or(0, |at| at.as_unix_ms()),
+        max_seats_per_buyer: rules.max_seats_per_buyer,
+        max_seats_per_hold: rules.max_seats_per_hold,
+        min_hold_ttl_ms: rules.ttl_min_ms,
+        default_hold_ttl_ms: rules.ttl_default_ms,
+        max_hold_ttl_ms: rules.ttl_max_ms,
+        max_payment_window_ms: rules.payment_window_ms,
+        hold_cap_ms: rules.hold_cap_ms,
+        late: late.into(),
+        close_at_departure: policy.close_at_departure,
+        close_offset_ms: policy.close_offset_ms,
+        entitlements: policy.entitlements,
+        companion_needs_accessible: policy.companion_needs_accessible,
+        archive_after_ms: policy.archive_after_ms,
+    }
+}
+
+pub(super) fn channel((spec, used): (&Channel, u32)) -> pb::Channel {
+    let Channel { name, seats, zone, quota, release_at_ms, .. } = spec.clone();
+    pb::Channel { name, seats, zone, quota, release_at_ms, used }
+}
+
+pub(super) fn zone_mapping(zones: ZoneMapping) -> Vec<pb::ZoneMapping> {
+    zones.into_iter().map(|(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone }).collect()
+}
+
+/// Layouts from requests number their seats in row order, so the numbers need not be sent.
+fn layout(layout: &Layout) -> pb::Layout {
+    let zones = layout.zones().iter().map(|zone| pb::Zone {
+        name: zone.name.to_string(),
+        general_admission_capacity: match zone.kind {
+            ZoneKind::Numbered => None,
+            ZoneKind::GeneralAdmission { capacity } => Some(capacity),
+        },
+    });
+    let spec = |seat: SeatNo| &layout.seats()[seat.index()];
+    let place = |seat: SeatNo| pb::Place {
+        seat: spec(seat).name.to_string(),
+        zone: spec(seat).zone.get().into(),
+        attributes: spec(seat).attributes.bits(),
+        rank: layout.ranks().get(seat.index()).map_or(0, |&rank| rank.into()),
+    };
+    let rows = layout.rows().iter().map(|row| pb::Row {
+        deck: row.iter().flatten().next().map_or(0, |&seat| spec(seat).deck.into()),
+        places: row.iter().map(|seat| seat.map(place).unwrap_or_default()).collect(),
+    });
+    pb::Layout { name: String::new(), zones: zones.collect(), rows: rows.collect() }
+}

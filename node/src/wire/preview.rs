@@ -1,0 +1,101 @@
+//! Pages of an update's dry run.
+
+use actors::ids::{ShardId, Timestamp, TripId};
+use actors::seat_map::{AllocationChange, SeatMap, UpdatePreview};
+use prost::Message;
+use proto::pb::{self, Problem};
+
+use super::holds::{self, PAGE_BYTES};
+use super::query::{Query, ReadFn};
+use super::view::id;
+use super::{definition, manage, refusal_problem, trip_id};
+
+/// Queries a dry run. A page token is the number of items to skip, over all three lists.
+pub(crate) fn query(
+    r: pb::PreviewUpdateRequest,
+) -> Result<Query<impl ReadFn<pb::PreviewUpdateResponse>>, Problem> {
+    let (trip, update) = (trip_id(&r.trip_id)?, manage::update(r.update)?);
+    let skip: usize = match r.page_token.as_str() {
+        "" => 0,
+        token => token.parse().map_err(|_| holds::invalid_page_token())?,
+    };
+    let id = trip.clone();
+    let read = move |map: &SeatMap, shard| {
+        let plan = map.preview(&update).map_err(|refusal| refusal_problem(&refusal, None, true))?;
+        Ok(page(map, &id, shard, plan, Pager { next: skip, total: 0, bytes: 0 }))
+    };
+    Ok(Query { trip, stale: false, read })
+}
+
+fn page(
+    map: &SeatMap,
+    trip: &TripId,
+    shard: ShardId,
+    plan: UpdatePreview<'_>,
+    mut pager: Pager,
+) -> pb::PreviewUpdateResponse {
+    let unfit = plan.moves.partition_point(|one| one.to.is_err());
+    let ms = |time: Option<Timestamp>| time.map_or(0, Timestamp::as_unix_ms);
+    pb::PreviewUpdateResponse {
+        version: map.version(),
+        plan_id: plan.plan_id.unwrap_or(0),
+        kept: plan.kept as u32,
+        moved: (plan.moves.len() - unfit) as u32,
+        unfit: unfit as u32,
+        retimed: plan.retimings.len() as u32,
+        shrunk: plan.allocations.iter().filter(|change| change.shrinks()).count() as u32,
+        zone_mapping: definition::zone_mapping(plan.zone_mapping),
+        moves: pager.take(plan.moves, |one| pb::Move {
+            hold: Some(holds::describe(map, trip, shard, one.from)),
+            new_seats: one
+                .to
+                .iter()
+                .flat_map(|to| holds::seat_names(to, &plan.trip.layout))
+                .collect(),
+            unfit_reason: one.to.err().unwrap_or_default().to_owned(),
+            lost_attributes: one.lost_attributes.bits(),
+        }),
+        allocations: pager.take(plan.allocations, allocation),
+        retimings: pager.take(plan.retimings, |one| pb::Retiming {
+            hold: holds::get(map, trip, shard, one.hold).ok(),
+            departure_ms: ms(one.departure[0]),
+            new_departure_ms: ms(one.departure[1]),
+            arrival_ms: ms(one.arrival[0]),
+            new_arrival_ms: ms(one.arrival[1]),
+        }),
+        next_page_token: if pager.next < pager.total {
+            pager.next.to_string()
+        } else {
+            String::new()
+        },
+    }
+}
+
+fn allocation(change: AllocationChange) -> pb::AllocationChange {
+    let AllocationChange { channel, block, places, new_places, new_seats, new_zone, .. } = change;
+    let block_id = block.map(id).unwrap_or_default();
+    pb::AllocationChange { channel, block_id, places, new_places, new_seats, new_zone }
+}
+
+/// Fills one page from consecutive lists.
+struct Pager {
+    /// The number of the first item that is on no page yet.
+    next: usize,
+    /// The items of the lists so far.
+    total: usize,
+    /// The size of the page so far.
+    bytes: usize,
+}
+
+impl Pager {
+    fn take<T, M: Message>(&mut self, list: Vec<T>, convert: impl Fn(T) -> M) -> Vec<M> {
+        let skip = self.next.saturating_sub(self.total);
+        self.total += list.len();
+        let items = list.into_iter().skip(skip).map_while(|item| {
+            let message = (self.bytes <= PAGE_BYTES).then(|| convert(item))?;
+            (self.next, self.bytes) = (self.next + 1, self.bytes + message.encoded_len());
+            Some(message)
+        });
+        items.collect()
+    }
+}
