@@ -31,8 +31,10 @@ impl SeatMap {
 
     /// False if a live hold is certain to have the places and legs that it was granted.
     pub(crate) fn may_have_moved(&self, hold: HoldId) -> bool {
-        let extra = || self.registry.record(self.registry.live_slot(hold)?).extra.as_deref();
-        !self.revisions.is_empty() || extra().is_some_and(|extra| extra.first.is_some())
+        self.registry.live_slot(hold).map(|slot| self.registry.record(slot)).is_some_and(|record| {
+            record.extra.as_ref().is_some_and(|extra| extra.first.is_some())
+                || self.revisions.last().is_some_and(|old| old.until_position > record.decided_at())
+        })
     }
 
     fn present_places(&self, record: &Record) -> Option<HoldPlaces> {
@@ -73,7 +75,11 @@ impl SeatMap {
         let Some(hold) = created.or(offer).or(hold_of(&command.body)) else { return status };
         let found = self.registry.find_hold(hold, self.clock);
         status.state = found.as_ref().map(|found| found.record.state);
-        status.places = found.as_ref().and_then(|found| self.present_places(&found.record));
+        // The two most frequent replies leave out what their caller already knows.
+        let is_frequent = matches!(reply, Reply::Held(_) | Reply::Confirmed { .. });
+        if !is_frequent || command.body.names_stops() || self.may_have_moved(hold) {
+            status.places = found.as_ref().and_then(|found| self.present_places(&found.record));
+        }
         let ended_it = matches!(
             reply,
             Reply::Released { .. }

@@ -116,7 +116,8 @@ pub struct ReplyStatus {
     pub superseded: bool,
     /// The status of each reply of a batch.
     pub parts: Vec<ReplyStatus>,
-    /// The present places of the command's hold, unless it has ended.
+    /// The present places of the command's hold, unless it has ended. A hold or confirm can leave
+    /// them out if they are exactly as granted.
     pub places: Option<HoldPlaces>,
 }
 
