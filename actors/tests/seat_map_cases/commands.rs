@@ -143,10 +143,14 @@ pub(crate) fn update(set: impl FnOnce(&mut Update)) -> CommandBody {
 }
 
 pub(crate) fn forced(body: &CommandBody) -> CommandBody {
+    edited(body, |update| update.force = true)
+}
+
+pub(crate) fn edited(body: &CommandBody, set: impl FnOnce(&mut Update)) -> CommandBody {
     let Some(Manage::Update(given)) = body.manage() else { panic!("not an update") };
     update(|update| {
         update.clone_from(given);
-        update.force = true;
+        set(update);
     })
 }
 

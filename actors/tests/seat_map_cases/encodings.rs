@@ -6,8 +6,11 @@ use proto::ids::Fence;
 use seatgrid_actors::seat_map::*;
 
 use crate::commands::*;
+use crate::guards::{as_planned, cancel_as_seen, fenced};
 use crate::layouts::rows;
+use crate::stops::{between, route};
 use crate::trip::Trip;
+use crate::vehicle_swaps::mapped;
 
 /// A trip and the commands that were sent to it. Together they set every tagged field.
 fn fixture() -> (Trip, Vec<(&'static str, Command)>) {
@@ -74,6 +77,32 @@ fn waitlist_fixture() -> (Trip, Vec<(&'static str, Command)>) {
     (trip, commands)
 }
 
+/// A reopened trip with stop ids and a renamed zone, and the commands of cluster version 4.
+fn v4_fixture() -> (Trip, Vec<(&'static str, Command)>) {
+    let mut trip = Trip::new(rows(["A B"])).v4();
+    trip.reopen(false);
+    let booking = trip.book(hold("2"));
+    let mut stop = StopDetails::default();
+    (stop.platform, stop.expected_arrival_ms, stop.expected_departure_ms) = ("7".into(), 5, 6);
+    let details = TripDetails::new(vec![stop], "key".into());
+    let swap = mapped(&vehicle(rows(["upper: A"])), "main", "upper");
+    let commands = [
+        (
+            "open-details",
+            Manage::open(trip.map.trip().clone(), TripPolicy::default(), details).into(),
+        ),
+        ("update-planned", as_planned(&mut trip, &swap)),
+        ("update-ids", edited(&route("A/1/S@1 C/3@3"), |new| new.source_key = Some("k".into()))),
+        ("hold-stops", between(with(hold("A"), |hold| hold.reference = "r".into()), "1", "3")),
+        ("join-stops", join(1, |join| join.conditions.to_stop = "3".into())),
+        ("cancel-fenced", fenced(cancel(booking, "1"), &trip.get(booking))),
+        ("cancel-trip-guarded", cancel_as_seen(&trip)),
+    ];
+    let commands = commands.map(|(name, body)| (name, trip.command(body))).to_vec();
+    commands[1..6].iter().for_each(|(_, command)| drop(trip.send(command).unwrap()));
+    (trip, commands)
+}
+
 /// `UPDATE_GOLDEN=1` rewrites the file.
 #[test]
 fn encodings_and_derived_ids_are_stable() {
@@ -111,6 +140,12 @@ fn encodings_and_derived_ids_are_stable() {
         line(name, &codec::encode_command(&command, codec::Layouts::Inline));
     }
     line("waitlist-state", &codec::encode_state(&trip.map));
+    let (trip, commands) = v4_fixture();
+    for (name, command) in commands {
+        assert_eq!(command.body.min_version(), ClusterVersion::V4, "{name}");
+        line(name, &codec::encode_command(&command, codec::Layouts::Inline));
+    }
+    line("v4-state", &codec::encode_state(&trip.map));
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/seat_map_cases/golden.txt");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(path, &text).unwrap();
@@ -130,6 +165,7 @@ fn bit_flips(bytes: Vec<u8>) -> impl Iterator<Item = Vec<u8>> {
 fn damaged_input_is_rejected_or_keeps_the_invariants() {
     damage(fixture());
     damage(waitlist_fixture());
+    damage(v4_fixture());
 }
 
 fn damage((mut trip, commands): (Trip, Vec<(&'static str, Command)>)) {

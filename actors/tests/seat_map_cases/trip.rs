@@ -43,6 +43,27 @@ impl Trip {
         Self { map, settings, now_ms: 0, store, status, changes: Vec::new(), counter: 1 }
     }
 
+    /// Switches to the rules of cluster version 4.
+    pub(crate) fn v4(mut self) -> Self {
+        self.settings.version = ClusterVersion::V4;
+        self
+    }
+
+    pub(crate) fn preview(&mut self, body: &CommandBody) -> UpdatePreview<'_> {
+        let Some(Manage::Update(update)) = body.manage() else { panic!("not an update") };
+        self.map.configure(self.settings);
+        self.map.preview(update).unwrap()
+    }
+
+    /// Deletes or archives the trip, and opens it again as a shard would.
+    pub(crate) fn reopen(&mut self, archive: bool) {
+        self.ok(Manage::Delete { archive, force: true }.into());
+        let open = self.command(CommandBody::Open(Arc::clone(self.map.trip())));
+        let mut map = SeatMap::open_by(self.map.clock(), position(self.counter), &open).unwrap();
+        map.inherit(self.map.retire().unwrap());
+        self.map = self.store.restored(&map);
+    }
+
     /// Gives the body a new id.
     pub(crate) fn command(&mut self, body: CommandBody) -> Command {
         self.counter += 1;

@@ -149,6 +149,20 @@ impl Model {
         Ok(())
     }
 
+    /// Follows the plan of an update, and asserts that the channels have what it says.
+    pub(crate) fn reallocate(&mut self) {
+        for channel in &mut self.channels {
+            if let Some(new) = self.allocations.iter().find(|new| new.channel == channel.name) {
+                channel.seats.clone_from(&new.new_seats);
+                channel.quota = new.new_places - new.new_seats.len() as u32;
+            }
+        }
+        self.channels.retain(|channel| channel.quota > 0 || !channel.seats.is_empty());
+        for channel in self.active() {
+            assert_eq!(self.clone().set_channel(channel), Ok(()), "{channel:?}");
+        }
+    }
+
     /// Takes the options of an existing hold, which is entitled to seats like its own.
     pub(crate) fn act_as(&mut self, item: &Item) {
         self.options = item.options.clone();

@@ -1,8 +1,10 @@
 //! The canonical form of a command, in the model.
 
-use proto::ids::SeatNo;
+use proto::ids::{Legs, SeatNo};
 use seatgrid_actors::seat_map::*;
 
+use crate::access::{rejected, require};
+use crate::fit::span_of;
 use crate::manage_commands::options_of;
 use crate::model::Model;
 use crate::rules::numbers;
@@ -10,7 +12,11 @@ use crate::rules::numbers;
 impl Model {
     /// The body with numbers for names and the trip's defaults.
     pub(crate) fn canonical(&self, body: &CommandBody) -> Result<CommandBody, Refusal> {
+        let mut conditions = body.conditions().clone();
         let (options, mut body) = (options_of(body), body.base().clone());
+        if let Some(span) = span_of(&mut body).filter(|_| !conditions.is_empty()) {
+            *span = self.ride(&std::mem::take(&mut conditions), *span)?;
+        }
         let rules = &self.open.rules;
         let default = |value: &mut u64, default| {
             if *value == 0 {
@@ -83,7 +89,16 @@ impl Model {
             }
             _ => {}
         }
-        Ok(body.with_options(options).unwrap())
+        Ok(body.with_options(options).unwrap().with_conditions(conditions).unwrap())
+    }
+
+    /// Generated stops have unique names.
+    fn ride(&self, stops: &Conditions, given: Span) -> Result<Span, Refusal> {
+        let find = |name: &str| self.open.stops.iter().position(|stop| *stop.name == *name);
+        let found = find(&stops.from_stop).zip(find(&stops.to_stop));
+        let found = found.map(|(from, to)| Span::Legs(Legs::new(from as u16, to as u16).unwrap()));
+        require(given == Span::Whole || found == Some(given), RejectionCode::VersionMismatch)?;
+        found.ok_or(rejected(RejectionCode::InvalidLegs))
     }
 
     pub(crate) fn number(&self, seats: &mut Seats) -> Result<(), Refusal> {

@@ -13,7 +13,7 @@ use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, LogIndex, LogPosition,
 use proto::ids::{Timestamp, ZoneNo};
 use seatgrid_actors::seat_map::*;
 
-use crate::fit::fit;
+use crate::fit::{fit, with_conditions};
 use crate::manage_commands::{all_options, manage};
 
 /// When the trip is opened, in log time.
@@ -53,7 +53,14 @@ pub(crate) struct Step {
 
 impl Step {
     /// The command to send: the drawn one made to fit, or one that was sent before.
-    pub(crate) fn command(&self, index: u64, map: &SeatMap, sent: &[Command], v3: bool) -> Command {
+    pub(crate) fn command(
+        &self,
+        index: u64,
+        map: &SeatMap,
+        sent: &[Command],
+        version: ClusterVersion,
+    ) -> Command {
+        let v3 = version >= ClusterVersion::V3;
         let mut command = self.drawn.clone();
         if let Some(body) = self.instead.clone().filter(|_| v3) {
             command.body = body;
@@ -89,6 +96,9 @@ impl Step {
             fit(&mut command.body, self.luck, map, sent);
         }
         self.complete(&mut command, map, v3);
+        if version >= ClusterVersion::V4 && self.luck >> 22 & 3 == 0 {
+            command.body = with_conditions(&command.body, self.luck, map);
+        }
         command
     }
 
@@ -108,10 +118,11 @@ impl Step {
 }
 
 fn can_be_part(command: &Command) -> bool {
-    !matches!(
-        command.body.base(),
-        CommandBody::Batch(_) | CommandBody::Manage(_) | CommandBody::HoldBest(_)
-    )
+    command.body.conditions().from_stop.is_empty()
+        && !matches!(
+            command.body.base(),
+            CommandBody::Batch(_) | CommandBody::Manage(_) | CommandBody::HoldBest(_)
+        )
 }
 
 impl Setting {

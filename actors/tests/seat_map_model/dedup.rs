@@ -63,7 +63,8 @@ impl Model {
     }
 
     fn key(&self, command: &Command) -> Key {
-        let varies = matches!(command.body, CommandBody::Cancel(_) | CommandBody::BeginPayment(_));
+        let varies =
+            matches!(command.body.base(), CommandBody::Cancel(_) | CommandBody::BeginPayment(_));
         let by_body = varies && self.v3 && derived_id::is_derived(command);
         (command.id, by_body.then(|| command.body.clone()))
     }
@@ -77,8 +78,12 @@ impl Model {
                 created.chain(&self.answers).chain(changed.flat_map(|item| &item.answers));
             let first = all.find(|answer| answer.key == key)?;
             let then = Model::new(Arc::clone(&first.open));
-            let [was, is] = [&first.body, &command.body]
-                .map(|body| then.canonical(body).unwrap_or(body.clone()));
+            let [was, is] = [&first.body, &command.body].map(|body| {
+                then.canonical(body)
+                    .ok()
+                    .filter(|_| body.conditions().from_stop.is_empty())
+                    .unwrap_or(body.clone())
+            });
             Some(if was == is { first.outcome.clone() } else { Err(Refusal::IdReused) })
         };
         under((command.id, None)).filter(Result::is_ok).or_else(|| under(self.key(command)))
@@ -94,7 +99,7 @@ fn parts(command: &Command) -> impl Iterator<Item = &Command> {
 
 /// Whether the command changes more of the item than its deadline.
 fn changes(command: &Command, item: HoldId) -> bool {
-    match &command.body {
+    match command.body.base() {
         CommandBody::Confirm(Confirm { hold, .. })
         | CommandBody::Cancel(Cancel { hold, .. })
         | CommandBody::Swap(Swap { hold, .. })

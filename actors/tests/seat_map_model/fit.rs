@@ -4,6 +4,7 @@ use proto::ids::{Fence, HoldId, SeatNo};
 use seatgrid_actors::seat_map::*;
 
 use crate::commands::{command_id, legs};
+use crate::manage_commands::options_of;
 
 /// Makes randomly selected fields valid for the trip.
 pub(crate) fn fit(body: &mut CommandBody, luck: u32, map: &SeatMap, sent: &[Command]) {
@@ -90,6 +91,35 @@ pub(crate) fn fit(body: &mut CommandBody, luck: u32, map: &SeatMap, sent: &[Comm
             }
         }
         _ => {}
+    }
+}
+
+/// Adds a fence to a cancel. Names the stops of a hold, instead of its legs or as their guard.
+pub(crate) fn with_conditions(body: &CommandBody, luck: u32, map: &SeatMap) -> CommandBody {
+    let (mut base, mut conditions) = (body.base().clone(), Conditions::default());
+    if let CommandBody::Cancel(cancel) = &base {
+        let mut fence = Some(Fence::new(7));
+        fit_fence(&mut fence, cancel.hold, luck, map);
+        conditions.fence = fence.map(Fence::get);
+    } else if let Some(span) = span_of(&mut base)
+        && let Span::Legs(legs) = *span
+    {
+        // These names go out of date with updates.
+        [conditions.from_stop, conditions.to_stop] =
+            [legs.from(), legs.to()].map(|stop| format!("stop {stop}"));
+        if luck >> 27 & 1 == 0 {
+            *span = Span::Whole;
+        }
+    }
+    base.with_options(options_of(body)).unwrap().with_conditions(conditions).unwrap()
+}
+
+pub(crate) fn span_of(hold: &mut CommandBody) -> Option<&mut Span> {
+    match hold {
+        CommandBody::Hold(Hold { legs, .. })
+        | CommandBody::HoldBest(HoldBest { legs, .. })
+        | CommandBody::HoldQuantity(HoldQuantity { legs, .. }) => Some(legs),
+        _ => None,
     }
 }
 

@@ -7,11 +7,13 @@ mod access;
 mod canonical;
 mod choice;
 mod commands;
+mod consumer;
 mod dedup;
 mod fit;
 mod manage;
 mod manage_commands;
 mod model;
+mod plans;
 mod rules;
 #[path = "../seat_map_support/store.rs"]
 mod store;
@@ -21,11 +23,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use proptest::prelude::*;
-use proto::ids::{HoldId, LogIndex, LogPosition, SeatNo, Timestamp};
-use seatgrid_actors::feed::record_changes;
+use proto::ids::{HoldId, LogIndex, LogPosition, SeatNo, Timestamp, TripId};
+use seatgrid_actors::feed::{record_changes, record_feed};
 use seatgrid_actors::seat_map::*;
 
 use commands::{Setting, Step, setting, step, waitlist_step};
+use consumer::Consumer;
 use model::Model;
 use store::Store;
 
@@ -80,18 +83,23 @@ fn check_owners(map: &SeatMap, model: &Model) {
     }
 }
 
-/// The moves that a preview shows once due holds have expired.
-fn preview(
-    map: &SeatMap,
-    at: Timestamp,
-    pos: LogPosition,
-    update: &Update,
-) -> BTreeMap<HoldId, Option<Places>> {
+/// The trip once due holds have expired.
+fn expired(map: &SeatMap, at: Timestamp, pos: LogPosition) -> SeatMap {
     let mut map = map.clone();
     map.apply(at, pos, &Command { id: commands::command_id(0), body: CommandBody::Expire })
         .unwrap();
-    let moves = map.preview(update).unwrap().moves;
-    moves.into_iter().map(|one| (one.from.hold.id, one.to.ok())).collect()
+    map
+}
+
+/// Runs `work` and passes the changes that it adds to the feed to the consumer.
+fn consume<T>(
+    consumer: &mut Consumer,
+    map: &mut SeatMap,
+    work: impl FnOnce(&mut SeatMap) -> T,
+) -> T {
+    let (result, changes) = record_feed(&TripId::new("trip").unwrap(), map, work);
+    changes.iter().for_each(|change| consumer.apply(change));
+    result
 }
 
 /// The places of each hold that the command grants, directly or from the waitlist.
@@ -141,8 +149,9 @@ fn check_alternatives(map: &SeatMap, command: &Command, outcome: &Outcome) {
     }
 }
 
-/// Applies the first `v1_steps` under cluster version 1, and the rest under version 3.
-fn run(setting: &Setting, steps: &[Step], v1_steps: usize) {
+/// Applies the first `v1_steps` under cluster version 1, the rest of the first `old_steps` under
+/// version 3, and all others under version 4.
+fn run(setting: &Setting, steps: &[Step], v1_steps: usize, old_steps: usize) {
     let open = Arc::new(setting.open());
     let first = LogPosition::new(LogIndex::new(1), 0);
     let opened_by = commands::command_id(0);
@@ -152,6 +161,11 @@ fn run(setting: &Setting, steps: &[Step], v1_steps: usize) {
     map.spill_to(store.clone());
     let mut twin = store.restored(&map);
     let mut model = Model::new(Arc::clone(&open));
+    let mut consumer = (old_steps == 0).then(Consumer::default);
+    if let Some(consumer) = &mut consumer {
+        map.configure(ClusterVersion::V4.into());
+        consume(consumer, &mut map, |_| ());
+    }
     let mut at = start;
     let mut sent: Vec<Command> = Vec::new();
     for (index, step) in (2..).zip(steps) {
@@ -163,16 +177,17 @@ fn run(setting: &Setting, steps: &[Step], v1_steps: usize) {
         }
         model.v3 = sent.len() >= v1_steps;
         if model.v3 {
-            settings.version = ClusterVersion::V3;
+            model.v4 = sent.len() >= old_steps;
+            settings.version = if model.v4 { ClusterVersion::V4 } else { ClusterVersion::V3 };
             settings.idempotency_window_ms = limits::REMEMBER_MS;
             settings.outage_ms += step.outage_ms;
             model.credit_outage(step.outage_ms);
         }
         map.configure(settings);
         twin.configure(settings);
-        let command = &step.command(index, &map, &sent, model.v3);
+        let command = &step.command(index, &map, &sent, settings.version);
         if let Some(Manage::Update(update)) = command.body.manage() {
-            model.preview = preview(&map, at, pos, update);
+            model.expect(expired(&map, at, pos).preview(update).unwrap());
         }
         if command.body.manage().is_some() || !map.waitlist().is_empty() {
             model.offers = grants(&map, at, pos, command);
@@ -183,7 +198,13 @@ fn run(setting: &Setting, steps: &[Step], v1_steps: usize) {
             if !model.v3 && map.canonical(&mut canonical).is_ok() { &canonical } else { command };
         let due = map.next_deadline().is_some_and(|deadline| deadline <= at);
         let checked = map.check(at, command);
-        let outcome = map.apply(at, pos, command);
+        let outcome = match &mut consumer {
+            Some(consumer) => {
+                consumer.credit_outage(step.outage_ms);
+                consume(consumer, &mut map, |map| map.apply(at, pos, command))
+            }
+            None => map.apply(at, pos, command),
+        };
         assert_eq!(replay(&mut twin, at, pos, logged), outcome, "the restored replica differs");
         assert_eq!((twin.decided_at(), twin.swept()), (map.decided_at(), map.swept()));
         let expected = model.apply(at, pos, command, &outcome);
@@ -203,6 +224,7 @@ fn run(setting: &Setting, steps: &[Step], v1_steps: usize) {
             break;
         }
         check_owners(&map, &model);
+        consumer.iter().for_each(|consumer| consumer.assert_equals(&map));
         sent.push(command.clone());
     }
     assert_eq!(map.digest(), twin.digest());
@@ -226,7 +248,7 @@ proptest! {
         setting in setting(),
         steps in prop::collection::vec(step(), 1..40),
     ) {
-        run(&setting, &steps, usize::MAX);
+        run(&setting, &steps, usize::MAX, usize::MAX);
     }
 
     #[test]
@@ -235,14 +257,32 @@ proptest! {
         steps in prop::collection::vec(step(), 1..60),
         v1_steps in prop_oneof![Just(0), 0..20_usize],
     ) {
-        run(&setting, &steps, v1_steps);
+        run(&setting, &steps, v1_steps, usize::MAX);
+    }
+
+    #[test]
+    fn version_4_and_its_feed_match_the_model(
+        setting in setting(),
+        steps in prop::collection::vec(prop_oneof![3 => step(), 1 => waitlist_step()], 1..60),
+        old_steps in prop_oneof![3 => Just(0), 1 => 0..30_usize],
+    ) {
+        run(&setting, &steps, old_steps / 3, old_steps);
+    }
+
+    #[test]
+    fn an_update_does_only_what_its_plan_and_the_feed_say(
+        setting in setting(),
+        steps in prop::collection::vec((step(), any::<u64>()), 1..60),
+    ) {
+        plans::run(&setting, &steps);
     }
 
     #[test]
     fn the_waitlist_answers_like_the_model(
         setting in setting(),
         steps in prop::collection::vec(waitlist_step(), 1..50),
+        old_steps in prop_oneof![Just(0), Just(usize::MAX)],
     ) {
-        run(&setting, &steps, 0);
+        run(&setting, &steps, 0, old_steps);
     }
 }

@@ -4,7 +4,9 @@
 //! must match it, and asserts that:
 //!
 //! - records that the preview does not list keep their seat names and stops;
-//! - moved holds keep their stops and their number of seats by zone and restriction;
+//! - moved holds keep their stops and their number of seats by zone and restriction; from version 4
+//!   on only the restrictions that need an entitlement count;
+//! - from version 4 on, a channel can sell all that it has after a change of layout;
 //! - a hold is ended only if it has lost a stop or no room is left for it.
 
 use std::sync::Arc;
@@ -16,6 +18,12 @@ use crate::access::require;
 use crate::model::{Item, Model};
 
 impl Model {
+    /// Takes the plan of the next update.
+    pub(crate) fn expect(&mut self, plan: UpdatePreview<'_>) {
+        self.preview = plan.moves.into_iter().map(|one| (one.from.hold.id, one.to.ok())).collect();
+        self.allocations = plan.allocations;
+    }
+
     pub(crate) fn manage(&mut self, manage: &Manage) -> Outcome {
         let (mut next, mut receipt) = (self.clone(), Receipt::default());
         match manage {
@@ -87,8 +95,14 @@ impl Model {
                 None => item = self.renumbered(&item).expect("it keeps its names and stops"),
                 Some(Some(places)) => {
                     let layout = Arc::clone(&self.open.layout);
-                    let alike =
-                        kinds(&layout, places.seats()) == kinds(&old.layout, item.places.seats());
+                    let binding = if self.v4 { self.policy.entitlements } else { u32::MAX };
+                    let pairs = kinds(&layout, places.seats())
+                        .into_iter()
+                        .zip(kinds(&old.layout, item.places.seats()));
+                    let alike = places.count() == item.places.count()
+                        && pairs
+                            .into_iter()
+                            .all(|(new, old)| new.0 == old.0 && (new.1 ^ old.1) & binding == 0);
                     assert!(item.state == HoldState::Blocked || alike && update.layout.is_some());
                     (item.places, item.layout) = (places, layout);
                 }
@@ -103,7 +117,11 @@ impl Model {
         for item in unfit.iter().map(|&at| &self.items[at]) {
             assert!(item.state == HoldState::Unblocked || !self.has_room(item), "{item:?} fits");
         }
-        require(unfit.is_empty() || update.force, RejectionCode::BookingsAffected)?;
+        if self.v4 && old.layout != self.open.layout {
+            self.reallocate();
+        }
+        let shrinks = self.allocations.iter().any(AllocationChange::shrinks);
+        require(unfit.is_empty() && !shrinks || update.force, RejectionCode::BookingsAffected)?;
         Ok((self.preview.len() - unfit.len()) as u32)
     }
 

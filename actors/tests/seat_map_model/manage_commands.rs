@@ -24,7 +24,8 @@ pub(crate) fn all_options() -> [HoldOptions; 4] {
 
 pub(crate) fn options_of(body: &CommandBody) -> HoldOptions {
     let has = |options: &HoldOptions| {
-        body.base().clone().with_options(options.clone()).as_ref() == Ok(body)
+        let with = body.base().clone().with_options(options.clone());
+        with.and_then(|with| with.with_conditions(body.conditions().clone())).as_ref() == Ok(body)
     };
     all_options().into_iter().find(has).unwrap()
 }

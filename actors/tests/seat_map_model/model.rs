@@ -49,12 +49,15 @@ pub(crate) struct Model {
     /// Answers to commands that made no item.
     pub(crate) answers: Vec<Answer>,
     pub(crate) v3: bool,
+    pub(crate) v4: bool,
     pub(crate) policy: TripPolicy,
     pub(crate) channels: Vec<Channel>,
     /// The options of the hold that is being decided.
     pub(crate) options: HoldOptions,
     /// The moves of the next update; `None` for an item that does not fit.
     pub(crate) preview: BTreeMap<HoldId, Option<Places>>,
+    /// What the next update does to channels and blocks.
+    pub(crate) allocations: Vec<AllocationChange>,
     pub(crate) waitlist: Vec<Entry>,
     /// The places that the seat map chose for the offers of the next command.
     pub(crate) offers: BTreeMap<HoldId, Places>,
@@ -72,6 +75,8 @@ impl Model {
             items: Vec::new(),
             answers: Vec::new(),
             v3: false,
+            v4: false,
+            allocations: Vec::new(),
             policy: TripPolicy::default(),
             channels: Vec::new(),
             options: HoldOptions::default(),
@@ -174,6 +179,10 @@ impl Model {
             }
             CommandBody::Cancel(cancel) => {
                 let at = self.booked(cancel.hold)?;
+                let fence = self.items[at].fence;
+                if body.conditions().fence.is_some_and(|given| given != fence.get()) {
+                    return Err(Refusal::HoldFenced { fence });
+                }
                 let left = self.shrink(at, &cancel.part, HoldState::Cancelled)?;
                 Ok(Reply::Cancelled { hold: cancel.hold, left })
             }

@@ -9,10 +9,11 @@ use proto::ids::{BuyerId, HoldId, Legs, LogIndex, LogPosition, SeatNo, Timestamp
 use super::{Journal, Rewind, SeatMap};
 use crate::seat_map::model::*;
 
-/// Varies the number and names of the seats, the standing capacity and the stops.
+/// Varies the number and names of the seats, zone names, the standing capacity and the stops.
 fn definition(n: u32) -> Open {
     let standing = ZoneKind::GeneralAdmission { capacity: 2 + n % 7 };
-    let zones = [("main", ZoneKind::Numbered), ("floor", standing)];
+    let (main, floor) = if n.is_multiple_of(4) { ("Main", "Floor") } else { ("main", "floor") };
+    let zones = [(main, ZoneKind::Numbered), (floor, standing)];
     let zones = zones.map(|(name, kind)| ZoneSpec { name: name.into(), kind }).into();
     let numbers = 0..6 + n % 3;
     let seat = |seat| SeatSpec {
@@ -105,13 +106,14 @@ proptest! {
     fn undoing_changes_reproduces_every_earlier_state(
         steps in prop::collection::vec((0..17_u8, 0..1000_u32), 1..60),
     ) {
-        check(&steps);
+        check(&steps, ClusterVersion::V3);
+        check(&steps, ClusterVersion::V4);
     }
 }
 
-fn check(steps: &[(u8, u32)]) {
+fn check(steps: &[(u8, u32)], version: ClusterVersion) {
     let mut map = SeatMap::empty(Arc::new(definition(5)), id(1).into());
-    map.configure(ClusterVersion::V3.into());
+    map.configure(version.into());
     map.journal = Journal::with_feed(4);
     let mut states = Vec::new();
     for (index, &(kind, n)) in (2..).zip(steps) {
