@@ -1,8 +1,21 @@
-//! A deleted trip stays deleted until it is opened again, and no other trip goes missing.
+//! A deleted trip stays deleted until it is opened again, and no other trip goes missing. A retry
+//! that was meant for it does not act on the reopened trip.
 
-use super::{Invariant, Observation, Subject};
+use std::collections::BTreeMap;
 
-pub(super) struct DeletedTrips;
+use actors::ids::{CommandId, LogPosition, Timestamp};
+use actors::seat_map::ClusterVersion;
+
+use super::idempotency::IdempotencyRules;
+use super::{Event, Invariant, Observation, Subject};
+use crate::workload::is_managed;
+
+#[derive(Default)]
+pub(super) struct DeletedTrips {
+    rules: IdempotencyRules,
+    /// When each command first succeeded on a managed trip, and where that trip was opened.
+    executed: BTreeMap<CommandId, (Timestamp, LogPosition)>,
+}
 
 impl Invariant for DeletedTrips {
     fn name(&self) -> &'static str {
@@ -21,7 +34,24 @@ impl Invariant for DeletedTrips {
         Observation::LOOKUPS
     }
 
+    fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
+        let Event::Decided { trip, at, command, outcome: Ok(_), map, .. } = event else {
+            return Ok(());
+        };
+        let is_exempt = command.body.is_upkeep() || command.body.opens().is_some();
+        if is_exempt || !is_managed(trip) || self.rules.version < ClusterVersion::V4 {
+            return Ok(());
+        }
+        let (first_at, opened_at) =
+            *self.executed.entry(command.id).or_insert((*at, map.opened_at()));
+        if opened_at != map.opened_at() && at.ms_since(first_at) < self.rules.window_ms() {
+            return Err(format!("{} was executed again on the reopened trip {trip}", command.id));
+        }
+        Ok(())
+    }
+
     fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
+        self.rules.observe(observation);
         match *observation {
             Observation::NotFound { trip, floor, opened_at: Some(opened_at) }
                 if opened_at <= floor =>

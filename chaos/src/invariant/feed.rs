@@ -25,7 +25,11 @@ impl Invariant for Feed {
         match *observation {
             Observation::FeedRead { node, offset, change, logged } => {
                 let expected = logged.map(|it| (offset, &it.trip, &it.change, &it.names));
-                if expected == Some((change.offset, &change.trip, &change.change, &change.names)) {
+                if expected == Some((change.offset, &change.trip, &change.change, &change.names))
+                    && logged.is_some_and(|it| {
+                        it.owner == change.owner && it.definition == change.definition
+                    })
+                {
                     return Ok(());
                 }
                 Err(format!("node {node} has {change:?} at {offset}, but the log has {logged:?}"))

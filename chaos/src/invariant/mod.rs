@@ -8,6 +8,7 @@ mod equal_digests;
 mod exactly_once;
 mod expiry;
 mod feed;
+mod feed_replica;
 mod fences;
 #[cfg(test)]
 pub(crate) mod fixture;
@@ -307,8 +308,9 @@ impl Default for InvariantChecker {
                 Box::new(witness::Witness),
                 Box::new(watch::Watch),
                 Box::new(feed::Feed),
+                Box::<feed_replica::FeedReplica>::default(),
                 Box::<consumer_groups::ConsumerGroups>::default(),
-                Box::new(deleted_trips::DeletedTrips),
+                Box::<deleted_trips::DeletedTrips>::default(),
                 Box::<replayed::Replayed>::default(),
                 Box::new(typed_answers::TypedAnswers),
                 Box::new(liveness::Liveness),

@@ -1,8 +1,8 @@
 //! What invariants see in addition to [`super::Event`]s.
 
-use actors::feed::{FeedChange, FeedInfo};
+use actors::feed::{Definition, FeedChange, FeedInfo};
 use actors::ids::{LogPosition, ShardId, TripId};
-use actors::seat_map::{Change, Command, EntrySettings, Outcome, ReplyStatus};
+use actors::seat_map::{Change, Command, EntrySettings, Outcome, OwnerState, ReplyStatus};
 
 /// An observation about entry settings, replay status, deleted trips or the change feed.
 #[derive(Clone, Copy)]
@@ -85,6 +85,13 @@ pub enum Observation<'a> {
         /// The group has received every change before this offset.
         delivered: u64,
     },
+    /// A command adds a change to the feed. Precedes its [`super::Event::Decided`].
+    Emitted {
+        /// The trip.
+        trip: &'a TripId,
+        /// The change, without its offset.
+        change: &'a FeedChange,
+    },
 }
 
 impl Observation<'_> {
@@ -96,7 +103,7 @@ impl Observation<'_> {
     /// The label under which reports count it.
     pub(super) fn unit(&self) -> Option<&'static str> {
         match self {
-            Self::Deciding { .. } | Self::FeedEnd { .. } => None,
+            Self::Deciding { .. } | Self::Emitted { .. } | Self::FeedEnd { .. } => None,
             Self::Replied { .. } => Some(Self::REPLIES),
             Self::NotFound { .. } | Self::Listed { .. } => Some(Self::LOOKUPS),
             Self::FeedRead { .. } => Some(Self::CHANGES),
@@ -125,4 +132,6 @@ pub struct LoggedChange {
     pub change: Change,
     /// The names of its seats or zone at the time.
     pub names: Vec<String>,
+    pub(crate) owner: Option<OwnerState>,
+    pub(crate) definition: Option<Box<Definition>>,
 }

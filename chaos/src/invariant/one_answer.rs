@@ -6,10 +6,11 @@ use std::ops::Bound;
 
 use actors::ids::{CommandId, LogPosition, Timestamp, TripId};
 use actors::request::Answer;
-use actors::seat_map::{CommandBody, Outcome};
+use actors::seat_map::{CommandBody, Outcome, Refusal};
 
 use super::idempotency::{IdempotencyRules, is_temporary};
 use super::{Event, Invariant, Observation, Subject};
+use crate::workload::is_managed;
 
 /// A request's body, log position and outcome.
 type Known = (CommandBody, LogPosition, Outcome);
@@ -68,7 +69,9 @@ impl Invariant for OneAnswer {
         };
         let (true, Some(command)) = (answered.resent, answered.command) else { return Ok(()) };
         let Answer::Decided { outcome, position, .. } = answered.answer else { return Ok(()) };
-        if is_temporary(command, outcome) {
+        // A reopened trip refuses the ids of the deleted one only until their window ends.
+        let is_retired = is_managed(answered.trip) && *outcome == Err(Refusal::IdReused);
+        if is_retired || is_temporary(command, outcome) {
             return Ok(());
         }
         let (trip, id) = (answered.trip, answered.id);

@@ -436,8 +436,8 @@ impl Oracle {
     ) {
         let mut replays = std::mem::take(&mut shared.replays);
         let replay = replays.entry(shard).or_default();
-        let mut decided = |before: &Observation<'_>, event: &Event<'_>| {
-            self.check(&mut shared.checker, before);
+        let mut decided = |before: &[Observation<'_>], event: &Event<'_>| {
+            before.iter().for_each(|one| self.check(&mut shared.checker, one));
             self.look(shared, event);
         };
         match trip {

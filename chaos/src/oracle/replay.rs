@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use actors::entry::{EntryReader, Kind};
-use actors::feed::record_changes;
+use actors::feed::{FeedChange, record_feed};
 use actors::ids::{CommandId, HoldId, LogIndex, LogPosition, Timestamp, TripId};
 use actors::seat_map::{
     Change, ChangeKind, ClusterVersion, Command, EntrySettings, Layout, LayoutDigest, Manage,
-    Outcome, Places, Refusal, SeatMap, codec,
+    Outcome, Places, RetiredIds, SeatMap, codec,
 };
 
 use raft::mutant::honest;
@@ -20,8 +20,8 @@ use crate::invariant::{Event, LoggedChange, Observation};
 /// A position after every command.
 pub(super) const END: LogPosition = LogPosition::from_packed(u64::MAX);
 
-/// Receives each decision, with the observation that precedes it.
-type OnDecided<'a> = &'a mut dyn FnMut(&Observation<'_>, &Event<'_>);
+/// Receives each decision, with the observations that precede it.
+type OnDecided<'a> = &'a mut dyn FnMut(&[Observation<'_>], &Event<'_>);
 
 /// The replay of one shard.
 #[derive(Default)]
@@ -60,6 +60,9 @@ pub(super) struct Trip {
     deletions: Vec<LogPosition>,
     /// Until when a retry of each deletion has no effect.
     tombstones: BTreeMap<CommandId, Timestamp>,
+    spill: Arc<MemorySpill>,
+    /// The command ids of the deleted trip.
+    retired: Option<RetiredIds>,
     /// The shard's outage total at the previous command.
     outage_ms: u64,
     decided: BTreeMap<LogPosition, (CommandId, Outcome)>,
@@ -111,10 +114,10 @@ impl Trip {
         }
     }
 
-    /// Applies the next command.
-    fn step(&mut self, logged: &Logged) -> Outcome {
-        let (outcome, changes) = apply(&mut self.map, logged)?;
-        self.changes.extend(changes);
+    /// Applies the next command. Returns `None` if the trip neither exists nor can be opened.
+    fn step(&mut self, id: &TripId, logged: &Logged) -> Option<(Outcome, Vec<FeedChange>)> {
+        let (outcome, emitted) = self.apply(id, logged)?;
+        self.changes.extend(emitted.iter().map(|one| one.change.clone()));
         let Logged { position, command, .. } = logged;
         if !command.body.is_upkeep() {
             self.first.entry(command.id).or_insert_with(|| command.clone());
@@ -122,14 +125,28 @@ impl Trip {
         if let Some(map) = &self.map {
             self.versions.insert(*position, map.version());
         }
-        outcome
+        Some((outcome, emitted))
+    }
+
+    fn apply(&mut self, id: &TripId, logged: &Logged) -> Option<(Outcome, Vec<FeedChange>)> {
+        let Logged { at, settings, position, ref command } = *logged;
+        if let Some(map) = &mut self.map {
+            map.configure(settings);
+            return Some(record_feed(id, map, |map| map.apply(at, position, command)));
+        }
+        let map = self.map.insert(SeatMap::open_by(at, position, command).ok()?);
+        map.configure(settings);
+        if let Some(ids) = self.retired.filter(|ids| at.as_unix_ms() < ids.until_ms) {
+            map.inherit(ids);
+        }
+        map.spill_to(self.spill.clone());
+        Some(record_feed(id, map, |map| Ok(map.opened())))
     }
 
     /// Drops the seat map if the command deleted or archived it.
     fn drop_if_removed(&mut self, Logged { at, settings, position, command }: &Logged) {
-        if self.map.take_if(|map| map.is_removed()).is_none() {
-            return;
-        }
+        let Some(mut map) = self.map.take_if(|map| map.is_removed()) else { return };
+        self.retired = honest(|| map.retire());
         self.changes.clear();
         self.deletions.push(*position);
         if !command.body.is_upkeep() {
@@ -200,26 +217,26 @@ impl Replay {
             self.races += u64::from(trip.map.as_ref().is_some_and(|map| races(at, command, map)));
             let mut definition = trip.map.as_ref().map(|map| Arc::clone(map.trip()));
             let known = trip.changes.len();
-            let outcome = honest(|| trip.step(&logged));
+            let Some((outcome, emitted)) = honest(|| trip.step(id, &logged)) else { continue };
             let Some(map) = &trip.map else { continue };
             let name = &trip.name_at(id, position);
+            let changes = &trip.changes[known..];
+            let deciding = Observation::Deciding { trip: name, settings, credit_ms, changes };
+            let before = emitted.iter().map(|change| Observation::Emitted { trip: name, change });
             decided(
-                &Observation::Deciding {
-                    trip: name,
-                    settings,
-                    credit_ms,
-                    changes: &trip.changes[known..],
-                },
+                &Vec::from_iter(before.chain([deciding])),
                 &Event::Decided { trip: name, at, position, command, outcome: &outcome, map },
             );
             let has_feed = settings.version >= ClusterVersion::V3;
-            for change in trip.changes[known..].iter().filter(|_| has_feed).cloned() {
+            for FeedChange { change, owner, definition: new, .. } in
+                emitted.into_iter().filter(|_| has_feed)
+            {
                 definition.take_if(|_| change.kind == ChangeKind::Updated);
                 let names =
                     names(&definition.as_ref().unwrap_or(map.trip()).layout, &change.places);
                 self.unnumbered.insert(
                     (position, change.version),
-                    LoggedChange { trip: id.clone(), change, names },
+                    LoggedChange { trip: id.clone(), change, names, owner, definition: new },
                 );
             }
             trip.decided.insert(position, (command.id, outcome));
@@ -236,20 +253,6 @@ impl Replay {
         let complete = self.unnumbered.extract_if(..=(upto, u64::MAX), |_, _| true);
         self.feed.extend(complete.map(|(_, change)| change));
     }
-}
-
-/// Returns the outcome and its changes. Fails if the trip neither exists nor can be opened.
-fn apply(map: &mut Option<SeatMap>, logged: &Logged) -> Result<(Outcome, Vec<Change>), Refusal> {
-    let Logged { at, settings, position, ref command } = *logged;
-    if let Some(map) = map {
-        map.configure(settings);
-        return Ok(record_changes(map, |map| map.apply(at, position, command)));
-    }
-    let (open, policy) = command.body.opens().ok_or(Refusal::TripNotFound)?;
-    let map = map.insert(SeatMap::open_with(at, position, command.id, open, policy)?);
-    map.configure(settings);
-    map.spill_to(Arc::new(MemorySpill::default()));
-    Ok(record_changes(map, |map| Ok(map.opened())))
 }
 
 /// The layout that a command introduces. Later commands may refer to it by digest.

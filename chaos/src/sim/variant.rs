@@ -25,7 +25,7 @@ pub(super) fn has_moves(seed: u64) -> bool {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Variant {
     seed: u64,
-    /// Processes that start before this time support only cluster version 1.
+    /// Processes that start before this time support only cluster version 1 or 3.
     pub(super) upgrade_at_ms: Option<u64>,
     /// Whether shards begin on three of the nodes and move between all of them.
     pub(super) has_moves: bool,
@@ -63,6 +63,7 @@ impl Variant {
     /// The highest cluster version of a process that starts now.
     pub(super) fn version(self, now_ms: u64) -> ClusterVersion {
         match self.upgrade_at_ms {
+            Some(at_ms) if now_ms < at_ms && self.seed.is_multiple_of(2) => ClusterVersion::V3,
             Some(at_ms) if now_ms < at_ms => ClusterVersion::V1,
             _ => ClusterVersion::LATEST,
         }

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use actors::ids::{BuyerId, HoldId, Timestamp, TripId};
 use actors::seat_map::{
-    Adjacent, Attributes, Channel, Command, CommandBody, Confirm, Grant, Hold, HoldBest,
-    HoldOptions, HoldQuantity, Join, Manage, Refusal, Release, Reply, Seats, Span, Transfer,
-    TripPolicy, Update, ZoneRef, derived_id,
+    Adjacent, Attributes, Cancel, Channel, Command, CommandBody, Conditions, Confirm, Grant, Hold,
+    HoldBest, HoldOptions, HoldQuantity, Join, Layout, Manage, Part, Refusal, Release, Reply,
+    Seats, Span, StopDetails, Transfer, TripDetails, TripGuard, TripPolicy, Update, ZoneRef,
+    derived_id,
 };
 
 use super::call::{Called, Client};
-use super::trips::{STANDING, TTL_MIN_MS, coach, vehicle};
+use super::trips::{LEGS, STANDING, TTL_MIN_MS, coach, vehicle};
 
 const PREFIX: &str = "managed-";
 
@@ -62,7 +63,7 @@ impl Manager {
             21..26 => return self.revisit_hold().await,
             26..33 => Manage::Update(Box::new(self.update(trip))),
             33..36 => Manage::SetChannel(self.channel(trip)),
-            36 => Manage::CancelTrip,
+            36 => self.cancel_trip(),
             37..44 => self.join(trip),
             44..47 => return self.revisit_entry().await,
             _ => Manage::Delete { archive: self.below(2) == 0, force: self.below(4) > 0 },
@@ -84,7 +85,13 @@ impl Manager {
             Called::Decided(Err(Refusal::TripNotFound)) => {
                 let mut policy = TripPolicy::default();
                 policy.archive_after_ms = 1 + self.below(8_000);
-                Manage::Open(Arc::new(coach(self.below(4))), policy).into()
+                let ids = if self.below(2) == 0 { stop_ids() } else { Vec::new() };
+                Manage::open(
+                    Arc::new(coach(self.below(4))),
+                    policy,
+                    TripDetails::new(ids, String::new()),
+                )
+                .into()
             }
             _ => return,
         };
@@ -109,13 +116,19 @@ impl Manager {
         }
     }
 
-    /// Confirms or transfers an earlier hold.
+    /// Confirms, cancels or transfers an earlier hold.
     async fn revisit_hold(&mut self) {
         let Some((trip, grant)) = self.client.rng().pick(recent(&self.grants)).cloned() else {
             return;
         };
-        let body = match self.below(2) {
+        let body = match self.below(3) {
             0 => confirm(&grant),
+            1 => {
+                let mut conditions = Conditions::default();
+                conditions.fence = Some(grant.fence.get());
+                let cancel = CommandBody::Cancel(Cancel { hold: grant.hold, part: Part::All });
+                cancel.with_conditions(conditions).expect("a cancel can have a fence")
+            }
             _ => Manage::Transfer(Transfer::new(grant.hold, self.buyer())).into(),
         };
         self.call(&trip, body).await;
@@ -164,13 +177,25 @@ impl Manager {
         if self.below(5) == 0 {
             options.channel = CHANNEL.to_owned();
         }
-        body.with_options(options).expect("a hold with a short channel name")
+        let mut stops = Conditions::default();
+        if self.below(3) == 0 {
+            (stops.from_stop, stops.to_stop) = (format!("id {}", self.below(3)), "stop 3".into());
+        }
+        let body = body.with_options(options).and_then(|body| body.with_conditions(stops));
+        body.expect("a hold with short names")
+    }
+
+    /// The version is a guess, which is right for some young trips.
+    fn cancel_trip(&mut self) -> Manage {
+        let mut guard = TripGuard::default();
+        guard.version = Some(1 + self.below(3));
+        if self.below(2) == 0 { Manage::CancelTrip } else { Manage::CancelTripIf(guard) }
     }
 
     fn update(&mut self, trip: &TripId) -> Update {
         let (mut update, mut stops) = (Update::default(), coach(0).stops.into_vec());
         update.force = self.below(2) == 0;
-        match self.below(8) {
+        match self.below(10) {
             0 => update.title = Some(format!("service {}", self.below(100)).into()),
             1 => update.capacities = vec![("standing".into(), 1 + self.below(12) as u32)],
             2 => {
@@ -181,6 +206,18 @@ impl Manager {
             3 => {
                 stops.last_mut().expect("a coach has stops").arrives_at = self.last_deadline(trip);
                 update.stops = Some(stops.into());
+            }
+            // A corrected name, and an earlier visit of a stop.
+            4 => {
+                stops[1].name = "renamed".into();
+                stops.insert(0, stops[2].clone());
+                (update.stops, update.stop_details) = (Some(stops.into()), stop_ids());
+                update.stop_details.insert(0, update.stop_details[2].clone());
+            }
+            5 => {
+                let mut spec = vehicle(1..ROWS as u32).spec().clone();
+                spec.zones.iter_mut().for_each(|zone| zone.name = zone.name.to_uppercase().into());
+                update.layout = Layout::new(spec).ok().map(Arc::new);
             }
             _ => {
                 let first = self.below(2);
@@ -233,6 +270,13 @@ impl Manager {
         self.sent.push((trip.clone(), command.clone()));
         self.client.call_with(trip, command).await
     }
+}
+
+/// An id for each stop of a coach.
+fn stop_ids() -> Vec<StopDetails> {
+    let mut stops = vec![StopDetails::default(); usize::from(LEGS) + 1];
+    stops.iter_mut().zip(0..).for_each(|(stop, number)| stop.id = format!("id {number}"));
+    stops
 }
 
 fn confirm(grant: &Grant) -> CommandBody {
