@@ -99,3 +99,21 @@ impl Pager {
         items.collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pages_have_every_item_of_every_list_once() {
+        let (mut next, mut pages) = (0, Vec::new());
+        while next < 7 {
+            let mut pager = Pager { next, total: 0, bytes: 0 };
+            let lists = [vec![1, 2, 3], vec![], vec![4, 5, 6, 7]]
+                .map(|list| pager.take(list, |item: u8| vec![item; PAGE_BYTES / 2]));
+            pages.push(Vec::from_iter(lists.concat().iter().map(|item| item[0])));
+            next = pager.next;
+        }
+        assert_eq!(pages, [&[1, 2][..], &[3, 4], &[5, 6], &[7]]);
+    }
+}

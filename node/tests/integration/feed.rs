@@ -12,16 +12,20 @@ use seatgrid_node::StartOptions;
 use crate::calls::{TRIP, id, now_ms, until};
 use crate::support::{Cluster, trip_of};
 
-fn shard() -> u32 {
+pub(crate) fn shard() -> u32 {
     proto::ring::shard_of(&TripId::new(TRIP).unwrap(), 3).get()
 }
 
-async fn read(cluster: &Cluster, node: u64, at: At) -> Result<Vec<pb::FeedChange>, Problem> {
+pub(crate) async fn read(
+    cluster: &Cluster,
+    node: u64,
+    at: At,
+) -> Result<Vec<pb::FeedChange>, Problem> {
     let request = pb::ReadFeedRequest {
         shard: shard(),
         from: Some(pb::FeedCursor { at: Some(at) }),
         max_changes: 10_000,
-        wait_ms: 0,
+        ..Default::default()
     };
     Ok(rpc!(cluster, Feed.read_feed, request, [node])?.changes)
 }

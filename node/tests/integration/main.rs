@@ -31,4 +31,5 @@ mod outage;
 mod periodic_audit;
 mod rolling_restart;
 mod security;
+mod trip_changes;
 mod upgrade;
