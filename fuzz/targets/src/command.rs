@@ -17,7 +17,10 @@ pub fn run(bytes: &[u8]) {
     if command.body.min_version() < ClusterVersion::V3 {
         apply(world::busy(), ClusterVersion::V2, &command);
     }
-    apply(managed::trip(), ClusterVersion::V3, &command);
+    if command.body.min_version() < ClusterVersion::V4 {
+        apply(managed::trip(), ClusterVersion::V3, &command);
+    }
+    apply(managed::trip(), ClusterVersion::V4, &command);
 }
 
 /// Asserts that a command round-trips.

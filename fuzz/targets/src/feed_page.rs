@@ -16,7 +16,9 @@ pub fn run(bytes: &[u8]) {
 /// The changes of every management command.
 pub fn seeds() -> Vec<Seed> {
     let commands: Vec<_> = managed::commands().into_iter().map(|(_, command)| command).collect();
-    let page = fuzzing::feed_page(&world::trip_id(), &managed::trip(), &commands);
+    let mut trip = managed::trip();
+    trip.configure(actors::seat_map::ClusterVersion::LATEST.into());
+    let page = fuzzing::feed_page(&world::trip_id(), &trip, &commands);
     assert!(fuzzing::read_feed_page(&page).is_some_and(|changes| !changes.is_empty()));
     vec![("managed", page)]
 }

@@ -1,11 +1,12 @@
-//! The fixture's trip and commands under cluster version 3.
+//! The fixture's trip and commands from cluster version 3 on.
 
 use std::sync::{Arc, LazyLock};
 
 use actors::ids::{BuyerId, HoldId};
 use actors::seat_map::{
-    Adjacent, Attributes, Channel, ClusterVersion, Command, CommandBody, EntrySettings, HoldBest,
-    HoldOptions, Join, Layout, Manage, Rules, SeatMap, Span, Transfer, TripPolicy, Update, ZoneRef,
+    Adjacent, Attributes, Channel, ClusterVersion, Command, CommandBody, Conditions, EntrySettings,
+    HoldBest, HoldOptions, Join, Layout, Manage, Rules, SeatMap, Span, StopDetails, Transfer,
+    TripDetails, TripGuard, TripPolicy, Update, ZoneRef,
 };
 
 use crate::world;
@@ -44,6 +45,10 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
     let mut options = HoldOptions::default();
     (options.channel, options.entitlements) = ("agent".into(), Attributes::KEPT.bits());
     let hold = world::hold(world::names(&["1A"])).with_options(options);
+    let (mut stops, mut guard) = (Conditions::default(), TripGuard::default());
+    (stops.from_stop, guard.version) = ("first".into(), Some(7));
+    let by_stop = world::hold(world::names(&["1A"])).with_conditions(stops);
+    let details = TripDetails::new(stop_details(), "key".into());
     let bodies = [
         ("open-policy", Manage::Open(world::open(), policy()).into()),
         ("update", update(&world::open().layout)),
@@ -57,6 +62,10 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
         ("delete", Manage::Delete { archive: true, force: true }.into()),
         ("join-waitlist", join(world::hold_id(701))),
         ("leave-waitlist", Manage::LeaveWaitlist(world::hold_id(700)).into()),
+        ("open-details", Manage::open(world::open(), policy(), details).into()),
+        ("update-details", update_details()),
+        ("hold-stops", by_stop.expect("the stop is valid")),
+        ("cancel-trip-guarded", Manage::CancelTripIf(guard).into()),
     ];
     (601..).zip(bodies).map(|(number, (name, body))| (name, world::command(number, body))).collect()
 }
@@ -76,6 +85,20 @@ fn update(layout: &Arc<Layout>) -> CommandBody {
     update.rules = Some((Rules::default(), policy()));
     update.capacities = vec![("floor".into(), 300)];
     update.layout = Some(Arc::clone(layout));
+    Manage::Update(update).into()
+}
+
+fn stop_details() -> Vec<StopDetails> {
+    let mut stop = StopDetails::default();
+    (stop.id, stop.station, stop.expected_departure_ms) = ("first".into(), "main".into(), 9_000);
+    vec![stop]
+}
+
+fn update_details() -> CommandBody {
+    let mut update = Box::<Update>::default();
+    (update.stops, update.stop_details) = (Some(world::open().stops.clone()), stop_details());
+    (update.layout, update.source_key) = (Some(Arc::clone(&LAYOUT)), Some("key".into()));
+    update.zone_mapping.insert("floor".into(), "floor".into());
     Manage::Update(update).into()
 }
 
