@@ -63,3 +63,15 @@ def name():
 def trip(client, name):
     client.open_trip(name, Layout.grid(12))
     return name
+
+
+@pytest.fixture
+def cli(endpoint):
+    """Runs the `seatgrid` command against the test's node."""
+
+    def run(*arguments):
+        command = [os.environ["SEATGRID"], "--endpoints", endpoint, *map(str, arguments)]
+        environment = {name: it for name, it in os.environ.items() if "SEATGRID" not in name}
+        return subprocess.run(command, env=environment, capture_output=True, encoding="utf-8")
+
+    return run

@@ -1,5 +1,6 @@
 """What the client checks without a cluster."""
 
+import asyncio
 import inspect
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -8,6 +9,7 @@ import pytest
 
 from seatgrid import (
     AsyncClient,
+    Channel,
     Client,
     Credentials,
     HoldRef,
@@ -16,7 +18,9 @@ from seatgrid import (
     Options,
     Place,
     Row,
+    SaleAction,
     Stop,
+    TripUpdate,
     commands,
     new_id,
 )
@@ -87,3 +91,53 @@ def test_both_clients_have_every_method_with_the_same_parameters():
 def test_the_readme_shows_the_example():
     package = Path(__file__).parent.parent
     assert (package / "examples" / "book.py").read_text() in (package / "README.md").read_text()
+
+
+@pytest.mark.parametrize(
+    ("field", "build"),
+    [
+        ("id", lambda: HoldRef("trip", "order-17")),
+        ("buyer", lambda: commands.hold("trip", "1A", buyer=17)),
+        ("buyer", lambda: commands.transfer(BOOKING, "\ud800")),
+        ("seats", lambda: commands.hold("trip", iter([17]))),
+        ("legs", lambda: commands.hold("trip", "1A", legs=(0, 1, 2))),
+        ("ttl", lambda: commands.hold("trip", "1A", ttl="60")),
+        ("hold", lambda: commands.confirm(BOOKING.id)),
+        ("hold.trip", lambda: commands.confirm(HoldRef(17, BOOKING.id))),
+        ("quantity", lambda: commands.cancel(BOOKING, quantity="")),
+        ("block_id", lambda: commands.unblock("trip", None)),
+        ("stops", lambda: commands.open_trip("trip", Layout(), stops="AB")),
+        ("stops[1].id", lambda: commands.open_trip("t", Layout(), stops=["a", Stop("b", id=8)])),
+        ("layout.rows[0]", lambda: commands.open_trip("trip", Layout([["1A"]]))),
+        ("buyer", lambda: AsyncClient("127.0.0.1").list_holds(buyer=17)),
+        ("trip", lambda: asyncio.run(AsyncClient("127.0.0.1").get_trip(17))),
+        ("trip", lambda: AsyncClient("127.0.0.1").watch(17)),
+        ("deadline", lambda: Options(deadline="5")),
+        ("endpoints", lambda: Client(7001)),
+    ],
+)
+def test_an_argument_of_the_wrong_type_is_named(field, build):
+    with pytest.raises(InvalidRequestError) as raised:
+        build()
+    assert raised.value.field == field
+
+
+@pytest.mark.parametrize("command", commands.__all__)
+def test_every_parameter_of_a_command_is_named_if_its_type_is_wrong(command):
+    valid = dict.fromkeys(("hold", "booking", "entry"), BOOKING) | {
+        "quantity": 1,
+        "block_id": new_id(),
+        "layout": Layout(),
+        "update": TripUpdate(),
+        "channel": Channel("agent"),
+        "action": SaleAction.CLOSE,
+        "commands": [commands.release(BOOKING)],
+    }
+    build = getattr(commands, command)
+    parameters = inspect.signature(build).parameters
+    required = {
+        key: valid.get(key, "a") for key, it in parameters.items() if it.default is it.empty
+    }
+    for name in parameters:
+        with pytest.raises(InvalidRequestError, match=f"^{name}: "):
+            build(**required | {name: object()})

@@ -6,7 +6,17 @@ from seatgrid._blocking import Consumer, Delivery, HoldGuard, Tail, Watch
 from seatgrid._client import Client
 from seatgrid._command import Command
 from seatgrid._consumer import AsyncConsumer
-from seatgrid._definition import Channel, Layout, Place, Row, SaleRules, Stop, TripUpdate, Zone
+from seatgrid._definition import (
+    Channel,
+    Layout,
+    Place,
+    Row,
+    SaleRules,
+    Stop,
+    TripDefinition,
+    TripUpdate,
+    Zone,
+)
 from seatgrid._enums import (
     Attribute,
     ChangeKind,
@@ -20,6 +30,7 @@ from seatgrid._errors import (
     CursorExpiredError,
     InternalError,
     InvalidRequestError,
+    LayoutError,
     OverloadedError,
     RefusedError,
     SeatgridError,
@@ -28,8 +39,11 @@ from seatgrid._errors import (
 )
 from seatgrid._feed import AsyncTail, FeedBatch, FeedChange, FeedStart, GroupState, ShardFeed
 from seatgrid._guard import AsyncHoldGuard
+from seatgrid._ids import new_id
 from seatgrid._lease import AsyncDelivery
+from seatgrid._manifest import Manifest
 from seatgrid._options import Credentials, Options
+from seatgrid._plan import AllocationChange, Move, Retiming, UpdatePlan
 from seatgrid._results import (
     Batched,
     Blocked,
@@ -39,6 +53,7 @@ from seatgrid._results import (
     Done,
     Extended,
     Held,
+    HoldPlaces,
     HoldRef,
     Joined,
     Legs,
@@ -48,23 +63,25 @@ from seatgrid._results import (
     Receipt,
     Reduced,
 )
+from seatgrid._seat_map import SeatMapView
+from seatgrid._trace import trace_context
 from seatgrid._views import (
+    BlockInfo,
     Change,
     HoldInfo,
-    Move,
+    Owner,
     Seat,
     SeatHistory,
     SeatOwner,
     Totals,
     Trip,
     TripSummary,
-    UpdatePlan,
     WaitlistEntry,
 )
 from seatgrid._watch import AsyncWatch
-from seatgrid._wire import new_id
 
 __all__ = [
+    "AllocationChange",
     "AsyncClient",
     "AsyncConsumer",
     "AsyncDelivery",
@@ -74,6 +91,7 @@ __all__ = [
     "AsyncWatch",
     "Attribute",
     "Batched",
+    "BlockInfo",
     "Blocked",
     "BlockingSeat",
     "Change",
@@ -97,6 +115,7 @@ __all__ = [
     "Held",
     "HoldGuard",
     "HoldInfo",
+    "HoldPlaces",
     "HoldRef",
     "HoldState",
     "InternalError",
@@ -104,22 +123,27 @@ __all__ = [
     "Joined",
     "LatePolicy",
     "Layout",
+    "LayoutError",
     "Legs",
+    "Manifest",
     "Move",
     "Opened",
     "Options",
     "OverloadedError",
+    "Owner",
     "PaymentBegun",
     "Place",
     "Position",
     "Receipt",
     "Reduced",
     "RefusedError",
+    "Retiming",
     "Row",
     "SaleAction",
     "SaleRules",
     "Seat",
     "SeatHistory",
+    "SeatMapView",
     "SeatOwner",
     "SeatState",
     "SeatgridError",
@@ -128,6 +152,7 @@ __all__ = [
     "Tail",
     "Totals",
     "Trip",
+    "TripDefinition",
     "TripSummary",
     "TripUpdate",
     "UnavailableError",
@@ -138,4 +163,5 @@ __all__ = [
     "Zone",
     "commands",
     "new_id",
+    "trace_context",
 ]

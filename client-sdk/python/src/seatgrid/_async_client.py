@@ -1,44 +1,52 @@
 """The asyncio client."""
 
 import asyncio
+import copy
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Mapping
 from datetime import datetime
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
+
+from google.protobuf.message import Message
 
 from seatgrid import _feed as feed
 from seatgrid import _views as views
 from seatgrid import _wire as wire
 from seatgrid import commands
+from seatgrid._arguments import check, checked
 from seatgrid._command import Command
+from seatgrid._compatibility import LIST_BLOCKS
 from seatgrid._consumer import AsyncConsumer
-from seatgrid._definition import TripUpdate, to_update
+from seatgrid._definition import TripUpdate
 from seatgrid._enums import Code, HoldState
 from seatgrid._errors import RefusedError, invalid
 from seatgrid._feed import AsyncTail, FeedBatch, FeedStart, GroupState, ShardFeed
 from seatgrid._guard import AsyncHoldGuard
+from seatgrid._ids import Id, parse_id
 from seatgrid._lease import GroupSettings
+from seatgrid._manifest import Manifest
 from seatgrid._methods import describe_as
 from seatgrid._options import Credentials, Options
+from seatgrid._plan import UpdatePlan, preview
 from seatgrid._results import Held
 from seatgrid._session import Session
 from seatgrid._topology import shard_of
 from seatgrid._transport import Method
-from seatgrid._views import HoldInfo, SeatHistory, Trip, TripSummary, UpdatePlan, WaitlistEntry
+from seatgrid._views import BlockInfo, HoldInfo, SeatHistory, Trip, TripSummary, WaitlistEntry
 from seatgrid._watch import AsyncWatch
-from seatgrid._wire import Duration, Id
+from seatgrid._wire import Duration
 from seatgrid.v1 import feed_pb2, waitlist_pb2
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2 as management
 
 P = ParamSpec("P")
 T = TypeVar("T")
+R = TypeVar("R", bound=Message)
 
 _GET_TRIP = Method("Inventory/GetTrip", pb.GetTripResponse)
 _GET_HOLD = Method("Inventory/GetHold", pb.GetHoldResponse)
 _EXPLAIN_SEAT = Method("Inventory/ExplainSeat", pb.ExplainSeatResponse)
 _LIST_TRIPS = Method("Inventory/ListTrips", pb.ListTripsResponse)
 _LIST_HOLDS = Method("Management/ListHolds", management.ListHoldsResponse)
-_PREVIEW_UPDATE = Method("Management/PreviewUpdate", management.PreviewUpdateResponse)
 _GET_ENTRY = Method("Waitlist/GetWaitlistEntry", waitlist_pb2.GetWaitlistEntryResponse)
 _LIST_WAITLIST = Method("Waitlist/ListWaitlist", waitlist_pb2.ListWaitlistResponse)
 _PAGE_SIZE = 1000
@@ -75,6 +83,7 @@ class AsyncClient:
     connects at `async with` or on first use.
     """
 
+    @checked
     def __init__(
         self,
         endpoints: str | Iterable[str],
@@ -103,6 +112,7 @@ class AsyncClient:
         """Closes watches and consumers, waits for guards' releases, and disconnects."""
         await self._session.close()
 
+    @checked
     async def send(self, command: Command[T]) -> T:
         """Sends a command from `seatgrid.commands` or from `SeatgridError.command`."""
         return await self._session.send(command)
@@ -129,6 +139,7 @@ class AsyncClient:
     cancel_trip = _sends(commands.cancel_trip)
     delete_trip = _sends(commands.delete_trip)
 
+    @checked
     def guard(
         self, hold: Command[Held] | Held, *, auto_extend: Duration | None = None
     ) -> AsyncHoldGuard:
@@ -137,16 +148,18 @@ class AsyncClient:
         A command is sent when the block starts, and its hold is released even if that is
         cancelled. `auto_extend` keeps extending it by that TTL.
         """
-        return AsyncHoldGuard(self._session, hold, auto_extend)
+        return AsyncHoldGuard(self._session, self.get_hold, hold, auto_extend)
 
     async def shard_count(self) -> int:
         """The number of shards in the cluster."""
         return len((await self._session.connect()).shards)
 
+    @checked
     async def shard_of(self, trip: str) -> int:
         """The shard that owns a trip."""
         return shard_of(trip, await self.shard_count())
 
+    @checked
     async def get_trip(
         self,
         trip: str,
@@ -164,11 +177,13 @@ class AsyncClient:
         timeout = self._session.options.deadline if as_of else 0
         return views.from_trip(await self._session.call(trip, _GET_TRIP, request, timeout=timeout))
 
+    @checked
     async def get_hold(self, trip: str, hold_id: Id) -> HoldInfo:
         """Returns a hold or booking."""
-        request = pb.GetHoldRequest(trip_id=trip, hold_id=wire.to_id("hold_id", hold_id).bytes)
+        request = pb.GetHoldRequest(trip_id=trip, hold_id=parse_id("hold_id", hold_id).bytes)
         return views.from_hold(await self._session.call(trip, _GET_HOLD, request), trip)
 
+    @checked
     async def explain_seat(
         self, trip: str, seat: str, *, legs: tuple[int, int] | None = None
     ) -> SeatHistory:
@@ -176,17 +191,18 @@ class AsyncClient:
         request = pb.ExplainSeatRequest(trip_id=trip, seat=seat, legs=wire.to_legs(legs))
         return views.from_history(await self._session.call(trip, _EXPLAIN_SEAT, request))
 
+    @checked
     def list_trips(self, prefix: str = "") -> AsyncPages[TripSummary]:
         """Iterates over the trips in id order. The newest may be missing for a moment."""
+        request = pb.ListTripsRequest(prefix=prefix)
+        return self._pages(
+            0,
+            _LIST_TRIPS,
+            request,
+            lambda page: [TripSummary(it.trip_id, it.shard, it.active) for it in page.trips],
+        )
 
-        async def fetch(token: str) -> tuple[list[TripSummary], str]:
-            request = pb.ListTripsRequest(prefix=prefix, page_size=_PAGE_SIZE, page_token=token)
-            page = await self._session.call(0, _LIST_TRIPS, request, timeout=self._scan_timeout)
-            trips = [TripSummary(it.trip_id, it.shard, it.active) for it in page.trips]
-            return trips, page.next_page_token
-
-        return AsyncPages(fetch)
-
+    @checked
     def list_holds(
         self,
         trip: str = "",
@@ -201,68 +217,89 @@ class AsyncClient:
 
         Without `trip`, it searches all trips with stale reads.
         """
-        state_names = [f"HOLD_STATE_{state.name}" for state in states]
+        request = management.ListHoldsRequest(
+            trip_id=trip,
+            trip_prefix=trip_prefix,
+            buyer_id=buyer,
+            reference=reference,
+            states=[f"HOLD_STATE_{state.name}" for state in states],
+            legs=wire.to_legs(legs),
+        )
+        return self._pages(
+            trip or 0,
+            _LIST_HOLDS,
+            request,
+            lambda page: [views.from_hold(it, trip) for it in page.holds],
+        )
 
-        async def fetch(token: str) -> tuple[list[HoldInfo], str]:
-            request = management.ListHoldsRequest(
-                trip_id=trip,
-                trip_prefix=trip_prefix,
-                buyer_id=buyer,
-                reference=reference,
-                states=state_names,
-                legs=wire.to_legs(legs),
-                page_size=_PAGE_SIZE,
-                page_token=token,
-            )
-            timeout = self._scan_timeout
-            page = await self._session.call(trip or 0, _LIST_HOLDS, request, timeout=timeout)
-            return [views.from_hold(it, trip) for it in page.holds], page.next_page_token
+    @checked
+    def list_blocks(self, trip: str) -> AsyncPages[BlockInfo]:
+        """Iterates over a trip's blocks in id order."""
+        request = management.ListBlocksRequest(trip_id=trip)
+        return self._pages(
+            trip, LIST_BLOCKS, request, lambda page: [views.from_block(it) for it in page.blocks]
+        )
 
-        return AsyncPages(fetch)
+    @checked
+    async def manifest(self, trip: str, *, legs: tuple[int, int] | None = None) -> Manifest:
+        """Returns the bookings that overlap `legs`, or all of them.
 
+        Raises VERSION_MISMATCH if the trip's stops change while the bookings are read.
+        """
+        before = await self.get_trip(trip)
+        listed = self.list_holds(trip, states=[HoldState.CONFIRMED], legs=legs)
+        bookings = [booking async for booking in listed]
+        after = await self.get_trip(trip)
+        if (before.stops, before.incarnation) != (after.stops, after.incarnation):
+            message = "the trip changed while its manifest was read"
+            raise RefusedError(Code.VERSION_MISMATCH, message)
+        bookings.sort(key=lambda it: (it.legs.start, it.granted_at))
+        return Manifest(after, tuple(bookings))
+
+    @checked
     async def waitlist_status(self, trip: str, hold_id: Id) -> WaitlistEntry | HoldInfo:
         """Returns a waiting entry or its offer. Raises UNKNOWN_HOLD if it ended without one."""
-        key = wire.to_id("hold_id", hold_id).bytes
+        key = parse_id("hold_id", hold_id).bytes
         request = waitlist_pb2.GetWaitlistEntryRequest(trip_id=trip, hold_id=key)
         status = await self._session.call(trip, _GET_ENTRY, request)
         if status.HasField("offer"):
             return views.from_hold(status.offer, trip)
         return views.from_entry(status.waiting, trip)
 
+    @checked
     def list_waitlist(self, trip: str, *, buyer: str = "") -> AsyncPages[WaitlistEntry]:
         """Iterates over a trip's waiting entries, first in line first."""
+        request = waitlist_pb2.ListWaitlistRequest(trip_id=trip, buyer_id=buyer)
+        return self._pages(
+            trip,
+            _LIST_WAITLIST,
+            request,
+            lambda page: [views.from_entry(it, trip) for it in page.entries],
+        )
 
-        async def fetch(token: str) -> tuple[list[WaitlistEntry], str]:
-            request = waitlist_pb2.ListWaitlistRequest(
-                trip_id=trip, buyer_id=buyer, page_size=_PAGE_SIZE, page_token=token
-            )
-            page = await self._session.call(trip, _LIST_WAITLIST, request)
-            return [views.from_entry(it, trip) for it in page.entries], page.next_page_token
-
-        return AsyncPages(fetch)
-
+    @checked
     async def preview_update(self, trip: str, update: TripUpdate) -> UpdatePlan:
         """A dry run of `update_trip`. Raises VERSION_MISMATCH if the trip changes meanwhile."""
-        request = management.PreviewUpdateRequest(trip_id=trip, update=to_update(update))
-        timeout = self._scan_timeout
-        pages = [await self._session.call(trip, _PREVIEW_UPDATE, request, timeout=timeout)]
-        while pages[-1].next_page_token:
-            request.page_token = pages[-1].next_page_token
-            pages.append(await self._session.call(trip, _PREVIEW_UPDATE, request, timeout=timeout))
-        if pages[0].version != pages[-1].version:
-            message = "the trip changed during the preview; freeze its sale first"
-            raise RefusedError(Code.VERSION_MISMATCH, message)
-        moves = tuple(views.from_move(move, trip) for page in pages for move in page.moves)
-        return UpdatePlan(pages[0].version, pages[0].kept, moves)
+        return await preview(self._session, trip, update, self._scan_timeout)
 
-    def watch(self, trip: str, *, from_version: int = 0, incarnation: int = 0) -> AsyncWatch:
-        """Follows one trip, from a snapshot or from where an earlier watch stopped."""
-        return AsyncWatch(self._session, trip, from_version, incarnation)
+    @checked
+    def watch(
+        self, trip: str, *, from_version: int = 0, incarnation: int = 0, owners: bool = False
+    ) -> AsyncWatch:
+        """Follows one trip, from a snapshot or from where an earlier watch stopped.
 
-    def tail_feed(self, start: FeedStart | Mapping[int, int] = "end") -> AsyncTail:
+        `owners` adds every hold, booking and block to snapshots, which a `SeatMapView` needs.
+        """
+        return AsyncWatch(self._session, trip, from_version, incarnation, owners)
+
+    @checked
+    def tail_feed(
+        self, start: FeedStart | Mapping[int, int] = "end", *, large_layouts: bool = False
+    ) -> AsyncTail:
         """Follows all trips from `start`, or from the `offsets` of an earlier tail."""
-        return AsyncTail(self._session, start)
+        return AsyncTail(self._session, start, large_layouts)
 
+    @checked
     def consumer(
         self,
         group: str,
@@ -271,28 +308,42 @@ class AsyncClient:
         lease: Duration = 10,
         max_changes: int = 1000,
         concurrent: bool = False,
+        large_layouts: bool = False,
     ) -> AsyncConsumer:
         """Joins a consumer group. `start` applies if the group is new.
 
         A crashed member blocks its shards for one `lease`. Taking the next delivery abandons the
         previous one unless it is committed; with `concurrent`, each shard can have one outstanding.
         """
-        lease_ms, limit = wire.to_ms("lease", lease), wire.to_uint("max_changes", max_changes)
+        lease_ms = wire.to_ms("lease", lease)
         if not 1000 <= lease_ms <= 600_000:
             raise invalid("lease", "must be 1 to 600 seconds")
-        settings = GroupSettings(group, feed.to_cursor(start), lease_ms, limit)
+        check("group", group, str)
+        options = feed.read_options(max_changes, large_layouts)
+        settings = GroupSettings(group, feed.to_cursor(start), lease_ms, options)
         return AsyncConsumer(self._session, settings, concurrent)
 
+    @checked
     async def read_feed(
-        self, shard: int, start: FeedStart = "oldest", *, max_changes: int = 1000
+        self,
+        shard: int,
+        start: FeedStart = "oldest",
+        *,
+        max_changes: int = 1000,
+        large_layouts: bool = False,
     ) -> FeedBatch:
-        """Reads one shard's changes without waiting for new ones."""
-        return await feed.read(self._session, shard, start, max_changes, 0)
+        """Reads one shard's changes without waiting for new ones.
+
+        Definitions have layouts of more than 10,000 seats only with `large_layouts`.
+        """
+        options = feed.read_options(max_changes, large_layouts)
+        return await feed.read(self._session, shard, start, options, 0)
 
     async def describe_feed(self) -> list[ShardFeed]:
         """Returns each shard's retained offsets and consumer groups."""
         return await feed.describe(self._session)
 
+    @checked
     async def reset_group(self, group: str, shard: int, to: FeedStart) -> GroupState:
         """Moves a group on one shard, creating it if necessary. Running consumers follow."""
         request = feed_pb2.UpdateGroupRequest(
@@ -303,6 +354,7 @@ class AsyncClient:
         )
         return feed.from_group((await feed.update_group(self._session, request)).group)
 
+    @checked
     async def delete_group(self, group: str) -> bool:
         """Removes a group from all shards, and returns whether it existed."""
         requests = [
@@ -311,6 +363,19 @@ class AsyncClient:
         ]
         responses = await asyncio.gather(*(feed.update_group(self._session, it) for it in requests))
         return any(response.HasField("group") for response in responses)
+
+    def _pages(
+        self, target: str | int, method: Method[R], filters: Message, items: Callable[[R], list[T]]
+    ) -> AsyncPages[T]:
+        async def fetch(token: str) -> tuple[list[T], str]:
+            request: Any = copy.copy(filters)
+            request.page_size, request.page_token = _PAGE_SIZE, token
+            page: Any = await self._session.call(
+                target, method, request, timeout=self._scan_timeout
+            )
+            return items(page), page.next_page_token
+
+        return AsyncPages(fetch)
 
     @property
     def _scan_timeout(self) -> float:

@@ -9,11 +9,11 @@ from seatgrid._feed import AsyncTail, FeedBatch
 from seatgrid._guard import AsyncHoldGuard
 from seatgrid._lease import AsyncDelivery
 from seatgrid._loop_thread import LoopThread
-from seatgrid._results import Confirmed, Extended, Held, PaymentBegun
+from seatgrid._results import Changed, Confirmed, Extended, Held, PaymentBegun
 from seatgrid._subscription import AsyncSubscription
 from seatgrid._views import Change, Trip
 from seatgrid._watch import AsyncWatch
-from seatgrid._wire import Duration
+from seatgrid._wire import Duration, Seats
 
 T = TypeVar("T")
 
@@ -21,7 +21,8 @@ T = TypeVar("T")
 class HoldGuard:
     """Releases its hold at the end of the `with` block, unless `confirm` or `detach` was called.
 
-    If the release fails, it is logged and the hold expires normally.
+    A hold that another request created, still guards or is paying for is not released. If the
+    release fails, it is logged and the hold expires normally.
     """
 
     def __init__(self, thread: LoopThread, guard: AsyncHoldGuard) -> None:
@@ -50,6 +51,10 @@ class HoldGuard:
     def begin_payment(self, window: Duration | None = None) -> PaymentBegun:
         """Keeps the hold from expiring during payment."""
         return self._thread.run(self._guard.begin_payment(window))
+
+    def swap(self, give: Seats, take: Seats) -> Changed:
+        """Exchanges seats of the hold."""
+        return self._thread.run(self._guard.swap(give, take))
 
     def detach(self) -> Held:
         """Leaves confirming or releasing the hold to the caller."""

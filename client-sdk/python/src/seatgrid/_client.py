@@ -7,6 +7,7 @@ from concurrent.futures import Future
 from functools import partial
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
+from seatgrid._arguments import checked
 from seatgrid._async_client import AsyncClient, AsyncPages
 from seatgrid._blocking import Consumer, Delivery, HoldGuard, Tail, Watch
 from seatgrid._command import Command
@@ -54,6 +55,7 @@ class Client:
     connects at `with` or on first use, and again in a forked process.
     """
 
+    @checked
     def __init__(
         self,
         endpoints: str | Iterable[str],
@@ -120,12 +122,14 @@ class Client:
     explain_seat = _blocks(AsyncClient.explain_seat)
     waitlist_status = _blocks(AsyncClient.waitlist_status)
     preview_update = _blocks(AsyncClient.preview_update)
+    manifest = _blocks(AsyncClient.manifest)
     read_feed = _blocks(AsyncClient.read_feed)
     describe_feed = _blocks(AsyncClient.describe_feed)
     reset_group = _blocks(AsyncClient.reset_group)
     delete_group = _blocks(AsyncClient.delete_group)
     list_waitlist = _iterates(AsyncClient.list_waitlist)
     list_trips = _iterates(AsyncClient.list_trips)
+    list_blocks = _iterates(AsyncClient.list_blocks)
     list_holds = _iterates(AsyncClient.list_holds)
 
     def send(self, command: Command[T]) -> T:
@@ -143,15 +147,25 @@ class Client:
         thread, client = self._current()
         return HoldGuard(thread, client.guard(hold, auto_extend=auto_extend))
 
-    def watch(self, trip: str, *, from_version: int = 0, incarnation: int = 0) -> Watch:
-        """Follows one trip, from a snapshot or from where an earlier watch stopped."""
-        thread, client = self._current()
-        return Watch(thread, client.watch(trip, from_version=from_version, incarnation=incarnation))
+    def watch(
+        self, trip: str, *, from_version: int = 0, incarnation: int = 0, owners: bool = False
+    ) -> Watch:
+        """Follows one trip, from a snapshot or from where an earlier watch stopped.
 
-    def tail_feed(self, start: FeedStart | Mapping[int, int] = "end") -> Tail:
+        `owners` adds every hold, booking and block to snapshots, which a `SeatMapView` needs.
+        """
+        thread, client = self._current()
+        return Watch(
+            thread,
+            client.watch(trip, from_version=from_version, incarnation=incarnation, owners=owners),
+        )
+
+    def tail_feed(
+        self, start: FeedStart | Mapping[int, int] = "end", *, large_layouts: bool = False
+    ) -> Tail:
         """Follows all trips from `start`, or from the `offsets` of an earlier tail."""
         thread, client = self._current()
-        return Tail(thread, client.tail_feed(start))
+        return Tail(thread, client.tail_feed(start, large_layouts=large_layouts))
 
     def consumer(
         self,
@@ -161,11 +175,17 @@ class Client:
         lease: Duration = 10,
         max_changes: int = 1000,
         concurrent: bool = False,
+        large_layouts: bool = False,
     ) -> Consumer:
         """Joins a consumer group. See `AsyncClient.consumer`."""
         thread, client = self._current()
         consumer = client.consumer(
-            group, start=start, lease=lease, max_changes=max_changes, concurrent=concurrent
+            group,
+            start=start,
+            lease=lease,
+            max_changes=max_changes,
+            concurrent=concurrent,
+            large_layouts=large_layouts,
         )
         return Consumer(thread, consumer, partial(Delivery, thread))
 

@@ -18,9 +18,8 @@ class Command(Generic[T_co]):
     """Built by a function in `seatgrid.commands`. Sending it again is a retry."""
 
     trip: str
-    #: The idempotency key, or `None` if the node derives it from the other fields.
-    id: UUID | None
     # The remaining fields are internal.
+    key: UUID | None
     messages: tuple[Message, ...] = field(repr=False)
     decode: Callable[["Command[Any]", Any], T_co] = field(repr=False)
     #: `None` for a `PipelineCommand`.
@@ -29,3 +28,13 @@ class Command(Generic[T_co]):
     subject: UUID | None = field(default=None, repr=False)
     #: The commands of a batch.
     parts: tuple["Command[Any]", ...] = field(default=(), repr=False)
+    #: Whether `key` was generated and has been neither read nor sent, so a batch may replace it.
+    is_provisional: bool = field(default=False, repr=False)
+    #: A field of the request that needs cluster version 4, or empty.
+    v4_field: str = field(default="", repr=False)
+
+    @property
+    def id(self) -> UUID | None:
+        """The idempotency key, or `None` if the node derives it from the other fields."""
+        self.is_provisional = False
+        return self.key

@@ -13,6 +13,7 @@ from seatgrid._errors import RefusedError, SeatgridError
 from seatgrid._lease import AsyncDelivery, GroupSettings, Lease
 from seatgrid._session import Session
 from seatgrid._subscription import AsyncSubscription
+from seatgrid._trace import start_untraced
 from seatgrid._transport import log
 from seatgrid.v1 import feed_pb2 as pb
 
@@ -97,7 +98,7 @@ class AsyncConsumer(AsyncSubscription[AsyncDelivery]):
     async def _lease(self, shard: int) -> None:
         if claimed := await self._claim(self._group.name, shard, self._group.start):
             lease = Lease(self._session, self._group, shard, claimed)
-            self._leases[shard] = lease, asyncio.create_task(lease.serve(self._put))
+            self._leases[shard] = lease, start_untraced(lease.serve(self._put))
 
     async def _claim(self, group: str, shard: int, start: pb.FeedCursor) -> pb.GroupState | None:
         """Returns `None` if another member has the lease."""

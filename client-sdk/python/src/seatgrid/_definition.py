@@ -1,15 +1,17 @@
 """What defines a trip: its layout, stops, sale rules and channels."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime, timedelta
+from functools import lru_cache
+from os import PathLike
 from typing import Self
 
 from seatgrid import _wire as wire
 from seatgrid._enums import Attribute, LatePolicy
 from seatgrid._errors import invalid
 from seatgrid._wire import Duration
-from seatgrid.v1 import management_pb2, types_pb2
+from seatgrid.v1 import feed_pb2, management_pb2, types_pb2
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +55,21 @@ class Layout:
         numbers = range(1, rows + 1)
         return cls([Row([None if c == "_" else f"{n}{c}" for c in pattern]) for n in numbers])
 
+    @staticmethod
+    def read(path: str | PathLike[str]) -> "Layout":
+        """Reads a JSON layout, a drawing or a pretix seating plan. Raises `LayoutError`."""
+        # The parser imports this module.
+        from seatgrid._layout import read
+
+        return read(path)
+
+    @staticmethod
+    def parse(text: str, file: str = "layout") -> "Layout":
+        """Like `read`, for a file's content. `file` is used only in errors."""
+        from seatgrid._layout import parse
+
+        return parse(text, file)
+
 
 @dataclass(frozen=True, slots=True)
 class Stop:
@@ -61,6 +78,15 @@ class Stop:
     departure: datetime | None = None
     no_boarding: bool = False
     no_alighting: bool = False
+    # The remaining fields need cluster version 4.
+    _: KW_ONLY
+    #: A stable id, such as a GTFS `stop_id`, and the id of the station that the stop is part of.
+    id: str = ""
+    station: str = ""
+    platform: str = ""
+    #: `None` if as planned.
+    expected_arrival: datetime | None = None
+    expected_departure: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -107,7 +133,7 @@ class TripUpdate:
     """Absent or empty fields keep their value."""
 
     title: str | None = None
-    #: All stops. They are matched to the old ones by name, or by index with `rename_stops`.
+    #: All stops, matched to the old ones by id, station or name, or by index with `rename_stops`.
     stops: Sequence[Stop | str] = ()
     rename_stops: bool = False
     #: Replaces all rules.
@@ -116,6 +142,33 @@ class TripUpdate:
     capacities: Mapping[str, int] = field(default_factory=dict)
     #: The new vehicle. Bookings keep seats of the same name, or are reseated.
     layout: Layout | None = None
+    #: The zone of `layout` for each old zone that cannot be matched by name.
+    zone_mapping: Mapping[str, str] = field(default_factory=dict)
+    #: See `open_trip`.
+    source: int | None = None
+    source_key: str | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TripDefinition:
+    """A trip after it was opened or updated."""
+
+    title: str
+    stops: tuple[Stop, ...]
+    rules: SaleRules
+    #: `None` if it is unchanged or omitted.
+    layout: Layout | None
+    #: Whether there is a new layout that is only sent with `large_layouts`.
+    layout_omitted: bool
+    #: The new index of each old stop, or -1 if it was removed. If empty, all keep their index.
+    stop_mapping: tuple[int, ...]
+    #: The new name of each zone whose name has changed.
+    zone_mapping: Mapping[str, str] = field(hash=False)
+    #: The channels that were created or replaced. One with only a name was removed.
+    channels: tuple[Channel, ...]
+    incarnation: int
+    source: int
+    source_key: str
 
 
 def to_layout(layout: Layout) -> types_pb2.Layout:
@@ -145,7 +198,32 @@ def to_layout(layout: Layout) -> types_pb2.Layout:
     return types_pb2.Layout(name=layout.name, zones=map(to_zone, layout.zones), rows=rows)
 
 
-def to_stop(stop: Stop | str) -> types_pb2.Stop:
+# The trips of a timetable share a few layouts, and converting one is slow.
+@lru_cache(maxsize=8)
+def _from_layout(encoded: bytes) -> Layout:
+    layout = types_pb2.Layout.FromString(encoded)
+
+    def from_zone(it: types_pb2.Zone) -> Zone:
+        has_capacity = it.HasField("general_admission_capacity")
+        return Zone(it.name, it.general_admission_capacity if has_capacity else None)
+
+    def from_place(it: types_pb2.Place) -> Place | None:
+        if not it.seat:
+            return None
+        return Place(it.seat, zones[it.zone].name, Attribute(it.attributes), it.rank)
+
+    zones = tuple(map(from_zone, layout.zones))
+    rows = tuple(Row(tuple(map(from_place, row.places)), row.deck) for row in layout.rows)
+    return Layout(rows, zones, layout.name)
+
+
+def to_stops(stops: Iterable[Stop | str]) -> list[types_pb2.Stop]:
+    if stops and isinstance(stops, str):
+        raise invalid("stops", f"{stops!r} is one string, not a list of stops")
+    return [_to_stop(stop) for stop in stops]
+
+
+def _to_stop(stop: Stop | str) -> types_pb2.Stop:
     if isinstance(stop, str):
         return types_pb2.Stop(name=stop)
     return types_pb2.Stop(
@@ -154,13 +232,27 @@ def to_stop(stop: Stop | str) -> types_pb2.Stop:
         departure_ms=wire.to_unix_ms("departure", stop.departure),
         no_boarding=stop.no_boarding,
         no_alighting=stop.no_alighting,
+        id=stop.id,
+        station=stop.station,
+        platform=stop.platform,
+        expected_arrival_ms=wire.to_unix_ms("expected_arrival", stop.expected_arrival),
+        expected_departure_ms=wire.to_unix_ms("expected_departure", stop.expected_departure),
     )
 
 
 def from_stop(stop: types_pb2.Stop) -> Stop:
-    arrival = wire.from_optional_unix_ms(stop.arrival_ms)
-    departure = wire.from_optional_unix_ms(stop.departure_ms)
-    return Stop(stop.name, arrival, departure, stop.no_boarding, stop.no_alighting)
+    return Stop(
+        stop.name,
+        wire.from_optional_unix_ms(stop.arrival_ms),
+        wire.from_optional_unix_ms(stop.departure_ms),
+        stop.no_boarding,
+        stop.no_alighting,
+        id=stop.id,
+        station=stop.station,
+        platform=stop.platform,
+        expected_arrival=wire.from_optional_unix_ms(stop.expected_arrival_ms),
+        expected_departure=wire.from_optional_unix_ms(stop.expected_departure_ms),
+    )
 
 
 def to_rules(rules: SaleRules | None) -> types_pb2.SaleRules | None:
@@ -208,7 +300,7 @@ def from_rules(rules: types_pb2.SaleRules) -> SaleRules:
 def to_channel(channel: Channel) -> types_pb2.Channel:
     return types_pb2.Channel(
         name=channel.name,
-        seats=wire.to_names(channel.seats),
+        seats=wire.to_names("seats", channel.seats),
         zone=channel.zone,
         quota=wire.to_uint("quota", channel.quota),
         release_at_ms=wire.to_unix_ms("release_at", channel.release_at),
@@ -223,7 +315,7 @@ def from_channel(channel: types_pb2.Channel) -> Channel:
 def to_update(update: TripUpdate) -> management_pb2.TripUpdate:
     return management_pb2.TripUpdate(
         title=update.title,
-        stops=map(to_stop, update.stops),
+        stops=to_stops(update.stops),
         rename_stops=update.rename_stops,
         rules=to_rules(update.rules),
         capacities=[
@@ -231,4 +323,30 @@ def to_update(update: TripUpdate) -> management_pb2.TripUpdate:
             for zone, capacity in update.capacities.items()
         ],
         layout=None if update.layout is None else to_layout(update.layout),
+        zone_mapping=[
+            types_pb2.ZoneMapping(old_zone=old, new_zone=new)
+            for old, new in update.zone_mapping.items()
+        ],
+        source=None if update.source is None else wire.to_uint("source", update.source, 64),
+        source_key=update.source_key,
+    )
+
+
+def from_zone_mapping(mapping: Iterable[types_pb2.ZoneMapping]) -> dict[str, str]:
+    return {it.old_zone: it.new_zone for it in mapping}
+
+
+def from_definition(it: feed_pb2.TripDefinition) -> TripDefinition:
+    return TripDefinition(
+        title=it.title,
+        stops=tuple(map(from_stop, it.stops)),
+        rules=from_rules(it.rules),
+        layout=_from_layout(it.layout.SerializeToString()) if it.HasField("layout") else None,
+        layout_omitted=it.layout_omitted,
+        stop_mapping=tuple(it.stop_mapping),
+        zone_mapping=from_zone_mapping(it.zone_mapping),
+        channels=tuple(map(from_channel, it.channels)),
+        incarnation=it.incarnation,
+        source=it.source,
+        source_key=it.source_key,
     )

@@ -9,7 +9,7 @@ from seatgrid._enums import Code, HoldState
 
 if TYPE_CHECKING:
     from seatgrid._command import Command
-    from seatgrid._results import BlockingSeat
+    from seatgrid._results import BlockingSeat, HoldPlaces
 
 
 class SeatgridError(Exception):
@@ -54,6 +54,8 @@ class RefusedError(SeatgridError):
     superseded: bool = False
     #: The hold's present state, if the command is superseded and the hold is still retained.
     state: HoldState = HoldState.UNSPECIFIED
+    #: The hold's present places, if the command is superseded and the hold has not ended.
+    places: HoldPlaces | None = None
 
 
 class InvalidRequestError(SeatgridError):
@@ -63,6 +65,18 @@ class InvalidRequestError(SeatgridError):
     field: str = ""
     #: Whether the result comes from an earlier command with the same id.
     replayed: bool = False
+
+
+class LayoutError(InvalidRequestError):
+    """A layout file cannot be read or is invalid."""
+
+    field = "layout"
+    file: str = ""
+    #: Counted from 1, or `None` if unknown.
+    line: int | None = None
+    column: int | None = None
+    #: The JSON path, such as `coaches[1].rows[0].pattern`, or empty.
+    path: str = ""
 
 
 class OverloadedError(SeatgridError):

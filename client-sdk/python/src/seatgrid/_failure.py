@@ -34,6 +34,9 @@ _INVALID = {
 class AttemptError(Exception):
     """One attempt failed. Never reaches the application."""
 
+    #: Whether the node does not know the method.
+    is_unimplemented = False
+
     def __init__(self, problem: Problem, *, sent: bool = True) -> None:
         self.problem = problem
         #: False if the attempt failed before it left the client.

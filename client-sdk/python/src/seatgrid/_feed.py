@@ -9,6 +9,7 @@ from typing import Literal, TypeAlias, TypeVar
 from google.protobuf.message import Message
 
 from seatgrid import _wire as wire
+from seatgrid._definition import TripDefinition, from_definition
 from seatgrid._enums import Code
 from seatgrid._errors import CursorExpiredError, RefusedError, SeatgridError, invalid
 from seatgrid._failure import AttemptError
@@ -45,6 +46,8 @@ class FeedChange:
     seats: tuple[str, ...]
     reference: str
     channel: str
+    #: For OPENED and UPDATED, from cluster version 4 on.
+    definition: TripDefinition | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,15 +97,23 @@ def from_group(state: pb.GroupState) -> GroupState:
 def _from_batch(shard: int, batch: pb.ReadFeedResponse) -> FeedBatch:
     def convert(it: pb.FeedChange) -> FeedChange:
         change, seats = from_change(it.change), tuple(it.seat_names)
-        return FeedChange(shard, it.offset, it.trip_id, change, seats, it.reference, it.channel)
+        definition = from_definition(it.definition) if it.HasField("definition") else None
+        return FeedChange(
+            shard, it.offset, it.trip_id, change, seats, it.reference, it.channel, definition
+        )
 
     return FeedBatch(shard, tuple(map(convert, batch.changes)), batch.next_offset, batch.end_offset)
 
 
-def _read_request(shard: int, start: FeedStart, max_changes: int) -> pb.ReadFeedRequest:
-    request = pb.ReadFeedRequest(
-        shard=wire.to_uint("shard", shard), max_changes=wire.to_uint("max_changes", max_changes)
-    )
+def read_options(max_changes: int, large_layouts: bool) -> pb.ReadFeedRequest:
+    """The fields that all requests of a reader share."""
+    limit = wire.to_uint("max_changes", max_changes)
+    return pb.ReadFeedRequest(max_changes=limit, large_layouts=large_layouts)
+
+
+def _read_request(shard: int, start: FeedStart, options: pb.ReadFeedRequest) -> pb.ReadFeedRequest:
+    request = pb.ReadFeedRequest(shard=wire.to_uint("shard", shard))
+    request.MergeFrom(options)
     getattr(request, "from").CopyFrom(to_cursor(start))
     return request
 
@@ -131,25 +142,25 @@ async def _ask(session: Session, node: Node, method: Method[R], request: Message
 
 
 async def read(
-    session: Session, shard: int, start: FeedStart, max_changes: int, wait: float
+    session: Session, shard: int, start: FeedStart, options: pb.ReadFeedRequest, wait: float
 ) -> FeedBatch:
-    request = _read_request(shard, start, max_changes)
+    request = _read_request(shard, start, options)
     wait = min(wait, session.options.deadline / 2, 30)
     request.wait_ms = int(wait * 1000)
     timeout = wait + session.options.attempt_timeout
     return _from_batch(shard, await _call(session, shard, _READ, request, timeout))
 
 
-async def poll(session: Session, shard: int, offset: int, max_changes: int) -> FeedBatch:
+async def poll(session: Session, shard: int, offset: int, options: pb.ReadFeedRequest) -> FeedBatch:
     """Waits through outages. The batch is empty if it skips only other tenants' changes."""
     while True:
         try:
-            batch = await read(session, shard, offset, max_changes, _POLL_WAIT)
+            batch = await read(session, shard, offset, options, _POLL_WAIT)
             if batch.next_offset > offset:
                 return batch
         except SeatgridError as error:
             # Another replica may still have the changes, and needs no leader to serve them.
-            request = _read_request(shard, offset, max_changes)
+            request = _read_request(shard, offset, options)
             for node in (await session.connect()).members:
                 if (response := await _ask(session, node, _READ, request)) and response.changes:
                     return _from_batch(shard, response)
@@ -185,9 +196,11 @@ async def describe(session: Session) -> list[ShardFeed]:
 class AsyncTail(AsyncSubscription[FeedBatch]):
     """Yields each change once, in order per trip, without storing anything in the cluster."""
 
-    def __init__(self, session: Session, start: FeedStart | Mapping[int, int]) -> None:
+    def __init__(
+        self, session: Session, start: FeedStart | Mapping[int, int], large_layouts: bool
+    ) -> None:
         super().__init__(session, capacity=1)
-        self._from = start
+        self._from, self._options = start, read_options(0, large_layouts)
         self._offsets = dict(start) if isinstance(start, Mapping) else {}
 
     @property
@@ -201,7 +214,9 @@ class AsyncTail(AsyncSubscription[FeedBatch]):
             if not start or any(shard not in shards for shard in start):
                 raise invalid("start", f"needs offsets for shards from 0 to {len(shards) - 1}")
             return
-        for batch in await asyncio.gather(*(read(self._session, it, start, 1, 0) for it in shards)):
+        options = read_options(1, large_layouts=False)
+        reads = (read(self._session, shard, start, options, 0) for shard in shards)
+        for batch in await asyncio.gather(*reads):
             first = batch.changes[0].offset if batch.changes else batch.next_offset
             self._offsets[batch.shard] = first
 
@@ -211,7 +226,7 @@ class AsyncTail(AsyncSubscription[FeedBatch]):
     async def _follow(self, shard: int, offset: int) -> None:
         while True:
             try:
-                batch = await poll(self._session, shard, offset, 0)
+                batch = await poll(self._session, shard, offset, self._options)
             except SeatgridError as error:
                 await self._put(error)
                 await asyncio.sleep(_ERROR_DELAY)

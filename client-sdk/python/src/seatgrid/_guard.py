@@ -1,78 +1,113 @@
 """A context manager that releases a hold unless it was confirmed."""
 
 import asyncio
-from dataclasses import replace
-from typing import Self
+from collections.abc import Awaitable, Callable
+from typing import Self, TypeVar
+from uuid import UUID
 
 from seatgrid import _wire as wire
 from seatgrid import commands
 from seatgrid._command import Command
-from seatgrid._enums import Code, LatePolicy
-from seatgrid._errors import SeatgridError
-from seatgrid._results import Confirmed, Extended, Held, PaymentBegun
+from seatgrid._enums import Code, HoldState, LatePolicy
+from seatgrid._errors import SeatgridError, invalid
+from seatgrid._guarded_hold import GuardedHold
+from seatgrid._results import Changed, Confirmed, Extended, Held, PaymentBegun
 from seatgrid._session import Session
 from seatgrid._transport import log
-from seatgrid._wire import Duration
+from seatgrid._views import HoldInfo
+from seatgrid._wire import Duration, Seats
+
+T = TypeVar("T")
 
 
 class AsyncHoldGuard:
     """Releases its hold at the end of the `with` block, unless `confirm` or `detach` was called.
 
-    If the release fails, it is logged and the hold expires normally.
+    A hold that another request created, still guards or is paying for is not released. If the
+    release fails, it is logged and the hold expires normally.
     """
 
     def __init__(
-        self, session: Session, hold: Command[Held] | Held, auto_extend: Duration | None
+        self,
+        session: Session,
+        get_hold: Callable[[str, UUID], Awaitable[HoldInfo]],
+        hold: Command[Held] | Held,
+        auto_extend: Duration | None,
     ) -> None:
-        self._session = session
-        self._hold = hold
+        if not isinstance(hold, Command | Held):
+            raise invalid("hold", f"{hold!r} is neither a hold command nor its result")
+        self._session, self._get_hold = session, get_hold
+        self._source = hold
+        self._state = GuardedHold(hold) if isinstance(hold, Held) else None
         self._extend_by = wire.to_ms("auto_extend", auto_extend) / 1000
         self._extender: asyncio.Task[None] | None = None
-        self._is_armed = False
 
     @property
     def held(self) -> Held:
-        if not isinstance(self._hold, Held):
+        """The hold, with the places, fence and expiry of this client's latest command on it."""
+        return self._shared.held
+
+    @property
+    def _shared(self) -> GuardedHold:
+        if self._state is None:
             raise RuntimeError("the guard has no hold before its `with` block starts")
-        return self._hold
+        return self._state
 
     async def __aenter__(self) -> Self:
-        if isinstance(self._hold, Command):
-            holding = self._session.spawn(self._session.send(self._hold))
+        if isinstance(self._source, Command):
+            holding = self._session.spawn(self._session.send(self._source))
             try:
-                self._hold = await asyncio.shield(holding)
+                self._join(await asyncio.shield(holding))
             except asyncio.CancelledError:
-                self._session.spawn(self._release_once_held(holding))
+                self._session.spawn(self._leave_once_held(holding))
                 raise
-        self._is_armed = True
+        else:
+            self._join(self.held)
         if self._extend_by:
             self._extender = asyncio.create_task(self._keep_extended())
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        if self._is_armed:
-            await asyncio.shield(self._session.spawn(self._release(self.detach())))
+        self._stop_extending()
+        await asyncio.shield(self._session.spawn(self._leave()))
 
     async def confirm(self, *, late: LatePolicy = LatePolicy.UNSPECIFIED) -> Confirmed:
         """If this fails, the hold is not released, because it may have been confirmed."""
-        return await self._session.send(commands.confirm(self.detach(), late=late))
+        command = commands.confirm(self.held, late=late)
+        self.detach()
+        return await self._send(command)
 
     async def extend(self, ttl: Duration | None = None) -> Extended:
         """Extends the hold to `ttl` from now."""
-        extended = await self._session.send(commands.extend(self.held, ttl))
-        self._hold = replace(self.held, expires_at=extended.expires_at)
-        return extended
+        return await self._send(commands.extend(self.held, ttl))
 
     async def begin_payment(self, window: Duration | None = None) -> PaymentBegun:
         """Keeps the hold from expiring during payment."""
-        return await self._session.send(commands.begin_payment(self.held, window))
+        command = commands.begin_payment(self.held, window)
+        # The payment may begin even if the call fails or is cancelled.
+        self._shared.has_own_payment = True
+        return await self._send(command)
+
+    async def swap(self, give: Seats, take: Seats) -> Changed:
+        """Exchanges seats of the hold."""
+        return await self._send(commands.swap(self.held, give, take))
 
     def detach(self) -> Held:
         """Leaves confirming or releasing the hold to the caller."""
-        self._is_armed = False
+        self._shared.is_detached = True
+        self._stop_extending()
+        return self.held
+
+    async def _send(self, command: Command[T]) -> T:
+        result = await self._session.send(command)
+        # The session updates the hold only during the `with` block.
+        if not self._shared.guards:
+            self._shared.follow(command, result)
+        return result
+
+    def _stop_extending(self) -> None:
         if self._extender is not None:
             self._extender.cancel()
-        return self.held
 
     async def _keep_extended(self) -> None:
         while not self._session.is_closed:
@@ -84,14 +119,32 @@ class AsyncHoldGuard:
                     return
             await asyncio.sleep(self._extend_by / 3)
 
-    async def _release_once_held(self, holding: asyncio.Task[Held]) -> None:
-        # A release that overtook its hold would do nothing.
-        await self._release(await holding)
+    def _join(self, held: Held) -> None:
+        self._state = self._session.guarded.setdefault((held.trip, held.id), GuardedHold(held))
+        self._state.guards += 1
+        self._state.is_owned |= held.resent or not held.replayed
 
-    async def _release(self, held: Held) -> None:
+    async def _leave_once_held(self, holding: asyncio.Task[Held]) -> None:
+        # A release that overtook its hold would do nothing.
+        self._join(await holding)
+        await self._leave()
+
+    async def _leave(self) -> None:
+        shared, key = self._shared, (self.held.trip, self.held.id)
+        shared.guards -= 1
         try:
-            await self._session.send(commands.release(held))
+            # Another guard can join while the hold's state is read.
+            if shared.is_abandoned and not await self._is_paid_elsewhere() and shared.is_abandoned:
+                await self._session.send(commands.release(self.held))
         except SeatgridError as error:
             # A hold that has expired or was confirmed elsewhere needs no release.
             if error.code not in (Code.HOLD_EXPIRED, Code.HOLD_CONFIRMED):
-                log.warning("failed to release hold %s: %s", held.id, error)
+                log.warning("failed to release hold %s: %s", self.held.id, error)
+        finally:
+            if not shared.guards and self._session.guarded.get(key) is shared:
+                del self._session.guarded[key]
+
+    async def _is_paid_elsewhere(self) -> bool:
+        if self._shared.has_own_payment:
+            return False
+        return (await self._get_hold(self.held.trip, self.held.id)).state is HoldState.PAYING

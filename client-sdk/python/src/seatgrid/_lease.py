@@ -21,7 +21,7 @@ class GroupSettings:
     name: str
     start: pb.FeedCursor
     lease_ms: int
-    max_changes: int
+    read_options: pb.ReadFeedRequest
 
 
 class AsyncDelivery:
@@ -120,7 +120,7 @@ class Lease:
     async def _deliver(self, put: Callable[[AsyncDelivery | Exception], Awaitable[None]]) -> bool:
         offset: int | None = self._claimed.offset
         while offset is not None and not self.hand_over.is_set():
-            poll = feed.poll(self._session, self._shard, offset, self._group.max_changes)
+            poll = feed.poll(self._session, self._shard, offset, self._group.read_options)
             try:
                 batch = await race(poll, self.hand_over.wait())
             except SeatgridError as error:

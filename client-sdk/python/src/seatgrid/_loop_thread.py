@@ -7,6 +7,7 @@ import selectors
 import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
+from contextvars import Context, copy_context
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
@@ -25,6 +26,8 @@ def _new_loop() -> asyncio.AbstractEventLoop:
 class _Call(Generic[T]):
     coroutine: Coroutine[Any, Any, T]
     on_done: Callable[[asyncio.Task[T]], None]
+    #: The calling thread's context variables, which include its trace.
+    context: Context = field(default_factory=copy_context)
     task: asyncio.Task[T] = field(init=False)
 
 
@@ -107,7 +110,7 @@ class LoopThread:
         with self._lock:
             calls, self._calls = self._calls, []
         for call in calls:
-            call.task = self._loop.create_task(call.coroutine)
+            call.task = self._loop.create_task(call.coroutine, context=call.context)
             call.task.add_done_callback(call.on_done)
 
     def _run(self) -> None:

@@ -4,6 +4,7 @@ import math
 from dataclasses import dataclass, field
 from os import PathLike
 
+from seatgrid._arguments import check
 from seatgrid._errors import invalid
 
 _MAX_WINDOW = 8192
@@ -26,8 +27,10 @@ class Options:
 
     def __post_init__(self) -> None:
         for name in ("deadline", "attempt_timeout", "connect_timeout", "max_waiting"):
+            check(name, getattr(self, name), float)
             if not 0 < getattr(self, name) < math.inf:
                 raise invalid(name, "must be positive and finite")
+        check("window", self.window, float)
         if not 1 <= self.window <= _MAX_WINDOW:
             raise invalid("window", f"must be 1 to {_MAX_WINDOW}")
 

@@ -14,6 +14,7 @@ from seatgrid._enums import Code
 from seatgrid._failure import AttemptError, failed, lost
 from seatgrid._options import Options
 from seatgrid._tasks import backoff, race
+from seatgrid._trace import current_traceparent
 from seatgrid._transport import Connection, Method
 from seatgrid.v1 import inventory_pb2 as pb
 
@@ -22,7 +23,7 @@ _Stream: TypeAlias = Stream[Message, pb.PipelineResponse]
 _PIPELINE = Method("Inventory/Pipeline", pb.PipelineResponse, Cardinality.STREAM_STREAM)
 _MAX_MESSAGE_BYTES = 256 << 10
 # The node's request limit, less the command's envelope.
-_MAX_COMMAND_BYTES = (4 << 20) - 64
+_MAX_COMMAND_BYTES = (4 << 20) - 128
 _MAX_UINT32 = (1 << 32) - 1
 _MIN_SWEEP_INTERVAL = 0.02
 # A message costs the client and the node far more than a command. With this many commands in
@@ -39,6 +40,7 @@ class _Slot:
     resent: bool
     #: The call's deadline while the command waits, and the attempt's once it is sent.
     until: float
+    traceparent: str
 
     def fail(self, error: AttemptError) -> None:
         if not self.reply.done():
@@ -75,7 +77,9 @@ class Pipeline:
         if len(self._waiting) >= self._options.max_waiting:
             message = f"{len(self._waiting)} commands are waiting for {self._connection.address}"
             raise failed(Code.OVERLOADED, message, sent=False)
-        slot = _Slot(self._loop.create_future(), command, size, resent, deadline)
+        slot = _Slot(
+            self._loop.create_future(), command, size, resent, deadline, current_traceparent()
+        )
         self._waiting.append(slot)
         self._has_work.set()
         self._sweep_by(deadline)
@@ -145,6 +149,8 @@ class Pipeline:
             command.tag = self._tag
             command.timeout_ms = min(math.ceil((slot.until - now) * 1000), _MAX_UINT32)
             command.resent = slot.resent
+            if slot.traceparent:
+                command.traceparent = slot.traceparent
         if size:
             self._sweep_by(latest)
         return request

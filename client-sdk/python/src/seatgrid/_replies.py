@@ -14,13 +14,14 @@ from seatgrid._results import (
     Done,
     Extended,
     Held,
+    HoldPlaces,
     Joined,
     Opened,
     PaymentBegun,
     Receipt,
     Reduced,
 )
-from seatgrid._wire import from_position, from_unix_ms
+from seatgrid._wire import from_legs, from_position, from_unix_ms
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2, waitlist_pb2
 
@@ -39,6 +40,8 @@ class _Promise(Protocol):
     def state(self) -> int: ...
     @property
     def superseded(self) -> bool: ...
+    @property
+    def places(self) -> pb.HoldPlaces: ...
 
 
 class _HasReceipt(Protocol):
@@ -56,7 +59,17 @@ def _check_current(response: _Promise, if_live: Code = Code.HOLD_FENCED) -> None
     if response.superseded:
         state = HoldState(response.state)
         code, reason = _ENDINGS.get(state, (if_live, "its places or buyer have changed"))
-        raise _superseded(code, reason, state)
+        error = _superseded(code, reason, state)
+        error.places = _places(response)
+        raise error
+
+
+def _places(response: _Promise) -> HoldPlaces | None:
+    it = response.places
+    if not it.HasField("legs"):
+        return None
+    seats, legs = tuple(it.seats), from_legs(it.legs)
+    return HoldPlaces(seats=seats, zone=it.zone, quantity=it.quantity, legs=legs, moved=it.moved)
 
 
 def _expect(reply: pb.PipelineReply, kind: str) -> pb.PipelineReply:
@@ -82,19 +95,24 @@ def held(command: Command[Any], reply: pb.PipelineReply) -> Held:
         expires_at=from_unix_ms(it.expires_at_ms),
         position=from_position(it.position),
         replayed=it.replayed,
+        places=_places(it),
     )
 
 
 def extended(_: Command[Any], reply: pb.PipelineReply) -> Extended:
     it = _expect(reply, "extended").extended
     _check_current(it)
-    return Extended(from_position(it.position), it.replayed, from_unix_ms(it.expires_at_ms))
+    return Extended(
+        from_position(it.position), it.replayed, from_unix_ms(it.expires_at_ms), _places(it)
+    )
 
 
 def payment_begun(_: Command[Any], reply: pb.PipelineReply) -> PaymentBegun:
     it = _expect(reply, "payment_begun").payment_begun
     _check_current(it)
-    return PaymentBegun(from_position(it.position), it.replayed, from_unix_ms(it.pinned_until_ms))
+    return PaymentBegun(
+        from_position(it.position), it.replayed, from_unix_ms(it.pinned_until_ms), _places(it)
+    )
 
 
 def confirmed(command: Command[Any], reply: pb.PipelineReply) -> Confirmed:
@@ -108,6 +126,7 @@ def confirmed(command: Command[Any], reply: pb.PipelineReply) -> Confirmed:
         reacquired=it.reacquired,
         position=from_position(it.position),
         replayed=it.replayed,
+        places=_places(it),
     )
 
 
@@ -118,20 +137,34 @@ def released(_: Command[Any], reply: pb.PipelineReply) -> Done:
 
 def cancelled(_: Command[Any], reply: pb.PipelineReply) -> Reduced:
     it = _expect(reply, "cancelled").cancelled
-    return Reduced(from_position(it.position), it.replayed, it.left)
+    return Reduced(from_position(it.position), it.replayed, it.left, _places(it))
 
 
 def swapped(command: Command[Any], reply: pb.PipelineReply) -> Changed:
     it = _expect(reply, "swapped").swapped
     _check_current(it)
     at = from_position(it.position)
-    return Changed(command.trip, _subject(command), it.fence, position=at, replayed=it.replayed)
+    return Changed(
+        command.trip,
+        _subject(command),
+        it.fence,
+        position=at,
+        replayed=it.replayed,
+        places=_places(it),
+    )
 
 
 def transferred(command: Command[Any], it: management_pb2.TransferResponse) -> Changed:
     _check_current(it)
     at, replayed = from_position(it.receipt.position), it.receipt.replayed
-    return Changed(command.trip, _subject(command), it.fence, position=at, replayed=replayed)
+    return Changed(
+        command.trip,
+        _subject(command),
+        it.fence,
+        position=at,
+        replayed=replayed,
+        places=_places(it),
+    )
 
 
 def joined(command: Command[Any], it: waitlist_pb2.JoinWaitlistResponse) -> Joined:
@@ -142,6 +175,7 @@ def joined(command: Command[Any], it: waitlist_pb2.JoinWaitlistResponse) -> Join
         queue_position=it.queue_position or None,
         position=from_position(it.receipt.position),
         replayed=it.receipt.replayed,
+        places=_places(it),
     )
 
 

@@ -1,11 +1,12 @@
 """The results of commands."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import NamedTuple
 from uuid import UUID
 
 from seatgrid._enums import SeatState
+from seatgrid._ids import Id, parse_id
 
 
 class Legs(NamedTuple):
@@ -31,7 +32,21 @@ class BlockingSeat:
     state: SeatState
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HoldPlaces:
+    """The places that a hold or booking had when a reply was sent."""
+
+    seats: tuple[str, ...]
+    #: For general admission.
+    zone: str
+    quantity: int
+    #: In the trip's present list of stops.
+    legs: Legs
+    #: Whether a trip update or a swap has given it other places than it was granted.
+    moved: bool
+
+
+@dataclass(frozen=True, slots=True, init=False)
 class HoldRef:
     """Identifies a hold or booking. Most results about one are also a `HoldRef`."""
 
@@ -39,6 +54,11 @@ class HoldRef:
     id: UUID
     #: The fencing token that `confirm`, `swap` and `transfer` expect, or 0 to skip the check.
     fence: int = 0
+
+    def __init__(self, trip: str, id: Id, fence: int = 0) -> None:  # noqa: A002
+        object.__setattr__(self, "trip", trip)
+        object.__setattr__(self, "id", parse_id("id", id))
+        object.__setattr__(self, "fence", fence)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -50,6 +70,10 @@ class Held(HoldRef):
     position: Position
     #: Whether an earlier attempt or call with the same id executed the command.
     replayed: bool
+    #: Set if the hold names a stop, or its places may have changed since they were granted.
+    places: HoldPlaces | None = field(default=None, compare=False)
+    #: Whether this client lost the reply to an earlier attempt, which explains a replay.
+    resent: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,6 +84,8 @@ class Confirmed(HoldRef):
     reacquired: bool
     position: Position
     replayed: bool
+    #: The places for the ticket. `None` if they are those that the hold was granted.
+    places: HoldPlaces | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,6 +94,7 @@ class Changed(HoldRef):
 
     position: Position
     replayed: bool
+    places: HoldPlaces | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,6 +105,8 @@ class Joined(HoldRef):
     queue_position: int | None
     position: Position
     replayed: bool
+    #: The places of the offer, if there is one.
+    places: HoldPlaces | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,18 +121,22 @@ class Done:
 @dataclass(frozen=True, slots=True)
 class Extended(Done):
     expires_at: datetime
+    places: HoldPlaces | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
 class PaymentBegun(Done):
     #: The end of the payment window.
     pinned_until: datetime
+    places: HoldPlaces | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
 class Reduced(Done):
     #: Places that are still booked or blocked.
     left: int
+    #: What is left of a booking.
+    places: HoldPlaces | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

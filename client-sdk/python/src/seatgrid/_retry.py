@@ -62,6 +62,6 @@ class Unanswered:
 
 def _key(command: Command[Any]) -> int:
     """A command's identity. A retry can differ in other fields, such as a recomputed TTL."""
-    if command.id is None:
+    if command.key is None:
         return hash(tuple(message.SerializeToString() for message in command.messages))
-    return hash((command.trip, command.subject, command.id, command.decode))
+    return hash((command.trip, command.subject, command.key, command.decode))

@@ -3,17 +3,23 @@
 import asyncio
 import copy
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
+from dataclasses import replace
 from typing import Any, Protocol, TypeVar
+from uuid import UUID
 
 from google.protobuf.message import Message
 
 from seatgrid._command import Command
+from seatgrid._compatibility import require_v4
 from seatgrid._errors import InternalError, SeatgridError, UnknownOutcomeError, invalid
 from seatgrid._failure import AttemptError, closed, to_error
+from seatgrid._guarded_hold import GuardedHold
 from seatgrid._options import Credentials, Options
+from seatgrid._results import Batched, Held
 from seatgrid._retry import RetryBudget, Unanswered
 from seatgrid._tasks import backoff, ignore_result
-from seatgrid._topology import Node, Shard, Topology, shard_of
+from seatgrid._topology import Node, Shard, Topology
+from seatgrid._trace import current_traceparent
 from seatgrid._transport import Dialer, Method
 from seatgrid.v1.inventory_pb2 import PipelineCommand
 
@@ -42,6 +48,8 @@ class Session:
         self.options = options
         #: Open watches, tails and consumers.
         self.subscriptions: set[_Closeable] = set()
+        #: The holds that have guards, by trip and id.
+        self.guarded: dict[tuple[str, UUID | None], GuardedHold] = {}
         self._dialer = Dialer(credentials)
         listed = endpoints.split(",") if isinstance(endpoints, str) else endpoints
         self._seeds = [self._dialer.address(it) for it in listed if it.strip()]
@@ -97,10 +105,17 @@ class Session:
 
     async def send(self, command: Command[T]) -> T:
         was_in_doubt = in_doubt = command in self._unanswered
+        command.is_provisional = False
+        attempt = self._gated(self._attempt(command), command.trip, command.v4_field)
         try:
-            reply = await self._retry(command.trip, self._attempt(command), in_doubt)
+            reply, was_resent = await self._retry(command.trip, attempt, in_doubt)
             in_doubt = False
-            return command.decode(command, reply)
+            result = command.decode(command, reply)
+            if was_resent and isinstance(result, Held):
+                return replace(result, resent=True)
+            if self.guarded:
+                self._update_guards(command, result)
+            return result
         except SeatgridError as error:
             error.command = command
             in_doubt = isinstance(error, UnknownOutcomeError | InternalError)
@@ -122,9 +137,30 @@ class Session:
         *,
         timeout: float = 0.0,
         is_read: bool = True,
+        v4_field: str = "",
     ) -> R:
         """A unary call for a trip or a shard. `timeout` can raise the time for one attempt."""
-        return await self._retry(target, self._unary(method, [request], timeout), False, is_read)
+        attempt = self._gated(self._unary(method, [request], timeout), str(target), v4_field)
+        response, _ = await self._retry(target, attempt, False, is_read)
+        return response
+
+    def _update_guards(self, command: Command[Any], result: object) -> None:
+        if isinstance(result, Batched):
+            for part in zip(command.parts, result.results, strict=True):
+                self._update_guards(*part)
+        elif guarded := self.guarded.get((command.trip, command.subject)):
+            guarded.follow(command, result)
+
+    def _gated(self, attempt: _Attempt[T], trip: str, v4_field: str) -> _Attempt[T]:
+        if not v4_field:
+            return attempt
+
+        async def gated(node: Node, resent: bool, deadline: float) -> T:
+            left = deadline - asyncio.get_running_loop().time()
+            await require_v4(node, trip, v4_field, min(self.options.attempt_timeout, left))
+            return await attempt(node, resent, deadline)
+
+        return gated
 
     def _own_topology(self) -> Topology:
         if self._topology is None:
@@ -146,27 +182,26 @@ class Session:
 
         def attempt(node: Node, resent: bool, deadline: float) -> Awaitable[R]:
             left = deadline - asyncio.get_running_loop().time()
-            return node.connection.unary(method, requests, min(timeout, left), resent)
+            return node.connection.unary(
+                method, requests, min(timeout, left), resent, current_traceparent()
+            )
 
         return attempt
 
     async def _retry(
         self, target: str | int, attempt: _Attempt[T], in_doubt: bool, is_read: bool = False
-    ) -> T:
+    ) -> tuple[T, bool]:
+        """Returns the reply, and whether an earlier attempt may have executed."""
         topology = self._own_topology()
         deadline = topology.loop.time() + self.options.deadline
         if topology.is_closed or not topology.shards:
             await self.connect()
-        shards = topology.shards
-        number = shard_of(target, len(shards)) if isinstance(target, str) else target
-        if not 0 <= number < len(shards):
-            raise invalid("shard", f"the cluster has the shards 0 to {len(shards) - 1}")
-        shard, failures, redirects = shards[number], 0, 0
+        shard, failures, redirects = topology.shard(target), 0, 0
         self._budget.deposit()
         while True:
             node = topology.route(shard)
             try:
-                return await attempt(node, in_doubt, deadline)
+                return await attempt(node, in_doubt, deadline), in_doubt
             except AttemptError as error:
                 failure = error
             in_doubt |= failure.may_have_executed and not is_read

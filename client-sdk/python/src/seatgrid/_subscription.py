@@ -6,6 +6,7 @@ from collections import deque
 from typing import Generic, Self, TypeVar
 
 from seatgrid._session import Session
+from seatgrid._trace import start_untraced
 
 T = TypeVar("T")
 
@@ -29,7 +30,7 @@ class AsyncSubscription(ABC, Generic[T]):
                 self._session.subscriptions.add(self)
                 await self._start()
                 if not self._is_closed:
-                    self._task = asyncio.create_task(self._produce())
+                    self._task = start_untraced(self._produce())
         return self
 
     async def __aexit__(self, *_: object) -> None:

@@ -11,7 +11,7 @@ from functools import lru_cache
 from xxhash import xxh3_64_intdigest
 
 from seatgrid._enums import Code
-from seatgrid._errors import InvalidRequestError
+from seatgrid._errors import InvalidRequestError, invalid
 from seatgrid._failure import AttemptError, failed, lost, to_error
 from seatgrid._options import Options
 from seatgrid._pipeline import Pipeline
@@ -45,6 +45,8 @@ class Node:
         self.connection = Connection(address, dialer)
         self.pipeline = Pipeline(Connection(address, dialer), options)
         self.fetch: asyncio.Task[None] | None = None
+        #: Whether the node is known to read the request fields of cluster version 4.
+        self.knows_v4 = False
 
     def close(self) -> None:
         if self.fetch is not None:
@@ -123,6 +125,16 @@ class Topology:
             await asyncio.sleep(backoff(failures))
         return None
 
+    def shard(self, target: str | int) -> Shard:
+        """The shard of a trip, or the one with a number."""
+        if isinstance(target, str):
+            return self.shards[shard_of(target, len(self.shards))]
+        if not isinstance(target, int):
+            raise invalid("trip", f"{target!r} is not a valid str")
+        if not 0 <= target < len(self.shards):
+            raise invalid("shard", f"the cluster has the shards 0 to {len(self.shards) - 1}")
+        return self.shards[target]
+
     def route(self, shard: Shard) -> Node:
         """The leader, or else any node, which can name it."""
         return shard.leader or random.choice(self.members)
@@ -169,6 +181,8 @@ class Topology:
         if (failure := await self._fetch(node)) is None:
             return
         log.debug("topology refresh failed: %s", failure)
+        # The node may come back with another release.
+        node.knows_v4 = False
         address = node.connection.address
         if node not in self.members:
             # The node has left the cluster or changed its address.

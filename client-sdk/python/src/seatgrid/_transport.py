@@ -149,10 +149,15 @@ class Connection:
         self._channel: Channel | None = None
 
     async def unary(
-        self, method: Method[R], requests: Sequence[Message], timeout: float, resent: bool = False
+        self,
+        method: Method[R],
+        requests: Sequence[Message],
+        timeout: float,
+        resent: bool = False,
+        traceparent: str = "",
     ) -> R:
         async def exchange() -> R:
-            async with self.stream(method, timeout, resent) as stream:
+            async with self.stream(method, timeout, resent, traceparent) as stream:
                 for number, request in enumerate(requests, 1):
                     await stream.send_message(request, end=number == len(requests))
                 response = await stream.recv_message()
@@ -164,14 +169,19 @@ class Connection:
 
     @asynccontextmanager
     async def stream(
-        self, method: Method[R], timeout: float | None = None, resent: bool = False
+        self,
+        method: Method[R],
+        timeout: float | None = None,
+        resent: bool = False,
+        traceparent: str = "",
     ) -> AsyncIterator[Stream[Message, R]]:
         """Must be used in a task of `race`."""
         channel = self._channel = self._channel or self._dialer.channel(self.address)
         metadata = self._dialer.metadata
         if resent:
-            # Older nodes know only the second key.
-            metadata = metadata | {"seatgrid-resent": "1", "grpc-previous-rpc-attempts": "1"}
+            metadata = metadata | {"seatgrid-resent": "1"}
+        if traceparent:
+            metadata = metadata | {"traceparent": traceparent}
         path, kind = f"/seatgrid.v1.{method.name}", method.cardinality
         stream = channel.request(
             path, kind, Message, method.response, timeout=timeout, metadata=metadata
@@ -186,7 +196,9 @@ class Connection:
             if isinstance(problem, bytes):
                 raise AttemptError(Problem.FromString(problem)) from None
             message = error.message or f"{method.name} returned {error.status.name}"
-            raise failed(_CODES.get(error.status, Code.UNKNOWN_OUTCOME), message) from None
+            failure = failed(_CODES.get(error.status, Code.UNKNOWN_OUTCOME), message)
+            failure.is_unimplemented = error.status is Status.UNIMPLEMENTED
+            raise failure from None
         except TimeoutError:
             raise lost(f"{self.address} timed out", sent=stream.peer is not None) from None
         except Exception as error:

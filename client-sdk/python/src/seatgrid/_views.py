@@ -40,6 +40,25 @@ class Seat:
     rank: int
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Owner:
+    """A live hold, booking or block."""
+
+    id: UUID
+    state: SeatState
+    buyer: str
+    legs: Legs
+    seats: tuple[str, ...]
+    #: For general admission.
+    zone: str
+    quantity: int
+    fence: int
+    #: For holds. An outage of the shard postpones it without a change.
+    expires_at: datetime | None
+    #: For blocks.
+    reason: str
+
+
 @dataclass(frozen=True, slots=True)
 class Trip:
     id: str
@@ -59,6 +78,13 @@ class Trip:
     channels: tuple[Channel, ...]
     live_holds: int
     position: Position
+    #: The zones that are sold by quantity.
+    general_admission: tuple[str, ...] = ()
+    #: See `open_trip`.
+    source: int = 0
+    source_key: str = ""
+    #: Only in the snapshots of a watch with `owners`.
+    owners: tuple[Owner, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,6 +144,17 @@ class Change:
     zone: str
     quantity: int
     position: Position
+    # Watches and the feed set the remaining fields from cluster version 4 on.
+    #: The state of these places after the change.
+    state: SeatState = SeatState.UNSPECIFIED
+    #: The owner's fencing token after the change.
+    fence: int = 0
+    #: For holds.
+    expires_at: datetime | None = None
+    #: For TRANSFERRED.
+    previous_buyer: str = ""
+    #: For blocks.
+    reason: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,22 +179,19 @@ class SeatHistory:
     from_version: int
 
 
-@dataclass(frozen=True, slots=True)
-class Move:
-    hold: HoldInfo
-    new_seats: tuple[str, ...]
-    #: Empty if the hold fits.
-    unfit_reason: str
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BlockInfo:
+    """Places that are withdrawn from sale."""
 
-
-@dataclass(frozen=True, slots=True)
-class UpdatePlan:
-    """What an update would do to the trip's holds, bookings and blocks."""
-
-    #: Pass it as `if_version` to apply exactly this plan.
-    version: int
-    kept: int
-    moves: tuple[Move, ...]
+    #: Needed to unblock the places.
+    block_id: UUID
+    seats: tuple[str, ...]
+    #: For general admission.
+    zone: str
+    quantity: int
+    legs: Legs
+    reason: str
+    created_at: datetime
 
 
 def _from_totals(it: pb.Totals) -> Totals:
@@ -170,7 +204,23 @@ def _from_seat(it: pb.SeatInfo) -> Seat:
     return Seat(it.number, it.name, it.zone, state, attributes, it.deck, row, it.place, it.rank)
 
 
+def _from_trip_owner(it: pb.Owner, seats: tuple[Seat, ...]) -> Owner:
+    return Owner(
+        id=UUID(bytes=it.hold_id),
+        state=SeatState(it.state),
+        buyer=it.buyer_id,
+        legs=wire.from_legs(it.legs),
+        seats=tuple(seats[number].name for number in it.seats),
+        zone=it.zone,
+        quantity=it.quantity,
+        fence=it.fence,
+        expires_at=wire.from_optional_unix_ms(it.expires_at_ms),
+        reason=it.reason,
+    )
+
+
 def from_trip(trip: pb.GetTripResponse) -> Trip:
+    seats = tuple(map(_from_seat, trip.seats))
     return Trip(
         id=trip.trip_id,
         title=trip.title,
@@ -183,10 +233,14 @@ def from_trip(trip: pb.GetTripResponse) -> Trip:
         cancelled=trip.cancelled,
         totals=_from_totals(trip.totals),
         zones={zone.zone: _from_totals(zone.totals) for zone in trip.zones},
-        seats=tuple(map(_from_seat, trip.seats)),
+        seats=seats,
         channels=tuple(map(from_channel, trip.channels)),
         live_holds=trip.live_holds,
         position=wire.from_position(trip.position),
+        general_admission=tuple(zone.zone for zone in trip.zones if zone.general_admission),
+        source=trip.source,
+        source_key=trip.source_key,
+        owners=tuple(_from_trip_owner(owner, seats) for owner in trip.owners),
     )
 
 
@@ -238,6 +292,11 @@ def from_change(change: pb.Change) -> Change:
         zone=change.zone,
         quantity=change.quantity,
         position=wire.from_position(change.position),
+        state=SeatState(change.state),
+        fence=change.fence,
+        expires_at=wire.from_optional_unix_ms(change.expires_at_ms),
+        previous_buyer=change.previous_buyer_id,
+        reason=change.reason,
     )
 
 
@@ -258,5 +317,13 @@ def from_history(it: pb.ExplainSeatResponse) -> SeatHistory:
     return SeatHistory(it.seat, it.zone, owners, changes, it.story_from_version)
 
 
-def from_move(move: management_pb2.Move, trip: str) -> Move:
-    return Move(from_hold(move.hold, trip), tuple(move.new_seats), move.unfit_reason)
+def from_block(it: management_pb2.BlockInfo) -> BlockInfo:
+    return BlockInfo(
+        block_id=UUID(bytes=it.block_id),
+        seats=tuple(it.seats),
+        zone=it.zone,
+        quantity=it.quantity,
+        legs=wire.from_legs(it.legs),
+        reason=it.reason,
+        created_at=wire.from_unix_ms(it.created_at_ms),
+    )

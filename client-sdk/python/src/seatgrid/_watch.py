@@ -13,7 +13,7 @@ from seatgrid._failure import AttemptError, lost, to_error
 from seatgrid._session import Session
 from seatgrid._subscription import AsyncSubscription
 from seatgrid._tasks import backoff, race
-from seatgrid._topology import Node, shard_of
+from seatgrid._topology import Node
 from seatgrid._transport import Method
 from seatgrid._views import Change, Trip, from_change, from_trip
 from seatgrid.v1 import changes_pb2 as pb
@@ -56,9 +56,11 @@ class AsyncWatch(AsyncSubscription[Trip | Change]):
     Reconnects by itself, and raises TRIP_NOT_FOUND once the trip has been removed.
     """
 
-    def __init__(self, session: Session, trip: str, version: int, incarnation: int) -> None:
+    def __init__(
+        self, session: Session, trip: str, version: int, incarnation: int, owners: bool
+    ) -> None:
         super().__init__(session, _BUFFERED_EVENTS)
-        self._trip = trip
+        self._request = pb.WatchRequest(trip_id=trip, owners=owners)
         wire.to_uint("from_version", version, 64)
         wire.to_uint("incarnation", incarnation, 64)
         self._received = Sequence(version, incarnation)
@@ -80,7 +82,7 @@ class AsyncWatch(AsyncSubscription[Trip | Change]):
     async def _run(self) -> None:
         while True:
             topology = await self._session.connect()
-            shard = topology.shards[shard_of(self._trip, len(topology.shards))]
+            shard = topology.shard(self._request.trip_id)
             try:
                 await race(self._receive(topology.route(shard)))
             except AttemptError as failure:
@@ -104,9 +106,9 @@ class AsyncWatch(AsyncSubscription[Trip | Change]):
         raise lost("the watch ended", sent=False)
 
     async def _open(self, stream: Stream[Message, pb.WatchResponse]) -> None:
-        version, incarnation = self._received.version, self._received.incarnation
-        request = pb.WatchRequest(trip_id=self._trip, from_version=version, incarnation=incarnation)
-        await stream.send_message(request, end=True)
+        self._request.from_version = self._received.version
+        self._request.incarnation = self._received.incarnation
+        await stream.send_message(self._request, end=True)
         await stream.recv_initial_metadata()
 
     async def _offer(self, event: Trip | Change) -> None:

@@ -1,8 +1,6 @@
 """Validates arguments and converts them to and from protobuf fields."""
 
 import math
-import os
-import time
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 from typing import TypeAlias
@@ -14,37 +12,20 @@ from seatgrid.v1 import types_pb2
 
 #: A number is in seconds.
 Duration: TypeAlias = float | timedelta
-Id: TypeAlias = UUID | str
 #: A single string is one seat.
 Seats: TypeAlias = str | Iterable[str]
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND = timedelta(milliseconds=1)
 _LAST_MS = (datetime.max.replace(tzinfo=UTC) - _EPOCH) // _MILLISECOND
-_UUID_RANDOM_BITS = (1 << 80) - 1 & ~(0xF << 76 | 0b11 << 62)
-_UUID_VERSION_7 = 0x7 << 76 | 0b10 << 62
 
 
-def new_id() -> UUID:
-    """Generates a hold or command id: a UUIDv7, so ids sort roughly by creation time."""
-    random = int.from_bytes(os.urandom(10)) & _UUID_RANDOM_BITS
-    return UUID(int=time.time_ns() // 1_000_000 << 80 | _UUID_VERSION_7 | random)
-
-
-def to_id(field: str, value: Id | None) -> UUID:
-    """Parses an id, or generates one for `None`."""
-    if value is None:
-        return new_id()
-    if isinstance(value, UUID):
-        return value
-    try:
-        return UUID(str(value))
-    except ValueError:
-        raise invalid(field, f"{value!r} is not a UUID") from None
-
-
-def to_names(seats: Seats) -> list[str]:
-    return [seats] if isinstance(seats, str) else list(seats)
+def to_names(field: str, seats: Seats) -> list[str]:
+    names = [seats] if isinstance(seats, str) else list(seats)
+    for name in names:
+        if not isinstance(name, str):
+            raise invalid(field, f"{name!r} is not a seat name")
+    return names
 
 
 def to_uint(field: str, value: int, bits: int = 32) -> int:
@@ -105,9 +86,9 @@ def from_optional_id(value: bytes) -> UUID | None:
 
 def to_part(seats: Seats | None, quantity: int | None) -> tuple[list[str], int]:
     """Rejects an empty selection, which on the wire would mean all places."""
-    names = [] if seats is None else to_names(seats)
+    names = [] if seats is None else to_names("seats", seats)
     if seats is not None and not names:
         raise invalid("seats", "is empty; omit it to select all places")
     if quantity == 0:
         raise invalid("quantity", "is 0; omit it to select all places")
-    return names, to_uint("quantity", quantity or 0)
+    return names, 0 if quantity is None else to_uint("quantity", quantity)

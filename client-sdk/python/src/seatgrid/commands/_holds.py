@@ -1,9 +1,14 @@
 """Commands that create or change a hold or booking."""
 
+from uuid import UUID
+
 from seatgrid import _replies as replies
 from seatgrid import _wire as wire
+from seatgrid._arguments import checked
 from seatgrid._command import Command
+from seatgrid._compatibility import first_set
 from seatgrid._enums import Attribute, LatePolicy
+from seatgrid._ids import Id, id_or_new, parse_id
 from seatgrid._results import (
     Changed,
     Confirmed,
@@ -15,13 +20,14 @@ from seatgrid._results import (
     Reduced,
 )
 from seatgrid._transport import Method
-from seatgrid._wire import Duration, Id, Seats
+from seatgrid._wire import Duration, Seats
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2
 
 _TRANSFER = Method("Management/Transfer", management_pb2.TransferResponse)
 
 
+@checked
 def hold(
     trip: str,
     seats: Seats,
@@ -29,27 +35,36 @@ def hold(
     buyer: str = "",
     ttl: Duration | None = None,
     legs: tuple[int, int] | None = None,
+    from_stop: str = "",
+    to_stop: str = "",
     reference: str = "",
     channel: str = "",
     entitlements: Attribute = Attribute.NONE,
     hold_id: Id | None = None,
 ) -> Command[Held]:
-    """Holds the named seats, all or none. Defaults to the whole trip and to its hold TTL."""
-    key = wire.to_id("hold_id", hold_id)
+    """Holds the named seats, all or none. Defaults to the whole trip and to its hold TTL.
+
+    `from_stop` and `to_stop` select the legs by stop id, station or name. Together with `legs`,
+    they make the hold fail with VERSION_MISMATCH unless those legs connect them.
+    """
+    key = id_or_new("hold_id", hold_id)
     request = pb.HoldRequest(
         trip_id=trip,
         hold_id=key.bytes,
         buyer_id=buyer,
-        seats=wire.to_names(seats),
+        seats=wire.to_names("seats", seats),
         legs=wire.to_legs(legs),
         ttl_ms=wire.to_ms("ttl", ttl),
+        from_stop=from_stop,
+        to_stop=to_stop,
         reference=reference,
         channel=channel,
         entitlements=entitlements,
     )
-    return Command(trip, key, (pb.PipelineCommand(hold=request),), replies.held, subject=key)
+    return _new_hold(request, pb.PipelineCommand(hold=request), key, hold_id is None)
 
 
+@checked
 def hold_best(
     trip: str,
     quantity: int,
@@ -62,13 +77,15 @@ def hold_best(
     buyer: str = "",
     ttl: Duration | None = None,
     legs: tuple[int, int] | None = None,
+    from_stop: str = "",
+    to_stop: str = "",
     reference: str = "",
     channel: str = "",
     entitlements: Attribute = Attribute.NONE,
     hold_id: Id | None = None,
 ) -> Command[Held]:
     """Holds seats that the cluster chooses."""
-    key = wire.to_id("hold_id", hold_id)
+    key = id_or_new("hold_id", hold_id)
     request = pb.HoldBestRequest(
         trip_id=trip,
         hold_id=key.bytes,
@@ -81,13 +98,16 @@ def hold_best(
         adjacent=adjacent,
         legs=wire.to_legs(legs),
         ttl_ms=wire.to_ms("ttl", ttl),
+        from_stop=from_stop,
+        to_stop=to_stop,
         reference=reference,
         channel=channel,
         entitlements=entitlements,
     )
-    return Command(trip, key, (pb.PipelineCommand(hold_best=request),), replies.held, subject=key)
+    return _new_hold(request, pb.PipelineCommand(hold_best=request), key, hold_id is None)
 
 
+@checked
 def hold_quantity(
     trip: str,
     zone: str,
@@ -96,12 +116,14 @@ def hold_quantity(
     buyer: str = "",
     ttl: Duration | None = None,
     legs: tuple[int, int] | None = None,
+    from_stop: str = "",
+    to_stop: str = "",
     reference: str = "",
     channel: str = "",
     hold_id: Id | None = None,
 ) -> Command[Held]:
     """Holds places in a general-admission zone."""
-    key = wire.to_id("hold_id", hold_id)
+    key = id_or_new("hold_id", hold_id)
     request = pb.HoldQuantityRequest(
         trip_id=trip,
         hold_id=key.bytes,
@@ -110,42 +132,77 @@ def hold_quantity(
         quantity=wire.to_uint("quantity", quantity),
         legs=wire.to_legs(legs),
         ttl_ms=wire.to_ms("ttl", ttl),
+        from_stop=from_stop,
+        to_stop=to_stop,
         reference=reference,
         channel=channel,
     )
-    message = pb.PipelineCommand(hold_quantity=request)
-    return Command(trip, key, (message,), replies.held, subject=key)
+    return _new_hold(request, pb.PipelineCommand(hold_quantity=request), key, hold_id is None)
 
 
+def _new_hold(
+    request: pb.HoldRequest | pb.HoldBestRequest | pb.HoldQuantityRequest,
+    message: pb.PipelineCommand,
+    key: UUID,
+    is_provisional: bool,
+) -> Command[Held]:
+    return Command(
+        request.trip_id,
+        key,
+        (message,),
+        replies.held,
+        subject=key,
+        is_provisional=is_provisional,
+        v4_field=first_set(request, "from_stop", "to_stop"),
+    )
+
+
+@checked
 def extend(
     hold: HoldRef, ttl: Duration | None = None, *, command_id: Id | None = None
 ) -> Command[Extended]:
     """Extends a hold to `ttl` from now."""
-    key, ttl_ms = wire.to_id("command_id", command_id), wire.to_ms("ttl", ttl)
+    key, ttl_ms = id_or_new("command_id", command_id), wire.to_ms("ttl", ttl)
     request = pb.ExtendRequest(
         trip_id=hold.trip, hold_id=hold.id.bytes, command_id=key.bytes, ttl_ms=ttl_ms
     )
     message = pb.PipelineCommand(extend=request)
-    return Command(hold.trip, key, (message,), replies.extended, subject=hold.id)
+    return Command(
+        hold.trip,
+        key,
+        (message,),
+        replies.extended,
+        subject=hold.id,
+        is_provisional=command_id is None,
+    )
 
 
+@checked
 def begin_payment(
     hold: HoldRef, window: Duration | None = None, *, command_id: Id | None = None
 ) -> Command[PaymentBegun]:
     """Keeps a hold from expiring during payment. Call it before charging."""
-    key, window_ms = wire.to_id("command_id", command_id), wire.to_ms("window", window)
+    key, window_ms = id_or_new("command_id", command_id), wire.to_ms("window", window)
     request = pb.BeginPaymentRequest(
         trip_id=hold.trip, hold_id=hold.id.bytes, command_id=key.bytes, window_ms=window_ms
     )
     message = pb.PipelineCommand(begin_payment=request)
-    return Command(hold.trip, key, (message,), replies.payment_begun, subject=hold.id)
+    return Command(
+        hold.trip,
+        key,
+        (message,),
+        replies.payment_begun,
+        subject=hold.id,
+        is_provisional=command_id is None,
+    )
 
 
+@checked
 def confirm(
     hold: HoldRef, *, late: LatePolicy = LatePolicy.UNSPECIFIED, command_id: Id | None = None
 ) -> Command[Confirmed]:
     """Turns a hold into a booking. Equal confirms count as one, even from different processes."""
-    key = None if command_id is None else wire.to_id("command_id", command_id)
+    key = None if command_id is None else parse_id("command_id", command_id)
     request = pb.ConfirmRequest(
         trip_id=hold.trip,
         hold_id=hold.id.bytes,
@@ -157,6 +214,7 @@ def confirm(
     return Command(hold.trip, key, (message,), replies.confirmed, subject=hold.id)
 
 
+@checked
 def release(hold: HoldRef) -> Command[Done]:
     """Releases a hold and frees its places. Repeating it is harmless."""
     request = pb.ReleaseRequest(trip_id=hold.trip, hold_id=hold.id.bytes)
@@ -164,45 +222,68 @@ def release(hold: HoldRef) -> Command[Done]:
     return Command(hold.trip, None, (message,), replies.released, subject=hold.id)
 
 
+@checked
 def cancel(
     booking: HoldRef,
     *,
     seats: Seats | None = None,
     quantity: int | None = None,
+    fence: int = 0,
     command_id: Id | None = None,
 ) -> Command[Reduced]:
-    """Cancels some seats or general-admission places of a booking, or else all of it."""
+    """Cancels some seats or general-admission places of a booking, or else all of it.
+
+    With `fence`, it fails with HOLD_FENCED if the booking has since been transferred or swapped.
+    """
     names, count = wire.to_part(seats, quantity)
     # A whole booking is cancelled only once, so an equal request is a retry.
-    key = wire.to_id("command_id", command_id) if names or count or command_id else None
+    key = id_or_new("command_id", command_id) if names or count or command_id else None
     request = pb.CancelRequest(
         trip_id=booking.trip,
         hold_id=booking.id.bytes,
         command_id=key.bytes if key else None,
         seats=names,
         quantity=count,
+        fence=wire.to_uint("fence", fence, 64),
     )
     message = pb.PipelineCommand(cancel=request)
-    return Command(booking.trip, key, (message,), replies.cancelled, subject=booking.id)
+    return Command(
+        booking.trip,
+        key,
+        (message,),
+        replies.cancelled,
+        subject=booking.id,
+        is_provisional=key is not None and command_id is None,
+        v4_field=first_set(request, "fence"),
+    )
 
 
+@checked
 def swap(
     hold: HoldRef, give: Seats, take: Seats, *, command_id: Id | None = None
 ) -> Command[Changed]:
     """Exchanges seats of a hold or booking. The result has the new fencing token."""
-    key = wire.to_id("command_id", command_id)
+    key = id_or_new("command_id", command_id)
     request = pb.SwapRequest(
         trip_id=hold.trip,
         hold_id=hold.id.bytes,
         command_id=key.bytes,
         fence=wire.to_uint("fence", hold.fence, 64),
-        give=wire.to_names(give),
-        take=wire.to_names(take),
+        give=wire.to_names("give", give),
+        take=wire.to_names("take", take),
     )
     message = pb.PipelineCommand(swap=request)
-    return Command(hold.trip, key, (message,), replies.swapped, subject=hold.id)
+    return Command(
+        hold.trip,
+        key,
+        (message,),
+        replies.swapped,
+        subject=hold.id,
+        is_provisional=command_id is None,
+    )
 
 
+@checked
 def transfer(
     booking: HoldRef,
     buyer: str,
@@ -211,7 +292,7 @@ def transfer(
     command_id: Id | None = None,
 ) -> Command[Changed]:
     """Gives a booking to another buyer. The result has the new fencing token."""
-    key = wire.to_id("command_id", command_id)
+    key = id_or_new("command_id", command_id)
     request = management_pb2.TransferRequest(
         trip_id=booking.trip,
         command_id=key.bytes,

@@ -2,19 +2,24 @@
 
 from collections.abc import Iterable, Iterator
 from typing import Any
+from uuid import UUID
 
 from grpclib.const import Cardinality
 
 from seatgrid import _definition as definition
 from seatgrid import _replies as replies
 from seatgrid import _wire as wire
+from seatgrid._arguments import checked
 from seatgrid._command import Command
+from seatgrid._compatibility import definition_v4_field, first_set
 from seatgrid._definition import Channel, Layout, SaleRules, Stop, TripUpdate
 from seatgrid._enums import SaleAction
 from seatgrid._errors import invalid
+from seatgrid._ids import Id, id_or_new, parse_id, part_id
+from seatgrid._plan import UpdatePlan
 from seatgrid._results import Batched, Blocked, Done, Opened, Receipt, Reduced
 from seatgrid._transport import Method
-from seatgrid._wire import Id, Seats
+from seatgrid._wire import Seats
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2 as management
 
@@ -30,6 +35,7 @@ _SET_CHANNEL = Method("Management/SetChannel", management.SetChannelResponse)
 _CHUNK_BYTES = 256 << 10
 
 
+@checked
 def open_trip(
     trip: str,
     layout: Layout,
@@ -37,24 +43,34 @@ def open_trip(
     title: str = "",
     stops: Iterable[Stop | str] = (),
     rules: SaleRules | None = None,
+    source: int = 0,
+    source_key: str = "",
     command_id: Id | None = None,
 ) -> Command[Opened]:
-    """Opens a trip for sale, with one leg if it has no stops. An equal request is a retry."""
-    key = None if command_id is None else wire.to_id("command_id", command_id)
+    """Opens a trip for sale, with one leg if it has no stops. An equal request is a retry.
+
+    `source` tags the timetable that the trip comes from, and `source_key` identifies it there.
+    """
+    key = None if command_id is None else parse_id("command_id", command_id)
     request = pb.OpenTripRequest(
         trip_id=trip,
         command_id=key.bytes if key else None,
         title=title,
         layout=definition.to_layout(layout),
-        stops=map(definition.to_stop, stops),
+        stops=definition.to_stops(stops),
         rules=definition.to_rules(rules),
+        source=wire.to_uint("source", source, 64),
+        source_key=source_key,
     )
+    v4_field = definition_v4_field(request)
     if request.ByteSize() <= _CHUNK_BYTES:
-        return Command(trip, key, (pb.PipelineCommand(open_trip=request),), replies.opened)
+        return Command(
+            trip, key, (pb.PipelineCommand(open_trip=request),), replies.opened, v4_field=v4_field
+        )
     chunks = list(_chunks(request))
     request.layout.ClearField("rows")
     header = pb.OpenTripStreamRequest(header=request)
-    return Command(trip, key, (header, *chunks), replies.opened, _OPEN_STREAM)
+    return Command(trip, key, (header, *chunks), replies.opened, _OPEN_STREAM, v4_field=v4_field)
 
 
 def _chunks(request: pb.OpenTripRequest) -> Iterator[pb.OpenTripStreamRequest]:
@@ -69,6 +85,7 @@ def _chunks(request: pb.OpenTripRequest) -> Iterator[pb.OpenTripStreamRequest]:
         yield chunk
 
 
+@checked
 def block(
     trip: str,
     seats: Seats = (),
@@ -80,19 +97,27 @@ def block(
     block_id: Id | None = None,
 ) -> Command[Blocked]:
     """Withdraws free seats, or places of a general-admission zone, from sale."""
-    key = wire.to_id("block_id", block_id)
+    key = id_or_new("block_id", block_id)
     request = pb.BlockRequest(
         trip_id=trip,
         command_id=key.bytes,
-        seats=wire.to_names(seats),
+        seats=wire.to_names("seats", seats),
         zone=zone,
         quantity=wire.to_uint("quantity", quantity),
         legs=wire.to_legs(legs),
         reason=reason,
     )
-    return Command(trip, key, (pb.PipelineCommand(block=request),), replies.blocked, subject=key)
+    return Command(
+        trip,
+        key,
+        (pb.PipelineCommand(block=request),),
+        replies.blocked,
+        subject=key,
+        is_provisional=block_id is None,
+    )
 
 
+@checked
 def unblock(
     trip: str,
     block_id: Id,
@@ -102,27 +127,41 @@ def unblock(
     command_id: Id | None = None,
 ) -> Command[Reduced]:
     """Puts some places of a block back on sale, or else all of them."""
-    key, subject = wire.to_id("command_id", command_id), wire.to_id("block_id", block_id)
+    key, subject = id_or_new("command_id", command_id), parse_id("block_id", block_id)
     names, count = wire.to_part(seats, quantity)
     request = pb.UnblockRequest(
         trip_id=trip, block_id=subject.bytes, command_id=key.bytes, seats=names, quantity=count
     )
     message = pb.PipelineCommand(unblock=request)
-    return Command(trip, key, (message,), replies.unblocked, subject=subject)
+    return Command(
+        trip, key, (message,), replies.unblocked, subject=subject, is_provisional=command_id is None
+    )
 
 
+@checked
 def set_sale(trip: str, action: SaleAction, *, command_id: Id | None = None) -> Command[Done]:
     """Pauses, resumes or closes the sale."""
-    key = wire.to_id("command_id", command_id)
+    key = id_or_new("command_id", command_id)
     request = pb.SetSaleRequest(
         trip_id=trip, command_id=key.bytes, action=f"SALE_ACTION_{action.name}"
     )
-    return Command(trip, key, (pb.PipelineCommand(set_sale=request),), replies.sale_set)
+    return Command(
+        trip,
+        key,
+        (pb.PipelineCommand(set_sale=request),),
+        replies.sale_set,
+        is_provisional=command_id is None,
+    )
 
 
+@checked
 def batch(commands: Iterable[Command[Any]], *, command_id: Id | None = None) -> Command[Batched]:
-    """Executes up to 64 commands on one trip, all or none."""
-    key, parts = wire.to_id("command_id", command_id), tuple(commands)
+    """Executes up to 64 commands on one trip, all or none.
+
+    Commands without an id get one that is derived from the batch's, so that building the batch
+    again with the same `command_id` is a retry. A command whose `id` has been read keeps it.
+    """
+    key, parts = id_or_new("command_id", command_id), tuple(commands)
     if not parts:
         raise invalid("commands", "a batch needs at least one command")
     trip = parts[0].trip
@@ -130,52 +169,91 @@ def batch(commands: Iterable[Command[Any]], *, command_id: Id | None = None) -> 
     for tag, part in enumerate(parts):
         if not isinstance(message := part.messages[0], pb.PipelineCommand):
             raise invalid("commands", f"command {tag} cannot be part of a batch")
+        if part.is_provisional:
+            _assign_id(part, message, part_id(key, tag))
         request.commands.append(message)
         request.commands[-1].tag = tag
-    return Command(trip, key, (pb.PipelineCommand(batch=request),), replies.batched, parts=parts)
+    v4_field = max(part.v4_field for part in parts)
+    message = pb.PipelineCommand(batch=request)
+    return Command(trip, key, (message,), replies.batched, parts=parts, v4_field=v4_field)
 
 
+def _assign_id(part: Command[Any], message: pb.PipelineCommand, key: UUID) -> None:
+    request = getattr(message, str(message.WhichOneof("command")))
+    setattr(request, "command_id" if hasattr(request, "command_id") else "hold_id", key.bytes)
+    if part.subject == part.key:
+        part.subject = key
+    part.key, part.is_provisional = key, False
+
+
+@checked
 def update_trip(
     trip: str,
     update: TripUpdate,
     *,
     force: bool = False,
     if_version: int = 0,
+    if_plan: UpdatePlan | int = 0,
     command_id: Id | None = None,
 ) -> Command[Receipt]:
-    """Changes a trip and keeps its bookings. `force` ends those that no longer fit."""
-    key = wire.to_id("command_id", command_id)
+    """Changes a trip and keeps its bookings. `force` ends those that no longer fit.
+
+    `if_plan` is a result of `preview_update`, or its `plan_id`. The update then does exactly what
+    the plan lists, or fails with VERSION_MISMATCH.
+    """
+    if isinstance(if_plan, UpdatePlan):
+        if not if_plan.plan_id:
+            # Before cluster version 4, only its version identifies a plan.
+            if_version = if_plan.version
+        if_plan = if_plan.plan_id
+    key = id_or_new("command_id", command_id)
     request = management.UpdateTripRequest(
         trip_id=trip,
         command_id=key.bytes,
         update=definition.to_update(update),
         force=force,
         if_version=wire.to_uint("if_version", if_version, 64),
+        if_plan=wire.to_uint("if_plan", if_plan, 64),
     )
-    return Command(trip, key, (request,), replies.receipt, _UPDATE)
+    v4_field = first_set(request, "if_plan") or definition_v4_field(request.update)
+    return Command(trip, key, (request,), replies.receipt, _UPDATE, v4_field=v4_field)
 
 
-def cancel_trip(trip: str, *, command_id: Id | None = None) -> Command[Receipt]:
-    """Ends every hold, booking and block, and closes the sale. The trip stays readable."""
-    key = wire.to_id("command_id", command_id)
-    request = management.CancelTripRequest(trip_id=trip, command_id=key.bytes)
-    return Command(trip, key, (request,), replies.receipt, _CANCEL)
+@checked
+def cancel_trip(
+    trip: str, *, if_version: int = 0, if_incarnation: int = 0, command_id: Id | None = None
+) -> Command[Receipt]:
+    """Ends every hold, booking and block, and closes the sale. The trip stays readable.
+
+    With a `Trip`'s version and incarnation, it fails with VERSION_MISMATCH after any change.
+    """
+    key = id_or_new("command_id", command_id)
+    request = management.CancelTripRequest(
+        trip_id=trip,
+        command_id=key.bytes,
+        if_version=wire.to_uint("if_version", if_version, 64),
+        if_incarnation=wire.to_uint("if_incarnation", if_incarnation, 64),
+    )
+    v4_field = first_set(request, "if_version", "if_incarnation")
+    return Command(trip, key, (request,), replies.receipt, _CANCEL, v4_field=v4_field)
 
 
+@checked
 def delete_trip(
     trip: str, *, archive: bool = False, force: bool = False, command_id: Id | None = None
 ) -> Command[Receipt]:
     """Removes a trip. `force` is needed if it has holds or bookings."""
-    key = wire.to_id("command_id", command_id)
+    key = id_or_new("command_id", command_id)
     request = management.DeleteTripRequest(
         trip_id=trip, command_id=key.bytes, archive=archive, force=force
     )
     return Command(trip, key, (request,), replies.receipt, _DELETE)
 
 
+@checked
 def set_channel(trip: str, channel: Channel, *, command_id: Id | None = None) -> Command[Receipt]:
     """Creates or replaces a sales channel. A channel with only a name is removed."""
-    key = wire.to_id("command_id", command_id)
+    key = id_or_new("command_id", command_id)
     request = management.SetChannelRequest(
         trip_id=trip, command_id=key.bytes, channel=definition.to_channel(channel)
     )

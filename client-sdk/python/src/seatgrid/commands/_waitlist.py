@@ -2,17 +2,21 @@
 
 from seatgrid import _replies as replies
 from seatgrid import _wire as wire
+from seatgrid._arguments import checked
 from seatgrid._command import Command
+from seatgrid._compatibility import first_set
 from seatgrid._enums import Attribute
+from seatgrid._ids import Id, id_or_new
 from seatgrid._results import HoldRef, Joined, Receipt
 from seatgrid._transport import Method
-from seatgrid._wire import Duration, Id
+from seatgrid._wire import Duration
 from seatgrid.v1 import waitlist_pb2 as pb
 
 _JOIN = Method("Waitlist/JoinWaitlist", pb.JoinWaitlistResponse)
 _LEAVE = Method("Waitlist/LeaveWaitlist", pb.LeaveWaitlistResponse)
 
 
+@checked
 def join_waitlist(
     trip: str,
     quantity: int,
@@ -25,13 +29,15 @@ def join_waitlist(
     buyer: str = "",
     ttl: Duration | None = None,
     legs: tuple[int, int] | None = None,
+    from_stop: str = "",
+    to_stop: str = "",
     reference: str = "",
     channel: str = "",
     entitlements: Attribute = Attribute.NONE,
     hold_id: Id | None = None,
 ) -> Command[Joined]:
     """Waits for places, or holds them at once if they are free. `ttl` starts with the offer."""
-    key = wire.to_id("hold_id", hold_id)
+    key = id_or_new("hold_id", hold_id)
     request = pb.JoinWaitlistRequest(
         trip_id=trip,
         hold_id=key.bytes,
@@ -44,16 +50,20 @@ def join_waitlist(
         adjacent=adjacent,
         legs=wire.to_legs(legs),
         ttl_ms=wire.to_ms("ttl", ttl),
+        from_stop=from_stop,
+        to_stop=to_stop,
         reference=reference,
         channel=channel,
         entitlements=entitlements,
     )
-    return Command(trip, key, (request,), replies.joined, _JOIN, key)
+    v4_field = first_set(request, "from_stop", "to_stop")
+    return Command(trip, key, (request,), replies.joined, _JOIN, key, v4_field=v4_field)
 
 
+@checked
 def leave_waitlist(entry: HoldRef, *, command_id: Id | None = None) -> Command[Receipt]:
     """Removes an entry. If it has an offer by then, that is released and `ended` is 1."""
-    key = wire.to_id("command_id", command_id)
+    key = id_or_new("command_id", command_id)
     request = pb.LeaveWaitlistRequest(
         trip_id=entry.trip, hold_id=entry.id.bytes, command_id=key.bytes
     )

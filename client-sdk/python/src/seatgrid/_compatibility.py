@@ -1,0 +1,54 @@
+"""Keeps requests from nodes that would silently ignore some of their fields."""
+
+from google.protobuf.message import Message
+
+from seatgrid._enums import Code
+from seatgrid._failure import AttemptError, failed, lost
+from seatgrid._topology import Node
+from seatgrid._transport import Method
+from seatgrid.v1 import management_pb2 as pb
+from seatgrid.v1.inventory_pb2 import OpenTripRequest
+
+LIST_BLOCKS = Method("Management/ListBlocks", pb.ListBlocksResponse)
+
+_STOP_FIELDS = ("id", "station", "platform", "expected_arrival_ms", "expected_departure_ms")
+
+
+def first_set(message: Message, *names: str) -> str:
+    """The first of the named fields that has a value, or an empty string."""
+    for name in names:
+        if getattr(message, name):
+            return name
+    return ""
+
+
+def definition_v4_field(definition: OpenTripRequest | pb.TripUpdate) -> str:
+    """A field of a trip's definition that needs cluster version 4, or an empty string."""
+    if any(first_set(stop, *_STOP_FIELDS) for stop in definition.stops):
+        return "stops"
+    if isinstance(definition, pb.TripUpdate) and definition.zone_mapping:
+        return "zone_mapping"
+    return first_set(definition, "source_key")
+
+
+async def require_v4(node: Node, trip: str, field: str, timeout: float) -> None:
+    """Fails if a node predates cluster version 4. Later nodes check the active version themselves.
+
+    Booking credentials cannot read a node's status, so this calls a method of that version.
+    """
+    if node.knows_v4:
+        return
+    request = pb.ListBlocksRequest(trip_id=trip, page_size=1)
+    try:
+        await node.connection.unary(LIST_BLOCKS, [request], timeout)
+    except AttemptError as failure:
+        if failure.may_have_executed:
+            raise lost(str(failure), sent=False) from None
+        if failure.is_unimplemented:
+            reason = f"needs cluster version 4, which {node.connection.address} does not support"
+            outdated = failed(Code.INVALID_ARGUMENT, f"{field}: {reason}", sent=False)
+            outdated.problem.field = field
+            raise outdated from None
+        if failure.code is not Code.TRIP_NOT_FOUND:
+            raise
+    node.knows_v4 = True

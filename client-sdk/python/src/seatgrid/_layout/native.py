@@ -1,0 +1,186 @@
+"""Reads Seatgrid's JSON format."""
+
+import re
+from collections import ChainMap
+from collections.abc import Collection
+from dataclasses import dataclass, field, replace
+
+from seatgrid._definition import Layout, Place
+from seatgrid._enums import Attribute
+from seatgrid._layout import limits
+from seatgrid._layout.builder import ATTRIBUTES, DERIVABLE, Builder, Mark, NamedRow
+from seatgrid._layout.cursor import Cursor
+from seatgrid._layout.pattern import place_labels, seat_name_format
+from seatgrid._layout.problem import to_integer, unknown
+
+_DECKS = ("decks", "coaches", "sections")
+_DEFAULTS = ("zone", "attributes", "columns", "derive", "seat_name", "rank", "comment")
+_ROW_KEYS = ("row", "from", "to", "step", "except", "pattern", "places", *_DEFAULTS)
+_AREA_KEYS = ("name", "rows", "first_number", *_DEFAULTS)
+_LAYOUT_KEYS = ("format", "zones", "marks", "ranks", "focal_point", *_DECKS, *_AREA_KEYS)
+_MAX_NUMBER = 1_000_000
+
+
+@dataclass(slots=True)
+class _Scope:
+    """Defaults that are passed down from layout to deck to row to seat."""
+
+    builder: Builder
+    zone: str | None
+    attributes: Attribute = Attribute.NONE
+    rank: int = 0
+    columns: ChainMap[str, Attribute] = field(default_factory=ChainMap)
+    seat_name: str = "{row}{place}"
+    derive: Attribute = Attribute.NONE
+    first_number: int = 1
+
+    def narrowed(self, level: Cursor) -> "_Scope":
+        scope = replace(self)
+        if zone := level.get("zone"):
+            scope.zone = self.builder.numbered(zone.text(), zone.path)
+        if attributes := level.get("attributes"):
+            scope.attributes |= _attributes(attributes, ATTRIBUTES)
+        if columns := level.get("columns"):
+            own = {label: _attributes(it, ATTRIBUTES) for label, it in columns.members()}
+            scope.columns = self.columns.new_child(own)
+        if rank := level.get("rank"):
+            scope.rank = rank.integer(1, limits.RANK)
+        if derive := level.get("derive"):
+            scope.derive = _attributes(derive, DERIVABLE)
+        if seat_name := level.get("seat_name"):
+            scope.seat_name = seat_name_format(seat_name)
+        if first_number := level.get("first_number"):
+            scope.first_number = first_number.integer(0, _MAX_NUMBER)
+        return scope
+
+    def seat(self, name: str, at: Cursor, added: Attribute = Attribute.NONE) -> Place:
+        if self.zone is None:
+            raise at.error("the row has no zone; set `zone` on it, on its deck or at the top level")
+        return Place(name, self.zone, self.attributes | added, self.rank)
+
+
+def read(root: Cursor) -> Layout:
+    root.only(_LAYOUT_KEYS)
+    if version := root.get("format"):
+        version.integer(1, 1)
+    name, builder = root.need("name"), Builder()
+    for zone in root.need("zones").items():
+        _read_zone(zone, builder)
+    numbered = [zone.name for zone in builder.zones.values() if zone.capacity is None]
+    scope = _Scope(builder, numbered[0] if len(numbered) == 1 else None).narrowed(root)
+    content = root.get("rows", *_DECKS)
+    if rows := root.get("rows"):
+        _Deck("", scope).read_rows(rows)
+    elif content:
+        for deck in content.items():
+            _read_deck(deck, scope)
+    _read_marks(root, builder)
+    return builder.finish(name.text(), name.path)
+
+
+def _attributes(names: Cursor, allowed: Collection[str]) -> Attribute:
+    found = Attribute.NONE
+    for item in names.items():
+        if (name := item.text().strip().lower()) not in allowed:
+            raise unknown("attribute", name, allowed, item.path)
+        found |= ATTRIBUTES[name]
+    return found
+
+
+def _read_zone(zone: Cursor, builder: Builder) -> None:
+    zone.only(("name", "comment", "capacity", "seats"))
+    name, content, capacity = zone.need("name"), zone.get("capacity", "seats"), None
+    if seats := zone.get("seats"):
+        builder.mark(Mark(seats.labels(), seats.path, zone=name.text()))
+    elif content:
+        capacity = content.integer(1, limits.CAPACITY)
+    builder.declare(name.text(), capacity, name.path)
+
+
+def _read_deck(deck: Cursor, outer: _Scope) -> None:
+    deck.only(("names", *_AREA_KEYS))
+    names, scope, rows = deck.need("name", "names"), outer.narrowed(deck), deck.need("rows")
+    for name in names.labels() if deck.get("names") else [names.label()]:
+        _Deck(name, scope).read_rows(rows)
+
+
+def _read_marks(root: Cursor, builder: Builder) -> None:
+    if marks := root.get("marks"):
+        marks.only(ATTRIBUTES)
+        for name, seats in marks.members():
+            builder.mark(Mark(seats.labels(), seats.path, attributes=ATTRIBUTES[name]))
+    if ranks := root.get("ranks"):
+        for digits, seats in ranks.members():
+            rank = to_integer("rank", digits, 1, limits.RANK, seats.path)
+            builder.mark(Mark(seats.labels(), seats.path, rank=rank))
+    if focus := root.get("focal_point"):
+        names = focus.labels() if isinstance(focus.value, list) else [focus.label()]
+        builder.mark(Mark(names, focus.path, is_focal_point=True))
+
+
+class _Deck:
+    """Expands row definitions into seats."""
+
+    def __init__(self, name: str, scope: _Scope) -> None:
+        self._name, self._scope = name, scope
+        self._next_seat, self._next_row = scope.first_number, 1
+
+    def read_rows(self, rows: Cursor) -> None:
+        for row in [rows] if isinstance(rows.value, dict) else rows.items():
+            self._read_row(row)
+
+    def _read_row(self, row: Cursor) -> None:
+        scope, content = self._scope, row
+        if not isinstance(row.value, list):
+            row.only(_ROW_KEYS)
+            scope, content = scope.narrowed(row), row.need("pattern", "places")
+        labels = place_labels(content) if row.get("pattern") else None
+        for name in self._row_names(row):
+            if labels is None:
+                places = [self._listed_seat(item, scope) for item in content.items()]
+            else:
+                places = [self._pattern_seat(name, label, scope, row) for label in labels]
+            scope.builder.add_row(NamedRow(name, self._name, places), row.path, scope.derive)
+            self._next_row += 1
+
+    def _row_names(self, row: Cursor) -> list[str]:
+        if not (row.get("from") or row.get("to")):
+            name = row.get("row")
+            return [name.label() if name else str(self._next_row)]
+        first, last = row.need("from"), row.need("to")
+        for key in ("row", "places"):
+            if row.get(key):
+                raise first.error(f"`from` and `{key}` are mutually exclusive")
+        step = given.integer(1, 1000) if (given := row.get("step")) else 1
+        skipped = set(listed.labels()) if (listed := row.get("except")) else set()
+        self._scope.builder.count_references(len(skipped), row.path)
+        if names := [name for name in _row_range(first, last, step) if name not in skipped]:
+            return names
+        raise row.error("found no row, expected at least one that is not listed in `except`")
+
+    def _pattern_seat(self, row: str, label: str | None, scope: _Scope, at: Cursor) -> Place | None:
+        if label is None:
+            return None
+        name = scope.seat_name.format(deck=self._name, row=row, place=label, number=self._next_seat)
+        self._next_seat += 1
+        return scope.seat(name, at, scope.columns.get(label, Attribute.NONE))
+
+    def _listed_seat(self, item: Cursor, scope: _Scope) -> Place | None:
+        if item.value is None:
+            return None
+        self._next_seat += 1
+        if not isinstance(item.value, dict):
+            return scope.seat(item.label(), item)
+        item.only(("name", "zone", "attributes", "rank"))
+        return scope.narrowed(item).seat(item.need("name").label(), item)
+
+
+def _row_range(first: Cursor, last: Cursor, step: int) -> list[str]:
+    low, high = first.label(), last.label()
+    if not low.isalpha():
+        start = first.integer(0, _MAX_NUMBER)
+        return list(map(str, range(start, last.integer(start, start + limits.ROWS - 1) + 1, step)))
+    if not re.fullmatch("[A-Z] [A-Z]", f"{low} {high}") or low > high:
+        allowed = "two letters from A to Z in order, or two numbers"
+        raise first.error(f"found {low!r} to {high!r}, expected {allowed}")
+    return list(map(chr, range(ord(low), ord(high) + 1, step)))

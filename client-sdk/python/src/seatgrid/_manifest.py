@@ -1,0 +1,53 @@
+"""A trip's passenger list."""
+
+import csv
+import io
+import re
+from dataclasses import dataclass
+
+from seatgrid._definition import Stop
+from seatgrid._views import HoldInfo, Trip
+
+# Excel needs the byte order mark to read UTF-8.
+_HEADER = "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id\n"
+_FORMULA_STARTS = tuple("=+-@'\uff1d\uff0b\uff0d\uff20")
+_VALUE_WORD = re.compile(
+    "am|pm|true|false|jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?"
+    "|sep(t|tember)?|oct(ober)?|nov(ember)?|dec(ember)?"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Manifest:
+    """The confirmed bookings of a trip."""
+
+    #: Without its seats.
+    trip: Trip
+    #: Ordered by boarding stop, then by time of sale.
+    bookings: tuple[HoldInfo, ...]
+
+    def stops_of(self, booking: HoldInfo) -> tuple[Stop, Stop]:
+        """A booking's origin and destination."""
+        return self.trip.stops[booking.legs.start], self.trip.stops[booking.legs.end]
+
+    def to_csv(self) -> str:
+        """One row per booking. Text that a spreadsheet would evaluate starts with an apostrophe."""
+        output = io.StringIO()
+        writer = csv.writer(output, quoting=csv.QUOTE_NONNUMERIC, lineterminator="\n")
+        for it in self.bookings:
+            origin, destination = self.stops_of(it)
+            places = map(_text_cell, (" ".join(it.seats), it.zone))
+            texts = origin.name, destination.name, it.buyer, it.reference, it.channel
+            count = len(it.seats) or it.quantity
+            writer.writerow([*places, count, *map(_text_cell, texts), str(it.id)])
+        return _HEADER + output.getvalue()
+
+
+def _text_cell(text: str) -> str:
+    """Prefixes an apostrophe if a spreadsheet would read a formula, number, date or boolean."""
+    lower = text.strip().lower()
+    # The letters of 1E5 and 2030-01-01T08:00.
+    separators = ("e", "t") if re.fullmatch("[0-9].*[0-9]", lower) else ()
+    words = re.findall(r"[^\W\d_]+", lower)
+    is_value = lower and all(word in separators or _VALUE_WORD.fullmatch(word) for word in words)
+    return f"'{text}" if is_value or lower.startswith(_FORMULA_STARTS) else text
