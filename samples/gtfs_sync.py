@@ -67,7 +67,8 @@ def check(binary: str, feed: Path, day: str) -> None:
 
     edit_feed(feed, *(unquote(trip[len(name) + 1 :].rsplit("@", 1)[0]) for trip in trips[:3]))
     subprocess.run([binary, *command, "--dry-run"], check=True)
-    result = seatgrid(*command, "--sync")
+    plan = seatgrid(*command, "--dry-run")["plan_id"]
+    result = seatgrid(*command, "--sync", "--force", f"--plan={plan}")
     assert (result["changed"], result["vanished"]) == (2, 1), result
     reported = [booking["hold"] for trip in result["trips"] for booking in trip["bookings"]]
     assert reported == [bookings[trips[1]]], result

@@ -1,6 +1,6 @@
 //! Service calendars: weekly patterns and date exceptions.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use jiff::civil::Date;
 
@@ -70,10 +70,27 @@ impl Regular {
 impl Service {
     /// Whether the service runs on `day`.
     pub(super) fn runs_on(&self, day: Date) -> bool {
-        match self.exceptions.binary_search_by_key(&day, |exception| exception.day) {
-            Ok(at) => self.exceptions[at].runs,
-            Err(_) => self.regular.is_some_and(|regular| regular.runs_on(day)),
+        self.exception(day).unwrap_or_else(|| self.regular.is_some_and(|own| own.runs_on(day)))
+    }
+
+    /// Whether the service runs on `day`, if `calendar_dates.txt` says so.
+    pub(super) fn exception(&self, day: Date) -> Option<bool> {
+        let at = self.exceptions.binary_search_by_key(&day, |exception| exception.day).ok()?;
+        Some(self.exceptions[at].runs)
+    }
+
+    /// Whether a row of the service says anything about `day`. Removals after the end of a weekly
+    /// pattern do not count: they are often left over from a longer calendar.
+    pub(super) fn covers(&self, day: Date) -> bool {
+        match self.regular {
+            Some(regular) => (regular.start..=regular.end).contains(&day) || self.runs_on(day),
+            None => self.exception(day).is_some(),
         }
+    }
+
+    /// Whether days are removed from a weekly pattern that the feed does not have.
+    pub(super) fn lacks_pattern(&self) -> bool {
+        self.regular.is_none() && self.exceptions.iter().any(|own| !own.runs)
     }
 
     /// Number of days in `range` on which the service runs.
@@ -162,6 +179,17 @@ pub(super) fn read(
         });
     }
     Ok((ids, services))
+}
+
+/// The days for which `feed_info.txt` declares the feed complete. No trip depends on this file, so
+/// unreadable dates count as absent.
+pub(super) fn read_validity(source: &mut Source) -> RangeInclusive<Date> {
+    const COLUMNS: [Column; 2] = [Optional("feed_start_date"), Optional("feed_end_date")];
+    let mut days = Date::MIN..=Date::MAX;
+    let _ = for_each_row(source, "feed_info.txt", &COLUMNS, &mut Report::default(), |fields, _| {
+        days = date(fields, 0).unwrap_or(Date::MIN)..=date(fields, 1).unwrap_or(Date::MAX);
+    });
+    days
 }
 
 /// Why a row is unreadable, and the offending value.

@@ -9,7 +9,7 @@ use super::time::{Shift, add_days, day_start_ms};
 use super::{Feed, Trip};
 
 /// One departure of a trip, ready to be opened for sale.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Eq)]
 #[non_exhaustive]
 pub struct TripInstance {
     /// `<trip_id>@2019-03-25`, followed by `T06:30:00` for frequency-based trips. Unique in the
@@ -18,20 +18,34 @@ pub struct TripInstance {
     pub trip_key: String,
     /// Display name, such as `ICE 521 → München Hbf`.
     pub title: Arc<str>,
+    /// The feed's id of the route.
+    pub(crate) route_id: Arc<str>,
     /// The GTFS service day. An overnight trip may stop on later dates.
     pub service_date: Date,
     /// In the order of travel; at least two.
     pub stops: Vec<StopCall>,
 }
 
+/// Compares the public fields.
+impl PartialEq for TripInstance {
+    fn eq(&self, other: &Self) -> bool {
+        let [a, b] = [self, other].map(|it| (&it.trip_key, &it.title, it.service_date, &it.stops));
+        a == b
+    }
+}
+
 /// A scheduled stop of a trip instance.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Eq)]
 #[non_exhaustive]
 pub struct StopCall {
     /// The feed's id of the stop.
     pub stop_id: Arc<str>,
     /// The stop's name, or its id if unnamed.
     pub name: Arc<str>,
+    /// The stop's `parent_station`, or empty.
+    pub(crate) station: Arc<str>,
+    /// The stop's `platform_code`, or empty.
+    pub(crate) platform: Arc<str>,
     /// Arrival in Unix milliseconds; `None` at the first stop.
     pub arrival_ms: Option<i64>,
     /// Departure in Unix milliseconds; `None` at the last stop.
@@ -40,6 +54,16 @@ pub struct StopCall {
     pub boarding: bool,
     /// Whether passengers may alight.
     pub alighting: bool,
+}
+
+/// Compares the public fields.
+impl PartialEq for StopCall {
+    fn eq(&self, other: &Self) -> bool {
+        let [a, b] = [self, other].map(|it| {
+            (&it.stop_id, &it.name, it.arrival_ms, it.departure_ms, it.boarding, it.alighting)
+        });
+        a == b
+    }
 }
 
 /// Iterates by day, then trip, then departure.
@@ -113,6 +137,8 @@ fn instance(feed: &Feed, trip: &Trip, departure: usize, day: Date, start_ms: i64
         StopCall {
             stop_id: stop.id.clone(),
             name: stop.name.clone(),
+            station: stop.station.clone(),
+            platform: stop.platform.clone(),
             arrival_ms: if index == 0 { None } else { ms(call.arrival) },
             departure_ms: if index == last { None } else { ms(call.departure) },
             boarding: call.boarding,
@@ -122,6 +148,7 @@ fn instance(feed: &Feed, trip: &Trip, departure: usize, day: Date, start_ms: i64
     TripInstance {
         trip_key: trip_key(&trip.key_base, day, start),
         title: trip.title.clone(),
+        route_id: trip.route_id.clone(),
         service_date: day,
         stops: stops.collect(),
     }

@@ -5,9 +5,9 @@
 //! corrected, and [`Feed::report`] counts them by reason, with examples. A trip that depends on an
 //! unreadable row is skipped as a whole.
 //!
-//! The reader uses `agency`, `stops`, `routes`, `calendar`, `calendar_dates`, `trips`, `stop_times`
-//! and `frequencies`. Only `trips` and `stop_times` are required, but no trip runs without one of
-//! the calendars. Columns may be in any order; unknown columns are ignored.
+//! The reader uses `agency`, `stops`, `routes`, `calendar`, `calendar_dates`, `trips`,
+//! `stop_times`, `frequencies` and `feed_info`. Only `trips` and `stop_times` are required, but no
+//! trip runs without one of the calendars. Columns may be in any order; unknown ones are ignored.
 
 #![warn(missing_docs)]
 
@@ -30,7 +30,7 @@ mod trips;
 
 use std::collections::HashMap;
 use std::io::Cursor;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -56,12 +56,18 @@ pub struct Feed {
     time_zones: Vec<TimeZone>,
     services: Vec<Service>,
     stops: Vec<Stop>,
+    /// How many of them are in `stops.txt`. These come first.
+    listed_stops: usize,
     trips: Vec<Trip>,
     /// The trips that cannot be sold, by key base.
     skipped: HashMap<String, SkippedTrip>,
     calls: Vec<Call>,
     /// The first and the last day on which a trip could run.
     span: Option<(Date, Date)>,
+    /// The days of `feed_info.txt`.
+    validity: RangeInclusive<Date>,
+    /// The key base of the last trip in `stop_times.txt`, if that file is grouped by trip.
+    last_trip: Option<String>,
     key_prefix: String,
     report: Report,
 }
@@ -71,6 +77,9 @@ pub struct Feed {
 struct Trip {
     key_base: String,
     title: Arc<str>,
+    route_id: Arc<str>,
+    /// The name of the route.
+    route: Arc<str>,
     service: u32,
     /// Index into [`Feed::time_zones`].
     zone: usize,
@@ -83,6 +92,8 @@ struct Trip {
 #[derive(Debug)]
 struct SkippedTrip {
     reason: Reason,
+    /// The name of the route.
+    route: Arc<str>,
     /// `None` if the trip's days are not known.
     service: Option<u32>,
 }
@@ -132,6 +143,7 @@ fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError>
     let mut report = Report::default();
     let agencies = Agencies::read(&mut source, &mut report, options.time_zone.as_ref())?;
     let mut stops = trips::read_stops(&mut source, &mut report)?;
+    let listed_stops = stops.list.len();
     let routes = trips::read_routes(&mut source, &mut report)?;
     let services = calendar::read(&mut source, &mut report)?;
     let (trip_ids, mut rows) =
@@ -139,17 +151,29 @@ fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError>
     let calls = stop_times::read(&mut source, &mut report, &trip_ids, &mut rows, &mut stops)?;
     let departures = frequencies::read(&mut source, &mut report, &trip_ids, &mut rows)?;
 
+    let base_of = |id: &str| names::key_base(&format!("{}{id}", options.key_prefix));
+    let last_trip = calls.last_trip.map(|trip| base_of(&rows[trip as usize].id));
     let (mut trips, mut skipped) = (Vec::new(), HashMap::new());
     for ((row, own), departures) in rows.into_iter().zip(calls.of_trips).zip(departures) {
-        let key_base = names::key_base(&format!("{}{}", options.key_prefix, row.id));
+        let key_base = base_of(&row.id);
         let service = row.service.filter(|service| services.1[*service as usize].is_known());
         if let Some(reason) = row.skipped {
-            skipped.insert(key_base, SkippedTrip { reason, service });
+            skipped.insert(key_base, SkippedTrip { reason, route: row.route, service });
         } else if let Some(service) = service {
             let end = &stops.list[calls.list[own.end - 1].stop as usize].name;
             let headsign = if row.headsign.is_empty() { end } else { row.headsign.as_str() };
             let title = names::title(&row.route, &row.number, headsign).into();
-            trips.push(Trip { key_base, title, service, zone: row.zone, calls: own, departures });
+            let trips::TripRow { route_id, route, zone, .. } = row;
+            trips.push(Trip {
+                key_base,
+                title,
+                route_id,
+                route,
+                service,
+                zone,
+                calls: own,
+                departures,
+            });
         }
     }
     let mut feed = Feed {
@@ -160,6 +184,9 @@ fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError>
         stops: stops.list,
         calls: calls.list,
         span: None,
+        listed_stops,
+        validity: calendar::read_validity(&mut source),
+        last_trip,
         key_prefix: options.key_prefix.clone(),
         report,
     };

@@ -1,6 +1,6 @@
 //! Deterministic, sanitised and length-limited trip keys and names.
 
-use super::limits::{MAX_TITLE_BYTES, MAX_TRIP_KEY_BYTES};
+use super::limits::{MAX_STOP_NAME_BYTES, MAX_TITLE_BYTES, MAX_TRIP_KEY_BYTES};
 use super::time::{format_seconds, parse_seconds};
 
 /// Length of the longest key suffix, such as `@2019-03-25T999:59:59`.
@@ -50,6 +50,20 @@ pub(crate) fn split_key(key: &str) -> Option<(&str, jiff::civil::Date)> {
     };
     let day = day.parse().ok()?;
     (trip_key("", day, start)[1..] == *suffix).then_some((base, day))
+}
+
+/// A variant of a key that is taken, such as `t~2@2019-03-25`.
+pub(crate) fn numbered_key(key: &str, number: u32) -> String {
+    let (base, day) = key.rsplit_once('@').expect("a trip key has a day");
+    let (mut base, suffix) = (base.to_owned(), format!("~{number}@{day}"));
+    truncate(&mut base, MAX_TRIP_KEY_BYTES - suffix.len());
+    base + &suffix
+}
+
+/// A stop id that a node accepts. Unlike truncation, the encoding keeps long ids distinct.
+pub(crate) fn stop_key(id: &str) -> String {
+    let valid = id.len() <= MAX_STOP_NAME_BYTES && !id.contains(char::is_control);
+    if valid { id.to_owned() } else { key_base(id) }
 }
 
 /// Replaces control characters and truncates to `max_bytes`.

@@ -135,11 +135,14 @@ pub(super) struct Reader<R> {
     text: Vec<u8>,
     /// The number of lines consumed.
     pub(super) line: u64,
+    /// The input has ended within a line.
+    pub(super) unterminated: bool,
 }
 
 impl<R: BufRead> Reader<R> {
     pub(super) fn new(input: R) -> Self {
-        Self { input, after_cr: false, ahead: VecDeque::new(), text: Vec::new(), line: 0 }
+        let (ahead, text) = (VecDeque::new(), Vec::new());
+        Self { input, after_cr: false, ahead, text, line: 0, unterminated: false }
     }
 
     /// Returns the next line without its terminator.
@@ -208,6 +211,7 @@ impl<R: BufRead> Reader<R> {
         loop {
             let buffer = self.input.fill_buf()?;
             if buffer.is_empty() {
+                self.unterminated |= !self.text.is_empty();
                 return Ok(!self.text.is_empty());
             }
             let end = buffer.iter().position(|byte| matches!(byte, b'\n' | b'\r'));

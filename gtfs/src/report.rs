@@ -27,6 +27,10 @@ pub struct Report {
     pub notes: Tally,
     /// A row of `trips.txt` or a calendar has no reliable id, so it could concern any trip.
     pub lost_ids: bool,
+    /// Files that exist, but have no rows.
+    pub(super) empty: Vec<&'static str>,
+    /// Files that end in the middle of a row.
+    pub(super) cut_off: Vec<&'static str>,
 }
 
 /// Row count of one file.

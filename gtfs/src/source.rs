@@ -12,7 +12,8 @@ use super::error::GtfsError;
 use super::limits::{MAX_DEPTH, MAX_ENTRIES, max_bytes};
 
 /// The files that are read. All others are ignored.
-pub(super) const FILES: [&str; 8] = [
+pub(super) const FILES: [&str; 9] = [
+    "feed_info.txt",
     "agency.txt",
     "stops.txt",
     "routes.txt",

@@ -50,6 +50,8 @@ struct CallRow {
 pub(super) struct Calls {
     pub(super) list: Vec<Call>,
     pub(super) of_trips: Vec<Range<usize>>,
+    /// The trip of the file's last row, if the rows of each trip are contiguous.
+    pub(super) last_trip: Option<u32>,
 }
 
 /// Reads the stop times and skips trips whose times are unusable.
@@ -88,9 +90,12 @@ pub(super) fn read(
             }
         }
     })?;
+    let runs = rows.chunk_by(|a, b| a.trip == b.trip).count();
+    let last_trip = rows.last().map(|row| row.trip);
     rows.sort_unstable_by_key(|row| (row.trip, row.sequence, row.line));
+    let last_trip = last_trip.filter(|_| runs == rows.chunk_by(|a, b| a.trip == b.trip).count());
 
-    let mut calls = Calls { list: Vec::with_capacity(rows.len()), of_trips: Vec::new() };
+    let mut calls = Calls { list: Vec::with_capacity(rows.len()), of_trips: Vec::new(), last_trip };
     let mut rest = rows.as_slice();
     for (index, trip) in (0_u32..).zip(trips) {
         let length = rest.iter().take_while(|row| row.trip == index).count();

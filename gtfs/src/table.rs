@@ -75,8 +75,13 @@ pub(super) fn for_each_row(
 ) -> Result<(), GtfsError> {
     let Some(input) = source.read(file)? else { return Ok(()) };
     let mut reader = Reader::new(input);
-    let Some(header) = Header::find(&mut reader, file, columns, report)? else { return Ok(()) };
+    let Some(header) = Header::find(&mut reader, file, columns, report)? else {
+        report.empty.push(file);
+        return Ok(());
+    };
     let (mut record, mut rows, width) = (Record::default(), 0, header.names.filled());
+    // Some publishers leave out blank fields at the end of a row.
+    let (mut shortest, mut last_is_shortest) = (width, false);
     loop {
         let next = reader.next_record(&mut record, header.delimiter, header.names.len());
         let Some(line) = next.map_err(unreadable(file, reader.line + 1))? else { break };
@@ -86,11 +91,15 @@ pub(super) fn for_each_row(
             continue;
         }
         rows += 1;
+        last_is_shortest = record.len() < shortest;
+        shortest = shortest.min(record.len());
         let fields =
             Fields { record: &record, columns: &header.columns, line, shifted: filled > width };
         note_irregularities(file, &fields, &header.names, report);
         each(&fields, report);
     }
+    report.empty.extend((rows == 0).then_some(file));
+    report.cut_off.extend((reader.unterminated && last_is_shortest).then_some(file));
     report.files.push(FileCount { file, rows });
     Ok(())
 }

@@ -15,12 +15,19 @@ use super::report::{Reason, Report};
 use super::source::Source;
 use super::table::Column::{Optional, Required};
 use super::table::{Column, for_each_row};
+use super::time::without_zero_fraction;
+
+/// What database and spreadsheet exports write for a blank value.
+const BLANKS: [&str; 8] = ["-", "\\N", "null", "none", "nan", "na", "n/a", "#n/a"];
 
 /// A stop and its display name.
 #[derive(Clone, Debug)]
 pub(super) struct Stop {
     pub(super) id: Arc<str>,
     pub(super) name: Arc<str>,
+    /// The id of its station, or empty.
+    pub(super) station: Arc<str>,
+    pub(super) platform: Arc<str>,
     /// Its own time zone or that of its station. Stop times are in the agency's zone regardless.
     pub(super) time_zone: Option<TimeZone>,
 }
@@ -38,9 +45,27 @@ impl Stops {
         let index = self.ids.insert(id)?;
         let name = if name.is_empty() { id } else { name };
         let name = display_name(name, MAX_STOP_NAME_BYTES).into();
-        self.list.push(Stop { id: id.into(), name, time_zone: None });
+        let (station, platform) = Default::default();
+        self.list.push(Stop { id: id.into(), name, station, platform, time_zone: None });
         Some(index)
     }
+
+    fn set_station(&mut self, stop: usize, parent: &str) {
+        let plain = without_zero_fraction(parent);
+        if let Some(station) = self.ids.get(parent).or_else(|| self.ids.get(plain)) {
+            let Stop { id, time_zone, .. } = self.list[station as usize].clone();
+            let stop = &mut self.list[stop];
+            stop.station = id;
+            stop.time_zone = time_zone.or(stop.time_zone.take());
+        } else if plain != "0" && !is_blank(parent) {
+            // A placeholder would make one station of unrelated stops.
+            self.list[stop].station = parent.into();
+        }
+    }
+}
+
+fn is_blank(value: &str) -> bool {
+    BLANKS.iter().any(|blank| value.eq_ignore_ascii_case(blank))
 }
 
 /// A row of `trips.txt`.
@@ -53,6 +78,7 @@ pub(super) struct TripRow {
     pub(super) zone: usize,
     /// The route's short name, or else its long one; empty if there is no such route.
     pub(super) route: Arc<str>,
+    pub(super) route_id: Arc<str>,
     pub(super) number: String,
     pub(super) headsign: String,
     /// Why the trip cannot be sold.
@@ -71,12 +97,13 @@ impl TripRow {
 
 /// Reads `stops.txt`.
 pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Stops, GtfsError> {
-    const COLUMNS: [Column; 5] = [
+    const COLUMNS: [Column; 6] = [
         Required("stop_id"),
         Optional("stop_name"),
         Optional("location_type"),
         Optional("stop_timezone"),
         Optional("parent_station"),
+        Optional("platform_code"),
     ];
     const FILE: &str = "stops.txt";
     let (mut stops, mut children) = (Stops::default(), Vec::new());
@@ -88,14 +115,18 @@ pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Sto
         let Some(index) = stops.add(&id, &fields.get(1)) else {
             return report.skip(FILE, fields.line, &format!("stop {id}"), Reason::DuplicateId);
         };
-        let (zone, parent) = (fields.get(3), fields.get(4));
+        let (zone, parent, platform) = (fields.get(3), fields.get(4), fields.get(5));
         if !zone.is_empty() && !fields.shifted {
             match TimeZone::get(&zone) {
                 Ok(zone) => stops.list[index as usize].time_zone = Some(zone),
                 Err(_) => report.note(FILE, fields.line, &zone, Reason::UnknownStopTimeZone),
             }
         }
-        if !parent.is_empty() {
+        if !fields.shifted && !is_blank(&platform) {
+            let platform = display_name(without_zero_fraction(&platform), MAX_STOP_NAME_BYTES);
+            stops.list[index as usize].platform = platform.into();
+        }
+        if !fields.shifted && !parent.is_empty() {
             children.push((index as usize, parent.into_owned()));
         }
         if fields.shifted {
@@ -107,10 +138,7 @@ pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Sto
         }
     })?;
     for (child, parent) in children {
-        let parent = stops.ids.get(&parent).map(|parent| &stops.list[parent as usize]);
-        if let Some(zone) = parent.and_then(|parent| parent.time_zone.clone()) {
-            stops.list[child].time_zone = Some(zone);
-        }
+        stops.set_station(child, &parent);
     }
     Ok(stops)
 }
@@ -208,6 +236,7 @@ pub(super) fn read_trips(
             service,
             zone: zone.unwrap_or(0),
             route: route.map(|route| route.name.clone()).unwrap_or_default(),
+            route_id: fields.get(2).into(),
             number: fields.get(3).into_owned(),
             headsign: fields.get(4).into_owned(),
             skipped,

@@ -12,7 +12,13 @@ mod gtfs_support;
 #[path = "../commands/scratch.rs"]
 mod scratch;
 
+mod consent;
+mod damage;
+mod identity;
 mod import;
+mod mutations;
+mod property;
+mod stops;
 mod sync;
 
 /// The name under which `gtfs_support` imports the crate.

@@ -1,96 +1,228 @@
-//! Previews and applies changes to trips that are on sale.
+//! Previews and applies changes. A change fails if it would affect other bookings than it listed.
 
 use client_sdk::ids::TripId;
-use client_sdk::pb::{self, Code};
-use client_sdk::{CancelTrip, Error, OpenTrip, SetSale, UpdateTrip};
+use client_sdk::pb::{self, Code, Problem};
+use client_sdk::{CancelTrip, DeleteTrip, Error, OpenTrip, SetSale, UpdateTrip};
 use futures::TryStreamExt as _;
 
-use super::{AffectedBooking, Importer, Mode, Outcome, Refusal};
-
-/// How often to preview an update while new bookings keep outdating the preview.
-const MAX_PREVIEWS: usize = 10;
+use super::difference::time;
+use super::source_key::SourceKey;
+use super::survey::OnSale;
+use super::{AffectedBooking, Importer, Mode, Outcome, Refusal, Status, has_passed, hash, stops};
 
 impl Importer<'_> {
-    /// Updates a trip and lists the bookings that do not fit.
+    /// Whether the cluster has version 4. A preview tells that without the permission to monitor.
+    pub(super) async fn stores_ids(&self, live_trip: &TripId) -> Result<bool, Error> {
+        if let Some(known) = self.stores_ids.get() {
+            return Ok(*known);
+        }
+        let update = pb::TripUpdate { title: Some(String::new()), ..Default::default() };
+        let preview = self.client.preview_update(live_trip, &update).await?;
+        Ok(*self.stores_ids.get_or_init(|| preview.plan_id != 0))
+    }
+
+    /// Whether to apply a change. `ends` says that it ends bookings or shrinks allocations.
+    fn may_apply(&self, ends: bool, outcome: &mut Outcome) -> bool {
+        if self.import.mode == Mode::Preview {
+            return false;
+        }
+        if self.import.plan.is_some_and(|plan| !plan.allows(outcome)) {
+            outcome.refuse(Refusal::Outdated);
+        } else if ends && !self.import.force {
+            outcome.refuse(Refusal::BookingsAffected);
+        }
+        outcome.error.is_none()
+    }
+
+    /// Opens a trip. If it `replaces` a cancelled one, that is deleted first.
+    pub(super) async fn open(
+        &self,
+        mut wanted: OpenTrip,
+        key: &SourceKey,
+        replaces: bool,
+        outcome: &mut Outcome,
+    ) -> Result<(), Error> {
+        outcome.change = Some(hash(&(self.hash_of(&wanted), self.layout_hash)));
+        if !self.may_apply(false, outcome) {
+            return Ok(());
+        }
+        let (trip, source) = (wanted.trip.clone(), self.import.source);
+        if replaces {
+            self.client.delete_trip(DeleteTrip::new(&trip)).await?;
+        }
+        if self.stores_ids.get() == Some(&true) {
+            self.client.open_trip_with(wanted.source(source).source_key(key.encode())).await?;
+        } else {
+            let with_ids = wanted.stops.clone();
+            stops::clear_ids(&mut wanted.stops);
+            self.client.open_trip_with(wanted.source(source)).await?;
+            if self.stores_ids(&trip).await? {
+                self.set_ids(&trip, with_ids, Some(key.encode())).await?;
+            }
+        }
+        outcome.applied = true;
+        Ok(())
+    }
+
+    /// Updates a trip and lists the bookings that end or are retimed.
     pub(super) async fn update(
         &self,
         current: &pb::GetTripResponse,
         wanted: OpenTrip,
+        key: Option<SourceKey>,
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
         let update = pb::TripUpdate {
             rules: (current.rules != Some(wanted.rules)).then_some(wanted.rules),
             rename_stops: self.import.rename_stops && wanted.stops.len() == current.stops.len(),
-            title: Some(wanted.title),
-            stops: wanted.stops,
+            title: Some(wanted.title.clone()),
+            stops: stops::without_reassigned_ids(&current.stops, &wanted.stops),
             source: Some(self.import.source),
+            source_key: key.map(|key| key.encode()),
             ..Default::default()
         };
-        let outdated =
-            |error: &Error| matches!(error.code(), Code::VersionMismatch | Code::BookingsAffected);
-        for _ in 1..MAX_PREVIEWS {
-            match self.try_update(&wanted.trip, &update, outcome).await {
-                Err(error) if outdated(&error) => {}
-                result => return result,
-            }
-        }
-        self.try_update(&wanted.trip, &update, outcome).await
-    }
-
-    async fn try_update(
-        &self,
-        trip: &TripId,
-        update: &pb::TripUpdate,
-        outcome: &mut Outcome,
-    ) -> Result<(), Error> {
-        let preview = self.client.preview_update(trip, update).await?;
+        let preview = self.client.preview_update(&wanted.trip, &update).await?;
+        outcome.change =
+            Some(hash(&(self.hash_of(&wanted), current.incarnation, update.rename_stops)));
         outcome.kept = preview.kept;
-        outcome.bookings = preview.moves.into_iter().map(affected).collect();
-        if self.import.mode == Mode::Preview {
+        outcome.bookings = preview.moves.into_iter().map(moved).collect();
+        outcome.retimed = preview.retimings.into_iter().map(retimed).collect();
+        outcome.allocations = preview.allocations.iter().filter_map(shrunk).collect();
+        let ends = preview.unfit > 0 || preview.shrunk > 0;
+        if !self.may_apply(ends, outcome) {
             return Ok(());
         }
-        if preview.unfit > 0 && !self.import.force {
-            outcome.refuse(Refusal::BookingsAffected);
-            return Ok(());
-        }
-        let mut request = UpdateTrip::new(trip, update.clone());
-        if !outcome.bookings.is_empty() {
-            // The version check ensures that only the listed bookings are affected.
-            request = request.force(self.import.force).if_version(preview.version);
+        let lacks_ids = update.stops != wanted.stops;
+        let mut request =
+            UpdateTrip::new(&wanted.trip, update).force(ends).if_plan(preview.plan_id);
+        if preview.plan_id == 0 && outcome.affects_sales() {
+            request = request.if_version(preview.version);
         }
         self.client.update_trip(request).await?;
+        outcome.applied = true;
+        if lacks_ids {
+            self.set_ids(&wanted.trip, wanted.stops, None).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores the ids of the stops that a trip already has.
+    async fn set_ids(
+        &self,
+        trip: &TripId,
+        stops: Vec<pb::Stop>,
+        source_key: Option<String>,
+    ) -> Result<(), Error> {
+        let update = pb::TripUpdate { stops, rename_stops: true, source_key, ..Default::default() };
+        self.client.update_trip(UpdateTrip::new(trip, update)).await.map(drop)
+    }
+
+    fn hash_of(&self, wanted: &OpenTrip) -> u64 {
+        hash(&(&wanted.title, &wanted.stops, wanted.rules, self.import.source))
+    }
+
+    /// Cancels a trip and lists its holds, bookings and allocations.
+    pub(super) async fn cancel(&self, trip: &OnSale, outcome: &mut Outcome) -> Result<(), Error> {
+        let current = self.read(trip).await?;
+        if current.cancelled {
+            outcome.status = Status::Ignored;
+            return Ok(());
+        }
+        outcome.status = Status::Vanished;
+        outcome.change = Some(current.incarnation);
+        outcome.allocations = allocations(&current);
+        let holds = pb::ListHoldsRequest { trip_id: trip.id.to_string(), ..Default::default() };
+        let ended = |hold| AffectedBooking::new(hold, "ends with the trip".into());
+        outcome.bookings = self.client.list_holds(holds).map_ok(ended).try_collect().await?;
+        if !self.may_apply(outcome.affects_sales(), outcome) {
+            return Ok(());
+        }
+        if self.stores_ids(&trip.id).await? {
+            // A sale that the operator has stopped must not start again with a later feed.
+            let may_reopen = !(outcome.affects_sales() || current.closed || current.frozen);
+            let version = self.mark_withdrawn(&trip.id, &current, may_reopen).await?;
+            let request = CancelTrip::new(&trip.id).if_version(version);
+            self.client.cancel_trip(request.if_incarnation(current.incarnation)).await?;
+        } else {
+            self.cancel_while_frozen(trip, &current).await?;
+        }
         outcome.applied = true;
         Ok(())
     }
 
-    /// Cancels a trip and lists its holds and bookings.
-    pub(super) async fn cancel(
+    /// Returns the trip's version afterwards.
+    async fn mark_withdrawn(
         &self,
         trip: &TripId,
         current: &pb::GetTripResponse,
-        outcome: &mut Outcome,
+        withdrawn: bool,
+    ) -> Result<u64, Error> {
+        let key = SourceKey::or_from_id(self.import.feed, current);
+        if key.withdrawn == withdrawn {
+            return Ok(current.version);
+        }
+        let source_key = Some(SourceKey { withdrawn, ..key }.encode());
+        let request = UpdateTrip::new(trip, pb::TripUpdate { source_key, ..Default::default() });
+        Ok(self.client.update_trip(request.if_version(current.version)).await?.version)
+    }
+
+    /// Before cluster version 4, only a freeze keeps a cancellation from ending an unlisted hold.
+    async fn cancel_while_frozen(
+        &self,
+        trip: &OnSale,
+        listed: &pb::GetTripResponse,
     ) -> Result<(), Error> {
-        if self.import.mode != Mode::Preview && !current.closed {
-            // Otherwise a hold could be granted between the listing and the cancellation.
-            self.client.set_sale(SetSale::new(trip, pb::SaleAction::Close)).await?;
+        let freezes = !listed.frozen && !listed.closed;
+        if freezes {
+            self.client.set_sale(SetSale::new(&trip.id, pb::SaleAction::Freeze)).await?;
         }
-        let holds = self
-            .client
-            .list_holds(pb::ListHoldsRequest { trip_id: trip.to_string(), ..Default::default() });
-        let ended = |hold| AffectedBooking::new(hold, "ends with the trip".into());
-        outcome.bookings = holds.map_ok(ended).try_collect().await?;
-        if self.import.mode != Mode::Preview {
-            self.client.cancel_trip(CancelTrip::new(trip)).await?;
-            outcome.applied = true;
+        if self.read(trip).await?.version == listed.version + u64::from(freezes) {
+            return self.client.cancel_trip(CancelTrip::new(&trip.id)).await.map(drop);
         }
-        Ok(())
+        if freezes {
+            self.client.set_sale(SetSale::new(&trip.id, pb::SaleAction::Thaw)).await?;
+        }
+        Err(Problem::new(Code::VersionMismatch, "the trip's bookings keep changing").into())
     }
 }
 
-fn affected(change: pb::Move) -> AffectedBooking {
+/// The blocks and unreleased channels that would end with a trip.
+pub(super) fn allocations(trip: &pb::GetTripResponse) -> Vec<String> {
+    let channels = trip
+        .channels
+        .iter()
+        .filter(|it| it.release_at_ms == 0 || !has_passed(it.release_at_ms.cast_signed()));
+    let channels = channels.map(|it| loss(&it.name, it.quota.max(it.seats.len() as u32), 0));
+    let blocked = trip.totals.unwrap_or_default().blocked;
+    channels.chain((blocked > 0).then(|| loss("", blocked, 0))).collect()
+}
+
+fn shrunk(change: &pb::AllocationChange) -> Option<String> {
+    (change.new_places < change.places)
+        .then(|| loss(&change.channel, change.places, change.new_places))
+}
+
+fn loss(channel: &str, before: u32, after: u32) -> String {
+    match channel {
+        "" => format!("blocked places: {after} (was {before})"),
+        name => format!("places of channel {name}: {after} (was {before})"),
+    }
+}
+
+fn moved(change: pb::Move) -> AffectedBooking {
     let reason = match change.unfit_reason.as_str() {
         "" => format!("moves to {}", change.new_seats.join(" ")),
         why => format!("ends with the update: {why}"),
     };
     AffectedBooking::new(change.hold.unwrap_or_default(), reason)
+}
+
+fn retimed(change: pb::Retiming) -> AffectedBooking {
+    let times = [
+        ("departs", change.departure_ms, change.new_departure_ms),
+        ("arrives", change.arrival_ms, change.new_arrival_ms),
+    ];
+    let changed = times.into_iter().filter(|(_, old, new)| old != new);
+    let parts = changed.map(|(what, old, new)| format!("{what} {} (was {})", time(new), time(old)));
+    AffectedBooking::new(change.hold.unwrap_or_default(), Vec::from_iter(parts).join(", "))
 }

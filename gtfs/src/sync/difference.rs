@@ -3,9 +3,12 @@
 use client_sdk::{OpenTrip, pb};
 use unicode_normalization::UnicodeNormalization as _;
 
+use super::source_key::SourceKey;
+use super::stops::align;
+
 /// A name without differences in encoding, such as no-break spaces or decomposed accents.
 pub(super) fn normalized(name: &str) -> String {
-    name.nfkc().collect()
+    if name.is_ascii() { name.to_owned() } else { name.nfkc().collect() }
 }
 
 /// Keeps the names on sale where the feed only encodes them differently.
@@ -27,41 +30,68 @@ pub(super) fn describe(current: &pb::GetTripResponse, wanted: &OpenTrip) -> Vec<
         changes.push(format!("title: {} (was {})", wanted.title, current.title));
     }
     let removed = |stop: &pb::Stop| format!("{}: stop removed", stop.name);
-    let mut rest = current.stops.as_slice();
-    for new in &wanted.stops {
-        let Some(at) = rest.iter().position(|old| old.name == new.name) else {
+    let mut next = 0;
+    for (new, at) in wanted.stops.iter().zip(align(&current.stops, &wanted.stops)) {
+        let Some(at) = at else {
             changes.push(format!("{}: stop added", new.name));
             continue;
         };
-        changes.extend(rest[..at].iter().map(removed));
-        describe_stop(&rest[at], new, &mut changes);
-        rest = &rest[at + 1..];
+        changes.extend(current.stops[next..at].iter().map(removed));
+        describe_stop(&current.stops[at], new, &mut changes);
+        next = at + 1;
     }
-    changes.extend(rest.iter().map(removed));
+    changes.extend(current.stops[next..].iter().map(removed));
     if current.rules != Some(wanted.rules) {
         changes.push("sale rules differ from the options given".into());
     }
     changes
 }
 
+/// Lists the changes to the ids that the feed gives the trip.
+pub(super) fn describe_key(current: &pb::GetTripResponse, key: &SourceKey) -> Vec<String> {
+    let old = SourceKey::of(current);
+    let trip = old.as_ref().map_or(&current.trip_id, |old| &old.trip);
+    let mut changes = Vec::from_iter(old.is_none().then(|| "stop ids added".to_owned()));
+    if *trip != key.trip {
+        changes.push(format!("id in the feed: {} (was {trip})", key.trip));
+    } else if let Some(old) = old.filter(|old| old != key) {
+        changes.push(if old.withdrawn { "runs again" } else { "route id changed" }.into());
+    }
+    changes
+}
+
+pub(super) fn time(ms: u64) -> String {
+    match jiff::Timestamp::from_millisecond(ms.cast_signed()) {
+        _ if ms == 0 => "none".to_owned(),
+        Ok(time) => format!("{time:.0}"),
+        Err(_) => format!("{ms} ms"),
+    }
+}
+
 fn describe_stop(old: &pb::Stop, new: &pb::Stop, changes: &mut Vec<String>) {
     if old == new {
         return;
     }
-    let time = |ms: u64| match jiff::Timestamp::from_millisecond(ms.cast_signed()) {
-        _ if ms == 0 => "none".to_owned(),
-        Ok(time) => format!("{time:.0}"),
-        Err(_) => format!("{ms} ms"),
-    };
+    let text = |text: &String| if text.is_empty() { "none".to_owned() } else { text.clone() };
     let access = |banned| if banned { "not allowed" } else { "allowed" }.to_owned();
     for (what, [before, after]) in [
+        ("name", [&old.name, &new.name].map(text)),
         ("arrival", [old.arrival_ms, new.arrival_ms].map(time)),
         ("departure", [old.departure_ms, new.departure_ms].map(time)),
+        ("expected arrival", [old.expected_arrival_ms, new.expected_arrival_ms].map(time)),
+        ("expected departure", [old.expected_departure_ms, new.expected_departure_ms].map(time)),
+        ("platform", [&old.platform, &new.platform].map(text)),
         ("boarding", [old.no_boarding, new.no_boarding].map(access)),
         ("alighting", [old.no_alighting, new.no_alighting].map(access)),
     ] {
         if before != after {
             changes.push(format!("{}: {what} {after} (was {before})", new.name));
+        }
+    }
+    for (what, before, after) in [("id", &old.id, &new.id), ("station", &old.station, &new.station)]
+    {
+        if before != after && !old.id.is_empty() {
+            changes.push(format!("{}: {what} {} (was {})", new.name, text(after), text(before)));
         }
     }
 }

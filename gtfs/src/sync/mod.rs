@@ -1,20 +1,34 @@
 //! Compares the trips of a feed with a cluster, and opens, updates or cancels them.
+//!
+//! An import first reads the trips on sale (`survey`) and finds the departure of each (`matching`).
+//! It then compares each trip with its departure (`compare`) and changes it (`changes`).
 
 mod changes;
+mod compare;
+mod damage;
+mod departure;
 mod difference;
+mod matching;
 mod outcome;
 mod ownership;
+mod plan;
+mod source_key;
+mod stops;
+mod survey;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::hash::{Hash, Hasher as _};
+use std::sync::OnceLock;
 
-use client_sdk::ids::TripId;
-use client_sdk::{Client, Error, OpenTrip, TripView, pb};
+use client_sdk::{Client, Error, pb};
 use futures::{StreamExt as _, stream};
 use jiff::civil::Date;
 
+use self::damage::Damage;
 pub use self::outcome::{AffectedBooking, Outcome, Refusal, Status, TripError};
-use self::ownership::{Owner, Ownership};
-use crate::names::split_key;
+pub use self::plan::Plan;
+use self::survey::Survey;
+use crate::time::days_between;
 use crate::{Feed, Shift, TripInstance, add_days};
 
 /// Limits on the work in flight. Opening a trip takes time in proportion to its layout.
@@ -50,8 +64,12 @@ pub struct Import<'a> {
     pub source: u64,
     /// What the import may change.
     pub mode: Mode,
-    /// Ends bookings that do not fit a changed trip.
+    /// Ends the bookings and allocations of a vanished trip, and those that no longer fit.
     pub force: bool,
+    /// Refuses the changes whose effects on bookings and allocations differ from this preview.
+    pub plan: Option<&'a Plan>,
+    /// Resolves ambiguities: for the id of a trip on sale, the key of its departure in the feed.
+    pub matches: BTreeMap<String, String>,
     /// Matches stops by position on trips that keep their number of stops.
     pub rename_stops: bool,
     /// The layout of new trips.
@@ -73,6 +91,8 @@ impl<'a> Import<'a> {
             source: 0,
             mode,
             force: false,
+            plan: None,
+            matches: BTreeMap::new(),
             rename_stops: false,
             layout,
             rules: &std::convert::identity,
@@ -83,156 +103,81 @@ impl<'a> Import<'a> {
     /// changes atomically, so an interrupted import can be run again.
     ///
     /// # Errors
-    /// If the trips on sale cannot be listed. Errors of single trips are part of their outcome.
+    /// If the trips on sale cannot be listed, or `matches` is invalid. Errors of single trips are
+    /// part of their outcome.
     pub async fn run(&self, client: &Client, record: impl FnMut(Outcome)) -> Result<(), Error> {
-        let ownership = Ownership::new(self.source, self.feed, self.previous);
-        Importer { client, import: self, ownership }.run(record).await
+        let survey = Survey::new(client, self).await?;
+        let has_keys = survey.trips.iter().any(|trip| trip.has_key);
+        let importer = Importer {
+            client,
+            import: self,
+            damage: Damage::new(self.feed, survey.trips.iter().map(|trip| self.feed_day(trip.day))),
+            survey,
+            layout_hash: hash(&format!("{:?}", self.layout)),
+            stores_ids: if has_keys { OnceLock::from(true) } else { OnceLock::new() },
+        };
+        importer.run(record).await;
+        Ok(())
+    }
+
+    /// The departures of the import, and those of `margin` days on either side.
+    fn instances(&self, margin: u32) -> impl Iterator<Item = TripInstance> + '_ {
+        let from = add_days(self.from, -i64::from(margin));
+        let shift = Shift::between(self.from, self.first_day);
+        self.feed.instances(from, self.days.saturating_add(2 * margin), shift)
+    }
+
+    /// Whether a day of sale is at most `margin` days outside the import.
+    fn includes(&self, day: Date, margin: u32) -> bool {
+        let margin = i64::from(margin);
+        (-margin..i64::from(self.days) + margin).contains(&days_between(self.first_day, day))
+    }
+
+    /// The date in the feed of a day of sale.
+    fn feed_day(&self, day: Date) -> Date {
+        Shift::between(self.first_day, self.from).apply(day)
     }
 }
 
 struct Importer<'a> {
     client: &'a Client,
     import: &'a Import<'a>,
-    ownership: Ownership<'a>,
+    survey: Survey,
+    damage: Damage<'a>,
+    layout_hash: u64,
+    /// Whether the cluster stores stop ids and source keys, once that is known.
+    stores_ids: OnceLock<bool>,
 }
 
 impl Importer<'_> {
-    async fn run(&self, mut record: impl FnMut(Outcome)) -> Result<(), Error> {
-        let Import { feed, from, days, first_day, .. } = *self.import;
-        let mut on_sale = self.list_trips().await?;
-        let places: usize = self.import.layout.rows.iter().map(|row| row.places.len()).sum();
+    async fn run(&self, mut record: impl FnMut(Outcome)) {
+        let Self { import, survey, .. } = self;
+        let places: usize = import.layout.rows.iter().map(|row| row.places.len()).sum();
         let in_flight = (MAX_PLACES_IN_FLIGHT / places.max(1)).clamp(1, MAX_TRIPS_IN_FLIGHT);
-
-        let imports = feed.instances(from, days, Shift::between(from, first_day)).map(|instance| {
-            let exists = on_sale.remove(&instance.trip_key);
-            let mut outcome = Outcome::new(&instance.trip_key);
-            outcome.departed = instance.stops[0].departure_ms.is_some_and(has_passed);
-            async move {
-                let result = self.import(instance, exists, &mut outcome).await;
-                outcome.with_result(result)
-            }
+        let instances = import.instances(survey.margin).enumerate();
+        let mut imports = instances.filter_map(|(index, instance)| {
+            let target = survey.target(import, index, &instance)?;
+            Some(self.import_departure(instance, target))
         });
+        // The first trip runs alone, so that the others need not ask for the cluster version.
+        if let Some(first) = imports.next() {
+            record(first.await);
+        }
         run_all(imports, in_flight, &mut record).await;
 
-        let checks = on_sale.into_iter().map(|key| async move {
-            let mut outcome = Outcome::new(&key);
-            let result = self.check_absent(&mut outcome).await;
-            outcome.with_result(result)
-        });
+        let checks = survey.unmatched(import).into_iter().map(|index| self.check_unmatched(index));
         run_all(checks, in_flight, &mut record).await;
-        Ok(())
+        for (trip, error) in survey.failed.values().flatten() {
+            record(Outcome::new(trip).with_result(Err(error.clone())));
+        }
     }
+}
 
-    /// The ids that an import of these days could have opened.
-    async fn list_trips(&self) -> Result<BTreeSet<String>, Error> {
-        let days = self.import.first_day..add_days(self.import.first_day, self.import.days.into());
-        let trips = self.client.list_trips(&self.import.feed.key_prefix, usize::MAX).await?;
-        let ids = trips.into_iter().map(|trip| trip.trip_id);
-        Ok(ids.filter(|id| split_key(id).is_some_and(|(_, day)| days.contains(&day))).collect())
-    }
-
-    async fn import(
-        &self,
-        instance: TripInstance,
-        exists: bool,
-        outcome: &mut Outcome,
-    ) -> Result<(), Error> {
-        let mut wanted = self.request(instance)?;
-        if !exists {
-            outcome.status = Status::New;
-            if self.import.mode != Mode::Preview {
-                self.client.open_trip_with(wanted.source(self.import.source)).await?;
-                outcome.applied = true;
-            }
-            return Ok(());
-        }
-        let current = self.client.trip(&wanted.trip, TripView::default()).await?;
-        if self.ownership.of(&current) != Owner::ThisFeed {
-            outcome.status = Status::Conflict;
-            let tagged = current.source != 0;
-            outcome.refuse(if tagged { Refusal::OtherFeed } else { Refusal::OtherStops });
-            return Ok(());
-        }
-        if current.cancelled {
-            outcome.status = Status::Cancelled;
-            return Ok(());
-        }
-        wanted.rules = (self.import.rules)(current.rules.unwrap_or_default());
-        difference::keep_equivalent_names(&current, &mut wanted);
-        outcome.details = difference::describe(&current, &wanted);
-        if current.source != self.import.source {
-            outcome.details.push("feed id added".into());
-        }
-        let changed = !outcome.details.is_empty();
-        outcome.status = if changed { Status::Changed } else { Status::Unchanged };
-        match (changed, self.import.mode == Mode::Open) {
-            (true, true) => outcome.refuse(Refusal::Differs),
-            (true, false) => self.update(&current, wanted, outcome).await?,
-            (false, true) => self.check_layout(wanted, outcome).await?,
-            (false, false) => {}
-        }
-        Ok(())
-    }
-
-    /// Refuses a trip that is on sale with another layout.
-    async fn check_layout(&self, wanted: OpenTrip, outcome: &mut Outcome) -> Result<(), Error> {
-        let trip = wanted.trip.clone();
-        // Replaying the original request is cheaper than listing the seats.
-        match self.client.open_trip(wanted).await {
-            Err(Error::Refused(_)) => {}
-            replayed => return replayed.map(drop),
-        }
-        let current = self.client.trip(&trip, TripView::with_seats()).await?;
-        if !difference::has_layout(&current, &self.import.layout) {
-            outcome.status = Status::Conflict;
-            outcome.refuse(Refusal::OtherLayout);
-        }
-        Ok(())
-    }
-
-    /// Handles a trip that is on sale but has no instance in the feed.
-    async fn check_absent(&self, outcome: &mut Outcome) -> Result<(), Error> {
-        let trip = TripId::new(&outcome.trip)?;
-        let current = self.client.trip(&trip, TripView::default()).await?;
-        let (base, day) = split_key(trip.as_str()).expect("only such ids were listed");
-        let day = Shift::between(self.import.first_day, self.import.from).apply(day);
-        // Publishers drop past days from their feeds.
-        let is_history = self.import.feed.service_span().is_some_and(|(first, _)| day < first)
-            && current
-                .stops
-                .first()
-                .is_some_and(|stop| has_passed(stop.departure_ms.cast_signed()));
-        outcome.status = match self.ownership.of(&current) {
-            _ if current.cancelled || is_history => Status::Ignored,
-            Owner::OtherFeed => Status::Ignored,
-            Owner::Unknown => Status::Unclaimed,
-            Owner::ThisFeed if self.import.feed.may_have_skipped(base, day) => Status::Unreadable,
-            Owner::ThisFeed => Status::Vanished,
-        };
-        if outcome.status == Status::Vanished && self.import.mode != Mode::Open {
-            self.cancel(&trip, &current, outcome).await?;
-        }
-        Ok(())
-    }
-
-    fn request(&self, instance: TripInstance) -> Result<OpenTrip, Error> {
-        let ms = |time: Option<i64>| time.and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0);
-        let stops = instance.stops.into_iter().map(|call| pb::Stop {
-            name: call.name.to_string(),
-            arrival_ms: ms(call.arrival_ms),
-            departure_ms: ms(call.departure_ms),
-            no_boarding: !call.boarding,
-            no_alighting: !call.alighting,
-        });
-        let request = OpenTrip::with_wire_layout(
-            &TripId::new(&instance.trip_key)?,
-            self.import.layout.clone(),
-        );
-        Ok(request
-            .title(&*instance.title)
-            .stops(stops.collect())
-            .rules((self.import.rules)(pb::SaleRules::default())))
-    }
+/// The same in every process of one build.
+fn hash(value: &impl Hash) -> u64 {
+    let mut hasher = xxhash_rust::xxh3::Xxh3Default::new();
+    value.hash(&mut hasher);
+    hasher.finish()
 }
 
 fn has_passed(unix_ms: i64) -> bool {

@@ -22,7 +22,7 @@ pub enum Status {
     Conflict,
     /// In the feed, but cancelled earlier.
     Cancelled,
-    /// On sale, but its rows were skipped.
+    /// On sale, but its rows were skipped or may be cut off.
     Unreadable,
     /// Possibly removed from this feed.
     Unclaimed,
@@ -30,6 +30,12 @@ pub enum Status {
     Unknown,
     /// The import has nothing to do with the trip.
     Ignored,
+    /// It is not certain which departure of the feed is which trip on sale.
+    Ambiguous,
+    /// On sale on a day that the feed does not cover.
+    Uncovered,
+    /// Not on sale, and it has already arrived. It may have been archived.
+    Past,
 }
 
 /// The result for one trip.
@@ -48,15 +54,24 @@ pub struct Outcome {
     pub kept: u32,
     /// Those that it ends or moves, if it is applied.
     pub bookings: Vec<AffectedBooking>,
+    /// Holds and bookings that stay, but depart or arrive at another time.
+    pub retimed: Vec<AffectedBooking>,
+    /// Channels and blocks that lose places, one line each.
+    pub allocations: Vec<String>,
+    /// For an ambiguous trip on sale: the departures of the feed that it could be.
+    pub candidates: Vec<String>,
     /// Why the trip was not imported.
     pub error: Option<TripError>,
     /// The feed's first departure of this trip is in the past.
     #[serde(skip)]
     pub departed: bool,
+    /// A hash of the change to the trip, if there is one.
+    #[serde(skip)]
+    pub(super) change: Option<u64>,
 }
 
 /// A hold, booking or block as it was before the import.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Hash, Serialize)]
 #[non_exhaustive]
 pub struct AffectedBooking {
     /// Its id.
@@ -119,9 +134,15 @@ pub enum Refusal {
     /// In [`Mode::Open`](super::Mode::Open), the trip has other seats.
     #[error("the trip is on sale with another layout")]
     OtherLayout,
-    /// The update would end bookings, and it is not forced.
-    #[error("not updated, because some bookings would end")]
+    /// The change would end bookings or shrink allocations, and it is not forced.
+    #[error("not changed, because bookings or allocations would end")]
     BookingsAffected,
+    /// See [`Status::Ambiguous`].
+    #[error("cannot tell which departure of the feed is which trip on sale")]
+    Ambiguous,
+    /// The change has effects that [`Import::plan`](super::Import::plan) does not list.
+    #[error("not changed, because the trip or its bookings differ from the preview")]
+    Outdated,
 }
 
 impl Outcome {
@@ -133,14 +154,29 @@ impl Outcome {
             details: Vec::new(),
             kept: 0,
             bookings: Vec::new(),
+            retimed: Vec::new(),
+            allocations: Vec::new(),
+            candidates: Vec::new(),
+            change: None,
             error: None,
             departed: false,
         }
     }
 
+    /// Whether the change ends, moves or retimes a booking, or shrinks an allocation.
+    #[must_use]
+    pub fn affects_sales(&self) -> bool {
+        !(self.bookings.is_empty() && self.retimed.is_empty() && self.allocations.is_empty())
+    }
+
+    pub(super) fn leave_unreadable(&mut self, cause: &str) {
+        (self.status, self.details) = (Status::Unreadable, vec![cause.to_owned()]);
+    }
+
     pub(super) fn refuse(&mut self, refusal: Refusal) {
         let code = match refusal {
             Refusal::BookingsAffected => Code::BookingsAffected,
+            Refusal::Outdated => Code::VersionMismatch,
             _ => Code::IdReused,
         };
         let (code, message) = (meaning(code).name, refusal.to_string());

@@ -9,7 +9,7 @@ use clap::Subcommand;
 use client_sdk::layout::Layout;
 use client_sdk::{Client, Options, source_tag, wire_layout};
 use gtfs::Feed;
-use gtfs::sync::{Import, Mode};
+use gtfs::sync::{Import, Mode, Plan};
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
@@ -70,10 +70,17 @@ pub(crate) struct GtfsArgs {
     /// Also update changed trips, and cancel trips that the feed no longer runs on these days.
     #[arg(long)]
     sync: bool,
-    /// End bookings that do not fit a changed trip, and accept days outside the feed's calendar.
+    /// End the bookings and allocations of vanished trips, and those that no longer fit.
     #[arg(long, requires = "sync")]
     force: bool,
-    /// Match stops by position instead of name, on trips that keep their number of stops.
+    /// Apply exactly the plan that --dry-run printed with this id, or change nothing.
+    #[arg(long, value_name = "ID", requires = "sync", conflicts_with = "dry_run")]
+    #[arg(value_parser = plan_id)]
+    plan: Option<String>,
+    /// Resolve an ambiguity: the trip on sale is this departure of the feed. Can be repeated.
+    #[arg(long = "match", num_args = 2, value_names = ["TRIP", "DEPARTURE"])]
+    matches: Vec<String>,
+    /// Match stops by position instead of id or name, on trips that keep their number of stops.
     #[arg(long, requires = "sync")]
     rename_stops: bool,
     #[command(flatten)]
@@ -98,6 +105,11 @@ fn name(text: &str) -> Result<String, String> {
     Err(format!("expected 1 to {MAX_NAME_BYTES} ASCII letters, digits, `.`, `_` or `-`"))
 }
 
+fn plan_id(text: &str) -> Result<String, &'static str> {
+    let valid = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    valid.then(|| text.to_ascii_lowercase()).ok_or("expected the 16 hex digits of a --dry-run")
+}
+
 pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(), Failure> {
     let ImportCommand::Gtfs(args) = command;
     if args.days == 0 {
@@ -112,17 +124,12 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     let previous = previous.map_err(|error| Failure::new(format!("--previous: {error}")))?;
     context.output.status(&format!("times are in {}", feed.time_zone()));
 
-    let mut summary = Summary::new(&feed, &args);
-    let found = summary.found;
+    let found = feed.count(args.from, args.days);
     if found > args.max_trips {
         let failure = Failure::usage(format!("{found} trips run in these {} days", args.days));
         return Err(
             failure.hint(format!("reduce --days, or pass --max-trips {found} to import all"))
         );
-    }
-    // An expired or unreadable feed must not cancel everything.
-    if args.sync && !feed.covers(args.from, args.days) && !args.force {
-        return Err(no_trips(&feed).prepend_hint("--force cancels the trips on sale".into()));
     }
     let rules = |base| args.rules.apply_to(base);
     let mut import = Import::new(&feed, args.from, args.days, layout, args.mode());
@@ -131,25 +138,50 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     import.source = args.feed_id.as_deref().map_or(0, source_tag);
     (import.force, import.rename_stops) = (args.force, args.rename_stops);
     import.rules = &rules;
+    for [trip, departure] in args.matches.as_chunks().0 {
+        if import.matches.insert(trip.clone(), departure.clone()).is_some() {
+            return Err(Failure::usage(format!("--match names the trip {trip:?} twice")));
+        }
+    }
     let client = connect(context).await?;
-    let started = Instant::now();
-    let bar = progress(found, "{pos}/{len} trips  {per_sec}  {wide_bar} {eta}");
-    let record = |outcome| {
-        summary.record(outcome);
-        bar.set_position(found.min(bar.position() + 1));
-    };
-    import.run(&client, record).await?;
-    bar.finish_and_clear();
-    summary.finish(started.elapsed());
-    if found == 0 && summary.vanished == 0 {
+    let mut plan = None;
+    if let Some(id) = &args.plan {
+        import.mode = Mode::Preview;
+        let (mut preview, present) = execute(&import, &client).await?;
+        if present.id() != *id {
+            preview.refuse_plan(id);
+            context.print(&preview)?;
+            return Err(Failure::silent(Exit::Refused));
+        }
+        (import.mode, plan) = (Mode::Sync, Some(present));
+    }
+    import.plan = plan.as_ref();
+    let (summary, _) = execute(&import, &client).await?;
+    let only_opens = args.mode() == Mode::Open;
+    if found == 0 && summary.vanished == 0 && (only_opens || !summary.has_unreadable_trips()) {
         return Err(no_trips(&feed));
     }
     context.print(&summary)?;
     match summary.exit() {
-        None if found == 0 && args.mode() == Mode::Open => Err(no_trips(&feed)),
+        None if found == 0 && only_opens => Err(no_trips(&feed)),
         None => Ok(()),
         Some(exit) => Err(Failure::silent(exit)),
     }
+}
+
+async fn execute(import: &Import<'_>, client: &Client) -> Result<(Summary, Plan), Failure> {
+    let (mut summary, mut plan) = (Summary::new(import), Plan::default());
+    let (started, found) = (Instant::now(), summary.found);
+    let bar = progress(found, "{pos}/{len} trips  {per_sec}  {wide_bar} {eta}");
+    let record = |outcome| {
+        plan.record(&outcome);
+        summary.record(outcome);
+        bar.set_position(found.min(bar.position() + 1));
+    };
+    import.run(client, record).await?;
+    bar.finish_and_clear();
+    summary.finish(started.elapsed(), &plan);
+    Ok((summary, plan))
 }
 
 /// Finds the cluster within `--timeout`, then connects with the longer timeouts of an import.

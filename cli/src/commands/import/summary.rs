@@ -1,14 +1,14 @@
 //! The result of an import, as a table and as JSON.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use gtfs::Feed;
+use client_sdk::code::meaning;
+use client_sdk::pb::Code;
 use gtfs::report::{Report, Tally};
-use gtfs::sync::{AffectedBooking, Outcome, Refusal, Status};
+use gtfs::sync::{AffectedBooking, Import, Mode, Outcome, Plan, Refusal, Status};
 use serde::Serialize;
 
-use super::GtfsArgs;
 use crate::escape;
 use crate::failure::Exit;
 use crate::output::{Show, pairs, table, table_text};
@@ -26,13 +26,17 @@ fn booking_line(booking: &AffectedBooking) -> String {
 }
 
 /// The message of a refusal, with the options that resolve it.
-fn refusal_text(refusal: Refusal) -> String {
+fn refusal_text(refusal: Refusal, status: Status) -> String {
     match refusal {
         Refusal::OtherStops => format!("{refusal}; see --id-prefix and --previous"),
         Refusal::OtherFeed => {
             "the trip was imported with another --feed-id; pass that, or an --id-prefix".into()
         }
         Refusal::Differs => format!("{refusal}; see --sync"),
+        Refusal::Ambiguous => format!("{refusal}; pass --match, or cancel the trip"),
+        Refusal::BookingsAffected if status == Status::Vanished => {
+            "not cancelled; --force ends these bookings and allocations".into()
+        }
         Refusal::BookingsAffected => {
             "not updated; --force ends these bookings, or see --rename-stops".into()
         }
@@ -48,17 +52,23 @@ impl Show for Outcome {
             Status::Changed if self.applied => "updated",
             Status::Changed => "changed",
             Status::Vanished if self.applied => "vanished from the feed, cancelled",
+            Status::Vanished if self.affects_sales() => {
+                "vanished from the feed; --sync --force cancels it"
+            }
             Status::Vanished => "vanished from the feed; --sync cancels it",
             Status::Conflict => "conflict",
             Status::Cancelled => "cancelled earlier; delete the trip to import it again",
-            Status::Unreadable => "left on sale: its rows were skipped",
+            Status::Unreadable => "left as it is: the feed is damaged",
+            Status::Uncovered => "left on sale: the feed does not cover this day",
+            Status::Ambiguous => "ambiguous",
             Status::Unclaimed => "left on sale: removed, or from another feed; see --previous",
             _ => "not compared",
         };
         let mut lines = vec![format!("{}: {status}", self.trip)];
         lines.extend(self.details.iter().cloned());
         lines.extend((self.kept > 0).then(|| format!("holds and bookings kept: {}", self.kept)));
-        lines.extend(self.bookings.iter().map(booking_line));
+        lines.extend(self.bookings.iter().chain(&self.retimed).map(booking_line));
+        lines.extend(self.allocations.iter().cloned());
         lines.extend(self.error.iter().map(|error| format!("{}: {}", error.code, error.message)));
         Vec::from_iter(lines.iter().map(|line| escape::inline(line))).join("\n  ")
     }
@@ -97,6 +107,10 @@ pub(super) fn example_rows(report: &Report) -> Vec<ExampleRow> {
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Summary {
     dry_run: bool,
+    /// The id of a dry run's plan.
+    plan_id: Option<String>,
+    /// The id given with `--plan`, if the plan has changed since.
+    outdated_plan_id: Option<String>,
     pub(super) found: u64,
     /// Trips that are on sale as the feed describes them, including those opened earlier.
     opened: u64,
@@ -104,9 +118,15 @@ pub(super) struct Summary {
     unchanged: u64,
     changed: u64,
     pub(super) vanished: u64,
+    ambiguous: u64,
+    uncovered: u64,
+    /// Departures that a sync did not open because they have already arrived.
+    past: u64,
+    /// Holds and bookings that get other times.
+    retimed: u64,
     /// Trips whose first departure is in the past.
     departed: u64,
-    /// Rows of `trips.txt` that were not imported because of unreadable data.
+    /// Rows of `trips.txt` that were not imported because of unreadable or missing data.
     unreadable: usize,
     /// Trips that failed, by code.
     refused: BTreeMap<&'static str, u64>,
@@ -120,14 +140,15 @@ pub(super) struct Summary {
 }
 
 impl Summary {
-    pub(super) fn new(feed: &Feed, args: &GtfsArgs) -> Self {
+    pub(super) fn new(import: &Import<'_>) -> Self {
+        let Import { feed, from, days, mode, .. } = *import;
         let totals = |tally: &Tally| {
             tally.totals.iter().map(|(reason, &count)| (reason.text(), count)).collect()
         };
         Self {
-            dry_run: args.dry_run,
-            found: feed.count(args.from, args.days),
-            unreadable: feed.count_unreadable(args.from, args.days),
+            dry_run: mode == Mode::Preview,
+            found: feed.count(from, days),
+            unreadable: feed.count_unreadable(from, days),
             skipped_rows: totals(&feed.report().skipped),
             changed_rows: totals(&feed.report().notes),
             rows: example_rows(feed.report()),
@@ -137,16 +158,25 @@ impl Summary {
 
     pub(super) fn record(&mut self, mut outcome: Outcome) {
         self.departed += u64::from(outcome.departed);
+        if outcome.error.is_none() {
+            self.retimed += outcome.retimed.len() as u64;
+        }
         if let Some(error) = &mut outcome.error
             && let Some(refusal) = error.refusal
         {
-            error.message = refusal_text(refusal);
+            error.message = refusal_text(refusal, outcome.status);
         }
         match outcome.status {
             Status::New => self.new += 1,
             Status::Unchanged => self.unchanged += 1,
             Status::Changed => self.changed += 1,
             Status::Vanished => self.vanished += 1,
+            Status::Ambiguous => self.ambiguous += 1,
+            Status::Uncovered => self.uncovered += 1,
+            Status::Past => {
+                self.past += 1;
+                return;
+            }
             Status::Ignored => return,
             _ => {}
         }
@@ -157,19 +187,37 @@ impl Summary {
                     self.examples.push((outcome.trip.clone(), error.message.clone()));
                 }
             }
-            (None, Status::Unchanged, _) | (None, Status::New, true) => {
+            (None, Status::Unchanged, _) | (None, Status::New, true)
+                if outcome.details.is_empty() =>
+            {
                 self.opened += 1;
                 return;
             }
-            (None, Status::Changed, true) => self.opened += 1,
+            (None, Status::New | Status::Changed, true) => self.opened += 1,
             _ => {}
         }
         self.trips.push(outcome);
     }
 
-    pub(super) fn finish(&mut self, elapsed: Duration) {
+    pub(super) fn finish(&mut self, elapsed: Duration, plan: &Plan) {
+        self.plan_id = self.dry_run.then(|| plan.id());
+        // The reader cannot count the rows that are missing.
+        let unreadable = self.trips.iter().filter(|trip| trip.status == Status::Unreadable);
+        let rows = unreadable.filter_map(|trip| Some(trip.trip.rsplit_once('@')?.0));
+        self.unreadable = self.unreadable.max(BTreeSet::from_iter(rows).len());
         self.seconds = elapsed.as_secs_f64();
         self.trips.sort_by(|a, b| (a.status, &a.trip).cmp(&(b.status, &b.trip)));
+    }
+
+    /// Records that this preview is not the plan that was to be applied.
+    pub(super) fn refuse_plan(&mut self, id: &str) {
+        self.outdated_plan_id = Some(id.to_owned());
+        self.refused
+            .insert(meaning(Code::VersionMismatch).name, self.new + self.changed + self.vanished);
+    }
+
+    pub(super) fn has_unreadable_trips(&self) -> bool {
+        self.trips.iter().any(|trip| trip.status == Status::Unreadable)
     }
 
     /// The exit code, unless the import succeeded.
@@ -182,8 +230,11 @@ impl Summary {
             if count == 0 { String::new() } else { format!("{count}{remark}") }
         };
         let unless_dry = |count: u64| if self.dry_run { String::new() } else { count.to_string() };
+        let outdated = |id| format!("plan {id} is out of date; this is the present plan");
         pairs(&[
+            ("refused", self.outdated_plan_id.as_ref().map(outdated).unwrap_or_default()),
             ("dry run", if self.dry_run { "nothing was changed" } else { "" }.to_owned()),
+            ("plan", self.plan_id.clone().unwrap_or_default()),
             ("trips found", self.found.to_string()),
             ("opened", unless_dry(self.opened)),
             ("not opened", unless_dry(self.found.saturating_sub(self.opened))),
@@ -191,6 +242,10 @@ impl Summary {
             ("unchanged", if_any(self.unchanged, "")),
             ("changed", if_any(self.changed, "")),
             ("vanished", if_any(self.vanished, "")),
+            ("ambiguous", if_any(self.ambiguous, "")),
+            ("uncovered", if_any(self.uncovered, " on days that the feed does not cover")),
+            ("past", if_any(self.past, " already arrived; only a plain import opens them")),
+            ("retimed bookings", if_any(self.retimed, "")),
             ("unreadable", if_any(self.unreadable as u64, " in trips.txt, not imported")),
             (
                 "departed",
@@ -206,7 +261,7 @@ impl Summary {
             let shown = group
                 .iter()
                 .enumerate()
-                .filter(|(index, trip)| *index < MAX_LISTED || !trip.bookings.is_empty());
+                .filter(|(index, trip)| *index < MAX_LISTED || trip.affects_sales());
             let omitted = group.len() - shown.clone().count();
             lines.extend(shown.map(|(_, trip)| trip.text()));
             if omitted > 0 {

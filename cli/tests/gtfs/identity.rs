@@ -1,0 +1,132 @@
+//! Departures keep their trips when a publisher changes ids.
+
+use serde_json::json;
+
+use crate::import::{Cluster, FIRST, feed, statuses};
+use crate::sync::timetable;
+
+impl Cluster {
+    /// The live trips with this prefix and their local departure times, such as `t=8:00 u=16:00`.
+    fn departures(&self, prefix: &str) -> String {
+        let all = self.with_client(async |client| client.list_trips(prefix, 100).await.unwrap());
+        let live = all.iter().map(|trip| self.trip(&trip.trip_id)).filter(|trip| !trip.cancelled);
+        let texts = live.map(|trip| {
+            let id = trip.trip_id[prefix.len()..].replace("@2090-06-01", "");
+            let minutes = trip.stops[0].departure_ms / 60_000 + 120;
+            format!("{id}={}:{:02}", minutes / 60 % 24, minutes % 60)
+        });
+        Vec::from_iter(texts).join(" ")
+    }
+}
+
+#[test]
+fn renumbered_exchanged_and_reused_ids_leave_bookings_on_their_departure() {
+    let cluster = Cluster::start();
+    let cases = [
+        ("t=8:00 u=16:00", "x=8:00 y=16:00", "t=8:00 u=16:00"),
+        ("t=8:00 u=16:00", "u=8:00 t=16:00", "t=8:00 u=16:00"),
+        ("t=8:00 u=8:20", "u=8:02 t=8:22", "t=8:02 u=8:22"),
+        ("t=8:00 u=9:00", "t=7:00 u=8:05 v=9:05", "t=8:05 t~2=7:00 u=9:05"),
+        ("t=8:00 u=8:15 v=8:30", "t=8:10 u=8:25 v=8:40", "t=8:10 u=8:25 v=8:40"),
+        ("t=8:00 u=9:00", "t=9:00 u=9:00", "t=9:00 u=9:00"),
+        ("t=8:00 u=8:00", "u=8:00 x=8:00", "t=8:00 u=8:00"),
+    ];
+    for (index, (before, after, expected)) in cases.into_iter().enumerate() {
+        for (kind, tag) in [("tagged", "--feed-id rail"), ("untagged", "")] {
+            let prefix = format!("{kind}{index}-");
+            let options = format!("--sync --days 1 --id-prefix {prefix} {tag}");
+            cluster.import(&timetable(before), &options, 0);
+            cluster.book(&format!("{prefix}{FIRST}"), "1A --legs 0..1");
+            let after = timetable(after).edit("stops.txt", "Bern", "Berne Gare");
+            cluster.import(&after, &options, 0);
+            assert_eq!(cluster.departures(&prefix), expected, "{prefix}");
+            assert_eq!(cluster.import(&after, &options, 0)["trips"], json!([]), "{prefix}");
+        }
+    }
+}
+
+#[test]
+fn a_renumbered_departure_is_not_opened_twice_and_follows_its_new_id() {
+    let cluster = Cluster::start();
+    cluster.import(&timetable("t=8:00"), "--days 1", 0);
+    cluster.book(FIRST, "1A");
+    assert_eq!(cluster.import(&timetable("x=8:00"), "--days 1", 0)["unchanged"], 1);
+    assert_eq!(cluster.import(&timetable("x=8:05"), "--days 1", 4)["changed"], 1);
+    cluster.sync(&timetable("x=8:00"), "", 0);
+    cluster.sync(&timetable("x=10:00 t=5:00"), "", 0);
+    assert_eq!(cluster.departures(""), "t=10:00 t~2=5:00");
+}
+
+#[test]
+fn an_ambiguity_changes_nothing_until_the_operator_resolves_it() {
+    let cluster = Cluster::start();
+    cluster.sync(&timetable("t=8:00"), "", 0);
+    cluster.book(FIRST, "1A");
+    let other_route =
+        timetable("x=8:00").plus("routes.txt", "s,9,\n").edit("trips.txt", ",r,", ",s,");
+    let others = ["x=8:00 y=8:00", "x=7:56 y=8:05", "t=16:00", "x=8:25"].map(timetable);
+    for files in others.iter().chain([&other_route]) {
+        assert_eq!(statuses(&cluster.sync(files, "--force", 4)), json!([[FIRST, "ambiguous"]]));
+        assert_eq!(cluster.departures(""), "t=8:00");
+    }
+    let unknown = cluster.sync(&others[1], &format!("--match {FIRST} z@2090-06-01"), 2);
+    assert!(unknown.to_string().contains("no such departure"), "{unknown}");
+    cluster.sync(&others[1], &format!("--match {FIRST} y@2090-06-01"), 0);
+    assert_eq!(cluster.departures(""), "t=8:05 x=7:56");
+    assert_eq!(cluster.sync(&others[1], "", 0)["unchanged"], 2);
+}
+
+#[test]
+fn an_id_reused_for_the_opposite_direction_is_another_departure() {
+    let cluster = Cluster::start();
+    cluster.sync(&feed(), "", 0);
+    cluster.book(FIRST, "1A");
+    let back = feed().edit("stop_times.txt", "a,1", "c,1").edit("stop_times.txt", "c,3", "a,3");
+    let expected = json!([["t~2@2090-06-01", "new"], [FIRST, "vanished"]]);
+    assert_eq!(statuses(&cluster.sync(&back, "", 4)), expected);
+}
+
+#[test]
+fn frequencies_are_recognised_under_another_id_and_as_single_trips() {
+    let cluster = Cluster::start();
+    for (id, start) in [("t", "8:00"), ("x", "8:03")] {
+        let table = format!("trip_id,start_time,end_time,headway_secs\n{id},{start},9:00,1800\n");
+        cluster.sync(&timetable(&format!("{id}=0:00")).with("frequencies.txt", table), "", 0);
+    }
+    assert_eq!(cluster.sync(&timetable("a=8:03 b=8:33"), "", 0)["changed"], 2);
+    assert_eq!(cluster.departures(""), "tT08:00:00=8:03 tT08:30:00=8:33");
+}
+
+#[test]
+fn a_night_departure_can_move_to_the_next_service_day() {
+    let cluster = Cluster::start();
+    cluster.sync(&timetable("t=24:30"), "", 0);
+    cluster.book(FIRST, "1A");
+    let result = cluster.sync(&timetable("t=0:30"), "--from 2090-06-02", 0);
+    assert_eq!(statuses(&result), json!([[FIRST, "changed"]]));
+    assert_eq!(cluster.departures(""), "t=0:30");
+}
+
+#[test]
+fn trips_from_cluster_version_3_are_recognised_and_gain_ids_after_the_upgrade() {
+    let cluster = Cluster::start().restart("--data-dir old --max-cluster-version 3");
+    cluster.sync(&timetable("t=8:00 u=16:00 v=20:00"), "", 0);
+    let hold = cluster.book(FIRST, "1A");
+    let exchanged = timetable("u=8:05 t=16:00");
+    cluster.sync(&exchanged, "", 0);
+    assert_eq!(cluster.sync(&exchanged, "", 0)["trips"], json!([]));
+    assert_eq!(cluster.trip(FIRST).stops[1].id, "");
+
+    let cluster = cluster.restart("--data-dir old");
+    // This command is retried until version 4 is active.
+    cluster.with_client(async |client| {
+        let cancel = client_sdk::CancelTrip::new(&FIRST.parse().unwrap()).if_version(u64::MAX);
+        let code = client.cancel_trip(cancel).await.unwrap_err().code();
+        assert_eq!(code, client_sdk::pb::Code::VersionMismatch);
+    });
+    assert_eq!(cluster.import(&exchanged, "--days 1 --feed-id rail", 0)["unchanged"], 2);
+    cluster.sync(&exchanged.edit("stops.txt", "Bern", "Berne"), "", 0);
+    assert_eq!(cluster.trip(FIRST).stops[1].id, "b");
+    assert_eq!(cluster.departures(""), "t=8:05 u=16:00");
+    assert_eq!(cluster.lookup(FIRST, &hold)["state"], "confirmed");
+}

@@ -1,0 +1,66 @@
+//! Bookings keep their stations when a feed changes its stops.
+
+use client_sdk::{UpdateTrip, pb};
+use serde_json::json;
+
+use crate::import::{Cluster, FIRST, feed};
+
+#[test]
+fn another_platform_or_a_corrected_name_keeps_bookings() {
+    let cluster = Cluster::start();
+    let stops = "stop_id,stop_name,parent_station,platform_code\n\
+                 a,Aach,NULL,NULL\nb,Bern 1,85.0,1\nb2,Bern 2,85,2.0\n85,Bern,,\nc,Cele,0,\n";
+    let files = feed().with("stops.txt", stops);
+    cluster.sync(&files, "", 0);
+    let hold = cluster.book(FIRST, "1A --legs 1..2");
+    let files = files.edit("stop_times.txt", "b,2", "b2,2").edit("stops.txt", "Cele", "Celle");
+    cluster.sync(&files, "", 0);
+    let stops = cluster.trip(FIRST).stops.into_iter();
+    let stops = Vec::from_iter(stops.map(|it| [it.id, it.name, it.station, it.platform].join(",")));
+    assert_eq!(stops, ["a,Aach,,", "b2,Bern 2,85,2", "c,Celle,,"]);
+    assert_eq!(cluster.lookup(FIRST, &hold)["legs"], "1..2");
+}
+
+#[test]
+fn an_earlier_visit_of_the_boarding_stop_does_not_take_the_booking() {
+    let cluster = Cluster::start();
+    let later =
+        feed().edit("stop_times.txt", ",1\n", ",11\n").edit("stop_times.txt", ",2\n", ",12\n");
+    let later = later.edit("stop_times.txt", ",3\n", ",13\n").plus("stops.txt", "x,Xanten\n");
+    cluster.sync(&later, "", 0);
+    let hold = cluster.book(FIRST, "1A --legs 0..1");
+    let result = cluster.sync(&later.plus("stop_times.txt", "t,,6:00,a,1\nt,,7:00,x,2\n"), "", 0);
+    assert_eq!(result["retimed"], 0);
+    assert_eq!(cluster.lookup(FIRST, &hold)["legs"], "2..3");
+}
+
+#[test]
+fn stop_ids_that_are_given_to_other_stations_move_no_booking() {
+    let cluster = Cluster::start();
+    cluster.sync(&feed(), "", 0);
+    let hold = cluster.book(FIRST, "1A --legs 1..2");
+    let files = feed()
+        .with("stops.txt", "stop_id,stop_name\na,Aach\nb,Basel\nc,Bern\nd,Celle\n")
+        .edit("stop_times.txt", "c,3", "d,4")
+        .edit("stop_times.txt", "b,2", "c,3\nt,8:30,8:30,b,2");
+    cluster.sync(&files, "", 0);
+    assert_eq!(cluster.lookup(FIRST, &hold)["legs"], "2..3");
+    assert_eq!(cluster.sync(&files, "", 0)["unchanged"], 1);
+}
+
+#[test]
+fn expected_times_stay_until_their_planned_time_changes() {
+    let cluster = Cluster::start();
+    cluster.sync(&feed(), "", 0);
+    let mut stops = cluster.trip(FIRST).stops;
+    stops[0].expected_departure_ms = stops[0].departure_ms + 60_000;
+    stops[2].expected_arrival_ms = stops[2].arrival_ms + 60_000;
+    let update = pb::TripUpdate { stops: stops.clone(), ..Default::default() };
+    let update = UpdateTrip::new(&FIRST.parse().unwrap(), update);
+    cluster.with_client(async |client| client.update_trip(update).await.unwrap());
+    assert_eq!(cluster.sync(&feed(), "", 0)["unchanged"], 1);
+    let result = cluster.sync(&feed().edit("stop_times.txt", "10:00:00", "10:30:00"), "", 0);
+    let dropped = json!("Celle: expected arrival none (was 2090-06-01T08:01:00Z)");
+    assert_eq!(result["trips"][0]["details"][1], dropped);
+    assert_eq!(cluster.trip(FIRST).stops[0], stops[0]);
+}

@@ -1,0 +1,212 @@
+//! Decides the status of each departure and of each trip without one.
+
+use client_sdk::ids::TripId;
+use client_sdk::pb::{self, Code, Problem};
+use client_sdk::{Error, OpenTrip, TripView};
+
+use super::ownership::Owner;
+use super::source_key::SourceKey;
+use super::survey::{OnSale, Target};
+use super::{Importer, Mode, Outcome, Refusal, Status, difference, has_passed, hash, stops};
+use crate::TripInstance;
+
+/// How often to plan a change while new bookings keep outdating the plan.
+const MAX_ATTEMPTS: usize = 10;
+
+impl Importer<'_> {
+    pub(super) async fn import_departure(
+        &self,
+        instance: TripInstance,
+        target: Target<'_>,
+    ) -> Outcome {
+        let instance = &instance;
+        let mut outcome = match target {
+            Target::Existing(trip) => self.follow(trip, Some(instance)).await,
+            Target::New(id) => {
+                let mut outcome = Outcome::new(&id);
+                let result = self.add(instance, None, &mut outcome).await;
+                outcome.with_result(result)
+            }
+            Target::Conflict(id, refusal) => {
+                let mut outcome = Outcome::new(&id);
+                outcome.status = Status::Conflict;
+                outcome.refuse(refusal);
+                outcome
+            }
+            Target::Unknown(error) => {
+                let mut outcome = Outcome::new(&instance.trip_key);
+                outcome.details.push("not opened: it may be a trip that cannot be read".into());
+                outcome.with_result(Err(error.clone()))
+            }
+        };
+        outcome.departed = instance.stops[0].departure_ms.is_some_and(has_passed);
+        outcome
+    }
+
+    pub(super) async fn check_unmatched(&self, index: usize) -> Outcome {
+        let trip = &self.survey.trips[index];
+        let mut outcome = Outcome::new(trip.id.as_str());
+        for candidate in self.survey.candidates(index) {
+            let start = difference::time(candidate.start.cast_unsigned() * 1000);
+            outcome.details.push(format!("could be {}, which leaves at {start}", candidate.key));
+            outcome.candidates.push(candidate.key.clone());
+        }
+        let day = self.import.feed_day(trip.day);
+        // Publishers drop past days from their feeds.
+        let is_history = self.import.feed.service_span().is_some_and(|(first, _)| day < first)
+            && has_passed(trip.departure.start.saturating_mul(1000));
+        if !outcome.candidates.is_empty() {
+            outcome.status = Status::Ambiguous;
+            outcome.refuse(Refusal::Ambiguous);
+        } else if trip.cancelled || is_history || trip.owner.is_foreign() {
+            outcome.status = Status::Ignored;
+        } else if let Some(cause) = self.damage.of_missing(&trip.departure, day) {
+            outcome.leave_unreadable(cause);
+        } else if trip.owner == Owner::Unknown {
+            outcome.status = Status::Unclaimed;
+        } else if !self.damage.covers(day) {
+            outcome.status = Status::Uncovered;
+        } else if self.import.mode == Mode::Open {
+            outcome.status = Status::Vanished;
+        } else {
+            return self.follow(trip, None).await;
+        }
+        outcome
+    }
+
+    /// Makes a trip match its departure, or cancels it if it has none.
+    async fn follow(&self, trip: &OnSale, instance: Option<&TripInstance>) -> Outcome {
+        let outdated =
+            |error: &Error| matches!(error.code(), Code::VersionMismatch | Code::BookingsAffected);
+        let mut attempts = 1;
+        loop {
+            let mut outcome = Outcome::new(trip.id.as_str());
+            let result = match instance {
+                Some(instance) => self.compare(trip, instance, &mut outcome).await,
+                None => self.cancel(trip, &mut outcome).await,
+            };
+            if attempts == MAX_ATTEMPTS || outcome.applied || !result.as_ref().is_err_and(outdated)
+            {
+                return outcome.with_result(result);
+            }
+            attempts += 1;
+        }
+    }
+
+    /// The trip's present state, unless its id has been opened again since it was matched.
+    pub(super) async fn read(&self, trip: &OnSale) -> Result<pb::GetTripResponse, Error> {
+        let current = self.client.trip(&trip.id, TripView::default()).await?;
+        if current.incarnation != trip.incarnation {
+            return Err(Problem::new(Code::TripNotFound, "deleted during the import").into());
+        }
+        Ok(current)
+    }
+
+    /// Handles a departure that is not on sale. It replaces the `withdrawn` trip, if there is one.
+    async fn add(
+        &self,
+        instance: &TripInstance,
+        withdrawn: Option<&pb::GetTripResponse>,
+        outcome: &mut Outcome,
+    ) -> Result<(), Error> {
+        // The cluster keeps no record of archived trips.
+        let arrival = instance.stops.last().and_then(|stop| stop.arrival_ms);
+        if self.import.mode != Mode::Open && arrival.is_some_and(has_passed) {
+            outcome.status = Status::Past;
+            return Ok(());
+        }
+        if let Some(cause) = self.damage.of_times() {
+            outcome.leave_unreadable(cause);
+            return Ok(());
+        }
+        let rules = withdrawn.and_then(|trip| trip.rules);
+        let wanted = self.request(&TripId::new(&outcome.trip)?, instance, rules);
+        outcome.status = Status::New;
+        if outcome.trip != instance.trip_key {
+            outcome.details.push(format!("id in the feed: {}", instance.trip_key));
+        }
+        outcome.details.extend(withdrawn.map(|_| "runs again, with the import's layout".into()));
+        let key = SourceKey::new(self.import.feed, instance);
+        self.open(wanted, &key, withdrawn.is_some(), outcome).await
+    }
+
+    async fn compare(
+        &self,
+        trip: &OnSale,
+        instance: &TripInstance,
+        outcome: &mut Outcome,
+    ) -> Result<(), Error> {
+        let key = SourceKey::new(self.import.feed, instance);
+        let only_opens = self.import.mode == Mode::Open;
+        let definition = || hash(&(&instance.title, &stops::to_wire(instance), &key));
+        if !only_opens && trip.definition == Some(definition()) {
+            outcome.status = Status::Unchanged;
+            return Ok(());
+        }
+        let mut current = self.read(trip).await?;
+        if current.cancelled {
+            if SourceKey::of(&current).is_some_and(|key| key.withdrawn) {
+                return self.add(instance, Some(&current), outcome).await;
+            }
+            outcome.status = Status::Cancelled;
+            return Ok(());
+        }
+        let mut wanted = self.request(&trip.id, instance, current.rules);
+        difference::keep_equivalent_names(&current, &mut wanted);
+        stops::keep_expected_times(&current.stops, &mut wanted.stops);
+        let damage = self.damage.of_update(&key.trip, &current.stops, &wanted);
+        let stored_stops = current.stops.clone();
+        // Other ids alone are no reason for a plain import to refuse a trip.
+        let key = (!only_opens && self.stores_ids(&trip.id).await?).then_some(key);
+        if key.is_none() {
+            stops::clear_ids(&mut current.stops);
+            stops::clear_ids(&mut wanted.stops);
+        }
+        outcome.details = difference::describe(&current, &wanted);
+        outcome.details.extend(key.iter().flat_map(|key| difference::describe_key(&current, key)));
+        if outcome.details.is_empty() && current.stops != wanted.stops {
+            outcome.details.push("stop ids added".into());
+        }
+        if current.source != self.import.source {
+            outcome.details.push("feed id added".into());
+        }
+        let changed = !outcome.details.is_empty();
+        outcome.status = if changed { Status::Changed } else { Status::Unchanged };
+        match (changed, only_opens, damage) {
+            (true, _, Some(cause)) => outcome.leave_unreadable(cause),
+            (true, true, None) => outcome.refuse(Refusal::Differs),
+            (true, false, None) => self.update(&current, wanted, key, outcome).await?,
+            (false, true, _) => self.check_layout(wanted.stops(stored_stops), outcome).await?,
+            (false, false, _) => {}
+        }
+        Ok(())
+    }
+
+    /// Refuses a trip that is on sale with another layout.
+    async fn check_layout(&self, wanted: OpenTrip, outcome: &mut Outcome) -> Result<(), Error> {
+        let trip = wanted.trip.clone();
+        // Replaying the original request is cheaper than listing the seats.
+        match self.client.open_trip(wanted).await {
+            Err(Error::Refused(_)) => {}
+            replayed => return replayed.map(drop),
+        }
+        let current = self.client.trip(&trip, TripView::with_seats()).await?;
+        if !difference::has_layout(&current, &self.import.layout) {
+            outcome.status = Status::Conflict;
+            outcome.refuse(Refusal::OtherLayout);
+        }
+        Ok(())
+    }
+
+    fn request(
+        &self,
+        trip: &TripId,
+        instance: &TripInstance,
+        rules: Option<pb::SaleRules>,
+    ) -> OpenTrip {
+        OpenTrip::with_wire_layout(trip, self.import.layout.clone())
+            .title(&*instance.title)
+            .stops(stops::to_wire(instance))
+            .rules((self.import.rules)(rules.unwrap_or_default()))
+    }
+}

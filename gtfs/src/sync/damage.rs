@@ -1,0 +1,142 @@
+//! Tells what a publisher has removed from what a feed has lost or does not cover.
+//!
+//! A damaged feed may also be renumbered, so a missing row can concern a trip with any id.
+
+use std::collections::{HashMap, HashSet};
+
+use client_sdk::{OpenTrip, pb};
+use jiff::civil::Date;
+
+use super::departure::{Departure, label};
+use crate::names::{split_key, stop_key};
+use crate::report::Reason;
+use crate::{Feed, Trip};
+
+const STOP_TIMES: &str = "stop_times.txt";
+
+pub(super) struct Damage<'a> {
+    feed: &'a Feed,
+    trips: HashMap<&'a str, &'a Trip>,
+    days: HashMap<Date, Day>,
+    /// A sign that whole trips are missing on any day.
+    lost_rows: Option<String>,
+    /// The ids of stops that are not in `stops.txt`.
+    unlisted_stops: HashSet<String>,
+}
+
+struct Day {
+    covered: bool,
+    /// A trip of this day has no stop times.
+    lost_stop_times: bool,
+    /// The routes of this day's skipped trips.
+    skipped_routes: HashSet<u64>,
+}
+
+impl<'a> Damage<'a> {
+    /// Examines some dates of the feed.
+    pub(super) fn new(feed: &'a Feed, dates: impl Iterator<Item = Date>) -> Self {
+        let skipped = feed.skipped.values().filter_map(|trip| trip.service);
+        let used: HashSet<_> = feed.trips.iter().map(|trip| trip.service).chain(skipped).collect();
+        let service = |index: u32| &feed.services[index as usize];
+        let examine = |day: &Date| {
+            let skipped = feed.skipped.values();
+            let skipped =
+                skipped.filter(|it| it.service.is_none_or(|own| service(own).runs_on(*day)));
+            Day {
+                covered: feed.validity.contains(day)
+                    && used.iter().any(|it| service(*it).covers(*day)),
+                lost_stop_times: skipped.clone().any(|trip| trip.reason == Reason::NoStopTimes),
+                skipped_routes: skipped.map(|trip| label(&trip.route)).collect(),
+            }
+        };
+        let mut days = HashMap::new();
+        for date in dates {
+            days.entry(date).or_insert_with_key(examine);
+        }
+        let unlisted = &feed.stops[feed.listed_stops..];
+        Self {
+            feed,
+            trips: feed.trips.iter().map(|trip| (&*trip.key_base, trip)).collect(),
+            days,
+            // A feed without any calendar covers no day.
+            lost_rows: lost_rows(feed).filter(|_| !used.is_empty()),
+            unlisted_stops: unlisted.iter().map(|stop| stop_key(&stop.id)).collect(),
+        }
+    }
+
+    /// Whether the feed says which trips run on an examined date.
+    pub(super) fn covers(&self, date: Date) -> bool {
+        self.days[&date].covered
+    }
+
+    /// Why no time of the feed can be compared with those on sale.
+    pub(super) fn of_times(&self) -> Option<&str> {
+        let report = &self.feed.report;
+        let is_cut = report.empty.iter().chain(&report.cut_off).any(|file| *file == "agency.txt");
+        let is_lost = is_cut && report.notes.totals.contains_key(&Reason::NoTimeZone);
+        (is_lost && !self.days.is_empty()).then_some("agency.txt has lost its time zone")
+    }
+
+    /// Why a departure may still run on an examined date, although the feed does not have it.
+    pub(super) fn of_missing(&self, old: &Departure, date: Date) -> Option<&str> {
+        let (feed, day, (base, _)) = (self.feed, &self.days[&date], split_key(&old.key)?);
+        if !day.covered {
+            return self.lost_rows.as_deref();
+        }
+        let own = self.trips.get(base).filter(|trip| label(&trip.route) == old.route);
+        let exception = own.and_then(|trip| feed.services[trip.service as usize].exception(date));
+        let lost_frequencies = own.is_some_and(|trip| trip.departures.is_none())
+            || feed.report.empty.contains(&"frequencies.txt");
+        let skipped = feed.may_have_skipped(base, date);
+        if exception == Some(false) && !skipped {
+            None
+        } else if day.lost_stop_times {
+            Some("trips of this day have no rows in stop_times.txt")
+        } else if skipped || [old.route, 0].iter().any(|route| day.skipped_routes.contains(route)) {
+            Some("rows that may describe this trip were skipped")
+        } else if old.has_frequency() && lost_frequencies {
+            Some("the trip has no rows in frequencies.txt")
+        } else {
+            self.lost_rows.as_deref().or(self.of_times())
+        }
+    }
+
+    /// Why the departure `key` may still have the stops that an update would remove or rename.
+    pub(super) fn of_update(&self, key: &str, old: &[pb::Stop], new: &OpenTrip) -> Option<&str> {
+        let is_in =
+            |stops: &[pb::Stop], stop: &pb::Stop| stops.iter().any(|it| it.name == stop.name);
+        if new.stops.iter().any(|stop| self.unlisted_stops.contains(&stop.id) && !is_in(old, stop))
+            && old.iter().any(|stop| !is_in(&new.stops, stop))
+        {
+            return Some("stops of this trip are missing from stops.txt");
+        }
+        let (report, (base, _)) = (&self.feed.report, split_key(key)?);
+        let (old_end, new_end) = (old.last()?, new.stops.last()?);
+        let other_end = old_end.name != new_end.name && old_end.id != new_end.id;
+        // After a cut between two rows of the last trip, only its headsign shows what is missing.
+        let is_cut = other_end && new.title.rsplit(" → ").next() == Some(&old_end.name)
+            || report.cut_off.contains(&STOP_TIMES)
+            || [Reason::NoStopTimes, Reason::OneStop]
+                .iter()
+                .any(|it| report.skipped.totals.contains_key(it));
+        let is_at_end = self.feed.last_trip.as_ref().is_none_or(|last| last == base);
+        if is_cut && is_at_end && (other_end || new.stops.len() < old.len()) {
+            return Some("stop_times.txt seems to be cut off within this trip");
+        }
+        self.of_times()
+    }
+}
+
+fn lost_rows(feed: &Feed) -> Option<String> {
+    let report = &feed.report;
+    if let Some(file) = report.cut_off.first() {
+        return Some(format!("{file} ends in the middle of a row"));
+    }
+    if report.skipped.totals.contains_key(&Reason::UnknownTrip) {
+        return Some("trips.txt lacks trips that other tables have rows for".into());
+    }
+    let lost_patterns =
+        report.empty.contains(&"calendar.txt") && feed.services.iter().any(|it| it.lacks_pattern());
+    (lost_patterns || feed.skipped.values().any(|trip| trip.service.is_none()))
+        .then(|| "calendar rows are missing or unreadable".into())
+}

@@ -1,0 +1,121 @@
+//! The route, stops and times of a departure, as hashes. An import keeps one for every trip.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use client_sdk::{pb, source_tag};
+
+use super::difference::normalized;
+use super::hash;
+use super::source_key::SourceKey;
+use crate::Feed;
+use crate::names::stop_key;
+
+pub(super) struct Departure {
+    /// Its key in the feed.
+    pub(super) key: String,
+    pub(super) title: u64,
+    /// The present name of its route, or 0. Publishers change route ids more often than names.
+    pub(super) route: u64,
+    pub(super) route_id: u64,
+    /// Unix seconds.
+    pub(super) start: i64,
+    pub(super) pattern: Arc<Pattern>,
+}
+
+/// Stops and travel times, shared by all departures that have them.
+pub(super) struct Pattern {
+    /// At least two.
+    pub(super) visits: Vec<Visit>,
+    /// Hashes over all visits.
+    pub(super) names: u64,
+    pub(super) ids: u64,
+    pub(super) times: u64,
+}
+
+pub(super) struct Visit {
+    /// The stop's name, id and station; 0 if absent.
+    pub(super) labels: [u64; 3],
+    /// The feed has none of these labels, so the stop may have been renamed.
+    pub(super) unknown: bool,
+    /// Arrival and departure, in seconds from the start.
+    pub(super) times: [i64; 2],
+}
+
+impl Visit {
+    pub(super) fn same_stop(&self, other: &Self) -> bool {
+        self.labels.iter().zip(other.labels).any(|(own, other)| *own != 0 && *own == other)
+    }
+}
+
+impl Departure {
+    /// Whether the key ends in a time of day.
+    pub(super) fn has_frequency(&self) -> bool {
+        self.key.rsplit_once('@').is_some_and(|(_, day)| day.contains('T'))
+    }
+}
+
+/// The hash of a name or id, or 0 if it is empty.
+pub(super) fn label(text: &str) -> u64 {
+    if text.is_empty() { 0 } else { source_tag(&normalized(text)) }
+}
+
+/// Builds departures with the routes and stops of one feed.
+pub(super) struct Departures {
+    routes: HashSet<u64>,
+    routes_by_id: HashMap<u64, u64>,
+    stop_labels: HashSet<u64>,
+    patterns: HashMap<u64, Arc<Pattern>>,
+}
+
+impl Departures {
+    pub(super) fn new(feed: &Feed) -> Self {
+        let routes = feed.trips.iter().map(|trip| (source_tag(&trip.route_id), label(&trip.route)));
+        let routes_by_id: HashMap<_, _> = routes.collect();
+        let skipped = feed.skipped.values().map(|trip| label(&trip.route));
+        let labels =
+            feed.stops.iter().flat_map(|stop| [label(&stop.name), label(&stop_key(&stop.id))]);
+        Self {
+            routes: routes_by_id.values().copied().chain(skipped).collect(),
+            routes_by_id,
+            stop_labels: labels.collect(),
+            patterns: HashMap::new(),
+        }
+    }
+
+    pub(super) fn build(&mut self, key: SourceKey, title: &str, stops: &[pb::Stop]) -> Departure {
+        // A title starts with the name of the route, also in trips that have no source key.
+        let starts = title.rmatch_indices(' ').map(|(end, _)| &title[..end]);
+        let named =
+            [title].into_iter().chain(starts).map(label).find(|it| self.routes.contains(it));
+        let route = named.or_else(|| self.routes_by_id.get(&key.route).copied()).unwrap_or(0);
+        let start = seconds(&stops[0])[1];
+        let pattern = self.pattern(start, stops);
+        Departure { key: key.trip, title: label(title), route, route_id: key.route, start, pattern }
+    }
+
+    fn pattern(&mut self, start: i64, stops: &[pb::Stop]) -> Arc<Pattern> {
+        let times = |stop: &pb::Stop| seconds(stop).map(|time| time - start);
+        let all =
+            Vec::from_iter(stops.iter().map(|it| ([&it.name, &it.id, &it.station], times(it))));
+        let pattern = self.patterns.entry(hash(&all)).or_insert_with(|| {
+            let visits = Vec::from_iter(all.iter().map(|&(texts, times)| {
+                let labels = texts.map(|text| label(text));
+                let unknown = !labels.iter().any(|label| self.stop_labels.contains(label));
+                Visit { labels, unknown, times }
+            }));
+            let [names, ids] =
+                [0, 1].map(|at| hash(&Vec::from_iter(visits.iter().map(|it| it.labels[at]))));
+            let times = hash(&Vec::from_iter(visits.iter().map(|visit| visit.times)));
+            Arc::new(Pattern { visits, names, ids, times })
+        });
+        pattern.clone()
+    }
+}
+
+/// The planned arrival and departure. Either stands in for the other.
+fn seconds(stop: &pb::Stop) -> [i64; 2] {
+    let known = stop.arrival_ms.max(stop.departure_ms);
+    let times = [stop.arrival_ms, stop.departure_ms].map(|ms| if ms == 0 { known } else { ms });
+    times.map(|ms| (ms / 1000).cast_signed())
+}

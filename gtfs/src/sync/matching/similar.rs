@@ -1,0 +1,213 @@
+//! Matches trips whose stops or times have changed. A pair must be clearly better than every other
+//! pair of its trip or its departure; otherwise both are ambiguous.
+
+use std::collections::{HashMap, HashSet};
+
+use jiff::civil::Date;
+
+use super::neighbours::Neighbours;
+use super::{Filter, Indexed, Match, Matcher};
+use crate::names::split_key;
+use crate::sync::departure::{Departure, Visit};
+
+/// A departure with another id is compared with a trip within this time.
+const WINDOW_S: i64 = 30 * 60;
+
+/// The largest retiming that needs no confirmation: with another id, with another start in
+/// `frequencies.txt`, and with the same id and route.
+const MAX_SHIFT_S: i64 = 15 * 60;
+const MAX_FREQUENCY_SHIFT_S: i64 = 10 * 60;
+const MAX_SAME_ID_SHIFT_S: i64 = 3 * 3600;
+
+/// An added or removed stop weighs as much as this retiming.
+const CHANGED_STOP_S: i64 = 5 * 60;
+
+/// A pair is clearly better than one with this multiple of its distance.
+const CLEAR_FACTOR: i64 = 3;
+
+/// Only a pair within this distance overrides an id that looks stable.
+const MAX_OVERRIDE_S: i64 = 5 * 60;
+
+/// A trip and a departure that may be the same.
+struct Pair {
+    trip: usize,
+    departure: usize,
+    /// The mean retiming plus the weight of changed stops, in seconds.
+    distance: i64,
+    /// Similar enough to be matched if nothing competes.
+    certain: bool,
+    same_route: bool,
+    same_title: bool,
+    same_id: bool,
+    /// The id is the same, and its [`Series`] has kept all its ids in their order.
+    stable_id: bool,
+}
+
+impl Pair {
+    fn beats(&self, other: &Self) -> bool {
+        if !other.same_route && !other.same_id || self.is_clearly_closer(other) {
+            return true;
+        }
+        if self.stable_id {
+            return !(other.certain && other.is_clearly_closer(self));
+        }
+        let has_more_evidence = (self.same_id, self.same_title) > (other.same_id, other.same_title);
+        has_more_evidence && self.distance <= other.distance
+    }
+
+    fn is_clearly_closer(&self, other: &Self) -> bool {
+        self.distance < other.distance
+            && self.distance * CLEAR_FACTOR <= other.distance
+            && (!other.stable_id || self.distance <= MAX_OVERRIDE_S)
+    }
+}
+
+impl Matcher<'_> {
+    pub(super) fn pair_similar(&mut self, filter: Filter) {
+        let Some((trips, departures)) = self.remaining(filter) else { return };
+        let pairs = self.find_pairs(&trips, &departures);
+        let mut of_trips = vec![Vec::new(); self.trips.len()];
+        let mut of_departures = vec![Vec::new(); self.departures.len()];
+        for (at, pair) in pairs.iter().enumerate() {
+            of_trips[pair.trip].push(at);
+            of_departures[pair.departure].push(at);
+        }
+        let rivals = |at: usize| {
+            let all = of_trips[pairs[at].trip].iter().chain(&of_departures[pairs[at].departure]);
+            all.copied().filter(move |other| *other != at)
+        };
+        let mut open = vec![true; pairs.len()];
+        let mut pending = Vec::from_iter(0..pairs.len());
+        while let Some(at) = pending.pop() {
+            let pair = &pairs[at];
+            if open[at] && pair.certain && rivals(at).all(|it| !open[it] || pair.beats(&pairs[it]))
+            {
+                self.pair(pair.trip, pair.departure);
+                open[at] = false;
+                for beaten in rivals(at) {
+                    // Its other rivals may be the best now.
+                    if std::mem::take(&mut open[beaten]) {
+                        pending.extend(rivals(beaten));
+                    }
+                }
+            }
+        }
+        for (pair, _) in pairs.iter().zip(open).filter(|(_, open)| *open) {
+            let trip = &self.trips[pair.trip];
+            // A trip without sales can be replaced by a departure that only resembles it.
+            if !trip.cancelled && (pair.certain || trip.has_sales) {
+                add_candidate(&mut self.matches.of_trips[pair.trip], pair.departure);
+                add_candidate(&mut self.matches.of_departures[pair.departure], pair.trip);
+            }
+        }
+    }
+
+    fn find_pairs(&self, trips: &Indexed<'_>, departures: &Indexed<'_>) -> Vec<Pair> {
+        let by_key: HashMap<_, _> = departures.iter().map(|(at, it)| (&it.key, *at)).collect();
+        let mut found = Vec::new();
+        // Lookups are bounded, so only both directions reach every member of a large group.
+        let index = Neighbours::new(departures);
+        for &(trip, old) in trips {
+            let near = index.near(old, WINDOW_S).into_iter().chain(by_key.get(&old.key).copied());
+            found.extend(near.map(|departure| (trip, departure)));
+        }
+        drop(index);
+        let index = Neighbours::new(trips);
+        for &(departure, new) in departures {
+            found.extend(index.near(new, WINDOW_S).into_iter().map(|trip| (trip, departure)));
+        }
+        found.sort_unstable();
+        found.dedup();
+        let (before, after) = (ids_by_series(trips), ids_by_series(departures));
+        let stable = before.into_iter().filter(|(series, ids)| after.get(series) == Some(ids));
+        let stable = stable.flat_map(|(_, ids)| ids).collect();
+        found.into_iter().filter_map(|pair| self.compare(pair, &stable)).collect()
+    }
+
+    /// `None` if the two are different departures.
+    fn compare(&self, (trip, departure): (usize, usize), stable: &HashSet<&str>) -> Option<Pair> {
+        let on_sale = &self.trips[trip];
+        let (old, new) = (&on_sale.departure, &self.departures[departure]);
+        let (same_id, same_route) = (old.key == new.key, old.route == new.route);
+        let lengths = [old, new].map(|it| it.pattern.visits.len());
+        let mut shifts = common_stops(old, new, WINDOW_S);
+        let is_similar = if same_id {
+            let at_any_time = common_stops(old, new, i64::MAX);
+            let keeps_an_end = same_route && !shifts.is_empty() && share_an_end(old, new);
+            if at_any_time.len() > shifts.len() {
+                shifts = at_any_time;
+            }
+            shifts.len() >= 2 || keeps_an_end
+        } else {
+            2 * shifts.len() > lengths[0].min(lengths[1])
+        };
+        if !is_similar {
+            return None;
+        }
+        let total = shifts.iter().copied().fold(0, i64::saturating_add);
+        let shift = total / shifts.len() as i64;
+        let certain = match (same_id, same_route) {
+            (true, _) if !on_sale.has_sales && !on_sale.cancelled => true,
+            (true, true) => shift <= MAX_SAME_ID_SHIFT_S,
+            (false, true) if old.has_frequency() => shift <= MAX_FREQUENCY_SHIFT_S,
+            (true, false) | (false, true) => shift <= MAX_SHIFT_S,
+            (false, false) if shift == 0 || old.route == 0 => false,
+            (false, false) => return None,
+        };
+        let changed_stops = (lengths[0] + lengths[1] - 2 * shifts.len()) as i64;
+        Some(Pair {
+            trip,
+            departure,
+            distance: shift + changed_stops * CHANGED_STOP_S,
+            certain,
+            same_route,
+            same_title: old.title == new.title,
+            same_id,
+            stable_id: same_id && shift <= MAX_SAME_ID_SHIFT_S && stable.contains(&*old.key),
+        })
+    }
+}
+
+fn add_candidate(found: &mut Match, candidate: usize) {
+    match found {
+        Match::Ambiguous(candidates) => candidates.push(candidate),
+        _ => *found = Match::Ambiguous(vec![candidate]),
+    }
+}
+
+/// The retiming of each stop that both visit in the same order, at most `window_s` apart.
+fn common_stops(old: &Departure, new: &Departure, window_s: i64) -> Vec<i64> {
+    let shift = |was: &Visit, is: &Visit| {
+        let of = |at: usize| (new.start + is.times[at] - old.start - was.times[at]).abs();
+        of(0).min(of(1))
+    };
+    let (mut rest, mut shifts) = (new.pattern.visits.as_slice(), Vec::new());
+    for was in &old.pattern.visits {
+        if let Some(at) = rest.iter().position(|is| was.same_stop(is) && shift(was, is) <= window_s)
+        {
+            shifts.push(shift(was, &rest[at]));
+            rest = &rest[at + 1..];
+        }
+    }
+    shifts
+}
+
+fn share_an_end(old: &Departure, new: &Departure) -> bool {
+    let (old, new) = (&old.pattern.visits, &new.pattern.visits);
+    old[0].same_stop(&new[0]) || old[old.len() - 1].same_stop(&new[new.len() - 1])
+}
+
+/// The departures of one route from one stop on one day.
+type Series = (u64, u64, Option<Date>);
+
+/// The keys of each series, in the order of departure.
+fn ids_by_series<'a>(departures: &Indexed<'a>) -> HashMap<Series, Vec<&'a str>> {
+    let mut sorted = Vec::from_iter(departures.iter().map(|(_, departure)| *departure));
+    sorted.sort_unstable_by_key(|it| (it.start, &it.key));
+    let mut series = HashMap::<_, Vec<_>>::new();
+    for it in sorted {
+        let day = split_key(&it.key).map(|(_, day)| day);
+        series.entry((it.route, it.pattern.visits[0].labels[0], day)).or_default().push(&*it.key);
+    }
+    series
+}

@@ -1,0 +1,245 @@
+//! Reads the trips on sale, and assigns each departure of the feed its trip.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use client_sdk::ids::TripId;
+use client_sdk::pb::{self, Code, Problem};
+use client_sdk::{Client, Error, TripView};
+use futures::{StreamExt as _, stream};
+use jiff::civil::Date;
+
+use super::changes::allocations;
+use super::departure::{Departure, Departures};
+use super::matching::{self, Match, Matches};
+use super::ownership::{Owner, Ownership};
+use super::source_key::SourceKey;
+use super::{Import, MAX_TRIPS_IN_FLIGHT, Refusal, hash, stops};
+use crate::TripInstance;
+use crate::names::{numbered_key, split_key};
+use crate::time::days_between;
+
+/// A departure around midnight can move to the next or the previous service day.
+const MARGIN_DAYS: u32 = 1;
+
+/// A trip in the cluster that may belong to the feed.
+pub(super) struct OnSale {
+    pub(super) id: TripId,
+    pub(super) incarnation: u64,
+    pub(super) departure: Departure,
+    /// Its service day, as a day of sale.
+    pub(super) day: Date,
+    pub(super) owner: Owner,
+    pub(super) cancelled: bool,
+    pub(super) has_key: bool,
+    /// It has holds, bookings or allocations.
+    pub(super) has_sales: bool,
+    /// The hash of its title, stops and key, if it is live and has the wanted rules and tag.
+    pub(super) definition: Option<u64>,
+}
+
+/// What to do with a departure.
+pub(super) enum Target<'a> {
+    Existing(&'a OnSale),
+    /// Open it under this id.
+    New(String),
+    /// This trip of another feed has its id, or its stops and times.
+    Conflict(String, Refusal),
+    /// It may be a trip that could not be read.
+    Unknown(&'a Error),
+}
+
+pub(super) struct Survey {
+    pub(super) trips: Vec<OnSale>,
+    /// The trips of each day that could not be read.
+    pub(super) failed: BTreeMap<Date, Vec<(String, Error)>>,
+    /// The days on either side of the import that `departures` includes.
+    pub(super) margin: u32,
+    /// Empty if no trip is on sale.
+    departures: Vec<Departure>,
+    matches: Matches,
+    /// All ids in use, with a refusal for those of other feeds.
+    taken: HashMap<String, Option<Refusal>>,
+    /// The ids of new departures whose key is taken.
+    spare_ids: HashMap<usize, String>,
+}
+
+impl Survey {
+    pub(super) async fn new(client: &Client, import: &Import<'_>) -> Result<Self, Error> {
+        let mut survey = Self {
+            trips: Vec::new(),
+            failed: BTreeMap::new(),
+            margin: 0,
+            departures: Vec::new(),
+            matches: Matches { of_trips: Vec::new(), of_departures: Vec::new() },
+            taken: HashMap::new(),
+            spare_ids: HashMap::new(),
+        };
+        let mut builder = Departures::new(import.feed);
+        survey.read_trips(client, import, &mut builder).await?;
+        if !survey.trips.is_empty() {
+            survey.margin = MARGIN_DAYS;
+            survey.departures.extend(import.instances(MARGIN_DAYS).map(|instance| {
+                let key = SourceKey::new(import.feed, &instance);
+                builder.build(key, &instance.title, &stops::to_wire(&instance))
+            }));
+        }
+        let given = survey.resolve(&import.matches)?;
+        survey.matches = matching::find(&survey.trips, &survey.departures, &given);
+        survey.choose_spare_ids();
+        Ok(survey)
+    }
+
+    async fn read_trips(
+        &mut self,
+        client: &Client,
+        import: &Import<'_>,
+        builder: &mut Departures,
+    ) -> Result<(), Error> {
+        let ownership = Ownership::new(import.source, import.feed, import.previous);
+        let mut ids = Vec::new();
+        for trip in client.list_trips(&import.feed.key_prefix, usize::MAX).await? {
+            if let Some((_, day)) = split_key(&trip.trip_id)
+                && import.includes(day, MARGIN_DAYS)
+            {
+                ids.push((TripId::new(&trip.trip_id)?, day));
+            }
+        }
+        let reads = stream::iter(ids).map(|(id, day)| async move {
+            let read = client.trip(&id, TripView::default()).await;
+            (id, day, read)
+        });
+        let mut reads = reads.buffered(MAX_TRIPS_IN_FLIGHT);
+        while let Some((id, day, read)) = reads.next().await {
+            match read {
+                Ok(trip) => self.add(id, &trip, import, &ownership, builder),
+                Err(error) if error.code() == Code::TripNotFound || !import.includes(day, 0) => {}
+                Err(error) => self.failed.entry(day).or_default().push((id.to_string(), error)),
+            }
+        }
+        Ok(())
+    }
+
+    fn add(
+        &mut self,
+        id: TripId,
+        trip: &pb::GetTripResponse,
+        import: &Import<'_>,
+        ownership: &Ownership<'_>,
+        builder: &mut Departures,
+    ) {
+        let mut key = SourceKey::or_from_id(import.feed, trip);
+        let owner = ownership.of(trip, &key);
+        let refusal = if trip.source == 0 { Refusal::OtherStops } else { Refusal::OtherFeed };
+        self.taken.insert(id.to_string(), owner.is_foreign().then_some(refusal));
+        if owner == Owner::OtherFeed {
+            return;
+        }
+        let (rules, totals) = (trip.rules.unwrap_or_default(), trip.totals.unwrap_or_default());
+        let is_current =
+            !trip.cancelled && trip.source == import.source && (import.rules)(rules) == rules;
+        let definition = is_current.then(|| hash(&(&trip.title, &trip.stops, &key)));
+        if owner != Owner::ThisFeed {
+            // Another feed may use the same route id.
+            key.route = 0;
+        }
+        self.trips.push(OnSale {
+            id,
+            incarnation: trip.incarnation,
+            day: split_key(&key.trip).expect("ids and keys without a day are ignored").1,
+            departure: builder.build(key, &trip.title, &trip.stops),
+            owner,
+            cancelled: trip.cancelled,
+            has_key: !trip.source_key.is_empty(),
+            has_sales: totals.free < totals.capacity || !allocations(trip).is_empty(),
+            definition,
+        });
+    }
+
+    /// The indexes of the trips and departures that the operator has matched.
+    fn resolve(&self, matches: &BTreeMap<String, String>) -> Result<Vec<(usize, usize)>, Error> {
+        let trips: HashMap<_, _> = self.trips.iter().map(|it| it.id.as_str()).zip(0..).collect();
+        let mut keys: HashMap<_, _> = self.departures.iter().map(|it| &it.key).zip(0..).collect();
+        let pairs = matches.iter().map(|(trip, key)| {
+            let day = |key| split_key(key).map(|(_, day)| day);
+            let apart = day(trip).zip(day(key)).map(|(from, to)| days_between(from, to).abs());
+            let cause = match (trips.get(trip.as_str()), keys.remove(key)) {
+                (None, _) => "this feed has no such trip on sale on these days",
+                (_, None) => "the feed has no such departure on these days, or it is given twice",
+                _ if apart > Some(MARGIN_DAYS.into()) => "they are more than a day apart",
+                (Some(&trip), Some(departure)) => return Ok((trip, departure)),
+            };
+            let message = format!("cannot match {trip:?} with {key:?}: {cause}");
+            Err(Problem::new(Code::InvalidArgument, message).into())
+        });
+        pairs.collect()
+    }
+
+    fn choose_spare_ids(&mut self) {
+        let keys: HashSet<_> = self.departures.iter().map(|it| &it.key).collect();
+        for (index, Departure { key, .. }) in self.departures.iter().enumerate() {
+            if self.matches.of_departures[index] == Match::None
+                && self.taken.get(key) == Some(&None)
+            {
+                let mut ids = (2..).map(|number| numbered_key(key, number));
+                let id = ids.find(|id| !self.taken.contains_key(id) && !keys.contains(id));
+                let id = id.expect("only so many ids are taken");
+                self.taken.insert(id.clone(), None);
+                self.spare_ids.insert(index, id);
+            }
+        }
+    }
+
+    /// `None` if the departure is outside the import, or is reported with a trip on sale.
+    pub(super) fn target(
+        &self,
+        import: &Import<'_>,
+        index: usize,
+        instance: &TripInstance,
+    ) -> Option<Target<'_>> {
+        let (key, day) = (&instance.trip_key, instance.service_date);
+        match self.matches.of_departures.get(index).unwrap_or(&Match::None) {
+            Match::One(trip) => {
+                let trip = &self.trips[*trip];
+                (import.includes(day, 0) || import.includes(trip.day, 0)).then(|| {
+                    match trip.owner {
+                        Owner::Unlikely => {
+                            Target::Conflict(trip.id.to_string(), Refusal::OtherStops)
+                        }
+                        _ => Target::Existing(trip),
+                    }
+                })
+            }
+            Match::None if import.includes(day, 0) => {
+                if let Some(failed) = self.failed.get(&day) {
+                    let is_reported = failed.binary_search_by_key(&key, |(id, _)| id).is_ok();
+                    return (!is_reported).then(|| Target::Unknown(&failed[0].1));
+                }
+                Some(match self.taken.get(key) {
+                    Some(Some(refusal)) => Target::Conflict(key.clone(), *refusal),
+                    _ => Target::New(self.spare_ids.get(&index).unwrap_or(key).clone()),
+                })
+            }
+            _ => None,
+        }
+    }
+
+    /// The indexes of the import's trips that have no certain departure.
+    pub(super) fn unmatched(&self, import: &Import<'_>) -> Vec<usize> {
+        let included = |key: &String| split_key(key).is_some_and(|it| import.includes(it.1, 0));
+        let unmatched = (0..self.trips.len()).filter(|&at| {
+            !matches!(self.matches.of_trips[at], Match::One(_))
+                && (import.includes(self.trips[at].day, 0)
+                    || self.candidates(at).any(|it| included(&it.key)))
+        });
+        unmatched.collect()
+    }
+
+    /// The departures that an ambiguous trip could be.
+    pub(super) fn candidates(&self, trip: usize) -> impl Iterator<Item = &Departure> {
+        let indexes = match &self.matches.of_trips[trip] {
+            Match::Ambiguous(indexes) => indexes.as_slice(),
+            _ => &[],
+        };
+        indexes.iter().map(|at| &self.departures[*at])
+    }
+}
