@@ -18,7 +18,7 @@ async fn a_replay_has_the_first_answer_and_the_present_state() {
     );
     assert_eq!(
         cluster.confirm(TRIP, 1).await.unwrap(),
-        pb::ConfirmResponse { replayed: true, ..confirmed }
+        pb::ConfirmResponse { replayed: true, ..confirmed.clone() }
     );
 
     rpc!(cluster, Inventory.cancel, request!(CancelRequest { hold_id: id(1) })).unwrap();

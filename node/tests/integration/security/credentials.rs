@@ -132,7 +132,7 @@ async fn a_forwarded_call_is_checked_as_its_caller_and_audited_once() {
         assert_eq!(code(&inventory.hold(posing).await.unwrap_err()), Code::PermissionDenied);
 
         let (trip_id, command_id) = ("a:1".into(), vec![3; 16].into());
-        let cancel = pb::CancelTripRequest { trip_id, command_id };
+        let cancel = pb::CancelTripRequest { trip_id, command_id, ..Default::default() };
         let mut management = ManagementClient::new(channel).send_compressed(Gzip);
         management.cancel_trip(signed(cancel, Some(&manager))).await.unwrap();
     }
