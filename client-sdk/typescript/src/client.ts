@@ -1,5 +1,6 @@
 // The public client. Each method delegates to the module of its subject.
 
+import { checkArguments, type SchemaName } from "./arguments/schemas.js";
 import { buildBatch, builders } from "./commands/build.js";
 import { openTrip } from "./commands/open-trip.js";
 import type * as api from "./commands/types.js";
@@ -7,17 +8,25 @@ import { Dispatcher } from "./dispatcher.js";
 import { Consumer, type GroupOptions } from "./feed/consumer.js";
 import * as groups from "./feed/groups.js";
 import { readFeed, type FeedBatch, type FeedQuery, type FeedStart } from "./feed/read.js";
-import { FeedTail, tailFeed } from "./feed/tail.js";
+import { FeedTail, tailFeed, type TailOptions } from "./feed/tail.js";
 import { HoldGuard, holdGuarded, type GuardOptions } from "./guard.js";
 import { newId } from "./ids.js";
 import * as manage from "./management.js";
+import { manifest, type Manifest, type ManifestQuery } from "./manifest.js";
 import { wireNames } from "./model/basics.js";
-import type { Hold, SeatExplanation, Trip, TripSummary } from "./model/state.js";
+import type { Block, Hold, SeatExplanation, Trip, TripSummary } from "./model/state.js";
 import type { CallOptions, ClientOptions } from "./options.js";
+import { previewUpdate, type UpdatePreview } from "./plan.js";
 import * as queries from "./queries.js";
 import type { SubscriptionOptions } from "./subscription.js";
 import * as waitlist from "./waitlist.js";
 import { Watch, type WatchQuery } from "./watch.js";
+
+type Operation<Request, Result> = (
+  dispatcher: Dispatcher,
+  request: Request,
+  options: CallOptions | undefined,
+) => Result;
 
 /**
  * A client for one cluster. Create one per process: it finds leaders, pipelines concurrent calls
@@ -38,6 +47,7 @@ export class Client implements AsyncDisposable {
     endpoints: string | readonly string[],
     options: ClientOptions = {},
   ): Promise<Client> {
+    checkArguments({ ...options }, "connect", options);
     const list = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
     const given = wireNames("endpoints", list).filter((endpoint) => endpoint.trim() !== "");
     return new Client(await Dispatcher.connect(given, options));
@@ -93,7 +103,7 @@ export class Client implements AsyncDisposable {
     return this.#execute("release", request, options);
   }
 
-  /** Cancels all or part of a booking. */
+  /** Cancels a booking, or the `seats` or `quantity` that the caller selects. */
   cancel(request: api.CancelRequest, options?: CallOptions): Promise<api.Reduced> {
     return this.#execute("cancel", request, options);
   }
@@ -123,6 +133,7 @@ export class Client implements AsyncDisposable {
     request: api.BatchRequest<List>,
     options?: CallOptions,
   ): Promise<api.Batched<List>> {
+    this.#check("batch", request, options);
     return this.#dispatcher.execute(buildBatch(request), options);
   }
 
@@ -134,7 +145,7 @@ export class Client implements AsyncDisposable {
     request: api.HoldRequest,
     options: GuardOptions & CallOptions = {},
   ): Promise<HoldGuard> {
-    return holdGuarded(this.#dispatcher, request, options);
+    return this.#call("hold", holdGuarded, request, options);
   }
 
   /** Holds specific seats while `body` runs, and then releases them unless it has confirmed. */
@@ -149,42 +160,43 @@ export class Client implements AsyncDisposable {
 
   /** Wraps an existing hold of any kind in a guard. */
   guard(held: api.Held, options: GuardOptions = {}): HoldGuard {
+    this.#check("guard", held, options);
     return new HoldGuard(this.#dispatcher, held, options);
   }
 
   /** Opens a trip for sale. Repeating an identical request returns the original result. */
   openTrip(request: api.OpenTripRequest, options?: CallOptions): Promise<api.Opened> {
-    return openTrip(this.#dispatcher, request, options);
+    return this.#call("openTrip", openTrip, request, options);
   }
 
   /** Atomically changes a trip or moves it to another layout, and keeps its bookings. */
   updateTrip(request: manage.UpdateTripRequest, options?: CallOptions): Promise<manage.Receipt> {
-    return manage.updateTrip(this.#dispatcher, request, options);
+    return this.#call("updateTrip", manage.updateTrip, request, options);
   }
 
   /** Returns everything that an update would do to the bookings, without changing the trip. */
-  previewUpdate(update: manage.TripUpdate, options?: CallOptions): Promise<manage.UpdatePlan> {
-    return manage.previewUpdate(this.#dispatcher, update, options);
+  previewUpdate(update: manage.TripUpdate, options?: CallOptions): Promise<UpdatePreview> {
+    return this.#call("previewUpdate", previewUpdate, update, options);
   }
 
   /** Cancels a trip and all its bookings. The trip stays readable. */
-  cancelTrip(request: api.TripCommand, options?: CallOptions): Promise<manage.Receipt> {
-    return manage.cancelTrip(this.#dispatcher, request, options);
+  cancelTrip(request: manage.CancelTripRequest, options?: CallOptions): Promise<manage.Receipt> {
+    return this.#call("cancelTrip", manage.cancelTrip, request, options);
   }
 
   /** Deletes or archives a trip. Its id can then be opened again. */
   deleteTrip(request: manage.DeleteTripRequest, options?: CallOptions): Promise<manage.Receipt> {
-    return manage.deleteTrip(this.#dispatcher, request, options);
+    return this.#call("deleteTrip", manage.deleteTrip, request, options);
   }
 
   /** Creates, replaces or removes a sales channel. */
   setChannel(request: manage.SetChannelRequest, options?: CallOptions): Promise<manage.Receipt> {
-    return manage.setChannel(this.#dispatcher, request, options);
+    return this.#call("setChannel", manage.setChannel, request, options);
   }
 
   /** Gives a booking to another buyer. */
   transfer(request: manage.TransferRequest, options?: CallOptions): Promise<manage.Transferred> {
-    return manage.transfer(this.#dispatcher, request, options);
+    return this.#call("transfer", manage.transfer, request, options);
   }
 
   /**
@@ -192,17 +204,17 @@ export class Client implements AsyncDisposable {
    * be general admission, and `ttlMs` counts from the offer.
    */
   joinWaitlist(request: api.HoldBestRequest, options?: CallOptions): Promise<waitlist.Joined> {
-    return waitlist.joinWaitlist(this.#dispatcher, request, options);
+    return this.#call("joinWaitlist", waitlist.joinWaitlist, request, options);
   }
 
   /** Removes an entry. If it has an offer by then, that is released and `ended` is 1. */
   leaveWaitlist(request: api.HoldCommand, options?: CallOptions): Promise<manage.Receipt> {
-    return waitlist.leaveWaitlist(this.#dispatcher, request, options);
+    return this.#call("leaveWaitlist", waitlist.leaveWaitlist, request, options);
   }
 
   /** Returns an entry or its offer. Fails with `UNKNOWN_HOLD` if it ended without an offer. */
   waitlistStatus(entry: api.HoldRef, options?: CallOptions): Promise<waitlist.WaitlistStatus> {
-    return waitlist.waitlistStatus(this.#dispatcher, entry, options);
+    return this.#call("waitlistStatus", waitlist.waitlistStatus, entry, options);
   }
 
   /** Lists a trip's waiting entries, first in line first. */
@@ -210,22 +222,22 @@ export class Client implements AsyncDisposable {
     filter: waitlist.WaitlistFilter,
     options?: CallOptions,
   ): AsyncIterableIterator<waitlist.WaitlistEntry> {
-    return waitlist.listWaitlist(this.#dispatcher, filter, options);
+    return this.#list("listWaitlist", waitlist.listWaitlist, filter, options);
   }
 
   /** Returns a trip, its totals and optionally its seats. Linearizable by default. */
   getTrip(query: queries.TripQuery, options?: CallOptions): Promise<Trip> {
-    return queries.getTrip(this.#dispatcher, query, options);
+    return this.#call("getTrip", queries.getTrip, query, options);
   }
 
   /** Returns a hold or booking, using a linearizable read. */
   getHold(hold: api.HoldRef, options?: CallOptions): Promise<Hold> {
-    return queries.getHold(this.#dispatcher, hold, options);
+    return this.#call("getHold", queries.getHold, hold, options);
   }
 
   /** Returns a seat's present owners and recent history. */
   explainSeat(query: queries.SeatQuery, options?: CallOptions): Promise<SeatExplanation> {
-    return queries.explainSeat(this.#dispatcher, query, options);
+    return this.#call("explainSeat", queries.explainSeat, query, options);
   }
 
   /** Lists trips by id, with stale reads. Each page is read when it is needed. */
@@ -233,54 +245,72 @@ export class Client implements AsyncDisposable {
     filter: { prefix?: string } = {},
     options?: CallOptions,
   ): AsyncIterableIterator<TripSummary> {
-    return queries.listTrips(this.#dispatcher, filter.prefix, options);
+    return this.#list("listTrips", queries.listTrips, filter, options);
   }
 
   /** Lists holds and bookings by trip id and hold id. Each page is read when it is needed. */
   listHolds(filter: queries.HoldFilter, options?: CallOptions): AsyncIterableIterator<Hold> {
-    return queries.listHolds(this.#dispatcher, filter, options);
+    return this.#list("listHolds", queries.listHolds, filter, options);
+  }
+
+  /** Lists a trip's blocks by id. Each page is read when it is needed. */
+  listBlocks(filter: { tripId: string }, options?: CallOptions): AsyncIterableIterator<Block> {
+    return this.#list("listBlocks", queries.listBlocks, filter, options);
+  }
+
+  /** Returns a trip's passenger list. `manifestCsv` renders it. */
+  manifest(query: ManifestQuery, options?: CallOptions): Promise<Manifest> {
+    return this.#call("manifest", manifest, query, options);
   }
 
   /** Follows one trip. Throws `TRIP_NOT_FOUND` after the last change of a removed trip. */
   watch(query: WatchQuery, options: SubscriptionOptions = {}): Watch {
+    this.#check("watch", query, options);
     return new Watch(this.#dispatcher, query, options);
   }
 
   /** Joins a consumer group of the change feed, creating it if necessary. */
-  consumer(group: GroupOptions, options: SubscriptionOptions = {}): Promise<Consumer> {
+  async consumer(group: GroupOptions, options: SubscriptionOptions = {}): Promise<Consumer> {
+    this.#check("consumer", group, options);
     return Consumer.join(this.#dispatcher, group, options);
   }
 
   /** Follows all shards without a group. `start` is resolved to offsets before this returns. */
-  tailFeed(start: FeedStart, options: SubscriptionOptions = {}): Promise<FeedTail> {
+  async tailFeed(start: FeedStart, options: TailOptions = {}): Promise<FeedTail> {
+    this.#check("start", start);
+    this.#check("tail options", options);
     return tailFeed(this.#dispatcher, start, options);
   }
 
   /** Follows the given shards from the `offsets` of an earlier tail. */
   resumeFeed(
     offsets: Iterable<readonly [shard: number, offset: bigint]>,
-    options: SubscriptionOptions = {},
+    options: TailOptions = {},
   ): FeedTail {
+    this.#check("offsets", offsets);
+    this.#check("tail options", options);
     return new FeedTail(this.#dispatcher, offsets, options);
   }
 
   /** Reads one batch of a shard's changes. */
   readFeed(query: FeedQuery, options?: CallOptions): Promise<FeedBatch> {
-    return readFeed(this.#dispatcher, query, options);
+    return this.#call("readFeed", readFeed, query, options);
   }
 
   /** Returns each shard's retained offsets and consumer groups. */
-  describeFeed(options?: CallOptions): Promise<groups.ShardFeed[]> {
+  async describeFeed(options?: CallOptions): Promise<groups.ShardFeed[]> {
+    this.#check("options", options ?? {});
     return groups.describeFeed(this.#dispatcher, options);
   }
 
   /** Moves a group on one shard, creating it if necessary. Running consumers follow. */
   resetGroup(request: groups.ResetGroupRequest, options?: CallOptions): Promise<groups.GroupState> {
-    return groups.resetGroup(this.#dispatcher, request, options);
+    return this.#call("resetGroup", groups.resetGroup, request, options);
   }
 
   /** Removes a group, and returns whether it existed. A running consumer would create it again. */
-  deleteGroup(group: string, options?: CallOptions): Promise<boolean> {
+  async deleteGroup(group: string, options?: CallOptions): Promise<boolean> {
+    this.#check("group", group, options);
     return groups.deleteGroup(this.#dispatcher, group, this.#dispatcher.shards, options);
   }
 
@@ -293,6 +323,30 @@ export class Client implements AsyncDisposable {
     return this.close();
   }
 
+  #check(name: SchemaName, argument: unknown, options?: unknown): void {
+    checkArguments(this.#dispatcher.settings, name, argument, options);
+  }
+
+  async #call<Request, Result>(
+    name: SchemaName,
+    run: Operation<Request, Promise<Result>>,
+    request: Request,
+    options: CallOptions | undefined,
+  ): Promise<Result> {
+    this.#check(name, request, options);
+    return run(this.#dispatcher, request, options);
+  }
+
+  async *#list<Filter, Item>(
+    name: SchemaName,
+    run: Operation<Filter, AsyncIterable<Item>>,
+    filter: Filter,
+    options: CallOptions | undefined,
+  ): AsyncGenerator<Item, void> {
+    this.#check(name, filter, options);
+    yield* run(this.#dispatcher, filter, options);
+  }
+
   /** Not `async`, which would add a promise to every hold. */
   #execute<Type extends keyof api.Commands>(
     type: Type,
@@ -300,6 +354,7 @@ export class Client implements AsyncDisposable {
     options: CallOptions | undefined,
   ): Promise<api.Commands[Type]["result"]> {
     try {
+      this.#check(type, request, options);
       return this.#dispatcher.execute(builders[type](request, newId), options);
     } catch (error) {
       return Promise.reject(error);

@@ -8,6 +8,7 @@ import { PipelineCommand } from "./generated/seatgrid/v1/inventory.js";
 import { resolveSettings, type CallOptions, type ClientOptions, type Settings } from "./options.js";
 import { BACKOFF_CAP_MS } from "./retry/backoff.js";
 import { closedError, Retrier } from "./retry/retrier.js";
+import type { Feature } from "./routing/features.js";
 import type { Node } from "./routing/node.js";
 import { loadHash, Ring, type Hash } from "./routing/ring.js";
 import { Topology } from "./routing/topology.js";
@@ -21,6 +22,7 @@ export interface Rpc {
   write?: { id: string | undefined };
   /** Overrides the attempt timeout. */
   timeoutMs?: number;
+  needs?: Feature;
 }
 
 /** Background work that must end before the connections close. */
@@ -77,7 +79,7 @@ export class Dispatcher {
 
   /** Sends a command over the pipeline of its shard's leader. */
   async execute<Result>(command: Command<Result>, options?: CallOptions): Promise<Result> {
-    const { id, wire } = command;
+    const { id, wire, needs } = command;
     const shard = this.shardOf(wire.value.tripId);
     const envelope = PipelineCommand.create();
     envelope.command = wire;
@@ -87,6 +89,7 @@ export class Dispatcher {
       {
         shard,
         id,
+        needs,
         key: () => this.#key(wire.$case, id, body),
         attempt: (node, resent, deadline) => node.pipeline.submit(body, resent, deadline, options),
       },
@@ -102,7 +105,7 @@ export class Dispatcher {
   async call<Request, Response>(
     method: Method<Request, Response>,
     request: Request | Request[],
-    { shard, write, timeoutMs = this.settings.attemptTimeoutMs }: Rpc,
+    { shard, write, needs, timeoutMs = this.settings.attemptTimeoutMs }: Rpc,
     options: CallOptions = {},
   ): Promise<Response> {
     const messages = Array.isArray(request) ? request : [request];
@@ -121,7 +124,7 @@ export class Dispatcher {
       return result;
     };
     const key = write && (() => this.#key(method.path, write.id, Buffer.concat(bodies)));
-    return this.#retrier.run({ shard, id: write?.id, key, attempt }, options);
+    return this.#retrier.run({ shard, id: write?.id, key, needs, attempt }, options);
   }
 
   /** Makes `close` close the resource first. Returns a function that undoes this. */

@@ -1,6 +1,7 @@
 // The SDK's error types.
 
 import type { ErrorCode, HoldState, Legs, Position, SeatState } from "./model/basics.js";
+import type { HoldPlaces } from "./model/places.js";
 
 /** The base class of all errors of this package. Narrow it with `instanceof` or by `kind`. */
 export abstract class SeatgridError extends Error {
@@ -70,6 +71,8 @@ export class RefusedError extends SeatgridError {
   readonly superseded: boolean = false;
   /** The hold's present state, if the command is superseded and the hold is still retained. */
   readonly state: HoldState | undefined;
+  /** The hold's present places, if the command is superseded and the hold has not ended. */
+  readonly places: HoldPlaces | undefined;
 
   constructor(code: ErrorCode, message: string, details: Refusal = {}) {
     super(code, message);

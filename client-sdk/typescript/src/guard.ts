@@ -1,12 +1,15 @@
 // A guard that releases a hold unless it is confirmed.
 
 import { unlessAborted } from "./abort.js";
-import { builders } from "./commands/build.js";
+import { checkArguments } from "./arguments/schemas.js";
+import { builders, type Command } from "./commands/build.js";
 import type * as api from "./commands/types.js";
 import type { Dispatcher } from "./dispatcher.js";
-import { hasCode, isRetryable, UnknownOutcomeError } from "./errors.js";
+import { hasCode, isRetryable, RefusedError, UnknownOutcomeError } from "./errors.js";
 import { newId } from "./ids.js";
+import { AllPlaces, type HoldPlaces } from "./model/places.js";
 import { inRange, MAX_TIMEOUT_MS, type CallOptions } from "./options.js";
+import { getHold } from "./queries.js";
 
 export interface GuardOptions {
   /** Extends the hold to this TTL at once and after every third of it, until the guard ends. */
@@ -18,11 +21,18 @@ type Fields<Request> = Omit<Request, keyof api.HoldRef>;
 /**
  * Releases its hold when it is disposed, unless `confirm` or `detach` was called. If that release
  * fails, the hold expires normally.
+ *
+ * A `holdId` that you chose can be in use by a duplicate request. Such a hold is left to expire if
+ * it was a replay, or if it is in a payment that this guard did not begin.
  */
 export class HoldGuard implements AsyncDisposable {
   readonly #dispatcher: Dispatcher;
   readonly #held: api.Held;
-  #armed = true;
+  readonly #isShared: boolean;
+  /** The log position of the latest result, since replies arrive in any order. */
+  #position = 0n;
+  #beganPayment = false;
+  #armed: boolean;
   #extending = true;
   #timer: NodeJS.Timeout | undefined;
 
@@ -30,11 +40,14 @@ export class HoldGuard implements AsyncDisposable {
   constructor(dispatcher: Dispatcher, held: api.Held, options: GuardOptions) {
     this.#dispatcher = dispatcher;
     this.#held = { ...held };
+    this.#isShared = !AllPlaces.hasPrivateId(held);
+    this.#armed = !(this.#isShared && held.replayed);
+    this.#setPlaces(held.places);
     const ttlMs = autoExtendMs(options);
     if (ttlMs !== undefined) void this.#keepExtended(ttlMs);
   }
 
-  /** The guarded hold, with its latest expiry. */
+  /** The guarded hold, with the places, state, fence and expiry of the latest reply. */
   get held(): Readonly<api.Held> {
     return this.#held;
   }
@@ -47,9 +60,9 @@ export class HoldGuard implements AsyncDisposable {
     request: Fields<api.ConfirmRequest> = {},
     options?: CallOptions,
   ): Promise<api.Confirmed> {
-    const confirm = builders.confirm({ ...this.#held, ...request }, newId);
+    const confirm = this.#build("confirm", request, options);
     this.detach();
-    return this.#dispatcher.execute(confirm, options);
+    return this.#execute(confirm, options);
   }
 
   /** Keeps the hold from expiring until the payment window ends. Call it before charging. */
@@ -57,22 +70,34 @@ export class HoldGuard implements AsyncDisposable {
     request: Fields<api.BeginPaymentRequest> = {},
     options?: CallOptions,
   ): Promise<api.PaymentBegun> {
-    const payment = builders.beginPayment({ ...this.#held, ...request }, newId);
-    return this.#dispatcher.execute(payment, options);
+    const payment = this.#build("beginPayment", request, options);
+    this.#beganPayment = true;
+    return this.#execute(payment, options);
+  }
+
+  /** Exchanges seats. The guard continues with the new seats and their fencing token. */
+  async swap(request: Fields<api.SwapRequest>, options?: CallOptions): Promise<api.Swapped> {
+    const swapped = await this.#execute(this.#build("swap", request, options), options);
+    if (swapped.places === undefined) {
+      // Older nodes send no places.
+      const kept = this.#held.seats.filter((seat) => !request.give.includes(seat));
+      this.#setSeats([...kept, ...request.take]);
+    }
+    return swapped;
   }
 
   /** Extends the hold to `ttlMs` from now. */
   async extend(ttlMs: number, options?: CallOptions): Promise<api.Extended> {
-    const extend = builders.extend({ ...this.#held, ttlMs }, newId);
-    const extended = await this.#dispatcher.execute(extend, options);
+    const extended = await this.#execute(this.#build("extend", { ttlMs }, options), options);
     this.#held.expiresAtMs = extended.expiresAtMs;
     return extended;
   }
 
   /** Releases the hold now. Unlike disposal, this reports a failure. */
   async release(options?: CallOptions): Promise<api.HoldResult> {
+    const release = this.#build("release", {}, options);
     this.#stopExtending();
-    const released = await this.#dispatcher.execute(builders.release(this.#held, newId), options);
+    const released = await this.#execute(release, options);
     this.#armed = false;
     return released;
   }
@@ -85,9 +110,62 @@ export class HoldGuard implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#stopExtending();
     if (!this.#armed) return;
     this.#armed = false;
-    await this.release().catch(this.#dispatcher.settings.onBackgroundError);
+    await this.#releaseUnlessInUse().catch(this.#dispatcher.settings.onBackgroundError);
+  }
+
+  async #releaseUnlessInUse(): Promise<void> {
+    if (this.#isShared && !this.#beganPayment) {
+      const { state } = await getHold(this.#dispatcher, this.#held);
+      if (state === "PAYING" || state === "CONFIRMED") return;
+    }
+    await this.release();
+  }
+
+  #build<Type extends keyof api.Commands>(
+    type: Type,
+    fields: Fields<api.Commands[Type]["request"]>,
+    options: CallOptions | undefined,
+  ): Command<api.Commands[Type]["result"]> {
+    checkArguments(this.#dispatcher.settings, type, fields, options);
+    return builders[type]({ ...this.#held, ...fields }, newId);
+  }
+
+  /** Executes a command, and updates `held` from its reply. */
+  async #execute<Result extends api.HoldResult & { fence?: bigint }>(
+    command: Command<Result>,
+    options: CallOptions | undefined,
+  ): Promise<Result> {
+    const result = await this.#dispatcher.execute(command, options).catch((error: unknown) => {
+      if (error instanceof RefusedError) this.#setPlaces(error.places);
+      throw error;
+    });
+    // A repeated confirm must have the same body, so only a swap changes the fence.
+    if (command.wire.$case === "swap") this.#held.fence = result.fence!;
+    if (result.position.index >= this.#position) {
+      this.#position = result.position.index;
+      this.#held.state = result.state;
+      this.#setPlaces(result.places);
+    }
+    return result;
+  }
+
+  #setPlaces(places: HoldPlaces | undefined): void {
+    if (places === undefined) return;
+    this.#held.places = places;
+    const seats = new Set(this.#held.seats);
+    // Unchanged seats keep the order of the request.
+    const isSame =
+      seats.size === places.seats.length && places.seats.every((seat) => seats.has(seat));
+    if (!isSame) this.#setSeats(places.seats.slice());
+  }
+
+  #setSeats(seats: string[]): void {
+    const { holdId, allPlaces } = this.#held;
+    this.#held.seats = seats;
+    this.#held.allPlaces = new AllPlaces(holdId, seats, allPlaces?.quantity, !this.#isShared);
   }
 
   async #keepExtended(ttlMs: number): Promise<void> {
@@ -111,7 +189,7 @@ export class HoldGuard implements AsyncDisposable {
 export async function holdGuarded(
   dispatcher: Dispatcher,
   request: api.HoldRequest,
-  { signal, ...options }: GuardOptions & CallOptions,
+  { signal, ...options }: GuardOptions & CallOptions = {},
 ): Promise<HoldGuard> {
   signal?.throwIfAborted();
   autoExtendMs(options);

@@ -35,6 +35,7 @@ export function newId(): string {
  * id, so a request can be repeated after a restart. The id is a UUIDv8 made from the key's SHA-256.
  */
 export function idFromKey(key: string): string {
+  if (typeof key !== "string" && !ArrayBuffer.isView(key)) throw invalid("key", "must be a string");
   return formatId(withVersion(createHash("sha256").update(key).digest().subarray(0, 16), 8));
 }
 

@@ -22,19 +22,20 @@ export type { Consumer, GroupOptions } from "./feed/consumer.js";
 export type { GroupState, ResetGroupRequest, ShardFeed } from "./feed/groups.js";
 export type { Delivery } from "./feed/lease.js";
 export type { FeedBatch, FeedChange, FeedQuery, FeedStart } from "./feed/read.js";
-export type { FeedTail } from "./feed/tail.js";
+export type { FeedTail, TailOptions } from "./feed/tail.js";
 export type { GuardOptions, HoldGuard } from "./guard.js";
 export { idFromKey, newId } from "./ids.js";
 export type {
+  CancelTripRequest,
   DeleteTripRequest,
   Receipt,
   SetChannelRequest,
   Transferred,
   TransferRequest,
   TripUpdate,
-  UpdatePlan,
   UpdateTripRequest,
 } from "./management.js";
+export { manifestCsv, type Manifest, type ManifestQuery } from "./manifest.js";
 export type {
   ChangeKind,
   ErrorCode,
@@ -45,10 +46,24 @@ export type {
   SeatAttribute,
   SeatState,
 } from "./model/basics.js";
-export type { Channel, Layout, Place, Row, SaleRules, Stop, Zone } from "./model/definition.js";
 export type {
+  Channel,
+  Layout,
+  Place,
+  Row,
+  SaleRules,
+  Stop,
+  TripDefinition,
+  Zone,
+  ZoneMapping,
+} from "./model/definition.js";
+export type { HoldPlaces, ListsPlaces, Part } from "./model/places.js";
+export type {
+  Block,
   Change,
   Hold,
+  Owner,
+  OwnerState,
   Seat,
   SeatExplanation,
   SeatOwner,
@@ -57,6 +72,7 @@ export type {
   TripSummary,
 } from "./model/state.js";
 export type { CallOptions, ClientOptions, TlsOptions } from "./options.js";
+export type { AllocationChange, Move, Retiming, UpdatePlan, UpdatePreview } from "./plan.js";
 export type { HoldFilter, SeatQuery, TripQuery } from "./queries.js";
 export type { Subscription, SubscriptionOptions } from "./subscription.js";
 export type { Joined, WaitlistEntry, WaitlistFilter, WaitlistStatus } from "./waitlist.js";

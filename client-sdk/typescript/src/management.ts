@@ -4,23 +4,21 @@ import { done } from "./commands/build.js";
 import { supersededHold } from "./commands/superseded.js";
 import type { Done, HoldCommand, TripCommand } from "./commands/types.js";
 import type { Dispatcher } from "./dispatcher.js";
-import { hasCode, RefusedError } from "./errors.js";
+import { invalid } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/management.js";
 import { newId, parseId } from "./ids.js";
 import { attributeBits, required, wireText, type SeatAttribute } from "./model/basics.js";
 import * as definition from "./model/definition.js";
-import { hold, type Hold } from "./model/state.js";
+import { presentPlaces, type HoldPlaces } from "./model/places.js";
 import type { CallOptions } from "./options.js";
+import { feature, type Feature } from "./routing/features.js";
 import { methods, type Method } from "./transport/methods.js";
-
-/** Times that a preview starts before it gives up on a trip that keeps changing. */
-const PREVIEW_ATTEMPTS = 3;
 
 /** Omitted fields keep their value. */
 export interface TripUpdate {
   tripId: string;
   title?: string;
-  /** All stops. They are matched to the old ones by name, or by index with `renameStops`. */
+  /** All stops. They match the old ones by id, station or name, or by index with `renameStops`. */
   stops?: readonly (definition.Stop | string)[];
   renameStops?: boolean;
   /** Replaces all rules. */
@@ -30,13 +28,25 @@ export interface TripUpdate {
   /** The new vehicle. */
   layout?: definition.Layout;
   source?: bigint;
+  /** This and `zoneMapping` need cluster version 4. */
+  sourceKey?: string;
+  /** Where zones go in `layout`. Others are matched by name, or to their only replacement. */
+  zoneMapping?: readonly definition.ZoneMapping[];
 }
 
 export interface UpdateTripRequest extends TripUpdate, TripCommand {
-  /** Ends the holds, bookings and blocks that do not fit, instead of failing. */
+  /** Ends the holds, bookings and blocks that do not fit and shrinks allocations. */
   force?: boolean;
-  /** The `version` of a preview, so that exactly its plan is applied. */
+  /** Fails with `VERSION_MISMATCH` unless the trip has this version. */
   ifVersion?: bigint;
+  /** The `planId` of a preview. Any other plan fails with `VERSION_MISMATCH`. */
+  ifPlan?: bigint;
+}
+
+export interface CancelTripRequest extends TripCommand {
+  /** Fails with `VERSION_MISMATCH` unless the trip has these. Needs cluster version 4. */
+  ifVersion?: bigint;
+  ifIncarnation?: bigint;
 }
 
 export interface DeleteTripRequest extends TripCommand {
@@ -70,16 +80,7 @@ export interface Receipt extends Done {
 export interface Transferred extends Receipt {
   /** The booking's new fencing token. */
   fence: bigint;
-}
-
-export interface UpdatePlan {
-  version: bigint;
-  /** The numbers of holds, bookings and blocks that keep their places, move, and do not fit. */
-  kept: number;
-  moved: number;
-  unfit: number;
-  /** `unfitReason` is empty for those that move. */
-  moves: { hold: Hold; newSeats: string[]; unfitReason: string }[];
+  places?: HoldPlaces;
 }
 
 export async function updateTrip(
@@ -87,18 +88,28 @@ export async function updateTrip(
   request: UpdateTripRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  const { force, ifVersion } = request;
-  const wire = pb.UpdateTripRequest.create({ update: wireUpdate(request), force, ifVersion });
-  return receipt(await sendCommand(dispatcher, methods.updateTrip, request, wire, options));
+  const { tripId, force, ifVersion, ifPlan } = request;
+  // On the wire, the `planId` of an older cluster would skip the check.
+  if (ifPlan === 0n) throw invalid("ifPlan", "needs cluster version 4; use ifVersion");
+  const needs = feature(tripId, { ifPlan }) ?? updateFeature(request);
+  const wire = pb.UpdateTripRequest.create({
+    update: wireUpdate(request),
+    force,
+    ifVersion,
+    ifPlan,
+  });
+  return receipt(await sendCommand(dispatcher, methods.updateTrip, request, wire, options, needs));
 }
 
 export async function cancelTrip(
   dispatcher: Dispatcher,
-  request: TripCommand,
+  request: CancelTripRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  const wire = pb.CancelTripRequest.create();
-  return receipt(await sendCommand(dispatcher, methods.cancelTrip, request, wire, options));
+  const { tripId, ifVersion, ifIncarnation } = request;
+  const wire = pb.CancelTripRequest.create({ ifVersion, ifIncarnation });
+  const needs = feature(tripId, { ifVersion, ifIncarnation });
+  return receipt(await sendCommand(dispatcher, methods.cancelTrip, request, wire, options, needs));
 }
 
 export async function deleteTrip(
@@ -131,51 +142,10 @@ export async function transfer(
     entitlements: attributeBits("entitlements", request.entitlements),
   });
   const reply = await sendCommand(dispatcher, methods.transfer, request, wire, options);
-  const result = { ...receipt(reply), fence: reply.fence };
+  const result = { ...receipt(reply), ...presentPlaces(reply), fence: reply.fence };
   const refusal = supersededHold({ ...reply, position: result.position }, "HOLD_FENCED");
   if (refusal !== undefined) throw refusal;
   return result;
-}
-
-export async function previewUpdate(
-  dispatcher: Dispatcher,
-  update: TripUpdate,
-  options?: CallOptions,
-): Promise<UpdatePlan> {
-  for (let attempt = 0; attempt < PREVIEW_ATTEMPTS; attempt++) {
-    const plan = await readPlan(dispatcher, update, options);
-    if (plan !== undefined) return plan;
-  }
-  const message = "the trip changed during the preview; freeze its sale first";
-  throw new RefusedError("VERSION_MISMATCH", message);
-}
-
-/** Returns undefined if the trip changed between two pages. */
-async function readPlan(
-  dispatcher: Dispatcher,
-  update: TripUpdate,
-  options?: CallOptions,
-): Promise<UpdatePlan | undefined> {
-  const { tripId } = update;
-  const request = pb.PreviewUpdateRequest.create({ tripId, update: wireUpdate(update) });
-  const rpc = { shard: dispatcher.shardOf(tripId), timeoutMs: dispatcher.longTimeoutMs };
-  let plan: UpdatePlan | undefined;
-  try {
-    do {
-      const page = await dispatcher.call(methods.previewUpdate, request, rpc, options);
-      const { version, kept, moved, unfit } = page;
-      plan ??= { version, kept, moved, unfit, moves: [] };
-      if (version !== plan.version) return undefined;
-      for (const move of page.moves) {
-        plan.moves.push({ ...move, hold: hold(required("hold", move.hold)) });
-      }
-      request.pageToken = page.nextPageToken;
-    } while (request.pageToken !== "");
-  } catch (error) {
-    if (hasCode(error, "VERSION_MISMATCH")) return undefined;
-    throw error;
-  }
-  return plan;
 }
 
 /** Sends a unary command, after setting its trip and id. */
@@ -185,14 +155,23 @@ export function sendCommand<Request extends { tripId: string; commandId: Uint8Ar
   { tripId, commandId: id = newId() }: TripCommand,
   fields: Request,
   options: CallOptions | undefined,
+  needs?: Feature,
 ): Promise<Response> {
   const request = { ...fields, tripId, commandId: parseId("commandId", id) };
   const shard = dispatcher.shardOf(tripId);
-  const rpc = { shard, write: { id }, timeoutMs: dispatcher.longTimeoutMs };
+  const rpc = { shard, write: { id }, timeoutMs: dispatcher.longTimeoutMs, needs };
   return dispatcher.call(method, request, rpc, options);
 }
 
-function wireUpdate(update: TripUpdate): pb.TripUpdate {
+export function updateFeature(update: TripUpdate): Feature | undefined {
+  return feature(update.tripId, {
+    sourceKey: update.sourceKey,
+    zoneMapping: update.zoneMapping?.length,
+    ...definition.newStopFields(update.stops),
+  });
+}
+
+export function wireUpdate(update: TripUpdate): pb.TripUpdate {
   return pb.TripUpdate.create({
     title: update.title,
     stops: update.stops?.map(definition.wireStop),
@@ -201,6 +180,8 @@ function wireUpdate(update: TripUpdate): pb.TripUpdate {
     capacities: update.capacities?.slice(),
     layout: update.layout && definition.wireLayout(update.layout),
     source: update.source,
+    sourceKey: update.sourceKey,
+    zoneMapping: update.zoneMapping?.slice(),
   });
 }
 

@@ -20,6 +20,8 @@ export interface ClientOptions {
   maxPendingCalls?: number;
   /** Receives the errors of background work, such as a guard's extensions and its release. */
   onBackgroundError?: (error: unknown) => void;
+  /** Ignores unknown fields of arguments, so that your own records can be passed as requests. */
+  ignoreUnknownOptions?: boolean;
 }
 
 /** Give each item as PEM text or as a file. New connections pick up replaced files. */
@@ -61,6 +63,7 @@ export function resolveSettings(options: ClientOptions): Settings {
     window: inRange("window", options.window ?? 2_048, 8_192),
     maxPendingCalls: inRange("maxPendingCalls", options.maxPendingCalls ?? 100_000, 2 ** 24),
     onBackgroundError: options.onBackgroundError ?? (() => undefined),
+    ignoreUnknownOptions: options.ignoreUnknownOptions ?? false,
   };
 }
 

@@ -3,7 +3,7 @@
 import type { HoldRef } from "./commands/types.js";
 import type { Dispatcher } from "./dispatcher.js";
 import * as pb from "./generated/seatgrid/v1/inventory.js";
-import { ListHoldsRequest } from "./generated/seatgrid/v1/management.js";
+import { ListBlocksRequest, ListHoldsRequest } from "./generated/seatgrid/v1/management.js";
 import { parseId } from "./ids.js";
 import { wireEnum, wirePositiveMs, wireText, type HoldState, type Legs } from "./model/basics.js";
 import * as state from "./model/state.js";
@@ -11,6 +11,9 @@ import type { CallOptions } from "./options.js";
 import { methods } from "./transport/methods.js";
 
 export const PAGE_SIZE = 1_000;
+
+/** Times that a read of several pages starts before it gives up on a trip that keeps changing. */
+export const READ_ATTEMPTS = 3;
 
 export interface TripQuery {
   tripId: string;
@@ -83,7 +86,7 @@ export async function explainSeat(
 
 export async function* listTrips(
   dispatcher: Dispatcher,
-  prefix: string | undefined,
+  { prefix }: { prefix?: string },
   options?: CallOptions,
 ): AsyncGenerator<state.TripSummary, void> {
   const request = pb.ListTripsRequest.create({
@@ -118,6 +121,20 @@ export async function* listHolds(
   do {
     const page = await dispatcher.call(methods.listHolds, request, rpc, options);
     yield* page.holds.map(state.hold);
+    request.pageToken = page.nextPageToken;
+  } while (request.pageToken !== "");
+}
+
+export async function* listBlocks(
+  dispatcher: Dispatcher,
+  { tripId }: { tripId: string },
+  options?: CallOptions,
+): AsyncGenerator<state.Block, void> {
+  const request = ListBlocksRequest.create({ tripId, pageSize: PAGE_SIZE });
+  const rpc = { shard: dispatcher.shardOf(tripId), timeoutMs: dispatcher.longTimeoutMs };
+  do {
+    const page = await dispatcher.call(methods.listBlocks, request, rpc, options);
+    yield* page.blocks.map((wire) => state.block(tripId, wire));
     request.pageToken = page.nextPageToken;
   } while (request.pageToken !== "");
 }

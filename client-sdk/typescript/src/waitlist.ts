@@ -1,6 +1,6 @@
 // Joins, leaves and reads the waitlists of trips.
 
-import { wireHoldBest } from "./commands/build.js";
+import { stopsFeature, wireHoldBest } from "./commands/build.js";
 import { supersededHold } from "./commands/superseded.js";
 import type { HoldBestRequest, HoldCommand, HoldRef } from "./commands/types.js";
 import type { Dispatcher } from "./dispatcher.js";
@@ -8,6 +8,7 @@ import * as pb from "./generated/seatgrid/v1/waitlist.js";
 import { formatId, newId, parseId } from "./ids.js";
 import { receipt, sendCommand, type Receipt } from "./management.js";
 import { attributeNames, optionalMs, required, wireText } from "./model/basics.js";
+import { AllPlaces, presentPlaces, type HoldPlaces, type ListsPlaces } from "./model/places.js";
 import { hold, type Hold } from "./model/state.js";
 import type { CallOptions } from "./options.js";
 import { PAGE_SIZE } from "./queries.js";
@@ -17,10 +18,12 @@ import { methods } from "./transport/methods.js";
 export interface Joined extends Receipt, HoldRef {
   /** The position in the queue at the time, from 1. Undefined if the places were held at once. */
   queuePosition: number | undefined;
+  /** The places of the offer, if there is one. */
+  places?: HoldPlaces;
 }
 
 /** A waiting party, with the fields of its request. */
-export interface WaitlistEntry extends HoldBestRequest {
+export interface WaitlistEntry extends HoldBestRequest, ListsPlaces {
   holdId: string;
   /** From 1. A later entry is served first if the free places fit only that one. */
   queuePosition: number;
@@ -42,14 +45,18 @@ export async function joinWaitlist(
   options?: CallOptions,
 ): Promise<Joined> {
   const { id, value } = wireHoldBest(request, newId);
-  const rpc = { shard: dispatcher.shardOf(value.tripId), write: { id } };
+  const rpc = {
+    shard: dispatcher.shardOf(value.tripId),
+    write: { id },
+    needs: stopsFeature(value),
+  };
   const wire = pb.JoinWaitlistRequest.create(value);
   const reply = await dispatcher.call(methods.joinWaitlist, wire, rpc, options);
   const result = receipt(reply);
   const refusal = supersededHold({ ...reply, position: result.position }, "HOLD_FENCED");
   if (refusal !== undefined) throw refusal;
   const queuePosition = reply.queuePosition || undefined;
-  return { ...result, tripId: value.tripId, holdId: id, queuePosition };
+  return { ...result, ...presentPlaces(reply), tripId: value.tripId, holdId: id, queuePosition };
 }
 
 export async function leaveWaitlist(
@@ -94,10 +101,12 @@ export async function* listWaitlist(
 }
 
 function entry(tripId: string, wire: pb.WaitlistEntry): WaitlistEntry {
+  const holdId = formatId(wire.holdId);
   return {
     ...wire,
     tripId,
-    holdId: formatId(wire.holdId),
+    holdId,
+    allPlaces: new AllPlaces(holdId, undefined, wire.quantity),
     require: attributeNames(wire.require),
     avoid: attributeNames(wire.avoid),
     prefer: attributeNames(wire.prefer),

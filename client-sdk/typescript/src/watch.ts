@@ -5,7 +5,7 @@ import type { ServiceError } from "@grpc/grpc-js";
 import { onAbort, sleep, unlessAborted } from "./abort.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { WatchRequest, type WatchResponse } from "./generated/seatgrid/v1/changes.js";
-import { change, removesTrip, trip, type Change, type Trip } from "./model/state.js";
+import { change, owners, removesTrip, trip, type Change, type Trip } from "./model/state.js";
 import { backoffMs } from "./retry/backoff.js";
 import type { Node } from "./routing/node.js";
 import { Subscription, type SubscriptionOptions } from "./subscription.js";
@@ -24,6 +24,8 @@ export interface WatchQuery {
   /** The `version` and `incarnation` of an earlier watch, to continue from there. */
   fromVersion?: bigint;
   incarnation?: bigint;
+  /** Adds every hold, booking and block to snapshots, as `SeatMapView` needs. */
+  withOwners?: boolean;
 }
 
 /** One trip's changes. Reconnects by itself, and resumes from the last version. */
@@ -41,7 +43,8 @@ export class Watch extends Subscription<WatchEvent> {
     super(dispatcher, options);
     this.#dispatcher = dispatcher;
     this.#shard = shard;
-    this.#request = WatchRequest.create(query);
+    const { tripId, fromVersion, incarnation, withOwners } = query;
+    this.#request = WatchRequest.create({ tripId, fromVersion, incarnation, owners: withOwners });
   }
 
   /** The version of the last event. */
@@ -115,7 +118,7 @@ export class Watch extends Subscription<WatchEvent> {
 
 /** Advances `cursor` past an event, unless that is a duplicate (skip) or follows a gap (resume). */
 export function sequence(
-  cursor: Pick<WatchRequest, "fromVersion" | "incarnation">,
+  cursor: Pick<WatchRequest, "fromVersion" | "incarnation" | "owners">,
   event: NonNullable<WatchResponse["event"]>,
 ): WatchEvent | "skip" | "resume" {
   if (event.$case === "snapshot") {
@@ -126,7 +129,9 @@ export function sequence(
     const isReopened = isKnown && incarnation > cursor.incarnation;
     if (version < cursor.fromVersion && !isReopened) return "skip";
     [cursor.fromVersion, cursor.incarnation] = [version, incarnation];
-    return { type: "snapshot", trip: trip(event.value) };
+    const snapshot = trip(event.value);
+    if (cursor.owners) snapshot.owners = owners(event.value);
+    return { type: "snapshot", trip: snapshot };
   }
   if (event.value.version <= cursor.fromVersion) return "skip";
   if (event.value.version > cursor.fromVersion + 1n) return "resume";

@@ -16,6 +16,8 @@ import {
   wireText,
   type Position,
 } from "../model/basics.js";
+import { AllPlaces, presentPlaces, type Part } from "../model/places.js";
+import { feature, type Feature } from "../routing/features.js";
 import type * as api from "./types.js";
 
 export type WireCommand = NonNullable<pb.PipelineCommand["command"]>;
@@ -25,6 +27,7 @@ export interface Command<Result> {
   /** The idempotency key, unless the node derives it from the request. */
   id: string | undefined;
   wire: WireCommand;
+  needs?: Feature;
   result(reply: WireReply): Result;
 }
 
@@ -42,12 +45,12 @@ export const builders: Builders = {
     value.seats = wireNames("seats", request.seats);
     value.seatNumbers = request.seatNumbers?.slice() ?? value.seatNumbers;
     value.entitlements = attributeBits("entitlements", request.entitlements);
-    return { id, wire: { $case: "hold", value }, result: held(value.tripId, id, value.seats) };
+    return holdCommand(id, { $case: "hold", value }, isPrivate(request, generateId));
   },
 
   holdBest(request, generateId) {
     const { id, value } = wireHoldBest(request, generateId);
-    return { id, wire: { $case: "holdBest", value }, result: held(value.tripId, id, []) };
+    return holdCommand(id, { $case: "holdBest", value }, isPrivate(request, generateId));
   },
 
   holdQuantity(request, generateId) {
@@ -56,7 +59,7 @@ export const builders: Builders = {
       quantity: wireCount("quantity", request.quantity),
     });
     const id = setHoldFields(value, request, generateId);
-    return { id, wire: { $case: "holdQuantity", value }, result: held(value.tripId, id, []) };
+    return holdCommand(id, { $case: "holdQuantity", value }, isPrivate(request, generateId));
   },
 
   extend(request, generateId) {
@@ -95,11 +98,14 @@ export const builders: Builders = {
   },
 
   cancel(request, generateId) {
+    const { tripId, holdId, ifFence } = request;
+    const selected = part(holdId, request);
     // A whole booking is cancelled only once, so that needs no id.
-    const isWhole = request.seats === undefined && request.quantity === undefined;
+    const isWhole = selected.seats.length + selected.quantity === 0;
     const id = request.commandId ?? (isWhole ? undefined : generateId());
-    const value = pb.CancelRequest.create({ ...target(request, id), ...part(request) });
-    return command(id, { $case: "cancel", value }, "cancelled", reduced);
+    const value = pb.CancelRequest.create({ ...target(request, id), ...selected, fence: ifFence });
+    const needs = feature(tripId, { ifFence });
+    return { ...command(id, { $case: "cancel", value }, "cancelled", reduced), needs };
   },
 
   swap(request, generateId) {
@@ -140,7 +146,7 @@ export const builders: Builders = {
       tripId: request.tripId,
       blockId: parseId("blockId", request.blockId),
       commandId: parseId("commandId", id),
-      ...part(request),
+      ...part(request.blockId, request),
     });
     return command(id, { $case: "unblock", value }, "unblocked", reduced);
   },
@@ -162,7 +168,7 @@ export function buildBatch<List extends readonly api.BatchCommand[]>(
   const { tripId, commandId: id = newId() } = request;
   const commandId = parseId("commandId", id);
   const parts = request.commands.map((part, index) => {
-    const build = wireEnum("type", builders, part.type) as (
+    const build = builders[part.type] as (
       request: api.BatchCommand,
       generateId: () => string,
     ) => Command<unknown>;
@@ -172,12 +178,13 @@ export function buildBatch<List extends readonly api.BatchCommand[]>(
   });
   const commands = parts.map((part, tag) => ({ tag, command: part.wire }));
   const value = pb.BatchRequest.create({ tripId, commandId, commands });
-  return command(id, { $case: "batch", value }, "batch", (reply) => ({
+  const batch = command(id, { $case: "batch", value }, "batch", (reply) => ({
     ...done(reply),
     results: parts.map((part, index) =>
       part.result(required("reply for a command", reply.replies[index]?.reply)),
     ) as api.Batched<List>["results"],
   }));
+  return { ...batch, needs: parts.find((part) => part.needs)?.needs };
 }
 
 type ReplyOf<Case extends WireReply["$case"]> = Extract<WireReply, { $case: Case }>["value"];
@@ -224,26 +231,50 @@ function setHoldFields(
   wire.holdId = parseId("holdId", id);
   wire.buyerId = wireText("buyerId", request.buyerId);
   wire.legs = request.legs;
+  wire.fromStop = wireText("fromStop", request.fromStop);
+  wire.toStop = wireText("toStop", request.toStop);
   wire.ttlMs = wirePositiveMs("ttlMs", request.ttlMs);
   wire.reference = wireText("reference", request.reference);
   wire.channel = wireText("channel", request.channel);
   return request.holdId === undefined ? id : formatId(wire.holdId);
 }
 
-function held(tripId: string, holdId: string, asked: string[]): (reply: WireReply) => api.Held {
-  return (wire) => {
-    const reply = unwrap("held", wire);
-    return {
-      tripId,
-      holdId,
+function holdCommand(
+  id: string,
+  wire: Extract<WireCommand, { $case: "hold" | "holdBest" | "holdQuantity" }>,
+  isPrivateId: boolean,
+): Command<api.Held> {
+  const result = (answer: WireReply): api.Held => {
+    const reply = unwrap("held", answer);
+    const seats =
+      reply.seats.length === 0 && wire.$case === "hold" ? wire.value.seats : reply.seats;
+    const held = {
+      tripId: wire.value.tripId,
+      holdId: id,
       fence: reply.fence,
       expiresAtMs: Number(reply.expiresAtMs),
-      seats: reply.seats.length > 0 ? reply.seats : asked,
+      seats,
+      allPlaces: new AllPlaces(id, seats, undefined, isPrivateId),
       state: holdState(reply.state),
       position: position(reply.position),
       replayed: reply.replayed,
     };
+    return reply.places === undefined ? held : { ...held, ...presentPlaces(reply) };
   };
+  return { id, wire, needs: stopsFeature(wire.value), result };
+}
+
+/** The ids in a batch are derived, so a duplicate of the batch has them too. */
+function isPrivate(request: api.NewHold, generateId: () => string): boolean {
+  return !request.holdId && generateId === newId;
+}
+
+export function stopsFeature({
+  tripId,
+  fromStop,
+  toStop,
+}: Pick<api.NewHold, "tripId" | "fromStop" | "toStop">): Feature | undefined {
+  return fromStop || toStop ? feature(tripId, { fromStop, toStop }) : undefined;
 }
 
 function target(request: api.HoldRef, id: string | undefined): Partial<pb.ReleaseRequest> {
@@ -255,7 +286,8 @@ function target(request: api.HoldRef, id: string | undefined): Partial<pb.Releas
 }
 
 /** On the wire an empty part means everything, which a computed empty selection never intends. */
-function part({ seats, quantity }: api.Part): { seats: string[]; quantity: number } {
+function part(id: string, request: Part): { seats: string[]; quantity: number } {
+  const { seats, quantity } = AllPlaces.selection(id, request);
   const wire = { seats: wireNames("seats", seats), quantity: wireCount("quantity", quantity) };
   const isEmpty = wire.seats.length === 0 && wire.quantity === 0;
   if (isEmpty && (seats !== undefined || quantity !== undefined)) {
@@ -274,10 +306,10 @@ export function done(reply: WireDone): api.Done {
   return { position: position(reply.position), replayed: reply.replayed };
 }
 
-function holdResult(reply: WireDone & { state: number }): api.HoldResult {
-  return { ...done(reply), state: holdState(reply.state) };
+function holdResult(reply: WireDone & { state: number; places?: pb.HoldPlaces }): api.HoldResult {
+  return { ...done(reply), ...presentPlaces(reply), state: holdState(reply.state) };
 }
 
-function reduced(reply: WireDone & { left: number }): api.Reduced {
-  return { ...done(reply), left: reply.left };
+function reduced(reply: WireDone & { left: number; places?: pb.HoldPlaces }): api.Reduced {
+  return { ...done(reply), ...presentPlaces(reply), left: reply.left };
 }

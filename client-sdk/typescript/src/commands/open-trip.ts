@@ -5,8 +5,9 @@ import * as pb from "../generated/seatgrid/v1/inventory.js";
 import { Row } from "../generated/seatgrid/v1/types.js";
 import { parseOptionalId } from "../ids.js";
 import { required, wireText } from "../model/basics.js";
-import { wireLayout, wireRules, wireStop } from "../model/definition.js";
+import { newStopFields, wireLayout, wireRules, wireStop } from "../model/definition.js";
 import type { CallOptions } from "../options.js";
+import { feature } from "../routing/features.js";
 import { encode, methods } from "../transport/methods.js";
 import { command, done } from "./build.js";
 import type { Opened, OpenTripRequest } from "./types.js";
@@ -19,7 +20,7 @@ export async function openTrip(
   request: OpenTripRequest,
   options: CallOptions | undefined,
 ): Promise<Opened> {
-  const { tripId, commandId: id } = request;
+  const { tripId, commandId: id, sourceKey } = request;
   const value = pb.OpenTripRequest.create({
     tripId,
     commandId: parseOptionalId("commandId", id),
@@ -27,19 +28,21 @@ export async function openTrip(
     stops: request.stops?.map(wireStop),
     rules: wireRules(request.rules ?? {}),
     source: request.source,
+    sourceKey,
   });
+  const needs = feature(tripId, { sourceKey, ...newStopFields(request.stops) });
   const layout = wireLayout(request.layout);
   value.layout = layout;
   if (encode(pb.OpenTripRequest, value).length <= CHUNK_BYTES) {
     const open = command(id, { $case: "openTrip", value }, "opened", opened);
-    return dispatcher.execute(open, options);
+    return dispatcher.execute({ ...open, needs }, options);
   }
   const header = { ...value, layout: { ...layout, rows: [] } };
   const parts: pb.OpenTripStreamRequest[] = [
     { part: { $case: "header", value: header } },
     ...chunks(layout.rows).map((rows) => ({ part: { $case: "rows" as const, value: { rows } } })),
   ];
-  const rpc = { shard: dispatcher.shardOf(tripId), write: { id }, timeoutMs: Infinity };
+  const rpc = { shard: dispatcher.shardOf(tripId), write: { id }, timeoutMs: Infinity, needs };
   const response = await dispatcher.call(methods.openTripStream, parts, rpc, options);
   return opened(required("result", response.opened));
 }

@@ -4,6 +4,7 @@ import { RefusedError } from "../errors.js";
 import type * as pb from "../generated/seatgrid/v1/inventory.js";
 import { formatId } from "../ids.js";
 import { holdState, type ErrorCode, type HoldState, type Position } from "../model/basics.js";
+import { presentPlaces } from "../model/places.js";
 import type { WireCommand, WireReply } from "./build.js";
 
 export function supersededError(command: WireCommand, reply: WireReply): RefusedError | undefined {
@@ -19,7 +20,7 @@ export function supersededError(command: WireCommand, reply: WireReply): Refused
     case "blocked": {
       const reason = "places of the block have been unblocked or moved";
       const { superseded, position } = reply.value;
-      return superseded ? refusal("UNKNOWN_BLOCK", reason, position) : undefined;
+      return superseded ? refusal("UNKNOWN_BLOCK", reason, { position }) : undefined;
     }
     case "batch":
       return command.$case === "batch" ? supersededBatch(command.value, reply.value) : undefined;
@@ -30,7 +31,7 @@ export function supersededError(command: WireCommand, reply: WireReply): Refused
 
 /** `ifLive` is the code for a hold that has changed but not ended. */
 export function supersededHold(
-  reply: { superseded: boolean; state: number; position?: Position },
+  reply: { superseded: boolean; state: number; position?: Position; places?: pb.HoldPlaces },
   ifLive: ErrorCode,
 ): RefusedError | undefined {
   if (!reply.superseded) return undefined;
@@ -44,7 +45,11 @@ export function supersededHold(
     PAYING: [ifLive, "the hold's places have changed"],
     UNSPECIFIED: ["UNKNOWN_HOLD", "the hold has ended"],
   };
-  return refusal(...outcomes[state], reply.position, state === "UNSPECIFIED" ? undefined : state);
+  return refusal(...outcomes[state], {
+    ...presentPlaces(reply),
+    position: reply.position,
+    state: state === "UNSPECIFIED" ? undefined : state,
+  });
 }
 
 /** A batch is superseded if one of its commands is, unless the batch itself ended that hold. */
@@ -78,9 +83,8 @@ function subject({ value }: WireCommand): string {
 function refusal(
   code: ErrorCode,
   reason: string,
-  position: Position | undefined,
-  state?: HoldState,
+  details: Partial<Pick<RefusedError, "position" | "state" | "places">>,
 ): RefusedError {
   const message = `the command succeeded earlier, but ${reason} since`;
-  return new RefusedError(code, message, { replayed: true, superseded: true, position, state });
+  return new RefusedError(code, message, { replayed: true, superseded: true, ...details });
 }

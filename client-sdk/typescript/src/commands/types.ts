@@ -2,6 +2,7 @@
 
 import type { HoldState, LatePolicy, Legs, Position, SeatAttribute } from "../model/basics.js";
 import type { Layout, SaleRules, Stop } from "../model/definition.js";
+import type { HoldPlaces, ListsPlaces, Part } from "../model/places.js";
 
 export interface TripCommand {
   tripId: string;
@@ -25,6 +26,13 @@ export interface NewHold {
   buyerId?: string;
   /** Default: the whole trip. */
   legs?: Legs;
+  /**
+   * The boarding and alighting stop, each by id, else station, else name. Default: that end of the
+   * trip. With `legs`, the hold fails with `VERSION_MISMATCH` unless the legs connect these stops.
+   * Needs cluster version 4.
+   */
+  fromStop?: string;
+  toStop?: string;
   /** Time to live. Default: the trip's. */
   ttlMs?: number;
   /** Your order number. At most 128 bytes. */
@@ -77,13 +85,14 @@ export interface ConfirmRequest extends HoldCommand {
   late?: LatePolicy;
 }
 
-/** Selects seats or general-admission places. Omit both for all of them. */
-export interface Part {
-  seats?: readonly string[];
-  quantity?: number;
+/** The `seats` and `quantity` of an earlier result select nothing: `cancel(held)` cancels all. */
+export interface CancelRequest extends HoldCommand, Part {
+  /**
+   * The expected fencing token, which keeps a former owner from cancelling a transferred booking.
+   * The `fence` of an earlier result is not checked. Needs cluster version 4.
+   */
+  ifFence?: bigint;
 }
-
-export interface CancelRequest extends HoldCommand, Part {}
 
 export interface SwapRequest extends HoldCommand {
   give: readonly string[];
@@ -119,6 +128,8 @@ export interface OpenTripRequest extends TripCommand {
   rules?: SaleRules;
   /** An opaque 64-bit tag. */
   source?: bigint;
+  /** Identifies the trip within `source`. At most 512 bytes. Needs cluster version 4. */
+  sourceKey?: string;
 }
 
 export interface Done {
@@ -133,10 +144,12 @@ export interface Done {
 export interface HoldResult extends Done {
   /** The hold's present state, which can be a later one if the result is replayed. */
   state: HoldState;
+  /** Its present places. If a live hold has none here, it has those that it was granted. */
+  places?: HoldPlaces;
 }
 
 /** A granted hold. It expires unless it is confirmed or released. */
-export interface Held extends HoldResult, HoldRef {
+export interface Held extends HoldResult, HoldRef, ListsPlaces {
   /** The fencing token, checked on confirm. */
   fence: bigint;
   expiresAtMs: number;
@@ -168,6 +181,8 @@ export interface Swapped extends HoldResult {
 export interface Reduced extends Done {
   /** Places that are still booked or blocked. */
   left: number;
+  /** What is left of a booking. */
+  places?: HoldPlaces;
 }
 
 export interface Blocked extends Done {

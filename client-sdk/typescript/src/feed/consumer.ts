@@ -27,6 +27,8 @@ export interface GroupOptions {
   leaseMs?: number;
   /** The maximum size of a delivery, up to 10,000. Default: 1,000. */
   maxChanges?: number;
+  /** Also reads the layouts of more than 10,000 seats in `definition`. */
+  largeLayouts?: boolean;
 }
 
 /**
@@ -50,6 +52,7 @@ export class Consumer extends Subscription<Delivery> {
       start: group.start ?? "oldest",
       leaseMs: inRange("leaseMs", group.leaseMs ?? 10_000, 600_000, 1_000),
       maxChanges: inRange("maxChanges", group.maxChanges ?? 1_000, 10_000),
+      largeLayouts: group.largeLayouts ?? false,
     };
     super(dispatcher, options);
     this.#dispatcher = dispatcher;

@@ -32,6 +32,7 @@ export interface LeaseTerms {
   shard: number;
   leaseMs: number;
   maxChanges: number | undefined;
+  largeLayouts: boolean;
   /** The response to the claim. Offsets never go back, so committing its offset only renews. */
   claimed: GroupState;
   /** When the claim was sent. */
@@ -72,11 +73,12 @@ export class Lease {
   }
 
   async #deliver(): Promise<void> {
-    const { shard, maxChanges, claimed } = this.terms;
+    const { shard, maxChanges, largeLayouts, claimed } = this.terms;
     const ended = this.#ended.signal;
     for (let offset = claimed.offset; !ended.aborted;) {
+      const query = { shard, offset, maxChanges, largeLayouts };
       const batch = await scoped([ended, this.#handOver.signal], (signal) =>
-        pollFeed(this.dispatcher, { shard, offset, maxChanges }, signal).catch((error: unknown) => {
+        pollFeed(this.dispatcher, query, signal).catch((error: unknown) => {
           if (!signal.aborted) throw error;
         }),
       );

@@ -5,6 +5,8 @@ import type { Dispatcher } from "../dispatcher.js";
 import { CursorExpiredError, invalid, isRetryable, RefusedError } from "../errors.js";
 import * as pb from "../generated/seatgrid/v1/feed.js";
 import { required, wireCount, wireMs } from "../model/basics.js";
+import { tripDefinition, type TripDefinition } from "../model/definition.js";
+import { AllPlaces } from "../model/places.js";
 import { change, type Change } from "../model/state.js";
 import type { CallOptions } from "../options.js";
 import { BACKOFF_CAP_MS } from "../retry/backoff.js";
@@ -28,6 +30,8 @@ export interface FeedChange extends Change {
   seats: string[];
   reference: string;
   channel: string;
+  /** For `OPENED` and `UPDATED`, from cluster version 4 on. */
+  definition?: TripDefinition;
 }
 
 /** Consecutive changes of one shard, oldest first. */
@@ -47,6 +51,8 @@ export interface FeedQuery {
   maxChanges?: number;
   /** How long to wait if there is no change yet, up to half of the deadline. Default: 0. */
   waitMs?: number;
+  /** Also reads the layouts of more than 10,000 seats in `definition`. */
+  largeLayouts?: boolean;
 }
 
 export async function readFeed(
@@ -57,7 +63,8 @@ export async function readFeed(
   const { deadlineMs, attemptTimeoutMs } = dispatcher.settings;
   const limit = (options?.deadlineMs ?? deadlineMs) / 2;
   const waitMs = Math.floor(Math.min(Number(wireMs("waitMs", query.waitMs)), limit));
-  const rpc = { shard: query.shard, timeoutMs: waitMs + attemptTimeoutMs };
+  const readMs = query.largeLayouts ? dispatcher.longTimeoutMs : attemptTimeoutMs;
+  const rpc = { shard: query.shard, timeoutMs: waitMs + readMs };
   const response = dispatcher.call(methods.readFeed, wireQuery(query, waitMs), rpc, options);
   return batch(query.shard, await withFeedErrors(query.shard, response));
 }
@@ -68,10 +75,10 @@ export async function readFeed(
  */
 export async function pollFeed(
   dispatcher: Dispatcher,
-  { shard, offset, maxChanges }: { shard: number; offset: bigint; maxChanges?: number },
+  { offset, ...filter }: Omit<FeedQuery, "from" | "waitMs"> & { offset: bigint },
   stopped: AbortSignal,
 ): Promise<FeedBatch> {
-  const query = { shard, from: { offset }, maxChanges, waitMs: POLL_WAIT_MS };
+  const query = { ...filter, from: { offset }, waitMs: POLL_WAIT_MS };
   for (;;) {
     try {
       const read = await scoped([stopped], (signal) => hedgedRead(dispatcher, query, signal));
@@ -143,23 +150,35 @@ export function wireCursor(start: FeedStart): pb.FeedCursor {
   throw invalid("start", 'must be "oldest", "end", { timeMs } or { offset }');
 }
 
-function wireQuery({ shard, from, maxChanges }: FeedQuery, waitMs: number): pb.ReadFeedRequest {
+function wireQuery(
+  { shard, from, maxChanges, largeLayouts }: FeedQuery,
+  waitMs: number,
+): pb.ReadFeedRequest {
   return pb.ReadFeedRequest.create({
     shard,
     from: wireCursor(from),
     maxChanges: wireCount("maxChanges", maxChanges),
     waitMs,
+    largeLayouts,
   });
 }
 
 function batch(shard: number, response: pb.ReadFeedResponse): FeedBatch {
-  const changes = response.changes.map((each) => ({
-    ...change(required("change", each.change)),
-    offset: each.offset,
-    tripId: each.tripId,
-    seats: each.seatNames,
-    reference: each.reference,
-    channel: each.channel,
-  }));
+  const changes = response.changes.map(feedChange);
   return { shard, changes, nextOffset: response.nextOffset, endOffset: response.endOffset };
+}
+
+function feedChange(wire: pb.FeedChange): FeedChange {
+  const { offset, tripId, seatNames: seats, reference, channel, definition } = wire;
+  const common = change(required("change", wire.change));
+  return {
+    ...common,
+    offset,
+    tripId,
+    seats,
+    reference,
+    channel,
+    allPlaces: new AllPlaces(common.holdId, seats, common.quantity),
+    ...(definition && { definition: tripDefinition(definition) }),
+  };
 }

@@ -6,21 +6,28 @@ import { Subscription, type SubscriptionOptions } from "../subscription.js";
 import { Mailbox } from "./mailbox.js";
 import { pollFeed, readFeed, type FeedBatch, type FeedStart } from "./read.js";
 
+export interface TailOptions extends SubscriptionOptions {
+  /** Also reads the layouts of more than 10,000 seats in `definition`. */
+  largeLayouts?: boolean;
+}
+
 /** Yields each change once, in order within each shard and thus within each trip. */
 export class FeedTail extends Subscription<FeedBatch> {
   readonly #offsets: Map<number, bigint>;
+  readonly #largeLayouts: boolean | undefined;
   readonly #batches = new Mailbox<FeedBatch>();
 
   /** @internal */
   constructor(
     dispatcher: Dispatcher,
     offsets: Iterable<readonly [number, bigint]>,
-    options: SubscriptionOptions,
+    options: TailOptions,
   ) {
     const shards = new Map(offsets);
     if (shards.size === 0) throw invalid("offsets", "must name at least one shard");
     super(dispatcher, options);
     this.#offsets = shards;
+    this.#largeLayouts = options.largeLayouts;
     for (const [shard, offset] of shards) {
       this.#follow(dispatcher, shard, offset).catch((error: unknown) => this.#batches.fail(error));
     }
@@ -40,8 +47,9 @@ export class FeedTail extends Subscription<FeedBatch> {
   }
 
   async #follow(dispatcher: Dispatcher, shard: number, offset: bigint): Promise<void> {
+    const largeLayouts = this.#largeLayouts;
     while (!this.stopped.aborted) {
-      const batch = await pollFeed(dispatcher, { shard, offset }, this.stopped);
+      const batch = await pollFeed(dispatcher, { shard, offset, largeLayouts }, this.stopped);
       offset = batch.nextOffset;
       await this.#batches.send(batch, this.stopped);
     }
@@ -51,7 +59,7 @@ export class FeedTail extends Subscription<FeedBatch> {
 export async function tailFeed(
   dispatcher: Dispatcher,
   from: FeedStart,
-  options: SubscriptionOptions,
+  options: TailOptions,
 ): Promise<FeedTail> {
   const resolve = async (shard: number): Promise<[number, bigint]> => {
     const batch = await readFeed(dispatcher, { shard, from, maxChanges: 1 }, options);

@@ -43,7 +43,8 @@ export function wireEnum<Values extends object>(
   name: keyof Values,
 ): Values[keyof Values] {
   if (name === "UNSPECIFIED" || !Object.hasOwn(values, name)) {
-    throw invalid(field, `must be one of ${Object.keys(values).slice(1).join(", ")}`);
+    const names = Object.keys(values).filter((each) => each !== "UNSPECIFIED");
+    throw invalid(field, `must be one of ${names.join(", ")}`);
   }
   return values[name];
 }

@@ -1,6 +1,7 @@
 // What defines a trip: its layout, stops, sale rules and channels. Times are Unix milliseconds.
 
 import { invalid } from "../errors.js";
+import type { TripDefinition as WireDefinition } from "../generated/seatgrid/v1/feed.js";
 import * as pb from "../generated/seatgrid/v1/types.js";
 import {
   attributeBits,
@@ -48,10 +49,45 @@ export interface Place {
 
 export interface Stop {
   name: string;
+  /** The planned times. */
   arrivalMs?: number;
   departureMs?: number;
   noBoarding?: boolean;
   noAlighting?: boolean;
+  /** A stable id, such as a GTFS `stop_id`. The fields from here on need cluster version 4. */
+  id?: string;
+  /** The id of the station that the stop is part of. */
+  station?: string;
+  platform?: string;
+  /** They replace the planned times in `closeAtDeparture` and `archiveAfterMs`. */
+  expectedArrivalMs?: number;
+  expectedDepartureMs?: number;
+}
+
+/** A zone of a trip's old layout, and the zone of the new layout that replaces it. */
+export interface ZoneMapping {
+  oldZone: string;
+  newZone: string;
+}
+
+/** A trip after it was opened or updated. */
+export interface TripDefinition {
+  title: string;
+  stops: Stop[];
+  rules: SaleRules;
+  /** Undefined if it is unchanged or omitted. Its name is empty. */
+  layout: Layout | undefined;
+  /** Whether there is a new layout that is sent only with `largeLayouts`. */
+  layoutOmitted: boolean;
+  /** The new index of each old stop, or -1 if it was removed. If empty, all keep their index. */
+  stopMapping: number[];
+  /** The zones whose name has changed. */
+  zoneMapping: ZoneMapping[];
+  /** The channels that were created or replaced. One without places was removed. */
+  channels: Channel[];
+  incarnation: bigint;
+  source: bigint;
+  sourceKey: string;
 }
 
 export interface SaleRules {
@@ -123,21 +159,49 @@ export function wireLayout(layout: Layout): pb.Layout {
   });
 }
 
+export function layout({ name, zones, rows }: pb.Layout): Layout {
+  const place = ({ seat, zone, attributes, rank }: pb.Place): Place | null =>
+    seat === ""
+      ? null
+      : { seat, zone: zones[zone]?.name, attributes: attributeNames(attributes), rank };
+  return {
+    name,
+    zones: zones.map((zone) => ({ name: zone.name, capacity: zone.generalAdmissionCapacity })),
+    rows: rows.map(({ deck, places }) => ({ deck, places: places.map(place) })),
+  };
+}
+
 export function wireStop(given: Stop | string): pb.Stop {
   const stop = typeof given === "string" ? { name: given } : given;
   return pb.Stop.create({
     ...stop,
     arrivalMs: wireMs("arrivalMs", stop.arrivalMs),
     departureMs: wireMs("departureMs", stop.departureMs),
+    expectedArrivalMs: wireMs("expectedArrivalMs", stop.expectedArrivalMs),
+    expectedDepartureMs: wireMs("expectedDepartureMs", stop.expectedDepartureMs),
   });
 }
 
 export function stop(wire: pb.Stop): Stop {
+  const { id, station, platform, expectedArrivalMs, expectedDepartureMs, ...planned } = wire;
   return {
-    ...wire,
+    ...planned,
     arrivalMs: optionalMs(wire.arrivalMs),
     departureMs: optionalMs(wire.departureMs),
+    ...(id && { id }),
+    ...(station && { station }),
+    ...(platform && { platform }),
+    ...(expectedArrivalMs > 0 && { expectedArrivalMs: Number(expectedArrivalMs) }),
+    ...(expectedDepartureMs > 0 && { expectedDepartureMs: Number(expectedDepartureMs) }),
   };
+}
+
+/** For each field that needs cluster version 4, whether a stop has it. */
+export function newStopFields(stops?: readonly (Stop | string)[]): Record<string, unknown> {
+  const names = ["id", "station", "platform", "expectedArrivalMs", "expectedDepartureMs"] as const;
+  const isUsed = (name: keyof Stop): unknown =>
+    stops?.some((each) => typeof each !== "string" && each[name]);
+  return Object.fromEntries(names.map((name) => [`stops.${name}`, isUsed(name)]));
 }
 
 const RULE_TIMES = [
@@ -189,4 +253,18 @@ export function wireChannel(channel: Channel): pb.Channel {
     quota: wireCount("quota", channel.quota),
     releaseAtMs: wireMs("releaseAtMs", channel.releaseAtMs),
   });
+}
+
+export function channel({ name, seats, zone, quota, releaseAtMs }: pb.Channel): Channel {
+  return { name, seats, zone, quota, releaseAtMs: optionalMs(releaseAtMs) };
+}
+
+export function tripDefinition(wire: WireDefinition): TripDefinition {
+  return {
+    ...wire,
+    stops: wire.stops.map(stop),
+    rules: saleRules(wire.rules),
+    layout: wire.layout && layout(wire.layout),
+    channels: wire.channels.map(channel),
+  };
 }

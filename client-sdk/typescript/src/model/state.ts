@@ -1,6 +1,7 @@
 // What reads return: trips, holds and changes. Times are Unix milliseconds of log time.
 
 import * as pb from "../generated/seatgrid/v1/inventory.js";
+import type { BlockInfo } from "../generated/seatgrid/v1/management.js";
 import { formatId } from "../ids.js";
 import {
   attributeNames,
@@ -17,7 +18,8 @@ import {
   type SeatAttribute,
   type SeatState,
 } from "./basics.js";
-import { saleRules, stop, type Channel, type SaleRules, type Stop } from "./definition.js";
+import { channel, saleRules, stop, type Channel, type SaleRules, type Stop } from "./definition.js";
+import { AllPlaces, type ListsPlaces } from "./places.js";
 
 export interface Trip {
   tripId: string;
@@ -42,6 +44,9 @@ export interface Trip {
   /** `used` counts the places held or booked through the channel on the fullest leg. */
   channels: (Channel & { used: number })[];
   source: bigint;
+  sourceKey?: string;
+  /** Only in the snapshots of a watch that has `withOwners`. */
+  owners?: Owner[];
 }
 
 export interface Totals {
@@ -74,7 +79,7 @@ export interface TripSummary {
 }
 
 /** A hold or booking. */
-export interface Hold {
+export interface Hold extends ListsPlaces {
   tripId: string;
   holdId: string;
   buyerId: string;
@@ -94,21 +99,56 @@ export interface Hold {
   entitlements: SeatAttribute[];
 }
 
-/** One change to a trip. A trip's versions are consecutive. */
-export interface Change {
-  version: bigint;
-  position: Position;
-  atMs: number;
-  kind: ChangeKind;
-  /** Empty if the change concerns the whole trip. */
+/** Places that are withdrawn from sale. */
+export interface Block extends ListsPlaces {
+  tripId: string;
+  blockId: string;
+  seats: string[];
+  /** Set for general admission only. */
+  zone: string;
+  quantity: number;
+  legs: Legs;
+  reason: string;
+  createdAtMs: number;
+}
+
+interface OwnedPlaces extends ListsPlaces {
+  /** The id of a hold, booking or block. Empty for a change that concerns the whole trip. */
   holdId: string;
   buyerId: string;
   legs: Legs;
-  /** The numbers of the seats whose state changed. */
   seatNumbers: number[];
   /** Set for general admission only. */
   zone: string;
   quantity: number;
+}
+
+export interface OwnerState {
+  state: SeatState;
+  fence: bigint;
+  /** Undefined for a booking or block. An outage postpones deadlines without a change. */
+  expiresAtMs: number | undefined;
+  /** Set for blocks only. */
+  reason: string;
+}
+
+/** A live hold, booking or block. */
+export interface Owner extends OwnedPlaces, OwnerState {}
+
+/** One change to a trip, with the places that it concerns. A trip's versions are consecutive. */
+export interface Change extends OwnedPlaces {
+  version: bigint;
+  position: Position;
+  atMs: number;
+  kind: ChangeKind;
+  /**
+   * The state of these places and their owner after the change. Set in the feed and in watches,
+   * from cluster version 4 on. `FREE` takes the places from the owner, `SWAPPED_IN` adds them, and
+   * any other change lists all its places.
+   */
+  after?: OwnerState;
+  /** For `TRANSFERRED`, unless that buyer was anonymous. */
+  previousBuyerId?: string;
 }
 
 export interface SeatExplanation {
@@ -121,15 +161,10 @@ export interface SeatExplanation {
   historyFromVersion: bigint;
 }
 
-export interface SeatOwner {
+export interface SeatOwner extends OwnerState {
   legs: Legs;
-  state: SeatState;
   holdId: string;
   buyerId: string;
-  fence: bigint;
-  expiresAtMs: number | undefined;
-  /** Set for blocks only. */
-  reason: string;
 }
 
 export function trip(wire: pb.GetTripResponse): Trip {
@@ -152,15 +187,18 @@ export function trip(wire: pb.GetTripResponse): Trip {
       attributes: attributeNames(seat.attributes),
     })),
     liveHolds: wire.liveHolds,
-    channels: wire.channels.map((each) => ({ ...each, releaseAtMs: optionalMs(each.releaseAtMs) })),
+    channels: wire.channels.map((each) => ({ ...channel(each), used: each.used })),
     source: wire.source,
+    ...(wire.sourceKey && { sourceKey: wire.sourceKey }),
   };
 }
 
 export function hold(wire: pb.GetHoldResponse): Hold {
+  const holdId = formatId(wire.holdId);
   return {
     ...wire,
-    holdId: formatId(wire.holdId),
+    holdId,
+    allPlaces: new AllPlaces(holdId, wire.seats, wire.quantity),
     state: holdState(wire.state),
     legs: legs(wire.legs),
     grantedAtMs: Number(wire.grantedAtMs),
@@ -170,15 +208,45 @@ export function hold(wire: pb.GetHoldResponse): Hold {
   };
 }
 
-export function change({ seats, ...wire }: pb.Change): Change {
+export function change(wire: pb.Change): Change {
+  const { version, previousBuyerId } = wire;
   return {
-    ...wire,
+    version,
     position: position(wire.position),
     atMs: Number(wire.atMs),
     kind: changeKind(wire.kind),
-    holdId: formatId(wire.holdId),
+    ...ownedPlaces(wire),
+    ...(seatState(wire.state) !== "UNSPECIFIED" && { after: ownerState(wire) }),
+    ...(previousBuyerId && { previousBuyerId }),
+  };
+}
+
+/** Returns undefined for the snapshot of a node that predates owners. */
+export function owners({ owners, totals }: pb.GetTripResponse): Owner[] | undefined {
+  if (owners.length === 0 && totals?.free !== totals?.capacity) return undefined;
+  return owners.map((owner) => ({ ...ownedPlaces(owner), ...ownerState(owner) }));
+}
+
+function ownedPlaces(wire: pb.Owner): OwnedPlaces {
+  const { buyerId, seats: seatNumbers, zone, quantity } = wire;
+  const holdId = formatId(wire.holdId);
+  const places = { holdId, buyerId, legs: legs(wire.legs), seatNumbers, zone, quantity };
+  return { ...places, allPlaces: new AllPlaces(holdId, undefined, quantity) };
+}
+
+function ownerState({ state, fence, expiresAtMs, reason }: pb.Owner): OwnerState {
+  return { state: seatState(state), fence, expiresAtMs: optionalMs(expiresAtMs), reason };
+}
+
+export function block(tripId: string, wire: BlockInfo): Block {
+  const blockId = formatId(wire.blockId);
+  return {
+    ...wire,
+    tripId,
+    blockId,
     legs: legs(wire.legs),
-    seatNumbers: seats,
+    createdAtMs: Number(wire.createdAtMs),
+    allPlaces: new AllPlaces(blockId, wire.seats, wire.quantity),
   };
 }
 

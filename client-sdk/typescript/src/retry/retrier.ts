@@ -10,6 +10,7 @@ import {
   UnknownOutcomeError,
 } from "../errors.js";
 import { inRange, MAX_TIMEOUT_MS, type CallOptions, type Settings } from "../options.js";
+import { checkFeature, type Feature } from "../routing/features.js";
 import type { Node } from "../routing/node.js";
 import type { Topology } from "../routing/topology.js";
 import { Failure } from "../transport/failure.js";
@@ -29,6 +30,7 @@ export interface Call<T> {
   id: string | undefined;
   /** Identifies a command across calls. Undefined for reads. */
   key: (() => string) | undefined;
+  needs: Feature | undefined;
   /** `resent` tells whether an earlier attempt may have executed. */
   attempt(node: Node, resent: boolean, deadline: number): Promise<T | Failure>;
 }
@@ -69,7 +71,9 @@ export class Retrier {
         const node = this.topology.route(call.shard);
         let failure: Failure | undefined;
         if (node !== undefined) {
-          const result = await call.attempt(node, progress.maybeDone, progress.deadline);
+          const unsupported = call.needs && (await this.#checkFeature(node, call.needs, progress));
+          const result =
+            unsupported ?? (await call.attempt(node, progress.maybeDone, progress.deadline));
           if (!(result instanceof Failure)) return result;
           failure = result;
           record(progress, failure);
@@ -122,6 +126,12 @@ export class Retrier {
     }
     if (error !== undefined) throw maybeDone ? unsettled(error.message) : error;
     this.#budget.deposit();
+  }
+
+  #checkFeature(node: Node, needs: Feature, progress: Progress): Promise<Failure | undefined> {
+    const left = Math.max(progress.deadline - performance.now(), 0);
+    const timeoutMs = Math.min(this.settings.attemptTimeoutMs, left);
+    return checkFeature(node, needs, { timeoutMs, signal: progress.signal });
   }
 
   /** Applies the failure's leader hint, and returns whether to follow it at once. */

@@ -20,7 +20,8 @@ const CHANNEL_OPTIONS: ChannelOptions = {
   "grpc.keepalive_time_ms": 5_000,
   "grpc.keepalive_timeout_ms": 2_000,
   "grpc.keepalive_permit_without_calls": 1,
-  "grpc.max_receive_message_length": 32 << 20,
+  // A snapshot with owners takes about 60 bytes per booking.
+  "grpc.max_receive_message_length": 256 << 20,
   "grpc-node.flow_control_window": 4 << 20,
 };
 

@@ -47,6 +47,7 @@ export const methods = {
   setChannel: method(management, management.methods.setChannel),
   transfer: method(management, management.methods.transfer),
   listHolds: method(management, management.methods.listHolds),
+  listBlocks: method(management, management.methods.listBlocks),
   joinWaitlist: method(waitlist, waitlist.methods.joinWaitlist),
   leaveWaitlist: method(waitlist, waitlist.methods.leaveWaitlist),
   getWaitlistEntry: method(waitlist, waitlist.methods.getWaitlistEntry),

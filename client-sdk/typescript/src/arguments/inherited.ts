@@ -1,0 +1,65 @@
+// The fields that a request may carry without using them, because programs pass results and earlier
+// requests on: `confirm(held)`, `getHold(request)`, `updateTrip({ ...trip, title })`.
+
+import type { Given, Rules } from "./checks.js";
+
+const words = (list: string): Set<string> => new Set(list.split(/\s+/));
+
+const PLACES = "tripId holdId buyerId seats zone quantity legs allPlaces";
+const OUTCOME = `tripId holdId blockId seats allPlaces places position replayed state fence left
+  expiresAtMs pinnedUntilMs reacquired results version moved ended queuePosition`;
+const OWNER = words(`${PLACES} seatNumbers state fence expiresAtMs reason`);
+
+/** The fields of each kind of result, and of `openTrip`, by a field that identifies the kind. */
+const RESULTS = Object.entries({
+  // A program may have dropped some fields of a result to store it.
+  allPlaces: OUTCOME,
+  replayed: OUTCOME,
+  position: OUTCOME,
+  grantedAtMs: `${PLACES} position state fence expiresAtMs reference channel entitlements origin
+    destination`,
+  joinedAtMs: `${PLACES} queuePosition require avoid prefer adjacent ttlMs reference channel
+    entitlements`,
+  createdAtMs: `${PLACES} blockId reason`,
+  atMs: `${PLACES} version position kind seatNumbers after previousBuyerId offset reference channel
+    definition`,
+  liveHolds: `tripId title stops rules version incarnation position frozen closed cancelled totals
+    zones seats channels source sourceKey owners`,
+  layout: "title stops rules source sourceKey",
+  active: "tripId shard",
+  moves: "version kept moved unfit planId retimed shrunk allocations retimings zoneMapping",
+  history: "seat zone owners historyFromVersion",
+  endOffset: "shard changes nextOffset firstOffset bytes groups revoked commit abandon",
+  epoch: "name offset consumer leaseUntilMs",
+}).map(([kind, fields]) => ({ kind, fields: words(`${kind} ${fields}`) }));
+
+/** The options of related requests, which programs build from one object. */
+export const SALE = `tripId commandId holdId blockId buyerId legs fromStop toStop ttlMs reference
+  channel entitlements seats seatNumbers zone quantity require avoid prefer adjacent windowMs fence
+  late give take reason type expiresAtMs state`;
+export const TRIP = `tripId commandId title layout stops renameStops rules capacities source
+  sourceKey zoneMapping force archive`;
+export const READ = `${SALE} ${TRIP} ifVersion ifPlan ifFence ifIncarnation action commands seat
+  stale fromVersion incarnation withOwners states`;
+export const FEED = "group shard start from to leaseMs maxChanges waitMs largeLayouts";
+
+/**
+ * Ignores the fields of results and the `related` options. A related option in `mistakable` looks
+ * as if it had an effect, and is ignored only beside one of the fields listed for it.
+ */
+export function inherits(related: string, mistakable: Record<string, string[]> = {}): Rules {
+  const names = words(related);
+  const isRelated = (key: string, given: Given): boolean =>
+    names.has(key) && (mistakable[key]?.some((other) => given[other] !== undefined) ?? true);
+  return {
+    ignores: (key, given) =>
+      isRelated(key, given) ||
+      isOwnerField(key, given) ||
+      RESULTS.some(({ kind, fields }) => given[kind] !== undefined && fields.has(key)),
+  };
+}
+
+/** The owners of a seat and of a snapshot have no field that other results lack. */
+function isOwnerField(key: string, { state, reason }: Given): boolean {
+  return state !== undefined && reason !== undefined && OWNER.has(key);
+}

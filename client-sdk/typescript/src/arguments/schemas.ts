@@ -1,0 +1,270 @@
+// The options of every method.
+
+import type * as api from "../commands/types.js";
+import type { GroupOptions } from "../feed/consumer.js";
+import type { ResetGroupRequest } from "../feed/groups.js";
+import type { FeedQuery } from "../feed/read.js";
+import type { TailOptions } from "../feed/tail.js";
+import type { GuardOptions } from "../guard.js";
+import type * as manage from "../management.js";
+import type { ManifestQuery } from "../manifest.js";
+import { wireEnum, type Legs } from "../model/basics.js";
+import type * as definition from "../model/definition.js";
+import type { CallOptions, ClientOptions, TlsOptions } from "../options.js";
+import type { HoldFilter, SeatQuery, TripQuery } from "../queries.js";
+import type { WaitlistFilter } from "../waitlist.js";
+import type { WatchQuery } from "../watch.js";
+import {
+  converted,
+  count,
+  flag,
+  list,
+  object,
+  rule,
+  text,
+  textOr,
+  uint64,
+  type Check,
+  type Rules,
+} from "./checks.js";
+import { FEED, inherits, READ, SALE, TRIP } from "./inherited.js";
+
+/** Fields that their conversion to the wire form checks. */
+function named<Name extends string>(...names: Name[]): Record<Name, Check> {
+  return Object.fromEntries(names.map((name) => [name, converted])) as Record<Name, Check>;
+}
+
+/** For the fields that the same item has in a `Trip`. */
+const ignoring = (...keys: string[]): Rules => ({ ignores: (key) => keys.includes(key) });
+
+const names = list(text);
+const stopIndex: Check = (name, value, lenient) => count(`legs.${name}`, value, lenient);
+const legs = object<Legs>({ from: stopIndex, to: stopIndex });
+
+const seat = textOr(
+  object<definition.Place>(
+    { ...named("seat", "zone"), attributes: names, rank: count },
+    ignoring("number", "name", "state", "row", "place", "deck"),
+  ),
+);
+const place: Check = (name, value, lenient) => {
+  if (value !== null) seat(name, value, lenient);
+};
+const zoneTotals = ignoring("zone", "generalAdmission", "totals");
+const layout = object<definition.Layout>({
+  name: text,
+  zones: list(object<definition.Zone>({ name: text, capacity: count }, zoneTotals)),
+  rows: list(object<definition.Row>({ deck: count, places: list(place) })),
+});
+const stop = object<definition.Stop>({
+  ...named("arrivalMs", "departureMs", "expectedArrivalMs", "expectedDepartureMs"),
+  name: text,
+  id: text,
+  station: text,
+  platform: text,
+  noBoarding: flag,
+  noAlighting: flag,
+});
+const rules = object<definition.SaleRules>({
+  ...named("saleOpensAtMs", "saleClosesAtMs", "maxSeatsPerBuyer", "maxSeatsPerHold", "late"),
+  ...named("minHoldTtlMs", "defaultHoldTtlMs", "maxHoldTtlMs", "maxPaymentWindowMs", "holdCapMs"),
+  ...named("closeOffsetMs", "archiveAfterMs"),
+  closeAtDeparture: flag,
+  companionNeedsAccessible: flag,
+  entitlements: names,
+});
+const channel = object<definition.Channel>(
+  named("name", "seats", "zone", "quota", "releaseAtMs"),
+  ignoring("used"),
+);
+
+const trip = named("tripId");
+const tripCommand = named("tripId", "commandId");
+const holdCommand = named("tripId", "commandId", "holdId");
+const part = named("seats", "quantity");
+const tripFields = {
+  ...trip,
+  title: text,
+  layout,
+  stops: list(textOr(stop)),
+  rules,
+  source: uint64,
+  sourceKey: text,
+};
+const update = {
+  ...tripFields,
+  renameStops: flag,
+  capacities: list(object({ zone: text, capacity: count }, zoneTotals)),
+  zoneMapping: list(object<definition.ZoneMapping>({ oldZone: text, newZone: text })),
+};
+const newHold = {
+  ...named("tripId", "holdId", "buyerId", "ttlMs", "reference", "channel", "fromStop", "toStop"),
+  legs,
+};
+
+const sale = inherits(SALE);
+const read = inherits(READ);
+const holding = inherits(SALE, { commandId: ["holdId"], expiresAtMs: [] });
+const selection = ["seats", "quantity"];
+/** Ignoring another way to select places would select all of them. */
+const reducing = inherits(SALE, {
+  seatNumbers: [],
+  give: [],
+  take: [],
+  legs: selection,
+  zone: selection,
+  fromStop: selection,
+  toStop: selection,
+});
+
+const commands: Record<keyof api.Commands, Check> = {
+  hold: object<api.HoldRequest>(
+    { ...newHold, seats: converted, seatNumbers: list(count), entitlements: names },
+    holding,
+  ),
+  holdBest: object<api.HoldBestRequest>(
+    {
+      ...newHold,
+      ...named("quantity", "zone"),
+      require: names,
+      avoid: names,
+      prefer: names,
+      entitlements: names,
+      adjacent: flag,
+    },
+    holding,
+  ),
+  holdQuantity: object<api.HoldQuantityRequest>(
+    { ...newHold, ...named("quantity", "zone") },
+    holding,
+  ),
+  extend: object<api.ExtendRequest>(
+    { ...holdCommand, ttlMs: converted },
+    inherits(SALE, { windowMs: ["ttlMs"], expiresAtMs: ["ttlMs"] }),
+  ),
+  beginPayment: object<api.BeginPaymentRequest>(
+    { ...holdCommand, windowMs: converted },
+    inherits(SALE, { ttlMs: ["windowMs", "seatNumbers", ...selection] }),
+  ),
+  confirm: object<api.ConfirmRequest>({ ...holdCommand, fence: uint64, late: converted }, sale),
+  release: object<api.HoldCommand>(holdCommand, sale),
+  cancel: object<api.CancelRequest>({ ...holdCommand, ...part, ifFence: uint64 }, reducing),
+  swap: object<api.SwapRequest>({ ...holdCommand, ...named("give", "take"), fence: uint64 }, sale),
+  block: object<api.BlockRequest>(
+    { ...tripCommand, ...part, ...named("zone", "reason"), legs },
+    inherits(SALE, { seatNumbers: [], fromStop: ["legs"], toStop: ["legs"] }),
+  ),
+  unblock: object<api.UnblockRequest>({ ...tripCommand, ...part, blockId: converted }, reducing),
+  setSale: object<api.SetSaleRequest>(
+    { ...tripCommand, action: converted },
+    inherits(`${TRIP} type`),
+  ),
+};
+
+const batchCommand: Check = (name, value, lenient) => {
+  const type = (value as api.BatchCommand | null)?.type;
+  wireEnum("type", commands, type!)(name, value, lenient);
+};
+
+const start = textOr(object({ offset: uint64, timeMs: converted }, inherits(FEED)));
+const call = {
+  ...named("deadlineMs", "traceparent"),
+  signal: rule("an AbortSignal", (value) => "aborted" in Object(value)),
+};
+const holdRef = object<api.HoldRef>(named("tripId", "holdId"), read);
+
+/** Most are named after the method whose first argument they check. */
+const schemas = {
+  ...commands,
+  batch: object<api.BatchRequest<[]>>(
+    { ...tripCommand, commands: list(batchCommand) },
+    { ...sale, required: ["commands"] },
+  ),
+  openTrip: object<api.OpenTripRequest>({ ...tripFields, ...tripCommand }, inherits(TRIP)),
+  updateTrip: object<manage.UpdateTripRequest>(
+    { ...update, ...tripCommand, force: flag, ifVersion: uint64, ifPlan: uint64 },
+    inherits(TRIP),
+  ),
+  previewUpdate: object<manage.TripUpdate>(update, inherits(`${TRIP} ifVersion ifPlan`)),
+  cancelTrip: object<manage.CancelTripRequest>(
+    { ...tripCommand, ifVersion: uint64, ifIncarnation: uint64 },
+    inherits(TRIP),
+  ),
+  deleteTrip: object<manage.DeleteTripRequest>(
+    { ...tripCommand, archive: flag, force: flag },
+    inherits(TRIP),
+  ),
+  setChannel: object<manage.SetChannelRequest>(
+    { ...tripCommand, channel },
+    { ...inherits(TRIP), required: ["channel"] },
+  ),
+  transfer: object<manage.TransferRequest>(
+    { ...holdCommand, buyerId: converted, fence: uint64, entitlements: names },
+    sale,
+  ),
+  joinWaitlist: commands.holdBest,
+  leaveWaitlist: commands.release,
+  waitlistStatus: holdRef,
+  listWaitlist: object<WaitlistFilter>(named("tripId", "buyerId"), read),
+  getTrip: object<TripQuery>(
+    { ...named("tripId", "seats", "asOfMs"), legs, stale: flag },
+    inherits(READ, { seat: ["seats"], fromStop: ["legs"], toStop: ["legs"] }),
+  ),
+  getHold: holdRef,
+  explainSeat: object<SeatQuery>({ ...named("tripId", "seat"), legs }, read),
+  listTrips: object(named("prefix")),
+  listHolds: object<HoldFilter>(
+    { ...named("tripId", "tripPrefix", "buyerId", "reference"), states: names, legs },
+    inherits(READ, { state: [], seat: [] }),
+  ),
+  listBlocks: object(trip, read),
+  manifest: object<ManifestQuery>({ ...trip, legs }, inherits(TRIP)),
+  watch: object<WatchQuery>(
+    { ...trip, fromVersion: uint64, incarnation: uint64, withOwners: flag },
+    read,
+  ),
+  consumer: object<GroupOptions>(
+    { ...named("group", "leaseMs", "maxChanges"), start, largeLayouts: flag },
+    inherits(FEED, { from: ["start"] }),
+  ),
+  readFeed: object<FeedQuery>(
+    { ...named("maxChanges", "waitMs"), shard: count, from: start, largeLayouts: flag },
+    { ...inherits(FEED), required: ["from"] },
+  ),
+  resetGroup: object<ResetGroupRequest>(
+    { group: text, shard: count, to: start },
+    { ...inherits(FEED), required: ["to"] },
+  ),
+  start,
+  offsets: list(
+    rule(
+      "pairs of a shard and a bigint",
+      (pair) => Array.isArray(pair) && typeof pair[1] === "bigint",
+    ),
+  ),
+  guard: object<api.HoldRef>(named("tripId", "holdId"), { ...sale, required: ["holdId"] }),
+  group: text,
+  connect: object<ClientOptions>({
+    ...named("deadlineMs", "attemptTimeoutMs", "connectTimeoutMs", "window", "maxPendingCalls"),
+    tls: object<TlsOptions>(named("ca", "caFile", "cert", "certFile", "key", "keyFile")),
+    token: text,
+    onBackgroundError: rule("a function", (value) => typeof value === "function"),
+    ignoreUnknownOptions: flag,
+  }),
+  /** Programs share one such object between calls, guards and subscriptions. */
+  options: object<CallOptions & GuardOptions>({ ...call, autoExtendMs: converted }),
+  "tail options": object<CallOptions & TailOptions>({ ...call, largeLayouts: flag }),
+} satisfies Record<string, Check>;
+
+export type SchemaName = keyof typeof schemas;
+
+/** Checks the argument that `name` describes, and the options of its call. */
+export function checkArguments(
+  { ignoreUnknownOptions: lenient = false }: ClientOptions,
+  name: SchemaName,
+  argument: unknown,
+  options?: unknown,
+): void {
+  schemas[name](name, argument, lenient);
+  if (options !== undefined && options !== null) schemas.options("options", options, lenient);
+}

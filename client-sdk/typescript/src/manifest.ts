@@ -1,0 +1,90 @@
+// A trip's passenger list.
+
+import { isDeepStrictEqual } from "node:util";
+
+import type { Dispatcher } from "./dispatcher.js";
+import { RefusedError } from "./errors.js";
+import type { Legs } from "./model/basics.js";
+import type { Hold, Trip } from "./model/state.js";
+import type { CallOptions } from "./options.js";
+import { getTrip, listHolds, READ_ATTEMPTS } from "./queries.js";
+
+/** Excel needs the byte order mark to read UTF-8. */
+const CSV_HEADER =
+  "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id\n";
+
+/** The words that a spreadsheet accepts in a date, time or boolean. */
+const VALUE_WORDS = new Set(
+  `am pm true false jan january feb february mar march apr april may jun june jul july aug august
+  sep sept september oct october nov november dec december`.split(/\s+/),
+);
+
+export interface ManifestQuery {
+  tripId: string;
+  /** Lists only the bookings that overlap these legs. */
+  legs?: Legs;
+}
+
+/** The confirmed bookings of a trip. */
+export interface Manifest {
+  /** The trip, without its seats. */
+  trip: Trip;
+  /** With the names of their stops. Ordered by boarding stop, then by time of sale. */
+  bookings: (Hold & { origin: string; destination: string })[];
+}
+
+export async function manifest(
+  dispatcher: Dispatcher,
+  { tripId, legs }: ManifestQuery,
+  options?: CallOptions,
+): Promise<Manifest> {
+  const readTrip = (): Promise<Trip> => getTrip(dispatcher, { tripId, seats: true }, options);
+  const filter = { tripId, legs, states: ["CONFIRMED" as const] };
+  for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
+    const before = await readTrip();
+    const stopName = (index: number): string => before.stops[index]?.name ?? "";
+    const bookings: Manifest["bookings"] = [];
+    for await (const booking of listHolds(dispatcher, filter, options)) {
+      const { from, to } = booking.legs;
+      bookings.push({ ...booking, origin: stopName(from), destination: stopName(to) });
+    }
+    const trip = await readTrip();
+    if (!isDeepStrictEqual(placeNames(before), placeNames(trip))) continue;
+    bookings.sort((a, b) => a.legs.from - b.legs.from || a.grantedAtMs - b.grantedAtMs);
+    return { trip: { ...trip, seats: [] }, bookings };
+  }
+  throw new RefusedError("VERSION_MISMATCH", "the trip changed while its manifest was read");
+}
+
+/** What the legs and places of a booking refer to. */
+function placeNames({ incarnation, stops, zones, seats }: Trip): unknown {
+  return [incarnation, stops, zones.map(({ zone }) => zone), seats.map(({ name }) => name)];
+}
+
+/**
+ * Renders one row per booking. Text that a spreadsheet would evaluate or convert starts with an
+ * apostrophe.
+ */
+export function manifestCsv({ bookings }: Manifest): string {
+  const rows = bookings.map((booking) => {
+    const { seats, zone, quantity, origin, destination, buyerId, reference, channel } = booking;
+    const cells = [
+      ...[seats.join(" "), zone].map(textCell),
+      Math.max(seats.length, quantity),
+      ...[origin, destination, buyerId, reference, channel].map(textCell),
+      `"${booking.holdId}"`,
+    ];
+    return `${cells.join(",")}\n`;
+  });
+  return CSV_HEADER + rows.join("");
+}
+
+function textCell(text: string): string {
+  const lower = text.trim().toLowerCase();
+  const isFormula = /^[=+\-@'＝＋－＠]/.test(lower);
+  // Between digits, these letters mark an exponent and the time of an ISO date.
+  const isValueWord = (word: string): boolean =>
+    VALUE_WORDS.has(word) || (/^[et]$/.test(word) && /^\d.*\d$/.test(lower));
+  const isValue = lower !== "" && (lower.match(/\p{Alphabetic}+/gu) ?? []).every(isValueWord);
+  return `"${isFormula || isValue ? "'" : ""}${text.replaceAll('"', '""')}"`;
+}

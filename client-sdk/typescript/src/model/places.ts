@@ -1,0 +1,71 @@
+// The places of a hold, and how a result's own places differ from a caller's selection.
+
+import type * as pb from "../generated/seatgrid/v1/inventory.js";
+import { legs, type Legs } from "./basics.js";
+
+/** The places that a hold or booking had when the reply was sent. */
+export interface HoldPlaces {
+  seats: string[];
+  /** Set for general admission only. */
+  zone: string;
+  quantity: number;
+  /** In the trip's present list of stops. */
+  legs: Legs;
+  /** Whether a trip update or a swap has given the hold other places than it was granted. */
+  moved: boolean;
+}
+
+/** Selects seats or general-admission places. Omit both for all of them. */
+export interface Part {
+  seats?: readonly string[];
+  quantity?: number;
+}
+
+/** A result that lists places, and can be passed as a reference to its hold or block. */
+export interface ListsPlaces {
+  /**
+   * A copy of the result's `seats` and `quantity`. While they are equal to it, `cancel` and
+   * `unblock` act on all present places. Keep it when storing the result.
+   */
+  allPlaces?: Part & { id: string };
+}
+
+/** The public fields survive serialization. The private ones are known only in this process. */
+export class AllPlaces {
+  readonly seats: readonly string[] | undefined;
+  readonly #original: readonly string[] | undefined;
+  readonly #isPrivateId: boolean;
+
+  constructor(
+    readonly id: string,
+    seats: readonly string[] | undefined,
+    readonly quantity?: number,
+    isPrivateId = false,
+  ) {
+    this.seats = seats?.slice();
+    this.#original = seats;
+    this.#isPrivateId = isPrivateId;
+  }
+
+  /** Whether the hold's id was generated for its request, so that no other request has it. */
+  static hasPrivateId({ allPlaces }: ListsPlaces): boolean {
+    return allPlaces !== undefined && #isPrivateId in allPlaces && allPlaces.#isPrivateId;
+  }
+
+  /** Returns what the caller selected, without the fields that came with a result for `id`. */
+  static selection(id: string, { seats, quantity, allPlaces: all }: Part & ListsPlaces): Part {
+    if (!all || all.id !== id) return { seats, quantity };
+    // An empty selection equals the `seats` of standing places, but must not select everything.
+    const isOtherEmptyList = seats?.length === 0 && #original in all && all.#original !== seats;
+    const isOwn = JSON.stringify(seats) === JSON.stringify(all.seats) && !isOtherEmptyList;
+    return {
+      seats: isOwn ? undefined : seats,
+      quantity: quantity === all.quantity ? undefined : quantity,
+    };
+  }
+}
+
+/** Returns the `places` property of a result, or no property if the reply has none. */
+export function presentPlaces({ places }: { places?: pb.HoldPlaces }): { places?: HoldPlaces } {
+  return places === undefined ? {} : { places: { ...places, legs: legs(places.legs) } };
+}

@@ -1,0 +1,140 @@
+// Reads what an update would do to a trip's bookings and allocations.
+
+import type { Dispatcher } from "./dispatcher.js";
+import { hasCode, RefusedError } from "./errors.js";
+import * as pb from "./generated/seatgrid/v1/management.js";
+import { formatId } from "./ids.js";
+import { updateFeature, wireUpdate, type TripUpdate } from "./management.js";
+import { attributeNames, optionalMs, required, type SeatAttribute } from "./model/basics.js";
+import type { ZoneMapping } from "./model/definition.js";
+import { hold, type Hold } from "./model/state.js";
+import type { CallOptions } from "./options.js";
+import { READ_ATTEMPTS } from "./queries.js";
+import { methods } from "./transport/methods.js";
+
+export interface UpdatePlan {
+  version: bigint;
+  /** The numbers of holds, bookings and blocks that keep their places, move, and do not fit. */
+  kept: number;
+  moved: number;
+  unfit: number;
+  moves: Move[];
+}
+
+/** A plan with the parts that need cluster version 4. Before that, they are 0 or empty. */
+export interface UpdatePreview extends UpdatePlan {
+  /** Pass it as `ifPlan`. Unlike `version`, it survives sales that the update would leave alone. */
+  planId: bigint;
+  /** The number of `retimings`. */
+  retimed: number;
+  /** The number of `allocations` that lose places. These and `unfit` need `force`. */
+  shrunk: number;
+  allocations: AllocationChange[];
+  retimings: Retiming[];
+  /** The zones whose name would change. */
+  zoneMapping: ZoneMapping[];
+}
+
+export interface Move {
+  hold: Hold;
+  newSeats: string[];
+  /** Empty if it fits. */
+  unfitReason: string;
+  /** The accessible, companion or women-only kinds of seat that it gives up for ordinary ones. */
+  lostAttributes?: SeatAttribute[];
+}
+
+/** A channel that gets other or fewer places, or a block that loses some of its seats. */
+export interface AllocationChange {
+  /** One of these two is empty. */
+  channel: string;
+  blockId: string;
+  /** The number of places before and after. A channel without places is removed. */
+  places: number;
+  newPlaces: number;
+  /** Its seats after the update, or the zone of its quota. */
+  newSeats: string[];
+  newZone: string;
+}
+
+/** A hold or booking that departs or arrives at another time: expected if known, else planned. */
+export interface Retiming {
+  hold: Hold;
+  departureMs: number | undefined;
+  newDepartureMs: number | undefined;
+  arrivalMs: number | undefined;
+  newArrivalMs: number | undefined;
+}
+
+export async function previewUpdate(
+  dispatcher: Dispatcher,
+  update: TripUpdate,
+  options?: CallOptions,
+): Promise<UpdatePreview> {
+  for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
+    const pages = await readPages(dispatcher, update, options);
+    if (pages !== undefined) return preview(pages);
+  }
+  const message = "the trip changed during the preview; freeze its sale first";
+  throw new RefusedError("VERSION_MISMATCH", message);
+}
+
+/** Returns undefined if the plan changed between two pages. */
+async function readPages(
+  dispatcher: Dispatcher,
+  update: TripUpdate,
+  options?: CallOptions,
+): Promise<pb.PreviewUpdateResponse[] | undefined> {
+  const { tripId } = update;
+  const request = pb.PreviewUpdateRequest.create({ tripId, update: wireUpdate(update) });
+  const shard = dispatcher.shardOf(tripId);
+  const rpc = { shard, timeoutMs: dispatcher.longTimeoutMs, needs: updateFeature(update) };
+  const identity = (page: pb.PreviewUpdateResponse): bigint => page.planId || page.version;
+  const pages: pb.PreviewUpdateResponse[] = [];
+  try {
+    do {
+      const page = await dispatcher.call(methods.previewUpdate, request, rpc, options);
+      if (identity(page) !== identity(pages[0] ?? page)) return undefined;
+      pages.push(page);
+      request.pageToken = page.nextPageToken;
+    } while (request.pageToken !== "");
+  } catch (error) {
+    if (hasCode(error, "VERSION_MISMATCH")) return undefined;
+    throw error;
+  }
+  return pages;
+}
+
+function preview(pages: pb.PreviewUpdateResponse[]): UpdatePreview {
+  const { version, kept, moved, unfit, planId, retimed, shrunk, zoneMapping } = pages.at(-1)!;
+  return {
+    version,
+    kept,
+    moved,
+    unfit,
+    planId,
+    retimed,
+    shrunk,
+    zoneMapping,
+    moves: pages.flatMap((page) => page.moves.map(move)),
+    allocations: pages.flatMap((page) =>
+      page.allocations.map((each) => ({ ...each, blockId: formatId(each.blockId) })),
+    ),
+    retimings: pages.flatMap((page) => page.retimings.map(retiming)),
+  };
+}
+
+function move(wire: pb.Move): Move {
+  const lostAttributes = attributeNames(wire.lostAttributes);
+  return { ...wire, hold: hold(required("hold", wire.hold)), lostAttributes };
+}
+
+function retiming(wire: pb.Retiming): Retiming {
+  return {
+    hold: hold(required("hold", wire.hold)),
+    departureMs: optionalMs(wire.departureMs),
+    newDepartureMs: optionalMs(wire.newDepartureMs),
+    arrivalMs: optionalMs(wire.arrivalMs),
+    newArrivalMs: optionalMs(wire.newArrivalMs),
+  };
+}

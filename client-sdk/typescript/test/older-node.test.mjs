@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { promisify } from "node:util";
+
+import { Server, ServerCredentials } from "@grpc/grpc-js";
+import { Client, newId } from "seatgrid";
+
+import { GetTopologyResponse } from "../dist/generated/seatgrid/v1/cluster.js";
+import { methods } from "../dist/transport/methods.js";
+import { COACH, PATIENT } from "./node.mjs";
+
+test("an option is not sent to a node that would ignore it", async (t) => {
+  // This node implements nothing but discovery, so any request that reaches it fails as internal.
+  const server = new Server();
+  const port = await promisify(server.bindAsync).call(
+    server,
+    "127.0.0.1:0",
+    ServerCredentials.createInsecure(),
+  );
+  const endpoint = `127.0.0.1:${port}`;
+  const topology = GetTopologyResponse.create({
+    clusterId: "older",
+    shardCount: 1,
+    nodes: [{ nodeId: 1n, endpoint }],
+    shards: [{ leader: 1n, term: 1n, voters: [1n] }],
+  });
+  const answer = (_, reply) => reply(null, GetTopologyResponse.encode(topology).finish());
+  server.register(methods.getTopology.path, answer, Buffer.from, Buffer.from, "unary");
+  const client = await Client.connect(endpoint, PATIENT);
+  t.after(() => client.close().then(() => server.forceShutdown()));
+
+  const [tripId, holdId] = ["coach", newId()];
+  const calls = {
+    fromStop: client.hold({ tripId, seats: ["1A"], fromStop: "B" }),
+    toStop: client.joinWaitlist({ tripId, quantity: 1, toStop: "B" }),
+    ifFence: client.batch({ tripId, commands: [{ type: "cancel", holdId, ifFence: 1n }] }),
+    ifPlan: client.updateTrip({ tripId, force: true, ifPlan: 1n }),
+    ifVersion: client.cancelTrip({ tripId, ifVersion: 1n }),
+    zoneMapping: client.previewUpdate({ tripId, zoneMapping: [{ oldZone: "A", newZone: "B" }] }),
+    "stops.id": client.openTrip({ tripId, layout: COACH, stops: ["A", { name: "B", id: "b" }] }),
+  };
+  const isRefused = ([option, call]) =>
+    assert.rejects(call, {
+      kind: "invalid",
+      message: RegExp(`^${option} needs cluster version 4`),
+    });
+  await Promise.all(Object.entries(calls).map(isRefused));
+});
