@@ -25,6 +25,8 @@ export type { FeedBatch, FeedChange, FeedQuery, FeedStart } from "./feed/read.js
 export type { FeedTail, TailOptions } from "./feed/tail.js";
 export type { GuardOptions, HoldGuard } from "./guard.js";
 export { idFromKey, newId } from "./ids.js";
+export { LayoutError } from "./layout/error.js";
+export { parseLayout, readLayout } from "./layout/file.js";
 export type {
   CancelTripRequest,
   DeleteTripRequest,
