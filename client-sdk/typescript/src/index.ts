@@ -77,5 +77,6 @@ export type { CallOptions, ClientOptions, TlsOptions } from "./options.js";
 export type { AllocationChange, Move, Retiming, UpdatePlan, UpdatePreview } from "./plan.js";
 export type { HoldFilter, SeatQuery, TripQuery } from "./queries.js";
 export type { Subscription, SubscriptionOptions } from "./subscription.js";
+export { SeatMapView, type ViewedTrip } from "./view/seat-map.js";
 export type { Joined, WaitlistEntry, WaitlistFilter, WaitlistStatus } from "./waitlist.js";
 export type { Watch, WatchEvent, WatchQuery } from "./watch.js";
