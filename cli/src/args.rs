@@ -90,6 +90,8 @@ pub(crate) enum Command {
     Block(block::BlockArgs),
     /// Put blocked seats back on sale.
     Unblock(block::UnblockArgs),
+    /// List the blocks of a trip.
+    Blocks(block::ListArgs),
     /// Freeze, thaw or close the sale of a trip.
     #[command(subcommand)]
     Sale(sale::SaleCommand),
@@ -194,7 +196,8 @@ pub(crate) enum TripCommand {
     Update(Box<update::UpdateArgs>),
     /// Move a trip to another layout.
     ///
-    /// A booking keeps seats of the same name, or is reseated together in the same zone.
+    /// A booking keeps seats of the same name, or is reseated together in the matching zone. If a
+    /// booking would end or an allocation shrink, lists them and exits with 4, unless forced.
     SwapVehicle(update::SwapArgs),
     /// Cancel a trip and all its bookings. This cannot be undone.
     Cancel(lifecycle::CancelArgs),

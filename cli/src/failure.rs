@@ -10,6 +10,7 @@ use gtfs::error::GtfsError;
 use proto::code::meaning;
 use serde_json::{Value, json};
 
+use crate::commands::places::PlacesView;
 use crate::escape;
 use crate::output::{Output, unix_ms_text};
 use crate::value::{legs_text, state_text};
@@ -68,6 +69,12 @@ impl Failure {
         self
     }
 
+    /// Adds a field for `--output json`.
+    pub(crate) fn with_field(mut self, name: &str, value: &impl serde::Serialize) -> Self {
+        self.detail[name] = json!(value);
+        self
+    }
+
     /// Adds a step to take before the one already suggested.
     pub(crate) fn prepend_hint(mut self, first: String) -> Self {
         match self.hint.take() {
@@ -79,6 +86,11 @@ impl Failure {
     /// Whether the cluster answered with `code`.
     pub(crate) fn has_code(&self, code: Code) -> bool {
         self.detail["code"] == meaning(code).name
+    }
+
+    /// Whether a call to the cluster failed.
+    pub(crate) fn is_from_cluster(&self) -> bool {
+        self.detail["code"].is_string()
     }
 
     /// Whether the failure prints that the cluster is unavailable or timed out.
@@ -227,6 +239,7 @@ fn code_hint(code: Code) -> Option<&'static str> {
         Code::UnknownSeat => Some("`seatgrid trip show TRIP --seats` draws the seats"),
         Code::UnknownZone => Some("`seatgrid trip show TRIP` lists the zones"),
         Code::UnknownHold => Some("use the id that `seatgrid hold` printed for this trip"),
+        Code::UnknownBlock => Some("`seatgrid blocks TRIP` lists the blocks"),
         Code::IdReused => {
             Some("a retry must repeat the command exactly; use a new id for a new command")
         }
@@ -259,6 +272,9 @@ fn add_refusal(detail: &mut Value, refusal: &Refusal) {
     if refusal.superseded {
         detail["superseded"] = json!(true);
         detail["state"] = json!(refusal.state.map(state_text));
+    }
+    if let Some(places) = &refusal.places {
+        detail["places"] = json!(PlacesView::from(&**places));
     }
     if let Some(fence) = refusal.fence {
         detail["fence"] = json!(fence.get());

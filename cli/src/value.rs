@@ -50,6 +50,22 @@ pub(crate) fn named<T: FromStr<Err: Display>>(text: &str) -> Result<(String, T),
     Ok((name.to_owned(), value.parse().map_err(|error: T::Err| error.to_string())?))
 }
 
+/// Parses `NAME=TEXT`, where the text may contain `=`.
+pub(crate) fn named_text(text: &str) -> Result<(String, String), String> {
+    let (name, value) = text.split_once('=').ok_or("expected a name, `=` and a value")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
+/// Turns the wire format's 0 for "not set" into `None`.
+pub(crate) fn non_zero(number: u64) -> Option<u64> {
+    (number > 0).then_some(number)
+}
+
+/// Formats a seat's state, as in `sold`.
+pub(crate) fn seat_state_text(state: pb::SeatState) -> String {
+    word(state.as_str_name(), "SEAT_STATE_")
+}
+
 /// Formats seat names, or else a quantity in a zone.
 pub(crate) fn places_text(seats: &[String], zone: &str, quantity: u32) -> String {
     if seats.is_empty() && quantity > 0 { format!("{quantity} × {zone}") } else { seats.join(" ") }

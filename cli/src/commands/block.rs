@@ -3,11 +3,13 @@
 use clap::ArgGroup;
 use clap::builder::NonEmptyStringValueParser;
 use client_sdk::ids::{CommandId, Legs, TripId};
-use client_sdk::{Block, Unblock};
+use client_sdk::{Block, Client, Unblock};
+use serde::Serialize;
 
 use super::outcome::{Key, Outcome, send};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::output::{Show, optional, table, table_text};
 use crate::value;
 
 #[derive(Debug, clap::Args)]
@@ -38,7 +40,7 @@ pub(crate) struct BlockArgs {
 pub(crate) struct UnblockArgs {
     /// Trip id.
     trip: TripId,
-    /// Block id printed by `block`.
+    /// Block id printed by `block` or `blocks`.
     block: CommandId,
     /// Seats to unblock. Default: the whole block.
     seats: Vec<String>,
@@ -70,4 +72,56 @@ pub(crate) async fn unblock(context: &Context, args: UnblockArgs) -> Result<(), 
     let (unblocked, status) = send(&context.client().await?, Some(request.id), request).await?;
     let left = Some(unblocked.left);
     context.print(&Outcome { left, ..Outcome::new("unblocked", unblocked.position, status) })
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ListArgs {
+    /// Trip id.
+    trip: TripId,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct Listing {
+    blocks: Vec<BlockView>,
+}
+
+#[derive(Debug, Serialize)]
+struct BlockView {
+    id: String,
+    seats: Vec<String>,
+    zone: String,
+    quantity: u32,
+    legs: Option<String>,
+    reason: String,
+    created_at_ms: u64,
+}
+
+impl Listing {
+    pub(super) async fn read(client: &Client, trip: &TripId) -> Result<Self, Failure> {
+        let blocks = client.list_blocks(trip).await?.into_iter().map(|block| BlockView {
+            id: value::id_text(&block.block_id),
+            seats: block.seats,
+            zone: block.zone,
+            quantity: block.quantity,
+            legs: block.legs.map(value::legs_text),
+            reason: block.reason,
+            created_at_ms: block.created_at_ms,
+        });
+        Ok(Self { blocks: blocks.collect() })
+    }
+}
+
+impl Show for Listing {
+    fn text(&self) -> String {
+        let mut table = table(["BLOCK", "PLACES", "LEGS", "REASON"]);
+        for BlockView { id, seats, zone, quantity, legs, reason, .. } in &self.blocks {
+            let places = value::places_text(seats, zone, *quantity);
+            table.add_row([id, &places, &optional(legs.as_ref()), reason]);
+        }
+        table_text(&table)
+    }
+}
+
+pub(crate) async fn list(context: &Context, args: ListArgs) -> Result<(), Failure> {
+    context.print(&Listing::read(&context.client().await?, &args.trip).await?)
 }

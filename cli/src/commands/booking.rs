@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 use client_sdk::ids::{BuyerId, Fence, HoldId, TripId};
 use client_sdk::pb::LatePolicy;
-use client_sdk::{BeginPayment, Cancel, Confirm, Extend, Release, Swap, Transfer};
+use client_sdk::{BeginPayment, Cancel, CancelWith, Confirm, Extend, Release, Swap, Transfer};
 
 use super::outcome::{Key, Outcome, send};
 use super::rules::Entitlement;
@@ -91,6 +91,9 @@ pub(crate) struct CancelArgs {
     /// Number of general-admission places to cancel.
     #[arg(long, conflicts_with = "seats", value_parser = clap::value_parser!(u32).range(1..))]
     quantity: Option<u32>,
+    /// Require this fencing token, so that a booking that was transferred is not cancelled.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    fence: Option<u64>,
     #[command(flatten)]
     key: Key,
 }
@@ -180,8 +183,10 @@ pub(crate) async fn cancel(context: &Context, args: CancelArgs) -> Result<(), Fa
         None if args.seats.is_empty() => Cancel::all(&trip, hold),
         None => Cancel::seats(&trip, hold, args.seats),
     };
-    let request = Cancel { id: args.key.id.or(request.id), ..request };
-    let (cancelled, status) = send(&context.client().await?, request.id, request).await?;
+    let id = args.key.id.or(request.id);
+    let mut request = CancelWith::from(Cancel { id, ..request });
+    request.fence = args.fence.map(Fence::new);
+    let (cancelled, status) = send(&context.client().await?, id, request).await?;
     let left = Some(cancelled.left);
     context.print(&Outcome { left, ..Outcome::new("cancelled", cancelled.position, status) })
 }

@@ -56,7 +56,7 @@ struct Listing {
 }
 
 #[derive(Debug, Serialize)]
-struct ChannelView {
+pub(super) struct ChannelView {
     name: String,
     seats: Vec<String>,
     zone: String,

@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::outcome::{Status, send};
 use super::rules::Entitlement;
+use super::stops::Ride;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{Show, unix_ms_text};
@@ -53,6 +54,8 @@ pub(crate) struct Args {
     /// Leg range, such as 0..2. Default: the whole trip.
     #[arg(long, value_parser = value::legs)]
     legs: Option<Legs>,
+    #[command(flatten)]
+    ride: Ride,
     /// Hold id, which is also the idempotency key. Default: a new id.
     #[arg(long)]
     id: Option<HoldId>,
@@ -123,6 +126,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         Hold { id, buyer: args.buyer, legs, ttl, ..request }.into()
     };
     let request = request
+        .between(args.ride.from.unwrap_or_default(), args.ride.to.unwrap_or_default())
         .reference(args.reference.unwrap_or_default())
         .channel(args.channel.unwrap_or_default())
         .entitlements(Entitlement::mask(&args.entitled));

@@ -140,14 +140,18 @@ struct Listing {
 
 impl Show for Listing {
     fn text(&self) -> String {
-        let mut table = table(["TRIP", "HOLD", "STATE", "PLACES", "LEGS", "BUYER", "REFERENCE"]);
-        for view in &self.holds {
-            let HoldView { trip, hold, state, legs, buyer, reference, .. } = view;
-            let legs = optional(legs.as_ref());
-            table.add_row([trip, hold, state, &view.places(), &legs, buyer, reference]);
-        }
-        table_text(&table)
+        holds_text(&self.holds)
     }
+}
+
+pub(super) fn holds_text(holds: &[HoldView]) -> String {
+    let mut table = table(["TRIP", "HOLD", "STATE", "PLACES", "LEGS", "BUYER", "REFERENCE"]);
+    for view in holds {
+        let HoldView { trip, hold, state, legs, buyer, reference, .. } = view;
+        let legs = optional(legs.as_ref());
+        table.add_row([trip, hold, state, &view.places(), &legs, buyer, reference]);
+    }
+    table_text(&table)
 }
 
 pub(crate) async fn list(context: &Context, args: ListArgs) -> Result<(), Failure> {

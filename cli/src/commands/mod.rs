@@ -13,6 +13,7 @@ pub(crate) mod cluster;
 mod cluster_health;
 pub(crate) mod cluster_init;
 pub(crate) mod completions;
+mod definition;
 pub(crate) mod dev;
 pub(crate) mod edge;
 pub(crate) mod fault;
@@ -28,6 +29,8 @@ pub(crate) mod manifest;
 pub(crate) mod member;
 pub(crate) mod node;
 pub(crate) mod outcome;
+pub(crate) mod places;
+mod plan;
 pub(crate) mod publish;
 pub(crate) mod rebalance;
 pub(crate) mod revocation;
@@ -40,6 +43,7 @@ pub(crate) mod seat_drawing;
 pub(crate) mod show;
 pub(crate) mod stops;
 pub(crate) mod tenant;
+mod timetable;
 pub(crate) mod token;
 pub(crate) mod trip;
 mod unsafe_recover;
@@ -83,6 +87,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Feed(args) => feed::run(context, args).await,
         Command::Block(args) => block::block(context, args).await,
         Command::Unblock(args) => block::unblock(context, args).await,
+        Command::Blocks(args) => block::list(context, args).await,
         Command::Sale(args) => sale::run(context, args).await,
         Command::Seat(args) => seat::run(context, args).await,
         Command::Cluster(args) => cluster::run(context, args).await,

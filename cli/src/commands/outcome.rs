@@ -5,6 +5,7 @@ use client_sdk::pb::{self, Code};
 use client_sdk::{Client, Operation, Position, new_command_id};
 use serde::Serialize;
 
+use super::places::PlacesView;
 use crate::failure::Failure;
 use crate::output::{Show, optional, pairs, unix_ms_text};
 use crate::value::state_text;
@@ -35,23 +36,27 @@ pub(super) async fn send<R: Operation>(
         (Code::UnknownOutcome, None) => Failure::from(error).hint("repeating the command is safe"),
         _ => error.into(),
     })?;
-    let client_sdk::Outcome { value, replayed, state, superseded, .. } = outcome.check()?;
-    Ok((value, Status { replayed, state: state.map(state_text), superseded }))
+    let client_sdk::Outcome { value, replayed, state, superseded, places, .. } = outcome.check()?;
+    let places = places.as_deref().map(PlacesView::from);
+    Ok((value, Status { replayed, state: state.map(state_text), superseded, places }))
 }
 
-/// Whether a result was replayed, and the present state of its hold.
+/// Whether a result was replayed, and the present state and places of its hold.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Status {
     replayed: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     state: Option<String>,
     superseded: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    places: Option<PlacesView>,
 }
 
 impl Status {
     /// Renders a result's lines, followed by the status if it was replayed.
     pub(super) fn after(&self, lines: &[(&str, String)]) -> String {
         let mut lines = lines.to_vec();
+        lines.extend(self.places.iter().flat_map(PlacesView::lines));
         if self.replayed {
             let since = if self.superseded { "; the places have changed since" } else { "" };
             lines.push(("replayed", format!("result of an earlier attempt{since}")));

@@ -75,7 +75,14 @@ impl Show for Sale {
 /// The first stop that can still be boarded. A stop without a time is left at the next known one.
 fn first_stop_on_sale(stops: &[pb::Stop], offset_ms: i64, now_ms: u64) -> Option<usize> {
     (0..stops.len().saturating_sub(1)).find(|&index| {
-        let mut times = stops[index..].iter().flat_map(|stop| [stop.departure_ms, stop.arrival_ms]);
+        let mut times = stops[index..].iter().flat_map(|stop| {
+            [
+                stop.expected_departure_ms,
+                stop.departure_ms,
+                stop.expected_arrival_ms,
+                stop.arrival_ms,
+            ]
+        });
         let departure = times.find(|&ms| ms > 0);
         !stops[index].no_boarding
             && departure.is_none_or(|ms| ms.saturating_add_signed(offset_ms) > now_ms)

@@ -4,12 +4,15 @@ use client_sdk::ids::{Legs, Timestamp, TripId};
 use client_sdk::{TripView, pb};
 use serde::Serialize;
 
+use super::channel::ChannelView;
+use super::definition::SeatView;
 use super::sale_state::{RulesView, Sale};
 use super::seat_drawing::draw;
+use super::timetable::{self, StopView};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{Show, optional, pairs, table, table_text, unix_ms_text};
-use crate::value::{self, word};
+use crate::value;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -42,21 +45,16 @@ pub(crate) struct TripDetails {
     live_holds: u32,
     rules: RulesView,
     channels: Vec<String>,
+    allocations: Vec<ChannelView>,
+    source_key: String,
     stops: Vec<String>,
-    timetable: Vec<StopTimes>,
+    timetable: Vec<StopView>,
     totals: Counts,
     zones: Vec<Zone>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    seats: Vec<Seat>,
+    seats: Vec<SeatView>,
     #[serde(skip)]
     drawing: Option<String>,
-}
-
-#[derive(Debug, Serialize)]
-struct StopTimes {
-    stop: String,
-    arrival_ms: Option<u64>,
-    departure_ms: Option<u64>,
 }
 
 #[derive(Debug, Serialize)]
@@ -77,14 +75,6 @@ struct Counts {
     blocked: u32,
 }
 
-#[derive(Debug, Serialize)]
-struct Seat {
-    number: u32,
-    name: String,
-    zone: String,
-    state: String,
-}
-
 impl From<Option<pb::Totals>> for Counts {
     fn from(totals: Option<pb::Totals>) -> Self {
         let pb::Totals { capacity, free, held, paying, sold, blocked } = totals.unwrap_or_default();
@@ -99,36 +89,14 @@ impl From<pb::GetTripResponse> for TripDetails {
 }
 
 impl TripDetails {
-    fn timetable_text(&self) -> Option<String> {
-        self.timetable.iter().find_map(|stop| stop.arrival_ms.or(stop.departure_ms))?;
-        let mut table = table(["STOP", "NAME", "ARRIVAL", "DEPARTURE"]);
-        for (index, stop) in self.timetable.iter().enumerate() {
-            let times =
-                [stop.arrival_ms, stop.departure_ms].map(|ms| optional(ms.map(unix_ms_text)));
-            table.add_row([[index.to_string(), stop.stop.clone()], times].concat());
-        }
-        Some(table_text(&table))
-    }
-
     fn new(trip: pb::GetTripResponse, as_of_ms: Option<u64>) -> Self {
         let now_ms = as_of_ms.unwrap_or_else(|| value::unix_ms(jiff::Timestamp::now()));
-        let timetable = trip.stops.iter().map(|stop| StopTimes {
-            stop: stop.name.clone(),
-            arrival_ms: (stop.arrival_ms > 0).then_some(stop.arrival_ms),
-            departure_ms: (stop.departure_ms > 0).then_some(stop.departure_ms),
-        });
         let sale = Sale::at(&trip, now_ms);
         let drawing = (!trip.seats.is_empty()).then(|| draw(&trip.seats));
         let zones = trip.zones.into_iter().map(|zone| Zone {
             zone: zone.zone,
             general_admission: zone.general_admission,
             counts: zone.totals.into(),
-        });
-        let seats = trip.seats.into_iter().map(|seat| Seat {
-            number: seat.number,
-            state: word(seat.state().as_str_name(), "SEAT_STATE_"),
-            name: seat.name,
-            zone: seat.zone,
         });
         Self {
             sale,
@@ -138,13 +106,15 @@ impl TripDetails {
             incarnation: trip.incarnation,
             as_of_ms,
             rules: trip.rules.unwrap_or_default().into(),
-            channels: trip.channels.into_iter().map(|channel| channel.name).collect(),
-            timetable: timetable.collect(),
+            channels: trip.channels.iter().map(|channel| channel.name.clone()).collect(),
+            allocations: trip.channels.into_iter().map(ChannelView::from).collect(),
+            source_key: trip.source_key,
+            timetable: trip.stops.iter().map(StopView::from).collect(),
             live_holds: trip.live_holds,
             stops: trip.stops.into_iter().map(|stop| stop.name).collect(),
             totals: trip.totals.into(),
             zones: zones.collect(),
-            seats: seats.collect(),
+            seats: trip.seats.into_iter().map(SeatView::from).collect(),
             drawing,
         }
     }
@@ -170,8 +140,12 @@ impl Show for TripDetails {
             let numbers = [capacity, free, held, paying, sold, blocked].map(u32::to_string);
             table.add_row(std::iter::once(zone.clone()).chain(numbers));
         }
-        let parts =
-            [Some(head), self.timetable_text(), Some(table_text(&table)), self.drawing.clone()];
+        let parts = [
+            Some(head),
+            timetable::text(&self.timetable),
+            Some(table_text(&table)),
+            self.drawing.clone(),
+        ];
         Vec::from_iter(parts.into_iter().flatten()).join("\n\n")
     }
 }

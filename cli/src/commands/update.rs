@@ -8,14 +8,17 @@ use client_sdk::pb::{self, Code};
 use client_sdk::{Client, TripView, UpdateTrip, wire_layout};
 use serde::Serialize;
 
-use super::holds::HoldView;
 use super::outcome::{Key, Outcome, send};
+use super::plan::{self, Plan};
 use super::rules::Rules;
-use super::stops::{self, Stops};
+use super::stops::{self, Delay, Stops};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::{Show, pairs, table, table_text};
+use crate::output::{Output, Show};
 use crate::value;
+
+/// Times that an update is planned while sales keep changing its plan.
+const ATTEMPTS: usize = 3;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct UpdateArgs {
@@ -26,15 +29,19 @@ pub(crate) struct UpdateArgs {
     title: Option<String>,
     #[command(flatten)]
     stops: Stops,
-    /// Match --stops to the old stops by position instead of by name.
+    /// Match --stops to the old stops by position instead of by id and name.
     #[arg(long, requires = "stops")]
     rename_stops: bool,
-    /// Shift the times, as in 20m or -5m.
-    #[arg(long, value_name = "DURATION", allow_hyphen_values = true)]
+    /// Shift the planned times, as in 20m or -5m.
+    #[arg(long, value_name = "DURATION", allow_hyphen_values = true, group = "delays")]
     #[arg(value_parser = value::signed_ms)]
     delay: Option<i64>,
-    /// First stop that --delay applies to.
-    #[arg(long, value_name = "STOP", requires = "delay")]
+    /// Expect the trip this much later than planned, and keep the planned times. 0 is on time.
+    #[arg(long, value_name = "DURATION", allow_hyphen_values = true, group = "delays")]
+    #[arg(value_parser = value::signed_ms)]
+    expected_delay: Option<i64>,
+    /// First stop that --delay or --expected-delay applies to.
+    #[arg(long, value_name = "STOP", requires = "delays")]
     delay_from: Option<String>,
     /// Capacity of a general-admission zone. Repeatable.
     #[arg(long, value_name = "ZONE=N", value_parser = value::named::<u32>)]
@@ -51,6 +58,9 @@ pub(crate) struct SwapArgs {
     /// Layout file of the new vehicle.
     #[arg(long)]
     layout: PathBuf,
+    /// The new zone that replaces an old one, where names do not decide. Repeatable.
+    #[arg(long, value_name = "OLD=NEW", value_parser = value::named_text)]
+    map_zone: Vec<(String, String)>,
     #[command(flatten)]
     target: Target,
 }
@@ -59,12 +69,15 @@ pub(crate) struct SwapArgs {
 struct Target {
     /// Trip id.
     trip: TripId,
-    /// List the bookings that would move or not fit, and change nothing.
+    /// List the bookings and allocations that would change, and change nothing.
     #[arg(long)]
     dry_run: bool,
-    /// End the holds, bookings and blocks that do not fit.
+    /// End the holds, bookings and blocks that do not fit, and shrink allocations.
     #[arg(long)]
     force: bool,
+    /// Apply exactly the plan that --dry-run printed, or fail. Unaffected sales may continue.
+    #[arg(long, value_name = "ID", conflicts_with = "dry_run", value_parser = plan::parse_id)]
+    plan: Option<u64>,
     /// Apply only if the trip still has the version that --dry-run printed.
     #[arg(long, value_name = "VERSION", conflicts_with = "dry_run")]
     if_version: Option<u64>,
@@ -75,12 +88,13 @@ struct Target {
 pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Failure> {
     let client = context.client().await?;
     let old = client.trip(&args.target.trip, TripView::default()).await?;
+    let delay = args.delay.map(Delay::Planned).or(args.expected_delay.map(Delay::Expected));
     let mut stops = Vec::new();
-    if args.stops.is_given() || args.delay.is_some() {
+    if args.stops.is_given() || delay.is_some() {
         stops = args.stops.apply_to(&old.stops, args.rename_stops)?;
     }
-    if let Some(ms) = args.delay {
-        stops::delay(&mut stops, args.delay_from.as_deref(), ms)?;
+    if let Some(delay) = delay {
+        stops::delay(&mut stops, args.delay_from.as_deref(), delay)?;
     }
     let base = old.rules.filter(|_| !args.reset_rules).unwrap_or_default();
     let has_rules = args.reset_rules || args.rules != Rules::default();
@@ -101,7 +115,9 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
 
 pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<(), Failure> {
     let layout = Some(wire_layout(&Layout::read(&args.layout)?));
-    let update = pb::TripUpdate { layout, ..Default::default() };
+    let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
+    let zone_mapping = args.map_zone.into_iter().map(mapping).collect();
+    let update = pb::TripUpdate { layout, zone_mapping, ..Default::default() };
     apply(context, &context.client().await?, args.target, update).await
 }
 
@@ -112,81 +128,122 @@ async fn apply(
     update: pb::TripUpdate,
 ) -> Result<(), Failure> {
     if target.dry_run {
-        let pb::PreviewUpdateResponse { version, kept, moved, unfit, moves, .. } =
-            client.preview_update(&target.trip, &update).await?;
-        context.print(&Plan {
-            version,
-            kept,
-            moved,
-            unfit,
-            moves: moves.into_iter().map(Move::from).collect(),
-        })?;
-        let force = if unfit > 0 { " --force" } else { "" };
-        let next = format!("nothing was changed; apply with --if-version {version}{force}");
-        context.output.status(&next);
+        let plan = Plan::from(preview(client, &target.trip, &update).await?);
+        context.print(&plan)?;
+        context.output.status(&format!("nothing was changed; apply with {}", plan.options()));
         return Ok(());
     }
-    let request = UpdateTrip::new(&target.trip, update)
-        .id(target.key.or_new())
-        .force(target.force)
-        .if_version(target.if_version.unwrap_or(0));
-    match send(client, Some(request.id), request).await {
-        Err(failure) if failure.has_code(Code::BookingsAffected) => {
-            Err(failure.hint("--dry-run lists them; --force ends them"))
+    // A retry must repeat its request exactly, so one with --id gets no guard but the user's.
+    let has_id = target.key.id.is_some();
+    let may_guard = !has_id && target.plan.is_none() && target.if_version.is_none();
+    let mut attempt = 1;
+    loop {
+        let plan = match preview(client, &target.trip, &update).await {
+            Ok(plan) => Some(plan),
+            // An update that has run can be invalid by now, and is still replayed.
+            Err(failure) if has_id && failure.is_from_cluster() && !failure.reports_outage() => {
+                None
+            }
+            Err(failure) if failure.has_code(Code::VersionMismatch) && !target.force => None,
+            Err(failure) => return Err(failure),
+        };
+        // Sales must not hold up an update that cannot end anything.
+        let guard = plan.as_ref().filter(|_| may_guard && (target.force || attempt < ATTEMPTS));
+        let if_plan = target.plan.or(guard.map(|plan| plan.plan_id)).unwrap_or(0);
+        let id = target.key.or_new();
+        let request = UpdateTrip::new(&target.trip, update.clone())
+            .id(id)
+            .force(target.force)
+            .if_version(target.if_version.unwrap_or(0))
+            .if_plan(if_plan);
+        match send(client, Some(id), request).await {
+            Ok((receipt, status)) => {
+                let plan = plan.filter(|plan| was_applied(plan, if_plan, &receipt)).map(Plan::from);
+                if plan.is_none() && !receipt.replayed {
+                    context
+                        .output
+                        .status("the trip had other changes too; see `seatgrid feed tail`");
+                }
+                let outcome = Outcome::managed("updated", (receipt, status));
+                return context.print(&Applied { outcome, plan });
+            }
+            Err(failure)
+                if may_guard && attempt < ATTEMPTS && failure.has_code(Code::VersionMismatch) =>
+            {
+                attempt += 1
+            }
+            Err(failure) if if_plan != 0 && failure.has_code(Code::UnknownOutcome) => {
+                let plan = plan::id_text(if_plan);
+                return Err(failure.hint(format!("retry with --id {id} --plan {plan}")));
+            }
+            Err(failure) => return Err(explain(context, failure, plan.map(Plan::from))?),
+        }
+    }
+}
+
+/// Fails if an older node would ignore a part of the update.
+async fn preview(
+    client: &Client,
+    trip: &TripId,
+    update: &pb::TripUpdate,
+) -> Result<pb::PreviewUpdateResponse, Failure> {
+    let plan = client.preview_update(trip, update).await?;
+    let has_details = |stop: &pb::Stop| {
+        stop.expected_arrival_ms > 0
+            || stop.expected_departure_ms > 0
+            || [&stop.id, &stop.station, &stop.platform].iter().any(|text| !text.is_empty())
+    };
+    if plan.plan_id == 0
+        && (update.stops.iter().any(has_details) || !update.zone_mapping.is_empty())
+    {
+        let what = "stop ids, stations, platforms, expected times and zone mappings";
+        return Err(Failure::usage(format!("{what} need cluster version 4")));
+    }
+    Ok(plan)
+}
+
+/// Whether the node checked the plan's id, or made only the plan's own changes since the preview.
+fn was_applied(plan: &pb::PreviewUpdateResponse, if_plan: u64, receipt: &pb::Receipt) -> bool {
+    if if_plan != 0 {
+        return plan.plan_id == if_plan;
+    }
+    let changes = 1 + u64::from(plan.unfit) + 2 * u64::from(plan.moved);
+    (receipt.version, receipt.ended, receipt.moved)
+        == (plan.version + changes, plan.unfit, plan.moved)
+}
+
+/// Adds a hint to a refusal, and shows the plan if the update needs `--force`.
+fn explain(context: &Context, failure: Failure, plan: Option<Plan>) -> Result<Failure, Failure> {
+    Ok(match plan {
+        Some(plan) if failure.has_code(Code::BookingsAffected) => {
+            if context.output == Output::Table {
+                context.print(&plan)?;
+            }
+            let hint =
+                format!("nothing was changed, as with --dry-run; apply with {}", plan.options());
+            failure.hint(hint).with_field("plan", &plan)
         }
         // The request is built from the trip's state, so a repeated --delay differs from the first.
-        Err(failure) if failure.has_code(Code::IdReused) => {
-            Err(failure.hint("a command with this id has run; see `seatgrid trip show TRIP`"))
+        _ if failure.has_code(Code::IdReused) => {
+            failure.hint("a command with this id has run; see `seatgrid trip show TRIP`")
         }
-        result => context.print(&Outcome::managed("updated", result?)),
-    }
+        _ => failure,
+    })
 }
 
 #[derive(Debug, Serialize)]
-struct Plan {
-    version: u64,
-    kept: u32,
-    moved: u32,
-    unfit: u32,
-    moves: Vec<Move>,
-}
-
-#[derive(Debug, Serialize)]
-struct Move {
+struct Applied {
     #[serde(flatten)]
-    hold: HoldView,
-    new_seats: Vec<String>,
-    unfit_reason: Option<String>,
+    outcome: Outcome,
+    /// Absent unless it is exactly what the update did.
+    plan: Option<Plan>,
 }
 
-impl From<pb::Move> for Move {
-    fn from(pb::Move { hold, new_seats, unfit_reason }: pb::Move) -> Self {
-        let hold = hold.unwrap_or_default();
-        let is_block = hold.state() == pb::HoldState::Unspecified;
-        let mut hold = HoldView::from(hold);
-        if is_block {
-            hold.state = "blocked".to_owned();
-        }
-        Self { hold, new_seats, unfit_reason: (!unfit_reason.is_empty()).then_some(unfit_reason) }
-    }
-}
-
-impl Show for Plan {
+impl Show for Applied {
     fn text(&self) -> String {
-        let head = pairs(&[
-            ("version", self.version.to_string()),
-            ("kept", self.kept.to_string()),
-            ("moved", self.moved.to_string()),
-            ("do not fit", self.unfit.to_string()),
-        ]);
-        let mut table = table(["HOLD", "STATE", "BUYER", "BEFORE", "AFTER"]);
-        for Move { hold, new_seats, unfit_reason } in &self.moves {
-            let after = match unfit_reason {
-                Some(reason) => format!("does not fit: {reason}"),
-                None => new_seats.join(" "),
-            };
-            table.add_row([&hold.hold, &hold.state, &hold.buyer, &hold.places(), &after]);
+        match &self.plan {
+            Some(plan) => plan.lists_after(self.outcome.text()),
+            None => self.outcome.text(),
         }
-        if table.is_empty() { head } else { format!("{head}\n\n{}", table_text(&table)) }
     }
 }

@@ -12,6 +12,7 @@ use serde::Serialize;
 use super::holds::HoldView;
 use super::outcome::{Key, Outcome, send};
 use super::rules::Entitlement;
+use super::stops::Ride;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{Show, optional, pairs, table, table_text, unix_ms_text};
@@ -73,6 +74,8 @@ pub(crate) struct JoinArgs {
     /// Leg range, such as 0..2. Default: the whole trip.
     #[arg(long, value_parser = value::legs)]
     legs: Option<Legs>,
+    #[command(flatten)]
+    ride: Ride,
     /// Id of the entry and its offer, which is also the idempotency key. Default: a new id.
     #[arg(long)]
     id: Option<HoldId>,
@@ -201,6 +204,7 @@ fn request(args: JoinArgs) -> JoinWaitlist {
         ..HoldBest::new(&args.trip, args.quantity)
     };
     JoinWaitlist::new(hold)
+        .between(args.ride.from.unwrap_or_default(), args.ride.to.unwrap_or_default())
         .reference(args.reference.unwrap_or_default())
         .channel(args.channel.unwrap_or_default())
         .entitlements(entitlements)

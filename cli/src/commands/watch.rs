@@ -8,8 +8,8 @@ use super::show::TripDetails;
 use crate::context::Context;
 use crate::escape;
 use crate::failure::Failure;
-use crate::output::{Show, unix_ms_text};
-use crate::value::{id_text, legs_text, places_text, word};
+use crate::output::{Output, Show, unix_ms_text};
+use crate::value::{id_text, legs_text, non_zero, places_text, seat_state_text, word};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -35,10 +35,21 @@ pub(crate) struct ChangeView {
     pub(crate) seats: Vec<u32>,
     pub(crate) zone: String,
     pub(crate) quantity: u32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    state: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fence: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expires_at_ms: Option<u64>,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    previous_buyer: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    reason: String,
 }
 
 impl From<pb::Change> for ChangeView {
     fn from(change: pb::Change) -> Self {
+        let state = Some(change.state()).filter(|&state| state != pb::SeatState::Unspecified);
         Self {
             version: change.version,
             at_ms: change.at_ms,
@@ -49,6 +60,11 @@ impl From<pb::Change> for ChangeView {
             seats: change.seats,
             zone: change.zone,
             quantity: change.quantity,
+            state: state.map(seat_state_text),
+            fence: non_zero(change.fence),
+            expires_at_ms: non_zero(change.expires_at_ms),
+            previous_buyer: change.previous_buyer_id,
+            reason: change.reason,
         }
     }
 }
@@ -75,21 +91,78 @@ impl Show for NamedChange {
     }
 }
 
+#[derive(Debug, Serialize)]
+struct Snapshot {
+    #[serde(flatten)]
+    trip: TripDetails,
+    owners: Vec<OwnerView>,
+}
+
+impl Show for Snapshot {
+    fn text(&self) -> String {
+        self.trip.text()
+    }
+}
+
+/// A live hold, booking or block, with the field names of a change.
+#[derive(Debug, Serialize)]
+struct OwnerView {
+    hold: String,
+    buyer: String,
+    state: String,
+    legs: Option<String>,
+    seats: Vec<u32>,
+    names: Vec<String>,
+    zone: String,
+    quantity: u32,
+    fence: u64,
+    expires_at_ms: Option<u64>,
+    reason: String,
+}
+
+impl OwnerView {
+    fn new(owner: pb::Owner, view: &SeatMapView) -> Self {
+        Self {
+            hold: id_text(&owner.hold_id),
+            state: seat_state_text(owner.state()),
+            buyer: owner.buyer_id,
+            legs: owner.legs.map(legs_text),
+            names: seat_names(view, &owner.seats),
+            seats: owner.seats,
+            zone: owner.zone,
+            quantity: owner.quantity,
+            fence: owner.fence,
+            expires_at_ms: non_zero(owner.expires_at_ms),
+            reason: owner.reason,
+        }
+    }
+}
+
+fn seat_names(view: &SeatMapView, numbers: &[u32]) -> Vec<String> {
+    let name = |&number: &u32| {
+        view.seat(number).map_or_else(|| format!("#{number}"), |seat| seat.name.clone())
+    };
+    numbers.iter().map(name).collect()
+}
+
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let client = context.client().await?;
     let mut watch = client.resume_watch(&args.trip, args.incarnation.unwrap_or(0), args.from);
+    if context.output == Output::Json {
+        watch = watch.with_owners();
+    }
     let mut view = SeatMapView::default();
     loop {
         let event = watch.next().await?;
         // Without a snapshot the view has no seat names, so seats are printed by number.
         let _ = view.apply(&event);
         match event {
-            Event::Snapshot(trip) => context.print(&TripDetails::from(*trip))?,
+            Event::Snapshot(mut trip) => {
+                let owners = trip.owners.drain(..).map(|one| OwnerView::new(one, &view)).collect();
+                context.print(&Snapshot { trip: (*trip).into(), owners })?;
+            }
             Event::Change(change) => {
-                let name = |&number: &u32| {
-                    view.seat(number).map_or_else(|| format!("#{number}"), |seat| seat.name.clone())
-                };
-                let names = change.seats.iter().map(name).collect();
+                let names = seat_names(&view, &change.seats);
                 context.print(&NamedChange { change: change.into(), names })?;
             }
         }

@@ -46,7 +46,7 @@ pub fn seeds() -> Vec<Seed> {
     let hold = pb::GetHoldRequest { trip_id: trip_id(), hold_id, ..Default::default() };
     let seat = pb::ExplainSeatRequest { trip_id: trip_id(), seat: "1A".into(), legs };
     let list = pb::ListTripsRequest { page_size: 9, prefix: "coach".into(), ..Default::default() };
-    let watch = pb::WatchRequest { trip_id: trip_id(), from_version: 7, incarnation: 0 };
+    let watch = pb::WatchRequest { trip_id: trip_id(), from_version: 7, ..Default::default() };
     vec![
         ("trip", named(0, &trip)),
         ("hold", named(1, &hold)),

@@ -6,6 +6,7 @@ use client_sdk::ids::ShardId;
 use client_sdk::{Client, Consumer, FeedBatch, FeedStart, GroupOptions, pb};
 use serde::Serialize;
 
+use crate::commands::definition::DefinitionView;
 use crate::commands::watch::NamedChange;
 use crate::context::Context;
 use crate::escape;
@@ -149,13 +150,17 @@ struct Line {
     change: NamedChange,
     reference: String,
     channel: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    definition: Option<DefinitionView>,
 }
 
 impl Line {
     fn new(shard: ShardId, change: pb::FeedChange) -> Self {
-        let pb::FeedChange { offset, trip_id, change, seat_names, reference, channel } = change;
+        let pb::FeedChange { offset, trip_id, change, seat_names, reference, channel, definition } =
+            change;
         let change = NamedChange { change: change.unwrap_or_default().into(), names: seat_names };
-        Self { shard: shard.get(), offset, trip: trip_id, change, reference, channel }
+        let definition = definition.map(|definition| (*definition).into());
+        Self { shard: shard.get(), offset, trip: trip_id, change, reference, channel, definition }
     }
 }
 

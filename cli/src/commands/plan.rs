@@ -1,0 +1,201 @@
+//! Output form of the plan of a trip update.
+
+use std::collections::BTreeMap;
+
+use client_sdk::pb;
+use serde::Serialize;
+
+use super::definition::zone_names;
+use super::holds::HoldView;
+use super::rules::Entitlement;
+use crate::output::{Show, Table, optional, pairs, table, table_text, unix_ms_text};
+use crate::value::{self, non_zero};
+
+/// Parses a plan id. Refuses 0, which would skip the check.
+pub(super) fn parse_id(text: &str) -> Result<u64, &'static str> {
+    u64::from_str_radix(text, 16)
+        .ok()
+        .and_then(non_zero)
+        .ok_or("expected the id that --dry-run printed")
+}
+
+pub(super) fn id_text(id: u64) -> String {
+    format!("{id:016x}")
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct Plan {
+    version: u64,
+    plan_id: Option<String>,
+    kept: u32,
+    moved: u32,
+    unfit: u32,
+    retimed: u32,
+    shrunk: u32,
+    moves: Vec<Move>,
+    allocations: Vec<Allocation>,
+    retimings: Vec<Retiming>,
+    zone_mapping: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Serialize)]
+struct Move {
+    #[serde(flatten)]
+    hold: HoldView,
+    new_seats: Vec<String>,
+    unfit_reason: Option<String>,
+    lost_attributes: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct Allocation {
+    channel: String,
+    block: String,
+    places: u32,
+    new_places: u32,
+    new_seats: Vec<String>,
+    new_zone: String,
+}
+
+#[derive(Debug, Serialize)]
+struct Retiming {
+    #[serde(flatten)]
+    hold: HoldView,
+    departure_ms: Option<u64>,
+    new_departure_ms: Option<u64>,
+    arrival_ms: Option<u64>,
+    new_arrival_ms: Option<u64>,
+}
+
+impl From<pb::Move> for Move {
+    fn from(pb::Move { hold, new_seats, unfit_reason, lost_attributes }: pb::Move) -> Self {
+        let hold = hold.unwrap_or_default();
+        let is_block = hold.state() == pb::HoldState::Unspecified;
+        let mut hold = HoldView::from(hold);
+        if is_block {
+            hold.state = "blocked".to_owned();
+        }
+        let unfit_reason = (!unfit_reason.is_empty()).then_some(unfit_reason);
+        Self { hold, new_seats, unfit_reason, lost_attributes: Entitlement::names(lost_attributes) }
+    }
+}
+
+impl From<pb::AllocationChange> for Allocation {
+    fn from(change: pb::AllocationChange) -> Self {
+        let block = value::id_text(&change.block_id);
+        let pb::AllocationChange { channel, places, new_places, new_seats, new_zone, .. } = change;
+        Self { channel, block, places, new_places, new_seats, new_zone }
+    }
+}
+
+impl From<pb::Retiming> for Retiming {
+    fn from(change: pb::Retiming) -> Self {
+        Self {
+            hold: change.hold.unwrap_or_default().into(),
+            departure_ms: non_zero(change.departure_ms),
+            new_departure_ms: non_zero(change.new_departure_ms),
+            arrival_ms: non_zero(change.arrival_ms),
+            new_arrival_ms: non_zero(change.new_arrival_ms),
+        }
+    }
+}
+
+impl From<pb::PreviewUpdateResponse> for Plan {
+    fn from(plan: pb::PreviewUpdateResponse) -> Self {
+        Self {
+            version: plan.version,
+            plan_id: non_zero(plan.plan_id).map(id_text),
+            kept: plan.kept,
+            moved: plan.moved,
+            unfit: plan.unfit,
+            retimed: plan.retimed,
+            shrunk: plan.shrunk,
+            moves: plan.moves.into_iter().map(Into::into).collect(),
+            allocations: plan.allocations.into_iter().map(Into::into).collect(),
+            retimings: plan.retimings.into_iter().map(Into::into).collect(),
+            zone_mapping: zone_names(plan.zone_mapping),
+        }
+    }
+}
+
+impl Plan {
+    /// The options that apply exactly this plan.
+    pub(super) fn options(&self) -> String {
+        let force = if self.unfit > 0 || self.shrunk > 0 { " --force" } else { "" };
+        let by_id = self.plan_id.as_ref().map(|id| format!("--plan {id}{force}, or "));
+        format!("{}--if-version {}{force}", optional(by_id), self.version)
+    }
+
+    /// Renders `head`, followed by the lists that are not empty.
+    pub(super) fn lists_after(&self, head: String) -> String {
+        let mut zones = table(["ZONE", "AFTER"]);
+        for (old, new) in &self.zone_mapping {
+            zones.add_row([old, new]);
+        }
+        let tables = [zones, self.move_table(), self.allocation_table(), self.retiming_table()];
+        let lists = tables.iter().filter(|table| !table.is_empty()).map(table_text);
+        Vec::from_iter([head].into_iter().chain(lists)).join("\n\n")
+    }
+
+    fn move_table(&self) -> Table {
+        let mut table = table(["HOLD", "STATE", "BUYER", "BEFORE", "AFTER"]);
+        for Move { hold, new_seats, unfit_reason, lost_attributes } in &self.moves {
+            let after = match (unfit_reason, new_seats.join(" ")) {
+                (Some(reason), _) => format!("does not fit: {reason}"),
+                (None, seats) if lost_attributes.is_empty() => seats,
+                (None, seats) => format!("{seats} (no longer {})", lost_attributes.join(", ")),
+            };
+            table.add_row([&hold.hold, &hold.state, &hold.buyer, &hold.places(), &after]);
+        }
+        table
+    }
+
+    fn allocation_table(&self) -> Table {
+        let mut table = table(["ALLOCATION", "PLACES", "AFTER"]);
+        for one in &self.allocations {
+            let name = if one.block.is_empty() {
+                format!("channel {}", one.channel)
+            } else {
+                format!("block {}", one.block)
+            };
+            let after = match one.new_places {
+                0 => "removed".to_owned(),
+                count => value::places_text(&one.new_seats, &one.new_zone, count),
+            };
+            table.add_row([name, format!("{} → {}", one.places, one.new_places), after]);
+        }
+        table
+    }
+
+    fn retiming_table(&self) -> Table {
+        let time = |ms: Option<u64>| ms.map_or_else(|| "unknown".to_owned(), unix_ms_text);
+        let change = |old, new| {
+            if old == new {
+                "unchanged".to_owned()
+            } else {
+                format!("{} → {}", time(old), time(new))
+            }
+        };
+        let mut table = table(["RETIMED", "STATE", "BUYER", "DEPARTURE", "ARRIVAL"]);
+        for one in &self.retimings {
+            let departure = change(one.departure_ms, one.new_departure_ms);
+            let arrival = change(one.arrival_ms, one.new_arrival_ms);
+            table.add_row([&one.hold.hold, &one.hold.state, &one.hold.buyer, &departure, &arrival]);
+        }
+        table
+    }
+}
+
+impl Show for Plan {
+    fn text(&self) -> String {
+        self.lists_after(pairs(&[
+            ("version", self.version.to_string()),
+            ("kept", self.kept.to_string()),
+            ("moved", self.moved.to_string()),
+            ("do not fit", self.unfit.to_string()),
+            ("retimed", optional(non_zero(self.retimed.into()))),
+            ("shrunk", optional(non_zero(self.shrunk.into()))),
+            ("plan", optional(self.plan_id.as_ref())),
+        ]))
+    }
+}
