@@ -14,6 +14,7 @@ section!(Sink {
     trip_prefix: String = String::new(),
     retry_delay_ms: NonZeroU32 = positive::<1000>(),
     lease_ms: u32 = 15_000,
+    max_definition_bytes: u32 = 512 << 10,
     webhook: Option<Webhook> = None,
     nats: Option<Nats> = None,
     kafka: Option<Kafka> = None,

@@ -4,7 +4,8 @@ use client_sdk::pb;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::views::{Stops, id_text, non_empty};
+use super::definition::TripDefinition;
+use super::views::{Places, id_text, non_empty};
 use crate::error::enum_word;
 use crate::time::Time;
 
@@ -13,34 +14,56 @@ pub(crate) struct Change {
     version: u64,
     pub(crate) kind: String,
     pub(crate) at: Option<Time>,
-    seats: Vec<String>,
-    zone: Option<String>,
-    quantity: u32,
     #[serde(flatten)]
-    stops: Stops,
+    places: Places,
+    /// The state of these places afterwards: `free`, `held`, `paying`, `sold` or `blocked`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    state: Option<String>,
+    #[serde(flatten)]
+    owner: OwnerDetails,
+}
+
+/// Fields of a hold, booking or block that only gateways see.
+#[derive(Default, Serialize, ToSchema)]
+struct OwnerDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     hold_id: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     buyer_id: Option<String>,
+    /// The buyer before a transfer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    previous_buyer_id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fence: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expires_at: Option<Time>,
+    /// Why the places are blocked.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<String>,
 }
 
 impl Change {
     pub(super) fn new(change: &pb::Change, seats: Vec<String>) -> Self {
+        let state = Some(change.state()).filter(|&state| state != pb::SeatState::Unspecified);
         Self {
             version: change.version,
             kind: enum_word(change.kind().as_str_name()),
             at: Time::from_wire(change.at_ms),
-            quantity: change.quantity.max(seats.len() as u32),
-            seats,
-            zone: non_empty(&change.zone),
-            stops: change.legs.into(),
-            hold_id: id_text(&change.hold_id),
-            buyer_id: non_empty(&change.buyer_id),
+            places: Places::new(seats, &change.zone, change.quantity, change.legs),
+            state: state.map(|state| enum_word(state.as_str_name())),
+            owner: OwnerDetails {
+                hold_id: id_text(&change.hold_id),
+                buyer_id: non_empty(&change.buyer_id),
+                previous_buyer_id: non_empty(&change.previous_buyer_id),
+                fence: (change.fence > 0).then_some(change.fence),
+                expires_at: Time::from_wire(change.expires_at_ms),
+                reason: non_empty(&change.reason),
+            },
         }
     }
 
     pub(super) fn anonymized(self) -> Self {
-        Self { hold_id: None, buyer_id: None, ..self }
+        Self { owner: OwnerDetails::default(), ..self }
     }
 }
 
@@ -55,6 +78,12 @@ pub(crate) struct FeedChange {
     pub(crate) change: Change,
     reference: Option<String>,
     channel: Option<String>,
+    /// For `opened` and `updated`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) definition: Option<TripDefinition>,
+    /// Only in a sink's message that would be too large with its definition.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) definition_omitted: Option<bool>,
 }
 
 impl FeedChange {
@@ -68,6 +97,8 @@ impl FeedChange {
             change: Change::new(&change, record.seat_names),
             reference: non_empty(&record.reference),
             channel: non_empty(&record.channel),
+            definition: record.definition.map(|definition| (*definition).into()),
+            definition_omitted: None,
         }
     }
 }

@@ -12,8 +12,8 @@ use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::commands::{
-    Action, BeginPaymentRequest, BlockRequest, ConfirmRequest, ExtendRequest, PartRequest,
-    SaleRequest, SwapRequest,
+    Action, BeginPaymentRequest, BlockRequest, CancelHoldRequest, ConfirmRequest, ExtendRequest,
+    PartRequest, SaleRequest, SwapRequest,
 };
 use super::holds::{HoldRequest, wire_id};
 use super::receipt::{Outcome, Receipt};
@@ -135,7 +135,7 @@ async fn release_hold(call: Call, Json(body): Json<Empty>) -> Result<Outcome<Rec
 /// Cancel all or part of a booking
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/holds/{hold}/cancel",
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Receipt>)))]
-async fn cancel_hold(call: Call, Json(body): Json<PartRequest>) -> Result<Outcome<Receipt>> {
+async fn cancel_hold(call: Call, Json(body): Json<CancelHoldRequest>) -> Result<Outcome<Receipt>> {
     call.run_on_target(|id| Action::Cancel { id, body: Some(body) }).await
 }
 

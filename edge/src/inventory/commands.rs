@@ -18,6 +18,7 @@ use crate::validate;
 /// One command. `id` names its hold or block.
 #[derive(Deserialize, ToSchema)]
 #[serde(tag = "command", rename_all = "snake_case", deny_unknown_fields)]
+#[expect(clippy::large_enum_variant, reason = "holds are the most frequent command")]
 pub(super) enum Action {
     Hold {
         id: Option<String>,
@@ -43,7 +44,7 @@ pub(super) enum Action {
     },
     Cancel {
         id: String,
-        body: Option<PartRequest>,
+        body: Option<CancelHoldRequest>,
     },
     Swap {
         id: String,
@@ -92,6 +93,18 @@ pub(super) struct PartRequest {
     seats: Option<Vec<String>>,
     #[schema(minimum = 1)]
     quantity: Option<u32>,
+}
+
+/// Some seats or general-admission places of a booking. Neither means everything.
+#[derive(Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct CancelHoldRequest {
+    #[schema(min_items = 1)]
+    seats: Option<Vec<String>>,
+    #[schema(minimum = 1)]
+    quantity: Option<u32>,
+    /// The booking's fencing token, which a transfer replaces. Not checked if absent.
+    fence: Option<u64>,
 }
 
 impl PartRequest {
@@ -200,8 +213,16 @@ impl Action {
             }
             Self::Cancel { id, body } => {
                 let hold_id = target(id)?;
-                let (seats, quantity) = body.unwrap_or_default().into_wire()?;
-                Command::Cancel(pb::CancelRequest { trip_id, hold_id, command_id, seats, quantity })
+                let CancelHoldRequest { seats, quantity, fence } = body.unwrap_or_default();
+                let (seats, quantity) = PartRequest { seats, quantity }.into_wire()?;
+                Command::Cancel(pb::CancelRequest {
+                    trip_id,
+                    hold_id,
+                    command_id,
+                    seats,
+                    quantity,
+                    fence: fence.unwrap_or(0),
+                })
             }
             Self::Swap { id, body: SwapRequest { give, take, fence } } => {
                 let (hold_id, fence) = (target(id)?, fence.unwrap_or(0));

@@ -21,6 +21,7 @@ pub(crate) async fn read(
         trip = cluster.call(id, |client| client.trip(id, TripView { seats: true, ..view })).await?;
     }
     block_restricted(&mut trip);
+    trip.source_key.clear();
     if !view.seats {
         trip.seats = Vec::new();
     }

@@ -41,6 +41,10 @@ pub(crate) struct HoldRequest {
     pub(crate) ttl_ms: Option<u64>,
     pub(crate) from_stop: Option<u16>,
     pub(crate) to_stop: Option<u16>,
+    /// The boarding stop by id, station or name. With `from_stop`, a guard against changed stops.
+    pub(crate) origin: Option<String>,
+    /// The alighting stop, likewise.
+    pub(crate) destination: Option<String>,
 }
 
 impl HoldRequest {
@@ -52,6 +56,7 @@ impl HoldRequest {
         let channel = self.channel.unwrap_or_default();
         let entitlements = Entitlement::to_wire(&self.entitlements);
         let legs = wire_legs(self.from_stop, self.to_stop)?;
+        let [from_stop, to_stop] = [self.origin, self.destination].map(Option::unwrap_or_default);
         let require = attributes("require", &self.require)?;
         let avoid = attributes("avoid", &self.avoid)?;
         let prefer = attributes("prefer", &self.prefer)?;
@@ -69,6 +74,8 @@ impl HoldRequest {
                     seats,
                     seat_numbers,
                     legs,
+                    from_stop,
+                    to_stop,
                     ttl_ms,
                     reference,
                     channel,
@@ -83,6 +90,8 @@ impl HoldRequest {
                     zone,
                     quantity,
                     legs,
+                    from_stop,
+                    to_stop,
                     ttl_ms,
                     reference,
                     channel,
@@ -99,6 +108,8 @@ impl HoldRequest {
                 prefer,
                 adjacent,
                 legs,
+                from_stop,
+                to_stop,
                 ttl_ms,
                 reference,
                 channel,

@@ -15,7 +15,7 @@ use crate::app::App;
 use crate::audit::{self, Actor};
 use crate::auth::{Booker, Manager};
 use crate::error::{Error, Result};
-use crate::http::{Data, Empty, IdempotencyKey, Json, Path, Query, Routes};
+use crate::http::{Data, IdempotencyKey, Json, Path, Query, Routes};
 use crate::orgs;
 use crate::time::Time;
 
@@ -90,12 +90,26 @@ pub(super) struct TripReceipt {
     ended: u32,
 }
 
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct TripGuard {
+    /// The version that the trip must have, so that only the owners in that snapshot end.
+    if_version: Option<u64>,
+    if_incarnation: Option<u64>,
+}
+
 /// Cancel a trip with all its holds and bookings
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/cancel",
     security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
-async fn cancel_trip(call: Management, Json(_body): Json<Empty>) -> Result<Outcome<TripReceipt>> {
-    call.run("trip.cancel", |client| client.cancel_trip(CancelTrip::new(&call.trip).id(call.id)))
-        .await
+async fn cancel_trip(
+    call: Management,
+    Json(body): Json<TripGuard>,
+) -> Result<Outcome<TripReceipt>> {
+    let cancel = CancelTrip::new(&call.trip)
+        .id(call.id)
+        .if_version(body.if_version.unwrap_or(0))
+        .if_incarnation(body.if_incarnation.unwrap_or(0));
+    call.run("trip.cancel", |client| client.cancel_trip(cancel)).await
 }
 
 #[derive(Deserialize, IntoParams, ToSchema)]

@@ -4,6 +4,7 @@ pub(crate) mod cache;
 pub(crate) mod changes;
 mod command_routes;
 mod commands;
+pub(crate) mod definition;
 mod feed_routes;
 pub(crate) mod general_sale;
 mod hold_routes;
@@ -11,6 +12,8 @@ pub(crate) mod holds;
 mod management_routes;
 mod manifest;
 pub(crate) mod open;
+mod owner_routes;
+mod plan;
 mod read_routes;
 mod receipt;
 mod update_routes;
@@ -27,6 +30,7 @@ fn routes() -> Routes {
         .merge(command_routes::routes())
         .merge(open::routes())
         .merge(hold_routes::routes())
+        .merge(owner_routes::routes())
         .merge(management_routes::routes())
         .merge(update_routes::routes())
         .merge(manifest::routes())

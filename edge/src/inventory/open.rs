@@ -59,6 +59,9 @@ struct OpenTripRequest {
     stops: Vec<Stop>,
     #[serde(default)]
     rules: Rules,
+    /// Identifies the trip in the timetable that it comes from.
+    #[serde(default)]
+    source_key: String,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -84,6 +87,7 @@ async fn open_trip(
         .stops(body.stops.iter().map(Stop::to_wire).collect::<Result<_>>()?)
         .rules(body.rules.into());
     open.id = Some(key.command_id(&api_key.id).unwrap_or_else(new_command_id));
+    let open = open.source_key(body.source_key);
     let opened = app.cluster.call(&trip, |client| client.send(open)).await?;
     let (places, legs, replayed) = (opened.value.places, opened.value.legs, opened.replayed);
     Ok(Outcome::new(replayed, OpenedTrip { trip_id: body.trip_id, places, legs, replayed })

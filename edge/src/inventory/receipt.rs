@@ -9,7 +9,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::holds::granted_seats;
-use super::views::{id_text, state_word};
+use super::views::{Places, id_text, state_word};
 use crate::error::{Code, Error, Result};
 use crate::http::{Data, mark_replayed};
 use crate::time::Time;
@@ -58,6 +58,9 @@ pub(super) struct Receipt {
     /// The seats of a new hold; empty for general admission.
     #[serde(skip_serializing_if = "Option::is_none")]
     seats: Option<Vec<String>>,
+    /// The present places. If a new hold or a confirm has none, they are those that were granted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    places: Option<HoldPlaces>,
     /// The hold's fencing token from now on.
     #[serde(skip_serializing_if = "Option::is_none")]
     fence: Option<u64>,
@@ -75,9 +78,39 @@ pub(super) struct Receipt {
     results: Option<Vec<Receipt>>,
 }
 
+#[derive(Serialize, ToSchema)]
+struct HoldPlaces {
+    #[serde(flatten)]
+    places: Places,
+    /// A trip update or a swap has given the hold other places than it was granted.
+    moved: bool,
+}
+
+impl HoldPlaces {
+    fn new(now: &pb::HoldPlaces) -> Self {
+        Self {
+            places: Places::new(now.seats.clone(), &now.zone, now.quantity, now.legs),
+            moved: now.moved,
+        }
+    }
+
+    fn of_reply(reply: &Reply) -> Option<Self> {
+        let places = match reply {
+            Reply::Held(r) => &r.places,
+            Reply::Extended(r) => &r.places,
+            Reply::PaymentBegun(r) => &r.places,
+            Reply::Confirmed(r) => &r.places,
+            Reply::Swapped(r) => &r.places,
+            Reply::Cancelled(r) => &r.places,
+            _ => return None,
+        };
+        places.as_deref().map(Self::new)
+    }
+}
+
 impl Receipt {
     pub(super) fn new(command: Command, reply: Reply) -> Self {
-        let mut receipt = Self::of_status(&reply);
+        let mut receipt = Self { places: HoldPlaces::of_reply(&reply), ..Self::of_status(&reply) };
         match &command {
             Command::Hold(hold) => receipt.hold_id = id_text(&hold.hold_id),
             Command::HoldBest(hold) => receipt.hold_id = id_text(&hold.hold_id),
@@ -119,7 +152,8 @@ impl Receipt {
     pub(super) fn of_transfer(outcome: &client_sdk::Outcome<client_sdk::Transferred>) -> Self {
         let status =
             Self::of_grant(outcome.replayed, outcome.state.unwrap_or_default(), outcome.superseded);
-        Self { fence: Some(outcome.value.fence.get()), ..status }
+        let places = outcome.places.as_deref().map(HoldPlaces::new);
+        Self { places, fence: Some(outcome.value.fence.get()), ..status }
     }
 
     fn of_status(reply: &Reply) -> Self {

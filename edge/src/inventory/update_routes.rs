@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 
 use client_sdk::{UpdateTrip, pb, wire_layout};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::management_routes::{Management, TripReceipt};
 use super::open::LayoutFile;
+use super::plan::{self, UpdatePlan};
 use super::receipt::Outcome;
-use super::views::{Hold, Rules, Stop, non_empty};
+use super::views::{Rules, Stop};
 use crate::error::{Error, Result};
 use crate::http::{Data, Json, Query, Routes};
 use crate::validate;
@@ -25,7 +26,7 @@ pub(super) fn routes() -> Routes {
 #[schema(example = json!({"title": "Replacement coach"}))]
 struct UpdateRequest {
     title: Option<String>,
-    /// All stops. They are matched to the old ones by name.
+    /// All stops. They are matched to the old ones by id or station, then by name.
     #[serde(default)]
     stops: Vec<Stop>,
     /// Matches stops by index instead.
@@ -37,10 +38,16 @@ struct UpdateRequest {
     #[serde(default)]
     capacities: BTreeMap<String, u32>,
     layout: Option<LayoutFile>,
-    /// Ends the holds, bookings and blocks that do not fit.
+    /// The zone of `layout` for each old zone that cannot be matched by name.
+    #[serde(default)]
+    zone_mapping: BTreeMap<String, String>,
+    source_key: Option<String>,
+    /// Ends the holds, bookings and blocks that do not fit, and shrinks allocations.
     #[serde(default)]
     force: bool,
-    /// The version from a preview, to apply exactly that plan.
+    /// The `plan_id` of a preview, to apply exactly that plan.
+    if_plan: Option<String>,
+    /// The version that the trip must have.
     if_version: Option<u64>,
 }
 
@@ -51,6 +58,7 @@ impl UpdateRequest {
             None => None,
         };
         let capacity = |(zone, capacity)| pb::ZoneCapacity { zone, capacity };
+        let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
         let update = pb::TripUpdate {
             title: self.title.map(|title| validate::line("title", &title, 0..=256)).transpose()?,
             stops: self.stops.iter().map(Stop::to_wire).collect::<Result<_>>()?,
@@ -59,6 +67,8 @@ impl UpdateRequest {
             capacities: self.capacities.into_iter().map(capacity).collect(),
             layout,
             source: None,
+            source_key: self.source_key,
+            zone_mapping: self.zone_mapping.into_iter().map(mapping).collect(),
         };
         if update == pb::TripUpdate::default() {
             return Err(Error::invalid(
@@ -78,8 +88,9 @@ async fn update_trip(
     Json(body): Json<UpdateRequest>,
 ) -> Result<Outcome<TripReceipt>> {
     let (force, version) = (body.force, body.if_version.unwrap_or(0));
+    let plan = body.if_plan.as_deref().map_or(Ok(0), plan::parse_id)?;
     let update = UpdateTrip::new(&call.trip, body.into_wire().await?).id(call.id);
-    let update = update.force(force).if_version(version);
+    let update = update.force(force).if_version(version).if_plan(plan);
     call.run("trip.update", |client| client.update_trip(update)).await
 }
 
@@ -87,25 +98,6 @@ async fn update_trip(
 struct PlanQuery {
     #[serde(default)]
     page_token: String,
-}
-
-/// What an update would do to holds, bookings and blocks. The totals cover all pages.
-#[derive(Serialize, ToSchema)]
-struct UpdatePlan {
-    version: u64,
-    kept: u32,
-    moved: u32,
-    unfit: u32,
-    /// Those that do not fit, then those that move.
-    moves: Vec<Move>,
-    next_page_token: Option<String>,
-}
-
-#[derive(Serialize, ToSchema)]
-struct Move {
-    hold: Hold,
-    new_seats: Vec<String>,
-    unfit_reason: Option<String>,
 }
 
 /// Preview an update (dry run)
@@ -121,13 +113,6 @@ async fn preview_update(
         update: Some(body.into_wire().await?),
         page_token: query.page_token,
     };
-    let pb::PreviewUpdateResponse { version, kept, moved, unfit, moves, next_page_token } =
-        call.app.cluster.call(&call.trip, |client| client.preview_update_page(request)).await?;
-    let moves = moves.into_iter().map(|one| Move {
-        hold: one.hold.unwrap_or_default().into(),
-        new_seats: one.new_seats,
-        unfit_reason: non_empty(&one.unfit_reason),
-    });
-    let (moves, next_page_token) = (moves.collect(), non_empty(&next_page_token));
-    Ok(UpdatePlan { version, kept, moved, unfit, moves, next_page_token }.into())
+    let page = call.app.cluster.call(&call.trip, |client| client.preview_update_page(request));
+    Ok(UpdatePlan::from(page.await?).into())
 }

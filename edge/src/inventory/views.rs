@@ -2,7 +2,7 @@
 
 use client_sdk::ids::HoldId;
 use client_sdk::layout::Attribute;
-use client_sdk::{attribute_bits, pb};
+use client_sdk::{attribute_bits, attribute_names, pb};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -14,7 +14,7 @@ pub(super) fn id_text(bytes: &[u8]) -> Option<String> {
     HoldId::from_slice(bytes).ok().map(|id| id.to_string())
 }
 
-pub(super) fn non_empty(text: &str) -> Option<String> {
+pub(crate) fn non_empty(text: &str) -> Option<String> {
     (!text.is_empty()).then(|| text.to_owned())
 }
 
@@ -29,6 +29,9 @@ pub(crate) struct Trip {
     cancelled: bool,
     /// Changes when the id is opened again, which restarts the versions.
     incarnation: u64,
+    /// Identifies the trip in the timetable that it comes from.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    source_key: Option<String>,
     channels: Vec<Channel>,
     stops: Vec<Stop>,
     rules: Rules,
@@ -53,6 +56,7 @@ impl From<&pb::GetTripResponse> for Trip {
             closed: trip.closed,
             cancelled: trip.cancelled,
             incarnation: trip.incarnation,
+            source_key: non_empty(&trip.source_key),
             channels: trip.channels.iter().map(Channel::from).collect(),
             stops: trip.stops.iter().map(Stop::from).collect(),
             rules: trip.rules.unwrap_or_default().into(),
@@ -73,16 +77,37 @@ pub(crate) struct Stop {
     pub(crate) no_boarding: bool,
     #[serde(default)]
     pub(crate) no_alighting: bool,
+    /// A stable id, such as a GTFS `stop_id`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) id: Option<String>,
+    /// The id of the station that the stop is part of.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) station: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) platform: Option<String>,
+    /// Absent if as planned.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) expected_arrival: Option<Time>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) expected_departure: Option<Time>,
 }
 
 impl Stop {
     pub(crate) fn to_wire(&self) -> Result<pb::Stop> {
+        let text = |field, text: &Option<String>| {
+            validate::line(field, text.as_deref().unwrap_or_default(), 0..=128)
+        };
         Ok(pb::Stop {
             name: validate::line("stops.name", &self.name, 1..=128)?,
             arrival_ms: Time::to_wire(self.arrival),
             departure_ms: Time::to_wire(self.departure),
             no_boarding: self.no_boarding,
             no_alighting: self.no_alighting,
+            id: text("stops.id", &self.id)?,
+            station: text("stops.station", &self.station)?,
+            platform: text("stops.platform", &self.platform)?,
+            expected_arrival_ms: Time::to_wire(self.expected_arrival),
+            expected_departure_ms: Time::to_wire(self.expected_departure),
         })
     }
 }
@@ -95,6 +120,11 @@ impl From<&pb::Stop> for Stop {
             departure: Time::from_wire(stop.departure_ms),
             no_boarding: stop.no_boarding,
             no_alighting: stop.no_alighting,
+            id: non_empty(&stop.id),
+            station: non_empty(&stop.station),
+            platform: non_empty(&stop.platform),
+            expected_arrival: Time::from_wire(stop.expected_arrival_ms),
+            expected_departure: Time::from_wire(stop.expected_departure_ms),
         }
     }
 }
@@ -135,7 +165,7 @@ impl Entitlement {
         attribute_bits(attributes.collect())
     }
 
-    fn from_wire(bits: u32) -> Vec<Self> {
+    pub(crate) fn from_wire(bits: u32) -> Vec<Self> {
         let all = [Self::Accessible, Self::Companion, Self::WomenOnly];
         all.into_iter().filter(|&one| Self::to_wire(&[one]) & bits != 0).collect()
     }
@@ -236,7 +266,7 @@ struct ZoneTotals {
 }
 
 #[derive(Serialize, ToSchema)]
-struct Seat {
+pub(super) struct Seat {
     name: String,
     zone: String,
     /// `free`, `held`, `paying`, `sold` or `blocked`.
@@ -252,8 +282,6 @@ struct Seat {
 
 impl From<&pb::SeatInfo> for Seat {
     fn from(seat: &pb::SeatInfo) -> Self {
-        let has =
-            |one: &Attribute| seat.attributes & attribute_bits([*one].into_iter().collect()) != 0;
         Self {
             name: seat.name.clone(),
             zone: seat.zone.clone(),
@@ -262,7 +290,7 @@ impl From<&pb::SeatInfo> for Seat {
             row: seat.row,
             place: seat.place,
             rank: (seat.rank > 0).then_some(seat.rank),
-            attributes: Attribute::ALL.into_iter().filter(has).map(Attribute::name).collect(),
+            attributes: attribute_names(seat.attributes),
         }
     }
 }
@@ -279,8 +307,30 @@ impl From<Option<pb::Legs>> for Stops {
     }
 }
 
+/// Seats or general-admission places, on some legs.
 #[derive(Serialize, ToSchema)]
-struct Channel {
+pub(super) struct Places {
+    seats: Vec<String>,
+    zone: Option<String>,
+    quantity: u32,
+    #[serde(flatten)]
+    stops: Stops,
+}
+
+impl Places {
+    pub(super) fn new(
+        seats: Vec<String>,
+        zone: &str,
+        quantity: u32,
+        legs: Option<pb::Legs>,
+    ) -> Self {
+        let quantity = quantity.max(seats.len() as u32);
+        Self { seats, zone: non_empty(zone), quantity, stops: legs.into() }
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct Channel {
     name: String,
     seats: Vec<String>,
     zone: Option<String>,

@@ -21,12 +21,28 @@ pub(super) struct Message {
 }
 row!(Message: id, feed_offset, trip_id, kind, body);
 
-impl From<FeedChange> for Message {
-    fn from(data: FeedChange) -> Self {
-        let event_type = format!("seatgrid.{}", data.change.kind);
+fn encode(data: &FeedChange) -> String {
+    let event_type = format!("seatgrid.{}", data.change.kind);
+    json!({"type": event_type, "timestamp": data.change.at, "data": data}).to_string()
+}
+
+impl Message {
+    /// Above `max_bytes`, omits the layout and then the whole definition, because a message that
+    /// the broker refuses would hold back its shard.
+    pub(super) fn new(mut data: FeedChange, max_bytes: usize) -> Self {
+        let mut body = encode(&data);
+        if body.len() > max_bytes
+            && let Some(definition) = &mut data.definition
+        {
+            definition.omit_layout();
+            body = encode(&data);
+        }
+        if body.len() > max_bytes && data.definition.take().is_some() {
+            data.definition_omitted = Some(true);
+            body = encode(&data);
+        }
         Self {
-            body: json!({"type": event_type, "timestamp": data.change.at, "data": data})
-                .to_string(),
+            body,
             id: data.id,
             feed_offset: data.offset.cast_signed(),
             trip_id: data.trip_id,

@@ -101,7 +101,10 @@ impl Sink {
     /// Completes when every change is acknowledged, filtered out or stored as a dead letter.
     async fn deliver(&self, shard: u32, changes: &[pb::FeedChange]) {
         let wanted = changes.iter().filter(|record| self.wants(record)).cloned();
-        let messages = Vec::from_iter(wanted.map(|record| FeedChange::new(shard, record).into()));
+        let max_bytes = self.config.max_definition_bytes as usize;
+        let messages = Vec::from_iter(
+            wanted.map(|record| Message::new(FeedChange::new(shard, record), max_bytes)),
+        );
         match &self.target {
             Target::Webhook(webhook) => {
                 in_trip_order(&messages, |message| self.post(webhook, shard, message)).await;
