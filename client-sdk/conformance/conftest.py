@@ -143,9 +143,7 @@ def warm(connect, trip):
 
     def warm(**settings):
         client = connect(**settings)
-        # A refusal changes nothing. A client may use its streams in turn.
-        for _ in range(4):
-            assert client.settled("hold", trip=trip, seats=["none"]).code == "UNKNOWN_SEAT"
+        client.warm_up(trip)
         return client
 
     return warm

@@ -27,7 +27,12 @@ KINDS = {
     seatgrid.InternalError: "internal",
     seatgrid.CursorExpiredError: "cursor_expired",
 }
-HOLD_FIELDS = ("seats", "quantity", "zone", "adjacent", "hold_id", "buyer", "legs", "reference")
+#: Request fields that are keyword arguments of the same name.
+KEYWORDS = (
+    *("seats", "quantity", "zone", "adjacent", "buyer", "legs", "from_stop", "to_stop", "ttl_ms"),
+    *("reference", "give", "take", "stops", "hold_id", "block_id", "command_id", "fence"),
+)
+ON_A_HOLD = ("extend", "begin_payment", "confirm", "cancel", "swap", "transfer", "leave_waitlist")
 
 
 async def call(function: Callable[..., Any], /, *args: object, **kwargs: object) -> Any:
@@ -58,6 +63,55 @@ def unix_ms(time: datetime) -> int:
 def held_json(held: seatgrid.Held) -> Json:
     times = {"expires_at_ms": unix_ms(held.expires_at)}
     return {"hold_id": str(held.id), "fence": held.fence, "seats": held.seats} | times
+
+
+def layout(request: Json) -> seatgrid.Layout:
+    zones = [seatgrid.Zone("Standard")]
+    if "standing" in request:
+        zones.append(seatgrid.Zone("Standing", request["standing"]))
+    return seatgrid.Layout([seatgrid.Row(row) for row in request["rows"]], zones)
+
+
+def arguments(request: Json) -> tuple[list[object], Json]:
+    """The positional and keyword arguments of a command's method."""
+    op, trip, fields = request["op"], request["trip"], pick(request, *KEYWORDS)
+    if op in ON_A_HOLD:
+        fence = 0 if op == "cancel" else fields.pop("fence", 0)
+        return [seatgrid.HoldRef(trip, UUID(fields.pop("hold_id")), fence)], fields
+    if op == "release":
+        return [seatgrid.HoldRef(trip, UUID(request["hold_id"]))], {}
+    if op == "block":
+        fields["block_id"] = fields.pop("command_id", None)
+    positional = {
+        "open_trip": lambda: [trip, layout(request)],
+        "update_trip": lambda: [trip, seatgrid.TripUpdate(layout=layout(request))],
+        "set_sale": lambda: [trip, seatgrid.SaleAction[request["action"]]],
+        "set_channel": lambda: [trip, seatgrid.Channel(request["channel"], fields.pop("seats"))],
+        "batch": lambda: [[commands.hold(trip, seats) for seats in request["holds"]]],
+        "reset_group": lambda: [request["group"], request["shard"], request["start"]],
+    }
+    return positional[op]() if op in positional else [trip], fields
+
+
+def result_json(result: object) -> Json:
+    match result:
+        case seatgrid.Held():
+            return held_json(result)
+        case seatgrid.Extended(expires_at=time):
+            return {"expires_at_ms": unix_ms(time)}
+        case seatgrid.PaymentBegun(pinned_until=time):
+            return {"pinned_until_ms": unix_ms(time)}
+        case seatgrid.Confirmed(fence=fence, places=it) if it:
+            places = {"seats": it.seats, "legs": it.legs, "moved": it.moved}
+            return {"fence": fence, "places": places}
+        case seatgrid.Opened(places=places, legs=legs):
+            return {"places": places, "legs": legs}
+        case seatgrid.Blocked(block_id=block_id):
+            return {"block_id": str(block_id)}
+        case seatgrid.Batched(results=results):
+            return {"fences": [held.fence for held in results]}
+    names = ("fence", "left", "moved", "ended", "queue_position", "offset")
+    return {name: getattr(result, name) for name in names if hasattr(result, name)}
 
 
 def batch_json(batch: seatgrid.FeedBatch | seatgrid.Delivery) -> Json:
@@ -93,11 +147,12 @@ class Driver:
         if kind == "connect":
             return await self.connect(request)
         client = self.objects[request["client"]]
-        if request["op"] in ("extend", "begin_payment", "confirm", "release", "cancel", "swap"):
-            return await self.change_hold(client, request)
         if kind in ("get", "list", "shard"):
             return await self.query(client, request)
-        return await self.other(client, request)
+        if kind == "close":
+            return await call(self.objects.pop(request["client"]).close)
+        args, kwargs = arguments(request)
+        return result_json(await call(getattr(client, request["op"]), *args, **kwargs))
 
     async def connect(self, request: Json) -> Json:
         options = seatgrid.Options(**pick(request, "deadline_ms", "attempt_timeout_ms", "window"))
@@ -107,34 +162,6 @@ class Driver:
         client = kind(request["endpoints"], options=options, credentials=credentials)
         self.objects[request["client"]] = await call(getattr(client, ENTER))
         return {"shard_count": await call(client.shard_count)}
-
-    async def other(self, client: Any, request: Json) -> Json | None:
-        if request["op"] == "close":
-            await call(self.objects.pop(request["client"]).close)
-            return None
-        if request["op"] != "open_trip":
-            fields = pick(request, *HOLD_FIELDS, "ttl_ms")
-            return held_json(await call(getattr(client, request["op"]), request["trip"], **fields))
-        zones = [seatgrid.Zone("Standard")]
-        if "standing" in request:
-            zones.append(seatgrid.Zone("Standing", request["standing"]))
-        layout = seatgrid.Layout([seatgrid.Row(row) for row in request["rows"]], zones)
-        opened = await call(client.open_trip, request["trip"], layout, **pick(request, "stops"))
-        return {"places": opened.places, "legs": opened.legs}
-
-    async def change_hold(self, client: Any, request: Json) -> Json | None:
-        hold = seatgrid.HoldRef(request["trip"], UUID(request["hold_id"]), request.get("fence", 0))
-        fields = pick(request, "ttl_ms", "seats", "quantity", "command_id", "give", "take")
-        match await call(getattr(client, request["op"]), hold, **fields):
-            case seatgrid.Extended(expires_at=time):
-                return {"expires_at_ms": unix_ms(time)}
-            case seatgrid.PaymentBegun(pinned_until=time):
-                return {"pinned_until_ms": unix_ms(time)}
-            case seatgrid.Reduced(left=left):
-                return {"left": left}
-            case seatgrid.HoldRef(fence=fence):
-                return {"fence": fence}
-        return None
 
     async def query(self, client: Any, request: Json) -> Json:
         match request["op"]:
@@ -161,7 +188,7 @@ class Driver:
         client = self.objects[request["client"]]
         match kind:
             case "guard":
-                hold = commands.hold(request["trip"], **pick(request, "seats", "ttl_ms"))
+                hold = commands.hold(request["trip"], **pick(request, "seats", "ttl_ms", "hold_id"))
                 created = client.guard(hold, **pick(request, "auto_extend_ms"))
             case "watch":
                 position = pick(request, "from_version", "incarnation")

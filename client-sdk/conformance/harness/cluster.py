@@ -124,5 +124,5 @@ class Cluster:
         except ProblemError:
             return False
         return len(replicas) == SHARDS and all(
-            it.has_live_leader and not it.catching_up and it.cluster_version >= 3 for it in replicas
+            it.has_live_leader and not it.catching_up and it.cluster_version >= 4 for it in replicas
         )

@@ -96,11 +96,21 @@ class Handle:
 
         return until(attempt)
 
+    def warm_up(self, trip):
+        """Opens a client's streams and connections to the leader of `trip`."""
+        # A refusal changes nothing. A client may use its streams in turn.
+        for _ in range(4):
+            until(lambda: self.error("hold", trip=trip, seats=["none"]).kind == "refused")
+        self.settled("get_trip", trip=trip)
+
     def __getattr__(self, op):
         return lambda **fields: self.start(op, **fields).result()
 
+    def child(self, kind):
+        return Handle(self._driver, kind, **self._context)
+
     def open(self, kind, **fields):
-        child = Handle(self._driver, kind, **self._context)
+        child = self.child(kind)
         child.opened = child.start("open", **fields).result()
         child.is_open = kind != "guard"
         self._children.append(child)

@@ -30,6 +30,11 @@ def _pool():
     return pool
 
 
+def services():
+    names = (path.relative_to(PROTOS).as_posix() for path in PROTOS.rglob("*.proto"))
+    return [it for file in names for it in _pool().FindFileByName(file).services_by_name.values()]
+
+
 def name(enum, number):
     """The name of an enum value without its prefix."""
     values = _pool().FindEnumTypeByName(f"seatgrid.v1.{enum}").values_by_number
@@ -146,6 +151,16 @@ class Observer:
             return (new := self.leader(trip)) != old and new
 
         return until(moved)
+
+    def read_feed(self, shard, **cursor):
+        """Reads from the replica that has the most changes."""
+        request = {"shard": shard, "from": cursor}
+        pages = (self.call_node(node, "Feed/ReadFeed", **request) for node in self._ports)
+        return max(pages, key=lambda page: page.end_offset)
+
+    def change_kinds(self, trip, shard, offset):
+        changes = self.read_feed(shard, offset=offset).changes
+        return [name("ChangeKind", it.change.kind) for it in changes if it.trip_id == trip]
 
     def order_fault(self, **fields):
         for node in self._ports:

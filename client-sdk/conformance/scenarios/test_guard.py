@@ -1,6 +1,9 @@
 """The hold guard."""
 
-from harness.waiting import until
+import pytest
+
+from harness.observer import new_id
+from harness.waiting import until, until_committed
 
 
 def test_a_guard_releases_its_hold_unless_it_is_confirmed(client, observer, trip):
@@ -29,3 +32,29 @@ def test_a_failed_confirm_does_not_release(warm, observer, trip):
     # A release would be ahead of this command.
     client.settled("hold", trip=trip, seats=["none"])
     assert observer.taken(trip) == {"1A": "HELD"}
+
+
+@pytest.mark.parametrize("duplicate_uses", ["the same client", "another client"])
+def test_a_duplicate_guard_leaves_a_paying_hold(client, connect, observer, trip, duplicate_uses):
+    other = client if duplicate_uses == "the same client" else connect()
+    hold = {"trip": trip, "hold_id": new_id()}
+    first = client.open("guard", **hold, seats=["1A"])
+    duplicate = other.open("guard", **hold, seats=["1A"])
+    client.begin_payment(**hold)
+    duplicate.drop()
+    # A release by the duplicate would be ahead of this one.
+    other.open("guard", trip=trip, seats=["2A"]).drop()
+    until(lambda: "2A" not in observer.taken(trip))
+    first.confirm()
+    assert observer.taken(trip) == {"1A": "SOLD"}
+
+
+def test_a_guard_whose_own_reply_was_lost_still_releases(warm, observer, proxies, trip):
+    guard = warm().child("guard")
+    proxies.pause("replies")
+    call = guard.start("open", trip=trip, seats=["1A"])
+    until_committed(lambda: observer.taken(trip))
+    proxies.cut()
+    hold_id = call.result().hold_id
+    guard.drop()
+    until(lambda: observer.state(trip, hold_id) == "RELEASED")

@@ -11,7 +11,8 @@ use seatgrid_client_sdk::{
 };
 use serde_json::{Value, json};
 
-use crate::protocol::{Request, Result, held_json};
+use crate::manage;
+use crate::protocol::{Request, Result, held_json, with_id};
 
 pub(crate) async fn connect(request: &Request) -> Result<Client> {
     let defaults = Options::default();
@@ -48,11 +49,14 @@ pub(crate) async fn create(client: &Client, request: &Request) -> Result<Value> 
     let (trip, id, quantity) = (request.trip()?, request.hold_id()?, request.quantity);
     let held = match request.op.as_str() {
         "open_trip" => {
-            let open = OpenTrip::with_wire_layout(&trip, layout(request));
+            let open = with_id!(request, OpenTrip::with_wire_layout(&trip, layout(request)));
             let opened = client.open_trip(open.stop_names(&request.stops)).await?;
             return Ok(json!({ "places": opened.places, "legs": opened.legs }));
         }
-        "hold" => client.hold_with(hold(request)?.reference(&request.reference)).await?,
+        "hold" => {
+            let hold = hold(request)?.reference(&request.reference);
+            client.hold(hold.between(&request.from_stop, &request.to_stop)).await?
+        }
         "hold_best" => {
             let best =
                 HoldBest { id, adjacent: request.adjacent, ..HoldBest::new(&trip, quantity) };
@@ -66,7 +70,7 @@ pub(crate) async fn create(client: &Client, request: &Request) -> Result<Value> 
     Ok(held_json(&held))
 }
 
-fn layout(request: &Request) -> pb::Layout {
+pub(crate) fn layout(request: &Request) -> pb::Layout {
     let zone = |name: &str, general_admission_capacity| pb::Zone {
         name: name.to_owned(),
         general_admission_capacity,
@@ -78,40 +82,49 @@ fn layout(request: &Request) -> pb::Layout {
     pb::Layout { name: String::new(), zones, rows: request.rows.iter().map(row).collect() }
 }
 
-/// Changes a hold or booking.
+/// Changes a hold or booking, or passes the request on.
 pub(crate) async fn change(client: &Client, request: &Request) -> Result<Value> {
     let (trip, hold) = (request.trip()?, request.hold_id()?);
     Ok(match request.op.as_str() {
         "extend" => {
-            let extend = Extend::new(&trip, hold, request.ttl().unwrap_or_default());
+            let extend =
+                with_id!(request, Extend::new(&trip, hold, request.ttl().unwrap_or_default()));
             json!({ "expires_at_ms": client.extend(extend).await?.expires_at.as_unix_ms() })
         }
         "begin_payment" => {
-            let payment = client.begin_payment(BeginPayment::new(&trip, hold)).await?;
+            let payment =
+                client.begin_payment(with_id!(request, BeginPayment::new(&trip, hold))).await?;
             json!({ "pinned_until_ms": payment.pinned_until.as_unix_ms() })
         }
         "confirm" => {
             let confirm =
                 Confirm { fence: request.fence.map(Fence::new), ..Confirm::new(&trip, hold) };
-            json!({ "fence": client.confirm(confirm).await?.fence.get() })
+            let outcome = client.send(with_id!(request, confirm)).await?.check()?;
+            let places = outcome.places.map(|places| {
+                let legs = places.legs.map(|legs| [legs.from, legs.to]);
+                json!({ "seats": places.seats, "legs": legs, "moved": places.moved })
+            });
+            json!({ "fence": outcome.value.fence.get(), "places": places })
         }
         "release" => client.release(Release::new(&trip, hold)).await.map(|_| json!({}))?,
         "cancel" => {
-            let mut cancel = match (request.seats.is_empty(), request.quantity) {
+            let cancel = match (request.seats.is_empty(), request.quantity) {
                 (true, 0) => Cancel::all(&trip, hold),
                 (true, quantity) => Cancel::quantity(&trip, hold, quantity),
                 (false, _) => Cancel::seats(&trip, hold, &request.seats),
             };
-            if let Some(id) = &request.command_id {
-                cancel.id = Some(id.parse()?);
-            }
-            json!({ "left": client.cancel(cancel).await?.left })
+            let cancel = with_id!(request, cancel);
+            let reduced = match request.fence {
+                Some(fence) => client.cancel(cancel.fence(Fence::new(fence))).await?,
+                None => client.cancel(cancel).await?,
+            };
+            json!({ "left": reduced.left })
         }
         "swap" => {
-            let swap = Swap::new(&trip, hold, &request.give, &request.take);
+            let swap = with_id!(request, Swap::new(&trip, hold, &request.give, &request.take));
             json!({ "fence": client.swap(swap).await?.fence.get() })
         }
-        _ => return Err(request.unsupported()),
+        _ => manage::run(client, request).await?,
     })
 }
 

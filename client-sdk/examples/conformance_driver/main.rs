@@ -1,6 +1,7 @@
 //! Lets the conformance suite control the Rust SDK. `conformance/README.md` has the protocol.
 
 mod calls;
+mod manage;
 mod protocol;
 mod streams;
 

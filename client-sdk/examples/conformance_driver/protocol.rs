@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seatgrid_client_sdk::ids::{HoldId, InvalidId, TripId};
+use seatgrid_client_sdk::ids::{CommandId, HoldId, InvalidId, TripId};
 use seatgrid_client_sdk::{Error, Held, code, new_hold_id};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -35,7 +35,7 @@ pub(crate) struct Request {
     pub(crate) prefix: String,
 
     hold_id: Option<String>,
-    pub(crate) command_id: Option<String>,
+    command_id: Option<String>,
     pub(crate) seats: Vec<String>,
     pub(crate) buyer: String,
     pub(crate) legs: Option<(u16, u16)>,
@@ -48,6 +48,13 @@ pub(crate) struct Request {
     pub(crate) give: Vec<String>,
     pub(crate) take: Vec<String>,
     pub(crate) auto_extend_ms: Option<u64>,
+    pub(crate) from_stop: String,
+    pub(crate) to_stop: String,
+
+    pub(crate) holds: Vec<Vec<String>>,
+    pub(crate) block_id: String,
+    pub(crate) action: String,
+    pub(crate) channel: String,
 
     pub(crate) from_version: u64,
     pub(crate) incarnation: u64,
@@ -69,6 +76,10 @@ impl Request {
         Ok(self.hold_id.as_deref().map_or_else(|| Ok(new_hold_id()), str::parse)?)
     }
 
+    pub(crate) fn command_id(&self) -> Result<Option<CommandId>> {
+        Ok(self.command_id.as_deref().map(str::parse).transpose()?)
+    }
+
     pub(crate) fn ttl(&self) -> Option<Duration> {
         self.ttl_ms.map(Duration::from_millis)
     }
@@ -77,6 +88,18 @@ impl Request {
         Failure::Driver(format!("unknown operation {}", self.op))
     }
 }
+
+/// Gives a command the request's `command_id`, if there is one.
+macro_rules! with_id {
+    ($request:expr, $command:expr) => {{
+        let mut command = $command;
+        if let Some(id) = $request.command_id()? {
+            command.id = id.into();
+        }
+        command
+    }};
+}
+pub(crate) use with_id;
 
 pub(crate) enum Failure {
     Sdk(Error),

@@ -111,7 +111,7 @@ impl Driver {
     }
 }
 
-fn start(request: &Request) -> FeedStart {
+pub(crate) fn start(request: &Request) -> FeedStart {
     if request.start == "end" { FeedStart::End } else { FeedStart::Oldest }
 }
 

@@ -29,14 +29,29 @@ function command(request) {
     fence: big(request.fence),
     give: request.give,
     take: request.take,
+    fromStop: request.from_stop,
+    toStop: request.to_stop,
+    blockId: request.block_id,
+    action: request.action,
+    stops: request.stops,
+    layout: request.rows && layout(request),
   };
 }
 
+function layout({ rows, standing }) {
+  const zones = [{ name: "Standard" }];
+  if (standing !== undefined) zones.push({ name: "Standing", capacity: standing });
+  return { name: "conformance", zones, rows: rows.map((places) => ({ places })) };
+}
+
+const call = (method, fields) => (request, client) =>
+  client[method]({ ...command(request), ...fields?.(request) });
+
 // The scenarios compare a replay with the first result.
-const send = (method) => async (request, client) => ({
-  ...(await client[method](command(request))),
-  replayed: undefined,
-});
+const newHold = (method) => async (request, client) => {
+  const { holdId, fence, expiresAtMs, seats } = await client[method](command(request));
+  return { holdId, fence, expiresAtMs, seats };
+};
 
 async function collect(items, pick) {
   const all = [];
@@ -69,22 +84,42 @@ const operations = {
   },
   close: (_, client) => client.close(),
   shard_of: ({ trip }, client) => ({ shard: client.shardOf(trip) }),
-  open_trip({ trip, rows, standing, stops }, client) {
-    const zones = [{ name: "Standard" }];
-    if (standing !== undefined) zones.push({ name: "Standing", capacity: standing });
-    const layout = { name: "conformance", zones, rows: rows.map((places) => ({ places })) };
-    return client.openTrip({ tripId: trip, layout, stops });
+
+  hold: newHold("hold"),
+  hold_best: newHold("holdBest"),
+  hold_quantity: newHold("holdQuantity"),
+  extend: call("extend"),
+  begin_payment: call("beginPayment"),
+  async confirm(request, client) {
+    const { fence, places } = await client.confirm(command(request));
+    if (places === undefined) return { fence };
+    const { seats, legs, moved } = places;
+    return { fence, places: { seats, legs: [legs.from, legs.to], moved } };
+  },
+  release: call("release"),
+  cancel: call("cancel", ({ fence }) => ({ fence: undefined, ifFence: big(fence) })),
+  swap: call("swap"),
+  transfer: call("transfer"),
+  join_waitlist: call("joinWaitlist"),
+  leave_waitlist: call("leaveWaitlist"),
+  async batch(request, client) {
+    const commands = request.holds.map((seats) => ({ type: "hold", seats }));
+    const { results } = await client.batch({ ...command(request), commands });
+    return { fences: results.map(({ fence }) => fence) };
   },
 
-  hold: send("hold"),
-  hold_best: send("holdBest"),
-  hold_quantity: send("holdQuantity"),
-  extend: send("extend"),
-  begin_payment: send("beginPayment"),
-  confirm: send("confirm"),
-  release: send("release"),
-  cancel: send("cancel"),
-  swap: send("swap"),
+  open_trip: call("openTrip"),
+  update_trip: call("updateTrip"),
+  cancel_trip: call("cancelTrip"),
+  delete_trip: call("deleteTrip"),
+  block: call("block"),
+  unblock: call("unblock"),
+  set_sale: call("setSale"),
+  set_channel: call("setChannel", ({ channel: name, seats }) => ({
+    seats: undefined,
+    channel: { name, seats },
+  })),
+  reset_group: ({ group, shard, start }, client) => client.resetGroup({ group, shard, to: start }),
 
   async get_trip({ trip }, client) {
     const { version, totals, seats } = await client.getTrip({ tripId: trip, seats: true });

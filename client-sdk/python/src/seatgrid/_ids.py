@@ -23,7 +23,7 @@ def new_id() -> UUID:
 
 
 def part_id(batch: UUID, index: int) -> UUID:
-    """The id of a batch's command. Other SDKs derive the same one."""
+    """The id of a batch's command. The TypeScript SDK derives the same one."""
     digest = hashlib.sha256(f"{batch}/{index}".encode()).digest()
     return _with_version(int.from_bytes(digest[:16]), 8)
 

@@ -1,0 +1,86 @@
+//! Commands that act on a trip, its stock, its waitlist or a consumer group.
+
+use seatgrid_client_sdk::ids::{BuyerId, ShardId};
+use seatgrid_client_sdk::pb::pipeline_reply::Reply;
+use seatgrid_client_sdk::{
+    Batch, Block, CancelTrip, Client, DeleteTrip, Hold, HoldBest, JoinWaitlist, LeaveWaitlist,
+    SaleAction, SetChannel, SetSale, Transfer, Unblock, UpdateTrip, pb,
+};
+use serde_json::{Value, json};
+
+use crate::protocol::{Request, Result, with_id};
+use crate::{calls, streams};
+
+pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
+    let (trip, hold, seats) = (request.trip()?, request.hold_id()?, request.seats.clone());
+    Ok(match request.op.as_str() {
+        "batch" => batch(client, request).await?,
+        "block" => {
+            let blocked = client.block(with_id!(request, Block::seats(&trip, seats))).await?;
+            json!({ "block_id": blocked.block.to_string() })
+        }
+        "unblock" => {
+            let unblock = Unblock { seats, ..Unblock::all(&trip, request.block_id.parse()?) };
+            json!({ "left": client.unblock(with_id!(request, unblock)).await?.left })
+        }
+        "set_sale" => {
+            let action = SaleAction::from_str_name(&format!("SALE_ACTION_{}", request.action));
+            let set = SetSale::new(&trip, action.unwrap_or_default());
+            client.set_sale(with_id!(request, set)).await.map(|_| json!({}))?
+        }
+        "transfer" => {
+            let transfer = Transfer::new(&trip, hold, BuyerId::new(&request.buyer)?);
+            json!({ "fence": client.transfer(with_id!(request, transfer)).await?.fence.get() })
+        }
+        "join_waitlist" => {
+            let party = HoldBest { id: hold, ..HoldBest::new(&trip, request.quantity) };
+            let joined = client.join_waitlist(JoinWaitlist::new(party)).await?;
+            json!({ "queue_position": joined.queue_position })
+        }
+        "reset_group" => {
+            let (shard, to) = (ShardId::new(request.shard), streams::start(request));
+            json!({ "offset": client.reset_group(&request.group, shard, to).await?.offset })
+        }
+        _ => {
+            let receipt = receipt(client, request).await?;
+            json!({ "moved": receipt.moved, "ended": receipt.ended })
+        }
+    })
+}
+
+async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
+    let trip = request.trip()?;
+    Ok(match request.op.as_str() {
+        "update_trip" => {
+            let update =
+                pb::TripUpdate { layout: Some(calls::layout(request)), ..Default::default() };
+            client.update_trip(with_id!(request, UpdateTrip::new(&trip, update))).await?
+        }
+        "cancel_trip" => client.cancel_trip(with_id!(request, CancelTrip::new(&trip))).await?,
+        "delete_trip" => client.delete_trip(with_id!(request, DeleteTrip::new(&trip))).await?,
+        "set_channel" => {
+            let (name, seats) = (request.channel.clone(), request.seats.clone());
+            let channel = pb::Channel { name, seats, ..Default::default() };
+            client.set_channel(with_id!(request, SetChannel::new(&trip, channel))).await?
+        }
+        "leave_waitlist" => {
+            let leave = LeaveWaitlist::new(&trip, request.hold_id()?);
+            client.leave_waitlist(with_id!(request, leave)).await?
+        }
+        _ => return Err(request.unsupported()),
+    })
+}
+
+async fn batch(client: &Client, request: &Request) -> Result<Value> {
+    let trip = request.trip()?;
+    let holds = request.holds.iter().map(|seats| Hold::seats(&trip, seats));
+    let mut batch = holds.fold(Batch::new(&trip), Batch::hold);
+    if let Some(id) = request.command_id()? {
+        batch = batch.derive_ids(id);
+    }
+    let fences = client.batch(batch).await?.replies.into_iter().map(|reply| match reply {
+        Reply::Held(held) => Some(held.fence),
+        _ => None,
+    });
+    Ok(json!({ "fences": Vec::from_iter(fences) }))
+}
