@@ -37,6 +37,7 @@ waitlist leave t ID
 hold t 3A
 release t ID
 block t 4A --reason broken
+blocks t
 unblock t ID
 seat explain t 1A
 load --trips t --duration 1s --warmup 0s --buyers 2

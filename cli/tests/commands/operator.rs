@@ -31,11 +31,13 @@ impl Operator {
         Self { cluster, client }
     }
 
-    /// Builds a command that runs among the sample layouts. `#N` stands for a fixed UUID.
+    /// Builds a command that runs among the sample layouts. `#N` stands for a fixed UUID, and
+    /// `~/` for the layouts of these tests.
     pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = Command::new(BINARY);
         command.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../samples/layouts"));
         command.args(["--timeout", "30s", "--endpoints", &self.cluster.endpoint(1)]);
+        let line = line.replace("~/", "../../cli/tests/commands/layouts/");
         command.args(line.replace('#', &"a".repeat(31)).split_whitespace());
         command
     }

@@ -4,11 +4,14 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures::StreamExt as _;
-use seatgrid_client_sdk::ids::TripId;
+use seatgrid_client_sdk::ids::{Fence, TripId};
 use seatgrid_client_sdk::pb::pipeline_command::Command;
+use seatgrid_client_sdk::pb::pipeline_reply::Reply;
 use seatgrid_client_sdk::pb::watch_response::Event as Wire;
 use seatgrid_client_sdk::pb::{self, PipelineCommand};
-use seatgrid_client_sdk::{Client, Event, Hold, OpenTrip, Options};
+use seatgrid_client_sdk::{
+    Batch, Cancel, CancelTrip, Client, Event, Hold, HoldBest, JoinWaitlist, OpenTrip, Options,
+};
 use tokio::sync::watch;
 
 use crate::fake;
@@ -98,6 +101,53 @@ async fn a_guard_that_is_confirmed_or_kept_releases_nothing() {
     let held = guard.into_held();
     client.confirm(&held).await.unwrap();
     assert_eq!(*seen.lock().unwrap(), ["hold", "confirm", "hold", "confirm"]);
+}
+
+#[tokio::test]
+async fn only_the_last_guard_of_a_hold_releases_it() {
+    let (node, seen) = recording().await;
+    let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
+    let first = client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap();
+    let mut second = client.guard(first.held().clone());
+    drop(first);
+    // A release from the first guard would arrive before these finish.
+    for _ in 0..2 {
+        second.extend(Duration::from_secs(60)).await.unwrap();
+    }
+    drop(second);
+    until("the release", || *seen.lock().unwrap() == ["hold", "extend", "extend", "release"]).await;
+}
+
+#[tokio::test]
+async fn the_guard_of_a_duplicate_request_leaves_the_hold_alone() {
+    let node = fake::single(Arc::new(|command: &PipelineCommand| {
+        let state = pb::HoldState::Held.into();
+        let held = pb::HoldResponse { replayed: true, state, ..Default::default() };
+        vec![pb::PipelineReply { tag: command.tag, reply: Some(Reply::Held(held)) }]
+    }))
+    .await;
+    let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
+    for _ in 0..3 {
+        drop(client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap());
+    }
+    assert_eq!(node.commands(), 3, "only the holds were sent");
+}
+
+#[tokio::test]
+async fn an_older_node_gets_no_request_whose_stops_or_guard_it_would_ignore() {
+    let (node, _) = recording().await;
+    let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
+    let best = HoldBest::new(&trip(), 1);
+    let cancel = Cancel::all(&trip(), best.id).fence(Fence::new(7));
+    for error in [
+        client.hold(best.clone().between("A", "")).await.unwrap_err(),
+        client.join_waitlist(JoinWaitlist::new(best).between("", "B")).await.unwrap_err(),
+        client.batch(Batch::new(&trip()).cancel(cancel)).await.unwrap_err(),
+        client.cancel_trip(CancelTrip::new(&trip()).if_version(3)).await.unwrap_err(),
+    ] {
+        assert!(error.to_string().contains("needs cluster version 4"), "{error}");
+    }
+    assert_eq!(node.commands(), 0);
 }
 
 #[tokio::test]

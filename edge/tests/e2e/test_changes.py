@@ -97,3 +97,18 @@ def test_stream_outlives_the_request_timeout(new_shop):
         next(events)
         trip.hold("1A", ttl_ms=2500)
         assert [next(events)["kind"] for _ in range(2)] == ["held", "expired"]
+
+
+def test_only_gateways_see_buyers_fences_and_reasons(sqlite_shop):
+    show = sqlite_shop.show()
+    trip = sqlite_shop.inventory(show)
+    with (
+        sqlite_shop.public.events(f"shows/{show['id']}/changes") as public,
+        trip.gateway.events(f"{trip.path}/changes") as gateway,
+    ):
+        ok(trip.command(trip.book("1A", buyer_id="buyer-1"), "transfer", buyer_id="buyer-2"))
+        ok(trip.post("blocks", seats=["2A"], reason="crew"), 201)
+        seen, full = ({key for _ in range(5) for key in next(s)} for s in (public, gateway))
+    private = {"hold_id", "buyer_id", "previous_buyer_id", "fence", "expires_at", "reason"}
+    assert full - seen == private
+    assert "state" in seen

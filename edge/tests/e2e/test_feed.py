@@ -53,3 +53,22 @@ def test_groups_of_sinks_need_the_manage_scope(sqlite_shop, shard):
     path = f"{shard}/groups/sink.crm"
     refused(booker.post(f"{path}/claim", consumer="a"), 403, "FORBIDDEN")
     refused(booker.post(f"{path}/commit", consumer="a", epoch=1, offset=0), 403, "FORBIDDEN")
+
+
+def test_feed_and_snapshot_place_a_booking_after_a_stop_is_inserted(sqlite_shop, trip, shard):
+    ok(trip.delete())
+    start = ok(trip.gateway.get(shard, start="end"))["next_offset"]
+    sqlite_shop.trip(trip_id=trip.id)
+    booking = trip.book("1A", from_stop=0, to_stop=1)
+    before = ok(trip.get("seats"))
+    ok(trip.post("update", stops=[{"name": "Depot"}, *before["stops"]]))
+    changes = ok(trip.gateway.get(shard, start=start))["changes"]
+    opened, _, confirmed, updated = (c for c in changes if c["trip_id"] == trip.id)
+    free = [seat | {"state": "free"} for seat in before["seats"]]
+    assert opened["definition"]["layout"]["seats"] == free
+    assert (confirmed["state"], confirmed["fence"]) == ("sold", booking["fence"])
+    assert updated["definition"]["stop_mapping"] == [1, 2, 3]
+    snapshot = ok(trip.get("snapshot"))
+    assert updated["definition"]["stops"] == snapshot["stops"]
+    [owner] = snapshot["owners"]
+    assert {"seats": ["1A"], "from_stop": 1, "to_stop": 2, "state": "sold"}.items() <= owner.items()

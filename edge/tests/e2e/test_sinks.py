@@ -259,6 +259,32 @@ def test_nats_stores_each_change_once(new_shop, tmp_path):
         assert message.headers["Nats-Msg-Id"] == event["data"]["id"]
 
 
+def test_layout_above_the_broker_limit_does_not_stop_the_sink(new_shop, tmp_path):
+    rows = [{"from": 1, "to": 1500, "pattern": "ABCDEFGHJK"}]
+    arena = {"name": "Arena", "zones": [{"name": "Stalls"}], "rows": rows}
+    with closing(Nats(tmp_path)) as nats:
+        nats.start()
+        nats.create_stream()
+        sink = Sink(new_shop, {"nats": nats.settings})
+        ok(sink.open().post("update", layout=arena))
+        sink.drain()
+        small, large = (json.loads(message.data)["data"] for message in nats.messages())
+    assert len(small["definition"]["layout"]["seats"]) == 34
+    assert (large["definition"]["layout"], large["definition"]["layout_omitted"]) == (None, True)
+    page = sink.shop.gateway.get(f"feed/shards/{large['shard']}", start=large["offset"], limit=1)
+    assert len(ok(page)["changes"][0]["definition"]["layout"]["seats"]) == 15_000
+
+
+def test_definition_above_the_limit_is_omitted(webhook, receiver):
+    sink = webhook(sink={"max_definition_bytes": 0})
+    sink.open()
+    sink.drain()
+    [(body, _)] = receiver.requests
+    data = json.loads(body)["data"]
+    assert data["definition_omitted"]
+    assert "definition" not in data
+
+
 def test_kafka_partitions_by_trip(new_shop, startup_error):
     if "--features kafka" in startup_error({"kafka": {"servers": []}}):
         pytest.skip("the binary was built without the kafka feature")

@@ -68,6 +68,16 @@ def test_bookings_and_prices_follow_a_vehicle_swap(shop):
     assert ok(paid.user.reserve(show, "30A"), 201)["zone"] == "Panorama"
 
 
+def test_standing_order_is_confirmed_after_its_zone_is_renamed(shop):
+    show, user = shop.show(layout=standing(5)), shop.user()
+    booking = ok(user.reserve(show, zone="Floor", quantity=2), 201)
+    shop.stripe.capture(ok(user.pay(booking), 201))
+    hall = {"name": "Hall", "zones": [{"name": "Stalls", "capacity": 5}]}
+    ok(shop.inventory(show).post("update", layout=hall))
+    confirmed = ok(user.post(f"bookings/{booking['id']}/confirm"))
+    assert (confirmed["status"], confirmed["zone"]) == ("confirmed", "Stalls")
+
+
 def test_zone_without_a_price_suspends_the_show(sqlite_shop):
     trip = sqlite_shop.trip(layout=standing(5))
     show = ok(publish(sqlite_shop, trip, prices=[{"zone": "Floor", "amount": 100}]), 201)

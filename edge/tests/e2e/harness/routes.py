@@ -227,6 +227,8 @@ RULES = [
     Rule("DELETE trips/{trip}/channels/{channel}", MANAGE),
     Rule("POST trips/{trip}/holds/{confirmed_hold}/transfer", BOOK, {"buyer_id": "buyer-2"}),
     Rule("GET trips/{trip}/holds", READ),
+    Rule("GET trips/{trip}/blocks", READ),
+    Rule("GET trips/{trip}/snapshot", READ),
     Rule("GET trips/{trip}/manifest", READ),
     Rule("GET trips/{trip}/manifest.csv", READ),
     Rule("GET holds", READ),

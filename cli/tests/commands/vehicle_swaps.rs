@@ -1,0 +1,83 @@
+//! Plans, consent and present places when a trip gets another vehicle.
+
+use crate::operator::Operator;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reseated_hold_is_confirmed_with_its_present_seats() {
+    let operator = Operator::start().await;
+    operator.script(
+        r##"trip open t --layout coach-50.json
+        hold t 1A --id #1
+        trip swap-vehicle t --layout ~/renamed.txt | 0 | moved 1 | held 1A S1
+        hold t 1A --id #1 -o json | 4 | "seats":["S1"]
+        extend t #1 | 0 | places S1 (moved
+        pay t #1 | 0 | places S1 (moved
+        confirm t #1 | 0 | places S1 (moved | !1A
+        confirm t #1 -o json | 0 | "replayed":true | "seats":["S1"] | "moved":true"##,
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn named_seats_of_a_channel_are_carried_over_or_need_force() {
+    let operator = Operator::start().await;
+    operator.script(
+        r##"trip open t --layout coach-50.json
+        channel set t box 9A 9B 9C 9D 10A
+        trip swap-vehicle t --layout minibus.txt --dry-run | 0 | channel box 5 → 5 | !--force
+        trip swap-vehicle t --layout minibus.txt | 0 | channel box 5 → 5
+        channel list t | 0 | box | !9A
+        trip swap-vehicle t --layout ~/renamed.txt | 4 | channel box 5 → 4 | --force
+        trip swap-vehicle t --layout ~/renamed.txt -o json | 4 | "shrunk":1 | "new_places":4
+        trip swap-vehicle t --layout ~/renamed.txt --force | 0 | channel box 5 → 4
+        hold t S1 | 4 | --channel"##,
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn zones_are_matched_where_unambiguous_and_else_by_a_mapping() {
+    let operator = Operator::start().await;
+    operator.script(
+        "trip open t --layout coach-50.json
+        hold t 1A --id #1
+        confirm t #1
+        trip swap-vehicle t --layout ~/lowercase.txt | 0 | Standard standard | !moved
+        trip swap-vehicle t --layout ~/economy.txt | 0 | standard Economy | !moved
+        trip swap-vehicle t --layout ~/two-zones.txt | 4 | 1A does not fit
+        trip swap-vehicle t --layout ~/two-zones.txt --map-zone Economy=Roof | 2 | no zone Roof
+        trip swap-vehicle t --layout ~/two-zones.txt --map-zone Economy=Lower --id #2 | 0 | 1A L1
+        trip swap-vehicle t --layout ~/two-zones.txt --map-zone Economy=Lower --id #2 | 0 | replayed
+        lookup t #1 | 0 | confirmed | L1",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_flags_the_loss_of_an_accessible_seat() {
+    let operator = Operator::start().await;
+    operator.script(
+        "trip open t --layout coach-50.json
+        hold t 2A
+        trip swap-vehicle t --layout ~/renamed.txt --dry-run | 0 | (no longer accessible)",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_is_applied_only_while_it_lists_every_affected_booking() {
+    let operator = Operator::start().await;
+    operator.script(
+        "trip open t --layout coach-50.json
+        hold t 8A 8B 8C 8D 9A --buyer ann",
+    );
+    let swap = "trip swap-vehicle t --layout ~/economy.txt";
+    let preview =
+        || operator.json(&format!("{swap} --dry-run"))[0]["plan_id"].as_str().unwrap().to_owned();
+    let outdated = preview();
+    operator.script("hold t 5A 5B 5C 5D 6A --buyer bo");
+    let current = preview();
+    operator.script(&format!(
+        "{swap} --force --plan {outdated} | 4 | the trip has changed
+        {swap} --force --plan 0 | 2
+        {swap} --plan {current} | 4 | ann 8A | bo 5A | --plan {current} --force
+        hold t 1A --buyer cy
+        {swap} --force --plan {current} | 0 | ended 2 | ann 8A | bo 5A | !cy"
+    ));
+}
