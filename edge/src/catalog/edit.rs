@@ -1,12 +1,13 @@
 //! Changes to a show that is on sale. The cluster changes first, and the sync does the rest.
 
-use client_sdk::ids::{CommandId, TripId};
-use client_sdk::{CancelTrip, TripView, UpdateTrip, new_command_id, pb};
+use client_sdk::ids::TripId;
+use client_sdk::{CancelTrip, TripView, UpdateTrip, pb};
 use serde::Deserialize;
 use serde_json::json;
 use utoipa::ToSchema;
 
 use super::notices::{Change, Passengers};
+use super::plan::{self, ChangePlan};
 use super::pricing::{self, Price};
 use super::shows::{self, Offer, Show, TripState};
 use super::sync;
@@ -25,7 +26,7 @@ use crate::validate;
 pub(crate) struct ShowEdit {
     /// For a journey. The shows of an event have its name.
     title: Option<String>,
-    /// For a journey: all stops, matched to the old ones by name.
+    /// For a journey: all stops, matched to the old ones by id, station or name.
     stops: Option<Vec<Stop>>,
     /// For an event's show. Without `ends_at`, the show keeps its length.
     starts_at: Option<Time>,
@@ -35,6 +36,8 @@ pub(crate) struct ShowEdit {
     /// Ends and refunds the bookings that do not fit the new stops.
     #[serde(default)]
     force: bool,
+    /// The `plan_id` of a preview. The edit is refused if it would have other effects.
+    plan_id: Option<String>,
 }
 
 impl ShowEdit {
@@ -58,7 +61,7 @@ impl ShowEdit {
     }
 
     fn rescheduled(&self, stops: &[pb::Stop]) -> Result<Vec<pb::Stop>> {
-        let mut stops = stops.to_vec();
+        let mut stops = Vec::from_iter(stops.iter().map(shows::as_expected));
         if let Some(start) = self.starts_at {
             if start.has_passed() {
                 return Err(Error::invalid("starts_at", "must be in the future"));
@@ -74,8 +77,31 @@ impl ShowEdit {
     }
 }
 
+/// The stops of a trip after a delay. A trip from a timetable gets expected times, because the
+/// next sync would undo a change to its planned ones.
+pub(crate) fn delayed(
+    trip: pb::GetTripResponse,
+    from_stop: usize,
+    by_ms: i64,
+) -> Result<Vec<pb::Stop>> {
+    let mut late = Vec::from_iter(trip.stops.iter().map(shows::as_expected));
+    let keeps_planned = !trip.source_key.is_empty() || late != trip.stops;
+    shift(&mut late, from_stop, by_ms);
+    check_times("minutes", &late)?;
+    if !keeps_planned {
+        return Ok(late);
+    }
+    let expected = |time, planned| if time == planned { 0 } else { time };
+    let stops = trip.stops.into_iter().zip(late).map(|(stop, late)| pb::Stop {
+        expected_arrival_ms: expected(late.arrival_ms, stop.arrival_ms),
+        expected_departure_ms: expected(late.departure_ms, stop.departure_ms),
+        ..stop
+    });
+    Ok(stops.collect())
+}
+
 /// Moves the departure from a stop, and all later times.
-pub(crate) fn shift(stops: &mut [pb::Stop], from_stop: usize, by_ms: i64) {
+fn shift(stops: &mut [pb::Stop], from_stop: usize, by_ms: i64) {
     let times = stops.iter_mut().flat_map(|stop| [&mut stop.arrival_ms, &mut stop.departure_ms]);
     let skipped = if from_stop == 0 { 0 } else { 2 * from_stop + 1 };
     for time in times.skip(skipped).filter(|time| **time != 0) {
@@ -83,7 +109,7 @@ pub(crate) fn shift(stops: &mut [pb::Stop], from_stop: usize, by_ms: i64) {
     }
 }
 
-pub(crate) fn check_times(field: &str, stops: &[pb::Stop]) -> Result<()> {
+fn check_times(field: &str, stops: &[pb::Stop]) -> Result<()> {
     if stops.len() < 2 {
         return Err(Error::invalid(field, "a trip has at least two stops"));
     }
@@ -113,6 +139,14 @@ pub(crate) async fn live_trip(app: &App, show: &Show) -> Result<pb::GetTripRespo
     Ok(trip)
 }
 
+pub(crate) async fn preview(app: &App, show: &Show, edit: &ShowEdit) -> Result<ChangePlan> {
+    let trip = live_trip(app, show).await?;
+    let mut change = edit.to_update(show.event_id.is_some(), &trip)?;
+    // An edit of prices alone would be an empty update.
+    change.title.get_or_insert(trip.title);
+    plan::preview(app, &show.trip_id, change).await.map(ChangePlan::from)
+}
+
 pub(crate) async fn apply(app: &App, actor: Actor<'_>, show: &Show, edit: ShowEdit) -> Result<()> {
     let trip = live_trip(app, show).await?;
     let change = edit.to_update(show.event_id.is_some(), &trip)?;
@@ -130,23 +164,16 @@ pub(crate) async fn apply(app: &App, actor: Actor<'_>, show: &Show, edit: ShowEd
     }
     offer.waiting_room = edit.waiting_room.unwrap_or(offer.waiting_room);
     let offer = (edit.prices.is_some() || edit.waiting_room.is_some()).then_some(&offer);
-    update(app, &show.trip_id, change, edit.force, None, offer).await?;
+    let request = UpdateTrip::new(&show.trip_id, change).force(edit.force);
+    update(app, request.if_plan(plan::parse_id(edit.plan_id.as_deref())?), offer).await?;
     detach(app, show).await?;
     audit::submit(&app.store, actor, "show.update", &show.id, details).await
 }
 
 /// Updates the trip, unless the change is empty, and then its show and bookings.
-pub(crate) async fn update(
-    app: &App,
-    trip: &TripId,
-    change: pb::TripUpdate,
-    force: bool,
-    id: Option<CommandId>,
-    offer: Option<&Offer>,
-) -> Result<()> {
-    if change != pb::TripUpdate::default() {
-        let request = UpdateTrip::new(trip, change).force(force);
-        let request = request.id(id.unwrap_or_else(new_command_id));
+pub(crate) async fn update(app: &App, request: UpdateTrip, offer: Option<&Offer>) -> Result<()> {
+    let trip = &request.trip.clone();
+    if request.update != pb::TripUpdate::default() {
         match app.cluster.call(trip, |client| client.update_trip(request)).await {
             // An earlier attempt was applied, so this one was computed from its result.
             Err(error) if error.is(pb::Code::IdReused) => {}

@@ -10,6 +10,7 @@ pub(crate) mod follower;
 pub(crate) mod local;
 mod notices;
 pub(crate) mod performances;
+pub(crate) mod plan;
 pub(crate) mod pricing;
 pub(crate) mod publish;
 mod show_routes;

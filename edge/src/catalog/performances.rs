@@ -1,7 +1,7 @@
 //! The trips behind an event's shows: one leg, from the start of the show to its end.
 
 use client_sdk::ids::{CommandId, TripId};
-use client_sdk::{OpenTrip, pb};
+use client_sdk::{OpenTrip, UpdateTrip, pb};
 use serde::Deserialize;
 use serde_json::json;
 use utoipa::ToSchema;
@@ -92,7 +92,7 @@ pub(super) async fn update_rules(app: &App, event: &Event) -> Result<()> {
         let rules = event.rules(present);
         if rules != present {
             let change = pb::TripUpdate { rules: Some(rules), ..Default::default() };
-            edit::update(app, &show.trip_id, change, false, None, None).await?;
+            edit::update(app, UpdateTrip::new(&show.trip_id, change), None).await?;
         }
     }
     Ok(())

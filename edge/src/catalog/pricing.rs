@@ -1,5 +1,6 @@
 //! Ticket prices by zone and number of legs.
 
+use client_sdk::pb;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -48,6 +49,21 @@ impl PricedZone {
 
     pub(crate) fn price(&self, legs: u16) -> i64 {
         i64::from(self.amount) + i64::from(self.per_leg) * i64::from(legs)
+    }
+}
+
+/// Gives each renamed zone the price of the zone that it replaces. A zone keeps a price of its
+/// own, and gets none from several zones.
+pub(crate) fn follow_zones(prices: &mut [Price], renamed: &[pb::ZoneMapping]) {
+    let priced = Vec::from_iter(prices.iter().filter_map(|price| price.zone.clone()));
+    let is_vacant = |zone: &String| {
+        renamed.iter().filter(|it| it.new_zone == *zone).count() == 1 && !priced.contains(zone)
+    };
+    for zone in prices.iter_mut().filter_map(|price| price.zone.as_mut()) {
+        if let Some(to) = renamed.iter().find(|it| it.old_zone == *zone && is_vacant(&it.new_zone))
+        {
+            zone.clone_from(&to.new_zone);
+        }
     }
 }
 

@@ -87,7 +87,7 @@ impl Terms {
             PricedZone::new(&offer.prices, &zone.zone, zone.general_admission)
         };
         let rules = trip.rules.unwrap_or_default();
-        let stops = Vec::from_iter(trip.stops.iter().map(Stop::from));
+        let stops = Vec::from_iter(trip.stops.iter().map(|stop| Stop::from(&as_expected(stop))));
         Self {
             time_zones: offer.time_zones.of_stops(&stops),
             stops,
@@ -153,6 +153,18 @@ impl Terms {
     /// When sales from this stop end. A stop without times uses the next stop that has one.
     pub(crate) fn boarding_ends(&self, stop: u16) -> Option<Time> {
         self.stops.iter().skip(stop.into()).find_map(|stop| stop.departure.or(stop.arrival))
+    }
+}
+
+/// A stop with its expected times in place of the planned ones, as the shop shows it.
+pub(crate) fn as_expected(stop: &pb::Stop) -> pb::Stop {
+    let time = |expected, planned| if expected == 0 { planned } else { expected };
+    pb::Stop {
+        arrival_ms: time(stop.expected_arrival_ms, stop.arrival_ms),
+        departure_ms: time(stop.expected_departure_ms, stop.departure_ms),
+        expected_arrival_ms: 0,
+        expected_departure_ms: 0,
+        ..stop.clone()
     }
 }
 

@@ -118,7 +118,7 @@ async fn write(
         return Ok(false);
     }
     let before = Passengers::read(&mut tx, &show.id).await?;
-    reseat::apply(&mut tx, show, &terms, holds).await?;
+    reseat::apply(&mut tx, show, &terms, &trip.seats, holds).await?;
     let change = notices::Change { show, terms: &terms, swapped: show.terms.was_swapped(&terms) };
     change.notify(app, &mut tx, &before.holding(holds)).await?;
     if state == TripState::Cancelled && show.trip_state != state {

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use client_sdk::{DeleteTrip, OpenTrip, pb};
+use client_sdk::{DeleteTrip, OpenTrip, UpdateTrip, pb};
 use jiff::ToSpan as _;
 use tokio::time::timeout;
 
@@ -184,7 +184,17 @@ impl<'a> Run<'a> {
 
     async fn update(&self, day: Day, show: &Show) -> Result<()> {
         let Self { app, schedule, .. } = *self;
-        let (trip, stops) = (edit::live_trip(app, show).await?, self.stops(day)?);
+        let (trip, mut stops) = (edit::live_trip(app, show).await?, self.stops(day)?);
+        // A route has no platforms or expected times, so unchanged stops keep theirs.
+        for stop in &mut stops {
+            let planned =
+                |it: &pb::Stop| (it.arrival_ms, it.departure_ms, it.no_boarding, it.no_alighting);
+            if let Some(old) =
+                trip.stops.iter().find(|it| it.name == stop.name && planned(it) == planned(stop))
+            {
+                stop.clone_from(old);
+            }
+        }
         let swapped = show.bus_id.as_ref() != Some(&schedule.bus_id);
         let change = pb::TripUpdate {
             title: (trip.title != self.line.name).then(|| self.line.name.clone()),
@@ -192,8 +202,8 @@ impl<'a> Run<'a> {
             layout: swapped.then(|| self.layout.clone()),
             ..Default::default()
         };
-        let force = schedule.forced == 1;
-        edit::update(app, &show.trip_id, change, force, None, Some(&self.offer)).await?;
+        let request = UpdateTrip::new(&show.trip_id, change).force(schedule.forced == 1);
+        edit::update(app, request, Some(&self.offer)).await?;
         edit::assign_vehicle(app, show, &schedule.bus_id).await?;
         self.set_revision(show, schedule.revision).await
     }

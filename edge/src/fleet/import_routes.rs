@@ -10,7 +10,7 @@ use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
-use super::imports::{self, FeedSummary, Import, ImportSettings, ImportState};
+use super::imports::{self, Difference, FeedSummary, Import, ImportSettings, ImportState};
 use super::{buses, named_in};
 use crate::app::App;
 use crate::catalog::time_zones;
@@ -156,9 +156,11 @@ fn busy() -> Error {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct ApplyImportRequest {
-    /// Also updates trips whose bookings no longer fit, and refunds those.
+    /// Also makes the changes that end bookings or allocations, and refunds those bookings.
     #[serde(default)]
     force: bool,
+    /// The `plan_id` of the preview that was reviewed. Refused if another one has replaced it.
+    plan_id: Option<String>,
 }
 
 /// Apply a previewed upload, in the background
@@ -174,7 +176,10 @@ async fn apply_import(
     let import = imports::get(&app.store.reader, &org.id, &id).await?;
     let not_previewed = || Code::CONFLICT.error("preview the upload first");
     let difference = import.difference.filter(|_| import.state == ImportState::Previewed);
-    let counts = difference.ok_or_else(not_previewed)?.counts;
+    let Difference { counts, plan_id, .. } = difference.ok_or_else(not_previewed)?;
+    if body.plan_id.is_some_and(|reviewed| reviewed != plan_id) {
+        return Err(Code::CONFLICT.error("the upload was previewed again; review the new preview"));
+    }
     plans::check_trips(&app, org, counts.get("new").map_or(0, |&new| new as usize)).await?;
     let running = "SELECT COUNT(*) FROM imports
         WHERE tenant_id = $1 AND name = $2 AND state = 'applying'";

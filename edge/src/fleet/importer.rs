@@ -107,6 +107,10 @@ async fn run(app: &App, import: &Import) -> Result<Difference> {
     job.first_day = settings.shift_to.map_or(from, |day| day.0);
     job.source = source_tag(&prefix);
     (job.force, job.rename_stops) = (import.forced == 1, settings.rename_stops);
+    // The preview stays stored until the import has finished, so it also binds a repeated run.
+    job.plan = import.difference.as_ref().map(|preview| &preview.plan);
+    let id = |short: &String| format!("{prefix}{short}");
+    job.matches = settings.matches.iter().map(|(trip, key)| (id(trip), id(key))).collect();
     job.rules = &super::sale_rules;
 
     let mut difference = Difference::default();
@@ -122,7 +126,7 @@ async fn run(app: &App, import: &Import) -> Result<Difference> {
         difference.record(outcome, &prefix);
     };
     job.run(&app.cluster.client, record).await?;
-    difference.sort();
+    difference.finish();
     if mode == Mode::Sync {
         crash::point("timetable_opened");
         let zones = Arc::new(stop_time_zones(&feed, &org));

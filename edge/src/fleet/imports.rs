@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use gtfs::error::GtfsError;
-use gtfs::sync::{Outcome, Status};
+use gtfs::sync::{Outcome, Plan, Status};
 use gtfs::{Feed, Options};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use sqlx::AnyExecutor;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
@@ -119,9 +120,12 @@ pub(crate) struct ImportSettings {
     /// The default is the organisation's.
     pub(super) currency: Option<String>,
     pub(super) prices: Vec<Price>,
-    /// Matches stops by position instead of name, on trips that keep their number of stops.
+    /// Matches stops by position instead of id or name, on trips that keep their number of stops.
     #[serde(default)]
     pub(super) rename_stops: bool,
+    /// Resolves ambiguities: for a `trip` of the difference, one of its `candidates`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) matches: BTreeMap<String, String>,
 }
 stored_as!(ImportSettings, String, to_json, from_json);
 
@@ -132,14 +136,26 @@ pub(crate) struct Difference {
     pub(super) counts: BTreeMap<String, u64>,
     /// Holds and bookings that end.
     bookings: u64,
+    /// Holds and bookings that get other times.
+    #[serde(default)]
+    retimed: u64,
+    /// Channels and blocks that lose places.
+    #[serde(default)]
+    shrunk: u64,
+    /// Identifies the changes and their effects on bookings.
+    #[serde(default)]
+    pub(super) plan_id: String,
+    /// Stored, but not part of the API.
+    #[serde(default, skip_serializing)]
+    pub(super) plan: Plan,
     /// Trips that could not be imported.
     errors: u64,
     /// Rows of `trips.txt` that may run on these days, but could not be read.
     pub(super) unreadable_rows: u64,
-    /// The first trips of each status, and those with bookings that end.
+    /// The first trips of each status, and those with affected bookings.
     trips: Vec<TripDifference>,
 }
-stored_as!(Difference, String, to_json, from_json);
+stored_as!(Difference, String, Difference::to_stored, from_json);
 
 #[derive(Serialize, Deserialize, ToSchema)]
 struct TripDifference {
@@ -148,36 +164,55 @@ struct TripDifference {
     status: String,
     details: Vec<String>,
     bookings: u64,
+    #[serde(default)]
+    retimed: u64,
+    /// The departures of the feed that an ambiguous trip could be.
+    #[serde(default)]
+    candidates: Vec<String>,
     error: Option<String>,
 }
 
 impl Difference {
+    fn to_stored(&self) -> String {
+        let mut stored = json!(self);
+        stored["plan"] = json!(self.plan);
+        stored.to_string()
+    }
+
     pub(super) fn record(&mut self, mut outcome: Outcome, prefix: &str) {
         if outcome.status == Status::Ignored {
             return;
         }
+        self.plan.record(&outcome);
         let status = to_json(&outcome.status).replace('"', "");
         let count = self.counts.entry(status.clone()).or_default();
         *count += 1;
         let bookings = outcome.bookings.len() as u64;
         self.bookings += bookings;
+        self.retimed += outcome.retimed.len() as u64;
+        self.shrunk += outcome.allocations.len() as u64;
         self.errors += u64::from(outcome.error.is_some());
         let is_early = *count <= MAX_LISTED_PER_STATUS && outcome.status != Status::Unchanged;
-        let matters = bookings > 0 || outcome.error.is_some();
+        let matters = outcome.affects_sales() || outcome.error.is_some();
         if is_early || matters && self.trips.len() < MAX_LISTED_WITH_BOOKINGS {
             outcome.details.truncate(MAX_DETAILS);
+            outcome.details.append(&mut outcome.allocations);
+            let short = |id: &String| id.strip_prefix(prefix).unwrap_or(id).to_owned();
             self.trips.push(TripDifference {
-                trip: outcome.trip.strip_prefix(prefix).unwrap_or(&outcome.trip).to_owned(),
+                trip: short(&outcome.trip),
                 status,
-                details: outcome.details,
+                details: outcome.details.iter().map(|line| line.replace(prefix, "")).collect(),
                 bookings,
+                retimed: outcome.retimed.len() as u64,
+                candidates: outcome.candidates.iter().map(short).collect(),
                 error: outcome.error.map(|error| error.message),
             });
         }
     }
 
-    /// Puts what needs attention first.
-    pub(super) fn sort(&mut self) {
+    /// Names the plan, and puts what needs attention first.
+    pub(super) fn finish(&mut self) {
+        self.plan_id = self.plan.id();
         self.trips.sort_by_cached_key(|trip| {
             let harmless = trip.error.is_none() && trip.bookings == 0;
             (harmless, trip.status == "new", trip.status.clone(), trip.trip.clone())

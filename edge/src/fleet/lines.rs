@@ -91,6 +91,7 @@ impl Line {
             departure_ms: after(stop.minutes + stop.dwell_minutes, index < last),
             no_boarding: stop.no_boarding,
             no_alighting: stop.no_alighting,
+            ..Default::default()
         };
         self.stops.iter().enumerate().map(stop).collect()
     }

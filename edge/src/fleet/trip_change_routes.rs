@@ -1,8 +1,10 @@
 //! Routes for delays, vehicle swaps and cancellations. The catalog's sync notifies the passengers.
 
+use std::collections::BTreeMap;
+
 use axum::extract::State;
-use client_sdk::pb;
-use serde::{Deserialize, Serialize};
+use client_sdk::{UpdateTrip, new_command_id, pb};
+use serde::Deserialize;
 use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
@@ -11,7 +13,8 @@ use super::trip_routes::{CatalogTrip, own, present};
 use super::{buses, named_in};
 use crate::app::App;
 use crate::audit;
-use crate::catalog::edit::{self, ShowCancellation};
+use crate::catalog::edit::{self, ShowCancellation, ShowEdit};
+use crate::catalog::plan::{self, ChangePlan};
 use crate::catalog::pricing::{self, Price, PricedZone};
 use crate::catalog::shows::{Offer, Show};
 use crate::error::{Error, Result};
@@ -22,10 +25,23 @@ const MAX_DELAY_MINUTES: u32 = 7 * 24 * 60;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
+        .routes(routes!(preview_trip_update))
         .routes(routes!(delay_trip))
         .routes(routes!(swap_vehicle))
         .routes(routes!(preview_vehicle_swap))
         .routes(routes!(cancel_catalog_trip))
+}
+
+/// Preview a change of a trip's stops or times (dry run)
+#[utoipa::path(post, path = "/api/v1/catalog/trips/{id}/preview",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<ChangePlan>)))]
+async fn preview_trip_update(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<ShowEdit>,
+) -> Result<Data<ChangePlan>> {
+    Ok(edit::preview(&app, &own(&app, &staff, &id).await?, &body).await?.into())
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -53,15 +69,14 @@ async fn delay_trip(
     if !(1..=MAX_DELAY_MINUTES).contains(&minutes.unsigned_abs()) {
         return Err(Error::invalid("minutes", "must not be 0 or more than a week"));
     }
-    let mut stops = edit::live_trip(&app, &show).await?.stops;
-    if usize::from(from_stop) + 1 >= stops.len() {
+    let trip = edit::live_trip(&app, &show).await?;
+    if usize::from(from_stop) + 1 >= trip.stops.len() {
         return Err(Error::invalid("from_stop", "must be a stop before the last"));
     }
-    edit::shift(&mut stops, from_stop.into(), i64::from(minutes) * 60_000);
-    edit::check_times("minutes", &stops)?;
+    let stops = edit::delayed(trip, from_stop.into(), i64::from(minutes) * 60_000)?;
     let change = pb::TripUpdate { stops, ..Default::default() };
-    let command = key.command_id(&staff.user.id);
-    edit::update(&app, &show.trip_id, change, false, command, None).await?;
+    let command = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
+    edit::update(&app, UpdateTrip::new(&show.trip_id, change).id(command), None).await?;
     edit::detach(&app, &show).await?;
     let details = json!({"minutes": minutes, "from_stop": from_stop});
     audit::submit(&app.store, staff.actor(), "show.delay", &id, details).await?;
@@ -72,11 +87,17 @@ async fn delay_trip(
 #[serde(deny_unknown_fields)]
 struct VehicleSwapRequest {
     bus_id: String,
-    /// Needed if the vehicle has a zone that the trip's prices do not cover.
+    /// Needed if the vehicle has a zone that the trip's prices do not cover. A zone that replaces
+    /// another one takes its price.
     prices: Option<Vec<Price>>,
-    /// Ends and refunds the bookings that do not fit.
+    /// Ends and refunds the bookings that do not fit, and shrinks allocations.
     #[serde(default)]
     force: bool,
+    /// The vehicle's zone for a zone of the trip, where their names do not tell.
+    #[serde(default)]
+    zone_mapping: BTreeMap<String, String>,
+    /// The `plan_id` of a preview. The swap is refused if it would have other effects.
+    plan_id: Option<String>,
 }
 
 impl VehicleSwapRequest {
@@ -85,9 +106,16 @@ impl VehicleSwapRequest {
         app: &App,
         staff: &Member,
         show: &Show,
-    ) -> Result<(pb::TripUpdate, Offer)> {
+    ) -> Result<(pb::TripUpdate, Offer, ChangePlan)> {
         let bus = buses::get(&app.store.reader, &staff.org.id, &self.bus_id).await;
         let (bus, mut offer) = (named_in("bus_id", bus)?, show.terms.offer());
+        edit::live_trip(app, show).await?;
+        let zones = self.zone_mapping.clone().into_iter();
+        let zones = zones.map(|(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone });
+        let (layout, zone_mapping) = (Some(bus.wire_layout().await?), zones.collect());
+        let change = pb::TripUpdate { layout, zone_mapping, ..Default::default() };
+        let preview = plan::preview(app, &show.trip_id, change.clone()).await?;
+        pricing::follow_zones(&mut offer.prices, &preview.zone_mapping);
         if let Some(prices) = &self.prices {
             pricing::check(prices, &Vec::from_iter(bus.zones.iter().map(String::as_str)))?;
             offer.prices.clone_from(prices);
@@ -96,8 +124,7 @@ impl VehicleSwapRequest {
         if let Some(zone) = bus.zones.iter().find(unpriced) {
             return Err(Error::invalid("prices", format!("zone {zone:?} has no price")));
         }
-        edit::live_trip(app, show).await?;
-        Ok((pb::TripUpdate { layout: Some(bus.wire_layout().await?), ..Default::default() }, offer))
+        Ok((change, offer, preview.into()))
     }
 }
 
@@ -111,8 +138,10 @@ async fn swap_vehicle(
     Json(body): Json<VehicleSwapRequest>,
 ) -> Result<Data<CatalogTrip>> {
     let show = own(&app, &staff, &id).await?;
-    let (change, offer) = body.plan(&app, &staff, &show).await?;
-    edit::update(&app, &show.trip_id, change, body.force, None, Some(&offer)).await?;
+    let plan_id = plan::parse_id(body.plan_id.as_deref())?;
+    let (change, offer, _) = body.plan(&app, &staff, &show).await?;
+    let request = UpdateTrip::new(&show.trip_id, change).force(body.force).if_plan(plan_id);
+    edit::update(&app, request, Some(&offer)).await?;
     edit::assign_vehicle(&app, &show, &body.bus_id).await?;
     edit::detach(&app, &show).await?;
     let details = json!({"bus_id": body.bus_id, "prices": body.prices, "force": body.force});
@@ -120,46 +149,17 @@ async fn swap_vehicle(
     Ok(present(&app, &staff, &id).await?.into())
 }
 
-/// What a swap would do to the holds, bookings and blocks.
-#[derive(Serialize, ToSchema)]
-struct SwapPlan {
-    kept: u32,
-    moved: u32,
-    unfit: u32,
-    /// The first of those that do not fit, then of those that move.
-    moves: Vec<SwapMove>,
-}
-
-#[derive(Serialize, ToSchema)]
-struct SwapMove {
-    seats: Vec<String>,
-    new_seats: Vec<String>,
-    unfit_reason: Option<String>,
-}
-
 /// Preview a vehicle swap (dry run)
 #[utoipa::path(post, path = "/api/v1/catalog/trips/{id}/vehicle/preview",
-    security(("token" = ["staff:fleet"])), responses((status = 200, body = Data<SwapPlan>)))]
+    security(("token" = ["staff:fleet"])), responses((status = 200, body = Data<ChangePlan>)))]
 async fn preview_vehicle_swap(
     State(app): State<App>,
     staff: Staff<can::Fleet>,
     Path(id): Path<String>,
     Json(body): Json<VehicleSwapRequest>,
-) -> Result<Data<SwapPlan>> {
+) -> Result<Data<ChangePlan>> {
     let show = own(&app, &staff, &id).await?;
-    let request = pb::PreviewUpdateRequest {
-        trip_id: show.trip_id.to_string(),
-        update: Some(body.plan(&app, &staff, &show).await?.0),
-        page_token: String::new(),
-    };
-    let pb::PreviewUpdateResponse { kept, moved, unfit, moves, .. } =
-        app.cluster.call(&show.trip_id, |client| client.preview_update_page(request)).await?;
-    let moves = moves.into_iter().map(|one| SwapMove {
-        seats: one.hold.unwrap_or_default().seats,
-        new_seats: one.new_seats,
-        unfit_reason: Some(one.unfit_reason).filter(|reason| !reason.is_empty()),
-    });
-    Ok(SwapPlan { kept, moved, unfit, moves: moves.collect() }.into())
+    Ok(body.plan(&app, &staff, &show).await?.2.into())
 }
 
 /// Cancel a trip, and notify and refund its passengers

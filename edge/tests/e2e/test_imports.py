@@ -31,7 +31,8 @@ def test_new_version_is_previewed_and_then_applied(shop, fleet):
     retimed, dropped = (Order(shop, before[f"{n}@{day(2)}"]).buy() for n in ("early", "noon"))
     before = by_name(fleet)
     early = [("Aach", "08:20"), *TRIPS["early"][1:]]
-    files = feed({"early": early, "late": TRIPS["late"], "extra": TRIPS["noon"]})
+    extra = [("Aach", "16:00"), ("Celle", "18:00")]
+    files = feed({"early": early, "late": TRIPS["late"], "extra": extra})
     upload = ok(fleet.upload(archive(files)), 201)
     refused(fleet.staff.post(f"operator/imports/{upload['id']}/apply"), 409, "CONFLICT")
     preview = fleet.preview(upload)
@@ -39,7 +40,7 @@ def test_new_version_is_previewed_and_then_applied(shop, fleet):
     assert (preview["trips"][0]["trip"], preview["bookings"]) == (f"noon@{day(2)}", 1)
     assert by_name(fleet) == before
 
-    assert fleet.apply(upload) == preview
+    assert fleet.apply(upload, force=True) == preview
     dropped.assert_refunded()
     assert "08:20" in shop.mail.wait(retimed.user.email, 2).get_body(("plain",)).get_content()
     states = {name: trip["state"] for name, trip in by_name(fleet).items()}
@@ -57,6 +58,51 @@ def test_booking_at_a_removed_stop_needs_force(shop, fleet):
     fleet.preview(upload, days=1)
     assert fleet.apply(upload, force=True)["errors"] == 0
     order.assert_refunded()
+
+
+def uploaded(fleet, trips):
+    return ok(fleet.upload(archive(feed(trips))), 201)
+
+
+def test_renumbered_trips_keep_their_bookings_and_delays(shop, fleet):
+    fleet.import_feed(FILES, days=1)
+    trip = by_name(fleet)[f"early@{day(2)}"]
+    order = Order(shop, trip).buy()
+    ok(fleet.staff.post(f"catalog/trips/{trip['id']}/delay", minutes=40))
+    assert "08:40" in shop.mail.wait(order.user.email, 2).get_body(("plain",)).get_content()
+    before = by_name(fleet)
+    renumbered = dict(zip(["noon", "early", "x"], TRIPS.values(), strict=True))
+    applied = fleet.import_feed(feed(renumbered), days=1)
+    assert (applied["counts"], applied["retimed"], applied["errors"]) == ({"changed": 3}, 0, 0)
+    assert by_name(fleet) == before
+    assert ok(order.user.get(order.path))["status"] == "confirmed"
+
+
+def test_only_previewed_bookings_end_and_only_with_force(shop, fleet):
+    fleet.import_feed(FILES, days=1)
+    trip = by_name(fleet)[f"noon@{day(2)}"]
+    orders = [Order(shop, trip).buy()]
+    upload = uploaded(fleet, {name: TRIPS[name] for name in ("early", "late")})
+    fleet.preview(upload, days=1)
+    assert fleet.apply(upload)["errors"] == 1
+    old = fleet.preview(upload, days=1)
+    orders.append(Order(shop, trip, seat="1B").buy())
+    assert "differ from the preview" in fleet.apply(upload, force=True)["trips"][0]["error"]
+    for order in orders:
+        order.assert_booked()
+    new = fleet.preview(upload, days=1)
+    path = f"operator/imports/{upload['id']}/apply"
+    refused(fleet.staff.post(path, force=True, plan_id=old["plan_id"]), 409, "CONFLICT")
+    assert fleet.apply(upload, force=True, plan_id=new["plan_id"])["bookings"] == 2
+    for order in orders:
+        order.assert_refunded()
+
+
+def test_good_feed_puts_withdrawn_trips_on_sale_again(shop, fleet):
+    fleet.import_feed(FILES, days=1)
+    assert fleet.import_feed(feed({"early": TRIPS["early"]}), days=1)["counts"]["vanished"] == 2
+    assert fleet.import_feed(FILES, days=1)["counts"] == {"new": 2, "unchanged": 1}
+    Order(shop, by_name(fleet)[f"noon@{day(2)}"]).buy().assert_booked()
 
 
 def test_timetables_with_other_names_are_left_alone(fleet):

@@ -96,6 +96,38 @@ def test_forced_swap_refunds_only_those_without_a_seat(shop, fleet):
     assert ok(kept.user.get(kept.path))["status"] == "confirmed"
 
 
+@pytest.mark.parametrize("seated", [False, True])
+def test_prices_and_bookings_follow_a_renamed_zone(shop, fleet, seated):
+    def vehicle(zone):
+        seats = {"name": "Ferry", "zones": [{"name": zone}], "rows": [["1A", "1B"]]}
+        return fleet.bus(
+            seats if seated else {"name": "Ferry", "zones": [{"name": zone, "capacity": 5}]}
+        )
+
+    trip = fleet.trip(bus_id=vehicle("Floor")["id"], prices=[{"zone": "Floor", "amount": 9}])
+    user, bus = shop.user(), vehicle("Deck")
+    booking = ok(user.reserve(trip, "1A") if seated else user.reserve(trip, quantity=2), 201)
+    swapped = ok(fleet.staff.post(f"catalog/trips/{trip['id']}/vehicle", bus_id=bus["id"]))
+    assert (swapped["state"], swapped["zones"], swapped["min_price"]) == ("on_sale", ["Deck"], 9)
+    assert ok(user.get(f"bookings/{booking['id']}"))["zone"] == "Deck"
+
+
+def test_edit_applies_only_the_previewed_plan(shop, fleet):
+    trip = fleet.trip()
+    Order(shop, trip).buy()
+    path, late = f"catalog/trips/{trip['id']}", stops(90, 91, 92)
+    named = [stop | {"id": f"s{n}"} for n, stop in enumerate(trip["stops"])]
+    ok(fleet.staff.put(path, stops=named))
+    plan = ok(fleet.staff.post(f"{path}/preview", stops=late))
+    assert [it["new_departure"] for it in plan["retimings"]] == [late[0]["departure"]]
+    Order(shop, trip, seat="1B").buy()
+    refused(fleet.staff.put(path, stops=late, plan_id=plan["plan_id"]), 409, "VERSION_MISMATCH")
+    assert invalid(fleet.staff.put(path, stops=late, plan_id="0"))["field"] == "plan_id"
+    plan = ok(fleet.staff.post(f"{path}/preview", stops=late))
+    edited = ok(fleet.staff.put(path, stops=late, plan_id=plan["plan_id"]))
+    assert [stop["id"] for stop in edited["stops"]] == ["s0", "s1", "s2"]
+
+
 def test_swap_to_a_vehicle_with_an_unpriced_zone_is_refused(fleet):
     trip = fleet.trip(bus_id=fleet.bus(standing(5))["id"], prices=[{"zone": "Floor", "amount": 9}])
     path, bus = f"catalog/trips/{trip['id']}/vehicle", fleet.bus()["id"]

@@ -55,6 +55,21 @@ export class PriceFields {
     return fill(this.element, ...rows);
   }
 
+  /** Fills in the prices of renamed zones. @param {Record<string, string>} renamed */
+  follow(renamed) {
+    const digits = currencyDigits(this.#currency);
+    for (const [from, to] of Object.entries(renamed)) {
+      const [price, index] = [priceOf(this.#initial, from), this.#zones.indexOf(to)];
+      if (!price || priceOf(this.#initial, to)?.zone) continue;
+      const amounts = { [`amount-${index}`]: price.amount, [`leg-${index}`]: price.per_leg };
+      for (const input of this.element.querySelectorAll("input")) {
+        // A default leaves alone what was typed.
+        if (input.name in amounts)
+          input.defaultValue = (amounts[input.name] / 10 ** digits).toFixed(digits);
+      }
+    }
+  }
+
   /** @param {Record<string, string>} values @returns {Price[]} */
   read(values) {
     /** @param {string} name */

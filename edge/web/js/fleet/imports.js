@@ -8,6 +8,7 @@ import {
   fieldRow,
   fileField,
   panel,
+  select,
   stats,
   table,
 } from "../console/ui.js";
@@ -25,9 +26,12 @@ import { PriceFields, busField, prerequisite, timetablePage, today } from "./fie
  * @typedef {object} Difference
  * @property {Record<string, number>} counts
  * @property {number} bookings
+ * @property {number} retimed
+ * @property {number} shrunk
+ * @property {string} plan_id
  * @property {number} errors
  * @property {number} unreadable_rows
- * @property {{trip: string, status: string, details: string[], bookings: number, error: string | null}[]} trips
+ * @property {{trip: string, status: string, details: string[], bookings: number, retimed: number, candidates: string[], error: string | null}[]} trips
  */
 /**
  * @typedef {object} Import
@@ -35,7 +39,7 @@ import { PriceFields, busField, prerequisite, timetablePage, today } from "./fie
  * @property {string} name
  * @property {keyof typeof STATES} state
  * @property {{trips: number, first_day: string, last_day: string, time_zones: string, warnings: string[], skipped_rows: number, corrected_rows: number}} feed
- * @property {{bus_id: string, from: string, days: number, shift_to: string | null, prices: Price[], rename_stops: boolean} | null} settings
+ * @property {{bus_id: string, from: string, days: number, shift_to: string | null, prices: Price[], rename_stops: boolean, matches?: Record<string, string>} | null} settings
  * @property {Difference | null} difference
  * @property {string | null} error
  * @property {string} created_at
@@ -57,6 +61,9 @@ const STATUSES = {
   unchanged: "Unchanged",
   cancelled: "Cancelled earlier",
   unreadable: "Unreadable, stays on sale",
+  uncovered: "Day not covered, stays on sale",
+  ambiguous: "Ambiguous",
+  past: "Already arrived",
 };
 const MAX_NEW_LISTED = 10;
 
@@ -147,7 +154,7 @@ function importView(upload, buses, org, reload) {
 }
 
 /** @param {Import} upload @param {Bus[]} buses @param {Org} org @param {() => Promise<void>} reload */
-function settingsForm({ id, feed, settings }, buses, org, reload) {
+function settingsForm({ id, feed, settings, difference }, buses, org, reload) {
   const now = today(org.time_zone);
   const isPast = feed.last_day < now;
   const prices = new PriceFields(org.currency, settings?.prices);
@@ -159,8 +166,19 @@ function settingsForm({ id, feed, settings }, buses, org, reload) {
     value: settings ? settings.shift_to : isPast && now,
   };
   const rename = { name: "rename", checked: settings?.rename_stops };
+  const ambiguous = [
+    ...Object.entries(settings?.matches ?? {}).map(([trip, key]) => ({ trip, candidates: [key] })),
+    ...(difference?.trips.filter((it) => it.candidates.length > 0) ?? []),
+  ];
+  const choices = ambiguous.map(({ trip, candidates }, index) =>
+    select(`Departure of ${trip}`, { name: `match-${index}`, value: settings?.matches?.[trip] }, [
+      { value: "", label: "Not decided" },
+      ...candidates.map((value) => ({ value, label: value })),
+    ]),
+  );
   return form(
     async (values) => {
+      const matches = ambiguous.map(({ trip }, index) => [trip, values[`match-${index}`]]);
       await write("POST", `/operator/imports/${id}/preview`, {
         bus_id: values.bus_id,
         from: values.from,
@@ -168,6 +186,7 @@ function settingsForm({ id, feed, settings }, buses, org, reload) {
         shift_to: values.shift_to || null,
         prices: prices.read(values),
         rename_stops: Boolean(values.rename),
+        matches: Object.fromEntries(matches.filter(([, key]) => key)),
       });
       await reload();
     },
@@ -180,14 +199,16 @@ function settingsForm({ id, feed, settings }, buses, org, reload) {
     prices.element,
     h("small", {}, "The vehicle and prices are for new trips. Trips on sale keep theirs."),
     checkbox("Stops were renamed: match them by position", rename),
+    ...choices,
     submitButton("Preview changes", settings ? "secondary" : "primary"),
   );
 }
 
 /** @param {Import} upload @param {Difference} difference @param {() => Promise<void>} reload */
 function differencePanel({ id, state }, difference, reload) {
-  const { counts, bookings, errors, unreadable_rows, trips } = difference;
+  const { counts, bookings, retimed, shrunk, plan_id, errors, unreadable_rows, trips } = difference;
   const isApplied = state === "applied";
+  const needsForce = bookings + shrunk > 0;
   const figures = Object.keys({ new: 0, changed: 0, vanished: 0, unchanged: 0, ...counts }).map(
     (status) => ({ label: STATUSES[status] ?? status, value: `${counts[status] ?? 0}` }),
   );
@@ -201,23 +222,40 @@ function differencePanel({ id, state }, difference, reload) {
       { label: "Trip", cell: (it) => it.trip },
       { label: "Status", cell: (it) => STATUSES[it.status] ?? it.status },
       { label: "Changes", cell: (it) => [...it.details, it.error].filter(Boolean).join("; ") },
-      { label: "Bookings affected", cell: (it) => `${it.bookings}`, numeric: true },
+      { label: "Bookings ending", cell: (it) => `${it.bookings}`, numeric: true },
+      { label: "Retimed", cell: (it) => `${it.retimed}`, numeric: true },
     ],
     listed,
     "The trips on sale match the feed.",
   );
   const apply = form(
     (values) =>
-      write("POST", `/operator/imports/${id}/apply`, { force: Boolean(values.force) }).then(reload),
-    bookings > 0 &&
-      checkbox("Also refund bookings whose stop is no longer served", { name: "force" }),
+      write("POST", `/operator/imports/${id}/apply`, {
+        force: Boolean(values.force),
+        plan_id,
+      }).then(reload),
+    needsForce &&
+      checkbox("End these bookings and allocations, and refund the passengers", { name: "force" }),
     submitButton("Apply changes"),
   );
-  const warning = `Affected bookings: ${bookings}. Trips that no longer run are cancelled and refunded.`;
+  const warning = `${count(bookings, "booking")} and ${count(shrunk, "allocation")} would end. Their trips stay as they are unless you agree below.`;
   return panel(
     isApplied ? "Applied" : "Preview",
     stats(figures),
-    !isApplied && bookings > 0 && h("p", "notice warning", warning),
+    !isApplied && needsForce && h("p", "notice warning", warning),
+    !isApplied &&
+      retimed > 0 &&
+      h(
+        "p",
+        "notice info",
+        `${count(retimed, "booking")} would get other times. The passengers are notified.`,
+      ),
+    counts.ambiguous > 0 &&
+      h(
+        "p",
+        "notice warning",
+        "Choose the departure of each ambiguous trip below, and preview again.",
+      ),
     errors > 0 && h("p", "notice danger", `${count(errors, "trip")} could not be imported.`),
     unreadable_rows > 0 &&
       h("p", "notice warning", `${count(unreadable_rows, "trip pattern")} cannot be read.`),

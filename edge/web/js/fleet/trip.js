@@ -1,6 +1,5 @@
 // One trip or show: its stops, prices and crew, and the changes that staff can make to it.
 
-import { staffRequest } from "../console/api.js";
 import {
   checkbox,
   confirmAction,
@@ -12,20 +11,12 @@ import {
   table,
 } from "../console/ui.js";
 import { reloadPage } from "../router.js";
-import { fill, h } from "../ui/dom.js";
-import { describeError } from "../ui/errors.js";
+import { h } from "../ui/dom.js";
 import { button, field, form, submitButton } from "../ui/form.js";
-import { count, dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
-import { askingToForce, read, readAll, write } from "./api.js";
-import {
-  PriceFields,
-  busField,
-  crewFields,
-  fromLocal,
-  priceOf,
-  readCrew,
-  toLocal,
-} from "./fields.js";
+import { dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
+import { read, readAll, write } from "./api.js";
+import { PriceFields, crewFields, fromLocal, priceOf, readCrew, toLocal } from "./fields.js";
+import { swapButton } from "./swap.js";
 import { stateBadge } from "./trips.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
@@ -182,44 +173,6 @@ function rescheduleButton(trip) {
       ),
     ]),
   );
-}
-
-/** @param {Trip} trip @param {Bus[]} buses */
-function swapButton(trip, buses) {
-  return button("Swap vehicle", () => {
-    const prices = new PriceFields(trip.currency, trip.prices);
-    const [vehicle, outcome] = [busField(buses, null, prices), h("p", { role: "status" })];
-    const choice = vehicle.getElementsByTagName("select")[0];
-    const preview = async () => {
-      const bus_id = choice.value;
-      const [tone, text] = await swapOutcome(trip, bus_id);
-      if (choice.value === bus_id) fill(outcome, text).className = `notice ${tone}`;
-    };
-    choice.addEventListener("change", preview);
-    preview();
-    /** @param {Record<string, string>} values */
-    const submit = (values) =>
-      askingToForce((force) => {
-        const body = { bus_id: values.bus_id, prices: prices.read(values), force };
-        return write("POST", pathOf(trip, "/vehicle"), body).then(reloadPage);
-      });
-    const fields = [vehicle, outcome, prices.element];
-    openDialog("Swap vehicle", submitButton("Swap and notify"), submit, fields);
-  });
-}
-
-/** @param {Trip} trip @param {string} bus_id */
-async function swapOutcome(trip, bus_id) {
-  try {
-    // The prices do not affect who fits.
-    const body = { bus_id, prices: [{ amount: 1 }] };
-    const plan = await staffRequest("POST", pathOf(trip, "/vehicle/preview"), { body });
-    const { kept, moved, unfit } = plan.data;
-    const text = `${count(kept + moved + unfit, "booking")}: ${kept} with the same seats, ${moved} reseated, ${unfit} without a place.`;
-    return [unfit ? "warning" : "info", text];
-  } catch (error) {
-    return ["danger", describeError(error)];
-  }
 }
 
 /** @param {Trip} trip */

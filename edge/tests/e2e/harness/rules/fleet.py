@@ -89,6 +89,7 @@ RULES = [
     Rule("POST catalog/trips", CATALOG, RUN | {"date": day(2)}),
     Rule("GET catalog/trips/{own_trip}", VIEW - RIVAL),
     Rule("PUT catalog/trips/{own_trip}", CATALOG - RIVAL, {"title": "Relief coach"}),
+    Rule("POST catalog/trips/{own_trip}/preview", CATALOG - RIVAL, {"title": "Relief coach"}),
     Rule("PUT catalog/trips/{own_trip}/crew", FLEET - RIVAL, {"crew": []}),
     Rule("POST catalog/trips/{own_trip}/delay", CATALOG - RIVAL, {"minutes": 5}),
     Rule("POST catalog/trips/{own_trip}/vehicle", FLEET - RIVAL, {"bus_id": "{bus}"}),
