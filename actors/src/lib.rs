@@ -7,6 +7,10 @@
 
 #![warn(missing_docs)]
 
+// Lets unit tests use the builders of the integration tests.
+#[cfg(test)]
+extern crate self as seatgrid_actors;
+
 mod collections;
 mod deprecated;
 pub mod feed;

@@ -1,5 +1,6 @@
 //! Generic containers and cache prefetching.
 
+pub(crate) mod bitmap;
 pub(crate) mod id_table;
 mod inline_vec;
 pub(crate) mod prefetch;

@@ -26,6 +26,8 @@
 
 pub mod codec;
 mod commands;
+#[cfg(test)]
+mod cost_tests;
 mod deprecated;
 mod model;
 mod state;

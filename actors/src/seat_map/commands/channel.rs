@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proto::ids::{Legs, SeatNo, Timestamp, ZoneNo};
 
-use super::waitlist;
 use crate::seat_map::model::bounds::{check_channel, unknown_seat, unknown_zone};
 use crate::seat_map::model::limits::MAX_CHANNELS;
-use crate::seat_map::model::{Channel, Places, Receipt, Record, Refusal, RejectionCode};
-use crate::seat_map::state::channels::ChannelState;
+use crate::seat_map::model::{Channel, Class, Places, Receipt, Record, Refusal, RejectionCode};
+use crate::seat_map::state::channels::{ChannelSet, ChannelState, indexes};
 use crate::seat_map::state::{ApplyContext, SeatMap};
+
+/// Legs whose counters are combined at once.
+const CHUNK_LEGS: u16 = 64;
 
 /// The places that one seller may take at a given time.
 #[derive(Clone, Copy)]
@@ -17,61 +19,80 @@ pub(super) struct Access<'a> {
     map: &'a SeatMap,
     pub(super) at: Timestamp,
     /// `None` for general sale, which includes released channels.
-    own: Option<&'a ChannelState>,
+    own: Option<usize>,
+    /// The other channels that have not been released.
+    others: ChannelSet,
 }
 
 impl<'a> Access<'a> {
     /// Refuses an unknown channel. An empty name is general sale.
     #[inline]
     pub(super) fn new(map: &'a SeatMap, at: Timestamp, name: &str) -> Result<Self, Refusal> {
-        let own = map.channels.iter().find(|channel| channel.spec.name == name);
-        if own.is_none() && !name.is_empty() {
+        if !name.is_empty() && map.channels.index_of(name).is_none() {
             return Err(RejectionCode::WrongChannel.because(format!("there is no channel {name}")));
         }
-        Ok(Self { map, at, own: own.filter(|channel| channel.is_active(at)) })
+        Ok(Self::or_general(map, at, name))
+    }
+
+    /// Treats an unknown channel as general sale.
+    #[inline]
+    pub(super) fn or_general(map: &'a SeatMap, at: Timestamp, name: &str) -> Self {
+        let is_active = |index: &usize| map.channels[*index].is_active(at);
+        let own = map.channels.index_of(name).filter(is_active);
+        let others = (0..map.channels.len()).filter(is_active).filter(|&index| Some(index) != own);
+        Self { map, at, own, others: others.fold(0, |set, index| set | 1 << index) }
     }
 
     /// The access of an existing hold, whose channel may have been removed.
     pub(super) fn of(map: &'a SeatMap, at: Timestamp, record: &Record) -> Self {
-        Self::new(map, at, record.channel()).unwrap_or(Self { map, at, own: None })
-    }
-
-    fn others(self) -> impl Iterator<Item = &'a ChannelState> {
-        self.map.channels.iter().filter(move |other| {
-            other.is_active(self.at) && self.own.is_none_or(|own| own.spec.name != other.spec.name)
-        })
-    }
-
-    /// The other channel that has reserved the seat.
-    #[inline]
-    pub(super) fn reserved_by(self, seat: SeatNo) -> Option<&'a Channel> {
-        self.others().find(|other| other.has(seat)).map(|other| &other.spec)
+        Self::or_general(map, at, record.channel())
     }
 
     #[inline]
     pub(super) fn allows(self, seat: SeatNo) -> bool {
-        self.reserved_by(seat).is_none()
-            && self.own.is_none_or(|own| own.spec.seats.is_empty() || own.has(seat))
+        let (channels, listing) = (&self.map.channels, self.map.channels.listing(seat));
+        listing & self.others == 0
+            && self
+                .own
+                .is_none_or(|own| listing >> own & 1 == 1 || channels[own].spec.seats.is_empty())
     }
 
     /// How many places of the zone the seller may take on all of the legs.
     pub(super) fn available(self, zone: ZoneNo, legs: Legs) -> u32 {
-        let on_leg = |leg| match self.own {
-            Some(own) => own.unsold(zone, leg).min(self.free(zone, leg)),
-            None => self.unreserved(zone, leg),
-        };
-        (legs.from()..legs.to()).map(on_leg).min().expect("legs are never empty")
+        self.available_by_chunk(zone, legs).min().expect("legs are never empty")
     }
 
-    fn free(self, zone: ZoneNo, leg: u16) -> u32 {
-        self.map.terms.layout.capacity(zone)
-            - self.map.counters.on_leg(zone, leg).iter().sum::<u32>()
+    /// Whether that many places are available.
+    pub(super) fn has(self, zone: ZoneNo, legs: Legs, quantity: u32) -> bool {
+        self.available_by_chunk(zone, legs).all(|available| available >= quantity)
     }
 
-    /// Free places that no other channel has reserved.
-    fn unreserved(self, zone: ZoneNo, leg: u16) -> u32 {
-        self.others()
-            .fold(self.free(zone, leg), |free, other| free.saturating_sub(other.unsold(zone, leg)))
+    fn available_by_chunk(self, zone: ZoneNo, legs: Legs) -> impl Iterator<Item = u32> {
+        (legs.from()..legs.to()).step_by(CHUNK_LEGS.into()).map(move |from| {
+            let counts = &mut [0; CHUNK_LEGS as usize][..CHUNK_LEGS.min(legs.to() - from).into()];
+            self.count_available(zone, from, counts);
+            counts.iter().copied().fold(u32::MAX, u32::min)
+        })
+    }
+
+    /// Fills `counts` with the available places on each leg from `from` on.
+    fn count_available(self, zone: ZoneNo, from: u16, counts: &mut [u32]) {
+        let SeatMap { terms, counters, channels, .. } = self.map;
+        counts.fill(terms.layout.capacity(zone));
+        for class in [Class::Held, Class::Paying, Class::Sold, Class::Blocked] {
+            let taken = counters.starting_at(zone, from, class);
+            counts.iter_mut().zip(taken).for_each(|(count, taken)| *count -= taken);
+        }
+        if let Some(own) = self.own {
+            let unsold = channels[own].unsold(zone, from);
+            counts.iter_mut().zip(unsold).for_each(|(count, unsold)| *count = unsold.min(*count));
+            return;
+        }
+        for other in indexes(self.others).filter(|&other| channels[other].reserves_in(zone)) {
+            for (count, unsold) in counts.iter_mut().zip(channels[other].unsold(zone, from)) {
+                *count = count.saturating_sub(unsold);
+            }
+        }
     }
 
     pub(super) fn check(self, places: &Places, legs: Legs) -> Result<(), Refusal> {
@@ -119,7 +140,8 @@ impl<'a> Access<'a> {
 
     fn check_seat(self, seat: SeatNo) -> Result<(), Refusal> {
         let name = &self.map.terms.layout.seats()[seat.index()].name;
-        match self.reserved_by(seat) {
+        let reserved_by = indexes(self.map.channels.listing(seat) & self.others).next();
+        match reserved_by.map(|other| &self.map.channels[other].spec) {
             Some(other) => Err(RejectionCode::WrongChannel.until(
                 other.release_at_ms,
                 format!("seat {name} is reserved for channel {}", other.name),
@@ -138,15 +160,17 @@ pub(super) fn set(
     spec: &Channel,
 ) -> Result<Receipt, Refusal> {
     check_channel(spec)?;
-    let index = map.channels.iter().position(|channel| channel.spec.name == spec.name);
+    let index = map.channels.index_of(&spec.name);
     let reported = if spec.places() == 0 {
         Access::new(map, ctx.at, &spec.name)?;
         remove(map, &spec.name)
     } else {
         let channel = check(map, ctx.at, spec)?;
         match index {
-            Some(index) => map.channels[index] = channel,
-            None if map.channels.len() < MAX_CHANNELS => map.channels.push(channel),
+            Some(index) => map.channels.edit(|list| list[index] = channel),
+            None if map.channels.len() < MAX_CHANNELS => {
+                map.channels.edit(|list| list.push(channel))
+            }
             None => {
                 return Err(RejectionCode::InvalidTrip
                     .because(format!("a trip has at most {MAX_CHANNELS} channels")));
@@ -160,8 +184,8 @@ pub(super) fn set(
 
 /// Removes a channel, and returns it as the feed reports that.
 pub(super) fn remove(map: &mut SeatMap, name: &str) -> Channel {
-    map.channels.retain(|channel| channel.spec.name != name);
-    waitlist::remove_channel(map, name);
+    map.channels.edit(|list| list.retain(|channel| channel.spec.name != name));
+    map.remove_waitlist_channel(name);
     Channel { name: name.to_owned(), ..Channel::default() }
 }
 
@@ -182,7 +206,8 @@ fn check(map: &SeatMap, at: Timestamp, spec: &Channel) -> Result<ChannelState, R
     if !channel.is_active(at) {
         return Ok(channel);
     }
-    let access = Access { map, at, own: Some(&channel) };
+    // General sale, as it would be without this channel.
+    let access = Access { own: None, ..Access::or_general(map, at, &spec.name) };
     for &seat in &channel.seats {
         access.check_seat(seat)?;
         if map
@@ -195,9 +220,10 @@ fn check(map: &SeatMap, at: Timestamp, spec: &Channel) -> Result<ChannelState, R
                 .because(format!("seat {name} is taken outside the channel")));
         }
     }
+    let mut unreserved = vec![0; map.terms.leg_count.into()];
     for zone in zones {
-        for leg in 0..map.terms.leg_count {
-            let (requested, available) = (channel.unsold(zone, leg), access.unreserved(zone, leg));
+        access.count_available(zone, 0, &mut unreserved);
+        for (requested, &available) in channel.unsold(zone, 0).zip(&unreserved) {
             if requested > available {
                 return Err(Refusal::InsufficientStock { zone: Some(zone), requested, available });
             }

@@ -9,12 +9,18 @@
 //! 5. Lowest seat number.
 //!
 //! `together.rs` seats a party that cannot sit side by side.
+//!
+//! Once a command has used up [`MAX_SEARCH_WORK`], its searches stop at the first run that fits.
 
 use proto::ids::{Legs, SeatNo, ZoneNo};
 
-use crate::seat_map::model::limits::MAX_ROWS;
-use crate::seat_map::model::{Attributes, HoldBest, Layout, SeatList};
+use crate::seat_map::model::limits::{MAX_ROWS, MAX_SEARCH_WORK};
+use crate::seat_map::model::{Attributes, HoldBest, Layout, Place, SeatList, Segment, rank_cost};
 use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::steps::step;
+
+/// The positions within a run that a first-fit search compares.
+const FIRST_FIT_REACH: usize = 32;
 
 /// Availability in a zone that cannot satisfy the request.
 #[derive(Clone, Copy, Debug)]
@@ -33,20 +39,29 @@ pub(super) fn side_by_side(search: &Search<'_>) -> Result<(Score, SeatList), Mis
     let quantity = search.best.quantity as usize;
     let mut found: Option<(Score, Piece)> = None;
     let mut miss = Miss { available: 0, longest: 0 };
-    search.each_run(&mut |run| {
-        let length = u32::try_from(run.len).expect("a row is bounded");
-        miss.available += length;
-        miss.longest = miss.longest.max(length);
-        if let Some(piece) = search.best_of(run, quantity)
-            && found.is_none_or(|(score, _)| piece.0 < score)
-        {
-            found = Some(piece);
+    'search: for segment in search.segments() {
+        if found.is_some_and(|(score, _)| score <= search.lower_bound(segment)) {
+            continue;
         }
-        found.is_some_and(|(score, _)| search.is_perfect(&score))
-    });
+        for mut run in search.runs_in(segment) {
+            let length = u32::try_from(run.len).expect("a row is bounded");
+            miss.available += length;
+            miss.longest = miss.longest.max(length);
+            if run.len < quantity {
+                continue;
+            }
+            if search.first_fit {
+                run.len = run.len.min(quantity + FIRST_FIT_REACH);
+            }
+            found = search.best_of(run, quantity, found);
+            if search.first_fit || found.is_some_and(|(score, _)| search.is_perfect(&score)) {
+                break 'search;
+            }
+        }
+    }
     match found {
         Some((score, piece)) => {
-            Ok((score, search.seats_of(piece).collect::<Vec<_>>().into_sorted()))
+            Ok((score, search.seats_of(&piece).collect::<Vec<_>>().into_sorted()))
         }
         None => Err(miss),
     }
@@ -54,11 +69,7 @@ pub(super) fn side_by_side(search: &Search<'_>) -> Result<(Score, SeatList), Mis
 
 /// The rule before cluster version 3: as few pieces as possible, however far apart.
 pub(super) fn in_pieces(mut search: Search<'_>) -> Option<SeatList> {
-    let mut runs = Vec::new();
-    search.each_run(&mut |run| {
-        runs.push(Candidate { run, best: None });
-        false
-    });
+    let mut runs: Vec<_> = search.runs().map(|run| Candidate { run, best: None }).collect();
     let mut missing = search.best.quantity as usize;
     let mut scored_for = 0;
     while missing > 0 {
@@ -66,20 +77,20 @@ pub(super) fn in_pieces(mut search: Search<'_>) -> Option<SeatList> {
         let size = longest.min(missing);
         if size != scored_for {
             for candidate in &mut runs {
-                candidate.best = search.best_of(candidate.run, size);
+                candidate.best = search.best_of(candidate.run, size, None);
             }
             scored_for = size;
         }
         let scored = runs.iter().enumerate().filter_map(|(at, run)| Some((run.best?, at)));
         let ((_, piece), at) = scored.min_by_key(|((score, _), _)| *score)?;
-        let chosen: Vec<SeatNo> = search.seats_of(piece).collect();
+        let chosen: Vec<SeatNo> = search.seats_of(&piece).collect();
         search.chosen.extend(chosen);
         missing -= size;
         let run = runs.swap_remove(at).run;
         let before = Piece { len: piece.start - run.start, ..run };
         let after = Piece { start: piece.end(), len: run.end() - piece.end(), ..run };
         let rest = [before, after].into_iter().filter(|rest| rest.len > 0);
-        runs.extend(rest.map(|run| Candidate { run, best: search.best_of(run, size) }));
+        runs.extend(rest.map(|run| Candidate { run, best: search.best_of(run, size, None) }));
     }
     Some(search.chosen.into_sorted())
 }
@@ -103,24 +114,43 @@ pub(super) struct Piece {
 enum Row {
     /// In this row of the layout.
     At(u32),
-    /// A seat that belongs to no row.
-    Alone(SeatNo),
+    /// A seat that belongs to no row, as a row of one place.
+    Alone([Option<SeatNo>; 1]),
+}
+
+impl From<&Segment> for Piece {
+    fn from(segment: &Segment) -> Self {
+        Self::new(segment.first, segment.lowest_seat, segment.len as usize)
+    }
 }
 
 impl Piece {
     /// The piece that consists of one seat.
     pub(super) fn of(layout: &Layout, seat: SeatNo) -> Self {
-        let (row, start) = layout
-            .place(seat)
-            .map_or((Row::Alone(seat), 0), |at| (Row::At(at.row), at.place as usize));
-        Self { row, start, len: 1 }
+        Self::new(layout.place(seat), seat, 1)
+    }
+
+    fn new(first: Option<Place>, seat: SeatNo, len: usize) -> Self {
+        match first {
+            Some(at) => Self { row: Row::At(at.row), start: at.place as usize, len },
+            None => Self { row: Row::Alone([Some(seat)]), start: 0, len },
+        }
+    }
+
+    /// Its places, none of which is a gap.
+    #[inline]
+    pub(super) fn places<'a>(&'a self, layout: &'a Layout) -> &'a [Option<SeatNo>] {
+        match &self.row {
+            Row::At(row) => &layout.rows()[*row as usize][self.start..self.end()],
+            Row::Alone(place) => place,
+        }
     }
 
     /// The index of its row. Seats without one count as rows of their own, after all others.
     pub(super) fn row(&self) -> usize {
         match self.row {
             Row::At(row) => row as usize,
-            Row::Alone(seat) => MAX_ROWS + seat.index(),
+            Row::Alone([seat]) => MAX_ROWS + seat.map_or(0, SeatNo::index),
         }
     }
 
@@ -141,6 +171,8 @@ pub(super) struct Search<'a> {
     barred: Attributes,
     /// Seats chosen already, in earlier pieces.
     chosen: Vec<SeatNo>,
+    /// Whether to take the first seats that fit.
+    pub(super) first_fit: bool,
 }
 
 impl<'a> Search<'a> {
@@ -152,7 +184,9 @@ impl<'a> Search<'a> {
     ) -> Self {
         let kept = Attributes::KEPT.without(best.required | best.wanted);
         let legs = best.legs.legs();
-        Self { map, allowed, best, zone, legs, barred: kept | best.avoided, chosen: Vec::new() }
+        let barred = kept | best.avoided;
+        let first_fit = map.search_work.side_by_side >= MAX_SEARCH_WORK && map.is_v4();
+        Self { map, allowed, best, zone, legs, barred, chosen: Vec::new(), first_fit }
     }
 
     /// Whether the search can stop at this score. Requires seats to be visited in ascending order.
@@ -160,51 +194,88 @@ impl<'a> Search<'a> {
         (score.0, score.1, score.2, score.3) == (0, 0, 0, 0) && self.map.terms.layout.rows_ascend()
     }
 
-    /// Calls `stop` on each run of eligible seats until it returns true.
-    pub(super) fn each_run(&self, stop: &mut dyn FnMut(Piece) -> bool) {
-        let layout = &self.map.terms.layout;
-        for &row in layout.rows_of(self.zone) {
-            let places = &layout.rows()[row as usize];
-            let mut start = 0;
-            while start < places.len() {
-                let run = places[start..].iter().take_while(|seat| self.suits(**seat)).count();
-                if run > 0 && stop(Piece { row: Row::At(row), start, len: run }) {
-                    return;
-                }
-                start += run + 1;
-            }
-        }
-        for &seat in layout.loose_seats_of(self.zone) {
-            if self.suits(Some(seat)) && stop(Piece { row: Row::Alone(seat), start: 0, len: 1 }) {
-                return;
-            }
-        }
+    /// No piece of the segment has a better score.
+    fn lower_bound(&self, segment: &Segment) -> Score {
+        let (unmet, seats) = (self.best.wanted.without(segment.attributes), self.best.quantity);
+        (unmet.count() * seats, segment.best_rank * seats, 0, 0, segment.lowest_seat)
     }
 
-    /// The best piece of this length in a run.
-    fn best_of(&self, run: Piece, len: usize) -> Option<(Score, Piece)> {
-        let starts = run.start..(run.end() + 1).saturating_sub(len);
-        let pieces = starts.map(|start| Piece { start, len, ..run });
-        pieces.map(|piece| (self.score(piece), piece)).min_by_key(|(score, _)| *score)
+    fn segments(&self) -> impl Iterator<Item = &Segment> {
+        let all = self.map.layout().segments_of(self.zone).iter();
+        all.filter(|segment| segment.attributes.contains(self.best.required))
+    }
+
+    /// The maximal runs of eligible seats, in order of rows and places.
+    pub(super) fn runs(&self) -> impl Iterator<Item = Piece> {
+        self.segments().flat_map(|segment| self.runs_in(segment))
+    }
+
+    #[inline]
+    fn runs_in(&self, segment: &Segment) -> impl Iterator<Item = Piece> {
+        let (whole, mut next) = (Piece::from(segment), 0);
+        std::iter::from_fn(move || {
+            let mut rest = whole.places(self.map.layout()).get(next..)?.iter();
+            let start = next + rest.position(|&seat| self.suits(seat))?;
+            let len = 1 + rest.take_while(|&&seat| self.suits(seat)).count();
+            next = start + len + 1;
+            Some(Piece { start: whole.start + start, len, ..whole })
+        })
+    }
+
+    /// The best of `found` and the pieces of this length in a run, by a sliding window.
+    fn best_of(
+        &self,
+        run: Piece,
+        len: usize,
+        mut found: Option<(Score, Piece)>,
+    ) -> Option<(Score, Piece)> {
+        let mut entering = self.seats_of(&run);
+        let mut sums = self.total_costs(entering.by_ref().take(len - 1));
+        for (start, (first, last)) in (run.start..).zip(self.seats_of(&run).zip(entering)) {
+            let costs = self.costs(last);
+            let [unmet, rank, slack] = std::array::from_fn(|at| sums[at] + costs[at]);
+            let leaving = if len == 1 { costs } else { self.costs(first) };
+            sums = [unmet - leaving[0], rank - leaving[1], slack - leaving[2]];
+            let is_ascending = self.map.layout().rows_ascend();
+            let bound = (unmet, rank, 0, slack, if is_ascending { first } else { SeatNo::new(0) });
+            if found.is_some_and(|(best, _)| best <= bound) {
+                continue;
+            }
+            let piece = Piece { start, len, ..run };
+            let lowest = if is_ascending { first } else { self.lowest_seat(piece) };
+            let score = (unmet, rank, self.orphans(piece), slack, lowest);
+            if found.is_none_or(|(best, _)| score < best) {
+                found = Some((score, piece));
+            }
+        }
+        found
     }
 
     pub(super) fn score(&self, piece: Piece) -> Score {
-        let layout = &self.map.terms.layout;
-        let mut unmet = 0;
-        let mut rank = 0;
-        let mut slack = 0;
-        let mut lowest = SeatNo::new(u32::MAX);
-        for seat in self.seats_of(piece) {
-            let attributes = layout.seats()[seat.index()].attributes;
-            unmet += self.best.wanted.without(attributes).count();
-            // An unranked seat, which has rank 0, comes last.
-            rank +=
-                layout.ranks().get(seat.index()).map_or(0, |rank| u32::from(rank.wrapping_sub(1)));
-            let run = self.map.occupancy.free_run(seat, self.legs);
-            slack += u32::from(run - self.legs.count());
-            lowest = lowest.min(seat);
-        }
-        (unmet, rank, self.orphans(piece), slack, lowest)
+        let [unmet, rank, slack] = self.total_costs(self.seats_of(&piece));
+        (unmet, rank, self.orphans(piece), slack, self.lowest_seat(piece))
+    }
+
+    /// A seat's unmet preferences, rank, and free legs around the journey.
+    #[inline]
+    fn costs(&self, seat: SeatNo) -> [u32; 3] {
+        step();
+        let layout = self.map.layout();
+        let unmet = self.best.wanted.without(layout.seats()[seat.index()].attributes);
+        let slack = match self.legs.count() {
+            all if all == self.map.terms.leg_count => 0,
+            own => self.map.occupancy.free_run(seat, self.legs) - own,
+        };
+        [unmet.count(), rank_cost(layout.ranks(), seat), slack.into()]
+    }
+
+    fn total_costs(&self, seats: impl Iterator<Item = SeatNo>) -> [u32; 3] {
+        let costs = seats.map(|seat| self.costs(seat));
+        costs.fold([0; 3], |sums, costs| std::array::from_fn(|at| sums[at] + costs[at]))
+    }
+
+    fn lowest_seat(&self, piece: Piece) -> SeatNo {
+        self.seats_of(&piece).min().expect("a piece has a seat")
     }
 
     /// How many single free seats the piece would leave at its ends.
@@ -225,28 +296,18 @@ impl<'a> Search<'a> {
     }
 
     /// Whether the place is a seat that is free and may be chosen.
+    #[inline]
     fn suits(&self, seat: Option<SeatNo>) -> bool {
         let Some(seat) = seat else { return false };
-        let layout = &self.map.terms.layout;
-        if !self.map.occupancy.is_free(seat, self.legs) || layout.zone_of(seat) != self.zone {
-            return false;
-        }
-        let spec = &layout.seats()[seat.index()];
-        spec.attributes.contains(self.best.required)
-            && spec.attributes.shared_with(self.barred).is_empty()
+        let attributes = || self.map.layout().seats()[seat.index()].attributes;
+        self.map.occupancy.is_free(seat, self.legs)
+            && attributes().matches(self.best.required, self.barred)
             && (self.allowed)(seat)
     }
 
-    pub(super) fn seats_of(&self, piece: Piece) -> impl Iterator<Item = SeatNo> {
-        let row = match piece.row {
-            Row::At(row) => &self.map.terms.layout.rows()[row as usize][piece.start..piece.end()],
-            Row::Alone(_) => &[],
-        };
-        let alone = match piece.row {
-            Row::At(_) => None,
-            Row::Alone(seat) => Some(seat),
-        };
-        row.iter().copied().flatten().chain(alone)
+    #[inline]
+    pub(super) fn seats_of<'p>(&'p self, piece: &'p Piece) -> impl Iterator<Item = SeatNo> {
+        piece.places(self.map.layout()).iter().map(|seat| seat.expect("a piece has no gaps"))
     }
 }
 

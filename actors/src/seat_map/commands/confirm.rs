@@ -84,6 +84,7 @@ fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(
     };
 
     let is_allowed = || {
+        grant::check_records(map)?;
         grant::check_stops(map, record.legs)?;
         Access::of(map, at, record).check(&record.places, record.legs)?;
         entitlement::check_record(map, record, record.places.seats())

@@ -9,7 +9,7 @@ use smallvec::SmallVec;
 use super::canonical::is_canonical;
 use crate::seat_map::codec::values::fingerprint;
 use crate::seat_map::codec::values::finished::Finished;
-use crate::seat_map::codec::values::history::{self, Item};
+use crate::seat_map::codec::values::history;
 use crate::seat_map::codec::values::stored_outcome::StoredOutcome;
 use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
 use crate::seat_map::model::{
@@ -97,14 +97,8 @@ impl SeatMap {
     #[inline]
     fn pinned(&self, wanted: CommandId, body: &CommandBody) -> Option<Stored> {
         let slots = pin_targets(body).filter_map(|(_, hold)| self.registry.live_slot(hold));
-        slots.flat_map(|slot| history::items(&self.registry.record(slot).ext.history)).find_map(
-            |item| match item {
-                Item::Outcome(found @ Finished::Command { id, .. }) if id == wanted => {
-                    Some(Stored::Finished(found))
-                }
-                _ => None,
-            },
-        )
+        let mut histories = slots.map(|slot| &self.registry.record(slot).ext.history);
+        histories.find_map(|history| history::find_outcome(history, wanted)).map(Stored::Finished)
     }
 
     /// The outcome of a command that has the id of `Open`, with the first or current definition.

@@ -111,6 +111,7 @@ impl SeatMap {
             self.run(at, pos, command)
         };
         offer::scan_if_due(self, ctx);
+        self.search_work = Default::default();
         self.spill(Timestamp::default());
         outcome
     }

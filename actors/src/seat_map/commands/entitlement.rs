@@ -1,10 +1,14 @@
 //! Rules for accessible, companion and women-only seats.
 
+use std::cell::OnceCell;
+
 use proto::ids::{BuyerId, HoldId, Legs, SeatNo};
+use smallvec::SmallVec;
 
 use super::grant::GrantRequest;
 use crate::seat_map::model::{Attributes, Layout, Record, Refusal, RejectionCode};
 use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::steps::step;
 
 /// The party that is to occupy some seats.
 #[derive(Clone, Copy)]
@@ -53,16 +57,17 @@ pub(super) fn check(map: &SeatMap, party: Party<'_>, seats: &[SeatNo]) -> Result
     if map.policy.entitlements == 0 && !map.policy.companion_needs_accessible {
         return Ok(());
     }
+    let companions = Companions::new(map, party, seats);
     for &seat in seats {
         let spec = &map.terms.layout.seats()[seat.index()];
-        let missing = spec.attributes.shared_with(missing(map, party));
+        let missing = spec.attributes.shared_with(missing(map, party.entitlements));
         let needs = if missing.contains(Attributes::ACCESSIBLE) {
             "the accessible entitlement"
         } else if missing.contains(Attributes::COMPANION) {
             "the companion entitlement"
         } else if missing.contains(Attributes::WOMEN_ONLY) {
             "the women_only entitlement"
-        } else if is_lone_companion(map, party, seat, seats) {
+        } else if companions.is_alone(seat) {
             "its accessible seat, in the same hold or for the same buyer"
         } else {
             continue;
@@ -73,56 +78,71 @@ pub(super) fn check(map: &SeatMap, party: Party<'_>, seats: &[SeatNo]) -> Result
 }
 
 /// The entitlements that the trip demands and the party lacks.
-pub(super) fn missing(map: &SeatMap, party: Party<'_>) -> Attributes {
-    Attributes::from_bits(map.policy.entitlements & !party.entitlements)
+pub(super) fn missing(map: &SeatMap, entitlements: u32) -> Attributes {
+    Attributes::from_bits(map.policy.entitlements & !entitlements)
 }
 
-/// Whether `seat` needs an accessible seat that is neither among `seats` nor owned by the buyer.
-pub(super) fn is_lone_companion(
-    map: &SeatMap,
-    party: Party<'_>,
-    seat: SeatNo,
-    seats: &[SeatNo],
-) -> bool {
-    let layout = &map.terms.layout;
-    if !map.policy.companion_needs_accessible
-        || !layout.seats()[seat.index()].attributes.contains(Attributes::COMPANION)
-    {
-        return false;
+/// The companion rule for a party that is to occupy `seats`, which are ascending.
+pub(super) struct Companions<'a> {
+    map: &'a SeatMap,
+    party: Party<'a>,
+    seats: &'a [SeatNo],
+    /// Whether the party has any accessible seat of the layout.
+    has_any: OnceCell<bool>,
+}
+
+impl<'a> Companions<'a> {
+    pub(super) fn new(map: &'a SeatMap, party: Party<'a>, seats: &'a [SeatNo]) -> Self {
+        Self { map, party, seats, has_any: OnceCell::new() }
     }
-    let is_buyers = |record: &Record| {
-        record.buyer == *party.buyer
-            && !party.buyer.is_anonymous()
-            && Some(record.id) != party.hold
-            && record.legs.from() <= party.legs.from()
-            && party.legs.to() <= record.legs.to()
-    };
-    !accessible_seats(layout, seat).into_iter().any(|other| {
-        seats.contains(&other)
-            || map
-                .occupancy
-                .claims_on(other)
-                .any(|claim| is_buyers(map.registry.record(claim.owner)))
-    })
-}
 
-/// The nearest accessible seats in the same or a neighbouring row, or else all of the layout.
-fn accessible_seats(layout: &Layout, companion: SeatNo) -> Vec<SeatNo> {
-    let is_accessible =
-        |seat: &SeatNo| layout.seats()[seat.index()].attributes.contains(Attributes::ACCESSIBLE);
-    if let Some(own) = layout.place(companion) {
-        let rows = layout
-            .rows()
-            .iter()
-            .take(own.row as usize + 2)
-            .skip(own.row.saturating_sub(1) as usize);
-        let near = rows.flatten().flatten().copied().filter(is_accessible);
-        let distance = |seat| {
-            layout.place(seat).map(|at| (at.row.abs_diff(own.row), at.place.abs_diff(own.place)))
-        };
-        if let Some(least) = near.clone().map(distance).min() {
-            return near.filter(|&seat| distance(seat) == least).collect();
+    /// Whether `seat` needs an accessible seat that the party does not have. If none is near, any
+    /// accessible seat will do.
+    pub(super) fn is_alone(&self, seat: SeatNo) -> bool {
+        let layout = self.map.layout();
+        if !self.map.policy.companion_needs_accessible
+            || !layout.seats()[seat.index()].attributes.contains(Attributes::COMPANION)
+        {
+            return false;
+        }
+        match &nearest_accessible(layout, seat)[..] {
+            [] => !self.has_any.get_or_init(|| self.has_one_of(layout.accessible_seats())),
+            nearest => !self.has_one_of(nearest),
         }
     }
-    layout.accessible_seats().to_vec()
+
+    fn has_one_of(&self, accessible: &[SeatNo]) -> bool {
+        let Self { map, party, seats, .. } = self;
+        let is_buyers = |record: &Record| {
+            record.buyer == *party.buyer
+                && !party.buyer.is_anonymous()
+                && Some(record.id) != party.hold
+                && record.legs.from() <= party.legs.from()
+                && party.legs.to() <= record.legs.to()
+        };
+        accessible
+            .iter()
+            .any(|seat| seats.binary_search(seat).is_ok() || owners(map, *seat).any(is_buyers))
+    }
+}
+
+pub(super) fn owners(map: &SeatMap, seat: SeatNo) -> impl Iterator<Item = &Record> {
+    step();
+    map.occupancy.claims_on(seat).map(|claim| map.registry.record(claim.owner))
+}
+
+/// The nearest accessible seats in the same or a neighbouring row.
+fn nearest_accessible(layout: &Layout, companion: SeatNo) -> SmallVec<[SeatNo; 6]> {
+    let (all, mut near) = (layout.accessible_seats(), SmallVec::new());
+    let Some(own) = layout.place(companion) else { return near };
+    let place = |seat: SeatNo| layout.place(seat).map(|at| (at.row, at.place));
+    for row in own.row.saturating_sub(1)..=own.row + 1 {
+        let next = all.partition_point(|&seat| place(seat) < Some((row, own.place)));
+        let either_side = all[next.saturating_sub(1)..].iter().take(2).copied();
+        near.extend(either_side.filter(|&seat| place(seat).is_some_and(|at| at.0 == row)));
+    }
+    let distance = |seat| place(seat).map(|at| (at.0.abs_diff(own.row), at.1.abs_diff(own.place)));
+    let least = near.iter().filter_map(|&seat| distance(seat)).min();
+    near.retain(|seat| distance(*seat) == least);
+    near
 }

@@ -3,9 +3,10 @@
 use mutants::{Mutant, planted};
 use proto::ids::{BuyerId, HoldId, Legs, Timestamp};
 
-use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
+use crate::seat_map::model::limits::{MAX_RECORDS, MAX_SEATS_PER_HOLD};
 use crate::seat_map::model::{
-    ChangeKind, Extra, Grant, HoldOptions, HoldState, Outcome, Places, Refusal, Reply,
+    ChangeKind, Extra, Grant, HoldOptions, HoldState, Outcome, Places, Refusal, RejectionCode,
+    Reply,
 };
 use crate::seat_map::state::mutations::NewRecord;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -63,7 +64,18 @@ pub(super) fn check(
         let max = terms.max_seats_per_hold;
         return Err(Refusal::MaxPerHoldExceeded { requested: request.quantity, max });
     }
-    check_buyer(map, request.buyer, request.quantity)
+    check_buyer(map, request.buyer, request.quantity)?;
+    check_records(map)
+}
+
+/// Refuses another hold, booking or block on a trip that has [`MAX_RECORDS`].
+#[inline]
+pub(super) fn check_records(map: &SeatMap) -> Result<(), Refusal> {
+    if map.registry.record_count() < MAX_RECORDS || !map.is_v4() {
+        return Ok(());
+    }
+    let message = format!("a trip has at most {MAX_RECORDS} holds, bookings and blocks");
+    Err(RejectionCode::InvalidTrip.because(message))
 }
 
 /// A stop without a time counts as left at the next known one.

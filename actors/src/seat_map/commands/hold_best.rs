@@ -8,7 +8,7 @@ use super::grant::GrantRequest;
 use super::{choose, entitlement, grant, together};
 use crate::seat_map::model::limits::MAX_BEST_QUANTITY;
 use crate::seat_map::model::{
-    Adjacent, HoldBest, HoldOptions, Outcome, Places, Refusal, RejectionCode, SeatList, ZoneKind,
+    Adjacent, HoldBest, HoldOptions, Outcome, Places, Refusal, RejectionCode, SeatList,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -22,7 +22,7 @@ pub(super) fn check(
     let zone = best.zone.as_ref().map(|zone| zone.number());
     if let Some(zone) = zone {
         map.check_zone(zone)?;
-        if map.terms.layout.zones()[zone.index()].kind != ZoneKind::Numbered {
+        if !map.layout().is_numbered(zone) {
             return Err(Refusal::WrongZone { zone, general_admission: true });
         }
     }
@@ -30,15 +30,15 @@ pub(super) fn check(
     let request = request(best, options);
     grant::check(map, at, &request)?;
     let (access, party) = (Access::new(map, at, &options.channel)?, (&request).into());
-    let missing = entitlement::missing(map, party);
+    let missing = entitlement::missing(map, options.entitlements);
     if !best.required.shared_with(missing).is_empty() {
         return Err(RejectionCode::NotEntitled.because("the required seats need an entitlement"));
     }
     let best = &HoldBest { avoided: best.avoided | missing, ..best.clone() };
     let seats = choose(map, best, zone, access, &|seat| access.allows(seat))?;
     let Err(refusal) = entitlement::check(map, party, &seats) else { return Ok(seats) };
-    let allowed =
-        |seat| access.allows(seat) && !entitlement::is_lone_companion(map, party, seat, &[]);
+    let companions = entitlement::Companions::new(map, party, &[]);
+    let allowed = |seat| access.allows(seat) && !companions.is_alone(seat);
     choose(map, best, zone, access, &allowed).or(Err(refusal))
 }
 
@@ -51,7 +51,20 @@ pub(super) fn apply(
     options: &HoldOptions,
 ) -> Outcome {
     let seats = check(map, ctx.at, best, options)?;
-    grant::hold(map, ctx, id, &request(best, options), Places::Seats(seats))
+    hold(map, ctx, id, (best, options), Places::Seats(seats))
+}
+
+/// Holds places that have passed every check, and counts their search.
+pub(super) fn hold(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    id: HoldId,
+    (best, options): (&HoldBest, &HoldOptions),
+    places: Places,
+) -> Outcome {
+    let zone = best.zone.as_ref().map(|zone| zone.number());
+    together::count_search(map, zone, places.seats());
+    grant::hold(map, ctx, id, &request(best, options), places)
 }
 
 /// Searches the requested zone, or all numbered zones. Adjacent seats come first, then preferences
@@ -64,15 +77,9 @@ fn choose(
     allowed: &dyn Fn(SeatNo) -> bool,
 ) -> Result<SeatList, Refusal> {
     let requested = best.quantity;
-    let zones = map.terms.layout.zones();
-    let numbered = (0..).map(ZoneNo::new).zip(zones).filter(|(_, z)| z.kind == ZoneKind::Numbered);
-    let candidates: Vec<ZoneNo> = match zone {
-        Some(zone) => vec![zone],
-        None => numbered.map(|(zone, _)| zone).collect(),
-    };
     let mut nearest = Miss { available: 0, longest: 0 };
     let (mut adjacent, mut roomy) = (Vec::new(), Vec::new());
-    for zone in candidates {
+    for zone in map.layout().zones_to_search(zone) {
         let (search, available) =
             (Search::new(map, best, zone, allowed), access.available(zone, best.legs.legs()));
         let found = if available < requested {
@@ -81,7 +88,9 @@ fn choose(
             choose::side_by_side(&search)
         };
         match found {
-            Ok(((unmet, rank, ..), seats)) if (unmet, rank) == (0, 0) || !map.is_v3() => {
+            Ok(((unmet, rank, ..), seats))
+                if (unmet, rank) == (0, 0) || search.first_fit || !map.is_v3() =>
+            {
                 return Ok(seats);
             }
             Ok(((unmet, rank, ..), seats)) => adjacent.push(((unmet, rank), seats)),
@@ -103,6 +112,9 @@ fn choose(
         return Err(Refusal::NotAdjacent { requested, longest: nearest.longest });
     }
     let pieces = if map.is_v3() {
+        if together::is_over_limit(map) {
+            roomy.truncate(1);
+        }
         roomy
             .iter()
             .filter_map(|search| together::closest(search, roomy.len()))

@@ -33,6 +33,7 @@ mod reseat;
 mod reseat_party;
 mod ride;
 mod sales;
+mod shortage;
 mod status;
 mod swap;
 mod together;

@@ -2,15 +2,28 @@
 //!
 //! The waitlist is scanned after holds have expired and again after the command, if either freed
 //! places or changed a rule. No command can therefore take places that a waiting party could have.
-//! A scan tries each entry once, in order, under the rules of an ordinary hold.
+//!
+//! A scan has the result of trying each entry once, in order, under the rules of an ordinary hold.
+//! It skips the groups of entries that `shortage.rs` rules out.
 
-use proto::ids::Timestamp;
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, BinaryHeap};
+use std::ops::Bound;
 
-use super::{grant, hold_best, hold_quantity};
+use proto::ids::{BuyerId, LogPosition, Timestamp};
+
+use super::shortage::{self, Availability};
+use super::{entitlement, grant, hold_best, hold_quantity};
 use crate::seat_map::model::{
     ChangeKind, HoldQuantity, Join, Places, Refusal, WaitlistEntry, ZoneKind,
 };
+use crate::seat_map::state::demand::{Demand, Shortage};
+use crate::seat_map::state::steps::step;
+use crate::seat_map::state::waitlist::Waitlist;
 use crate::seat_map::state::{ApplyContext, SeatMap};
+
+/// The entries to visit, earliest first, each with its group. Those without one are to be dropped.
+type Queue = BinaryHeap<Reverse<(LogPosition, Option<usize>)>>;
 
 /// Scans the waitlist if anything may have changed for it.
 #[inline]
@@ -20,19 +33,154 @@ pub(super) fn scan_if_due(map: &mut SeatMap, ctx: ApplyContext) {
     }
 }
 
-#[cold]
+#[inline(never)]
 fn scan(map: &mut SeatMap, ctx: ApplyContext) {
-    map.retain_waitlist(|map, entry| {
-        match find_places(map, ctx.at, &entry.join) {
-            Ok(places) => make(map, ctx, entry, places),
-            Err(refusal) if may_pass(&refusal) => return true,
-            Err(_) => map.record_waitlist_change(ctx, ChangeKind::WaitlistDropped, &entry.join),
+    let Some(mut waitlist) = map.waitlist.take() else { return };
+    let mut queue = Queue::new();
+    let mut demand = match waitlist.demand.take() {
+        Some(demand) if !waitlist.wakes_by(ctx.at) => demand,
+        _ => {
+            waitlist.wake_at = next_wake(map, ctx.at);
+            index(map, ctx.at, &waitlist, &mut queue)
         }
-        false
-    });
-    let wake_at = next_wake(map, ctx.at);
-    if let Some(waitlist) = &mut map.waitlist {
-        waitlist.mark_scanned(wake_at);
+    };
+    // A thaw and the opening of the sale rebuild the index.
+    if !map.frozen && map.terms.sale_opens_at <= ctx.at {
+        for (key, group) in &mut demand.groups {
+            let remaining = shortage::remaining(map, ctx.at, group, &demand.freed);
+            match remaining.is_none().then(|| group.ready.first()).flatten() {
+                Some(&first) => queue.push(Reverse((first, Some(key)))),
+                None => group.shortage = remaining,
+            }
+        }
+    }
+    let ended = match queue.is_empty() {
+        true => Vec::new(),
+        false => Scan::default().run(map, ctx, &waitlist, &mut demand, queue),
+    };
+    waitlist.demand = Some(demand);
+    waitlist.mark_scanned();
+    map.waitlist = waitlist.without(&ended);
+}
+
+/// Groups the entries, and queues those that the rules exclude for good.
+fn index(map: &SeatMap, at: Timestamp, waitlist: &Waitlist, queue: &mut Queue) -> Box<Demand> {
+    let mut demand = Box::<Demand>::default();
+    for entry in waitlist.entries() {
+        step();
+        let group = demand.insert(entry);
+        let request = hold_best::request(&entry.join.request, &entry.join.options);
+        if grant::check(map, at, &request).is_err_and(|refusal| !may_pass(&refusal)) {
+            group.ready.remove(&entry.position);
+            queue.push(Reverse((entry.position, None)));
+        }
+    }
+    demand
+}
+
+/// What a scan has learned so far.
+#[derive(Default)]
+struct Scan {
+    /// Set once a search has failed. Until then searching is cheaper than building bitmaps.
+    availability: Option<Availability>,
+    /// Groups whose search has failed since the last offer, for a buyer without accessible seats.
+    failed: BTreeSet<usize>,
+    /// The buyers with accessible seats, for whom the companion rule can give another result.
+    accessible_buyers: Option<BTreeSet<BuyerId>>,
+}
+
+impl Scan {
+    /// Returns the indexes of the entries that got an offer or were dropped.
+    fn run(
+        &mut self,
+        map: &mut SeatMap,
+        ctx: ApplyContext,
+        waitlist: &Waitlist,
+        demand: &mut Demand,
+        mut queue: Queue,
+    ) -> Vec<usize> {
+        let mut ended = Vec::new();
+        while let Some(Reverse((position, key))) = queue.pop() {
+            let index = waitlist.index_of(position);
+            let entry = &waitlist.entries()[index];
+            let Some(key) = key else {
+                map.record_waitlist_change(ctx, ChangeKind::WaitlistDropped, &entry.join);
+                ended.push(index);
+                continue;
+            };
+            let request = &entry.join.request;
+            let mut shortage = self.shortage(map, ctx.at, demand, key);
+            if shortage.is_none() {
+                if grant::check_buyer(map, &request.buyer, request.quantity).is_err() {
+                    demand.suspend(key, entry);
+                } else if self.offer(map, ctx, key, entry) {
+                    ended.push(index);
+                } else if self.availability.is_none() {
+                    let availability = self.availability.insert(Availability::default());
+                    shortage = availability.shortage(map, ctx.at, &demand.groups[key].need);
+                }
+            }
+            let group = &mut demand.groups[key];
+            match group.ready.range((Bound::Excluded(position), Bound::Unbounded)).next() {
+                Some(&next) if shortage.is_none() => queue.push(Reverse((next, Some(key)))),
+                _ => group.shortage = shortage,
+            }
+        }
+        ended
+    }
+
+    /// Earlier offers may have taken the places for which the group was queued.
+    fn shortage(
+        &mut self,
+        map: &SeatMap,
+        at: Timestamp,
+        demand: &Demand,
+        key: usize,
+    ) -> Option<Shortage> {
+        if self.failed.contains(&key) {
+            return None;
+        }
+        let group = &demand.groups[key];
+        shortage::remaining(map, at, group, &demand.freed)
+            .or_else(|| self.availability.as_mut()?.shortage(map, at, &group.need))
+    }
+
+    /// Searches for the entry, unless the same search has just failed. True if it got an offer.
+    fn offer(
+        &mut self,
+        map: &mut SeatMap,
+        ctx: ApplyContext,
+        key: usize,
+        entry: &WaitlistEntry,
+    ) -> bool {
+        let request = &entry.join.request;
+        if self.failed.contains(&key) && !self.has_accessible_seat(map, &request.buyer) {
+            return false;
+        }
+        let Ok(places) = find_places(map, ctx.at, &entry.join) else {
+            if !self.has_accessible_seat(map, &request.buyer) {
+                self.failed.insert(key);
+            }
+            return false;
+        };
+        if let Some(availability) = &mut self.availability {
+            availability.take(map.layout(), places.seats(), request.legs.legs());
+        }
+        self.failed.clear();
+        self.accessible_buyers = None;
+        make(map, ctx, entry, places);
+        true
+    }
+
+    fn has_accessible_seat(&mut self, map: &SeatMap, buyer: &BuyerId) -> bool {
+        let buyers = || {
+            let seats = map.layout().accessible_seats().iter();
+            let owners = seats.flat_map(|&seat| entitlement::owners(map, seat));
+            owners.map(|record| record.buyer.clone()).collect()
+        };
+        map.policy.companion_needs_accessible
+            && !buyer.is_anonymous()
+            && self.accessible_buyers.get_or_insert_with(buyers).contains(buyer)
     }
 }
 
@@ -40,9 +188,7 @@ fn scan(map: &mut SeatMap, ctx: ApplyContext) {
 fn may_pass(refusal: &Refusal) -> bool {
     matches!(
         refusal,
-        Refusal::InsufficientStock { .. }
-            | Refusal::NotAdjacent { .. }
-            | Refusal::MaxPerBuyerExceeded { .. }
+        Refusal::MaxPerBuyerExceeded { .. }
             | Refusal::SaleNotOpen { .. }
             | Refusal::TripFrozen
             | Refusal::Rejected(_)
@@ -73,7 +219,7 @@ pub(super) fn make(map: &mut SeatMap, ctx: ApplyContext, entry: &WaitlistEntry, 
     let Join { hold, request, options, .. } = &entry.join;
     map.record_waitlist_change(ctx, ChangeKind::WaitlistOffered, &entry.join);
     let ctx = ApplyContext { fingerprint: entry.fingerprint, ..ctx };
-    grant::hold(map, ctx, *hold, &hold_best::request(request, options), places)
+    hold_best::hold(map, ctx, *hold, (request, options), places)
         .expect("the places have passed every check");
 }
 

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use proto::ids::ZoneNo;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::preview::{AllocationChange, Retiming};
@@ -12,7 +13,7 @@ use crate::seat_map::codec::values::wire::{put_message, put_moment, put_places, 
 use crate::seat_map::model::bounds::{check_update_details, unknown_zone};
 use crate::seat_map::model::limits::MAX_REVISIONS;
 use crate::seat_map::model::{
-    Channel, HoldState, Layout, Open, Refusal, RejectionCode, Replaced, Route, StopDetails,
+    Channel, HoldState, Layout, Open, Refusal, RejectionCode, Replaced, Route, Stop, StopDetails,
     TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping,
 };
 use crate::seat_map::state::SeatMap;
@@ -25,7 +26,9 @@ pub(super) struct Plan {
     pub(super) replaced: Replaced,
     /// Whether the old definition must be kept.
     pub(super) is_revision: bool,
-    /// Every live record.
+    /// Whether all records and indexes stay as they are, so that none has to be visited.
+    pub(super) keeps_all: bool,
+    /// Every live record, unless `keeps_all`.
     pub(super) placements: Vec<Placed>,
     /// The channels that change, each as it is and as it will be.
     pub(super) channels: Vec<(Channel, Channel)>,
@@ -65,14 +68,16 @@ impl Plan {
             stops,
             zones,
         };
-        let placements = reseat::place_all(map, &open, policy, &replaced)?;
+        let keeps_all = !is_revision && keeps_records(map, &open);
+        let placements =
+            if keeps_all { Vec::new() } else { reseat::place_all(map, &open, policy, &replaced)? };
         let layouts = replaced.layouts(&open);
         let channels =
             match map.is_v4() && (layouts.old != layouts.new || !layouts.zones.is_empty()) {
                 true => reallocate::channels(map, layouts, open.leg_count(), &placements),
                 false => Vec::new(),
             };
-        Ok(Self { open, policy, details, replaced, is_revision, placements, channels })
+        Ok(Self { open, policy, details, replaced, is_revision, keeps_all, placements, channels })
     }
 
     /// The records that move or do not fit.
@@ -105,9 +110,13 @@ impl Plan {
 
     pub(super) fn retimings(&self, map: &SeatMap) -> impl Iterator<Item = Retiming> {
         let new = Route { stops: &self.open.stops, details: &self.details };
-        self.placements.iter().filter_map(move |(slot, to)| {
-            let record = map.registry.record(*slot);
-            let rides = [(map.route(), record.legs), (new, to.as_ref().ok()?.legs)];
+        let kept = if self.keeps_all { map.live_slots() } else { Vec::new() };
+        let kept = kept.into_iter().map(|slot| (slot, map.registry.record(slot).legs));
+        let placed =
+            self.placements.iter().filter_map(|(slot, to)| Some((*slot, to.as_ref().ok()?.legs)));
+        kept.chain(placed).filter_map(move |(slot, legs)| {
+            let record = map.registry.record(slot);
+            let rides = [(map.route(), record.legs), (new, legs)];
             let departure = rides.map(|(route, legs)| route.departure(legs.from().into()));
             let arrival = rides.map(|(route, legs)| route.arrival(legs.to().into()));
             let is_retimed = departure[0] != departure[1] || arrival[0] != arrival[1];
@@ -151,6 +160,22 @@ impl Plan {
         }
         id.max(1)
     }
+}
+
+/// For a definition with the same seats, zones and stops: whether every record is certain to fit,
+/// and to be counted as before. Delays and raised capacities are frequent updates of this kind.
+fn keeps_records(map: &SeatMap, new: &Open) -> bool {
+    let old = &map.open;
+    let still_serves =
+        |(was, is): (&Stop, &Stop)| was.boarding <= is.boarding && was.alighting <= is.alighting;
+    let only_grows = || {
+        let mut zones = (0..).map(ZoneNo::new).take(old.layout.zones().len());
+        old.layout.rows() == new.layout.rows()
+            && zones.all(|zone| old.layout.capacity(zone) <= new.layout.capacity(zone))
+    };
+    old.stops.iter().zip(&new.stops).all(still_serves)
+        && (old.rules.max_seats_per_buyer == 0) == (new.rules.max_seats_per_buyer == 0)
+        && (old.layout == new.layout || map.channels.is_empty() && only_grows())
 }
 
 /// The new index of each old stop.

@@ -101,7 +101,7 @@ impl SeatMap {
         let mut moves: Vec<_> = moves.collect();
         moves.sort_by_key(|one| one.to.is_ok());
         Ok(UpdatePreview {
-            kept: plan.placements.len() - moves.len(),
+            kept: self.registry.record_count() - moves.len(),
             moves,
             allocations: plan.allocations(self),
             retimings: plan.retimings(self).collect(),

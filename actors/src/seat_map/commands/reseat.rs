@@ -12,6 +12,7 @@ use proto::ids::{Legs, SeatNo};
 
 use super::companions::{self, Partner};
 use super::reseat_party::{NO_ROOM, NO_ZONE, Party};
+use super::together;
 use crate::seat_map::model::limits::MAX_RESEAT_WORK;
 use crate::seat_map::model::{
     Attributes, Class, HoldState, Layout, LayoutMatch, Open, Places, Record, Refusal,
@@ -81,7 +82,7 @@ pub(super) fn place_all(
 
 struct Planner<'a> {
     old: &'a SeatMap,
-    /// Only its rules, occupancy and counters are filled.
+    /// Only its rules, occupancy bits and counters are filled.
     new: SeatMap,
     /// The new index of each old stop.
     stops: &'a [Option<u16>],
@@ -131,7 +132,12 @@ impl Planner<'_> {
             )
         });
         for (slot, _, legs) in moving {
-            self.commit(slot, self.reseat(slot, legs).map(|places| (places, legs)));
+            let found = self.reseat(slot, legs);
+            if let Ok(Places::Seats(seats)) = &found {
+                let zone = self.layout().zone_of(seats[0]);
+                together::count_search(&mut self.new, Some(zone), seats);
+            }
+            self.commit(slot, found.map(|places| (places, legs)));
         }
         Ok(())
     }
@@ -143,7 +149,7 @@ impl Planner<'_> {
     fn commit(&mut self, slot: u32, found: Result<(Places, Legs), &'static str>) {
         let record = self.old.registry.record(slot);
         let placement = found.map(|(places, legs)| {
-            places.seats().iter().for_each(|&seat| self.new.occupancy.take(seat, legs, slot));
+            places.seats().iter().for_each(|&seat| self.new.occupancy.mark_taken(seat, legs));
             by_zone(&self.new.open.layout, &places)
                 .for_each(|(zone, count)| self.new.counters.add(zone, legs, Class::Sold, count));
             if let Some(partner) = self.partners.get(&slot) {

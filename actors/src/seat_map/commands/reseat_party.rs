@@ -103,10 +103,12 @@ impl Party<'_> {
 
     fn count_free(&self, request: &HoldBest, zone: ZoneNo) -> usize {
         let mut count = 0;
-        Search::new(self.new, request, zone, &|_| true).each_run(&mut |run| {
+        for run in Search::new(self.new, request, zone, &|_| true).runs() {
             count += run.len;
-            count >= self.record.places.seats().len()
-        });
+            if count >= self.record.places.seats().len() {
+                break;
+            }
+        }
         count
     }
 
@@ -162,6 +164,10 @@ impl Party<'_> {
         near: Option<SeatNo>,
         suits: &dyn Fn(SeatNo) -> bool,
     ) -> Option<SeatList> {
+        let taken = self.new.counters.most_taken(zone, self.legs);
+        if taken + group.quantity > self.layouts.new.capacity(zone) {
+            return None;
+        }
         let access = Access::of(self.new, Timestamp::default(), self.record);
         let filters: [&dyn Fn(SeatNo) -> bool; 2] =
             [&|seat| access.allows(seat) && suits(seat), suits];

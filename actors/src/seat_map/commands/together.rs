@@ -5,10 +5,13 @@
 
 use std::cmp::Reverse;
 
-use proto::ids::SeatNo;
+use proto::ids::{SeatNo, ZoneNo};
 
 use super::choose::{IntoSorted as _, Piece, Search};
 use crate::seat_map::model::SeatList;
+use crate::seat_map::model::limits::MAX_SEARCH_WORK;
+use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::steps::step;
 
 /// The distance between rows, in places. It exceeds the width of a coach or compartment, so a party
 /// fills one row before it takes a second.
@@ -16,6 +19,12 @@ const ROW_DISTANCE: usize = 8;
 
 /// Runs that are tried as the centre, best first, over all zones. Bounds the search in a stadium.
 const MAX_CENTRES: usize = 1024;
+
+/// Centres that are tried, among the first runs, once a command has used up its search work.
+const FIRST_FIT_CENTRES: usize = 4;
+
+/// Comparing a run costs about as much as comparing this many seats.
+const WORK_PER_RUN: u32 = 4;
 
 /// Runs considered on each side of the centre, in addition to one per seat of the party.
 const REACH: usize = 16;
@@ -44,16 +53,20 @@ impl Cost {
 
 /// The closest group of seats; `None` if the zone has too few. `zones` share the search budget.
 pub(super) fn closest(search: &Search<'_>, zones: usize) -> Option<(Cost, SeatList)> {
-    let runs = runs(search);
-    let mut centres: Vec<usize> = (0..runs.len()).collect();
-    let max_centres = MAX_CENTRES.div_ceil(zones);
-    if centres.len() > max_centres {
-        centres.sort_by_cached_key(|&index| (Reverse(runs[index].len), search.score(runs[index])));
-        centres.truncate(max_centres);
-    }
     let reach = REACH + search.best.quantity as usize;
+    let (max_runs, max_centres) = if is_over_limit(search.map) {
+        (reach, FIRST_FIT_CENTRES)
+    } else {
+        (usize::MAX, MAX_CENTRES.div_ceil(zones))
+    };
+    let runs: Vec<_> = search.runs().take(max_runs).collect();
+    let centres = if runs.len() > max_centres {
+        lowest(&runs, max_centres, |run| (Reverse(run.len), search.score(run)))
+    } else {
+        (0..runs.len()).collect()
+    };
     let candidates = centres.into_iter().filter_map(|index| {
-        let nearby = runs[index.saturating_sub(reach)..runs.len().min(index + reach)].to_vec();
+        let nearby = &runs[index.saturating_sub(reach)..runs.len().min(index + reach)];
         let pieces = gather(search, runs[index], nearby)?;
         Some((cost(search, &pieces), pieces))
     });
@@ -64,22 +77,46 @@ pub(super) fn closest(search: &Search<'_>, zones: usize) -> Option<(Cost, SeatLi
 /// The seats nearest to `seat`.
 pub(super) fn near(search: &Search<'_>, seat: SeatNo) -> Option<SeatList> {
     let centre = Piece::of(&search.map.terms.layout, seat);
-    Some(seats(search, &gather(search, centre, runs(search))?))
+    Some(seats(search, &gather(search, centre, &search.runs().collect::<Vec<_>>())?))
 }
 
-fn runs(search: &Search<'_>) -> Vec<Piece> {
-    let mut runs = Vec::new();
-    search.each_run(&mut |run| {
-        runs.push(run);
-        false
-    });
-    runs
+/// Whether the current command has used up its work for split parties.
+pub(super) fn is_over_limit(map: &SeatMap) -> bool {
+    map.search_work.split >= MAX_SEARCH_WORK && map.is_v4()
+}
+
+/// Counts the search that found these seats towards [`MAX_SEARCH_WORK`]. That decides outcomes, so
+/// it is a fixed estimate, whatever shortcuts the search took.
+pub(super) fn count_search(map: &mut SeatMap, zone: Option<ZoneNo>, seats: &[SeatNo]) {
+    let (layout, work) = (&map.terms.layout, &mut map.search_work);
+    let pieces = seats.iter().map(|&seat| Piece::of(layout, seat));
+    let places = pieces.map(|piece| (piece.row(), piece.start));
+    let (Some(first), Some(last)) = (places.clone().min(), places.max()) else { return };
+    let searched = zone.map_or(layout.seats().len(), |zone| layout.capacity(zone) as usize);
+    work.side_by_side = work.side_by_side.saturating_add(searched as u32);
+    if last != (first.0, first.1 + seats.len() - 1) {
+        let runs = searched + searched.min(MAX_CENTRES) * (REACH + seats.len());
+        work.split = work.split.saturating_add(runs as u32 * WORK_PER_RUN);
+    }
+}
+
+/// The indexes of the `count` runs with the lowest keys, in the order of a stable sort.
+fn lowest<K: Ord>(runs: &[Piece], count: usize, key: impl Fn(Piece) -> K) -> Vec<usize> {
+    let mut keys: Vec<_> = runs.iter().map(|&run| key(run)).zip(0..runs.len()).collect();
+    if count < keys.len() {
+        keys.select_nth_unstable(count);
+        keys.truncate(count);
+    }
+    keys.sort_unstable();
+    keys.into_iter().map(|(_, index)| index).collect()
 }
 
 /// Takes the runs nearest to `centre`, and the nearest part of the last one.
-fn gather(search: &Search<'_>, centre: Piece, mut runs: Vec<Piece>) -> Option<Vec<Piece>> {
+fn gather(search: &Search<'_>, centre: Piece, runs: &[Piece]) -> Option<Vec<Piece>> {
     let centre_deck = deck(search, centre);
-    runs.sort_by_cached_key(|&run| {
+    let mut missing = search.best.quantity as usize;
+    let nearest = lowest(runs, missing, |run| {
+        step();
         let gap = (run.start.max(centre.start) + 1).saturating_sub(run.end().min(centre.end()));
         // A later row is filled before an equally distant earlier one is begun.
         let behind = if run.row() < centre.row() { ROW_DISTANCE / 2 } else { 0 };
@@ -88,7 +125,7 @@ fn gather(search: &Search<'_>, centre: Piece, mut runs: Vec<Piece>) -> Option<Ve
             run.row().abs_diff(centre.row()) * ROW_DISTANCE + behind + gap,
         )
     });
-    let mut missing = search.best.quantity as usize;
+    let mut runs: Vec<_> = nearest.into_iter().map(|index| runs[index]).collect();
     for (index, run) in runs.iter_mut().enumerate() {
         if run.len >= missing {
             (run.start, run.len) = (centre.start.clamp(run.start, run.end() - missing), missing);
@@ -124,9 +161,9 @@ fn cost(search: &Search<'_>, pieces: &[Piece]) -> Cost {
 }
 
 fn deck(search: &Search<'_>, piece: Piece) -> Option<u8> {
-    search.seats_of(piece).next().map(|seat| search.map.terms.layout.seats()[seat.index()].deck)
+    search.seats_of(&piece).next().map(|seat| search.map.terms.layout.seats()[seat.index()].deck)
 }
 
 fn seats(search: &Search<'_>, pieces: &[Piece]) -> SeatList {
-    pieces.iter().flat_map(|&piece| search.seats_of(piece)).collect::<Vec<_>>().into_sorted()
+    pieces.iter().flat_map(|piece| search.seats_of(piece)).collect::<Vec<_>>().into_sorted()
 }

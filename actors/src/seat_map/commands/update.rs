@@ -17,7 +17,7 @@ pub(super) fn apply(
     ctx: ApplyContext,
     update: &Update,
 ) -> Result<Receipt, Refusal> {
-    let Plan { open, policy, details, replaced, is_revision, placements, channels } =
+    let Plan { open, policy, details, replaced, is_revision, keeps_all, placements, channels } =
         check(map, update)?;
     waitlist::redefine(map, ctx, &open, &replaced);
     let (mut moved, mut ended) = (Vec::new(), 0);
@@ -43,7 +43,7 @@ pub(super) fn apply(
         definition_fingerprint(&replaced.open, replaced.policy, &replaced.details)
     });
     if is_revision {
-        map.revisions.push(Revision {
+        map.add_revision(Revision {
             // Old records and retries do not refer to details.
             definition: Replaced { details: Arc::default(), ..replaced.clone() },
             until_position: ctx.pos,
@@ -53,6 +53,9 @@ pub(super) fn apply(
     let channels = change_channels(map, channels);
     (map.policy, map.trip_details) = (policy, details);
     map.redefine(open);
+    if !keeps_all {
+        map.rebuild_indexes();
+    }
     map.record_update(ctx, Some(replaced), channels);
     let receipt = Receipt { moved: moved.len() as u32, ended, ..Receipt::default() };
     for (slot, places) in moved {
@@ -97,8 +100,8 @@ fn change_channels(map: &mut SeatMap, changes: Vec<(Channel, Channel)>) -> Vec<C
         if new.places() == 0 {
             return channel::remove(map, &new.name);
         }
-        let own = map.channels.iter_mut().filter(|channel| channel.spec.name == new.name);
-        own.for_each(|channel| channel.spec = new.clone());
+        let index = map.channels.index_of(&new.name).expect("the plan lists existing channels");
+        map.channels.edit(|list| list[index].spec = new.clone());
         new
     };
     changes.into_iter().map(change).collect()

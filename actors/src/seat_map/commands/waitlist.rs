@@ -4,14 +4,16 @@
 
 use proto::ids::{CommandId, HoldId, Timestamp, ZoneNo};
 
+use super::shortage::Availability;
 use super::{grant, offer, release, ride};
 use crate::seat_map::codec::values::fingerprint;
 use crate::seat_map::model::limits::{MAX_WAITLIST_ENTRIES, MAX_WAITLIST_WORK};
 use crate::seat_map::model::{
     ChangeKind, HoldBest, Join, Layout, Manage, Open, Places, Receipt, Refusal, RejectionCode,
-    Release, Replaced, Span, WaitlistEntry, ZoneKind, ZoneRef,
+    Release, Replaced, Span, WaitlistEntry, ZoneRef,
 };
 use crate::seat_map::state::revisions::map_legs;
+use crate::seat_map::state::waitlist::Waitlist;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// What a join does. Requests are in canonical form.
@@ -69,10 +71,12 @@ pub(super) fn join(
         }
         Admission::Wait(join) => {
             map.record_waitlist_change(ctx, ChangeKind::WaitlistJoined, &join);
-            let wake_at = offer::next_wake(map, ctx.at);
-            let waitlist = map.waitlist.get_or_insert_default();
-            waitlist.push(entry(join));
-            waitlist.wake_at = wake_at;
+            let mut waitlist = map.waitlist.take().unwrap_or_else(Waitlist::indexed);
+            if let Some(group) = waitlist.push(entry(join)).filter(|own| own.shortage.is_none()) {
+                group.shortage = Availability::default().shortage(map, ctx.at, &group.need);
+            }
+            waitlist.wake_at = offer::next_wake(map, ctx.at);
+            map.waitlist = Some(waitlist);
         }
     }
     let queue_position = map.waitlist_entry(join.hold).map_or(0, |(index, _)| index as u32 + 1);
@@ -99,13 +103,8 @@ fn has_joined(map: &SeatMap, at: Timestamp, id: CommandId, join: &Join) -> Resul
 /// Refuses a party that would wait in vain. General admission is exempt, because operators raise
 /// its capacity in stages.
 fn check_party_size(layout: &Layout, request: &HoldBest) -> Result<(), Refusal> {
-    let fits = |zone: ZoneNo| request.quantity <= layout.capacity(zone);
-    let is_numbered = |zone: &ZoneNo| layout.zones()[zone.index()].kind == ZoneKind::Numbered;
-    let possible = match request.zone.as_ref().map(ZoneRef::number) {
-        Some(zone) => !is_numbered(&zone) || fits(zone),
-        None => (0..).map(ZoneNo::new).take(layout.zones().len()).filter(is_numbered).any(fits),
-    };
-    if possible {
+    let fits = |zone| !layout.is_numbered(zone) || request.quantity <= layout.capacity(zone);
+    if layout.zones_to_search(request.zone.as_ref().map(ZoneRef::number)).any(fits) {
         return Ok(());
     }
     Err(RejectionCode::InvalidArgument.because(format!(
@@ -119,33 +118,31 @@ fn check_buyer(map: &SeatMap, request: &HoldBest) -> Result<(), Refusal> {
     if map.terms.max_seats_per_buyer == 0 {
         return Ok(());
     }
-    let own = requests(map).filter(|other| other.buyer == request.buyer);
-    let waiting = own.fold(0, |sum: u32, other| sum.saturating_add(other.quantity));
+    let waiting = map.waitlist.as_ref().map_or(0, |waitlist| waitlist.places_of(&request.buyer));
     grant::check_buyer(map, &request.buyer, waiting.saturating_add(request.quantity))
 }
 
 fn check_room(map: &SeatMap, request: &HoldBest) -> Result<(), Refusal> {
     let length = map.waitlist().len();
-    let work = || requests(map).chain([request]).map(|one| work(map.layout(), one)).sum::<usize>();
-    if length < MAX_WAITLIST_ENTRIES && work() <= MAX_WAITLIST_WORK {
+    let zones = map.waitlist.iter().flat_map(|waitlist| &waitlist.by_zone);
+    let used: usize = zones.map(|(&zone, &totals)| total_work(map.layout(), zone, totals)).sum();
+    if length < MAX_WAITLIST_ENTRIES && used + work(map.layout(), request) <= MAX_WAITLIST_WORK {
         return Ok(());
     }
     Err(RejectionCode::WaitlistFull.because(format!("the waitlist is full ({length} entries)")))
 }
 
-fn requests(map: &SeatMap) -> impl Iterator<Item = &HoldBest> {
-    map.waitlist().iter().map(|entry| &entry.join.request)
-}
-
 /// The seats and leg counters that a search for the request may visit.
 fn work(layout: &Layout, request: &HoldBest) -> usize {
-    let legs = usize::from(request.legs.legs().count());
-    match request.zone.as_ref().map(ZoneRef::number) {
-        None => layout.seats().len() + layout.zones().len() * legs,
-        Some(zone) => match layout.zones()[zone.index()].kind {
-            ZoneKind::Numbered => layout.capacity(zone) as usize + legs,
-            ZoneKind::GeneralAdmission { .. } => legs,
-        },
+    let zone = request.zone.as_ref().map(ZoneRef::number);
+    total_work(layout, zone, (1, request.legs.legs().count().into()))
+}
+
+fn total_work(layout: &Layout, zone: Option<ZoneNo>, (entries, legs): (usize, usize)) -> usize {
+    match zone {
+        None => entries * layout.seats().len() + layout.zones().len() * legs,
+        Some(zone) if layout.is_numbered(zone) => entries * layout.capacity(zone) as usize + legs,
+        Some(_) => legs,
     }
 }
 
@@ -163,16 +160,13 @@ pub(super) fn leave(
     ctx: ApplyContext,
     hold: HoldId,
 ) -> Result<Receipt, Refusal> {
-    if map.waitlist_entry(hold).is_none() {
+    let Some((index, entry)) = map.waitlist_entry(hold) else {
         release::apply(map, ctx, &Release { hold })?;
         return Ok(Receipt { ended: 1, ..Receipt::default() });
-    }
-    map.retain_waitlist(|map, entry| {
-        if entry.join.hold == hold {
-            map.record_waitlist_change(ctx, ChangeKind::WaitlistLeft, &entry.join);
-        }
-        entry.join.hold != hold
-    });
+    };
+    let join = entry.join.clone();
+    map.record_waitlist_change(ctx, ChangeKind::WaitlistLeft, &join);
+    map.waitlist = map.waitlist.take().and_then(|waitlist| waitlist.without(&[index]));
     Ok(Receipt::default())
 }
 
@@ -181,16 +175,6 @@ pub(super) fn clear(map: &mut SeatMap, ctx: ApplyContext) {
     map.retain_waitlist(|map, entry| {
         map.record_waitlist_change(ctx, ChangeKind::WaitlistDropped, &entry.join);
         false
-    });
-}
-
-/// Moves the entries of a removed channel to general sale, where its places go too.
-pub(super) fn remove_channel(map: &mut SeatMap, name: &str) {
-    map.retain_waitlist(|_, entry| {
-        if entry.join.options.channel == name {
-            entry.join.options.channel.clear();
-        }
-        true
     });
 }
 

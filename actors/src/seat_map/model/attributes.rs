@@ -3,7 +3,7 @@
 use std::ops::BitOr;
 
 /// A set of seat attributes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Attributes(u32);
 
 impl Attributes {
@@ -68,6 +68,17 @@ impl Attributes {
     /// The properties of this set that are not in `other`.
     pub const fn without(self, other: Self) -> Self {
         Self(self.0 & !other.0)
+    }
+
+    /// Whether the set has all of `required` and none of `barred`.
+    pub(crate) const fn matches(self, required: Self, barred: Self) -> bool {
+        self.contains(required) && self.shared_with(barred).is_empty()
+    }
+
+    /// Each property as a set of its own.
+    pub(crate) fn each(self) -> impl Iterator<Item = Self> {
+        let bits = self.0.trailing_zeros()..u32::BITS - self.0.leading_zeros();
+        bits.map(|bit| Self(1 << bit)).filter(move |&one| self.contains(one))
     }
 
     /// How many properties are in the set.

@@ -130,8 +130,12 @@ pub struct Layout {
     by_name: HashTable<u32>,
     /// Seats whose names are not in Unicode NFC, by their normalized names.
     by_nfc: BTreeMap<String, SeatNo>,
+    zones_by_name: BTreeMap<Box<str>, ZoneNo>,
+    /// The first zone with each normalized name.
+    zones_by_nfc: BTreeMap<String, ZoneNo>,
     /// Each seat's rank, or empty if none has one.
     ranks: Box<[u16]>,
+    /// In order of rows and places, after those without a row.
     accessible: Box<[SeatNo]>,
     rows_ascend: bool,
     digest: LayoutDigest,
@@ -144,10 +148,27 @@ pub(crate) struct ZoneIndex {
     pub(crate) seats: u32,
     /// Its seats as runs of consecutive numbers, ascending.
     pub(crate) runs: Vec<Range<u32>>,
-    /// The rows that hold any of them, ascending.
-    pub(crate) rows: Vec<u32>,
-    /// Its seats without a row, ascending.
-    pub(crate) loose: Vec<SeatNo>,
+    /// Its seats in order of rows and places, then those without a row.
+    pub(crate) segments: Vec<Segment>,
+}
+
+/// A maximal run of adjacent seats of one zone, with bounds that let a search skip it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Segment {
+    /// `None` for a seat without a row.
+    pub(crate) first: Option<Place>,
+    pub(crate) len: u32,
+    pub(crate) lowest_seat: SeatNo,
+    /// The lowest [`rank_cost`].
+    pub(crate) best_rank: u32,
+    /// The attributes that any seat has.
+    pub(crate) attributes: Attributes,
+}
+
+/// A seat's rank, counted from 0. An unranked seat comes last.
+#[inline]
+pub(crate) fn rank_cost(ranks: &[u16], seat: SeatNo) -> u32 {
+    ranks.get(seat.index()).map_or(0, |rank| rank.wrapping_sub(1).into())
 }
 
 impl Layout {
@@ -159,25 +180,32 @@ impl Layout {
     /// Like [`Layout::new`], with a rank for each seat. Lower is better, and 0 is unranked.
     pub fn ranked(spec: LayoutSpec, mut ranks: Vec<u16>) -> Result<Self, LayoutFault> {
         ranks.resize(spec.seats.len(), 0);
-        let ranks = if ranks.iter().all(|&rank| rank == 0) { Box::default() } else { ranks.into() };
+        let ranks: Box<[u16]> =
+            if ranks.iter().all(|&rank| rank == 0) { Box::default() } else { ranks.into() };
         layout_check::check_sizes(&spec)?;
         layout_check::check_zones(&spec)?;
         let by_name = layout_check::index_names(&spec)?;
         let places = layout_check::place_seats(&spec)?;
         let zone_of = spec.seats.iter().map(|seat| seat.zone).collect();
-        let zones = layout_check::index_zones(&spec, &places);
+        let zones = layout_check::index_zones(&spec, &places, &ranks);
         let in_rows = spec.rows.iter().flatten().flatten();
         let rows_ascend = in_rows.is_sorted();
         let seats = (0..).map(SeatNo::new).zip(&spec.seats);
-        let accessible = seats
+        let mut accessible: Box<[SeatNo]> = seats
             .clone()
             .filter(|(_, seat)| seat.attributes.contains(Attributes::ACCESSIBLE))
             .map(|(number, _)| number)
             .collect();
+        accessible.sort_by_key(|seat| places[seat.index()].map(|at| (at.row, at.place)));
         let by_nfc = seats
             .filter(|(_, seat)| !is_nfc(&seat.name))
             .map(|(number, seat)| (seat.name.nfc().collect(), number))
             .collect();
+        let (mut zones_by_name, mut zones_by_nfc) = (BTreeMap::new(), BTreeMap::new());
+        for (number, zone) in (0..).map(ZoneNo::new).zip(&spec.zones) {
+            zones_by_name.insert(zone.name.clone(), number);
+            zones_by_nfc.entry(zone.name.nfc().collect()).or_insert(number);
+        }
         let digest = LayoutDigest([0; 16]);
         let mut layout = Self {
             spec,
@@ -186,6 +214,8 @@ impl Layout {
             zones,
             by_name,
             by_nfc,
+            zones_by_name,
+            zones_by_nfc,
             ranks,
             accessible,
             rows_ascend,
@@ -275,19 +305,25 @@ impl Layout {
         }
     }
 
-    /// The rows that hold seats of a zone, ascending.
-    pub(crate) fn rows_of(&self, zone: ZoneNo) -> &[u32] {
-        &self.zones[zone.index()].rows
+    /// Whether a zone that exists is sold by seat.
+    pub(crate) fn is_numbered(&self, zone: ZoneNo) -> bool {
+        self.zones()[zone.index()].kind == ZoneKind::Numbered
+    }
+
+    /// The requested zone, or else all numbered ones.
+    pub(crate) fn zones_to_search(&self, zone: Option<ZoneNo>) -> impl Iterator<Item = ZoneNo> {
+        let numbers = zone.map_or(0..self.zones.len() as u16, |zone| zone.get()..zone.get() + 1);
+        numbers.map(ZoneNo::new).filter(move |&one| zone.is_some() || self.is_numbered(one))
+    }
+
+    /// See [`ZoneIndex::segments`].
+    pub(crate) fn segments_of(&self, zone: ZoneNo) -> &[Segment] {
+        &self.zones[zone.index()].segments
     }
 
     /// The seats of a zone as runs of consecutive numbers, ascending.
     pub(crate) fn runs_of(&self, zone: ZoneNo) -> &[Range<u32>] {
         &self.zones[zone.index()].runs
-    }
-
-    /// The seats of a zone that stand in no row, ascending.
-    pub(crate) fn loose_seats_of(&self, zone: ZoneNo) -> &[SeatNo] {
-        &self.zones[zone.index()].loose
     }
 
     /// Whether iterating over the rows visits seats in ascending order.
@@ -311,9 +347,8 @@ impl Layout {
 
     /// The zone of this name, or else of a canonically equivalent one.
     pub fn find_zone(&self, name: &str) -> Option<ZoneNo> {
-        let mut zones = (0..).map(ZoneNo::new).zip(self.zones());
         self.zone_named(name)
-            .or_else(|| Some(zones.find(|(_, zone)| zone.name.nfc().eq(name.nfc()))?.0))
+            .or_else(|| self.zones_by_nfc.get(&name.nfc().collect::<String>()).copied())
     }
 
     /// Refuses canonically equivalent names. Stored layouts may have them, so this is separate.
@@ -345,8 +380,7 @@ impl Layout {
 
     /// The zone of this name.
     pub fn zone_named(&self, name: &str) -> Option<ZoneNo> {
-        let zone = self.spec.zones.iter().position(|zone| &*zone.name == name)?;
-        Some(ZoneNo::new(u16::try_from(zone).expect("zones are counted in 16 bits")))
+        self.zones_by_name.get(name).copied()
     }
 }
 

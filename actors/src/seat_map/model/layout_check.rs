@@ -6,7 +6,7 @@ use hashbrown::HashTable;
 use proto::ids::{SeatNo, ZoneNo};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::layout::{LayoutSpec, Place, ZoneIndex, ZoneKind};
+use super::layout::{LayoutSpec, Place, Segment, ZoneIndex, ZoneKind, rank_cost};
 use super::limits::{
     MAX_PLACES, MAX_ROWS, MAX_SEAT_NAME_BYTES, MAX_SEATS, MAX_ZONE_CAPACITY, MAX_ZONE_NAME_BYTES,
     MAX_ZONES,
@@ -158,25 +158,35 @@ pub(crate) fn place_seats(spec: &LayoutSpec) -> Result<Box<[Option<Place>]>, Lay
 }
 
 /// Finds the seats of every zone.
-pub(crate) fn index_zones(spec: &LayoutSpec, places: &[Option<Place>]) -> Box<[ZoneIndex]> {
+pub(crate) fn index_zones(
+    spec: &LayoutSpec,
+    places: &[Option<Place>],
+    ranks: &[u16],
+) -> Box<[ZoneIndex]> {
     let mut zones = vec![ZoneIndex::default(); spec.zones.len()];
-    for ((number, seat), place) in (0_u32..).zip(&spec.seats).zip(places) {
+    for (number, seat) in (0_u32..).zip(&spec.seats) {
         let zone = &mut zones[seat.zone.index()];
         zone.seats += 1;
         match zone.runs.last_mut() {
             Some(run) if run.end == number => run.end += 1,
             _ => zone.runs.push(number..number + 1),
         }
-        if place.is_none() {
-            zone.loose.push(SeatNo::new(number));
-        }
     }
-    for (number, row) in (0..).zip(&spec.rows) {
-        for seat in row.iter().flatten() {
-            let rows = &mut zones[spec.seats[seat.index()].zone.index()].rows;
-            if rows.last() != Some(&number) {
-                rows.push(number);
+    let loose =
+        (0..places.len() as u32).map(SeatNo::new).filter(|seat| places[seat.index()].is_none());
+    for seat in spec.rows.iter().flatten().flatten().copied().chain(loose) {
+        let (spec, first) = (&spec.seats[seat.index()], places[seat.index()]);
+        let (best_rank, attributes) = (rank_cost(ranks, seat), spec.attributes);
+        let end = |of: &Segment| of.first.map(|at| Place { place: at.place + of.len, ..at });
+        let segments = &mut zones[spec.zone.index()].segments;
+        match segments.last_mut() {
+            Some(last) if first.is_some() && end(last) == first => {
+                last.len += 1;
+                last.lowest_seat = last.lowest_seat.min(seat);
+                last.best_rank = last.best_rank.min(best_rank);
+                last.attributes = last.attributes | attributes;
             }
+            _ => segments.push(Segment { first, len: 1, lowest_seat: seat, best_rank, attributes }),
         }
     }
     zones.into()

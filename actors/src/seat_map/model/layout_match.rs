@@ -39,6 +39,9 @@ impl<'a> LayoutMatch<'a> {
     /// The new seat with the same name and restrictions, in the matching zone.
     pub(crate) fn seat(self, seat: SeatNo) -> Option<SeatNo> {
         let old = self.old.seat(seat)?;
+        if self.old == self.new && self.zones.is_empty() {
+            return Some(seat);
+        }
         let number = self.new.find_seat(&old.name)?;
         let wanted = self.zone_name(old.zone)?;
         let zone = &*self.new.zone(self.new.zone_of(number))?.name;

@@ -48,8 +48,16 @@ pub const MAX_SEATS_PER_COMMAND: usize = 10_000;
 /// Maximum seats per best-available hold. Bounds the search.
 pub const MAX_BEST_QUANTITY: u32 = 100;
 
-/// Maximum commands per batch. A batch may copy the trip's state for rollback.
+/// Maximum commands per batch.
 pub const MAX_BATCH: usize = 64;
+
+/// From cluster version 4: the seats that one command may compare for the parties of a batch, a
+/// waitlist or a vehicle swap. Further parties get the first seats that fit instead of the best.
+pub const MAX_SEARCH_WORK: u32 = 4_000_000;
+
+/// From cluster version 4: maximum live holds, bookings and blocks per trip. It allows one for each
+/// place of the largest zone, and bounds the commands that visit them all.
+pub const MAX_RECORDS: usize = 1 << 20;
 
 /// Lowest configurable TTL, in milliseconds. A hold must outlast a round trip.
 pub const MIN_TTL_MS: u64 = 1000;
@@ -119,11 +127,11 @@ pub const MAX_HISTORY_BYTES: usize = 128 << 10;
 /// Maximum reseated places times seats in one update. It blocks the shard while it runs.
 pub const MAX_RESEAT_WORK: usize = 50_000_000;
 
-/// Maximum parties on a trip's waitlist, about 2.5 MB. A command that frees places tries each once.
+/// Maximum parties on a trip's waitlist, about 2.5 MB.
 pub const MAX_WAITLIST_ENTRIES: usize = 10_000;
 
 /// Maximum seats and leg counters that the searches for all entries of a waitlist may visit. It
-/// shortens the waitlist of a large layout, because a scan blocks the shard while it runs.
+/// shortens the waitlist of a large layout, because one command can make an offer to every entry.
 pub const MAX_WAITLIST_WORK: usize = 20_000_000;
 
 /// A minute in milliseconds.

@@ -34,6 +34,7 @@ pub use conditions::Conditions;
 pub(super) use details::Route;
 pub use details::{StopDetails, TripDetails};
 pub use layout::{Layout, LayoutDigest, LayoutSpec, Place, SeatSpec, ZoneKind, ZoneSpec};
+pub(crate) use layout::{Segment, rank_cost};
 pub use layout_check::LayoutFault;
 pub(super) use layout_match::LayoutMatch;
 pub use layout_match::ZoneMapping;

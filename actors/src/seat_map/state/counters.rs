@@ -67,6 +67,11 @@ impl Counters {
         std::array::from_fn(|class| self.cells()[self.start_of(class, zone) + usize::from(leg)])
     }
 
+    /// A zone's counts of one class on each leg from `from` on.
+    pub(crate) fn starting_at(&self, zone: ZoneNo, from: u16, class: Class) -> &[u32] {
+        &self.cells()[self.start_of(class as usize, zone)..][from.into()..self.leg_count as usize]
+    }
+
     /// The most places taken on any of the legs.
     pub(crate) fn most_taken(&self, zone: ZoneNo, legs: Legs) -> u32 {
         let legs = legs.from()..legs.to();

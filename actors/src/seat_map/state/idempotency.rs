@@ -8,7 +8,7 @@
 //! its holds. Eviction does not rewrite the first page: the number of remaining entries is stored
 //! with the digest.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use proto::ids::{CommandId, Timestamp};
@@ -29,7 +29,7 @@ const FIRST_ROOM_BYTES: usize = 4 * ROOM_BYTES;
 const MAX_REUSED_BYTES: usize = 4 * ROOM_BYTES * PAGE_ENTRIES;
 
 /// Finished records and command outcomes, oldest first.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct IdempotencyLog {
     /// How many entries there are.
     len: usize,
@@ -43,6 +43,19 @@ pub(crate) struct IdempotencyLog {
     pages: VecDeque<Page>,
     /// Sealed pages modified since the last `take_changed`. Not replicated.
     changed: Vec<u64>,
+    /// Set while a batch runs.
+    undo: Option<Box<Undo>>,
+}
+
+/// The log before a batch: its totals, and a copy of each page that has changed since.
+#[derive(Clone, Debug)]
+struct Undo {
+    len: usize,
+    since: Timestamp,
+    bytes: usize,
+    changed: usize,
+    numbers: Range<u64>,
+    pages: BTreeMap<u64, Page>,
 }
 
 /// An entry's location: the low bits of its page number, and its index in the page.
@@ -76,13 +89,6 @@ const _: () = assert!(PAGE_ENTRIES == u64::BITS as usize, "a page has a bit for 
 const _: () =
     assert!(MAX_PAGES < 1 << (Place::BITS - PAGE_ENTRIES.ilog2()), "page locations must be unique");
 
-impl Default for IdempotencyLog {
-    fn default() -> Self {
-        let (pages, changed) = (VecDeque::new(), Vec::new());
-        Self { len: 0, since: Timestamp::default(), bytes: 0, first_page: 0, pages, changed }
-    }
-}
-
 impl IdempotencyLog {
     /// How many entries there are.
     pub(crate) fn len(&self) -> usize {
@@ -96,8 +102,7 @@ impl IdempotencyLog {
 
     /// The entries with their places, oldest first.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Place, Entry<'_>)> {
-        let numbers = self.first_page..self.first_page + self.pages.len() as u64;
-        numbers.flat_map(|number| self.page(number))
+        self.numbers().flat_map(|number| self.page(number))
     }
 
     /// The entry at a place.
@@ -186,6 +191,7 @@ impl IdempotencyLog {
         if self.sealed().contains(&number) {
             self.changes(number);
         }
+        self.save_page(at);
         let bytes = self.pages[at].take_out(place.in_page());
         self.taken_out(1, bytes);
     }
@@ -197,6 +203,7 @@ impl IdempotencyLog {
         mut is_over: impl FnMut(Timestamp) -> bool,
         mut on_evict: impl FnMut(CommandId, Place, Entry<'_>),
     ) {
+        self.save_page(0);
         let number = self.first_page;
         let Some(page) = self.pages.front_mut() else { return };
         let (count, bytes) = page.forget_first(|at, entry| {
@@ -254,6 +261,50 @@ impl IdempotencyLog {
             && self.pages.iter().all(Page::is_consistent)
     }
 
+    /// Makes the following changes revertible.
+    pub(super) fn begin_undo(&mut self) {
+        let Self { len, since, bytes, .. } = *self;
+        let (changed, numbers, pages) = (self.changed.len(), self.numbers(), BTreeMap::new());
+        self.undo = Some(Box::new(Undo { len, since, bytes, changed, numbers, pages }));
+        self.save_page(self.pages.len().saturating_sub(1));
+    }
+
+    pub(super) fn discard_undo(&mut self) {
+        self.undo = None;
+    }
+
+    /// The numbers of the pages that were changed, dropped or added.
+    pub(super) fn pages_to_undo(&self) -> Vec<u64> {
+        let undo = self.undo.as_ref().expect("a batch is running");
+        undo.pages.keys().copied().chain(undo.numbers.end..self.numbers().end).collect()
+    }
+
+    pub(super) fn undo(&mut self) {
+        let undo = self.undo.take().expect("a batch is running");
+        self.pages.truncate(undo.numbers.end.saturating_sub(self.first_page) as usize);
+        for (number, page) in undo.pages.into_iter().rev() {
+            match number.checked_sub(self.first_page) {
+                Some(at) => self.pages[at as usize] = page,
+                None => self.pages.push_front(page),
+            }
+        }
+        self.changed.truncate(undo.changed);
+        (self.len, self.since, self.bytes) = (undo.len, undo.since, undo.bytes);
+        self.first_page = undo.numbers.start;
+    }
+
+    /// Call this before changing or dropping a page.
+    fn save_page(&mut self, at: usize) {
+        let number = self.first_page + at as u64;
+        if let Some(undo) = self.undo.as_mut().filter(|undo| undo.numbers.contains(&number)) {
+            undo.pages.entry(number).or_insert_with(|| self.pages[at].clone());
+        }
+    }
+
+    fn numbers(&self) -> Range<u64> {
+        self.first_page..self.first_page + self.pages.len() as u64
+    }
+
     /// Index into `pages` for a location.
     fn page_at(&self, place: Place) -> usize {
         let first = Place::new(self.first_page, 0);
@@ -272,6 +323,7 @@ impl IdempotencyLog {
     /// Drops leading sealed pages that are empty.
     fn drop_empty_pages(&mut self) {
         while self.pages.len() > 1 && self.pages.front().is_some_and(|page| page.left == 0) {
+            self.save_page(0);
             self.pages.pop_front();
             self.first_page += 1;
         }

@@ -9,6 +9,7 @@ use proto::ids::{HoldId, Legs, SeatNo, ZoneNo};
 use super::counters::Counters;
 use super::idempotency::Entry;
 use super::map::SeatMap;
+use super::occupancy::Claim;
 use super::registry::Known;
 use super::terms::Terms;
 use crate::seat_map::codec::values::finished::Finished;
@@ -125,40 +126,28 @@ fn check_records(map: &SeatMap) -> Result<(), Violation> {
 }
 
 fn check_seats(map: &SeatMap) -> Result<(), Violation> {
-    let seats = map.open.layout.seats().len();
-    let leg_count = usize::from(map.open.leg_count());
-    let mut owners: Vec<Option<u32>> = vec![None; seats * leg_count];
-    for (slot, record) in map.registry.records() {
-        for &seat in record.places.seats() {
-            for leg in record.legs.from()..record.legs.to() {
-                let owner = &mut owners[seat.index() * leg_count + usize::from(leg)];
-                if owner.replace(slot).is_some() {
-                    let (legs, hold) = (record.legs, record.id);
-                    return Err(Violation::DoubleOwner { seat, legs, hold });
-                }
-            }
-        }
+    let mut owned = Vec::new();
+    for (owner, record) in map.registry.records() {
+        let claim = Claim { owner, legs: record.legs };
+        owned.extend(record.places.seats().iter().map(|&seat| (seat, claim)));
     }
-    for (seat, owners) in (0..).map(SeatNo::new).zip(owners.chunks(leg_count)) {
-        let words: Vec<_> = map.occupancy.words_of(seat).collect();
-        let bit = |leg: usize| words[leg / 64] >> (leg % 64) & 1 == 1;
-        let stray = (leg_count..words.len() * 64).any(bit);
-        if stray || owners.iter().enumerate().any(|(leg, owner)| bit(leg) != owner.is_some()) {
-            return Err(Violation::Bits { seat });
+    owned.sort_unstable_by_key(|(seat, claim)| (*seat, claim.legs.from()));
+    let mut by_seat = owned.chunk_by(|a, b| a.0 == b.0).peekable();
+    for seat in (0..).map(SeatNo::new).take(map.open.layout.seats().len()) {
+        let own = by_seat.next_if(|own| own[0].0 == seat).unwrap_or_default();
+        let claims = own.iter().map(|(_, claim)| *claim);
+        let mut pairs = claims.clone().zip(claims.clone().skip(1));
+        if let Some((_, Claim { owner, legs })) = pairs.find(|(a, b)| a.legs.overlaps(b.legs)) {
+            return Err(Violation::DoubleOwner { seat, legs, hold: map.registry.record(owner).id });
         }
-        let mut from_legs: Vec<u32> = owners.iter().copied().flatten().collect();
-        from_legs.dedup();
-        let claims: Vec<_> = map.occupancy.claims_on(seat).collect();
-        let right = |claim: &super::occupancy::Claim| {
-            let record = map.registry.record(claim.owner);
-            record.legs == claim.legs && record.places.seats().binary_search(&seat).is_ok()
-        };
-        let listed = claims.iter().map(|claim| claim.owner);
-        if !listed.eq(from_legs) || !claims.iter().all(right) {
+        if !map.occupancy.claims_on(seat).eq(claims) {
             return Err(Violation::Claims { seat });
         }
+        if !map.occupancy.bits_match_claims(seat) {
+            return Err(Violation::Bits { seat });
+        }
     }
-    Ok(())
+    by_seat.next().map_or(Ok(()), |unknown| Err(Violation::Claims { seat: unknown[0].0 }))
 }
 
 fn check_counters(map: &SeatMap) -> Result<(), Violation> {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use proto::ids::{CommandId, LogPosition, Timestamp};
 
 use super::buyers::Buyers;
-use super::channels::ChannelState;
+use super::channels::Channels;
 use super::counters::Counters;
 use super::deadlines::Deadlines;
 use super::journal::{Journal, NOWHERE};
@@ -44,6 +44,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) removed: bool,
     /// Whether the last command was a duplicate. Not replicated.
     pub(in crate::seat_map) replayed: bool,
+    /// What the current command has used of `MAX_SEARCH_WORK`. Zero between commands.
+    pub(in crate::seat_map) search_work: SearchWork,
     /// The settings of the entry being applied. Not stored.
     pub(in crate::seat_map) settings: EntrySettings,
     /// The shard's outage total that the deadlines include.
@@ -51,11 +53,11 @@ pub struct SeatMap {
     /// Further sale rules.
     pub(in crate::seat_map) policy: TripPolicy,
     /// Sales channels, in order of creation.
-    pub(in crate::seat_map) channels: Vec<ChannelState>,
+    pub(in crate::seat_map) channels: Channels,
     /// The parties that wait for places; `None` if there are none.
     pub(in crate::seat_map) waitlist: Option<Box<Waitlist>>,
     /// Earlier definitions, oldest first.
-    pub(in crate::seat_map) revisions: Vec<Revision>,
+    pub(in crate::seat_map) revisions: Box<[Revision]>,
     /// Where changes are written: the trip's own journal, or one lent to it.
     pub(in crate::seat_map) journal: Journal,
     /// Cached sale rules.
@@ -81,7 +83,15 @@ pub struct SeatMap {
     /// Fingerprint of the definition that the trip was opened with, once it has been updated.
     pub(in crate::seat_map) first_definition: Option<u64>,
     /// Index and original position of each duplicate in the last batch. Not replicated.
-    pub(in crate::seat_map) replayed_parts: Vec<(usize, LogPosition)>,
+    pub(in crate::seat_map) replayed_parts: Box<[(usize, LogPosition)]>,
+}
+
+/// Seats compared, by kind of search. Each kind has its own limit, so that a few split parties do
+/// not cost all others their preferences.
+#[derive(Clone, Copy, Default)]
+pub(in crate::seat_map) struct SearchWork {
+    pub(in crate::seat_map) side_by_side: u32,
+    pub(in crate::seat_map) split: u32,
 }
 
 /// Context of the command being applied.
@@ -112,14 +122,15 @@ impl SeatMap {
             cancelled: false,
             removed: false,
             replayed: false,
+            search_work: SearchWork::default(),
             settings: EntrySettings::default(),
             outage_ms: 0,
             policy: TripPolicy::default(),
-            channels: Vec::new(),
+            channels: Channels::default(),
             waitlist: None,
-            revisions: Vec::new(),
+            revisions: Box::default(),
             first_definition: None,
-            replayed_parts: Vec::new(),
+            replayed_parts: Box::default(),
             journal: Journal::default(),
             terms: Terms::of(&open),
             registry: Registry::default(),

@@ -4,12 +4,15 @@ mod buyers;
 pub(super) mod channels;
 mod counters;
 mod deadlines;
+pub(super) mod demand;
 mod idempotency;
 pub mod invariants;
 mod journal;
 mod map;
 pub(super) mod mutations;
 mod occupancy;
+#[cfg(test)]
+mod occupancy_tests;
 mod pages;
 mod prefetch;
 mod queries;
@@ -18,10 +21,12 @@ pub(super) mod revisions;
 mod rewind;
 #[cfg(test)]
 mod rewind_tests;
+mod savepoint;
 mod spill;
+pub(super) mod steps;
 pub(super) mod terms;
 mod view;
-mod waitlist;
+pub(super) mod waitlist;
 
 pub use journal::Journal;
 pub(super) use map::ApplyContext;

@@ -90,9 +90,7 @@ impl SeatMap {
         if self.counts(&record.buyer, record.state) {
             self.buyers.add(&record.buyer, places.count());
         }
-        for channel in &mut self.channels {
-            channel.count(&self.terms.layout, record, places, Counters::add);
-        }
+        self.channels.count(&self.terms.layout, record, places, Counters::add);
 
         match places {
             Places::Seats(seats) => {
@@ -125,10 +123,10 @@ impl SeatMap {
         if self.counts(&record.buyer, record.state) {
             self.buyers.subtract(&record.buyer, places.count());
         }
-        for channel in &mut self.channels {
-            channel.count(&self.terms.layout, record, places, Counters::subtract);
+        self.channels.count(&self.terms.layout, record, places, Counters::subtract);
+        if let Some(waitlist) = &mut self.waitlist {
+            waitlist.note_freed(&self.terms.layout, record, places);
         }
-        self.schedule_waitlist_scan();
     }
 
     /// Moves a live record to another live state, with all its places.

@@ -6,16 +6,22 @@
 //! The table is allocated once a trip has two claims at the same time. Most scheduled trips are
 //! idle for weeks, and this spares their first buyer an access to cold memory.
 
-use std::ops::{Range, RangeInclusive};
+use std::collections::BTreeMap;
+use std::ops::Range;
 
 use mutants::{Mutant, planted};
 use proto::ids::{Legs, SeatNo};
 
+use super::steps::step;
 use crate::collections::prefetch::{fetch, fetch_item};
 use crate::seat_map::model::NONE;
+use crate::seat_map::model::limits::MAX_LEGS;
 
 /// Tags a packed value as a list head rather than an owner.
 const IS_LIST: u32 = 1 << 31;
+
+/// With more legs, a list of claims can be too long to walk for each change.
+const MAX_UNINDEXED_LEGS: u16 = 128;
 
 /// Ownership of every seat on every leg.
 #[derive(Clone, Debug)]
@@ -35,7 +41,13 @@ pub(crate) struct Occupancy {
     /// The claims on seats that have more than one: lists in order of legs, and one list of free
     /// cells.
     lists: Vec<Cell>,
+    /// Only on trips with more than [`MAX_UNINDEXED_LEGS`].
+    index: Option<Box<CellIndex>>,
 }
+
+/// The cell of each listed claim, by seat and first leg.
+#[derive(Clone, Debug, Default)]
+struct CellIndex(BTreeMap<(SeatNo, u16), u32>);
 
 /// Ownership of a seat on a range of legs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,12 +107,14 @@ impl Occupancy {
         let words_per_seat = leg_count.div_ceil(64);
         let seat_count = u32::try_from(seats).expect("seats are numbered in 32 bits");
         let (seats, lists) = (Box::default(), Vec::new());
-        Self { words_per_seat, leg_count, seat_count, free: NONE, seats, only: None, lists }
+        let index = (leg_count > MAX_UNINDEXED_LEGS).then(Box::default);
+        Self { words_per_seat, leg_count, seat_count, free: NONE, seats, only: None, lists, index }
     }
 
     /// Whether the seat is free on all of the legs.
     #[inline]
     pub(crate) fn is_free(&self, seat: SeatNo, legs: Legs) -> bool {
+        step();
         if self.words_per_seat == 1 {
             return self.word(seat.index() * 2) & short_mask(legs) == 0;
         }
@@ -129,14 +143,18 @@ impl Occupancy {
         seats.map(|seat| u32::from(self.is_free(SeatNo::new(seat), legs))).sum()
     }
 
-    /// The words of a seat.
-    pub(crate) fn words_of(&self, seat: SeatNo) -> impl Iterator<Item = u64> {
-        (self.start_of(seat)..).take(self.words_per_seat.into()).map(|at| self.word(at))
+    /// Whether the seat's bits are exactly those of its claims.
+    pub(crate) fn bits_match_claims(&self, seat: SeatNo) -> bool {
+        let mut words = [0; MAX_LEGS.div_ceil(64)];
+        for Claim { legs, .. } in self.claims_on(seat) {
+            words_touched(legs).for_each(|word| words[word] |= mask(legs, word));
+        }
+        self.words_of(seat).zip(words).all(|(own, expected)| own == expected)
     }
 
-    /// Whether the seat is free on one leg.
-    fn is_leg_free(&self, seat: SeatNo, leg: u16) -> bool {
-        self.word(self.start_of(seat) + usize::from(leg) / 64) >> (leg % 64) & 1 == 0
+    /// The words of a seat.
+    pub(super) fn words_of(&self, seat: SeatNo) -> impl Iterator<Item = u64> {
+        (self.start_of(seat)..).take(self.words_per_seat.into()).map(|at| self.word(at))
     }
 
     /// Length of the seat's run of free legs that contains `legs`, which must be free.
@@ -149,10 +167,18 @@ impl Occupancy {
             let after = (after.trailing_zeros() as u16).min(self.leg_count - legs.to());
             return before + legs.count() + after;
         }
-        let before = (0..legs.from()).rev().take_while(|&leg| self.is_leg_free(seat, leg)).count();
-        let after =
-            (legs.to()..self.leg_count).take_while(|&leg| self.is_leg_free(seat, leg)).count();
-        legs.count() + u16::try_from(before + after).expect("legs are counted in 16 bits")
+        let taken = |part: Legs| {
+            words_touched(part)
+                .map(move |at| {
+                    (at as u32 * 64, self.word(self.start_of(seat) + at) & mask(part, at))
+                })
+                .filter(|&(_, bits)| bits != 0)
+        };
+        let before = Legs::new(0, legs.from()).ok().and_then(|part| taken(part).next_back());
+        let after = Legs::new(legs.to(), self.leg_count).ok().and_then(|part| taken(part).next());
+        let from = before.map_or(0, |(first, bits)| first + 64 - bits.leading_zeros());
+        let to = after.map_or(self.leg_count.into(), |(first, bits)| first + bits.trailing_zeros());
+        (to - from) as u16
     }
 
     /// Prefetches a seat's table entry.
@@ -204,11 +230,11 @@ impl Occupancy {
         assert!(self.is_free(seat, legs), "seat {seat} is taken on {legs}");
         let claim = Claim { owner, legs };
         if self.seats.is_empty() {
-            let Some(first) = self.only.take() else {
+            if self.only.is_none() {
                 self.only = Some((seat, claim));
                 return;
-            };
-            self.make_table(first);
+            }
+            self.make_table();
         }
         self.flip(seat, legs);
         let claims = match self.claims(seat) {
@@ -216,12 +242,21 @@ impl Occupancy {
             Claims::One(other) => {
                 let (first, last) =
                     if other.legs.from() < legs.from() { (other, claim) } else { (claim, other) };
-                let last = self.cell(last, NONE);
-                Claims::List(self.cell(first, last))
+                let last = self.cell(seat, last, NONE);
+                Claims::List(self.cell(seat, first, last))
             }
-            Claims::List(first) => Claims::List(self.insert_claim(first, claim)),
+            Claims::List(first) => Claims::List(self.insert_claim(seat, first, claim)),
         };
         self.set_claims(seat, claims);
+    }
+
+    /// Like [`Occupancy::take`], without an owner. For planning, where only availability matters.
+    pub(crate) fn mark_taken(&mut self, seat: SeatNo, legs: Legs) {
+        assert!(self.is_free(seat, legs), "seat {seat} is taken on {legs}");
+        if self.seats.is_empty() {
+            self.make_table();
+        }
+        self.flip(seat, legs);
     }
 
     /// Takes a seat back from its owner.
@@ -235,7 +270,7 @@ impl Occupancy {
         }
         let claims = match self.claims(seat) {
             Claims::One(one) if one == claim => Claims::None,
-            Claims::List(first) => self.remove_claim(first, claim),
+            Claims::List(first) => self.remove_claim(seat, first, claim),
             claims => panic!("seat {seat} cannot be freed by {claim:?}: found {claims:?}"),
         };
         self.set_claims(seat, claims);
@@ -245,13 +280,16 @@ impl Occupancy {
 
     /// Bytes on the heap.
     pub(crate) fn heap_bytes(&self) -> usize {
-        size_of_val(&*self.seats) + self.lists.capacity() * size_of::<Cell>()
+        size_of_val(&*self.seats)
+            + self.lists.capacity() * size_of::<Cell>()
+            + self.index.as_ref().map_or(0, |index| index.0.len() * size_of::<(SeatNo, u16, u32)>())
     }
 
     /// Allocates the table and inserts the existing claim.
     #[cold]
-    fn make_table(&mut self, (seat, claim): (SeatNo, Claim)) {
+    fn make_table(&mut self) {
         self.seats = vec![0; self.start_of(SeatNo::new(self.seat_count))].into();
+        let Some((seat, claim)) = self.only.take() else { return };
         self.flip(seat, claim.legs);
         self.set_claims(seat, Claims::One(claim));
     }
@@ -272,13 +310,23 @@ impl Occupancy {
         }
     }
 
-    /// Inserts a claim in leg order and returns the list head.
-    fn insert_claim(&mut self, first: u32, claim: Claim) -> u32 {
-        let (mut before, mut next) = (NONE, first);
-        while next != NONE && self.lists[next as usize].claim.legs.from() < claim.legs.from() {
+    /// The last cell of a list that begins before the leg, and the following one. Either can be
+    /// [`NONE`].
+    fn locate(&self, seat: SeatNo, first: u32, leg: u16) -> (u32, u32) {
+        let indexed =
+            self.index.as_ref().and_then(|index| index.0.range((seat, 0)..(seat, leg)).next_back());
+        let (mut before, mut next) = (NONE, indexed.map_or(first, |(_, &cell)| cell));
+        while next != NONE && self.lists[next as usize].claim.legs.from() < leg {
+            step();
             (before, next) = (next, self.lists[next as usize].next);
         }
-        let cell = self.cell(claim, next);
+        (before, next)
+    }
+
+    /// Inserts a claim in leg order and returns the list head.
+    fn insert_claim(&mut self, seat: SeatNo, first: u32, claim: Claim) -> u32 {
+        let (before, next) = self.locate(seat, first, claim.legs.from());
+        let cell = self.cell(seat, claim, next);
         if before == NONE {
             return cell;
         }
@@ -287,13 +335,11 @@ impl Occupancy {
     }
 
     /// Removes a claim and returns the remaining ones.
-    fn remove_claim(&mut self, first: u32, claim: Claim) -> Claims {
-        let (mut before, mut at) = (NONE, first);
-        while at != NONE && self.lists[at as usize].claim != claim {
-            (before, at) = (at, self.lists[at as usize].next);
-        }
-        let next = self.lists.get(at as usize).expect("the owner has a claim on the seat").next;
-        self.release(at);
+    fn remove_claim(&mut self, seat: SeatNo, first: u32, claim: Claim) -> Claims {
+        let (before, at) = self.locate(seat, first, claim.legs.from());
+        let cell = self.lists.get(at as usize).filter(|cell| cell.claim == claim);
+        let next = cell.expect("the owner has a claim on the seat").next;
+        self.release(seat, at);
         let first = if before == NONE { next } else { first };
         if before != NONE {
             self.lists[before as usize].next = next;
@@ -302,25 +348,31 @@ impl Occupancy {
         if left.next != NONE {
             return Claims::List(first);
         }
-        self.release(first);
+        self.release(seat, first);
         Claims::One(left.claim)
     }
 
     /// Stores a claim in a free cell.
-    fn cell(&mut self, claim: Claim, next: u32) -> u32 {
+    fn cell(&mut self, seat: SeatNo, claim: Claim, next: u32) -> u32 {
         let cell = Cell { claim, next };
-        if self.free == NONE {
+        let mut at = self.free;
+        if at == NONE {
+            at = u32::try_from(self.lists.len()).expect("at most seats times legs");
             self.lists.push(cell);
-            return u32::try_from(self.lists.len() - 1).expect("at most seats times legs");
+        } else {
+            self.free = std::mem::replace(&mut self.lists[at as usize], cell).next;
         }
-        let at = self.free;
-        self.free = self.lists[at as usize].next;
-        self.lists[at as usize] = cell;
+        if let Some(index) = &mut self.index {
+            index.0.insert((seat, claim.legs.from()), at);
+        }
         at
     }
 
     /// Returns a cell to the free list.
-    fn release(&mut self, at: u32) {
+    fn release(&mut self, seat: SeatNo, at: u32) {
+        if let Some(index) = &mut self.index {
+            index.0.remove(&(seat, self.lists[at as usize].claim.legs.from()));
+        }
         self.lists[at as usize].next = self.free;
         self.free = at;
     }
@@ -362,8 +414,8 @@ impl Occupancy {
 
 /// The words of a seat in which the legs have bits.
 #[inline]
-fn words_touched(legs: Legs) -> RangeInclusive<usize> {
-    usize::from(legs.from()) / 64..=usize::from(legs.to() - 1) / 64
+fn words_touched(legs: Legs) -> Range<usize> {
+    usize::from(legs.from()) / 64..usize::from(legs.to()).div_ceil(64)
 }
 
 /// The bits of legs that lie within the first 64.
@@ -379,117 +431,4 @@ pub(crate) fn mask(legs: Legs, word: usize) -> u64 {
     let from = usize::from(legs.from()).max(start) - start;
     let to = usize::from(legs.to()).min(start + 64) - start;
     u64::MAX >> (64 - (to - from)) << from
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn legs(from: u16, to: u16) -> Legs {
-        Legs::new(from, to).expect("from is smaller")
-    }
-
-    #[test]
-    fn a_mask_covers_exactly_its_legs() {
-        assert_eq!(mask(legs(0, 1), 0), 1);
-        assert_eq!(mask(legs(0, 64), 0), u64::MAX);
-        assert_eq!(mask(legs(63, 64), 0), 1 << 63);
-        assert_eq!(mask(legs(60, 70), 0), 0xf << 60);
-        assert_eq!(mask(legs(60, 70), 1), 0x3f);
-        assert_eq!(mask(legs(60, 200), 1), u64::MAX);
-    }
-
-    /// The one-word path and the many-word path must agree with counting leg by leg.
-    #[test]
-    fn a_free_run_ends_at_the_next_claim_and_at_the_last_stop() {
-        for leg_count in [1, 2, 5, 63, 64, 65, 118, 128] {
-            let seat = SeatNo::new(1);
-            for taken in 0..leg_count {
-                let mut occupancy = Occupancy::new(3, leg_count);
-                occupancy.take(seat, legs(taken, taken + 1), 7);
-                for from in 0..leg_count {
-                    let to = leg_count.min(from + 3);
-                    let asked = legs(from, to);
-                    let free = !asked.contains(taken);
-                    assert_eq!(occupancy.is_free(seat, asked), free);
-                    let run = if taken < from { leg_count - taken - 1 } else { taken };
-                    if free {
-                        assert_eq!(occupancy.free_run(seat, asked), run, "{asked} of {leg_count}");
-                    }
-                }
-            }
-        }
-    }
-
-    /// The observable state of nine seats on some legs.
-    fn seen(occupancy: &Occupancy, asked: Legs) -> impl PartialEq + std::fmt::Debug + use<> {
-        let of_seat = |seat: u32| {
-            let (free, seat) = (occupancy.count_free(seat..9, asked), SeatNo::new(seat));
-            let run = occupancy.is_free(seat, asked).then(|| occupancy.free_run(seat, asked));
-            let words: Vec<_> = occupancy.words_of(seat).collect();
-            (free, run, words, occupancy.claims_on(seat).collect::<Vec<_>>())
-        };
-        (0..9).map(of_seat).collect::<Vec<_>>()
-    }
-
-    #[test]
-    fn a_trip_without_a_table_is_as_one_with_it() {
-        for leg_count in [1, 5, 64, 130] {
-            let (mut new, whole) = (Occupancy::new(9, leg_count), legs(0, leg_count));
-            let mut used = new.clone();
-            let two = [0, 8].map(SeatNo::new);
-            two.iter().for_each(|&seat| used.take(seat, whole, 3));
-            two.iter().for_each(|&seat| used.give_back(seat, whole, 3));
-            let spans = [whole, legs(0, 1), legs(leg_count - 1, leg_count)];
-            let are_alike = |new: &Occupancy, used: &Occupancy| {
-                assert!(new.heap_bytes() == 0 && used.heap_bytes() > 0);
-                spans.iter().for_each(|&asked| assert_eq!(seen(new, asked), seen(used, asked)));
-            };
-            for (seat, taken) in [0, 4, 8].map(SeatNo::new).into_iter().zip(spans) {
-                [&mut new, &mut used].into_iter().for_each(|one| one.take(seat, taken, 7));
-                are_alike(&new, &used);
-                [&mut new, &mut used].into_iter().for_each(|one| one.give_back(seat, taken, 7));
-                are_alike(&new, &used);
-            }
-        }
-    }
-
-    #[test]
-    #[should_panic(expected = "cannot be freed by")]
-    fn the_only_claim_is_not_given_back_by_another() {
-        let mut occupancy = Occupancy::new(9, 1);
-        occupancy.take(SeatNo::new(4), legs(0, 1), 7);
-        occupancy.give_back(SeatNo::new(4), legs(0, 1), 8);
-    }
-
-    #[test]
-    fn claims_stand_in_order_of_legs_whatever_the_order_of_taking() {
-        let mut occupancy = Occupancy::new(1, 70);
-        let seat = SeatNo::new(0);
-        for (owner, from) in [(1, 40), (2, 0), (3, 69), (4, 20)] {
-            occupancy.take(seat, legs(from, from + 1), owner);
-        }
-        let owners = |o: &Occupancy| o.claims_on(seat).map(|c| c.owner).collect::<Vec<_>>();
-        assert_eq!(owners(&occupancy), [2, 4, 1, 3]);
-        occupancy.give_back(seat, legs(20, 21), 4);
-        occupancy.give_back(seat, legs(0, 1), 2);
-        assert_eq!(owners(&occupancy), [1, 3]);
-        occupancy.take(seat, legs(10, 30), 5);
-        assert_eq!(owners(&occupancy), [5, 1, 3]);
-        assert!(occupancy.is_free(seat, legs(0, 10)) && !occupancy.is_free(seat, legs(29, 31)));
-        occupancy.give_back(seat, legs(69, 70), 3);
-        occupancy.give_back(seat, legs(10, 30), 5);
-        assert_eq!(owners(&occupancy), [1]);
-        occupancy.give_back(seat, legs(40, 41), 1);
-        assert_eq!(owners(&occupancy), [0; 0]);
-        assert!(occupancy.is_free(seat, legs(0, 70)));
-    }
-
-    #[test]
-    #[should_panic(expected = "cannot be freed by")]
-    fn a_seat_is_given_back_by_its_owner_on_its_legs() {
-        let mut occupancy = Occupancy::new(1, 70);
-        occupancy.take(SeatNo::new(0), legs(3, 5), 1);
-        occupancy.give_back(SeatNo::new(0), legs(3, 4), 1);
-    }
 }

@@ -226,6 +226,24 @@ impl Registry {
         self.insert(record)
     }
 
+    /// Removes a live record without remembering it.
+    pub(super) fn remove(&mut self, slot: u32) {
+        let record = self.records.remove(slot as usize);
+        self.ids.remove(hash(record.id.into()), slot);
+    }
+
+    /// Reverts the idempotency log to [`IdempotencyLog::begin_undo`], together with the index.
+    pub(super) fn undo_idempotency(&mut self) {
+        let pages = self.idempotency.pages_to_undo();
+        for (place, entry) in pages.iter().flat_map(|&page| self.idempotency.page(page)) {
+            self.ids.remove(hash(entry.id()), mark(place));
+        }
+        self.idempotency.undo();
+        for (place, entry) in pages.iter().flat_map(|&page| self.idempotency.page(page)) {
+            self.ids.insert(hash(entry.id()), mark(place));
+        }
+    }
+
     /// Whether any entry is at least [`REMEMBER_MS`] old.
     #[inline]
     pub(crate) fn has_old(&self, now: Timestamp) -> bool {

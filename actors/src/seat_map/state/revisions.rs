@@ -3,6 +3,7 @@
 //! Finished records, stored outcomes and fingerprints use the seat numbers, legs and defaults of
 //! their time. An update that changes any of those keeps the old definition as a revision.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use proto::ids::{Legs, LogPosition};
@@ -34,6 +35,11 @@ impl SeatMap {
     #[inline]
     pub(in crate::seat_map) fn revision(&self) -> u32 {
         self.revisions.len() as u32
+    }
+
+    pub(in crate::seat_map) fn add_revision(&mut self, revision: Revision) {
+        self.revisions =
+            std::mem::take(&mut self.revisions).into_iter().chain([revision]).collect();
     }
 
     /// The definition that the outcome of the command at `position` refers to.
@@ -92,16 +98,25 @@ impl SeatMap {
         zones
     }
 
-    /// Switches to a definition that the live records already refer to, and rebuilds the indexes.
+    /// Switches to a definition that the live records already refer to.
     pub(in crate::seat_map) fn redefine(&mut self, open: Arc<Open>) {
-        let channels = self.channel_specs();
-        self.channels.clear();
         self.terms = Terms::of(&open);
+        self.open = open;
+    }
+
+    /// Recomputes everything that is derived from the definition and the live records.
+    pub(in crate::seat_map) fn rebuild_indexes(&mut self) {
+        let (channels, open) = (self.channel_specs(), &self.open);
+        self.channels.edit(Vec::clear);
         self.occupancy = Occupancy::new(open.layout.seats().len(), open.leg_count());
         self.counters = Counters::new(open.layout.zones().len(), open.leg_count());
         self.buyers = Buyers::default();
-        self.open = open;
-        for slot in self.live_slots() {
+        // With later legs first, each claim goes to the head of its seat's list.
+        let records = self.registry.records();
+        let mut slots: Vec<_> =
+            records.map(|(slot, one)| (Reverse(one.legs.from()), slot)).collect();
+        slots.sort_unstable();
+        for (_, slot) in slots {
             self.take_places(slot, &self.registry.record(slot).places.clone());
         }
         self.set_channels(channels);

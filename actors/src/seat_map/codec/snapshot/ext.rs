@@ -8,7 +8,9 @@ use crate::seat_map::codec::values::open::{Resolver, get_replaced, put_replaced}
 use crate::seat_map::codec::values::wire::{from_bytes, invalid, to_bytes};
 use crate::seat_map::model::bounds::check_channel;
 use crate::seat_map::model::limits::{MAX_CHANNELS, MAX_REVISIONS};
-use crate::seat_map::model::{Channel, TripDetails, TripPolicy, WaitlistEntry};
+use crate::seat_map::model::{
+    Channel, HoldBest, Span, TripDetails, TripPolicy, WaitlistEntry, ZoneRef,
+};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::revisions::Revision;
 
@@ -73,8 +75,18 @@ impl StoredEntry {
     }
 
     fn load(self) -> Result<WaitlistEntry, DecodeError> {
+        let join = self.join.load()?;
+        let HoldBest {
+            quantity: 1..,
+            legs: Span::Legs(_),
+            zone: None | Some(ZoneRef::Number(_)),
+            ..
+        } = join.request
+        else {
+            return invalid("waitlist");
+        };
         Ok(WaitlistEntry {
-            join: self.join.load()?,
+            join,
             joined_at: Timestamp::from_unix_ms(self.joined_at_ms),
             position: LogPosition::from_packed(self.position),
             fingerprint: self.fingerprint,
@@ -138,7 +150,7 @@ impl StateExt {
         map.set_channels(self.channels);
         for StoredRevision { definition, until_position, until_version } in self.revisions {
             let definition = from_bytes(&definition, |reader| get_replaced(reader, resolver))?;
-            map.revisions.push(Revision {
+            map.add_revision(Revision {
                 definition,
                 until_position: LogPosition::from_packed(until_position),
                 until_version,

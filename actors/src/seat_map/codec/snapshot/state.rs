@@ -99,16 +99,10 @@ fn restore_live(map: &mut SeatMap, record: Record) -> Result<(), DecodeError> {
     if !free {
         return invalid("owner of a place");
     }
-    let places = record.places.clone();
-    let deadline = record.state.can_expire().then_some(record.deadline);
-    if deadline.is_some_and(|deadline| deadline <= map.clock) {
+    if record.is_due(map.clock) {
         return invalid("deadline");
     }
-    let slot = map.registry.insert(record);
-    map.take_places(slot, &places);
-    if let Some(deadline) = deadline {
-        map.deadlines.insert(slot, deadline);
-    }
+    map.restore_record(record);
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! The history that a record keeps while it is live: its changes and the outcomes of the commands
 //! that made them. It is rarely read, so it stays encoded.
 
-use proto::ids::{BuyerId, Legs, LogPosition, Timestamp};
+use proto::ids::{BuyerId, CommandId, Legs, LogPosition, Timestamp};
 
 use super::error::DecodeError;
 use super::finished::{self, Finished};
@@ -62,6 +62,16 @@ pub(crate) fn items(history: &[u8]) -> impl Iterator<Item = Item> {
     let mut reader = Reader::new(history);
     std::iter::from_fn(move || {
         (!reader.is_at_end()).then(|| get(&mut reader).expect("it was validated"))
+    })
+}
+
+/// The outcome of a command. Most commands are new, and a byte search shows that without decoding.
+pub(crate) fn find_outcome(history: &[u8], wanted: CommandId) -> Option<Finished> {
+    let bytes = wanted.as_bytes();
+    history.windows(bytes.len()).find(|window| window == bytes)?;
+    items(history).find_map(|item| match item {
+        Item::Outcome(found @ Finished::Command { id, .. }) if id == wanted => Some(found),
+        _ => None,
     })
 }
 

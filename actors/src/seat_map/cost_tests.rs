@@ -1,0 +1,220 @@
+//! Bounds on the work of commands, in seats and waitlist entries visited.
+
+#[path = "../../tests/seat_map_support/venue.rs"]
+mod venue;
+
+use proto::ids::SeatNo;
+use venue::*;
+
+use super::limits::*;
+use super::state::steps::STEPS;
+use super::*;
+
+/// The steps of a command that must succeed.
+#[track_caller]
+fn steps(venue: &mut Venue, body: CommandBody) -> u64 {
+    STEPS.set(0);
+    venue.ok(body);
+    STEPS.get()
+}
+
+fn release_steps(venue: &mut Venue) -> u64 {
+    let held = venue.ok(hold("s11"));
+    steps(venue, release(held))
+}
+
+fn couples(seats: u32, count: usize) -> Venue {
+    Venue::new(hall(seats, 100, 1), 1).leave_singles().queue(count, |_, join| couple(join))
+}
+
+#[test]
+fn a_release_that_fits_no_party_costs_the_same_at_any_size() {
+    for (seats, count) in [(100, 1), (1000, MAX_WAITLIST_ENTRIES), (50_000, 100)] {
+        // The group, the seat and its two neighbours.
+        assert_eq!(release_steps(&mut couples(seats, count)), 4);
+    }
+}
+
+#[test]
+fn joining_leaving_and_an_offer_cost_the_same_at_any_length() {
+    let [short, long] = [10, 5000].map(|count| {
+        let mut venue = couples(200, count);
+        let blocked = venue.map.view().live()[0].id;
+        let leave = Manage::LeaveWaitlist(entry_id(5)).into();
+        let costs = [join(9999, couple), leave, unblock(blocked, "s10")]
+            .map(|body| steps(&mut venue, body));
+        assert_eq!(venue.map.view().hold(entry_id(0)).unwrap().state, HoldState::Held);
+        costs
+    });
+    assert_eq!(short, long);
+}
+
+#[test]
+fn different_parties_share_the_passes_over_the_seats() {
+    let mut venue = mixed_waitlist(20, 3000);
+    assert!(release_steps(&mut venue) <= 4 * 3000);
+    venue.ok(CommandBody::Freeze);
+    assert!(steps(&mut venue, CommandBody::Thaw) < 100 * 1000);
+    assert!(release_steps(&mut venue) <= 4 * 3000);
+}
+
+#[test]
+fn a_restored_trip_searches_once() {
+    let mut venue = couples(1000, 1000);
+    let (state, layout) = (codec::encode_state(&venue.map), venue.map.trip().layout.clone());
+    venue.map = codec::decode_state(&state, &|_| Some(layout.clone())).unwrap();
+    venue.map.configure(ClusterVersion::LATEST.into());
+    assert!(release_steps(&mut venue) < 4000);
+    assert_eq!(release_steps(&mut venue), 4);
+}
+
+#[test]
+fn buyers_at_their_limit_are_skipped_until_they_free_places() {
+    let mut venue = buyers_at_limit(500);
+    assert_eq!(release_steps(&mut venue), 1);
+    let own = venue.map.view().live().into_iter().find(|hold| hold.buyer == buyer("b400"));
+    venue.ok(release(own.unwrap().id));
+    assert_eq!(venue.map.view().hold(entry_id(400)).unwrap().state, HoldState::Held);
+    assert_eq!(venue.map.waitlist().len(), 499);
+}
+
+#[test]
+fn a_companion_seat_is_searched_only_for_buyers_with_an_accessible_seat() {
+    let mut spec = hall(1000, 1000, 1);
+    spec.seats[0].attributes = Attributes::ACCESSIBLE;
+    spec.seats[1].attributes = Attributes::COMPANION;
+    let mut venue = Venue::new(spec, 1);
+    venue.ok(rules(|_, policy| policy.companion_needs_accessible = true));
+    venue.ok(hold_for("b499", "s0", Span::Whole, 0));
+    let blocked = venue.ok(block("s1"));
+    let mut venue = venue.queue(500, |n, join| {
+        join.request.required = Attributes::COMPANION;
+        join.request.buyer = buyer(&format!("b{n}"));
+    });
+    assert!(steps(&mut venue, unblock(blocked, "")) < 5000);
+    assert_eq!(venue.map.view().hold(entry_id(499)).unwrap().places.seats(), [SeatNo::new(1)]);
+}
+
+#[test]
+fn a_search_of_one_long_row_is_linear() {
+    for zones in [1, 50] {
+        let mut venue = Venue::new(hall(10_000, 10_000, zones), 1);
+        assert!(steps(&mut venue, best(100, Attributes::WINDOW)) < 4 * 10_000);
+    }
+}
+
+#[test]
+fn a_seat_with_many_owners_is_taken_and_freed_without_visiting_them() {
+    let mut venue = Venue::new(hall(1, 1, 1), 1000);
+    let holds: Vec<_> = (0..1000).map(|leg| venue.ok(hold_on("s0", leg, leg + 1))).collect();
+    assert!(steps(&mut venue, release(holds[900])) < 5);
+    assert!(steps(&mut venue, hold_on("s0", 900, 901)) < 5);
+    invariants::check(&venue.map).unwrap();
+}
+
+#[test]
+fn the_companion_rule_is_linear() {
+    let mut spec = hall(3000, 10, 1);
+    spec.seats[..1000].iter_mut().for_each(|seat| seat.attributes = Attributes::ACCESSIBLE);
+    spec.seats[2000..].iter_mut().for_each(|seat| seat.attributes = Attributes::COMPANION);
+    let mut venue = Venue::new(spec, 1);
+    venue.ok(rules(|_, policy| policy.companion_needs_accessible = true));
+    assert!(steps(&mut venue, best(1, Attributes::COMPANION)) < 5 * 3000);
+}
+
+#[test]
+fn a_batch_beyond_the_search_limit_gets_the_first_seats_from_version_4() {
+    const SEATS: u32 = 100_000;
+    let ranks = (0..SEATS).map(|seat| if seat < SEATS - 100 { 2 } else { 1 }).collect();
+    let stadium = Venue::ranked(hall(SEATS, 100, 1), ranks, 1);
+    let best_taken =
+        |map: &SeatMap| map.view().seats(map.legs()).skip(SEATS as usize - 100).flatten().count();
+    let within_limit = (MAX_SEARCH_WORK / SEATS) as usize;
+    for (version, expected) in [(ClusterVersion::V3, MAX_BATCH), (ClusterVersion::V4, within_limit)]
+    {
+        let mut venue = stadium.clone();
+        venue.map.configure(version.into());
+        let batch = venue.batch(vec![best(1, Attributes::NONE); MAX_BATCH]);
+        venue.ok(batch);
+        assert_eq!(best_taken(&venue.map), expected);
+        venue.ok(best(1, Attributes::NONE));
+        assert_eq!(best_taken(&venue.map), expected + 1);
+    }
+}
+
+#[test]
+fn a_swap_beyond_the_search_limit_still_seats_every_party() {
+    let mut venue = Venue::new(hall(1000, 2, 1), 1);
+    for row in 0..500 {
+        venue.ok(hold(&names([2 * row, 2 * row + 1])));
+    }
+    let (mut unlimited, swap) = (venue.clone(), vehicle(renamed(hall(1000, 1, 1))));
+    unlimited.map.configure(ClusterVersion::V3.into());
+    assert!(2 * steps(&mut venue, swap.clone()) < steps(&mut unlimited, swap));
+    assert_eq!(venue.map.view().leg(0).held, 1000);
+    invariants::check(&venue.map).unwrap();
+}
+
+#[test]
+fn a_delay_and_a_raised_capacity_visit_no_record() {
+    let mut venue = Venue::new(with_floor(hall(100, 10, 1), 10), 2);
+    venue.ok(hold(&names(0..100)));
+    let mut delayed = route(2);
+    delayed[0].departs_at = delayed[1].departs_at;
+    let delay = update(|update| update.stops = Some(delayed));
+    let Some(Manage::Update(planned)) = delay.manage() else { unreachable!() };
+    let preview = venue.map.preview(planned).unwrap();
+    assert_eq!((preview.kept, preview.retimings.len()), (1, 1));
+    assert_eq!([delay, capacity(20)].map(|body| steps(&mut venue, body)), [0, 0]);
+    venue.ok(hold("20"));
+    assert_eq!(venue.run(capacity(19)).unwrap_err().code(), "BOOKINGS_AFFECTED");
+}
+
+#[test]
+fn a_trip_at_its_record_limit_refuses_more_from_version_4() {
+    let mut venue = Venue::new(with_floor(hall(2, 2, 1), MAX_ZONE_CAPACITY), 2);
+    let expired = venue.ok(hold("s0"));
+    venue.now = venue.now.plus_ms(DEFAULT_TTL_MS);
+    let holds: Vec<_> =
+        (0..2).cycle().take(MAX_RECORDS).map(|leg| venue.ok(hold_on("1", leg, leg + 1))).collect();
+    let codes = [hold("s0"), block("1"), reacquire(expired)]
+        .map(|body| venue.run(body).unwrap_err().code());
+    assert_eq!(codes, ["INVALID_TRIP", "INVALID_TRIP", "HOLD_LOST"]);
+    venue.ok(release(holds[0]));
+    venue.ok(hold("s0"));
+    venue.map.configure(ClusterVersion::V3.into());
+    venue.ok(hold("s1"));
+}
+
+/// The batch takes an entry out of the oldest page and appends pages. Before version 3 that also
+/// evicts pages.
+#[test]
+fn a_rollback_restores_a_full_idempotency_log_in_place() {
+    for version in [ClusterVersion::V2, ClusterVersion::LATEST] {
+        let mut venue = Venue::new(hall(200, 10, 1), 1);
+        venue.map.configure(version.into());
+        let expired = venue.ok(hold("s199"));
+        venue.now = venue.now.plus_ms(DEFAULT_TTL_MS);
+        for _ in 0..MAX_REMEMBERED - 10 {
+            venue.ok(CommandBody::Thaw);
+        }
+        let blocked = venue.ok(block("s198"));
+        let address = |map: &SeatMap| {
+            std::ptr::from_ref(map.registry.record(map.registry.live_slot(blocked).unwrap()))
+        };
+        let mut parts = vec![reacquire(expired)];
+        parts.extend((0..60).map(|seat| release(venue.ok(hold(&names([seat]))))));
+        parts.extend([CommandBody::CloseSales, hold("s0")]);
+        let (batch, before, untouched) =
+            (venue.batch(parts), venue.map.clone(), address(&venue.map));
+
+        assert!(matches!(venue.run(batch), Err(Refusal::InBatch { place: 62, .. })));
+        invariants::check(&venue.map).unwrap();
+        assert_eq!(address(&venue.map), untouched);
+        assert_eq!(venue.map.view().live(), before.view().live());
+        let (old, new) = (before.registry.idempotency(), venue.map.registry.idempotency());
+        assert!(new.len() == old.len() + 1 && new.iter().take(old.len()).eq(old.iter()));
+        venue.ok(reacquire(expired));
+        venue.ok(hold("s100"));
+    }
+}
