@@ -236,12 +236,20 @@ impl Shard {
         };
         let id = TripId::new(trip).map_err(|e| e.to_string())?;
         let layout = self.directory.layouts.intern(&open.layout);
+        let retired = self.retired_ids((context.at, position), trip)?;
+        if retired.is_some_and(|ids| ids.is_retried_open(trip, command.id)) {
+            return Ok(Some(Answer::Decided {
+                outcome: Err(Refusal::IdReused),
+                position,
+                layout: None,
+            }));
+        }
         self.audit_before_change(self.directory.next_number());
         let opened = guarded(|| SeatMap::open_by(context.at, position, command));
         Ok(Some(match opened {
             Ok(Ok(mut map)) => {
                 map.configure(context.settings);
-                if let Some(ids) = self.retired_ids((context.at, position), trip)? {
+                if let Some(ids) = retired {
                     map.inherit(ids);
                 }
                 map.share_layout(layout);

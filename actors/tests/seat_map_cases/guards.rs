@@ -40,12 +40,14 @@ fn a_plan_ends_and_retimes_only_what_it_listed() {
 }
 
 #[test]
-fn a_plan_that_ends_a_hold_does_not_end_its_booking() {
+fn a_plan_that_ends_a_hold_does_not_end_its_payment_or_booking() {
     let mut trip = Trip::coach().v4();
     let held = trip.ok(hold("1A"));
-    let plan = as_planned(&mut trip, &route("A@1 B@2"));
-    trip.ok(confirm(held));
-    trip.refuses(plan, "VERSION_MISMATCH");
+    for step in [pay(held, 0), confirm(held)] {
+        let plan = as_planned(&mut trip, &route("A@1 B@2"));
+        trip.ok(step);
+        trip.refuses(plan, "VERSION_MISMATCH");
+    }
 }
 
 #[test]

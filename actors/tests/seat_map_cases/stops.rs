@@ -51,6 +51,9 @@ fn a_booking_on_the_first_leg_follows_its_stops() {
         ("a platform for a station", "A/A@8 B@9", "A2/2/A@8 B@9", Some((0, 1))),
         ("new ids", "A/1@8 B/2@9", "A/7@8 B/8@9", Some((0, 1))),
         ("shifted ids", "A/1@8 B/2@9 C/3@10", "Z/1@7 A/2@8 B/3@9", Some((1, 2))),
+        ("and a new name", "A/1@8 B/2@9 C/3@10", "Z/1@7 Aa/2@8 B/3@9", None),
+        ("another order", "A@8 B@9 C@10 D@11", "A@8 C@9 B@10 D@11", Some((0, 2))),
+        ("the other direction", "A@8 B@9", "B@8 A@9", None),
         ("first ids", "A@8 B@9", "A/1@8 X/3@9 B/2@10", Some((0, 2))),
         ("two stops of one name", "A/1@8 B@9", "A/2@10 A/1@11 B@12", Some((1, 2))),
         ("another stop", "A/1@8 B@9", "Z/2@8 B@9", None),
@@ -144,4 +147,52 @@ fn expected_times_are_listed_and_postpone_closing_and_archiving() {
     trip.refuses(hold("1B"), "SALE_CLOSED");
     trip.ok(hold_on("1B", 1, 2));
     assert_eq!((trip.map.archive_at(), trip.map.trip().stops[1].departs_at), (at(7), at(2)));
+}
+
+#[test]
+fn a_new_planned_time_replaces_an_old_expected_one() {
+    let expected = |stops| {
+        edited(&route(stops), |new| new.stop_details[0].expected_departure_ms = 2 * HOUR_MS)
+    };
+    let mut trip = Trip::coach().v4();
+    trip.ok(expected("A@1 B@9"));
+    trip.book(hold("1A"));
+    assert_eq!(trip.preview(&expected("A@1 B@10")).retimings[0].departure, [at(2), at(2)]);
+    assert_eq!(trip.preview(&expected("A@5 B@9")).retimings[0].departure, [at(2), at(5)]);
+}
+
+#[test]
+fn a_late_confirm_does_not_book_a_ride_that_was_retimed_after_the_expiry() {
+    let mut trip = trip_on("A@8 B@9 C@10");
+    let [announced, retimed] = [(0, 1), (1, 2)].map(|(from, to)| trip.ok(hold_on("1A", from, to)));
+    trip.now_ms = 1;
+    trip.ok(route("A@7 B@9 C@10"));
+    trip.now_ms = HOUR_MS;
+    trip.ok(route("A@7 B@9 C@15"));
+    trip.ok(route("Z@6 A@7 B@9 C@15"));
+    trip.ok(reacquire(announced));
+    trip.refuses(reacquire(retimed), "HOLD_LOST");
+}
+
+#[test]
+fn times_that_would_archive_an_upcoming_trip_need_force() {
+    let mut trip = trip_on("A@8 B@9");
+    trip.ok(rules(|_, policy| policy.archive_after_ms = HOUR_MS));
+    trip.now_ms = 5 * HOUR_MS;
+    trip.book(hold("1A"));
+    trip.refuses(route("A@1 B@2"), "BOOKINGS_AFFECTED");
+    assert_eq!(trip.manage(forced(&route("A@1 B@2"))), (0, 1));
+}
+
+#[test]
+fn a_plan_counts_the_waiting_parties_that_lose_their_stop() {
+    let mut trip = trip_on("A@8 B@9 C@10");
+    for (number, stop) in [(1, "A"), (2, "B")] {
+        trip.ok(join(number, |join| {
+            (join.request.quantity, join.conditions.from_stop) = (50, stop.into())
+        }));
+    }
+    assert_eq!(trip.preview(&route("A@8 C@10")).waitlist_dropped, 1);
+    trip.ok(route("A@8 C@10"));
+    assert_eq!(trip.map.waitlist().len(), 1);
 }

@@ -171,3 +171,19 @@ fn a_released_channel_is_no_loss() {
     trip.now_ms = HOUR_MS;
     trip.ok(vehicle(rows(["P"])));
 }
+
+#[test]
+fn a_seat_that_only_loses_its_restriction_is_kept() {
+    let mut trip = trip(&["A B", "W/a X"]);
+    let booking = trip.book(hold("W"));
+    trip.ok(vehicle(rows(["A B", "W X"])));
+    assert_eq!(trip.places(booking), "W");
+}
+
+#[test]
+fn a_channel_loses_a_missing_seat_that_needs_an_entitlement() {
+    let mut trip = trip(&["W/a"]);
+    trip.ok(rules(|_, policy| policy.entitlements = Attributes::ACCESSIBLE.bits()));
+    trip.ok(channel("W"));
+    assert_eq!(allocations(&mut trip, &vehicle(rows(["A B"]))), [(1, 0)]);
+}

@@ -89,6 +89,12 @@ impl Model {
         for at in 0..self.items.len() {
             let mut item = self.items[at].clone();
             let legs = self.new_legs(&old, &item);
+            if let Some(legs) = legs.filter(|_| self.v4 && item.state == HoldState::Expired) {
+                let [was, is] = [(&old, item.legs), (&self.open, legs)].map(|(open, legs)| {
+                    [legs.from(), legs.to()].map(|stop| open.stops[usize::from(stop)].departs_at)
+                });
+                item.lost |= was != is;
+            }
             (item.legs, item.has_stops) = (legs.unwrap_or(item.legs), legs.is_some());
             match self.preview.get(&item.id).cloned() {
                 _ if item.state.class().is_none() => {}

@@ -1,5 +1,5 @@
-//! Updates with loops, renamed stops and renamed or merged zones. The model cannot predict them, so
-//! they are checked against their own plans and against the feed.
+//! Updates with loops, renamed or reordered stops and renamed or merged zones. The model cannot
+//! predict them, so they are checked against their own plans and against the feed.
 
 use std::sync::Arc;
 
@@ -76,6 +76,9 @@ fn vary(update: &mut Update, old: &Layout, mut bits: u64) {
             update.zone_mapping.insert(from.name.to_string(), to.name.to_string());
         }
         *layout = Arc::new(Layout::new(spec).unwrap());
+    }
+    if let Some(stops) = &mut update.stops {
+        stops.swap(1, below(4));
     }
     for stop in update.stops.iter_mut().flatten() {
         let mut details = StopDetails::default();

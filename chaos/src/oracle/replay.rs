@@ -134,9 +134,13 @@ impl Trip {
             map.configure(settings);
             return Some(record_feed(id, map, |map| map.apply(at, position, command)));
         }
+        let retired = self.retired.filter(|ids| at.as_unix_ms() < ids.until_ms);
+        if retired.is_some_and(|ids| ids.is_retried_open(id.as_str(), command.id)) {
+            return None;
+        }
         let map = self.map.insert(SeatMap::open_by(at, position, command).ok()?);
         map.configure(settings);
-        if let Some(ids) = self.retired.filter(|ids| at.as_unix_ms() < ids.until_ms) {
+        if let Some(ids) = retired {
             map.inherit(ids);
         }
         map.spill_to(self.spill.clone());

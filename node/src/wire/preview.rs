@@ -44,6 +44,7 @@ fn page(
         unfit: unfit as u32,
         retimed: plan.retimings.len() as u32,
         shrunk: plan.allocations.iter().filter(|change| change.shrinks()).count() as u32,
+        waitlist_dropped: plan.waitlist_dropped as u32,
         zone_mapping: definition::zone_mapping(plan.zone_mapping),
         moves: pager.take(plan.moves, |one| pb::Move {
             hold: Some(holds::describe(map, trip, shard, one.from)),

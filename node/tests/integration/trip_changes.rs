@@ -69,12 +69,15 @@ async fn replies_the_feed_and_a_watch_report_a_reseated_hold() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_retried_cancellation_spares_the_reopened_trip() {
-    let mut cluster = Cluster::start().await.with_coach().await;
+async fn retries_neither_revive_a_deleted_trip_nor_cancel_the_reopened_one() {
+    let mut cluster = Cluster::start().await;
+    let open = pb::OpenTripRequest { command_id: id(99), ..coach(TRIP) };
+    rpc!(cluster, Inventory.open_trip, open).unwrap();
     let cancel = request!(CancelTripRequest { command_id: id(100) });
     rpc!(cluster, Management.cancel_trip, cancel).unwrap();
     rpc!(cluster, Management.delete_trip, request!(DeleteTripRequest { command_id: id(101) }))
         .unwrap();
+    assert_eq!(rpc!(cluster, Inventory.open_trip, open).unwrap_err().code(), Code::IdReused);
     cluster.snapshot(&[1]).await;
     cluster.open(TRIP, 4).await;
     cluster.book(1, &["1A"]).await;

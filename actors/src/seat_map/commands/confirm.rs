@@ -68,7 +68,11 @@ pub(super) fn check_fence(record: &Record, fence: Option<Fence>) -> Result<(), R
 
 /// Checks that an expired hold can reacquire its places.
 fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(), Refusal> {
-    let Some(record) = &map.renumber(&found.record).filter(|_| !map.cancelled) else {
+    // A plan does not list expired holds, so their buyers have not been told of new times.
+    let is_same_ride = |record: &Record| {
+        !map.cancelled && !map.trip_details.is_retimed(record.legs, record.deadline)
+    };
+    let Some(record) = &map.renumber(&found.record).filter(is_same_ride) else {
         return Err(Refusal::HoldLost {
             expired_at: found.record.deadline,
             winners: Winners::new(),

@@ -54,7 +54,10 @@ impl Visit {
 /// The new index of each old stop.
 pub(super) fn by_identity(old: Route<'_>, new: Route<'_>) -> Vec<Option<u16>> {
     let mut numbers = BTreeMap::new();
-    let [old, new] = [old, new].map(|route| visits(route, &mut numbers));
+    let [mut old, new] = [old, new].map(|route| visits(route, &mut numbers));
+    if has_reassigned_ids(&old, &new) || has_reassigned_ids(&new, &old) {
+        old.iter_mut().for_each(|visit| (visit.id, visit.station) = (None, None));
+    }
     // A visit that both lists have at the same time matches no other.
     let [in_new, in_old] = [(&old, &new), (&new, &old)].map(|(these, those)| {
         Vec::from_iter(these.iter().map(|one| those.iter().any(|other| one.is_same_visit(other))))
@@ -68,7 +71,31 @@ pub(super) fn by_identity(old: Route<'_>, new: Route<'_>) -> Vec<Option<u16>> {
     if old.len() == new.len() && (0..old.len()).all(is_unchanged) {
         return (0..old.len() as u16).map(Some).collect();
     }
-    align(old.len(), new.len(), |i, j| may_match(i, j).then(|| old[i].weight(&new[j])))
+    let mut matched =
+        align(old.len(), new.len(), |i, j| may_match(i, j).then(|| old[i].weight(&new[j])));
+    // A stop that each list has once can also change its place in the order.
+    for (i, found) in matched.iter_mut().enumerate().filter(|(_, found)| found.is_none()) {
+        let moved = only_visit(&new, &old[i]).filter(|&j| only_visit(&old, &new[j]) == Some(i));
+        *found = moved.map(|j| j as u16);
+    }
+    matched
+}
+
+/// Whether a stop has another id in `those`, and its own id belongs to another stop there. The ids
+/// then say nothing about the remaining stops either.
+fn has_reassigned_ids(these: &[Visit], those: &[Visit]) -> bool {
+    these.iter().any(|one| {
+        let is_renumbered =
+            |other: &Visit| !these.iter().any(|own| own.name == other.name && own.shares_id(other));
+        those.iter().any(|other| other.name != one.name && other.shares_id(one))
+            && those.iter().find(|other| other.name == one.name).is_some_and(is_renumbered)
+    })
+}
+
+/// The index of a stop that the list has exactly once.
+fn only_visit(visits: &[Visit], stop: &Visit) -> Option<usize> {
+    let mut found = (0..visits.len()).filter(|&index| visits[index].is_same_stop(stop));
+    found.next().filter(|_| found.next().is_none())
 }
 
 /// The rule before cluster version 4: the longest common subsequence of the names.

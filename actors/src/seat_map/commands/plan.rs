@@ -18,6 +18,8 @@ use crate::seat_map::model::{
 };
 use crate::seat_map::state::SeatMap;
 
+const ARCHIVED: &str = "the new times have passed, so the trip would be archived at once";
+
 /// A new definition, and where the trip's records and channels go in it.
 pub(super) struct Plan {
     pub(super) open: Arc<Open>,
@@ -68,15 +70,25 @@ impl Plan {
             stops,
             zones,
         };
-        let keeps_all = !is_revision && keeps_records(map, &open);
-        let placements =
-            if keeps_all { Vec::new() } else { reseat::place_all(map, &open, policy, &replaced)? };
+        let ends_all = map.is_v4()
+            && archives_early(map, Route { stops: &open.stops, details: &details }, policy);
+        let keeps_all = !ends_all && !is_revision && keeps_records(map, &open);
+        let placements = if ends_all {
+            map.live_slots().into_iter().map(|slot| (slot, Err(ARCHIVED))).collect()
+        } else if keeps_all {
+            Vec::new()
+        } else {
+            reseat::place_all(map, &open, policy, &replaced)?
+        };
         let layouts = replaced.layouts(&open);
-        let channels =
-            match map.is_v4() && (layouts.old != layouts.new || !layouts.zones.is_empty()) {
-                true => reallocate::channels(map, layouts, open.leg_count(), &placements),
-                false => Vec::new(),
-            };
+        // Rides can get longer when stops change their order.
+        let changes_room = layouts.old != layouts.new
+            || !layouts.zones.is_empty()
+            || !replaced.stops.iter().flatten().is_sorted();
+        let channels = match map.is_v4() && changes_room {
+            true => reallocate::channels(map, layouts, open.leg_count(), &placements),
+            false => Vec::new(),
+        };
         Ok(Self { open, policy, details, replaced, is_revision, keeps_all, placements, channels })
     }
 
@@ -148,8 +160,8 @@ impl Plan {
             put_places(out, &record.places);
             match to {
                 Ok(to) => put_places(out, &to.places),
-                // Consent to ending a hold does not cover the booking that it has become.
-                Err(_) => out.push(u8::from(record.state == HoldState::Sold)),
+                // Consent to ending a hold does not cover the payment or booking that it has become.
+                Err(_) => out.push(record.state as u8),
             }
             id = id.wrapping_add(xxh3_64(out));
         }
@@ -178,6 +190,15 @@ fn keeps_records(map: &SeatMap, new: &Open) -> bool {
         && (old.layout == new.layout || map.channels.is_empty() && only_grows())
 }
 
+/// Whether a trip with bookings or payments would be archived although it has not run yet.
+fn archives_early(map: &SeatMap, new: Route<'_>, policy: TripPolicy) -> bool {
+    let is_paid = |state| matches!(state, HoldState::Sold | HoldState::Paying);
+    policy.archive_after_ms > 0
+        && new.end().is_some_and(|end| end.plus_ms(policy.archive_after_ms) <= map.clock)
+        && map.route().end().is_some_and(|end| end > map.clock)
+        && map.registry.records().any(|(_, record)| is_paid(record.state))
+}
+
 /// The new index of each old stop.
 fn match_all_stops(map: &SeatMap, update: &Update) -> Result<Vec<Option<u16>>, Refusal> {
     let old = map.route();
@@ -195,16 +216,23 @@ fn match_all_stops(map: &SeatMap, update: &Update) -> Result<Vec<Option<u16>>, R
 }
 
 /// A stop that is given without identity keeps that of its match. A caller that knows only names
-/// therefore does not erase the ids.
+/// therefore does not erase the ids. An expected time does not outlast its planned time.
 fn new_details(map: &SeatMap, update: &Update, matched: &[Option<u16>]) -> TripDetails {
     let old = &map.trip_details;
     let source_key = update.source_key.as_ref().unwrap_or(&old.source_key).clone();
     let Some(stops) = &update.stops else { return TripDetails::new(old.stops.clone(), source_key) };
     let mut details = update.stop_details.clone();
     details.resize(stops.len(), StopDetails::default());
-    for (old, index) in old.stops.iter().zip(matched) {
+    for ((old, was), index) in old.stops.iter().zip(&map.open.stops).zip(matched) {
         let Some(index) = *index else { continue };
-        let new = &mut details[usize::from(index)];
+        let (new, is) = (&mut details[usize::from(index)], &stops[usize::from(index)]);
+        if was.arrives_at != is.arrives_at && new.expected_arrival_ms == old.expected_arrival_ms {
+            new.expected_arrival_ms = 0;
+        }
+        if was.departs_at != is.departs_at && new.expected_departure_ms == old.expected_departure_ms
+        {
+            new.expected_departure_ms = 0;
+        }
         if new.id.is_empty() && new.station.is_empty() {
             (new.id, new.station) = (old.id.clone(), old.station.clone());
             if new.platform.is_empty() {

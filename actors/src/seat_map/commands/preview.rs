@@ -5,6 +5,7 @@ use std::sync::Arc;
 use proto::ids::{HoldId, SeatNo, Timestamp};
 
 use super::plan::Plan;
+use super::waitlist;
 use crate::seat_map::model::{
     Attributes, Layout, Open, Places, Refusal, RejectionCode, Update, ZoneMapping,
 };
@@ -26,6 +27,8 @@ pub struct UpdatePreview<'a> {
     pub retimings: Vec<Retiming>,
     /// The zones that get another name.
     pub zone_mapping: ZoneMapping,
+    /// Waitlist entries that lose their stop or zone.
+    pub waitlist_dropped: usize,
     /// The value for [`Update::if_plan`]; `None` before cluster version 4.
     pub plan_id: Option<u64>,
 }
@@ -106,6 +109,7 @@ impl SeatMap {
             allocations: plan.allocations(self),
             retimings: plan.retimings(self).collect(),
             plan_id: self.is_v4().then(|| plan.id(self)),
+            waitlist_dropped: waitlist::count_dropped(self, &plan.open, &plan.replaced),
             zone_mapping: plan.replaced.zones,
             trip: plan.open,
         })

@@ -83,7 +83,9 @@ impl<'a> Allocator<'a> {
             let Some(zone) = self.layouts.zone(old.zone_of(seat)) else { continue };
             let was_sold = self.map.occupancy.claims_on(seat).next().is_some();
             let sellers = was_sold.then_some(own).into_iter().chain([Seller::None]);
-            let kinds = [old.restrictions(seat).bits(), 0];
+            // An ordinary seat does not replace one that needs an entitlement.
+            let kind = old.restrictions(seat).bits();
+            let kinds = [kind, kind & self.map.policy.entitlements];
             let mut keys = sellers.flat_map(|seller| kinds.map(|kind| (seller, zone, kind)));
             if let Some(seat) = keys.find_map(|key| spare.get_mut(&key)?.pop_front()) {
                 self.is_listed[seat.index()] = true;

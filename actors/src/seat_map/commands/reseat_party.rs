@@ -1,6 +1,6 @@
 //! Searches new seats for one hold or booking.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use proto::ids::{BuyerId, Legs, SeatNo, Timestamp, ZoneNo};
 
@@ -40,7 +40,11 @@ impl Party<'_> {
             let search = |group: &HoldBest| self.search(group, zone, near, &is_unused);
             let seats = match (group.required, near) {
                 _ if !self.new.is_v4() => search(&group),
-                (Attributes::NONE, _) => search(&group).or_else(|| search(&self.widened(&group))),
+                (Attributes::NONE, _) => self
+                    .formerly_restricted(&group, zone)
+                    .filter(|_| near.is_none())
+                    .or_else(|| search(&group))
+                    .or_else(|| search(&self.widened(&group))),
                 (Attributes::ACCESSIBLE, None) if self.is_accompanied => {
                     self.beside_companion(&group, zone).or_else(|| search(&group))
                 }
@@ -110,6 +114,16 @@ impl Party<'_> {
             }
         }
         count
+    }
+
+    /// The party's seats by name, if they have only lost their restrictions and are side by side.
+    fn formerly_restricted(&self, group: &HoldBest, zone: ZoneNo) -> Option<SeatList> {
+        let (LayoutMatch { old, new, .. }, seats) = (self.layouts, self.record.places.seats());
+        seats.iter().find(|&&seat| !old.restrictions(seat).is_empty())?;
+        let same = seats.iter().map(|seat| new.find_seat(&old.seats()[seat.index()].name));
+        let same: BTreeSet<_> = same.collect::<Option<_>>()?;
+        let is_same = |seat| same.contains(&seat);
+        Some(choose::side_by_side(&Search::new(self.new, group, zone, &is_same)).ok()?.1)
     }
 
     /// Also accepts the accessible and companion seats that the rules sell to any buyer.

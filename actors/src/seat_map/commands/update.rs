@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use proto::ids::Timestamp;
+
 use super::dedup::definition_fingerprint;
 use super::plan::Plan;
 use super::{channel, lifecycle, waitlist};
 use crate::seat_map::model::{
-    ChangeKind, Channel, Receipt, Refusal, RejectionCode, Replaced, Update,
+    ChangeKind, Channel, Open, Receipt, Refusal, RejectionCode, Replaced, Update,
 };
 use crate::seat_map::state::revisions::Revision;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -17,7 +19,7 @@ pub(super) fn apply(
     ctx: ApplyContext,
     update: &Update,
 ) -> Result<Receipt, Refusal> {
-    let Plan { open, policy, details, replaced, is_revision, keeps_all, placements, channels } =
+    let Plan { open, policy, mut details, replaced, is_revision, keeps_all, placements, channels } =
         check(map, update)?;
     waitlist::redefine(map, ctx, &open, &replaced);
     let (mut moved, mut ended) = (Vec::new(), 0);
@@ -51,6 +53,9 @@ pub(super) fn apply(
         });
     }
     let channels = change_channels(map, channels);
+    if map.is_v4() {
+        Arc::make_mut(&mut details).retimed_at_ms = retimed_at_ms(&replaced, &open, ctx.at);
+    }
     (map.policy, map.trip_details) = (policy, details);
     map.redefine(open);
     if !keeps_all {
@@ -91,6 +96,22 @@ fn check_lossless(map: &SeatMap, plan: &Plan) -> Result<(), Refusal> {
         return Ok(());
     };
     Err(RejectionCode::BookingsAffected.because(message))
+}
+
+/// When each new stop last had a known planned time changed.
+fn retimed_at_ms(old: &Replaced, new: &Open, now: Timestamp) -> Vec<u64> {
+    let mut times = vec![0; new.stops.len()];
+    for (index, (was, new_index)) in old.open.stops.iter().zip(&old.stops).enumerate() {
+        let Some(new_index) = new_index.map(usize::from) else { continue };
+        let is = &new.stops[new_index];
+        let known = [was.arrives_at.zip(is.arrives_at), was.departs_at.zip(is.departs_at)];
+        times[new_index] = match known.into_iter().flatten().any(|(was, is)| was != is) {
+            true => now.as_unix_ms(),
+            false => old.details.retimed_at_ms.get(index).copied().unwrap_or(0),
+        };
+    }
+    while times.pop_if(|last| *last == 0).is_some() {}
+    times
 }
 
 /// Replaces or removes channels ahead of [`SeatMap::redefine`], which resolves them. Returns them as

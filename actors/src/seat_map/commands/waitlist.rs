@@ -181,19 +181,35 @@ pub(super) fn clear(map: &mut SeatMap, ctx: ApplyContext) {
 /// Adapts the entries to the definition that is about to replace the current one. Drops those that
 /// lose their zone or a stop, and the last ones if a larger layout exceeds the work limit.
 pub(super) fn redefine(map: &mut SeatMap, ctx: ApplyContext, new: &Open, old: &Replaced) {
-    let mut total_work = 0;
+    let mut adapt = adapter(old, new);
     map.retain_waitlist(|map, entry| {
-        let adapted = adapt(old, &entry.join.request, new).filter(|request| {
-            total_work += work(&new.layout, request);
-            total_work <= MAX_WAITLIST_WORK
-        });
-        let Some(request) = adapted else {
+        let Some(request) = adapt(&entry.join.request) else {
             map.record_waitlist_change(ctx, ChangeKind::WaitlistDropped, &entry.join);
             return false;
         };
         entry.join.request = request;
         true
     });
+}
+
+/// The entries that an update would drop, including those that could no longer board or alight.
+pub(super) fn count_dropped(map: &SeatMap, new: &Open, old: &Replaced) -> usize {
+    let is_served = |request: HoldBest| {
+        let legs = request.legs.legs();
+        new.stops[usize::from(legs.from())].boarding && new.stops[usize::from(legs.to())].alighting
+    };
+    let mut adapt = adapter(old, new);
+    map.waitlist().iter().filter(|entry| !adapt(&entry.join.request).is_some_and(is_served)).count()
+}
+
+/// Adapts requests in the order of the waitlist, up to its work limit.
+fn adapter(old: &Replaced, new: &Open) -> impl FnMut(&HoldBest) -> Option<HoldBest> {
+    let mut total_work = 0;
+    move |request| {
+        let request = adapt(old, request, new)?;
+        total_work += work(&new.layout, &request);
+        (total_work <= MAX_WAITLIST_WORK).then_some(request)
+    }
 }
 
 fn adapt(old: &Replaced, request: &HoldBest, new: &Open) -> Option<HoldBest> {

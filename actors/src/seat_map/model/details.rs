@@ -1,6 +1,6 @@
 //! The parts of a trip's definition that need cluster version 4.
 
-use proto::ids::Timestamp;
+use proto::ids::{Legs, Timestamp};
 
 use super::limits::MAX_STOP_NAME_BYTES;
 use super::open::Stop;
@@ -50,23 +50,32 @@ pub struct TripDetails {
     /// Identifies the trip within its source. Opaque.
     #[prost(string, tag = "2")]
     pub source_key: String,
+    /// When an update last changed the planned times of each stop, in Unix milliseconds, or 0.
+    #[prost(uint64, repeated, tag = "3")]
+    pub(crate) retimed_at_ms: Vec<u64>,
 }
 
 impl TripDetails {
     /// `stops` is indexed like the trip's stops, and may be shorter.
     pub fn new(mut stops: Vec<StopDetails>, source_key: String) -> Self {
         while stops.pop_if(|last| last == StopDetails::NONE).is_some() {}
-        Self { stops, source_key }
+        Self { stops, source_key, retimed_at_ms: Vec::new() }
     }
 
     /// Whether no field is set.
     pub fn is_empty(&self) -> bool {
-        self.stops.is_empty() && self.source_key.is_empty()
+        *self == Self::default()
     }
 
     /// The details of the stop with this index.
     pub fn stop(&self, index: usize) -> &StopDetails {
         self.stops.get(index).unwrap_or(StopDetails::NONE)
+    }
+
+    /// Whether a planned time at either end of the ride has changed at or after `since`.
+    pub(crate) fn is_retimed(&self, legs: Legs, since: Timestamp) -> bool {
+        let ends = [legs.from(), legs.to()].map(|stop| self.retimed_at_ms.get(usize::from(stop)));
+        ends.into_iter().flatten().any(|&at_ms| at_ms >= since.as_unix_ms())
     }
 
     pub(crate) fn check(&self, stop_count: usize) -> Result<(), Refusal> {

@@ -127,7 +127,7 @@ impl TripPolicy {
 pub struct Update {
     /// The display title.
     pub title: Option<Box<str>>,
-    /// All stops. They are matched to the current ones in order: by id, name and time.
+    /// All stops. They are matched to the current ones by id, name and time.
     pub stops: Option<Box<[Stop]>>,
     /// Match stops by index instead.
     pub rename_stops: bool,

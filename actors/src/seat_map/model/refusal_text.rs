@@ -74,7 +74,7 @@ impl Refusal {
                 write_winners(f, winners)
             }
             Self::HoldLost { expired_at, winners } => {
-                write!(f, "the hold expired at {expired_at} and its places were taken")?;
+                write!(f, "the hold expired at {expired_at} and cannot get its places back")?;
                 write_winners(f, winners)
             }
             Self::HoldNotConfirmed => f.write_str("the hold is not a booking"),

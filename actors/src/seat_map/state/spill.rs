@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use mutants::{Mutant, planted};
 use proto::ids::{CommandId, LogPosition, Timestamp};
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::idempotency::Entry;
 use super::map::SeatMap;
 use super::registry::Stored;
 use crate::seat_map::codec::values::finished::{self, Finished};
-use crate::seat_map::model::HoldState;
+use crate::seat_map::model::{HoldState, derived_id};
 
 /// Storage for spilled entries. A key is a number that identifies the trip, and a command id.
 ///
@@ -54,6 +55,16 @@ pub struct RetiredIds {
     /// When the last of them expires, in Unix milliseconds.
     #[prost(uint64, tag = "3")]
     pub until_ms: u64,
+    #[prost(fixed64, tag = "4")]
+    opened_by_hash: u64,
+}
+
+impl RetiredIds {
+    /// Whether a command that opens `trip` is a retry of the one that opened the deleted trip.
+    /// Without an id of its own it cannot be told from a deliberate reopening.
+    pub fn is_retried_open(&self, trip: &str, id: CommandId) -> bool {
+        xxh3_64(id.as_bytes()) == self.opened_by_hash && id != derived_id::of_open(trip)
+    }
 }
 
 /// How long entries are kept.
@@ -117,13 +128,18 @@ impl SeatMap {
         }
         self.spill(Timestamp::MAX);
         let Spill { count, until, .. } = self.registry.spill;
-        let ids = RetiredIds { scope: self.spill_scope(), count, until_ms: until.as_unix_ms() };
+        let ids = RetiredIds {
+            scope: self.spill_scope(),
+            count,
+            until_ms: until.as_unix_ms(),
+            opened_by_hash: xxh3_64(self.opened_by.as_bytes()),
+        };
         (until > self.clock).then_some(ids)
     }
 
     /// Makes a new trip refuse the ids of the deleted trip that it replaces, so that a late retry
     /// cannot act on it. Call this before [`SeatMap::spill_to`].
-    pub fn inherit(&mut self, RetiredIds { scope, count, until_ms }: RetiredIds) {
+    pub fn inherit(&mut self, RetiredIds { scope, count, until_ms, .. }: RetiredIds) {
         let spill = &mut self.registry.spill;
         (spill.inherited_scope, spill.count) = (Some(scope), count);
         spill.until = Timestamp::from_unix_ms(until_ms);
