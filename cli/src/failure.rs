@@ -240,9 +240,9 @@ fn code_hint(code: Code) -> Option<&'static str> {
         Code::UnknownZone => Some("`seatgrid trip show TRIP` lists the zones"),
         Code::UnknownHold => Some("use the id that `seatgrid hold` printed for this trip"),
         Code::UnknownBlock => Some("`seatgrid blocks TRIP` lists the blocks"),
-        Code::IdReused => {
-            Some("a retry must repeat the command exactly; use a new id for a new command")
-        }
+        Code::IdReused => Some(
+            "a retry must repeat the command exactly; use a new id for a new command or a reopened trip",
+        ),
         Code::SaleClosed => Some("`seatgrid trip show TRIP` shows whether later stops are on sale"),
         Code::NotEntitled => Some("see --entitled, and the rules in `seatgrid trip show TRIP`"),
         Code::WrongChannel => Some("see --channel and `seatgrid channel list TRIP`"),

@@ -32,6 +32,7 @@ pub(super) struct Plan {
     unfit: u32,
     retimed: u32,
     shrunk: u32,
+    waitlist_dropped: u32,
     moves: Vec<Move>,
     allocations: Vec<Allocation>,
     retimings: Vec<Retiming>,
@@ -110,6 +111,7 @@ impl From<pb::PreviewUpdateResponse> for Plan {
             unfit: plan.unfit,
             retimed: plan.retimed,
             shrunk: plan.shrunk,
+            waitlist_dropped: plan.waitlist_dropped,
             moves: plan.moves.into_iter().map(Into::into).collect(),
             allocations: plan.allocations.into_iter().map(Into::into).collect(),
             retimings: plan.retimings.into_iter().map(Into::into).collect(),
@@ -134,7 +136,9 @@ impl Plan {
         }
         let tables = [zones, self.move_table(), self.allocation_table(), self.retiming_table()];
         let lists = tables.iter().filter(|table| !table.is_empty()).map(table_text);
-        Vec::from_iter([head].into_iter().chain(lists)).join("\n\n")
+        let dropped = non_zero(self.waitlist_dropped.into())
+            .map(|count| format!("dropped from the waitlist: {count}"));
+        Vec::from_iter([head].into_iter().chain(lists).chain(dropped)).join("\n\n")
     }
 
     fn move_table(&self) -> Table {
@@ -142,6 +146,9 @@ impl Plan {
         for Move { hold, new_seats, unfit_reason, lost_attributes } in &self.moves {
             let after = match (unfit_reason, new_seats.join(" ")) {
                 (Some(reason), _) => format!("does not fit: {reason}"),
+                (None, seats) if lost_attributes.is_empty() && seats == hold.places() => {
+                    format!("{seats} (other legs, zone or kind of seat)")
+                }
                 (None, seats) if lost_attributes.is_empty() => seats,
                 (None, seats) => format!("{seats} (no longer {})", lost_attributes.join(", ")),
             };

@@ -23,7 +23,7 @@ pub(super) struct Stops {
     /// Names of all stops, at least two. A new trip has a single leg by default.
     #[arg(long, value_delimiter = ',', value_name = "NAME,…")]
     stops: Vec<String>,
-    /// Departure from a stop, by name, number or id: Bonn=2026-12-01T10:00:00Z. Repeatable.
+    /// Departure from a stop, by name, else number, else id: Bonn=2026-12-01T10:00:00Z. Repeatable.
     #[arg(long, value_name = "STOP=TIME", value_parser = value::named::<Timestamp>)]
     departure: Vec<(String, Timestamp)>,
     /// Arrival at a stop. Repeatable.
@@ -80,6 +80,33 @@ impl Stops {
             stop.expected_arrival_ms = value::unix_ms(*at)
         })?;
         Ok(stops)
+    }
+
+    /// Probable mistakes in the options, given the stops that they led to.
+    pub(super) fn warnings(&self, stops: &[Stop]) -> Vec<String> {
+        let times =
+            [&self.departure, &self.arrival, &self.expected_departure, &self.expected_arrival];
+        let keys = times.into_iter().flatten().map(|(key, _)| key);
+        let keys = keys.chain(self.station.iter().chain(&self.platform).map(|(key, _)| key));
+        let ambiguous = keys.filter_map(|key| {
+            let taken = Some(&stops[find(stops, key).ok()?]).filter(|stop| stop.id != *key)?;
+            let other = stops.iter().find(|stop| stop.id == *key)?;
+            Some(format!(
+                "warning: {key} means {} here, not {} with that id",
+                taken.name, other.name
+            ))
+        });
+        let time = |expected, planned| value::non_zero(expected).or(value::non_zero(planned));
+        let backward = stops.windows(2).filter_map(|pair| {
+            let [from, to] = pair else { return None };
+            let left = time(from.expected_departure_ms, from.departure_ms)?;
+            let reached = time(to.expected_arrival_ms, to.arrival_ms)
+                .or(time(to.expected_departure_ms, to.departure_ms))?;
+            (reached < left).then(|| {
+                format!("warning: the trip reaches {} before it leaves {}", to.name, from.name)
+            })
+        });
+        ambiguous.chain(backward).collect()
     }
 
     /// The position among `old` of the stop that entry `index` of `--stops` continues.

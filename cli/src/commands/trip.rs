@@ -64,6 +64,7 @@ impl Show for OpenedView {
 
 pub(crate) async fn open(context: &Context, args: OpenArgs) -> Result<(), Failure> {
     let stops = args.stops.apply_to(&[], false)?;
+    args.stops.warnings(&stops).iter().for_each(|warning| context.output.status(warning));
     let layout = Layout::read(&args.layout)?;
     let client = context.client().await?;
     let request =

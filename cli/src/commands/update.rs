@@ -96,6 +96,7 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
     if let Some(delay) = delay {
         stops::delay(&mut stops, args.delay_from.as_deref(), delay)?;
     }
+    args.stops.warnings(&stops).iter().for_each(|warning| context.output.status(warning));
     let base = old.rules.filter(|_| !args.reset_rules).unwrap_or_default();
     let has_rules = args.reset_rules || args.rules != Rules::default();
     let capacity = |(zone, capacity)| pb::ZoneCapacity { zone, capacity };

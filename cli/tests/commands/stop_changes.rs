@@ -15,7 +15,10 @@ async fn stops_are_recognised_by_id() {
         hold t 2A --legs 1..2 --from de=7 -o json | 4 | VERSION_MISMATCH
         hold t 2A --from nowhere | 2 | nowhere
         hold t --best 2 --to A | 0 | legs 0..1
-        waitlist join t --quantity 15 --from A | 0 | waiting | legs 1..3",
+        waitlist join t --quantity 15 --from A | 0 | waiting | legs 1..3
+        trip update t --stops X,Bonn,C --dry-run | 0 | dropped from the waitlist: 1
+        trip update t --stop-id X=1 --platform 1=9 --dry-run | 0 | 1 means A here, not X
+        trip update t --arrival C=2089-01-01T10:00Z --dry-run | 0 | reaches C before it leaves Bonn",
     );
 }
 

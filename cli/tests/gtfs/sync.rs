@@ -30,9 +30,7 @@ impl Cluster {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let deadline = Duration::from_secs(60);
         let options = Options { deadline, attempt_timeout: deadline, ..Options::default() };
-        runtime.block_on(async {
-            work(Client::connect([endpoint], options).await.unwrap()).await
-        })
+        runtime.block_on(async { work(Client::connect([endpoint], options).await.unwrap()).await })
     }
 
     pub(crate) fn trip(&self, id: &str) -> pb::GetTripResponse {

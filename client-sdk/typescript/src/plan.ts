@@ -29,6 +29,8 @@ export interface UpdatePreview extends UpdatePlan {
   retimed: number;
   /** The number of `allocations` that lose places. These and `unfit` need `force`. */
   shrunk: number;
+  /** The number of waitlist entries that lose their stop or zone. */
+  waitlistDropped: number;
   allocations: AllocationChange[];
   retimings: Retiming[];
   /** The zones whose name would change. */
@@ -106,7 +108,8 @@ async function readPages(
 }
 
 function preview(pages: pb.PreviewUpdateResponse[]): UpdatePreview {
-  const { version, kept, moved, unfit, planId, retimed, shrunk, zoneMapping } = pages.at(-1)!;
+  const { version, kept, moved, unfit, planId, retimed, shrunk, waitlistDropped, zoneMapping } =
+    pages.at(-1)!;
   return {
     version,
     kept,
@@ -115,6 +118,7 @@ function preview(pages: pb.PreviewUpdateResponse[]): UpdatePreview {
     planId,
     retimed,
     shrunk,
+    waitlistDropped,
     zoneMapping,
     moves: pages.flatMap((page) => page.moves.map(move)),
     allocations: pages.flatMap((page) =>

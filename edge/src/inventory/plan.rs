@@ -23,6 +23,8 @@ pub(super) struct UpdatePlan {
     retimed: u32,
     /// Channels and blocks that lose places. The update needs `force` if this or `unfit` is not 0.
     shrunk: u32,
+    /// Waitlist entries that lose their stop or zone.
+    waitlist_dropped: u32,
     /// Those that do not fit, then those that move.
     moves: Vec<Move>,
     allocations: Vec<AllocationChange>,
@@ -94,6 +96,7 @@ impl From<pb::PreviewUpdateResponse> for UpdatePlan {
             unfit: plan.unfit,
             retimed: plan.retimed,
             shrunk: plan.shrunk,
+            waitlist_dropped: plan.waitlist_dropped,
             moves: moves.collect(),
             allocations: allocations.collect(),
             retimings: retimings.collect(),

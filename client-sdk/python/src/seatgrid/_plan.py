@@ -67,6 +67,8 @@ class UpdatePlan:
     retimings: tuple[Retiming, ...] = ()
     #: The new name of each zone whose name would change.
     zone_mapping: Mapping[str, str] = field(default_factory=dict, hash=False)
+    #: The number of waitlist entries that would lose their stop or zone.
+    waitlist_dropped: int = 0
 
     @property
     def needs_force(self) -> bool:
@@ -96,6 +98,7 @@ async def preview(session: Session, trip: str, update: TripUpdate, timeout: floa
         allocations=tuple(_from_allocation(it) for page in pages for it in page.allocations),
         retimings=tuple(_from_retiming(it, trip) for page in pages for it in page.retimings),
         zone_mapping=from_zone_mapping(pages[0].zone_mapping),
+        waitlist_dropped=pages[0].waitlist_dropped,
     )
 
 

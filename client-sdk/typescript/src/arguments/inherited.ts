@@ -27,7 +27,8 @@ const RESULTS = Object.entries({
     zones seats channels source sourceKey owners`,
   layout: "title stops rules source sourceKey",
   active: "tripId shard",
-  moves: "version kept moved unfit planId retimed shrunk allocations retimings zoneMapping",
+  moves: `version kept moved unfit planId retimed shrunk allocations retimings zoneMapping
+    waitlistDropped`,
   history: "seat zone owners historyFromVersion",
   endOffset: "shard changes nextOffset firstOffset bytes groups revoked commit abandon",
   epoch: "name offset consumer leaseUntilMs",
