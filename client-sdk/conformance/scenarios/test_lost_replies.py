@@ -84,9 +84,12 @@ def test_a_refused_unary_retry_also_refuses_the_delayed_original(
         observer.call("Waitlist/JoinWaitlist", trip_id=trip, hold_id=key, quantity=1)
 
 
-def test_a_batch_that_is_built_again_with_its_id_is_replayed(client, connect, observer, trip):
+def test_a_batch_that_is_built_again_with_its_id_is_replayed(
+    client, connect_with, drivers, observer, trip
+):
     request = {"trip": trip, "holds": [["1A"], ["2A"]], "command_id": new_id()}
     fences = client.batch(**request).fences
-    assert connect().batch(**request).fences == fences
+    for other in drivers.values():
+        assert connect_with(other).batch(**request).fences == fences
     assert observer.taken(trip) == {"1A": "HELD", "2A": "HELD"}
     assert client.error("batch", **request | {"holds": [["3A"]]}).code == "ID_REUSED"

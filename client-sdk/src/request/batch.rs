@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use aws_lc_rs::digest::{SHA256, digest};
 use bytes::Bytes;
 use proto::ids::{CommandId, TripId};
 use proto::pb;
 use proto::pb::pipeline_command::Command;
-use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use super::{
     BeginPayment, Block, CancelWith, Confirm, Extend, HoldWith, Release, Request, SetSale, Swap,
@@ -102,11 +102,15 @@ impl Batch {
         self
     }
 
-    /// The id that [`Batch::derive_ids`] gives to the command at `index`. Stable across releases.
+    /// The id that [`Batch::derive_ids`] gives to the command at `index`. It is the same in all
+    /// SDKs and releases: a UUIDv8 from the SHA-256 of `BATCH/INDEX`.
     #[must_use]
     pub fn derived_id(batch: CommandId, index: usize) -> CommandId {
-        let hash = xxh3_128_with_seed(batch.as_bytes(), index as u64);
-        CommandId::from_u128(hash | 1).expect("the lowest bit is set")
+        let hash = digest(&SHA256, format!("{batch}/{index}").as_bytes());
+        let mut id: [u8; 16] = *hash.as_ref().first_chunk().expect("the hash has 32 bytes");
+        id[6] = (id[6] & 0x0f) | 0x80;
+        id[8] = (id[8] & 0x3f) | 0x80;
+        CommandId::new(id).expect("the version bits are never zero")
     }
 
     fn add<R: Request>(mut self, request: R) -> Self {
@@ -148,5 +152,16 @@ impl Request for Batch {
             command_id: command_bytes(self.id),
             commands: self.commands,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn derived_ids_are_those_of_the_other_sdks() {
+        let batch = "00000000-0000-0000-0000-000000000001".parse().unwrap();
+        assert_eq!(Batch::derived_id(batch, 2).to_string(), "1c62ebb8-b42d-829c-9f42-563c2cebd6a3");
     }
 }
