@@ -69,11 +69,11 @@ def test_bookings_and_prices_follow_a_vehicle_swap(shop):
 
 
 def test_standing_order_is_confirmed_after_its_zone_is_renamed(shop):
-    show, user = shop.show(layout=standing(5)), shop.user()
+    show, user = shop.show(), shop.user()
     booking = ok(user.reserve(show, zone="Floor", quantity=2), 201)
     shop.stripe.capture(ok(user.pay(booking), 201))
     hall = {"name": "Hall", "zones": [{"name": "Stalls", "capacity": 5}]}
-    ok(shop.inventory(show).post("update", layout=hall))
+    ok(shop.inventory(show).post("update", layout=hall, zone_mapping={"Floor": "Stalls"}))
     confirmed = ok(user.post(f"bookings/{booking['id']}/confirm"))
     assert (confirmed["status"], confirmed["zone"]) == ("confirmed", "Stalls")
 
