@@ -63,7 +63,9 @@ def measure(binary: str, port: int, folder: Path, trips: int) -> dict[str, float
 def run(binary: str, port: int, trips: int) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as folder:
         dev = [binary, "dev", f"--dir={folder}/dev", f"--port={port}", "--nodes=1", "--shards=1"]
-        with subprocess.Popen([*dev, "--no-edge", "--no-samples", "-ojson"], stdout=subprocess.PIPE) as cluster:
+        with subprocess.Popen(
+            [*dev, "--no-edge", "--no-samples", "-ojson"], stdout=subprocess.PIPE
+        ) as cluster:
             try:
                 assert cluster.stdout is not None
                 started = json.loads(cluster.stdout.readline())

@@ -56,8 +56,6 @@ pub struct Feed {
     time_zones: Vec<TimeZone>,
     services: Vec<Service>,
     stops: Vec<Stop>,
-    /// How many of them are in `stops.txt`. These come first.
-    listed_stops: usize,
     trips: Vec<Trip>,
     /// The trips that cannot be sold, by key base.
     skipped: HashMap<String, SkippedTrip>,
@@ -143,7 +141,6 @@ fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError>
     let mut report = Report::default();
     let agencies = Agencies::read(&mut source, &mut report, options.time_zone.as_ref())?;
     let mut stops = trips::read_stops(&mut source, &mut report)?;
-    let listed_stops = stops.list.len();
     let routes = trips::read_routes(&mut source, &mut report)?;
     let services = calendar::read(&mut source, &mut report)?;
     let (trip_ids, mut rows) =
@@ -184,7 +181,6 @@ fn read_source(mut source: Source, options: &Options) -> Result<Feed, GtfsError>
         stops: stops.list,
         calls: calls.list,
         span: None,
-        listed_stops,
         validity: calendar::read_validity(&mut source),
         last_trip,
         key_prefix: options.key_prefix.clone(),

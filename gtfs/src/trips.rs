@@ -25,6 +25,8 @@ const BLANKS: [&str; 8] = ["-", "\\N", "null", "none", "nan", "na", "n/a", "#n/a
 pub(super) struct Stop {
     pub(super) id: Arc<str>,
     pub(super) name: Arc<str>,
+    /// `stops.txt` has no name for it.
+    pub(super) unnamed: bool,
     /// The id of its station, or empty.
     pub(super) station: Arc<str>,
     pub(super) platform: Arc<str>,
@@ -43,22 +45,25 @@ impl Stops {
     /// Adds a stop. Returns `None` for a duplicate id.
     pub(super) fn add(&mut self, id: &str, name: &str) -> Option<u32> {
         let index = self.ids.insert(id)?;
-        let name = if name.is_empty() { id } else { name };
+        let unnamed = name.is_empty();
+        let name = if unnamed { id } else { name };
         let name = display_name(name, MAX_STOP_NAME_BYTES).into();
         let (station, platform) = Default::default();
-        self.list.push(Stop { id: id.into(), name, station, platform, time_zone: None });
+        self.list.push(Stop { id: id.into(), name, unnamed, station, platform, time_zone: None });
         Some(index)
     }
 
     fn set_station(&mut self, stop: usize, parent: &str) {
-        let plain = without_zero_fraction(parent);
-        if let Some(station) = self.ids.get(parent).or_else(|| self.ids.get(plain)) {
+        // A spreadsheet may have formatted this column as numbers.
+        let is_separator = |c: char| c.is_whitespace() || ",.'".contains(c);
+        let plain = without_zero_fraction(parent).replace(is_separator, "");
+        if let Some(station) = self.ids.get(parent).or_else(|| self.ids.get(&plain)) {
             let Stop { id, time_zone, .. } = self.list[station as usize].clone();
             let stop = &mut self.list[stop];
             stop.station = id;
             stop.time_zone = time_zone.or(stop.time_zone.take());
-        } else if plain != "0" && !is_blank(parent) {
-            // A placeholder would make one station of unrelated stops.
+        } else if plain != "0" && !is_blank(parent) && !plain.to_lowercase().contains("e+") {
+            // A placeholder or a rounded number would make one station of unrelated stops.
             self.list[stop].station = parent.into();
         }
     }

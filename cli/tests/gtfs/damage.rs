@@ -46,7 +46,10 @@ fn cut_off_tables_change_no_trip_that_they_may_describe() {
             cut("stop_times.txt", "#,17:00,b,2\n#,18:00,c,3\n"),
             cut("stop_times.txt", "#,16:00,a,1\n#,17:00,b,2\n#,18:00,c,3\n"),
             whole().with("stop_times.txt", "trip_id,stop_id,stop_sequence\n"),
+            cut("stop_times.txt", "#,16:00,a,1\n#,17:00,b,2\n#,18:00,c,3\n")
+                .plus("stop_times.txt", &format!("{id},10:00,b,1\n{id},11:00,a,2\nx")),
             cut("stops.txt", "c,Celle\n"),
+            whole().with("stops.txt", "stop_id\na\nb\nc\n"),
             whole().with("agency.txt", ""),
         ];
         for (index, files) in damaged.iter().enumerate() {

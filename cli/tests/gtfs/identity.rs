@@ -77,6 +77,16 @@ fn an_ambiguity_changes_nothing_until_the_operator_resolves_it() {
 }
 
 #[test]
+fn an_id_that_survives_a_renumbering_is_no_proof_of_a_delay() {
+    let cluster = Cluster::start();
+    cluster.sync(&timetable("t=8:00 u=16:00"), "", 0);
+    cluster.book(FIRST, "1A");
+    for _ in 0..2 {
+        assert_eq!(cluster.sync(&timetable("t=10:00 x=16:00"), "", 4)["ambiguous"], 1);
+    }
+}
+
+#[test]
 fn an_id_reused_for_the_opposite_direction_is_another_departure() {
     let cluster = Cluster::start();
     cluster.sync(&feed(), "", 0);

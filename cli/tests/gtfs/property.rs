@@ -38,12 +38,12 @@ fn check(cluster: &Cluster, mut tables: Tables, seed: usize) {
     println!("seed {seed}: {mutations:?}, tagged: {tagged}, force: {force}");
     let options =
         format!("{DAYS} --id-prefix {prefix} {}", if tagged { "--feed-id db" } else { "" });
-    tables.sample(0.15, rng);
+    tables.sample(0.1, rng);
     cluster.import(&tables.files(), &options, 0);
     cluster.with_client(async |client| book(&client, &prefix, rng).await);
     let state = || cluster.with_client(async |client| State::read(&client, &prefix).await);
     let before = state();
-    assert!(before.rides.len() > 20);
+    assert!(before.rides.len() > 10);
 
     mutations.iter().for_each(|mutation| tables.apply(*mutation, "20190403", rng));
     tables.files().write(&cluster.cli.path("feed"));

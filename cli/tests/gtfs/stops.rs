@@ -9,7 +9,8 @@ use crate::import::{Cluster, FIRST, feed};
 fn another_platform_or_a_corrected_name_keeps_bookings() {
     let cluster = Cluster::start();
     let stops = "stop_id,stop_name,parent_station,platform_code\n\
-                 a,Aach,NULL,NULL\nb,Bern 1,85.0,1\nb2,Bern 2,85,2.0\n85,Bern,,\nc,Cele,0,\n";
+                 a,Aach,NULL,NULL\nb,Bern 1,8500.0,1\nb2,Bern 2,8 500,2.0\n\
+                 8500,Bern,,\nc,Cele,8E+06,\n";
     let files = feed().with("stops.txt", stops);
     cluster.sync(&files, "", 0);
     let hold = cluster.book(FIRST, "1A --legs 1..2");
@@ -17,7 +18,7 @@ fn another_platform_or_a_corrected_name_keeps_bookings() {
     cluster.sync(&files, "", 0);
     let stops = cluster.trip(FIRST).stops.into_iter();
     let stops = Vec::from_iter(stops.map(|it| [it.id, it.name, it.station, it.platform].join(",")));
-    assert_eq!(stops, ["a,Aach,,", "b2,Bern 2,85,2", "c,Celle,,"]);
+    assert_eq!(stops, ["a,Aach,,", "b2,Bern 2,8500,2", "c,Celle,,"]);
     assert_eq!(cluster.lookup(FIRST, &hold)["legs"], "1..2");
 }
 

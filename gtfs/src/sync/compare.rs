@@ -22,7 +22,15 @@ impl Importer<'_> {
         let instance = &instance;
         let mut outcome = match target {
             Target::Existing(trip) => self.follow(trip, Some(instance)).await,
-            Target::New(id) => {
+            Target::New { id, has_rival: true }
+                if self.damage.may_be_fragment(&instance.trip_key) =>
+            {
+                let mut outcome = Outcome::new(&id);
+                outcome
+                    .leave_unreadable("not opened: it may be the cut-off rest of a trip on sale");
+                outcome
+            }
+            Target::New { id, .. } => {
                 let mut outcome = Outcome::new(&id);
                 let result = self.add(instance, None, &mut outcome).await;
                 outcome.with_result(result)

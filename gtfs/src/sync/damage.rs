@@ -20,8 +20,8 @@ pub(super) struct Damage<'a> {
     days: HashMap<Date, Day>,
     /// A sign that whole trips are missing on any day.
     lost_rows: Option<String>,
-    /// The ids of stops that are not in `stops.txt`.
-    unlisted_stops: HashSet<String>,
+    /// The ids of stops that have no name in `stops.txt`.
+    unnamed_stops: HashSet<String>,
 }
 
 struct Day {
@@ -53,14 +53,14 @@ impl<'a> Damage<'a> {
         for date in dates {
             days.entry(date).or_insert_with_key(examine);
         }
-        let unlisted = &feed.stops[feed.listed_stops..];
+        let unnamed = feed.stops.iter().filter(|stop| stop.unnamed);
         Self {
             feed,
             trips: feed.trips.iter().map(|trip| (&*trip.key_base, trip)).collect(),
             days,
             // A feed without any calendar covers no day.
             lost_rows: lost_rows(feed).filter(|_| !used.is_empty()),
-            unlisted_stops: unlisted.iter().map(|stop| stop_key(&stop.id)).collect(),
+            unnamed_stops: unnamed.map(|stop| stop_key(&stop.id)).collect(),
         }
     }
 
@@ -105,25 +105,33 @@ impl<'a> Damage<'a> {
     pub(super) fn of_update(&self, key: &str, old: &[pb::Stop], new: &OpenTrip) -> Option<&str> {
         let is_in =
             |stops: &[pb::Stop], stop: &pb::Stop| stops.iter().any(|it| it.name == stop.name);
-        if new.stops.iter().any(|stop| self.unlisted_stops.contains(&stop.id) && !is_in(old, stop))
+        if new.stops.iter().any(|stop| self.unnamed_stops.contains(&stop.id) && !is_in(old, stop))
             && old.iter().any(|stop| !is_in(&new.stops, stop))
         {
-            return Some("stops of this trip are missing from stops.txt");
+            return Some("stops of this trip have no row or name in stops.txt");
         }
-        let (report, (base, _)) = (&self.feed.report, split_key(key)?);
         let (old_end, new_end) = (old.last()?, new.stops.last()?);
         let other_end = old_end.name != new_end.name && old_end.id != new_end.id;
         // After a cut between two rows of the last trip, only its headsign shows what is missing.
-        let is_cut = other_end && new.title.rsplit(" → ").next() == Some(&old_end.name)
-            || report.cut_off.contains(&STOP_TIMES)
-            || [Reason::NoStopTimes, Reason::OneStop]
-                .iter()
-                .any(|it| report.skipped.totals.contains_key(it));
-        let is_at_end = self.feed.last_trip.as_ref().is_none_or(|last| last == base);
-        if is_cut && is_at_end && (other_end || new.stops.len() < old.len()) {
+        let lost_end = other_end && new.title.rsplit(" → ").next() == Some(&old_end.name);
+        let is_shorter = other_end || new.stops.len() < old.len();
+        if lost_end && self.may_end_file(key) || is_shorter && self.may_be_fragment(key) {
             return Some("stop_times.txt seems to be cut off within this trip");
         }
         self.of_times()
+    }
+
+    /// Whether a cut in `stop_times.txt` may have taken rows from this departure.
+    pub(super) fn may_be_fragment(&self, key: &str) -> bool {
+        let report = &self.feed.report;
+        let has = |reason| report.skipped.totals.contains_key(&reason);
+        (report.cut_off.contains(&STOP_TIMES) || has(Reason::NoStopTimes) || has(Reason::OneStop))
+            && self.may_end_file(key)
+    }
+
+    fn may_end_file(&self, key: &str) -> bool {
+        let base = split_key(key).map(|(base, _)| base);
+        self.feed.last_trip.as_deref().is_none_or(|last| Some(last) == base)
     }
 }
 

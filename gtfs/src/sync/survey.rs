@@ -40,8 +40,11 @@ pub(super) struct OnSale {
 /// What to do with a departure.
 pub(super) enum Target<'a> {
     Existing(&'a OnSale),
-    /// Open it under this id.
-    New(String),
+    /// Open it under this id. `has_rival` says that a trip of its route and day has no departure.
+    New {
+        id: String,
+        has_rival: bool,
+    },
     /// This trip of another feed has its id, or its stops and times.
     Conflict(String, Refusal),
     /// It may be a trip that could not be read.
@@ -61,6 +64,8 @@ pub(super) struct Survey {
     taken: HashMap<String, Option<Refusal>>,
     /// The ids of new departures whose key is taken.
     spare_ids: HashMap<usize, String>,
+    /// The route and day of each live trip that has no departure.
+    left_over: HashSet<(u64, Date)>,
 }
 
 impl Survey {
@@ -73,6 +78,7 @@ impl Survey {
             matches: Matches { of_trips: Vec::new(), of_departures: Vec::new() },
             taken: HashMap::new(),
             spare_ids: HashMap::new(),
+            left_over: HashSet::new(),
         };
         let mut builder = Departures::new(import.feed);
         survey.read_trips(client, import, &mut builder).await?;
@@ -86,6 +92,9 @@ impl Survey {
         let given = survey.resolve(&import.matches)?;
         survey.matches = matching::find(&survey.trips, &survey.departures, &given);
         survey.choose_spare_ids();
+        let trips = survey.trips.iter().zip(&survey.matches.of_trips);
+        let left_over = trips.filter(|(trip, found)| !trip.cancelled && **found == Match::None);
+        survey.left_over = left_over.map(|(trip, _)| (trip.departure.route, trip.day)).collect();
         Ok(survey)
     }
 
@@ -214,9 +223,13 @@ impl Survey {
                     let is_reported = failed.binary_search_by_key(&key, |(id, _)| id).is_ok();
                     return (!is_reported).then(|| Target::Unknown(&failed[0].1));
                 }
+                let has_rival = |it: &Departure| self.left_over.contains(&(it.route, day));
                 Some(match self.taken.get(key) {
                     Some(Some(refusal)) => Target::Conflict(key.clone(), *refusal),
-                    _ => Target::New(self.spare_ids.get(&index).unwrap_or(key).clone()),
+                    _ => Target::New {
+                        id: self.spare_ids.get(&index).unwrap_or(key).clone(),
+                        has_rival: self.departures.get(index).is_some_and(has_rival),
+                    },
                 })
             }
             _ => None,

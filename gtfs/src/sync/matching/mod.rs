@@ -56,11 +56,13 @@ pub(super) fn find(
     // A cancelled or foreign trip must not take the departure of one that can have bookings.
     let live: Filter = |trip| trip.owner != Owner::Unlikely && !trip.cancelled;
     let cancelled: Filter = |trip| trip.owner != Owner::Unlikely && trip.cancelled;
+    let foreign: Filter = |trip| trip.owner == Owner::Unlikely && !trip.cancelled;
     matcher.pair_equal(live);
     matcher.pair_equal(cancelled);
     matcher.pair_similar(live);
     matcher.pair_similar(cancelled);
-    matcher.pair_equal(|trip| trip.owner == Owner::Unlikely && !trip.cancelled);
+    matcher.pair_equal(foreign);
+    matcher.pair_similar(foreign);
     matcher.matches
 }
 

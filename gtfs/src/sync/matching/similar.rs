@@ -9,6 +9,7 @@ use super::neighbours::Neighbours;
 use super::{Filter, Indexed, Match, Matcher};
 use crate::names::split_key;
 use crate::sync::departure::{Departure, Visit};
+use crate::sync::survey::OnSale;
 
 /// A departure with another id is compared with a trip within this time.
 const WINDOW_S: i64 = 30 * 60;
@@ -62,6 +63,25 @@ impl Pair {
     }
 }
 
+/// How reliable the publisher's trip ids are.
+#[derive(Default)]
+struct IdHistory<'a> {
+    /// The keys of each [`Series`] that has kept all of them in their order.
+    stable: HashSet<&'a str>,
+    /// The routes with a trip that has another id than at the last sync, and than at its import.
+    renumbered_now: HashSet<u64>,
+    renumbered_ever: HashSet<u64>,
+}
+
+impl IdHistory<'_> {
+    /// Whether the trip's id dates from before a renumbering of its route.
+    fn may_be_reused(&self, trip: &OnSale) -> bool {
+        let Departure { key, route, .. } = &trip.departure;
+        self.renumbered_now.contains(route)
+            || trip.id.as_str() == key && self.renumbered_ever.contains(route)
+    }
+}
+
 impl Matcher<'_> {
     pub(super) fn pair_similar(&mut self, filter: Filter) {
         let Some((trips, departures)) = self.remaining(filter) else { return };
@@ -95,7 +115,7 @@ impl Matcher<'_> {
         for (pair, _) in pairs.iter().zip(open).filter(|(_, open)| *open) {
             let trip = &self.trips[pair.trip];
             // A trip without sales can be replaced by a departure that only resembles it.
-            if !trip.cancelled && (pair.certain || trip.has_sales) {
+            if !trip.cancelled && (pair.certain || trip.has_sales && !trip.owner.is_foreign()) {
                 add_candidate(&mut self.matches.of_trips[pair.trip], pair.departure);
                 add_candidate(&mut self.matches.of_departures[pair.departure], pair.trip);
             }
@@ -121,11 +141,19 @@ impl Matcher<'_> {
         let (before, after) = (ids_by_series(trips), ids_by_series(departures));
         let stable = before.into_iter().filter(|(series, ids)| after.get(series) == Some(ids));
         let stable = stable.flat_map(|(_, ids)| ids).collect();
-        found.into_iter().filter_map(|pair| self.compare(pair, &stable)).collect()
+        let mut ids = IdHistory { stable, ..IdHistory::default() };
+        for (trip, found) in self.trips.iter().zip(&self.matches.of_trips) {
+            if let Match::One(at) = found {
+                let Departure { key, route, .. } = &self.departures[*at];
+                ids.renumbered_now.extend((trip.departure.key != *key).then_some(route));
+                ids.renumbered_ever.extend((trip.id.as_str() != key).then_some(route));
+            }
+        }
+        found.into_iter().filter_map(|pair| self.compare(pair, &ids)).collect()
     }
 
     /// `None` if the two are different departures.
-    fn compare(&self, (trip, departure): (usize, usize), stable: &HashSet<&str>) -> Option<Pair> {
+    fn compare(&self, (trip, departure): (usize, usize), ids: &IdHistory<'_>) -> Option<Pair> {
         let on_sale = &self.trips[trip];
         let (old, new) = (&on_sale.departure, &self.departures[departure]);
         let (same_id, same_route) = (old.key == new.key, old.route == new.route);
@@ -148,9 +176,9 @@ impl Matcher<'_> {
         let shift = total / shifts.len() as i64;
         let certain = match (same_id, same_route) {
             (true, _) if !on_sale.has_sales && !on_sale.cancelled => true,
-            (true, true) => shift <= MAX_SAME_ID_SHIFT_S,
+            (true, true) if !ids.may_be_reused(on_sale) => shift <= MAX_SAME_ID_SHIFT_S,
             (false, true) if old.has_frequency() => shift <= MAX_FREQUENCY_SHIFT_S,
-            (true, false) | (false, true) => shift <= MAX_SHIFT_S,
+            (true, _) | (false, true) => shift <= MAX_SHIFT_S,
             (false, false) if shift == 0 || old.route == 0 => false,
             (false, false) => return None,
         };
@@ -163,7 +191,10 @@ impl Matcher<'_> {
             same_route,
             same_title: old.title == new.title,
             same_id,
-            stable_id: same_id && shift <= MAX_SAME_ID_SHIFT_S && stable.contains(&*old.key),
+            stable_id: same_id
+                && certain
+                && shift <= MAX_SAME_ID_SHIFT_S
+                && ids.stable.contains(&*old.key),
         })
     }
 }
