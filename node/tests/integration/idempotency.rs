@@ -38,8 +38,8 @@ macro_rules! clear_status {
     ($fields:tt $($message:ident)+) => { $(clear_status!(@ $message $fields);)+ };
 }
 
-clear_status!([replayed state superseded] HoldResponse ExtendResponse BeginPaymentResponse);
-clear_status!([replayed state superseded] ConfirmResponse CancelResponse SwapResponse);
+clear_status!([replayed state superseded places] HoldResponse ExtendResponse BeginPaymentResponse);
+clear_status!([replayed state superseded places] ConfirmResponse CancelResponse SwapResponse);
 clear_status!([replayed superseded] BlockResponse UnblockResponse);
 clear_status!([replayed] OpenTripResponse SetSaleResponse ReleaseResponse);
 
