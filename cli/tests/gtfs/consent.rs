@@ -75,3 +75,30 @@ fn an_archived_trip_is_not_opened_again() {
     assert_eq!([&result["past"], &result["new"], &result["unchanged"]], [1, 0, 1]);
     assert!(!cluster.takes_holds("t@2001-01-01"));
 }
+
+#[test]
+fn a_repeated_plan_says_that_nothing_is_left() {
+    let cluster = Cluster::start();
+    let preview = cluster.import(&feed(), "--dry-run", 0);
+    let options = format!("--sync --plan {}", preview["plan_id"].as_str().unwrap());
+    cluster.import(&feed(), &options, 0);
+    let text = cluster.text(&feed(), &options, 4);
+    assert!(text.contains("nothing is left to change") && !text.contains("trip refused"), "{text}");
+}
+
+#[test]
+fn dropped_waitlist_entries_are_reported() {
+    let cluster = Cluster::start();
+    cluster.sync(&feed(), "--layout samples/layouts/minibus.txt", 0);
+    cluster.book(FIRST, "1A 1B 2A 2B 2C 3A 3B 3C");
+    cluster.book(FIRST, "4A 4B 4C 5A 5B 5C 5D");
+    for legs in ["1..2", "0..2"] {
+        cluster.cli.json(&format!("waitlist join {FIRST} --legs {legs}"), 0);
+    }
+    let vanished = cluster.sync(&timetable("x=20:00"), "--dry-run", 0);
+    assert_eq!(vanished["trips"][1]["waitlist_dropped"], 2);
+    let direct = feed().edit("stop_times.txt", "t,09:00:00,09:10:00,b,2\n", "");
+    let trip = &cluster.sync(&direct, "", 0)["trips"][0];
+    assert_eq!(trip["waitlist_dropped"], 1);
+    assert_eq!(trip["details"][0], "dropped from the waitlist: 1");
+}

@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::import::{Cluster, SECOND, feed, statuses};
+use crate::network::network;
 use crate::sync::timetable;
 
 #[test]
@@ -58,4 +59,15 @@ fn cut_off_tables_change_no_trip_that_they_may_describe() {
             assert_eq!(cluster.trip(trip).version, version, "{id} {index}: {result}");
         }
     }
+}
+
+#[test]
+fn a_trip_without_stop_times_blocks_removals_only_on_its_route() {
+    let cluster = Cluster::start();
+    cluster.sync(&network("t R A@8:00 B@9:00; u R A@16:00 B@17:00"), "", 0);
+    let same_route = network("t R A@8:00 B@9:00; stub R");
+    let text = cluster.text(&same_route, "--sync --days 1 --feed-id rail", 4);
+    assert!(text.contains("1 in the feed, left as they are"), "{text}");
+    cluster.sync_twice("t R A@8:00 B@9:00; stub Q", "", 0);
+    assert_eq!(cluster.routes(), "t=A,B");
 }

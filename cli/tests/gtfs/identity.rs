@@ -1,16 +1,20 @@
 //! Departures keep their trips when a publisher changes ids.
 
+use client_sdk::pb;
 use serde_json::json;
 
 use crate::import::{Cluster, FIRST, feed, statuses};
 use crate::sync::timetable;
 
 impl Cluster {
-    /// The live trips with this prefix and their local departure times, such as `t=8:00 u=16:00`.
-    fn departures(&self, prefix: &str) -> String {
+    pub(crate) fn live_trips(&self, prefix: &str) -> Vec<pb::GetTripResponse> {
         let all = self.with_client(async |client| client.list_trips(prefix, 100).await.unwrap());
-        let live = all.iter().map(|trip| self.trip(&trip.trip_id)).filter(|trip| !trip.cancelled);
-        let texts = live.map(|trip| {
+        all.iter().map(|trip| self.trip(&trip.trip_id)).filter(|trip| !trip.cancelled).collect()
+    }
+
+    /// The live trips with this prefix and their local departure times, such as `t=8:00 u=16:00`.
+    pub(crate) fn departures(&self, prefix: &str) -> String {
+        let texts = self.live_trips(prefix).into_iter().map(|trip| {
             let id = trip.trip_id[prefix.len()..].replace("@2090-06-01", "");
             let minutes = trip.stops[0].departure_ms / 60_000 + 120;
             format!("{id}={}:{:02}", minutes / 60 % 24, minutes % 60)
@@ -139,4 +143,50 @@ fn trips_from_cluster_version_3_are_recognised_and_gain_ids_after_the_upgrade() 
     assert_eq!(cluster.trip(FIRST).stops[1].id, "b");
     assert_eq!(cluster.departures(""), "t=8:05 u=16:00");
     assert_eq!(cluster.lookup(FIRST, &hold)["state"], "confirmed");
+}
+
+#[test]
+fn ids_do_not_outweigh_much_closer_departures() {
+    let cluster = Cluster::start();
+    cluster.sync(&timetable("t=8:00 u=9:00 v=10:00"), "", 0);
+    cluster.book(FIRST, "1A");
+    for trips in ["t=9:07 u=10:07 v=11:07", "t=9:20 u=10:20 v=11:20"] {
+        assert_eq!(cluster.sync(&timetable(trips), "--force", 4)["ambiguous"], 3);
+        assert_eq!(cluster.departures(""), "t=8:00 u=9:00 v=10:00");
+    }
+}
+
+#[test]
+fn trips_that_the_operator_has_delayed_keep_their_departures() {
+    let cluster = Cluster::start();
+    let (planned, adopted) = ("t=8:00 u=8:45 v=9:30", "x=8:45 y=9:30 z=9:30");
+    cluster.sync(&timetable(planned), "", 0);
+    for (trips, expected) in
+        [(planned, planned), ("x=8:00 y=8:45 z=9:30", planned), (adopted, "t=8:45 u=9:30 v=9:30")]
+    {
+        for trip in [FIRST, "u@2090-06-01"] {
+            cluster.cli.json(&format!("trip update {trip} --delay 45m"), 0);
+        }
+        cluster.sync(&timetable(trips), "", 0);
+        assert_eq!(cluster.departures(""), expected);
+        assert_eq!(cluster.sync(&timetable(trips), "", 0)["unchanged"], 3);
+    }
+}
+
+#[test]
+fn a_delayed_trip_without_stored_feed_times_is_ambiguous_under_a_new_id() {
+    let cluster = Cluster::start().restart("--data-dir old --max-cluster-version 3");
+    cluster.sync(&timetable("t=8:00"), "", 0);
+    cluster.book(FIRST, "1A");
+    cluster.cli.json(&format!("trip update {FIRST} --delay 45m"), 0);
+    assert_eq!(statuses(&cluster.sync(&timetable("x=8:00"), "", 4)), json!([[FIRST, "ambiguous"]]));
+    assert_eq!(cluster.departures(""), "t=8:45");
+}
+
+#[test]
+fn a_departure_that_leaves_the_imported_days_is_not_counted_as_opened() {
+    let cluster = Cluster::start();
+    cluster.sync(&timetable("t=24:30"), "", 0);
+    let result = cluster.sync(&timetable("t=0:30"), "", 0);
+    assert_eq!(["found", "opened", "new", "changed"].map(|count| &result[count]), [1; 4]);
 }

@@ -17,6 +17,8 @@ mod damage;
 mod identity;
 mod import;
 mod mutations;
+mod network;
+mod overlaps;
 mod property;
 mod stops;
 mod sync;

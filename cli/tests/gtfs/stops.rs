@@ -4,6 +4,7 @@ use client_sdk::{UpdateTrip, pb};
 use serde_json::json;
 
 use crate::import::{Cluster, FIRST, feed};
+use crate::network::network;
 
 #[test]
 fn another_platform_or_a_corrected_name_keeps_bookings() {
@@ -64,4 +65,60 @@ fn expected_times_stay_until_their_planned_time_changes() {
     let dropped = json!("Celle: expected arrival none (was 2090-06-01T08:01:00Z)");
     assert_eq!(result["trips"][0]["details"][1], dropped);
     assert_eq!(cluster.trip(FIRST).stops[0], stops[0]);
+}
+
+const NUMBERED: &str = "t R 1=Aach@8:00 2=Bonn@9:00 3=Celle@10:00";
+
+#[test]
+fn a_stop_id_that_is_reused_for_another_place_takes_no_booking_there() {
+    let cluster = Cluster::start();
+    cluster.sync(&network(NUMBERED), "", 0);
+    let hold = cluster.book(FIRST, "1A");
+    let stops = cluster.trip(FIRST).stops;
+    let shifted = "t R 1=Xanten@7:30 2=Aach-Hbf@8:00 3=Bonn-Hbf@9:00 4=Celle-Hbf@10:00";
+    for trips in [
+        "t R 1=Aach@8:00 2=Bonn@9:00 3=Dresden@10:00; u Q 4=Celle@12:00 1=Aach@14:00",
+        "t R 1=Xanten@7:30 2=Aach-Hbf@8:00 3=Bonn@9:00 4=Celle@10:00",
+        shifted,
+    ] {
+        assert_eq!(cluster.sync_twice(trips, "", 4)["trips"][0]["bookings"][0]["hold"], hold);
+        assert_eq!(cluster.trip(FIRST).stops, stops);
+    }
+    assert_eq!(cluster.sync_twice(shifted, "--rename-stops", 0)["retimed"], 0);
+    assert_eq!(cluster.lookup(FIRST, &hold)["legs"], "1..3");
+}
+
+#[test]
+fn renaming_is_neither_offered_nor_applied_against_known_names() {
+    let cluster = Cluster::start();
+    cluster.sync(&network("t R A@8:00 B@9:00 C@10:00"), "", 0);
+    let hold = cluster.book(FIRST, "1A");
+    for trips in [
+        "t R B@9:00 C@10:00 D@11:00",
+        "t R A@8:00 B@9:00",
+        "t R A@8:00 B@9:00 D@10:00; u Q C@12:00 A@14:00",
+    ] {
+        for options in ["", "--rename-stops"] {
+            let text = cluster.sync(&network(trips), options, 4).to_string();
+            assert!(text.contains(&hold) && !text.contains("--rename-stops"), "{text}");
+        }
+    }
+}
+
+#[test]
+fn bookings_at_a_renamed_stop_are_listed() {
+    let cluster = Cluster::start();
+    cluster.sync(&network(NUMBERED), "", 0);
+    cluster.book(FIRST, "1A");
+    cluster.book(FIRST, "1B --legs 0..1");
+    let [same_id, other_id] = ["3=Zelle", "4=Kelle"].map(|it| NUMBERED.replace("3=Celle", it));
+    assert!(cluster.sync(&network(&other_id), "", 4).to_string().contains("--rename-stops"));
+    for (trips, options, reason) in [
+        (same_id, "", "alights at Zelle (was Celle)"),
+        (other_id, "--rename-stops", "alights at Kelle (was Zelle)"),
+    ] {
+        let result = cluster.sync_twice(&trips, options, 0);
+        let listed = result["trips"][0]["renamed"].as_array().unwrap();
+        assert_eq!(Vec::from_iter(listed.iter().map(|it| &it["reason"])), [reason]);
+    }
 }

@@ -1,5 +1,7 @@
 //! Previews and applies changes. A change fails if it would affect other bookings than it listed.
 
+use std::collections::{HashMap, HashSet};
+
 use client_sdk::ids::TripId;
 use client_sdk::pb::{self, Code, Problem};
 use client_sdk::{CancelTrip, DeleteTrip, Error, OpenTrip, SetSale, UpdateTrip};
@@ -7,6 +9,7 @@ use futures::TryStreamExt as _;
 
 use super::difference::time;
 use super::source_key::SourceKey;
+use super::stops::StopMatch;
 use super::survey::OnSale;
 use super::{AffectedBooking, Importer, Mode, Outcome, Refusal, Status, has_passed, hash, stops};
 
@@ -69,25 +72,41 @@ impl Importer<'_> {
         &self,
         current: &pb::GetTripResponse,
         wanted: OpenTrip,
+        matched: &StopMatch,
         key: Option<SourceKey>,
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
         let update = pb::TripUpdate {
             rules: (current.rules != Some(wanted.rules)).then_some(wanted.rules),
-            rename_stops: self.import.rename_stops && wanted.stops.len() == current.stops.len(),
+            rename_stops: matched.by_position,
             title: Some(wanted.title.clone()),
-            stops: stops::without_reassigned_ids(&current.stops, &wanted.stops),
+            stops: matched.for_update(&current.stops, &wanted.stops),
             source: Some(self.import.source),
             source_key: key.map(|key| key.encode()),
             ..Default::default()
         };
         let preview = self.client.preview_update(&wanted.trip, &update).await?;
         outcome.change =
-            Some(hash(&(self.hash_of(&wanted), current.incarnation, update.rename_stops)));
+            Some(hash(&(self.hash_of(&wanted), current.incarnation, &matched.indexes)));
         outcome.kept = preview.kept;
         outcome.bookings = preview.moves.into_iter().map(moved).collect();
         outcome.retimed = preview.retimings.into_iter().map(retimed).collect();
         outcome.allocations = preview.allocations.iter().filter_map(shrunk).collect();
+        outcome.drop_waitlist(preview.waitlist_dropped);
+        let names = matched.new_names(&current.stops, &wanted.stops);
+        if !names.is_empty() {
+            let holds = self.holds(&wanted.trip).await?;
+            let listed: HashSet<_> = outcome.bookings.iter().map(|it| &it.hold).collect();
+            let all = holds.into_iter().filter_map(|hold| renamed(hold, &current.stops, &names));
+            outcome.renamed = all.filter(|it| !listed.contains(&it.hold)).collect();
+        }
+        if preview.unfit > 0 {
+            for &(old, new) in &matched.possible_renames {
+                let (old, new) = (&current.stops[old].name, &wanted.stops[new].name);
+                outcome.details.push(format!("{new}: another stop, or a new name of {old}"));
+                outcome.may_be_renamed = true;
+            }
+        }
         let ends = preview.unfit > 0 || preview.shrunk > 0;
         if !self.may_apply(ends, outcome) {
             return Ok(());
@@ -104,6 +123,11 @@ impl Importer<'_> {
             self.set_ids(&wanted.trip, wanted.stops, None).await?;
         }
         Ok(())
+    }
+
+    async fn holds(&self, trip: &TripId) -> Result<Vec<pb::GetHoldResponse>, Error> {
+        let request = pb::ListHoldsRequest { trip_id: trip.to_string(), ..Default::default() };
+        self.client.list_holds(request).try_collect().await
     }
 
     /// Stores the ids of the stops that a trip already has.
@@ -131,9 +155,13 @@ impl Importer<'_> {
         outcome.status = Status::Vanished;
         outcome.change = Some(current.incarnation);
         outcome.allocations = allocations(&current);
-        let holds = pb::ListHoldsRequest { trip_id: trip.id.to_string(), ..Default::default() };
         let ended = |hold| AffectedBooking::new(hold, "ends with the trip".into());
-        outcome.bookings = self.client.list_holds(holds).map_ok(ended).try_collect().await?;
+        outcome.bookings = self.holds(&trip.id).await?.into_iter().map(ended).collect();
+        if self.stores_ids(&trip.id).await? {
+            let trip_id = trip.id.to_string();
+            let request = pb::ListWaitlistRequest { trip_id, page_size: 1, ..Default::default() };
+            outcome.drop_waitlist(self.client.list_waitlist_page(request).await?.length);
+        }
         if !self.may_apply(outcome.affects_sales(), outcome) {
             return Ok(());
         }
@@ -215,6 +243,20 @@ fn moved(change: pb::Move) -> AffectedBooking {
         why => format!("ends with the update: {why}"),
     };
     AffectedBooking::new(change.hold.unwrap_or_default(), reason)
+}
+
+/// `None` if the hold neither starts nor ends at a stop that gets one of the new `names`.
+fn renamed(
+    hold: pb::GetHoldResponse,
+    stops: &[pb::Stop],
+    names: &HashMap<usize, &str>,
+) -> Option<AffectedBooking> {
+    let legs = hold.legs?;
+    let ends = [("boards", legs.from as usize), ("alights", legs.to as usize)];
+    let parts = Vec::from_iter(ends.into_iter().filter_map(|(what, at)| {
+        names.get(&at).map(|name| format!("{what} at {name} (was {})", stops[at].name))
+    }));
+    (!parts.is_empty()).then(|| AffectedBooking::new(hold, parts.join(", ")))
 }
 
 fn retimed(change: pb::Retiming) -> AffectedBooking {

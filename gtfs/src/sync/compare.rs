@@ -1,11 +1,14 @@
 //! Decides the status of each departure and of each trip without one.
 
+use std::sync::atomic::Ordering;
+
 use client_sdk::ids::TripId;
 use client_sdk::pb::{self, Code, Problem};
 use client_sdk::{Error, OpenTrip, TripView};
 
 use super::ownership::Owner;
 use super::source_key::SourceKey;
+use super::stops::StopMatch;
 use super::survey::{OnSale, Target};
 use super::{Importer, Mode, Outcome, Refusal, Status, difference, has_passed, hash, stops};
 use crate::TripInstance;
@@ -16,12 +19,13 @@ const MAX_ATTEMPTS: usize = 10;
 impl Importer<'_> {
     pub(super) async fn import_departure(
         &self,
+        index: usize,
         instance: TripInstance,
         target: Target<'_>,
     ) -> Outcome {
-        let instance = &instance;
+        let (instance, blockers) = (&instance, self.survey.blockers(index));
         let mut outcome = match target {
-            Target::Existing(trip) => self.follow(trip, Some(instance)).await,
+            Target::Existing(trip) => self.follow(trip, Some(instance), &blockers).await,
             Target::New { id, has_rival: true }
                 if self.damage.may_be_fragment(&instance.trip_key) =>
             {
@@ -32,7 +36,7 @@ impl Importer<'_> {
             }
             Target::New { id, .. } => {
                 let mut outcome = Outcome::new(&id);
-                let result = self.add(instance, None, &mut outcome).await;
+                let result = self.add(instance, None, &blockers, &mut outcome).await;
                 outcome.with_result(result)
             }
             Target::Conflict(id, refusal) => {
@@ -47,6 +51,7 @@ impl Importer<'_> {
                 outcome.with_result(Err(error.clone()))
             }
         };
+        outcome.outside_range = !self.import.includes(instance.service_date, 0);
         outcome.departed = instance.stops[0].departure_ms.is_some_and(has_passed);
         outcome
     }
@@ -63,13 +68,18 @@ impl Importer<'_> {
         // Publishers drop past days from their feeds.
         let is_history = self.import.feed.service_span().is_some_and(|(first, _)| day < first)
             && has_passed(trip.departure.start.saturating_mul(1000));
-        if !outcome.candidates.is_empty() {
+        if !outcome.candidates.is_empty() && trip.tagged && trip.owner.is_foreign() {
+            outcome.status = Status::Conflict;
+            outcome.refuse(Refusal::OtherFeed);
+        } else if !outcome.candidates.is_empty() {
             outcome.status = Status::Ambiguous;
             outcome.refuse(Refusal::Ambiguous);
         } else if trip.cancelled || is_history || trip.owner.is_foreign() {
             outcome.status = Status::Ignored;
         } else if let Some(cause) = self.damage.of_missing(&trip.departure, day) {
             outcome.leave_unreadable(cause);
+        } else if self.fragments.contains(&(trip.departure.route, trip.day)) {
+            outcome.leave_unreadable("a new trip in stop_times.txt may be its cut-off rest");
         } else if trip.owner == Owner::Unknown {
             outcome.status = Status::Unclaimed;
         } else if !self.damage.covers(day) {
@@ -77,24 +87,32 @@ impl Importer<'_> {
         } else if self.import.mode == Mode::Open {
             outcome.status = Status::Vanished;
         } else {
-            return self.follow(trip, None).await;
+            return self.follow(trip, None, &[]).await;
         }
         outcome
     }
 
     /// Makes a trip match its departure, or cancels it if it has none.
-    async fn follow(&self, trip: &OnSale, instance: Option<&TripInstance>) -> Outcome {
+    async fn follow(
+        &self,
+        trip: &OnSale,
+        instance: Option<&TripInstance>,
+        blockers: &[&OnSale],
+    ) -> Outcome {
         let outdated =
             |error: &Error| matches!(error.code(), Code::VersionMismatch | Code::BookingsAffected);
         let mut attempts = 1;
         loop {
             let mut outcome = Outcome::new(trip.id.as_str());
             let result = match instance {
-                Some(instance) => self.compare(trip, instance, &mut outcome).await,
+                Some(instance) => self.compare(trip, instance, blockers, &mut outcome).await,
                 None => self.cancel(trip, &mut outcome).await,
             };
             if attempts == MAX_ATTEMPTS || outcome.applied || !result.as_ref().is_err_and(outdated)
             {
+                let would_apply =
+                    self.import.mode == Mode::Preview && result.is_ok() && outcome.change.is_some();
+                trip.synced.store(outcome.applied || would_apply, Ordering::Relaxed);
                 return outcome.with_result(result);
             }
             attempts += 1;
@@ -115,6 +133,7 @@ impl Importer<'_> {
         &self,
         instance: &TripInstance,
         withdrawn: Option<&pb::GetTripResponse>,
+        blockers: &[&OnSale],
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
         // The cluster keeps no record of archived trips.
@@ -133,8 +152,12 @@ impl Importer<'_> {
         if outcome.trip != instance.trip_key {
             outcome.details.push(format!("id in the feed: {}", instance.trip_key));
         }
+        if !blockers.is_empty() {
+            hold_back(blockers, outcome);
+            return Ok(());
+        }
         outcome.details.extend(withdrawn.map(|_| "runs again, with the import's layout".into()));
-        let key = SourceKey::new(self.import.feed, instance);
+        let key = SourceKey::new(self.import.feed, instance, &wanted.stops);
         self.open(wanted, &key, withdrawn.is_some(), outcome).await
     }
 
@@ -142,11 +165,13 @@ impl Importer<'_> {
         &self,
         trip: &OnSale,
         instance: &TripInstance,
+        blockers: &[&OnSale],
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
-        let key = SourceKey::new(self.import.feed, instance);
+        let feed_stops = stops::to_wire(instance);
+        let key = SourceKey::new(self.import.feed, instance, &feed_stops);
         let only_opens = self.import.mode == Mode::Open;
-        let definition = || hash(&(&instance.title, &stops::to_wire(instance), &key));
+        let definition = || hash(&(&instance.title, &feed_stops, &key));
         if !only_opens && trip.definition == Some(definition()) {
             outcome.status = Status::Unchanged;
             return Ok(());
@@ -154,14 +179,13 @@ impl Importer<'_> {
         let mut current = self.read(trip).await?;
         if current.cancelled {
             if SourceKey::of(&current).is_some_and(|key| key.withdrawn) {
-                return self.add(instance, Some(&current), outcome).await;
+                return self.add(instance, Some(&current), blockers, outcome).await;
             }
             outcome.status = Status::Cancelled;
             return Ok(());
         }
         let mut wanted = self.request(&trip.id, instance, current.rules);
         difference::keep_equivalent_names(&current, &mut wanted);
-        stops::keep_expected_times(&current.stops, &mut wanted.stops);
         let damage = self.damage.of_update(&key.trip, &current.stops, &wanted);
         let stored_stops = current.stops.clone();
         // Other ids alone are no reason for a plain import to refuse a trip.
@@ -170,10 +194,18 @@ impl Importer<'_> {
             stops::clear_ids(&mut current.stops);
             stops::clear_ids(&mut wanted.stops);
         }
-        outcome.details = difference::describe(&current, &wanted);
+        let rename = self.import.rename_stops;
+        let matched = StopMatch::new(&current.stops, &wanted.stops, &self.stop_names, rename);
+        matched.keep_expected_times(&current.stops, &mut wanted.stops);
+        outcome.details = difference::describe(&current, &wanted, &matched);
         outcome.details.extend(key.iter().flat_map(|key| difference::describe_key(&current, key)));
         if outcome.details.is_empty() && current.stops != wanted.stops {
             outcome.details.push("stop ids added".into());
+        }
+        if outcome.details.is_empty()
+            && key.as_ref().is_some_and(|it| it.schedule != trip.published)
+        {
+            outcome.details.push("the feed now has the trip's times".into());
         }
         if current.source != self.import.source {
             outcome.details.push("feed id added".into());
@@ -183,7 +215,8 @@ impl Importer<'_> {
         match (changed, only_opens, damage) {
             (true, _, Some(cause)) => outcome.leave_unreadable(cause),
             (true, true, None) => outcome.refuse(Refusal::Differs),
-            (true, false, None) => self.update(&current, wanted, key, outcome).await?,
+            (true, false, None) if !blockers.is_empty() => hold_back(blockers, outcome),
+            (true, false, None) => self.update(&current, wanted, &matched, key, outcome).await?,
             (false, true, _) => self.check_layout(wanted.stops(stored_stops), outcome).await?,
             (false, false, _) => {}
         }
@@ -217,4 +250,13 @@ impl Importer<'_> {
             .stops(stops::to_wire(instance))
             .rules((self.import.rules)(rules.unwrap_or_default()))
     }
+}
+
+/// Refuses a departure that would be on sale twice.
+fn hold_back(blockers: &[&OnSale], outcome: &mut Outcome) {
+    let lines = blockers.iter().map(|trip| format!("overlaps {}, which stays on sale", trip.id));
+    outcome.details.splice(..0, lines);
+    let is_foreign = blockers.iter().any(|trip| trip.owner.is_foreign());
+    outcome.status = if is_foreign { Status::Conflict } else { Status::Ambiguous };
+    outcome.refuse(if is_foreign { Refusal::OtherFeed } else { Refusal::Overlaps });
 }

@@ -88,11 +88,14 @@ impl<'a> Damage<'a> {
         let lost_frequencies = own.is_some_and(|trip| trip.departures.is_none())
             || feed.report.empty.contains(&"frequencies.txt");
         let skipped = feed.may_have_skipped(base, date);
+        let route_skipped = [old.route, 0].iter().any(|route| day.skipped_routes.contains(route));
+        // A renamed route can be any route, and a cut in an ungrouped file can affect any trip.
+        let may_be_affected = route_skipped || old.route == 0 || feed.last_trip.is_none();
         if exception == Some(false) && !skipped {
             None
-        } else if day.lost_stop_times {
+        } else if day.lost_stop_times && may_be_affected {
             Some("trips of this day have no rows in stop_times.txt")
-        } else if skipped || [old.route, 0].iter().any(|route| day.skipped_routes.contains(route)) {
+        } else if skipped || route_skipped {
             Some("rows that may describe this trip were skipped")
         } else if old.has_frequency() && lost_frequencies {
             Some("the trip has no rows in frequencies.txt")

@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use client_sdk::{pb, source_tag};
+use serde::{Deserialize, Serialize};
 
 use super::difference::normalized;
 use super::hash;
@@ -20,7 +21,59 @@ pub(super) struct Departure {
     pub(super) route_id: u64,
     /// Unix seconds.
     pub(super) start: i64,
+    /// See [`Schedule::times`].
+    pub(super) times: u64,
     pub(super) pattern: Arc<Pattern>,
+}
+
+/// The planned times of a departure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) struct Schedule {
+    /// Unix seconds.
+    pub(super) start: i64,
+    /// The hash of all times, counted from the start. It is stored, so it must not change.
+    pub(super) times: u64,
+}
+
+impl Schedule {
+    pub(super) fn of(stops: &[pb::Stop]) -> Self {
+        let start = seconds(&stops[0])[1];
+        let times = stops.iter().flat_map(seconds).map(|time| (time - start).to_le_bytes());
+        Self { start, times: xxhash_rust::xxh3::xxh3_64(Vec::from_iter(times).as_flattened()) }
+    }
+}
+
+/// Consecutive visits of a departure.
+#[derive(Clone, Copy)]
+pub(super) struct Section<'a> {
+    /// The start of the whole departure.
+    pub(super) start: i64,
+    pub(super) visits: &'a [Visit],
+}
+
+/// A visit that another section also has.
+pub(super) struct CommonStop {
+    pub(super) index: usize,
+    pub(super) shift_s: i64,
+}
+
+impl Section<'_> {
+    /// The stops that both visit in the same order, at most `window_s` apart.
+    pub(super) fn common_stops(self, other: Section<'_>, window_s: i64) -> Vec<CommonStop> {
+        let shift = |was: &Visit, is: &Visit| {
+            let of = |at: usize| (other.start + is.times[at] - self.start - was.times[at]).abs();
+            of(0).min(of(1))
+        };
+        let (mut rest, mut common) = (other.visits, Vec::new());
+        for (index, was) in self.visits.iter().enumerate() {
+            let is_near = |is: &Visit| was.same_stop(is) && shift(was, is) <= window_s;
+            if let Some(at) = rest.iter().position(is_near) {
+                common.push(CommonStop { index, shift_s: shift(was, &rest[at]) });
+                rest = &rest[at + 1..];
+            }
+        }
+        common
+    }
 }
 
 /// Stops and travel times, shared by all departures that have them.
@@ -30,7 +83,6 @@ pub(super) struct Pattern {
     /// Hashes over all visits.
     pub(super) names: u64,
     pub(super) ids: u64,
-    pub(super) times: u64,
 }
 
 pub(super) struct Visit {
@@ -49,6 +101,10 @@ impl Visit {
 }
 
 impl Departure {
+    pub(super) fn section(&self) -> Section<'_> {
+        Section { start: self.start, visits: &self.pattern.visits }
+    }
+
     /// Whether the key ends in a time of day.
     pub(super) fn has_frequency(&self) -> bool {
         self.key.rsplit_once('@').is_some_and(|(_, day)| day.contains('T'))
@@ -89,9 +145,17 @@ impl Departures {
         let named =
             [title].into_iter().chain(starts).map(label).find(|it| self.routes.contains(it));
         let route = named.or_else(|| self.routes_by_id.get(&key.route).copied()).unwrap_or(0);
-        let start = seconds(&stops[0])[1];
+        let Schedule { start, times } = Schedule::of(stops);
         let pattern = self.pattern(start, stops);
-        Departure { key: key.trip, title: label(title), route, route_id: key.route, start, pattern }
+        Departure {
+            key: key.trip,
+            title: label(title),
+            route,
+            route_id: key.route,
+            start,
+            times,
+            pattern,
+        }
     }
 
     fn pattern(&mut self, start: i64, stops: &[pb::Stop]) -> Arc<Pattern> {
@@ -106,8 +170,7 @@ impl Departures {
             }));
             let [names, ids] =
                 [0, 1].map(|at| hash(&Vec::from_iter(visits.iter().map(|it| it.labels[at]))));
-            let times = hash(&Vec::from_iter(visits.iter().map(|visit| visit.times)));
-            Arc::new(Pattern { visits, names, ids, times })
+            Arc::new(Pattern { visits, names, ids })
         });
         pattern.clone()
     }

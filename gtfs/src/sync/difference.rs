@@ -4,7 +4,7 @@ use client_sdk::{OpenTrip, pb};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::source_key::SourceKey;
-use super::stops::align;
+use super::stops::StopMatch;
 
 /// A name without differences in encoding, such as no-break spaces or decomposed accents.
 pub(super) fn normalized(name: &str) -> String {
@@ -24,14 +24,18 @@ pub(super) fn keep_equivalent_names(current: &pb::GetTripResponse, wanted: &mut 
 }
 
 /// Lists the changes to the title, stops and rules.
-pub(super) fn describe(current: &pb::GetTripResponse, wanted: &OpenTrip) -> Vec<String> {
+pub(super) fn describe(
+    current: &pb::GetTripResponse,
+    wanted: &OpenTrip,
+    stops: &StopMatch,
+) -> Vec<String> {
     let mut changes = Vec::new();
     if current.title != wanted.title {
         changes.push(format!("title: {} (was {})", wanted.title, current.title));
     }
     let removed = |stop: &pb::Stop| format!("{}: stop removed", stop.name);
     let mut next = 0;
-    for (new, at) in wanted.stops.iter().zip(align(&current.stops, &wanted.stops)) {
+    for (new, at) in wanted.stops.iter().zip(stops.indexes.iter().copied()) {
         let Some(at) = at else {
             changes.push(format!("{}: stop added", new.name));
             continue;
@@ -54,7 +58,7 @@ pub(super) fn describe_key(current: &pb::GetTripResponse, key: &SourceKey) -> Ve
     let mut changes = Vec::from_iter(old.is_none().then(|| "stop ids added".to_owned()));
     if *trip != key.trip {
         changes.push(format!("id in the feed: {} (was {trip})", key.trip));
-    } else if let Some(old) = old.filter(|old| old != key) {
+    } else if let Some(old) = old.filter(|old| old.withdrawn || old.route != key.route) {
         changes.push(if old.withdrawn { "runs again" } else { "route id changed" }.into());
     }
     changes

@@ -13,10 +13,11 @@ mod outcome;
 mod ownership;
 mod plan;
 mod source_key;
+mod stop_names;
 mod stops;
 mod survey;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::hash::{Hash, Hasher as _};
 use std::sync::OnceLock;
 
@@ -27,7 +28,9 @@ use jiff::civil::Date;
 use self::damage::Damage;
 pub use self::outcome::{AffectedBooking, Outcome, Refusal, Status, TripError};
 pub use self::plan::Plan;
+use self::stop_names::StopNames;
 use self::survey::Survey;
+use crate::names::split_key;
 use crate::time::days_between;
 use crate::{Feed, Shift, TripInstance, add_days};
 
@@ -70,7 +73,7 @@ pub struct Import<'a> {
     pub plan: Option<&'a Plan>,
     /// Resolves ambiguities: for the id of a trip on sale, the key of its departure in the feed.
     pub matches: BTreeMap<String, String>,
-    /// Matches stops by position on trips that keep their number of stops.
+    /// Takes an unknown stop in the place of a missing one as renamed, unless names contradict it.
     pub rename_stops: bool,
     /// The layout of new trips.
     pub layout: pb::Layout,
@@ -99,8 +102,9 @@ impl<'a> Import<'a> {
         }
     }
 
-    /// Handles the trips of the feed, then the other trips on sale on the same days. Each trip
-    /// changes atomically, so an interrupted import can be run again.
+    /// Handles the trips of the feed, then the other trips on sale on the same days, then the
+    /// departures that take their place. Each trip changes atomically, so an interrupted import can
+    /// be run again.
     ///
     /// # Errors
     /// If the trips on sale cannot be listed, or `matches` is invalid. Errors of single trips are
@@ -108,10 +112,19 @@ impl<'a> Import<'a> {
     pub async fn run(&self, client: &Client, record: impl FnMut(Outcome)) -> Result<(), Error> {
         let survey = Survey::new(client, self).await?;
         let has_keys = survey.trips.iter().any(|trip| trip.has_key);
+        let damage =
+            Damage::new(self.feed, survey.trips.iter().map(|trip| self.feed_day(trip.day)));
+        let fragments = survey
+            .unmatched_departures()
+            .filter(|it| damage.may_be_fragment(&it.key))
+            .filter_map(|it| Some((it.route, split_key(&it.key)?.1)))
+            .collect();
         let importer = Importer {
             client,
             import: self,
-            damage: Damage::new(self.feed, survey.trips.iter().map(|trip| self.feed_day(trip.day))),
+            damage,
+            fragments,
+            stop_names: StopNames::new(self.feed),
             survey,
             layout_hash: hash(&format!("{:?}", self.layout)),
             stores_ids: if has_keys { OnceLock::from(true) } else { OnceLock::new() },
@@ -144,6 +157,9 @@ struct Importer<'a> {
     import: &'a Import<'a>,
     survey: Survey,
     damage: Damage<'a>,
+    /// The route and day of each unmatched departure that may have lost rows.
+    fragments: HashSet<(u64, Date)>,
+    stop_names: StopNames,
     layout_hash: u64,
     /// Whether the cluster stores stop ids and source keys, once that is known.
     stores_ids: OnceLock<bool>,
@@ -155,9 +171,17 @@ impl Importer<'_> {
         let places: usize = import.layout.rows.iter().map(|row| row.places.len()).sum();
         let in_flight = (MAX_PLACES_IN_FLIGHT / places.max(1)).clamp(1, MAX_TRIPS_IN_FLIGHT);
         let instances = import.instances(survey.margin).enumerate();
-        let mut imports = instances.filter_map(|(index, instance)| {
+        let start = |(index, instance): (usize, TripInstance)| {
             let target = survey.target(import, index, &instance)?;
-            Some(self.import_departure(instance, target))
+            Some(self.import_departure(index, instance, target))
+        };
+        let mut waiting = Vec::new();
+        let mut imports = instances.filter_map(|departure| {
+            if survey.blockers(departure.0).is_empty() {
+                return start(departure);
+            }
+            waiting.push(departure);
+            None
         });
         // The first trip runs alone, so that the others need not ask for the cluster version.
         if let Some(first) = imports.next() {
@@ -167,6 +191,15 @@ impl Importer<'_> {
 
         let checks = survey.unmatched(import).into_iter().map(|index| self.check_unmatched(index));
         run_all(checks, in_flight, &mut record).await;
+        while !waiting.is_empty() {
+            let mut ready =
+                Vec::from_iter(waiting.extract_if(.., |it| survey.blockers(it.0).is_empty()));
+            if ready.is_empty() {
+                // These are refused, because their predecessors stay on sale.
+                ready = std::mem::take(&mut waiting);
+            }
+            run_all(ready.into_iter().filter_map(start), in_flight, &mut record).await;
+        }
         for (trip, error) in survey.failed.values().flatten() {
             record(Outcome::new(trip).with_result(Err(error.clone())));
         }

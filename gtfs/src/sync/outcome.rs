@@ -56,6 +56,10 @@ pub struct Outcome {
     pub bookings: Vec<AffectedBooking>,
     /// Holds and bookings that stay, but depart or arrive at another time.
     pub retimed: Vec<AffectedBooking>,
+    /// Holds and bookings that stay, but start or end at a stop that gets another name.
+    pub renamed: Vec<AffectedBooking>,
+    /// Waitlist entries that lose their stop or their trip.
+    pub waitlist_dropped: u32,
     /// Channels and blocks that lose places, one line each.
     pub allocations: Vec<String>,
     /// For an ambiguous trip on sale: the departures of the feed that it could be.
@@ -65,6 +69,12 @@ pub struct Outcome {
     /// The feed's first departure of this trip is in the past.
     #[serde(skip)]
     pub departed: bool,
+    /// The trip's departure has moved to a service day outside the import.
+    #[serde(skip)]
+    pub outside_range: bool,
+    /// [`Import::rename_stops`](super::Import::rename_stops) would match more of its stops.
+    #[serde(skip)]
+    pub may_be_renamed: bool,
     /// A hash of the change to the trip, if there is one.
     #[serde(skip)]
     pub(super) change: Option<u64>,
@@ -143,6 +153,9 @@ pub enum Refusal {
     /// The change has effects that [`Import::plan`](super::Import::plan) does not list.
     #[error("not changed, because the trip or its bookings differ from the preview")]
     Outdated,
+    /// Another trip sells all or part of the departure, and the import has not changed that trip.
+    #[error("held back until the trip that it overlaps is updated or cancelled")]
+    Overlaps,
 }
 
 impl Outcome {
@@ -155,18 +168,30 @@ impl Outcome {
             kept: 0,
             bookings: Vec::new(),
             retimed: Vec::new(),
+            renamed: Vec::new(),
+            waitlist_dropped: 0,
             allocations: Vec::new(),
             candidates: Vec::new(),
             change: None,
             error: None,
             departed: false,
+            outside_range: false,
+            may_be_renamed: false,
         }
     }
 
-    /// Whether the change ends, moves or retimes a booking, or shrinks an allocation.
+    /// Whether the change lists a booking or shrinks an allocation.
     #[must_use]
     pub fn affects_sales(&self) -> bool {
-        !(self.bookings.is_empty() && self.retimed.is_empty() && self.allocations.is_empty())
+        let lists = [&self.bookings, &self.retimed, &self.renamed];
+        lists.iter().any(|list| !list.is_empty()) || !self.allocations.is_empty()
+    }
+
+    pub(super) fn drop_waitlist(&mut self, entries: u32) {
+        self.waitlist_dropped = entries;
+        if entries > 0 {
+            self.details.insert(0, format!("dropped from the waitlist: {entries}"));
+        }
     }
 
     pub(super) fn leave_unreadable(&mut self, cause: &str) {

@@ -17,8 +17,8 @@ pub(super) enum Owner {
     /// The feed has the ids of all its stops, but only half of their names. The trip belongs to
     /// the feed only if it matches a departure.
     Possible,
-    /// The trip has a few of this feed's stops, or only their ids. It is never changed, but it
-    /// keeps the same departure from being opened again.
+    /// The trip has a few of this feed's stops, only their ids, or most of them and another tag. It
+    /// is never changed, but it keeps the same departure from being opened again.
     Unlikely,
     OtherFeed,
 }
@@ -51,8 +51,8 @@ impl<'a> Ownership<'a> {
     }
 
     pub(super) fn of(&self, trip: &pb::GetTripResponse, key: &SourceKey) -> Owner {
-        if trip.source != 0 {
-            return if trip.source == self.source { Owner::ThisFeed } else { Owner::OtherFeed };
+        if trip.source != 0 && trip.source == self.source {
+            return Owner::ThisFeed;
         }
         // Ids such as `1` occur in many feeds, so most names must match too. Ids break a tie.
         let known = trip.stops.iter().filter(|stop| self.knows(stop)).count();
@@ -60,7 +60,8 @@ impl<'a> Ownership<'a> {
         let evidence = 2 * known + usize::from(has_ids);
         match split_key(&key.trip) {
             _ if evidence == 0 || key.prefix != self.prefix => Owner::OtherFeed,
-            _ if evidence <= trip.stops.len() => Owner::Unlikely,
+            _ if trip.source != 0 && 2 * known <= trip.stops.len() => Owner::OtherFeed,
+            _ if trip.source != 0 || evidence <= trip.stops.len() => Owner::Unlikely,
             _ if 2 * known == trip.stops.len() => Owner::Possible,
             Some((base, _)) if self.key_bases.contains(base) => Owner::ThisFeed,
             _ => Owner::Unknown,

@@ -3,6 +3,7 @@
 use client_sdk::{pb, source_tag};
 use serde::{Deserialize, Serialize};
 
+use super::departure::Schedule;
 use crate::names::split_key;
 use crate::{Feed, TripInstance};
 
@@ -14,28 +15,34 @@ pub(super) struct SourceKey {
     pub(super) route: u64,
     /// The length of the import's id prefix.
     pub(super) prefix: usize,
+    /// Its times in that feed. The operator may have changed those of the trip since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) schedule: Option<Schedule>,
     /// A sync cancelled the trip while it had no sales, so a later import may open it again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) withdrawn: bool,
 }
 
 impl SourceKey {
-    pub(super) fn new(feed: &Feed, instance: &TripInstance) -> Self {
+    pub(super) fn new(feed: &Feed, instance: &TripInstance, stops: &[pb::Stop]) -> Self {
         let (trip, route) = (instance.trip_key.clone(), source_tag(&instance.route_id));
-        Self { trip, route, prefix: feed.key_prefix.len(), withdrawn: false }
+        let schedule = Some(Schedule::of(stops));
+        Self { trip, route, prefix: feed.key_prefix.len(), schedule, withdrawn: false }
     }
 
     /// `None` if the trip was imported before cluster version 4, or not imported.
     pub(super) fn of(trip: &pb::GetTripResponse) -> Option<Self> {
         let key: Self = serde_json::from_str(&trip.source_key).ok()?;
-        split_key(&key.trip).is_some().then_some(key)
+        let has_valid_start =
+            key.schedule.is_none_or(|it| jiff::Timestamp::from_second(it.start).is_ok());
+        (has_valid_start && split_key(&key.trip).is_some()).then_some(key)
     }
 
     /// The stored key, or what the trip's id says of it.
     pub(super) fn or_from_id(feed: &Feed, trip: &pb::GetTripResponse) -> Self {
         Self::of(trip).unwrap_or_else(|| {
             let (trip, prefix) = (trip.trip_id.clone(), feed.key_prefix.len());
-            Self { trip, route: 0, prefix, withdrawn: false }
+            Self { trip, route: 0, prefix, schedule: None, withdrawn: false }
         })
     }
 

@@ -1,7 +1,10 @@
 //! Relates the stops of a departure to those of its trip on sale.
 
+use std::collections::HashMap;
+
 use client_sdk::pb;
 
+use super::stop_names::{StopNames, are_related};
 use crate::TripInstance;
 use crate::names::stop_key;
 
@@ -32,43 +35,151 @@ fn share_id(a: &pb::Stop, b: &pb::Stop) -> bool {
     [&a.id, &a.station].iter().any(|id| !id.is_empty() && [&b.id, &b.station].contains(id))
 }
 
-/// Whether the publisher has given the id of `was` to another stop, `is`. The sign is that either
-/// name now goes with another id.
-fn is_reassigned(was: &pb::Stop, is: &pb::Stop, old: &[pb::Stop], new: &[pb::Stop]) -> bool {
-    let has_moved = |stop: &pb::Stop, own: &[pb::Stop], others: &[pb::Stop]| {
-        others
-            .iter()
-            .filter(|other| other.name == stop.name)
-            .any(|other| !own.iter().any(|kept| kept.name == other.name && share_id(kept, other)))
-    };
-    was.name != is.name
-        && share_id(was, is)
-        && (has_moved(was, old, new) || has_moved(is, new, old))
+fn share_time(a: &pb::Stop, b: &pb::Stop) -> bool {
+    let times = [(a.arrival_ms, b.arrival_ms), (a.departure_ms, b.departure_ms)];
+    times.iter().any(|&(a, b)| a != 0 && a == b)
 }
 
-/// The new stops without the ids that would make the node move bookings to another station.
-pub(super) fn without_reassigned_ids(old: &[pb::Stop], new: &[pb::Stop]) -> Vec<pb::Stop> {
-    let mut safe = new.to_vec();
-    for stop in &mut safe {
-        if old.iter().any(|was| is_reassigned(was, stop, old, new)) {
-            (stop.id, stop.station) = Default::default();
+fn has_name(stops: &[pb::Stop], stop: &pb::Stop) -> bool {
+    stops.iter().any(|it| it.name == stop.name)
+}
+
+/// Which stop of the trip each stop of its departure is.
+#[derive(Default)]
+pub(super) struct StopMatch {
+    /// The old index of each new stop, for those that keep their order.
+    pub(super) indexes: Vec<Option<usize>>,
+    /// The old and new indexes that only `rename_stops` would pair.
+    pub(super) possible_renames: Vec<(usize, usize)>,
+    /// The node is to match the stops by position.
+    pub(super) by_position: bool,
+    /// The feed's ids would make the node pair other stops.
+    needs_old_ids: bool,
+}
+
+impl StopMatch {
+    pub(super) fn new(old: &[pb::Stop], new: &[pb::Stop], names: &StopNames, rename: bool) -> Self {
+        let in_order = || (0..new.len()).map(Some).collect();
+        if old.iter().map(|stop| &stop.name).eq(new.iter().map(|stop| &stop.name)) {
+            return Self { indexes: in_order(), ..Self::default() };
+        }
+        let lists = StopLists { old, new, names };
+        // After one reused id, the others prove nothing either.
+        let reused = old.iter().any(|was| new.iter().any(|is| lists.is_reassigned(was, is)));
+        let same =
+            |was: &pb::Stop, is: &pb::Stop| was.name == is.name || !reused && share_id(was, is);
+        let indexes = align(old, new, same);
+        let by_position = old.len() == new.len()
+            && indexes.iter().enumerate().all(|(at, found)| match found {
+                Some(found) => *found == at,
+                None => lists.may_be_renamed(&old[at], &new[at]),
+            });
+        // Without positions, only an old id can tell the node of a new name.
+        let is_renamed = |was: &pb::Stop, is: &pb::Stop| {
+            !was.id.is_empty()
+                && share_time(was, is)
+                && are_related(&was.name, &is.name)
+                && lists.may_be_renamed(was, is)
+        };
+        let renamed = match by_position {
+            true => in_order(),
+            false => align(old, new, |was, is| same(was, is) || is_renamed(was, is)),
+        };
+        let added = (0..new.len()).filter(|at| indexes[*at].is_none());
+        let possible_renames = Vec::from_iter(added.filter_map(|at| Some((renamed[at]?, at))));
+        if rename && !possible_renames.is_empty() {
+            return Self {
+                indexes: renamed,
+                by_position,
+                needs_old_ids: !by_position,
+                ..Self::default()
+            };
+        }
+        Self { indexes, possible_renames, by_position: false, needs_old_ids: reused }
+    }
+
+    /// The new stops, with ids that make the node pair them in the same way.
+    pub(super) fn for_update(&self, old: &[pb::Stop], new: &[pb::Stop]) -> Vec<pb::Stop> {
+        let mut stops = new.to_vec();
+        if self.needs_old_ids {
+            for (stop, at) in stops.iter_mut().zip(&self.indexes) {
+                let ids = at.map(|at| (old[at].id.clone(), old[at].station.clone()));
+                (stop.id, stop.station) = ids.unwrap_or_default();
+            }
+        }
+        stops
+    }
+
+    /// The new name of each renamed stop, by its old index.
+    pub(super) fn new_names<'a>(
+        &self,
+        old: &[pb::Stop],
+        new: &'a [pb::Stop],
+    ) -> HashMap<usize, &'a str> {
+        let pairs = self.indexes.iter().zip(new).filter_map(|(at, is)| Some(((*at)?, &*is.name)));
+        pairs.filter(|(at, name)| old[*at].name != *name).collect()
+    }
+
+    /// Copies the expected times whose planned time stays.
+    pub(super) fn keep_expected_times(&self, old: &[pb::Stop], new: &mut [pb::Stop]) {
+        for (at, stop) in self.indexes.iter().zip(new) {
+            let Some(was) = at.map(|at| &old[at]) else { continue };
+            if was.arrival_ms == stop.arrival_ms {
+                stop.expected_arrival_ms = was.expected_arrival_ms;
+            }
+            if was.departure_ms == stop.departure_ms {
+                stop.expected_departure_ms = was.expected_departure_ms;
+            }
         }
     }
-    safe
 }
 
-/// The old index of each new stop. This serves descriptions and expected times; the node decides
-/// where bookings go.
-pub(super) fn align(old: &[pb::Stop], new: &[pb::Stop]) -> Vec<Option<usize>> {
-    if old.iter().map(|stop| &stop.name).eq(new.iter().map(|stop| &stop.name)) {
-        return (0..new.len()).map(Some).collect();
+struct StopLists<'a> {
+    old: &'a [pb::Stop],
+    new: &'a [pb::Stop],
+    names: &'a StopNames,
+}
+
+impl StopLists<'_> {
+    /// Whether the publisher has given the id of `was` to another place, `is`.
+    fn is_reassigned(&self, was: &pb::Stop, is: &pb::Stop) -> bool {
+        if was.name == is.name || !share_id(was, is) {
+            return false;
+        }
+        let has_other_id = |stop: &pb::Stop, own: &[pb::Stop], others: &[pb::Stop]| {
+            let mut named = others.iter().filter(|other| other.name == stop.name);
+            named.any(|other| !own.iter().any(|it| it.name == other.name && share_id(it, other)))
+        };
+        has_other_id(was, self.old, self.new)
+            || has_other_id(is, self.new, self.old)
+            || !are_related(&was.name, &is.name)
+                && (self.names.are_distinct(&was.name, &is.name) || self.has_better_match(was, is))
     }
-    let new = without_reassigned_ids(old, new);
-    let weight = |was: &pb::Stop, is: &pb::Stop| {
-        let times = [(was.arrival_ms, is.arrival_ms), (was.departure_ms, is.departure_ms)];
-        let on_time = times.iter().any(|&(was, is)| was != 0 && was == is);
-        (was.name == is.name || share_id(was, is)).then_some(1 + u16::from(on_time))
-    };
+
+    /// Whether no known name or time contradicts that `is` is `was` under a new name.
+    fn may_be_renamed(&self, was: &pb::Stop, is: &pb::Stop) -> bool {
+        if has_name(self.new, was) || has_name(self.old, is) {
+            return false;
+        }
+        // Several places can have one name, so the operator may confirm an id.
+        let is_elsewhere = self.names.are_distinct(&was.name, &is.name) && !share_id(was, is);
+        are_related(&was.name, &is.name) || !is_elsewhere && !self.has_better_match(was, is)
+    }
+
+    /// Whether the two differ in time, and another new name has the time or the words of `was`.
+    fn has_better_match(&self, was: &pb::Stop, is: &pb::Stop) -> bool {
+        let resembles = |it: &pb::Stop| share_time(was, it) || are_related(&was.name, &it.name);
+        !share_time(was, is) && self.new.iter().any(|it| resembles(it) && !has_name(self.old, it))
+    }
+}
+
+/// The old index of each new stop. Times decide between visits of one stop.
+fn align(
+    old: &[pb::Stop],
+    new: &[pb::Stop],
+    same: impl Fn(&pb::Stop, &pb::Stop) -> bool,
+) -> Vec<Option<usize>> {
+    let weight = |was, is| same(was, is).then(|| 1 + u16::from(share_time(was, is)));
     // `best[i][j]` is the weight of the heaviest common subsequence of `old[i..]` and `new[j..]`.
     let mut best = vec![vec![0; new.len() + 1]; old.len() + 1];
     for (i, was) in old.iter().enumerate().rev() {
@@ -89,17 +200,4 @@ pub(super) fn align(old: &[pb::Stop], new: &[pb::Stop]) -> Vec<Option<usize>> {
         }
     }
     indexes
-}
-
-/// Copies the expected times whose planned time stays.
-pub(super) fn keep_expected_times(old: &[pb::Stop], new: &mut [pb::Stop]) {
-    for (at, stop) in align(old, new).into_iter().zip(new) {
-        let Some(was) = at.map(|at| &old[at]) else { continue };
-        if was.arrival_ms == stop.arrival_ms {
-            stop.expected_arrival_ms = was.expected_arrival_ms;
-        }
-        if was.departure_ms == stop.departure_ms {
-            stop.expected_departure_ms = was.expected_departure_ms;
-        }
-    }
 }

@@ -1,6 +1,7 @@
 //! Reads the trips on sale, and assigns each departure of the feed its trip.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use client_sdk::ids::TripId;
 use client_sdk::pb::{self, Code, Problem};
@@ -9,7 +10,7 @@ use futures::{StreamExt as _, stream};
 use jiff::civil::Date;
 
 use super::changes::allocations;
-use super::departure::{Departure, Departures};
+use super::departure::{Departure, Departures, Schedule};
 use super::matching::{self, Match, Matches};
 use super::ownership::{Owner, Ownership};
 use super::source_key::SourceKey;
@@ -29,12 +30,30 @@ pub(super) struct OnSale {
     /// Its service day, as a day of sale.
     pub(super) day: Date,
     pub(super) owner: Owner,
+    pub(super) tagged: bool,
     pub(super) cancelled: bool,
+    /// See [`SourceKey::withdrawn`].
+    pub(super) withdrawn: bool,
+    /// Its sale is frozen or closed.
+    stopped: bool,
+    /// See [`SourceKey::schedule`].
+    pub(super) published: Option<Schedule>,
+    /// How much later than `departure` the operator has planned it.
+    pub(super) delay_s: i64,
     pub(super) has_key: bool,
     /// It has holds, bookings or allocations.
     pub(super) has_sales: bool,
     /// The hash of its title, stops and key, if it is live and has the wanted rules and tag.
     pub(super) definition: Option<u64>,
+    /// This import has updated or cancelled it, or would do so if it were no preview.
+    pub(super) synced: AtomicBool,
+}
+
+impl OnSale {
+    /// Whether only the operator may let another trip take its place.
+    pub(super) fn needs_confirmation(&self) -> bool {
+        (self.has_sales || self.stopped) && !self.owner.is_foreign()
+    }
 }
 
 /// What to do with a departure.
@@ -75,7 +94,7 @@ impl Survey {
             failed: BTreeMap::new(),
             margin: 0,
             departures: Vec::new(),
-            matches: Matches { of_trips: Vec::new(), of_departures: Vec::new() },
+            matches: Matches::default(),
             taken: HashMap::new(),
             spare_ids: HashMap::new(),
             left_over: HashSet::new(),
@@ -85,9 +104,14 @@ impl Survey {
         if !survey.trips.is_empty() {
             survey.margin = MARGIN_DAYS;
             survey.departures.extend(import.instances(MARGIN_DAYS).map(|instance| {
-                let key = SourceKey::new(import.feed, &instance);
-                builder.build(key, &instance.title, &stops::to_wire(&instance))
+                let stops = stops::to_wire(&instance);
+                builder.build(
+                    SourceKey::new(import.feed, &instance, &stops),
+                    &instance.title,
+                    &stops,
+                )
             }));
+            survey.restore_published_times();
         }
         let given = survey.resolve(&import.matches)?;
         survey.matches = matching::find(&survey.trips, &survey.departures, &given);
@@ -154,6 +178,11 @@ impl Survey {
         self.trips.push(OnSale {
             id,
             incarnation: trip.incarnation,
+            tagged: trip.source != 0,
+            withdrawn: key.withdrawn,
+            stopped: trip.frozen || trip.closed,
+            published: key.schedule,
+            delay_s: 0,
             day: split_key(&key.trip).expect("ids and keys without a day are ignored").1,
             departure: builder.build(key, &trip.title, &trip.stops),
             owner,
@@ -161,7 +190,23 @@ impl Survey {
             has_key: !trip.source_key.is_empty(),
             has_sales: totals.free < totals.capacity || !allocations(trip).is_empty(),
             definition,
+            synced: AtomicBool::new(false),
         });
+    }
+
+    /// Matches a trip that the operator has retimed by its times in the last feed, unless this feed
+    /// has adopted the new start.
+    fn restore_published_times(&mut self) {
+        let starts: HashMap<_, _> = self.departures.iter().map(|it| (&it.key, it.start)).collect();
+        for OnSale { departure, published, delay_s, .. } in &mut self.trips {
+            if let Some(Schedule { start, times }) = *published
+                && (start == departure.start
+                    || starts.get(&departure.key) != Some(&departure.start))
+            {
+                *delay_s = departure.start - start;
+                (departure.start, departure.times) = (start, times);
+            }
+        }
     }
 
     /// The indexes of the trips and departures that the operator has matched.
@@ -211,6 +256,9 @@ impl Survey {
                 let trip = &self.trips[*trip];
                 (import.includes(day, 0) || import.includes(trip.day, 0)).then(|| {
                     match trip.owner {
+                        Owner::Unlikely if trip.tagged => {
+                            Target::Conflict(trip.id.to_string(), Refusal::OtherFeed)
+                        }
                         Owner::Unlikely => {
                             Target::Conflict(trip.id.to_string(), Refusal::OtherStops)
                         }
@@ -234,6 +282,18 @@ impl Survey {
             }
             _ => None,
         }
+    }
+
+    /// The other trips that still sell all or part of a departure.
+    pub(super) fn blockers(&self, departure: usize) -> Vec<&OnSale> {
+        let trips = self.matches.predecessors.get(&departure).into_iter().flatten();
+        trips.map(|at| &self.trips[*at]).filter(|it| !it.synced.load(Ordering::Relaxed)).collect()
+    }
+
+    /// The departures that have no certain trip.
+    pub(super) fn unmatched_departures(&self) -> impl Iterator<Item = &Departure> {
+        let all = self.departures.iter().zip(&self.matches.of_departures);
+        all.filter(|(_, found)| !matches!(found, Match::One(_))).map(|(departure, _)| departure)
     }
 
     /// The indexes of the import's trips that have no certain departure.

@@ -26,20 +26,26 @@ fn booking_line(booking: &AffectedBooking) -> String {
 }
 
 /// The message of a refusal, with the options that resolve it.
-fn refusal_text(refusal: Refusal, status: Status) -> String {
+fn refusal_text(refusal: Refusal, status: Status, may_be_renamed: bool) -> String {
     match refusal {
         Refusal::OtherStops => format!("{refusal}; see --id-prefix and --previous"),
         Refusal::OtherFeed => {
             "the trip was imported with another --feed-id; pass that, or an --id-prefix".into()
         }
         Refusal::Differs => format!("{refusal}; see --sync"),
-        Refusal::Ambiguous => format!("{refusal}; pass --match, or cancel the trip"),
+        Refusal::Ambiguous => format!("{refusal}; pass --match TRIP DEPARTURE, or cancel the trip"),
+        Refusal::Overlaps => {
+            format!("{refusal}; see --sync and --match, or --id-prefix for another feed")
+        }
         Refusal::BookingsAffected if status == Status::Vanished => {
-            "not cancelled; --force ends these bookings and allocations".into()
+            "not cancelled; --force ends these bookings and allocations, and \
+             --match TRIP DEPARTURE keeps them if the trip runs under another id"
+                .into()
         }
-        Refusal::BookingsAffected => {
-            "not updated; --force ends these bookings, or see --rename-stops".into()
+        Refusal::BookingsAffected if may_be_renamed => {
+            "not updated; --force ends these bookings, and --rename-stops accepts new names".into()
         }
+        Refusal::BookingsAffected => "not updated; --force ends these bookings".into(),
         _ => refusal.to_string(),
     }
 }
@@ -53,7 +59,7 @@ impl Show for Outcome {
             Status::Changed => "changed",
             Status::Vanished if self.applied => "vanished from the feed, cancelled",
             Status::Vanished if self.affects_sales() => {
-                "vanished from the feed; --sync --force cancels it"
+                "vanished from the feed; --sync --force cancels it, or see --match"
             }
             Status::Vanished => "vanished from the feed; --sync cancels it",
             Status::Conflict => "conflict",
@@ -67,7 +73,8 @@ impl Show for Outcome {
         let mut lines = vec![format!("{}: {status}", self.trip)];
         lines.extend(self.details.iter().cloned());
         lines.extend((self.kept > 0).then(|| format!("holds and bookings kept: {}", self.kept)));
-        lines.extend(self.bookings.iter().chain(&self.retimed).map(booking_line));
+        let bookings = self.bookings.iter().chain(&self.retimed).chain(&self.renamed);
+        lines.extend(bookings.map(booking_line));
         lines.extend(self.allocations.iter().cloned());
         lines.extend(self.error.iter().map(|error| format!("{}: {}", error.code, error.message)));
         Vec::from_iter(lines.iter().map(|line| escape::inline(line))).join("\n  ")
@@ -112,7 +119,7 @@ pub(super) struct Summary {
     /// The id given with `--plan`, if the plan has changed since.
     outdated_plan_id: Option<String>,
     pub(super) found: u64,
-    /// Trips that are on sale as the feed describes them, including those opened earlier.
+    /// Trips found that are on sale as the feed describes them, including those opened earlier.
     opened: u64,
     new: u64,
     unchanged: u64,
@@ -164,7 +171,7 @@ impl Summary {
         if let Some(error) = &mut outcome.error
             && let Some(refusal) = error.refusal
         {
-            error.message = refusal_text(refusal, outcome.status);
+            error.message = refusal_text(refusal, outcome.status, outcome.may_be_renamed);
         }
         match outcome.status {
             Status::New => self.new += 1,
@@ -180,6 +187,7 @@ impl Summary {
             Status::Ignored => return,
             _ => {}
         }
+        let found = u64::from(!outcome.outside_range);
         match (&outcome.error, outcome.status, outcome.applied) {
             (Some(error), ..) => {
                 *self.refused.entry(error.code).or_default() += 1;
@@ -190,10 +198,10 @@ impl Summary {
             (None, Status::Unchanged, _) | (None, Status::New, true)
                 if outcome.details.is_empty() =>
             {
-                self.opened += 1;
+                self.opened += found;
                 return;
             }
-            (None, Status::New | Status::Changed, true) => self.opened += 1,
+            (None, Status::New | Status::Changed, true) => self.opened += found,
             _ => {}
         }
         self.trips.push(outcome);
@@ -212,8 +220,9 @@ impl Summary {
     /// Records that this preview is not the plan that was to be applied.
     pub(super) fn refuse_plan(&mut self, id: &str) {
         self.outdated_plan_id = Some(id.to_owned());
+        let changes = self.new + self.changed + self.vanished;
         self.refused
-            .insert(meaning(Code::VersionMismatch).name, self.new + self.changed + self.vanished);
+            .extend((changes > 0).then_some((meaning(Code::VersionMismatch).name, changes)));
     }
 
     pub(super) fn has_unreadable_trips(&self) -> bool {
@@ -230,7 +239,12 @@ impl Summary {
             if count == 0 { String::new() } else { format!("{count}{remark}") }
         };
         let unless_dry = |count: u64| if self.dry_run { String::new() } else { count.to_string() };
-        let outdated = |id| format!("plan {id} is out of date; this is the present plan");
+        let present = if self.trips.is_empty() {
+            "nothing is left to change"
+        } else {
+            "this is the present plan"
+        };
+        let outdated = |id| format!("plan {id} is out of date; {present}");
         pairs(&[
             ("refused", self.outdated_plan_id.as_ref().map(outdated).unwrap_or_default()),
             ("dry run", if self.dry_run { "nothing was changed" } else { "" }.to_owned()),
@@ -246,7 +260,7 @@ impl Summary {
             ("uncovered", if_any(self.uncovered, " on days that the feed does not cover")),
             ("past", if_any(self.past, " already arrived; only a plain import opens them")),
             ("retimed bookings", if_any(self.retimed, "")),
-            ("unreadable", if_any(self.unreadable as u64, " in trips.txt, not imported")),
+            ("unreadable", if_any(self.unreadable as u64, " in the feed, left as they are")),
             (
                 "departed",
                 if_any(self.departed, " in the past; see --shift-to and --close-at-departure"),
@@ -258,10 +272,9 @@ impl Summary {
     fn trips_text(&self) -> String {
         let mut lines = Vec::new();
         for group in self.trips.chunk_by(|a, b| a.status == b.status) {
-            let shown = group
-                .iter()
-                .enumerate()
-                .filter(|(index, trip)| *index < MAX_LISTED || trip.affects_sales());
+            let shown = group.iter().enumerate().filter(|(index, trip)| {
+                *index < MAX_LISTED || trip.affects_sales() || trip.waitlist_dropped > 0
+            });
             let omitted = group.len() - shown.clone().count();
             lines.extend(shown.map(|(_, trip)| trip.text()));
             if omitted > 0 {

@@ -4,6 +4,7 @@
 //! only decide between equals. The remaining trips are matched to similar departures.
 
 mod neighbours;
+mod overlap;
 mod similar;
 
 use std::collections::HashMap;
@@ -34,9 +35,21 @@ pub(super) enum Match {
     Ambiguous(Vec<usize>),
 }
 
+impl Match {
+    fn add_candidate(&mut self, candidate: usize) {
+        match self {
+            Self::Ambiguous(candidates) => candidates.push(candidate),
+            _ => *self = Self::Ambiguous(vec![candidate]),
+        }
+    }
+}
+
+#[derive(Default)]
 pub(super) struct Matches {
     pub(super) of_trips: Vec<Match>,
     pub(super) of_departures: Vec<Match>,
+    /// For a departure, the other trips that sell all or part of it.
+    pub(super) predecessors: HashMap<usize, Vec<usize>>,
 }
 
 /// `given` are pairs of a trip and a departure that the operator has chosen.
@@ -48,6 +61,7 @@ pub(super) fn find(
     let matches = Matches {
         of_trips: vec![Match::None; trips.len()],
         of_departures: vec![Match::None; departures.len()],
+        predecessors: HashMap::new(),
     };
     let mut matcher = Matcher { trips, departures, matches };
     for &(trip, departure) in given {
@@ -57,12 +71,15 @@ pub(super) fn find(
     let live: Filter = |trip| trip.owner != Owner::Unlikely && !trip.cancelled;
     let cancelled: Filter = |trip| trip.owner != Owner::Unlikely && trip.cancelled;
     let foreign: Filter = |trip| trip.owner == Owner::Unlikely && !trip.cancelled;
+    // An untagged copy must not take the departure of the feed's own trip.
+    matcher.pair_equal(|trip| trip.tagged && trip.owner == Owner::ThisFeed && !trip.cancelled);
     matcher.pair_equal(live);
     matcher.pair_equal(cancelled);
     matcher.pair_similar(live);
     matcher.pair_similar(cancelled);
     matcher.pair_equal(foreign);
     matcher.pair_similar(foreign);
+    matcher.find_overlaps(given);
     matcher.matches
 }
 
@@ -85,7 +102,7 @@ impl<'a> Matcher<'a> {
 
     /// The unmatched trips that pass the filter, if there are any, and the unmatched departures.
     fn remaining(&self, filter: Filter) -> Option<(Indexed<'a>, Indexed<'a>)> {
-        let Matches { of_trips, of_departures } = &self.matches;
+        let Matches { of_trips, of_departures, .. } = &self.matches;
         let trips = self.trips.iter().enumerate();
         let trips = trips.filter(|(at, trip)| of_trips[*at] == Match::None && filter(trip));
         let trips = Vec::from_iter(trips.map(|(at, trip)| (at, &trip.departure)));
@@ -101,7 +118,7 @@ impl<'a> Matcher<'a> {
             let [trips, departures] = [trips, departures].map(|side| {
                 let mut unique = HashMap::with_capacity(side.len());
                 for (at, it) in side {
-                    let key = (it.start, it.pattern.times, stops(&it.pattern), evidence(it));
+                    let key = (it.start, it.times, stops(&it.pattern), evidence(it));
                     unique.entry(key).and_modify(|only| *only = None).or_insert(Some((at, it)));
                 }
                 unique

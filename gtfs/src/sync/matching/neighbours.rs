@@ -15,6 +15,10 @@ impl Neighbours {
             let keys = keys(departure, &departure.pattern.visits);
             entries.extend(keys.map(|(key, time)| (key, time, index)));
         }
+        Self::from_entries(entries)
+    }
+
+    pub(super) fn from_entries(mut entries: Vec<(u64, i64, usize)>) -> Self {
         entries.sort_unstable();
         Self(entries)
     }
@@ -24,8 +28,17 @@ impl Neighbours {
     pub(super) fn near(&self, departure: &Departure, window_s: i64) -> Vec<usize> {
         let visits = &departure.pattern.visits;
         let probes = [0, visits.len() / 2, visits.len() - 1].map(|at| &visits[at]);
+        self.lookup(keys(departure, probes), window_s)
+    }
+
+    /// The indexes of the entries that are closest to each key and time.
+    pub(super) fn lookup(
+        &self,
+        keys: impl Iterator<Item = (u64, i64)>,
+        window_s: i64,
+    ) -> Vec<usize> {
         let mut found = Vec::new();
-        for (key, time) in keys(departure, probes) {
+        for (key, time) in keys {
             let at = self.0.partition_point(|entry| (entry.0, entry.1) < (key, time));
             let around = &self.0[at.saturating_sub(NEAREST)..self.0.len().min(at + NEAREST)];
             let near = around.iter().filter(|it| it.0 == key && (it.1 - time).abs() <= window_s);

@@ -8,17 +8,20 @@ use jiff::civil::Date;
 use super::neighbours::Neighbours;
 use super::{Filter, Indexed, Match, Matcher};
 use crate::names::split_key;
-use crate::sync::departure::{Departure, Visit};
+use crate::sync::departure::Departure;
 use crate::sync::survey::OnSale;
 
 /// A departure with another id is compared with a trip within this time.
-const WINDOW_S: i64 = 30 * 60;
+pub(super) const WINDOW_S: i64 = 30 * 60;
 
 /// The largest retiming that needs no confirmation: with another id, with another start in
 /// `frequencies.txt`, and with the same id and route.
-const MAX_SHIFT_S: i64 = 15 * 60;
+pub(super) const MAX_SHIFT_S: i64 = 15 * 60;
 const MAX_FREQUENCY_SHIFT_S: i64 = 10 * 60;
 const MAX_SAME_ID_SHIFT_S: i64 = 3 * 3600;
+
+/// The largest delay by the operator that is considered for a trip without the feed's times.
+const MAX_DELAY_S: i64 = 3 * 3600;
 
 /// An added or removed stop weighs as much as this retiming.
 const CHANGED_STOP_S: i64 = 5 * 60;
@@ -46,20 +49,19 @@ struct Pair {
 
 impl Pair {
     fn beats(&self, other: &Self) -> bool {
-        if !other.same_route && !other.same_id || self.is_clearly_closer(other) {
+        let may_override = !other.stable_id || self.distance <= MAX_OVERRIDE_S;
+        if !other.same_route && !other.same_id || may_override && self.is_clearly_closer(other) {
             return true;
         }
         if self.stable_id {
-            return !(other.certain && other.is_clearly_closer(self));
+            return !other.is_clearly_closer(self);
         }
         let has_more_evidence = (self.same_id, self.same_title) > (other.same_id, other.same_title);
         has_more_evidence && self.distance <= other.distance
     }
 
     fn is_clearly_closer(&self, other: &Self) -> bool {
-        self.distance < other.distance
-            && self.distance * CLEAR_FACTOR <= other.distance
-            && (!other.stable_id || self.distance <= MAX_OVERRIDE_S)
+        self.distance < other.distance && self.distance * CLEAR_FACTOR <= other.distance
     }
 }
 
@@ -114,10 +116,10 @@ impl Matcher<'_> {
         }
         for (pair, _) in pairs.iter().zip(open).filter(|(_, open)| *open) {
             let trip = &self.trips[pair.trip];
-            // A trip without sales can be replaced by a departure that only resembles it.
-            if !trip.cancelled && (pair.certain || trip.has_sales && !trip.owner.is_foreign()) {
-                add_candidate(&mut self.matches.of_trips[pair.trip], pair.departure);
-                add_candidate(&mut self.matches.of_departures[pair.departure], pair.trip);
+            // An open trip without sales can be replaced by a departure that only resembles it.
+            if !trip.cancelled && (pair.certain || trip.needs_confirmation()) {
+                self.matches.of_trips[pair.trip].add_candidate(pair.departure);
+                self.matches.of_departures[pair.departure].add_candidate(pair.trip);
             }
         }
     }
@@ -128,7 +130,9 @@ impl Matcher<'_> {
         // Lookups are bounded, so only both directions reach every member of a large group.
         let index = Neighbours::new(departures);
         for &(trip, old) in trips {
-            let near = index.near(old, WINDOW_S).into_iter().chain(by_key.get(&old.key).copied());
+            let window_s =
+                if self.trips[trip].published.is_some() { WINDOW_S } else { MAX_DELAY_S };
+            let near = index.near(old, window_s).into_iter().chain(by_key.get(&old.key).copied());
             found.extend(near.map(|departure| (trip, departure)));
         }
         drop(index);
@@ -158,9 +162,14 @@ impl Matcher<'_> {
         let (old, new) = (&on_sale.departure, &self.departures[departure]);
         let (same_id, same_route) = (old.key == new.key, old.route == new.route);
         let lengths = [old, new].map(|it| it.pattern.visits.len());
-        let mut shifts = common_stops(old, new, WINDOW_S);
+        let may_be_delayed = on_sale.published.is_none()
+            && same_route
+            && old.times == new.times
+            && new.start < old.start;
+        let common_stops = |window_s| old.section().common_stops(new.section(), window_s);
+        let mut shifts = common_stops(if may_be_delayed { MAX_DELAY_S } else { WINDOW_S });
         let is_similar = if same_id {
-            let at_any_time = common_stops(old, new, i64::MAX);
+            let at_any_time = common_stops(i64::MAX);
             let keeps_an_end = same_route && !shifts.is_empty() && share_an_end(old, new);
             if at_any_time.len() > shifts.len() {
                 shifts = at_any_time;
@@ -172,7 +181,7 @@ impl Matcher<'_> {
         if !is_similar {
             return None;
         }
-        let total = shifts.iter().copied().fold(0, i64::saturating_add);
+        let total = shifts.iter().map(|it| it.shift_s).fold(0, i64::saturating_add);
         let shift = total / shifts.len() as i64;
         let certain = match (same_id, same_route) {
             (true, _) if !on_sale.has_sales && !on_sale.cancelled => true,
@@ -197,30 +206,6 @@ impl Matcher<'_> {
                 && ids.stable.contains(&*old.key),
         })
     }
-}
-
-fn add_candidate(found: &mut Match, candidate: usize) {
-    match found {
-        Match::Ambiguous(candidates) => candidates.push(candidate),
-        _ => *found = Match::Ambiguous(vec![candidate]),
-    }
-}
-
-/// The retiming of each stop that both visit in the same order, at most `window_s` apart.
-fn common_stops(old: &Departure, new: &Departure, window_s: i64) -> Vec<i64> {
-    let shift = |was: &Visit, is: &Visit| {
-        let of = |at: usize| (new.start + is.times[at] - old.start - was.times[at]).abs();
-        of(0).min(of(1))
-    };
-    let (mut rest, mut shifts) = (new.pattern.visits.as_slice(), Vec::new());
-    for was in &old.pattern.visits {
-        if let Some(at) = rest.iter().position(|is| was.same_stop(is) && shift(was, is) <= window_s)
-        {
-            shifts.push(shift(was, &rest[at]));
-            rest = &rest[at + 1..];
-        }
-    }
-    shifts
 }
 
 fn share_an_end(old: &Departure, new: &Departure) -> bool {

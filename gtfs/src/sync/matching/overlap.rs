@@ -1,0 +1,145 @@
+//! Finds departures that take over all or part of another trip on sale, as after a split, a merge
+//! or a replacement. Such a departure must wait until that trip has given the part up.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use super::neighbours::Neighbours;
+use super::similar::{MAX_SHIFT_S, WINDOW_S};
+use super::{Match, Matcher};
+use crate::names::split_key;
+use crate::sync::departure::{Departure, Section};
+use crate::sync::ownership::Owner;
+
+/// Sections with the index of their trip or departure.
+type Sections<'a> = Vec<(usize, Section<'a>)>;
+
+impl<'a> Matcher<'a> {
+    /// Records the predecessors of each departure. One with sales or a stopped sale becomes
+    /// ambiguous, unless the operator has matched it or the departure.
+    pub(super) fn find_overlaps(&mut self, given: &[(usize, usize)]) {
+        let (given_trips, given_departures): (HashSet<_>, HashSet<_>) =
+            given.iter().copied().unzip();
+        let mut overlaps = self.overlaps();
+        overlaps.extend(self.copies(&given_departures));
+        for (trip, departure) in overlaps {
+            self.matches.predecessors.entry(departure).or_default().push(trip);
+            let is_given = given_trips.contains(&trip) || given_departures.contains(&departure);
+            if self.trips[trip].needs_confirmation() && !is_given {
+                if let Match::One(own) = self.matches.of_trips[trip] {
+                    self.matches.of_departures[own].add_candidate(trip);
+                    self.matches.of_trips[trip].add_candidate(own);
+                }
+                self.matches.of_trips[trip].add_candidate(departure);
+            }
+        }
+    }
+
+    /// The trips that were opened for departures which the operator has now given to other trips.
+    fn copies(&self, given: &HashSet<usize>) -> Vec<(usize, usize)> {
+        let identity = |it: &'a Departure| (&it.key, it.start);
+        let given: HashMap<_, _> =
+            given.iter().map(|&at| (identity(&self.departures[at]), at)).collect();
+        let left = self.trips.iter().enumerate().filter(|(at, trip)| {
+            self.matches.of_trips[*at] == Match::None && !trip.cancelled && !trip.owner.is_foreign()
+        });
+        left.filter_map(|(at, trip)| Some((at, *given.get(&identity(&trip.departure))?))).collect()
+    }
+
+    /// Pairs of a trip that loses a section and a departure that gains it.
+    fn overlaps(&self) -> BTreeSet<(usize, usize)> {
+        let (lost, mut found) = (self.lost_sections(), BTreeSet::new());
+        if lost.is_empty() {
+            return found;
+        }
+        let entries = lost.iter().enumerate().flat_map(|(at, &(trip, section))| {
+            keys(self.trips[trip].departure.route, section).map(move |(key, time)| (key, time, at))
+        });
+        let index = Neighbours::from_entries(entries.collect());
+        for (departure, gained) in self.gained_sections() {
+            let keys = keys(self.departures[departure].route, gained);
+            for (trip, section) in index.lookup(keys, WINDOW_S).into_iter().map(|at| lost[at]) {
+                if self.matches.of_trips[trip] != Match::One(departure)
+                    && self.is_same_service((trip, section), (departure, gained))
+                {
+                    found.insert((trip, departure));
+                }
+            }
+        }
+        found
+    }
+
+    fn lost_sections(&self) -> Sections<'a> {
+        let mut lost = Vec::new();
+        for (at, trip) in self.trips.iter().enumerate().filter(|(_, trip)| !trip.cancelled) {
+            let sections = match self.matches.of_trips[at] {
+                _ if trip.owner.is_foreign() && !trip.tagged => continue,
+                Match::One(own) => ends_beyond(&trip.departure, &self.departures[own]),
+                _ => vec![trip.departure.section()],
+            };
+            for section in sections {
+                lost.push((at, section));
+                let delayed = Section { start: section.start + trip.delay_s, ..section };
+                lost.extend((trip.delay_s != 0).then_some((at, delayed)));
+            }
+        }
+        lost
+    }
+
+    fn gained_sections(&self) -> Sections<'a> {
+        let mut gained = Vec::new();
+        for (at, departure) in self.departures.iter().enumerate() {
+            let sections = match self.matches.of_departures[at] {
+                Match::One(own) if !self.trips[own].cancelled => {
+                    ends_beyond(departure, &self.trips[own].departure)
+                }
+                Match::One(own) if self.trips[own].withdrawn => vec![departure.section()],
+                Match::None => vec![departure.section()],
+                _ => continue,
+            };
+            gained.extend(sections.into_iter().map(|section| (at, section)));
+        }
+        gained
+    }
+
+    fn is_same_service(
+        &self,
+        (trip, lost): (usize, Section<'_>),
+        (departure, gained): (usize, Section<'_>),
+    ) -> bool {
+        let (trip, new) = (&self.trips[trip], &self.departures[departure]);
+        let old = &trip.departure;
+        // The route of a trip is unknown after the publisher has renamed it.
+        let same_route = old.route == new.route || old.route == 0 && trip.owner == Owner::ThisFeed;
+        let same_day = split_key(&new.key).is_some_and(|(_, day)| day == trip.day);
+        let are_whole = lost.visits.len() == old.pattern.visits.len()
+            && gained.visits.len() == new.pattern.visits.len();
+        let window_s = match (same_route && same_day, are_whole) {
+            (true, true) => WINDOW_S,
+            (true, false) => MAX_SHIFT_S,
+            (false, _) => 0,
+        };
+        (same_route || !trip.owner.is_foreign()) && lost.common_stops(gained, window_s).len() >= 2
+    }
+}
+
+/// The sections of `own` before the first and after the last stop that it shares with `other`.
+fn ends_beyond<'a>(own: &'a Departure, other: &Departure) -> Vec<Section<'a>> {
+    if own.pattern.names == other.pattern.names {
+        return Vec::new();
+    }
+    let whole = own.section();
+    let [near, all] = [WINDOW_S, i64::MAX].map(|it| whole.common_stops(other.section(), it));
+    let common = if all.len() > near.len() { all } else { near };
+    let Some((first, last)) = common.first().zip(common.last()) else { return Vec::new() };
+    let ends = [&whole.visits[..=first.index], &whole.visits[last.index..]].into_iter();
+    ends.filter(|visits| visits.len() >= 2).map(|visits| Section { visits, ..whole }).collect()
+}
+
+/// Each leg by its first stop and route, and by both its stops for other routes.
+fn keys(route: u64, section: Section<'_>) -> impl Iterator<Item = (u64, i64)> {
+    section.visits.windows(2).flat_map(move |leg| {
+        let time = section.start + leg[0].times[1];
+        let labels = leg[0].labels.into_iter().zip(leg[1].labels).filter(|(from, _)| *from != 0);
+        labels.flat_map(move |(from, to)| [route, to].map(|it| (from ^ it.rotate_left(1), time)))
+    })
+}
