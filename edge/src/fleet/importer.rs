@@ -109,7 +109,7 @@ async fn run(app: &App, import: &Import) -> Result<Difference> {
     (job.force, job.rename_stops) = (import.forced == 1, settings.rename_stops);
     // The preview stays stored until the import has finished, so it also binds a repeated run.
     job.plan = import.difference.as_ref().map(|preview| &preview.plan);
-    let id = |short: &String| format!("{prefix}{short}");
+    let id = |given: &String| format!("{prefix}{}", given.strip_prefix(&prefix).unwrap_or(given));
     job.matches = settings.matches.iter().map(|(trip, key)| (id(trip), id(key))).collect();
     job.rules = &super::sale_rules;
 

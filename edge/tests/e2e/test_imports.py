@@ -78,6 +78,14 @@ def test_renumbered_trips_keep_their_bookings_and_delays(shop, fleet):
     assert ok(order.user.get(order.path))["status"] == "confirmed"
 
 
+def test_matches_accept_short_and_full_trip_ids(fleet):
+    fleet.import_feed(feed({"noon": TRIPS["noon"]}), days=1)
+    upload = uploaded(fleet, {"x": [("Aach", "13:00"), ("Celle", "15:00")]})
+    for trip in (f"noon@{day(2)}", fleet.trips()[0]["trip_id"]):
+        matches = {trip: trip.replace("noon@", "x@")}
+        assert fleet.preview(upload, days=1, matches=matches)["counts"] == {"changed": 1}
+
+
 def test_only_previewed_bookings_end_and_only_with_force(shop, fleet):
     fleet.import_feed(FILES, days=1)
     trip = by_name(fleet)[f"noon@{day(2)}"]
