@@ -1,9 +1,16 @@
 //! Timestamps: Unix milliseconds in SQL and RFC 3339 in JSON.
 
+#[cfg(debug_assertions)]
+use std::cell::RefCell;
 use std::fmt;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
+#[cfg(debug_assertions)]
+thread_local! {
+    static TEST_CLOCK: RefCell<Option<Box<dyn Fn() -> i64>>> = const { RefCell::new(None) };
+}
 
 /// A point in time, in RFC 3339 format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, utoipa::ToSchema)]
@@ -13,7 +20,18 @@ pub struct Time(pub(crate) i64);
 
 impl Time {
     pub(crate) fn now() -> Self {
+        #[cfg(debug_assertions)]
+        if let Some(unix_ms) = TEST_CLOCK.with_borrow(|clock| clock.as_ref().map(|read| read())) {
+            return Self(unix_ms);
+        }
         Self(Timestamp::now().as_millisecond())
+    }
+
+    /// Replaces the system clock on this thread, for tests.
+    #[cfg(debug_assertions)]
+    #[doc(hidden)]
+    pub fn set_thread_clock(unix_ms: impl Fn() -> i64 + 'static) {
+        TEST_CLOCK.set(Some(Box::new(unix_ms)));
     }
 
     /// Converts a protobuf time, in which zero means unknown.

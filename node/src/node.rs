@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use actors::clock::Clock;
 use actors::machine::ShardMachine;
 use actors::seat_map::ClusterVersion;
 use futures::future::BoxFuture;
@@ -172,9 +173,21 @@ impl Node {
         data_dir: &'a Path,
         options: StartOptions,
     ) -> BoxFuture<'a, Result<Self, StartError>> {
+        Self::start_with_clock(config, id, data_dir, options, Arc::new(SystemClock::start()))
+    }
+
+    /// Like [`Node::start_with`], for tests that control log time.
+    #[doc(hidden)]
+    pub fn start_with_clock<'a>(
+        config: &'a Config,
+        id: u64,
+        data_dir: &'a Path,
+        options: StartOptions,
+        clock: Arc<dyn Clock>,
+    ) -> BoxFuture<'a, Result<Self, StartError>> {
         // Boxed because an `async fn` is compiled into each crate that awaits it, and this one
         // instantiates all of openraft.
-        Box::pin(Self::bring_up(config, id, data_dir, options))
+        Box::pin(Self::bring_up(config, id, data_dir, options, clock))
     }
 
     async fn bring_up(
@@ -182,6 +195,7 @@ impl Node {
         id: u64,
         data_dir: &Path,
         options: StartOptions,
+        clock: Arc<dyn Clock>,
     ) -> Result<Self, StartError> {
         config.check_options(&options).map_err(StartError::Membership)?;
         // Fail on a bad token or address before the slow WAL recovery.
@@ -220,7 +234,7 @@ impl Node {
             recent_flushes: Arc::default(),
             audits: Arc::default(),
             traffic: Arc::default(),
-            clock: Arc::new(SystemClock::start()),
+            clock,
             faults,
             tls,
             started: Instant::now(),
