@@ -1,0 +1,83 @@
+//! The scratch database. Tests read only the job queue and the sandbox provider's ledger.
+
+use std::path::Path;
+
+use anyhow::{Result, ensure};
+use sqlx::any::AnyPoolOptions;
+use sqlx::{AnyPool, AssertSqlSafe};
+
+/// Names a PostgreSQL server, on which each app creates a database.
+const SERVER_VARIABLE: &str = "SEATGRID_TEST_POSTGRES";
+/// Some kinds of job are retried without limit.
+const MAX_ATTEMPTS: i64 = 5;
+
+pub(crate) struct Database {
+    pub(super) url: String,
+    pool: AnyPool,
+    /// The PostgreSQL server and the database's name.
+    server: Option<(AnyPool, String)>,
+}
+
+/// Money at the payment provider, in minor units.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Ledger {
+    pub(crate) captured: i64,
+    pub(crate) refunded: i64,
+}
+
+impl Database {
+    pub(super) async fn create(directory: &Path) -> Result<Self> {
+        sqlx::any::install_default_drivers();
+        let options = AnyPoolOptions::new().max_connections(1).test_before_acquire(false);
+        let Ok(server_url) = std::env::var(SERVER_VARIABLE) else {
+            let url = format!("sqlite://{}/edge.db", directory.display());
+            return Ok(Self { pool: options.connect_lazy(&url)?, url, server: None });
+        };
+        let server = options.clone().connect(&server_url).await?;
+        let name = format!("shop_{}", uuid::Uuid::now_v7().simple());
+        sqlx::raw_sql(AssertSqlSafe(format!("CREATE DATABASE {name}"))).execute(&server).await?;
+        let mut url = reqwest::Url::parse(&server_url)?;
+        url.set_path(&name);
+        let pool = options.connect_lazy(url.as_str())?;
+        Ok(Self { url: url.into(), pool, server: Some((server, name)) })
+    }
+
+    pub(super) async fn remove(&self) -> Result<()> {
+        self.pool.close().await;
+        if let Some((server, name)) = &self.server {
+            let statement = format!("DROP DATABASE {name} WITH (FORCE)");
+            sqlx::raw_sql(AssertSqlSafe(statement)).execute(server).await?;
+        }
+        Ok(())
+    }
+
+    /// The kinds of the jobs that are due, running or awaiting a retry. Fails on a dead job.
+    pub(super) async fn unsettled_jobs(&self, now_ms: i64) -> Result<Vec<String>> {
+        let select = "SELECT kind, state, CAST(attempts AS BIGINT), COALESCE(last_error, '')
+            FROM jobs WHERE state = 'dead' OR run_at <= $1 OR attempts > 0";
+        let jobs: Vec<(String, String, i64, String)> =
+            sqlx::query_as(select).bind(now_ms).fetch_all(&self.pool).await?;
+        for (kind, state, attempts, error) in &jobs {
+            ensure!(state != "dead" && *attempts <= MAX_ATTEMPTS, "job {kind} failed: {error}");
+        }
+        Ok(jobs.into_iter().map(|job| job.0).collect())
+    }
+
+    /// The total of the given payments.
+    pub(crate) async fn ledger(
+        &self,
+        payments: impl IntoIterator<Item = &String>,
+    ) -> Result<Ledger> {
+        let select = "SELECT amount, refunded_amount FROM sandbox_intents
+            WHERE payment_id = $1 AND status = 'captured'";
+        let mut total = Ledger::default();
+        for payment in payments {
+            let query = sqlx::query_as::<_, (i64, i64)>(select).bind(payment.clone());
+            for (captured, refunded) in query.fetch_all(&self.pool).await? {
+                total.captured += captured;
+                total.refunded += refunded;
+            }
+        }
+        Ok(total)
+    }
+}

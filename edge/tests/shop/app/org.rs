@@ -1,0 +1,101 @@
+//! Organisations and their trips.
+
+use anyhow::Result;
+use jiff::{SignedDuration, Timestamp};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::TestApp;
+use super::http::{Http, Reply};
+
+/// The price of any place from end to end.
+pub(crate) const FARE: i64 = 1500;
+
+pub(crate) fn prices() -> Value {
+    json!([{"amount": 1000, "per_leg": 250}])
+}
+
+/// Rows with the seats A and B in the zone `Standard`, and standing places in the zone `Floor`.
+pub(crate) fn layout(rows: std::ops::RangeInclusive<u8>, standing: u8) -> Value {
+    json!({
+        "name": "Minibus",
+        "zones": [{"name": "Standard"}, {"name": "Floor", "capacity": standing}],
+        "rows": [{"from": rows.start(), "to": rows.end(), "pattern": "AB", "zone": "Standard"}],
+    })
+}
+
+pub(crate) struct Org {
+    id: String,
+    /// Acts as the owner.
+    pub(crate) staff: Http,
+}
+
+impl Org {
+    pub(crate) async fn create(app: &TestApp) -> Result<Self> {
+        let id = app.unique("org");
+        let body = json!({"id": id, "name": id, "time_zone": "UTC", "currency": "EUR"});
+        app.admin.post("orgs", body).await?.ok()?;
+        Ok(Self { staff: app.admin.header("x-organisation", &id), id })
+    }
+
+    pub(crate) async fn show(&self, app: &TestApp, departure: Timestamp) -> Result<Show> {
+        Show::open(app, &format!("org.{}:{}", self.id, app.unique("trip")), departure).await
+    }
+
+    pub(crate) async fn set_limits(&self, limits: Value) -> Result<()> {
+        self.staff.put("operator/fraud", json!({"limits": limits})).await?.ok().map(drop)
+    }
+
+    pub(crate) async fn halve_child_fares(&self) -> Result<()> {
+        let rule =
+            json!({"name": "Children", "when": "passenger == 'child'", "price": "price / 2"});
+        self.staff.put("operator/pricing", json!({"rules": [rule]})).await?.ok().map(drop)
+    }
+
+    pub(crate) async fn scan(&self, show: &Show, code: &str) -> Result<Reply> {
+        self.staff.post("operator/check-ins", json!({"code": code, "trip_id": show.trip_id})).await
+    }
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+pub(crate) struct Show {
+    pub(crate) id: String,
+    pub(crate) trip_id: String,
+}
+
+impl Show {
+    /// Opens and publishes a trip with six seats, three standing places and two legs of an hour.
+    pub(crate) async fn open(app: &TestApp, trip_id: &str, departure: Timestamp) -> Result<Self> {
+        let after = |hours| (departure + SignedDuration::from_hours(hours)).to_string();
+        let stops = json!([
+            {"name": "Central", "departure": after(0)},
+            {"name": "Riverside", "arrival": after(1), "departure": after(1)},
+            {"name": "Coast", "arrival": after(2)},
+        ]);
+        let (title, layout) = (app.unique("Express"), layout(1..=3, 3));
+        let trip = json!({"trip_id": trip_id, "title": title, "layout": layout, "stops": stops});
+        app.gateway.post("trips", trip).await?.ok()?;
+        let offer = json!({"trip_id": trip_id, "currency": "EUR", "prices": prices()});
+        app.admin.post("shows", offer).await?.parse()
+    }
+
+    /// A path of the inventory API.
+    pub(crate) fn inventory(&self, suffix: &str) -> String {
+        format!("trips/{}{suffix}", self.trip_id.replace('/', "%2F"))
+    }
+
+    /// The path of an inventory command on a hold.
+    pub(crate) fn hold(&self, id: &str, command: &str) -> String {
+        self.inventory(&format!("/holds/{id}/{command}"))
+    }
+
+    /// A path of the staff console's API.
+    pub(crate) fn console(&self, suffix: &str) -> String {
+        format!("catalog/trips/{}{suffix}", self.id)
+    }
+
+    /// A request for named seats from end to end.
+    pub(crate) fn seats(&self, seats: &[&str]) -> Value {
+        json!({"show_id": self.id, "seats": seats})
+    }
+}

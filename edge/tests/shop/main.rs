@@ -1,0 +1,8 @@
+//! Tests of the shop in one process with a real node. See CONTRIBUTING.md.
+
+// Only debug builds can replace the edge's clock.
+#![cfg(all(test, debug_assertions))]
+
+mod app;
+mod cases;
+mod model;

@@ -1,0 +1,53 @@
+//! The invariants that are checked by scanning tickets.
+
+use anyhow::{Context as _, Result, ensure};
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::observation::{Observation, Sale};
+use super::world::World;
+use crate::app::buyer::Ticket;
+
+/// A used ticket is valid again if its departure moves by this much.
+const POSTPONEMENT_MS: i64 = 6 * 3_600_000;
+
+/// Scans a ticket's first code, and returns the admitted ticket.
+pub(super) async fn admit(world: &mut World<'_>, sale: &Sale, ticket: &Ticket) -> Result<Value> {
+    let code = &world.before.first_codes[&ticket.id];
+    let shown = world.org.scan(&world.shows[sale.trip], code).await?.ok()?["ticket"].take();
+    let departure: Timestamp = shown["departs_at"].as_str().context("no departure")?.parse()?;
+    let departure_ms = departure.as_millisecond();
+    if let Some(earlier_ms) = world.admitted.insert(ticket.id.clone(), departure_ms) {
+        ensure!(departure_ms - earlier_ms >= POSTPONEMENT_MS, "a ticket was admitted twice");
+    }
+    Ok(shown)
+}
+
+pub(super) async fn void_tickets_are_refused(world: &World<'_>, now: &Observation) -> Result<()> {
+    let listed = Vec::from_iter(now.sales.iter().flat_map(|sale| &sale.tickets).map(|it| &it.id));
+    for sale in &world.before.sales {
+        for ticket in sale.tickets.iter().filter(|ticket| !listed.contains(&&ticket.id)) {
+            let reply = world.org.scan(&world.shows[sale.trip], &ticket.code).await?;
+            ensure!(reply.code() == "TICKET_CANCELLED", "{:?} got {reply:?}", sale.booking);
+        }
+    }
+    Ok(())
+}
+
+/// Uses up all tickets, so it runs last.
+pub(super) async fn valid_tickets_are_admitted(world: &mut World<'_>) -> Result<()> {
+    for sale in world.sales.clone() {
+        let hold = world.before.holds.get(&sale.booking.id);
+        let owner = &world.buyers[sale.buyer].id;
+        if !hold.is_some_and(|hold| hold.ride == sale.ride() && hold.buyer_id == *owner) {
+            continue;
+        }
+        for ticket in &sale.tickets {
+            if !world.admitted.contains_key(&ticket.id) {
+                let shown = admit(world, &sale, ticket).await?;
+                ensure!(shown["seat"] == json!(ticket.seat), "{ticket:?} was admitted as {shown}");
+            }
+        }
+    }
+    Ok(())
+}

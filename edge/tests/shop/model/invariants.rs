@@ -1,0 +1,132 @@
+//! What must hold once jobs have settled. An error's outermost context names the invariant.
+
+use anyhow::{Context as _, Result, ensure};
+
+use super::observation::{Observation, Sale};
+use super::world::{TICKETS_PER_DAY, UNPAID_TICKETS, World};
+use super::{check_in, money};
+
+const DAY_MS: i64 = 86_400_000;
+
+pub(super) async fn check_round(world: &World<'_>, now: &Observation) -> Result<()> {
+    tickets_match_the_cluster(world, now).context("tickets equal the cluster's bookings")?;
+    holds_have_bookings(world, now).context("every hold has a booking")?;
+    finished_rides_stay(world, now).context("finished rides stay as they were")?;
+    changes_were_announced(world, now).context("only announced bookings end or move")?;
+    money::orders_balance(now).context("money adds up per order")?;
+    money::tickets_keep_their_price(world, now).context("tickets keep their price")?;
+    limits_hold(world, now).context("buyer limits hold")?;
+    buyers_were_told(world, now).context("each affected buyer is told")?;
+    check_in::void_tickets_are_refused(world, now).await.context("void tickets are refused")
+}
+
+pub(super) async fn check_end(world: &mut World<'_>) -> Result<()> {
+    money::reports_balance(world).await.context("money adds up in reports")?;
+    check_in::valid_tickets_are_admitted(world).await.context("valid tickets are admitted")
+}
+
+fn tickets_match_the_cluster(world: &World<'_>, now: &Observation) -> Result<()> {
+    for sale in now.confirmed() {
+        let (booking, hold) = (&sale.booking, now.holds.get(&sale.booking.id));
+        let is_over = booking.arrives_at <= now.time_ms
+            && hold.is_none_or(|hold| hold.ride.times_ms[1] <= now.time_ms);
+        let was_removed = hold.is_none() && world.removed.contains(&sale.trip);
+        if is_over || was_removed && booking.departs_at <= now.time_ms {
+            continue;
+        }
+        let hold = hold.with_context(|| format!("the cluster lacks {booking:?}"))?;
+        let is_owned = hold.confirmed && hold.buyer_id == world.buyers[sale.buyer].id;
+        ensure!(is_owned && hold.ride == sale.ride(), "{booking:?} differs from {hold:?}");
+        let mut places = Vec::from_iter(sale.tickets.iter().map(|ticket| ticket.seat.clone()));
+        places.sort();
+        ensure!(places == hold.ride.places, "tickets for {places:?} differ from {hold:?}");
+    }
+    Ok(())
+}
+
+fn holds_have_bookings(world: &World<'_>, now: &Observation) -> Result<()> {
+    for (id, hold) in &now.holds {
+        if world.buyers.iter().any(|buyer| buyer.id == hold.buyer_id) {
+            let booking =
+                &now.sale(id).with_context(|| format!("the shop lacks {hold:?}"))?.booking;
+            let agrees =
+                if hold.confirmed { booking.is_confirmed() } else { booking.awaits_payment() };
+            ensure!(agrees, "{booking:?} has {hold:?}");
+        }
+    }
+    Ok(())
+}
+
+fn finished_rides_stay(world: &World<'_>, now: &Observation) -> Result<()> {
+    for sale in now.sales.iter().filter(|sale| !world.announced.retimed.contains(&sale.trip)) {
+        let Some(old) = world.before.sale(&sale.booking.id) else { continue };
+        let (was, is) = (&old.booking, &sale.booking);
+        if was.arrives_at <= now.time_ms {
+            ensure!(old.paid_places() == sale.paid_places(), "{was:?} became {is:?}");
+        }
+    }
+    Ok(())
+}
+
+fn changes_were_announced(world: &World<'_>, now: &Observation) -> Result<()> {
+    let announced = &world.announced;
+    let mut endings = announced.endings.clone();
+    endings.sort_by_key(|(trips, _)| trips.len());
+    let mut take_ending = |trip: usize| {
+        let found = endings.iter_mut().find(|(trips, left)| trips.contains(&trip) && *left > 0);
+        found.map(|(_, left)| *left -= 1).is_some()
+    };
+    for old in world.before.confirmed() {
+        let was = &old.booking;
+        let new = now.sale(&was.id).with_context(|| format!("{was:?} is gone"))?;
+        let is = &new.booking;
+        let may_lose = announced.places.get(&was.id).copied().unwrap_or(0);
+        // A delay can resume a finished ride, which then follows earlier changes in the cluster.
+        let is_retimed = announced.retimed.contains(&old.trip);
+        let is_resumed = is_retimed && was.arrives_at <= now.time_ms;
+        let is_covered = is_resumed || new.paid_places() + may_lose >= old.paid_places();
+        ensure!(is_covered || take_ending(old.trip), "{was:?} became {is:?}");
+        let keeps_times = is_retimed || old.ride().times_ms == new.ride().times_ms;
+        ensure!(keeps_times && was.title == is.title, "{was:?} moved to {is:?}");
+    }
+    for (id, &trip) in &world.foreign_holds {
+        ensure!(now.holds.contains_key(id) || take_ending(trip), "the gateway lost booking {id}");
+    }
+    Ok(())
+}
+
+fn limits_hold(world: &World<'_>, now: &Observation) -> Result<()> {
+    for buyer in 0..world.buyers.len() {
+        let (mut unpaid, mut paid) = (0, 0);
+        for sale in now.sales.iter().filter(|sale| sale.buyer == buyer) {
+            if sale.booking.awaits_payment() {
+                unpaid += sale.booking.quantity;
+            } else if sale.booking.created_at > now.time_ms - DAY_MS {
+                paid += sale.paid_places();
+            }
+        }
+        let is_within = unpaid <= UNPAID_TICKETS && unpaid + paid <= TICKETS_PER_DAY;
+        ensure!(is_within, "buyer {buyer} has {unpaid} unpaid and {paid} paid tickets");
+    }
+    Ok(())
+}
+
+fn buyers_were_told(world: &World<'_>, now: &Observation) -> Result<()> {
+    let before = &world.before;
+    let was_told =
+        |sale: &Sale| sale.messages > before.sale(&sale.booking.id).map_or(0, |old| old.messages);
+    let paid_ride = |sale: &Sale| {
+        sale.booking.is_confirmed().then(|| sale.ride()).map(|ride| (ride.places, ride.times_ms))
+    };
+    for sale in now.sales.iter().filter(|sale| sale.booking.arrives_at > now.time_ms) {
+        let (booking, old) = (&sale.booking, before.sale(&sale.booking.id).and_then(paid_ride));
+        // One message can cover a whole order.
+        let is_known = old == paid_ride(sale) || now.order(booking.order_id()).any(was_told);
+        ensure!(is_known, "no message after {old:?} became {booking:?}");
+    }
+    for (order, ledger) in &now.ledgers {
+        let refund = ledger.refunded - before.ledgers.get(order).map_or(0, |old| old.refunded);
+        ensure!(refund == 0 || now.order(order).any(was_told), "no message for {ledger:?}");
+    }
+    Ok(())
+}

@@ -1,0 +1,152 @@
+//! A scenario's state, as the cluster, the buyers and the payment provider see it.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context as _, Result};
+use client_sdk::ids::{HoldId, TripId};
+use client_sdk::{TripView, pb};
+
+use super::world::World;
+use crate::app::buyer::{Booking, Ticket};
+use crate::app::database::Ledger;
+
+#[derive(Default)]
+pub(super) struct Observation {
+    pub(super) time_ms: i64,
+    /// The cluster's live holds and bookings by id.
+    pub(super) holds: BTreeMap<String, Hold>,
+    /// The incarnation and version of each trip that exists.
+    versions: BTreeMap<usize, (u64, u64)>,
+    /// Oldest first.
+    pub(super) sales: Vec<Sale>,
+    /// By order.
+    pub(super) ledgers: BTreeMap<String, Ledger>,
+    /// The first code of every ticket that was ever listed.
+    pub(super) first_codes: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Hold {
+    trip: usize,
+    pub(super) buyer_id: String,
+    pub(super) confirmed: bool,
+    pub(super) ride: Ride,
+}
+
+/// What the shop and the cluster must agree on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Ride {
+    /// Sorted. A standing place has no name.
+    pub(super) places: Vec<Option<String>>,
+    stops: [String; 2],
+    pub(super) times_ms: [i64; 2],
+}
+
+/// A booking of the shop.
+#[derive(Clone)]
+pub(super) struct Sale {
+    pub(super) buyer: usize,
+    pub(super) trip: usize,
+    pub(super) booking: Booking,
+    pub(super) tickets: Vec<Ticket>,
+    /// The number of messages to the buyer that name the booking.
+    pub(super) messages: usize,
+}
+
+impl Sale {
+    pub(super) fn ride(&self) -> Ride {
+        let booking = &self.booking;
+        Ride {
+            places: places(&booking.seats, booking.quantity),
+            stops: [booking.origin.clone(), booking.destination.clone()],
+            times_ms: [booking.departs_at, booking.arrives_at],
+        }
+    }
+
+    pub(super) fn paid_places(&self) -> u32 {
+        if self.booking.is_confirmed() { self.booking.quantity } else { 0 }
+    }
+}
+
+fn places(seats: &[String], quantity: u32) -> Vec<Option<String>> {
+    let mut places = Vec::from_iter(seats.iter().cloned().map(Some));
+    places.resize(seats.len().max(quantity as usize), None);
+    places.sort();
+    places
+}
+
+impl Observation {
+    pub(super) async fn read(world: &World<'_>) -> Result<Self> {
+        let (time_ms, first_codes) = (world.app.clock.now_ms(), world.before.first_codes.clone());
+        let mut now = Self { time_ms, first_codes, ..Self::default() };
+        for trip in 0..world.shows.len() {
+            now.read_trip(world, trip).await?;
+        }
+        for buyer in 0..world.buyers.len() {
+            now.read_buyer(world, buyer).await?;
+        }
+        now.sales.sort_by_key(|sale| (sale.booking.created_at, sale.trip));
+        for (order, payments) in &world.payments {
+            now.ledgers.insert(order.clone(), world.app.database.ledger(payments).await?);
+        }
+        Ok(now)
+    }
+
+    async fn read_trip(&mut self, world: &World<'_>, trip: usize) -> Result<()> {
+        let show = &world.shows[trip];
+        let id: TripId = show.trip_id.parse()?;
+        let read = match world.app.cluster.trip(&id, TripView::default()).await {
+            Err(error) if error.code() == pb::Code::TripNotFound => return Ok(()),
+            read => read?,
+        };
+        self.versions.insert(trip, (read.incarnation, read.version));
+        if world.before.versions.get(&trip) == self.versions.get(&trip) {
+            let known = world.before.holds.iter().filter(|(_, hold)| hold.trip == trip);
+            self.holds.extend(known.map(|(id, hold)| (id.clone(), hold.clone())));
+            return Ok(());
+        }
+        for hold in world.app.holds(show).await? {
+            let legs = hold.legs.context("a hold has no legs")?;
+            let [from, to] = [legs.from, legs.to].map(|stop| &read.stops[stop as usize]);
+            let ride = Ride {
+                places: places(&hold.seats, hold.quantity),
+                stops: [from.name.clone(), to.name.clone()],
+                times_ms: [from.departure_ms, to.arrival_ms].map(u64::cast_signed),
+            };
+            let id = HoldId::from_slice(&hold.hold_id)?.to_string();
+            let confirmed = hold.state() == pb::HoldState::Confirmed;
+            self.holds.insert(id, Hold { trip, buyer_id: hold.buyer_id, confirmed, ride });
+        }
+        Ok(())
+    }
+
+    async fn read_buyer(&mut self, world: &World<'_>, index: usize) -> Result<()> {
+        let buyer = &world.buyers[index];
+        let mail = world.app.mail(buyer)?;
+        for booking in buyer.bookings().await? {
+            let tickets = match world.before.sale(&booking.id) {
+                Some(known) if known.booking == booking => known.tickets.clone(),
+                _ if booking.is_confirmed() => buyer.tickets(&booking.id).await?,
+                _ => Vec::new(),
+            };
+            for ticket in &tickets {
+                self.first_codes.entry(ticket.id.clone()).or_insert_with(|| ticket.code.clone());
+            }
+            let messages = mail.iter().filter(|text| text.contains(&booking.id)).count();
+            self.sales.push(Sale { tickets, messages, ..world.sale(index, booking)? });
+        }
+        Ok(())
+    }
+
+    pub(super) fn sale(&self, id: &str) -> Option<&Sale> {
+        self.sales.iter().find(|sale| sale.booking.id == id)
+    }
+
+    pub(super) fn confirmed(&self) -> impl Iterator<Item = &Sale> {
+        self.sales.iter().filter(|sale| sale.booking.is_confirmed())
+    }
+
+    pub(super) fn order(&self, id: &str) -> impl Iterator<Item = &Sale> {
+        self.sales.iter().filter(move |sale| sale.booking.order_id() == id)
+    }
+}

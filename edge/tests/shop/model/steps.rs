@@ -1,0 +1,71 @@
+//! Generates the steps of a seed.
+
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::strategy::ValueTree as _;
+use proptest::test_runner::{Config, RngSeed, TestRunner};
+
+use super::buyers::{self, BuyerAction};
+use super::gateway::{self, GatewayAction};
+use super::staff::{self, StaffAction};
+
+/// The day and time of each round. They are fixed so that scenarios can share a clock, and are at
+/// least five minutes from any departure, arrival or expiry.
+pub(super) const ROUNDS: [(u8, &str); 8] = [
+    (0, "06:00"),
+    (0, "06:02"),
+    (0, "06:04"),
+    // All holds have expired.
+    (0, "06:40"),
+    // Shortly before the first departure, with new daily limits.
+    (1, "07:45"),
+    (1, "07:47"),
+    // The first trip is on its second leg.
+    (1, "09:15"),
+    // The first trip has arrived, and the connecting trip is on its second leg.
+    (1, "11:45"),
+];
+
+/// An index into `ROUNDS` with an action. A round's actions do not wait for each other's jobs.
+pub(super) type Step = (usize, Action);
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Action {
+    Buyer(BuyerAction),
+    Staff(StaffAction),
+    Gateway(GatewayAction),
+}
+
+impl Action {
+    /// The name without the arguments.
+    pub(super) fn kind(self) -> String {
+        let text = format!("{self:?}");
+        Vec::from_iter(text.split(['(', ')', ' ']).take(2)).join(" ")
+    }
+}
+
+/// An index into `World::shows`.
+pub(super) fn trip() -> impl Strategy<Value = usize> {
+    prop_oneof![4 => Just(0), 1 => Just(1), 2 => Just(2)]
+}
+
+/// An argument for `World::pick`.
+pub(super) fn pick() -> impl Strategy<Value = usize> {
+    0..4_usize
+}
+
+pub(super) fn generate(seed: u64) -> Vec<Step> {
+    let action = prop_oneof![
+        5 => buyers::actions().prop_map(Action::Buyer),
+        3 => staff::actions().prop_map(Action::Staff),
+        3 => gateway::actions().prop_map(Action::Gateway),
+    ];
+    let opening = vec((Just(0), buyers::reservations().prop_map(Action::Buyer)), 2);
+    let strategy = (opening, vec((0..ROUNDS.len(), action), 8..20));
+    let mut runner =
+        TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
+    let (mut steps, rest) = strategy.new_tree(&mut runner).unwrap().current();
+    steps.extend(rest);
+    steps.sort_by_key(|step| step.0);
+    steps
+}

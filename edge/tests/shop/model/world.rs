@@ -1,0 +1,146 @@
+//! One scenario's organisation, trips and buyers, and what its actions entitle it to expect.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use anyhow::{Context as _, Result};
+use serde_json::json;
+
+use super::invariants;
+use super::observation::{Observation, Sale};
+use super::staff::Timetable;
+use super::steps::Action;
+use crate::app::TestApp;
+use crate::app::buyer::{Booking, Buyer};
+use crate::app::clock::at;
+use crate::app::http::Refusal;
+use crate::app::org::{Org, Show};
+
+pub(super) const TICKETS_PER_DAY: u32 = 6;
+pub(super) const UNPAID_TICKETS: u32 = 4;
+/// Indexes of the schedule's trips, on days 1 and 2 from 08:00 to 10:00.
+pub(super) const SCHEDULED: Range<usize> = 0..2;
+/// Index of the gateway's trip, on day 1 from 10:30 to 12:30.
+pub(super) const CONNECTING: usize = 2;
+
+pub(super) struct World<'a> {
+    pub(super) app: &'a TestApp,
+    pub(super) org: Org,
+    pub(super) timetable: Timetable,
+    pub(super) shows: Vec<Show>,
+    pub(super) buyers: [Buyer; 2],
+    /// The state at the last check.
+    pub(super) before: Observation,
+    /// The bookings of `before`, and those that responses have shown since.
+    pub(super) sales: Vec<Sale>,
+    /// Payment ids by order, oldest first.
+    pub(super) payments: BTreeMap<String, Vec<String>>,
+    /// The trip of each hold that belongs to a customer of the gateway.
+    pub(super) foreign_holds: BTreeMap<String, usize>,
+    /// Trips that were deleted or archived at any time.
+    pub(super) removed: BTreeSet<usize>,
+    /// The departure for which each used ticket was admitted.
+    pub(super) admitted: BTreeMap<String, i64>,
+    pub(super) announced: Announced,
+}
+
+/// What the actions since the last check have announced.
+#[derive(Default)]
+pub(super) struct Announced {
+    /// How many places each booking may lose.
+    pub(super) places: BTreeMap<String, u32>,
+    /// How many further bookings may end on some trips.
+    pub(super) endings: Vec<(Range<usize>, u64)>,
+    pub(super) retimed: BTreeSet<usize>,
+}
+
+impl Announced {
+    pub(super) fn lose(&mut self, booking: &str, places: u32) {
+        *self.places.entry(booking.to_owned()).or_default() += places;
+    }
+
+    pub(super) fn end(&mut self, trip: usize, bookings: u64) {
+        self.endings.push((trip..trip + 1, bookings));
+    }
+}
+
+/// An action found nothing to act on.
+#[derive(Debug)]
+pub(super) struct Skipped;
+
+impl std::fmt::Display for Skipped {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("skipped")
+    }
+}
+
+impl<'a> World<'a> {
+    pub(super) async fn create(app: &'a TestApp) -> Result<Self> {
+        let org = Org::create(app).await?;
+        let limits = json!({"tickets_per_day": TICKETS_PER_DAY, "unpaid_tickets": UNPAID_TICKETS});
+        org.set_limits(limits).await?;
+        let timetable = Timetable::create(app, &org).await?;
+        let mut shows: Vec<Show> = org.staff.get("catalog/trips").await?.parse()?;
+        assert_eq!(shows.len(), SCHEDULED.len());
+        shows.push(org.show(app, at(1, "10:30")).await?);
+        Ok(Self {
+            app,
+            org,
+            timetable,
+            shows,
+            buyers: [app.buyer().await?, app.buyer().await?],
+            before: Observation::default(),
+            sales: Vec::new(),
+            payments: BTreeMap::new(),
+            foreign_holds: BTreeMap::new(),
+            removed: BTreeSet::new(),
+            admitted: BTreeMap::new(),
+            announced: Announced::default(),
+        })
+    }
+
+    /// Returns `OK`, `skipped` or the code of a refusal. The invariants must hold in each case.
+    pub(super) async fn apply(&mut self, action: Action) -> Result<String> {
+        let result = match action {
+            Action::Buyer(action) => Box::pin(action.apply(self)).await,
+            Action::Staff(action) => Box::pin(action.apply(self)).await,
+            Action::Gateway(action) => Box::pin(action.apply(self)).await,
+        };
+        match result {
+            Ok(()) => Ok("OK".into()),
+            Err(error) if error.is::<Skipped>() => Ok(Skipped.to_string()),
+            Err(error) => Ok(error.downcast::<Refusal>()?.0.code().to_owned()),
+        }
+    }
+
+    /// Checks the invariants. Changes nothing if one fails.
+    pub(super) async fn check(&mut self) -> Result<()> {
+        let now = Observation::read(self).await?;
+        invariants::check_round(self, &now).await?;
+        self.foreign_holds.retain(|id, _| now.holds.contains_key(id));
+        self.announced = Announced::default();
+        self.sales.clone_from(&now.sales);
+        self.before = now;
+        Ok(())
+    }
+
+    /// The `nth` newest suitable booking. It wraps around, so steps stay valid during shrinking.
+    pub(super) fn pick(&self, nth: usize, suits: impl Fn(&Booking) -> bool) -> Result<Sale> {
+        let suitable = Vec::from_iter(self.sales.iter().rev().filter(|sale| suits(&sale.booking)));
+        suitable.into_iter().cycle().nth(nth).cloned().context(Skipped)
+    }
+
+    pub(super) fn sale(&self, buyer: usize, booking: Booking) -> Result<Sale> {
+        let trip = self.shows.iter().position(|show| show.trip_id == booking.trip_id);
+        let trip = trip.with_context(|| format!("unknown trip in {booking:?}"))?;
+        Ok(Sale { buyer, trip, booking, tickets: Vec::new(), messages: 0 })
+    }
+
+    /// Makes a booking from a response available to the round's later actions.
+    pub(super) fn record(&mut self, buyer: usize, booking: Booking) -> Result<Sale> {
+        let sale = self.sale(buyer, booking)?;
+        self.sales.retain(|known| known.booking.id != sale.booking.id);
+        self.sales.push(sale.clone());
+        Ok(sale)
+    }
+}
