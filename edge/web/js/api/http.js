@@ -2,14 +2,7 @@
 
 import { sleep, synchronize } from "./clock.js";
 
-/** @import { Envelope } from "./types.js" */
-/**
- * @typedef {object} RequestOptions
- * @property {object} [body] Sent as JSON, unless it is a `Blob`.
- * @property {Record<string, string>} [headers]
- * @property {string} [key] The Idempotency-Key.
- * @property {boolean} [file] Returns the response's body as a `Blob` in `data`.
- */
+/** @import { ErrorDetails, Method, RequestOptions, Requester } from "#api" */
 
 export const API_ROOT = "/api/v1";
 export const TIMEOUT_MS = 20_000;
@@ -20,14 +13,13 @@ const MAX_RETRY_WAIT_MS = 3000;
 
 export class ApiError extends Error {
   /**
-   * @param {{code: string, message?: string, details?: Record<string, any>}} error
+   * @param {{code: string, message?: string, details?: ErrorDetails}} error
    * @param {Response} [response] Absent if the API did not answer.
    */
   constructor({ code, message, details }, response) {
     super(message);
     this.code = code;
     this.details = details ?? {};
-    /** @type {string | undefined} */
     this.field = details?.field;
     this.status = response?.status ?? 0;
     this.outcomeUnknown = !response || response.status >= 500;
@@ -56,17 +48,13 @@ export function newIdempotencyKey() {
   return crypto.getRandomValues(new Uint32Array(4)).join("-");
 }
 
-/**
- * @param {string} method
- * @param {string} path
- * @param {RequestOptions} [options]
- * @returns {Promise<Envelope<any>>}
- */
+/** @type {Requester} */
 export async function request(method, path, options = {}) {
   const repeatable = method === "GET" || options.key !== undefined;
   for (let attempt = 1; ; attempt++) {
     const result = await send(method, path, options);
-    if (!(result instanceof ApiError)) return result;
+    // The route gives the reply its type. It is not validated at run time.
+    if (!(result instanceof ApiError)) return /** @type {never} */ (result);
     const retry =
       hasCode(result, "RATE_LIMITED", "IDEMPOTENCY_IN_FLIGHT") ||
       (repeatable && result.outcomeUnknown);
@@ -76,10 +64,10 @@ export async function request(method, path, options = {}) {
 }
 
 /**
- * @param {string} method
+ * @param {Method} method
  * @param {string} path
- * @param {RequestOptions} options
- * @returns {Promise<Envelope<unknown> | ApiError>}
+ * @param {RequestOptions<unknown>} options
+ * @returns {Promise<object | ApiError>}
  */
 async function send(method, path, { body, headers, key, file }) {
   const upload = body instanceof Blob;
@@ -88,7 +76,9 @@ async function send(method, path, { body, headers, key, file }) {
       method,
       headers: {
         ...headers,
-        ...(body && { "Content-Type": upload ? "application/octet-stream" : "application/json" }),
+        ...(body !== undefined && {
+          "Content-Type": upload ? "application/octet-stream" : "application/json",
+        }),
         ...(key && { "Idempotency-Key": key }),
       },
       body: upload ? body : JSON.stringify(body),

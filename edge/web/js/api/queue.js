@@ -8,6 +8,6 @@ import { userRequest } from "./session.js";
  * @returns {Promise<import("./types.js").QueuePlace | null>} Null if the user has not joined.
  */
 export async function queuePlace(showId) {
-  const path = `/queue/status?show_id=${showId}`;
+  const path = /** @type {const} */ (`/queue/status?show_id=${showId}`);
   return (await userRequest("GET", path).catch(ignoring("NOT_FOUND")))?.data ?? null;
 }

@@ -4,7 +4,7 @@ import { sleep } from "./clock.js";
 import { ApiError, ignoring, newIdempotencyKey, request } from "./http.js";
 import { acquireLease, releaseLease } from "./refresh-lease.js";
 
-/** @import { RequestOptions } from "./http.js" */
+/** @import { Command, Requester } from "#api" */
 /** @import { Session } from "./types.js" */
 
 const STORAGE_KEY = "seatgrid.session";
@@ -41,9 +41,7 @@ export function onUserChange(listener) {
 
 /**
  * Sends a request as the signed-in user, refreshing the access token if it is refused.
- * @param {string} method
- * @param {string} path
- * @param {RequestOptions} [options]
+ * @type {Requester}
  */
 export async function userRequest(method, path, options = {}) {
   /** @param {Session | null} session */
@@ -61,10 +59,9 @@ export async function userRequest(method, path, options = {}) {
 
 /**
  * A write with its own idempotency key.
- * @param {string} path
- * @param {object} [body]
+ * @type {Command}
  */
-export function userCommand(path, body = {}) {
+export function userCommand(path, body) {
   return userRequest("POST", path, { body, key: newIdempotencyKey() });
 }
 

@@ -2,12 +2,13 @@
 
 import { request } from "./http.js";
 
+/** @import { Schema } from "#api" */
+
+/** @type {Schema<"Shop">} */
 export const shop = {
   name: "Tickets",
   time_zone: "UTC",
-  /** @type {"stripe" | "sandbox" | null} */
   payment_provider: null,
-  /** @type {string | null} */
   stripe_publishable_key: null,
 };
 

@@ -5,12 +5,19 @@ import { assign, h } from "../ui/dom.js";
 import { form, submitButton } from "../ui/form.js";
 import { money } from "../ui/format.js";
 
+/** @import { Input } from "#api" */
+
 /** @param {import("../api/types.js").Payment} payment @param {() => Promise<void>} confirm */
 export function sandboxForm({ id, amount, currency }, confirm) {
   const pay = submitButton(`Pay ${money(amount, currency)} (sandbox)`);
   const decline = submitButton("Simulate a declined payment", "secondary");
+  /** @param {Record<string, string>} values */
+  const submit = (values) => {
+    const outcome = /** @type {Input<"SandboxOutcome">} */ (values.outcome);
+    return userCommand(`/payments/${id}/sandbox`, { outcome }).then(confirm);
+  };
   return form(
-    (values) => userCommand(`/payments/${id}/sandbox`, values).then(confirm),
+    submit,
     h(
       "div",
       "notice warning",

@@ -5,7 +5,7 @@ import { userRequest } from "../api/session.js";
 import { reloadPage } from "../router.js";
 import { saveFile } from "../ui/download.js";
 
-/** @import { RequestOptions } from "../api/http.js" */
+/** @import { Command, Path, Requester } from "#api" */
 
 const STORAGE_KEY = "seatgrid.organisation";
 
@@ -29,7 +29,7 @@ export function openOrg(id) {
   else location.assign("#/console");
 }
 
-/** @param {string} method @param {string} path @param {RequestOptions} [options] */
+/** @type {Requester} */
 export function staffRequest(method, path, options = {}) {
   const headers = { ...options.headers, "X-Organisation": selectedOrgId() };
   return userRequest(method, path, { ...options, headers });
@@ -37,23 +37,26 @@ export function staffRequest(method, path, options = {}) {
 
 /**
  * A POST with its own idempotency key.
- * @param {string} path
- * @param {object} [body]
+ * @type {Command}
  */
-export function staffCommand(path, body = {}) {
+export function staffCommand(path, body) {
   return staffRequest("POST", path, { body, key: newIdempotencyKey() });
 }
 
 /**
  * Posts a file as the request's body.
- * @param {string} path
- * @param {Blob} file
+ * @type {Command}
  */
 export function staffUpload(path, file) {
   return staffRequest("POST", path, { body: file });
 }
 
-/** @param {string} path @param {string} name The saved file's name. */
+/**
+ * @template {string} P
+ * @param {Path<"GET", P>} path
+ * @param {string} name The saved file's name.
+ */
 export async function download(path, name) {
-  saveFile((await staffRequest("GET", path, { file: true })).data, name);
+  const { data } = await staffRequest("GET", path, { file: true });
+  saveFile(/** @type {Blob} */ (data), name);
 }

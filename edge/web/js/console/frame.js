@@ -18,23 +18,11 @@ import { sections as waitlist } from "../waitlist/console.js";
 import { openOrg, selectOrg, selectedOrgId, staffRequest } from "./api.js";
 import { select } from "./ui.js";
 
+/** @import { Schema } from "#api" */
 /** @import { PageContext } from "../router.js" */
 
-/**
- * @typedef {"view" | "fleet" | "catalog" | "pricing" | "fraud" | "check_in" | "reports" | "people"
- *   | "audit" | "settings"} Permission
- */
-/**
- * An organisation, with the user's role in it.
- * @typedef {object} Org
- * @property {string} id
- * @property {string} name
- * @property {string} time_zone
- * @property {string} currency
- * @property {string} plan
- * @property {string} role
- * @property {Permission[]} permissions
- */
+/** @typedef {Schema<"Permission">} Permission */
+/** @typedef {Schema<"Membership">} Org */
 /** @typedef {PageContext & {org: Org}} ConsoleContext */
 /**
  * An entry of the navigation. Paths are relative to #/console.
@@ -89,10 +77,8 @@ export async function consoleFrame(context) {
  * @param {boolean} isAdmin
  */
 async function organisations(isAdmin) {
-  /** @type {Org[]} */
   const memberships = (await userRequest("GET", "/orgs")).data;
   if (!isAdmin || !selectedOrgId()) return memberships;
-  /** @type {Org | undefined} */
   const opened = (await staffRequest("GET", "/orgs/current").catch(ignoring("NOT_FOUND")))?.data;
   return opened ? [opened, ...memberships.filter(({ id }) => id !== opened.id)] : memberships;
 }

@@ -7,54 +7,47 @@ import { h } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { submitButton } from "../ui/form.js";
 
-/** @import { Show } from "../api/types.js" */
+/** @import { Body, Data, Method, PagedPath, Path, Schema } from "#api" */
 
-/** @typedef {{zone: string | null, amount: number, per_leg: number}} Price */
-/** @typedef {{user_id: string, duty: string}} CrewMember */
-/** @typedef {{user_id: string, full_name: string}} StaffMember */
-/** @typedef {{id: string, plate: string, name: string, capacity: number, zones: string[]}} Bus */
-/**
- * @typedef {object} RouteStop
- * @property {string} name
- * @property {number} minutes
- * @property {number} dwell_minutes
- * @property {string} time_zone
- * @property {boolean} [no_boarding]
- * @property {boolean} [no_alighting]
- */
-/** @typedef {{id: string, name: string, stops: RouteStop[]}} Route */
-/**
- * @typedef {object} TripDetails
- * @property {"on_sale" | "hidden" | "unpriced" | "departed" | "cancelled" | "removed"} state
- * @property {string | null} cancel_reason
- * @property {Price[]} prices
- * @property {string[]} zones
- * @property {number} capacity
- * @property {number} tickets
- * @property {string | null} bus_id
- * @property {string | null} plate
- * @property {string | null} schedule_id
- * @property {boolean} follows_schedule
- * @property {CrewMember[]} crew
- */
-/** @typedef {Show & TripDetails} Trip */
+/** @typedef {Schema<"Price">} Price */
+/** @typedef {Schema<"CrewMember">} CrewMember */
+/** @typedef {Schema<"StaffMember">} StaffMember */
+/** @typedef {Schema<"Bus">} Bus */
+/** @typedef {Schema<"RouteStop">} RouteStop */
+/** @typedef {Schema<"Route">} Route */
+/** @typedef {Schema<"CatalogTrip">} Trip */
 
-/** @param {string} path */
+/**
+ * @template {string} P
+ * @param {Path<"GET", P>} path
+ */
 export async function read(path) {
   return (await staffRequest("GET", path)).data;
 }
 
-/** Reads every page of a list. @param {string} path */
+/**
+ * Reads every page of a list.
+ * @template {PagedPath} P
+ * @param {P} path
+ */
 export async function readAll(path) {
+  /** @type {PagedPath} */
+  const list = path;
   const rows = [];
   for (let page = 1; ; page++) {
-    const { data, meta } = await staffRequest("GET", `${path}?per_page=100&page=${page}`);
+    const { data, meta } = await staffRequest("GET", `${list}?per_page=100&page=${page}`);
     rows.push(...data);
-    if (page * 100 >= meta.total) return rows;
+    if (page * 100 >= meta.total) return /** @type {Data<"GET", P>} */ (rows);
   }
 }
 
-/** @param {string} method @param {string} path @param {object} [body] */
+/**
+ * @template {Method} M
+ * @template {string} P
+ * @param {M} method
+ * @param {Path<M, P>} path
+ * @param {Body<M, P>} [body]
+ */
 export async function write(method, path, body) {
   return (await staffRequest(method, path, { body, key: newIdempotencyKey() })).data;
 }

@@ -9,7 +9,6 @@ import { go, read, readAll, write } from "./api.js";
 import { seatingPlan } from "./plan.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
-/** @import { Bus } from "./api.js" */
 /** @import { Plan } from "./plan.js" */
 
 /** @typedef {Promise<{layout?: string, capacity?: number}>} Choice */
@@ -17,7 +16,6 @@ import { seatingPlan } from "./plan.js";
 const DEFAULT_SEATS = 48;
 
 export async function busesPage() {
-  /** @type {Bus[]} */
   const buses = await readAll("/operator/buses");
   const list = table(
     "Vehicles",
@@ -36,8 +34,7 @@ export async function busesPage() {
 
 /** @param {ConsoleContext} context */
 export async function busPage({ id }) {
-  const path = `/operator/buses/${id}`;
-  /** @type {(Bus & {plan: Plan}) | null} */
+  const path = /** @type {const} */ (`/operator/buses/${id}`);
   const bus = id === "new" ? null : await read(path);
   const seats = layoutChooser(bus?.plan);
   const editor = form(

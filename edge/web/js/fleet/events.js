@@ -22,25 +22,15 @@ import { go, read, readAll, write } from "./api.js";
 import { PriceFields, fromLocal, toLocal } from "./fields.js";
 import { tripTable } from "./trips.js";
 
+/** @import { Schema } from "#api" */
 /** @import { ConsoleContext, Org } from "../console/frame.js" */
 
-/**
- * @typedef {object} SaleEvent
- * @property {string} id
- * @property {string} slug
- * @property {string} name
- * @property {string} description
- * @property {string} venue
- * @property {"draft" | "published"} status
- * @property {string | null} sale_start_at
- * @property {number} max_per_user
- */
+/** @typedef {Schema<"Event">} SaleEvent */
 
 /** Not a valid slug, so that no event can have it. */
 const NEW = "_new";
 
 export async function eventsPage() {
-  /** @type {SaleEvent[]} */
   const events = await readAll("/catalog/events");
   const list = table(
     "Events",
@@ -63,14 +53,13 @@ export async function eventsPage() {
 export async function eventPage({ id, org, query }) {
   const back = { label: "Events", href: "#/console/events" };
   if (id === NEW) return consolePage("Add event", { back }, h("div", "card", eventForm(org)));
-  const path = `/catalog/events/${id}`;
-  /** @type {SaleEvent} */
+  const path = /** @type {const} */ (`/catalog/events/${id}`);
   const event = await read(path);
   const filter = new URLSearchParams({ event_id: event.id, page: query.get("page") ?? "1" });
   const { data, meta } = await staffRequest("GET", `/catalog/trips?${filter}`);
   const remove = () => write("DELETE", path).then(() => go("/events"));
   const actions = [
-    addShowButton(path, org),
+    addShowButton(event, org),
     confirmAction(
       "Delete event",
       "Its shows go off sale. Cancel those with tickets first.",
@@ -101,7 +90,9 @@ function eventForm({ time_zone }, event) {
         ...values,
         max_per_user: Number(values.max_per_user),
         // The API cannot remove a start, but one in the past has the same effect.
-        sale_start_at: fromLocal(values.sale_start_at, time_zone) ?? (start ? new Date() : null),
+        sale_start_at: values.sale_start_at
+          ? fromLocal(values.sale_start_at, time_zone)
+          : start && new Date().toJSON(),
       };
       const saved = await (event
         ? write("PUT", `/catalog/events/${event.slug}`, body)
@@ -127,16 +118,16 @@ function eventForm({ time_zone }, event) {
   );
 }
 
-/** @param {string} path @param {Org} org */
-function addShowButton(path, { time_zone, currency }) {
+/** @param {SaleEvent} event @param {Org} org */
+function addShowButton({ slug }, { time_zone, currency }) {
   const prices = new PriceFields(currency, [], false);
   /** @type {File | undefined} */
   let file;
   /** @param {Record<string, string>} values */
   const submit = async (values) => {
-    await write("POST", `${path}/shows`, {
+    await write("POST", `/catalog/events/${slug}/shows`, {
       starts_at: fromLocal(values.starts_at, time_zone),
-      ends_at: fromLocal(values.ends_at, time_zone),
+      ends_at: values.ends_at ? fromLocal(values.ends_at, time_zone) : null,
       layout: await file?.text(),
       currency,
       prices: prices.read(values).map((price) => ({ ...price, zone: null })),

@@ -5,6 +5,7 @@ import { fill, h } from "../ui/dom.js";
 import { field, linkButton } from "../ui/form.js";
 import { currencyDigits, joined } from "../ui/format.js";
 
+/** @import { Input } from "#api" */
 /** @import { Child } from "../ui/dom.js" */
 /** @import { Bus, CrewMember, Price, Route, StaffMember } from "./api.js" */
 
@@ -128,7 +129,10 @@ export function crewFields(staff, crew) {
 export function readCrew(values) {
   return Object.entries(values)
     .filter(([name, duty]) => name.startsWith("crew-") && duty)
-    .map(([name, duty]) => ({ user_id: name.slice("crew-".length), duty }));
+    .map(([name, duty]) => ({
+      user_id: name.slice("crew-".length),
+      duty: /** @type {Input<"Duty">} */ (duty),
+    }));
 }
 
 /** What to add first, if there is no vehicle or no route. @param {Bus[]} buses @param {Route[]} [routes] */
@@ -160,9 +164,8 @@ export function toLocal(time, timeZone) {
   return new Date(time).toLocaleString("sv", { timeZone }).replace(" ", "T").slice(0, 16);
 }
 
-/** The instant of a datetime-local field's value, or null. @param {string} value @param {string} timeZone */
+/** The instant of a datetime-local field's value. @param {string} value @param {string} timeZone */
 export function fromLocal(value, timeZone) {
-  if (!value) return null;
   const wall = Date.parse(`${value}Z`);
   /** @param {number} instant */
   const offset = (instant) =>

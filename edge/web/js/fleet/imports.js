@@ -19,31 +19,12 @@ import { polledView } from "../ui/polled-view.js";
 import { go, read, readAll, write } from "./api.js";
 import { PriceFields, busField, prerequisite, timetablePage, today } from "./fields.js";
 
+/** @import { Schema } from "#api" */
 /** @import { ConsoleContext, Org } from "../console/frame.js" */
-/** @import { Bus, Price } from "./api.js" */
+/** @import { Bus } from "./api.js" */
 
-/**
- * @typedef {object} Difference
- * @property {Record<string, number>} counts
- * @property {number} bookings
- * @property {number} retimed
- * @property {number} shrunk
- * @property {string} plan_id
- * @property {number} errors
- * @property {number} unreadable_rows
- * @property {{trip: string, status: string, details: string[], bookings: number, retimed: number, candidates: string[], error: string | null}[]} trips
- */
-/**
- * @typedef {object} Import
- * @property {string} id
- * @property {string} name
- * @property {keyof typeof STATES} state
- * @property {{trips: number, first_day: string, last_day: string, time_zones: string, warnings: string[], skipped_rows: number, corrected_rows: number}} feed
- * @property {{bus_id: string, from: string, days: number, shift_to: string | null, prices: Price[], rename_stops: boolean, matches?: Record<string, string>} | null} settings
- * @property {Difference | null} difference
- * @property {string | null} error
- * @property {string} created_at
- */
+/** @typedef {Schema<"TimetableDifference">} Difference */
+/** @typedef {Schema<"TimetableImport">} Import */
 
 const STATES = /** @type {const} */ ({
   uploaded: ["Uploaded", "neutral"],
@@ -69,7 +50,6 @@ const MAX_NEW_LISTED = 10;
 
 /** @param {ConsoleContext} context */
 export async function importsPage({ org }) {
-  /** @type {Import[]} */
   const imports = await readAll("/operator/imports");
   /** @type {File | undefined} */
   let archive;

@@ -3,14 +3,9 @@
 import { h, svg } from "../ui/dom.js";
 import { count } from "../ui/format.js";
 
-/** @typedef {{name: string, zone: number, attributes: string[]}} PlanSeat */
-/**
- * @typedef {object} Plan
- * @property {string} name
- * @property {number} capacity
- * @property {{name: string, general_admission: boolean, capacity: number}[]} zones
- * @property {{deck: string, places: (PlanSeat | null)[]}[]} rows
- */
+/** @import { Schema } from "#api" */
+/** @typedef {Schema<"PlanSeat">} PlanSeat */
+/** @typedef {Schema<"SeatingPlan">} Plan */
 
 const PITCH = 44;
 const COLORS = 4;

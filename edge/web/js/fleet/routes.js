@@ -11,7 +11,6 @@ import { timetablePage } from "./fields.js";
 /** @import { Route, RouteStop } from "./api.js" */
 
 export async function routesPage() {
-  /** @type {Route[]} */
   const routes = await readAll("/operator/routes");
   /** @param {Route} route */
   const length = ({ stops }) => {
@@ -45,11 +44,17 @@ function reversed(stops) {
 
 /** @param {ConsoleContext} context */
 export async function routePage({ id, query, org }) {
-  const path = `/operator/routes/${id}`;
-  /** @type {Route | null} */
+  const path = /** @type {const} */ (`/operator/routes/${id}`);
   const route = id === "new" ? null : await read(path);
   const opposite = query.has("reverse") && (await read(`/operator/routes/${query.get("reverse")}`));
-  const blank = () => ({ name: "", minutes: 0, dwell_minutes: 0, time_zone: org.time_zone });
+  const blank = () => ({
+    name: "",
+    minutes: 0,
+    dwell_minutes: 0,
+    time_zone: org.time_zone,
+    no_boarding: false,
+    no_alighting: false,
+  });
   const stops = route?.stops ?? (opposite ? reversed(opposite.stops) : [blank(), blank()]);
   const list = h("ol", "route-stops");
   const draw = () => fill(list, ...stops.map((_, index) => stopRow(stops, index, blank, draw)));

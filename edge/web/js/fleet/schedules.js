@@ -1,6 +1,7 @@
 // The list of recurring schedules, and the form that adds or edits one.
 
 import { badge, checkbox, confirmAction, consolePage, fieldRow, table } from "../console/ui.js";
+import { capitalised } from "../orgs/roles.js";
 import { h } from "../ui/dom.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
 import { askingToForce, go, read, readAll, write } from "./api.js";
@@ -15,34 +16,14 @@ import {
   today,
 } from "./fields.js";
 
+/** @import { Schema } from "#api" */
 /** @import { ConsoleContext } from "../console/frame.js" */
-/** @import { CrewMember, Price } from "./api.js" */
 
-/**
- * @typedef {object} Schedule
- * @property {string} id
- * @property {string} route
- * @property {string} route_id
- * @property {string} bus_id
- * @property {string} departure
- * @property {string[]} weekdays
- * @property {string} first_day
- * @property {string | null} last_day
- * @property {string[]} except
- * @property {number} horizon_days
- * @property {string} currency
- * @property {Price[]} prices
- * @property {boolean} waiting_room
- * @property {CrewMember[]} crew
- * @property {number} trips
- * @property {boolean} up_to_date
- * @property {string | null} problem
- */
+/** @typedef {Schema<"Schedule">} Schedule */
 
-const WEEKDAYS = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
+const WEEKDAYS = /** @type {const} */ (["mon", "tue", "wed", "thu", "fri", "sat", "sun"]);
 
 export async function schedulesPage() {
-  /** @type {Schedule[]} */
   const schedules = await readAll("/operator/schedules");
   schedules.sort(
     (a, b) => a.route.localeCompare(b.route) || a.departure.localeCompare(b.departure),
@@ -51,7 +32,9 @@ export async function schedulesPage() {
   const days = ({ weekdays }) =>
     weekdays.length === WEEKDAYS.length
       ? "Daily"
-      : WEEKDAYS.filter((day) => weekdays.includes(day.toLowerCase())).join(", ");
+      : WEEKDAYS.filter((day) => weekdays.includes(day))
+          .map(capitalised)
+          .join(", ");
   const list = table(
     "Schedules",
     [
@@ -78,13 +61,12 @@ function status({ problem, up_to_date }) {
 
 /** @param {ConsoleContext} context */
 export async function schedulePage({ id, org }) {
-  const path = `/operator/schedules/${id}`;
+  const path = /** @type {const} */ (`/operator/schedules/${id}`);
   const [buses, routes, staff] = await Promise.all([
     readAll("/operator/buses"),
     readAll("/operator/routes"),
     read("/orgs/staff"),
   ]);
-  /** @type {Schedule | undefined} */
   const schedule = id === "new" ? undefined : await read(path);
   const back = { label: "Schedules", href: "#/console/schedules" };
   const missing = prerequisite(buses, routes);
@@ -125,10 +107,9 @@ export async function schedulePage({ id, org }) {
 
 /** @param {Schedule | undefined} schedule @param {string} firstDay */
 function dayFields(schedule, firstDay) {
-  const weekdays = WEEKDAYS.map((day) => {
-    const name = day.toLowerCase();
-    return checkbox(day, { name, checked: schedule?.weekdays.includes(name) ?? true });
-  });
+  const weekdays = WEEKDAYS.map((name) =>
+    checkbox(capitalised(name), { name, checked: schedule?.weekdays.includes(name) ?? true }),
+  );
   const time = { name: "departure", type: "time", required: "", value: schedule?.departure };
   const first = { name: "first_day", type: "date", value: schedule?.first_day ?? firstDay };
   const horizon = { name: "horizon_days", type: "number", min: 1, max: 366, required: "" };
@@ -154,7 +135,7 @@ function definition(values) {
     departure,
     first_day,
     last_day: last_day || null,
-    weekdays: WEEKDAYS.map((day) => day.toLowerCase()).filter((day) => values[day]),
+    weekdays: WEEKDAYS.filter((day) => values[day]),
     except: except.split(/[\s,;]+/).filter(Boolean),
     horizon_days: Number(horizon_days),
     waiting_room: Boolean(values.queue),

@@ -11,19 +11,10 @@ import { count } from "../ui/format.js";
 import { write } from "./api.js";
 import { PriceFields, busField } from "./fields.js";
 
+/** @import { Schema } from "#api" */
 /** @import { Bus, Trip } from "./api.js" */
 
-/**
- * @typedef {object} SwapPlan
- * @property {string | null} plan_id
- * @property {number} kept
- * @property {number} moved
- * @property {number} unfit
- * @property {number} shrunk
- * @property {{seats: string[], new_seats: string[], unfit_reason: string | null, lost_attributes: string[]}[]} moves
- * @property {{channel: string | null, places: number, new_places: number}[]} allocations
- * @property {Record<string, string>} zone_mapping
- */
+/** @typedef {Schema<"SwapPlan">} SwapPlan */
 
 /** @param {Trip} trip @param {Bus[]} buses */
 export function swapButton(trip, buses) {
@@ -32,7 +23,7 @@ export function swapButton(trip, buses) {
 
 /** @param {Trip} trip @param {Bus[]} buses */
 function openSwap(trip, buses) {
-  const path = `/catalog/trips/${trip.id}/vehicle`;
+  const path = /** @type {const} */ (`/catalog/trips/${trip.id}/vehicle`);
   const prices = new PriceFields(trip.currency, trip.prices);
   const [vehicle, zones] = [busField(buses, null, prices), h("div", "stack")];
   const outcome = h("div", { class: "stack", role: "status" });

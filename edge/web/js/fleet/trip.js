@@ -20,14 +20,10 @@ import { swapButton } from "./swap.js";
 import { stateBadge } from "./trips.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
-/** @import { Bus, StaffMember, Trip } from "./api.js" */
-
-/** @param {Trip} trip @param {string} [tail] */
-const pathOf = (trip, tail = "") => `/catalog/trips/${trip.id}${tail}`;
+/** @import { StaffMember, Trip } from "./api.js" */
 
 /** @param {ConsoleContext} context */
 export async function tripPage({ id, org }) {
-  /** @type {[Trip, StaffMember[], Bus[]]} */
   const [trip, staff, buses] = await Promise.all([
     read(`/catalog/trips/${id}`),
     read("/orgs/staff"),
@@ -104,7 +100,7 @@ function priceForm(trip) {
     async (values) => {
       const all = prices.read(values).map((it, n) => ({ ...it, zone: trip.zones[n] ?? null }));
       const body = { prices: all, waiting_room: Boolean(values.queue) };
-      await write("PUT", pathOf(trip), body);
+      await write("PUT", `/catalog/trips/${trip.id}`, body);
       reloadPage();
     },
     prices.show(trip.state === "unpriced" ? [...trip.zones, "New zones"] : trip.zones),
@@ -131,7 +127,8 @@ function crewTable({ crew }, staff) {
 /** @param {Trip} trip @param {StaffMember[]} staff */
 function crewForm(trip, staff) {
   return form(
-    (values) => write("PUT", pathOf(trip, "/crew"), { crew: readCrew(values) }).then(reloadPage),
+    (values) =>
+      write("PUT", `/catalog/trips/${trip.id}/crew`, { crew: readCrew(values) }).then(reloadPage),
     crewFields(staff, trip.crew),
     submitButton("Save crew", "secondary"),
   );
@@ -145,7 +142,7 @@ function delayButton(trip) {
   /** @param {Record<string, string>} values */
   const submit = async ({ minutes, from_stop }) => {
     const body = { minutes: Number(minutes), from_stop: Number(from_stop) };
-    await write("POST", pathOf(trip, "/delay"), body);
+    await write("POST", `/catalog/trips/${trip.id}/delay`, body);
     reloadPage();
   };
   const hint = "Added to the present times. A negative number takes a delay back.";
@@ -162,7 +159,9 @@ function rescheduleButton(trip) {
   const zone = trip.time_zones[0];
   /** @param {Record<string, string>} values */
   const submit = ({ starts_at }) =>
-    write("PUT", pathOf(trip), { starts_at: fromLocal(starts_at, zone) }).then(reloadPage);
+    write("PUT", `/catalog/trips/${trip.id}`, { starts_at: fromLocal(starts_at, zone) }).then(
+      reloadPage,
+    );
   const start = { name: "starts_at", type: "datetime-local", required: "" };
   return button("Reschedule", () =>
     openDialog("Reschedule", submitButton("Notify ticket holders"), submit, [
@@ -180,7 +179,7 @@ function cancelButton(trip) {
   return confirmAction(
     trip.event_id ? "Cancel show" : "Cancel trip",
     `This cannot be undone. All tickets (${trip.tickets}) are refunded in full, and their holders are notified.`,
-    ({ reason }) => write("POST", pathOf(trip, "/cancel"), { reason }).then(reloadPage),
+    ({ reason }) => write("POST", `/catalog/trips/${trip.id}/cancel`, { reason }).then(reloadPage),
     field("Reason (optional)", { name: "reason", maxlength: 200 }, "Passengers see this."),
   );
 }

@@ -82,9 +82,10 @@ export async function tripsPage({ query, org }) {
 
 /** @param {ConsoleContext} context */
 export async function newTripPage({ org }) {
-  const [buses, routes] = await Promise.all(
-    ["buses", "routes"].map((it) => readAll(`/operator/${it}`)),
-  );
+  const [buses, routes] = await Promise.all([
+    readAll("/operator/buses"),
+    readAll("/operator/routes"),
+  ]);
   const header = { back: { label: "Trips", href: "#/console/trips" } };
   const missing = prerequisite(buses, routes);
   if (missing) return consolePage("Add single trip", header, missing);

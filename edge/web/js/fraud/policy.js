@@ -8,6 +8,9 @@ import { h } from "../ui/dom.js";
 import { field } from "../ui/form.js";
 import { fraudPage } from "./page.js";
 
+/** @import { Schema } from "#api" */
+
+/** @type {[keyof Schema<"BuyerLimits">, string, string][]} */
 const LIMITS = [
   ["orders_per_hour", "Reservations per hour", "Paid or not."],
   ["tickets_per_day", "Tickets per day", "Paid or still held, over all trips."],
@@ -32,6 +35,7 @@ const FIELDS = [
   },
 ];
 
+/** @type {Schema<"RiskRule">[]} */
 const EXAMPLES = [
   { name: "", when: "", decision: "review" },
   {

@@ -10,20 +10,9 @@ import { count, dateAndTime, joined, money } from "../ui/format.js";
 import { pager } from "../ui/layout.js";
 import { fraudPage } from "./page.js";
 
-/** @import { Booking, Envelope } from "../api/types.js" */
+/** @import { Schema } from "#api" */
 /** @import { Scope } from "../pricing/scope.js" */
-/**
- * @typedef {object} Review
- * @property {string} id
- * @property {string} status
- * @property {string[]} reasons
- * @property {Record<string, number> & {currency: string}} facts
- * @property {string} buyer_name
- * @property {string | null} buyer_email
- * @property {Booking[]} bookings
- * @property {string} created_at
- * @property {string} due_at
- */
+/** @typedef {Schema<"Review">} Review */
 
 /** @type {Record<string, Parameters<typeof badge>>} */
 const BADGES = {
@@ -41,7 +30,6 @@ export async function reviewsPage(context) {
   const path = isHistory ? "/fraud/history" : "/fraud";
   const scope = ruleScope(context, path);
   const filter = `page=${Number(query.get("page")) || 1}${isHistory ? "" : "&status=pending"}`;
-  /** @type {Envelope<Review[]>} */
   const { data: reviews, meta } = await scope.request("GET", `/operator/reviews?${filter}`);
   const content = isHistory
     ? [history(reviews, org.time_zone)]
@@ -59,7 +47,7 @@ function amountOf({ facts }) {
 /** @param {Review} review @param {Scope} scope @param {string} timeZone */
 function reviewCard(review, scope, timeZone) {
   const { id, buyer_name, buyer_email, reasons, bookings, due_at } = review;
-  /** @param {string} verb */
+  /** @param {"approve" | "reject"} verb */
   const decide = (verb) =>
     scope.request("POST", `/operator/reviews/${id}/${verb}`).then(reloadPage);
   const trips = bookings.map((booking) =>

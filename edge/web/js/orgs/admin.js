@@ -11,8 +11,9 @@ import { pager } from "../ui/layout.js";
 import { auditPage } from "./audit.js";
 import { capitalised } from "./roles.js";
 
+/** @import { Schema } from "#api" */
 /** @import { PageContext } from "../router.js" */
-/** @typedef {{id: string, name: string, plan: string, created_at: string}} Row */
+/** @typedef {Schema<"Org">} Row */
 
 /** @type {{label: string, path: string, page: (context: PageContext) => Promise<HTMLElement>}[]} */
 export const ADMIN_PAGES = [
@@ -30,7 +31,7 @@ async function organisationsPage({ query }) {
     userRequest("GET", `/admin/orgs?page=${Number(query.get("page")) || 1}`),
     userRequest("GET", "/orgs/plans"),
   ]);
-  const options = plans.data.map((/** @type {{name: string}} */ { name }) => ({
+  const options = plans.data.map(({ name }) => ({
     value: name,
     label: capitalised(name),
   }));
@@ -41,7 +42,8 @@ async function organisationsPage({ query }) {
       openDialog(
         `Plan of ${name}`,
         submitButton("Save plan"),
-        (body) => userRequest("PUT", `/admin/orgs/${id}/plan`, { body }).then(reloadPage),
+        ({ plan }) =>
+          userRequest("PUT", `/admin/orgs/${id}/plan`, { body: { plan } }).then(reloadPage),
         [select("Plan", { name: "plan", value: plan }, options)],
       );
     return h("div", "toolbar", button("Open", open), button("Change plan", change));
@@ -58,7 +60,7 @@ async function organisationsPage({ query }) {
         { label: "Created", cell: ({ created_at }) => dateAndTime(created_at) },
         { label: "Actions", cell: actions },
       ],
-      /** @type {Row[]} */ (data),
+      data,
       "No organisation has been created yet.",
     ),
     pager(meta, "/console/admin", query),

@@ -8,19 +8,12 @@ import { field, form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, dayBounds } from "../ui/format.js";
 import { pager } from "../ui/layout.js";
 
-/**
- * @typedef {object} Entry
- * @property {number} sequence
- * @property {string} created_at
- * @property {string | null} user_id
- * @property {string | null} user_name
- * @property {string} action
- * @property {string} subject
- * @property {unknown} details
- */
+/** @import { Schema } from "#api" */
+/** @typedef {Schema<"AuditEntry">} Entry */
+/** @typedef {"/admin/audit" | "/orgs/audit"} LogRoute */
 
 /**
- * @param {string} api The log's route.
+ * @param {LogRoute} api The log's route.
  * @param {string} path The page's path below #/console.
  * @param {URLSearchParams} query
  */
@@ -84,13 +77,13 @@ function describe(details) {
     .join(", ");
 }
 
-/** @param {string} api */
+/** @param {LogRoute} api */
 function verifyPanel(api) {
   const result = h("p", { class: "notice", role: "status" });
   /** @param {Record<string, string>} values */
   const verify = async ({ hash }) => {
     fill(result);
-    /** @type {{intact: boolean, problem: string, verified_through: number, entries: number, hash: string}} */
+    /** @type {Schema<"AuditVerification">} */
     let state;
     let after = 0;
     do {

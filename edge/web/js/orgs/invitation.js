@@ -17,7 +17,7 @@ export async function invitationPage({ query }) {
     openOrg((await userCommand("/orgs/invites/accept", body)).data.id);
   };
   const user = currentUser();
-  const mismatch = `You are signed in as ${user?.email}. Sign out in your profile and open this link again.`;
+  const mismatch = `You are signed in as ${user?.email ?? user?.full_name}. Sign out in your profile and open this link again.`;
   return formPage(
     `Join ${org_name}`,
     `${email} is invited with the role ${role}.`,

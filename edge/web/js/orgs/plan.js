@@ -5,16 +5,17 @@ import { consolePage, panel, table } from "../console/ui.js";
 import { h } from "../ui/dom.js";
 import { capitalised } from "./roles.js";
 
-/** @typedef {Record<string, number | null>} Limits */
-/** @typedef {{month: string, trips_published: number, tickets_sold: number, check_ins: number}} Month */
+/** @import { Schema } from "#api" */
+/** @typedef {Schema<"PlanLimits">} Limits */
+/** @typedef {Schema<"MonthlyUsage">} Month */
 
-const RESOURCES = Object.entries({
-  trips: "Open trips",
-  vehicles: "Vehicles",
-  schedules: "Schedules",
-  price_rules: "Price rules",
-  staff: "Staff and invitations",
-});
+const RESOURCES = /** @type {const} */ ([
+  ["trips", "Open trips"],
+  ["vehicles", "Vehicles"],
+  ["schedules", "Schedules"],
+  ["price_rules", "Price rules"],
+  ["staff", "Staff and invitations"],
+]);
 
 /** @param {number | null} value */
 const amount = (value) => value?.toLocaleString("en") ?? "Unlimited";

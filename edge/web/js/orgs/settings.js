@@ -27,8 +27,8 @@ function orgFields({ name, time_zone, currency }) {
 
 export function newOrgPage() {
   /** @param {Record<string, string>} values */
-  const create = async (values) => {
-    openOrg((await userCommand("/orgs", values)).data.id);
+  const create = async ({ name, time_zone, currency }) => {
+    openOrg((await userCommand("/orgs", { name, time_zone, currency })).data.id);
   };
   const fields = orgFields({ time_zone: shop.time_zone, currency: "EUR" });
   return formPage(

@@ -18,9 +18,10 @@ import { button, field, submitButton } from "../ui/form.js";
 import { dateAndTime } from "../ui/format.js";
 import { ROLES, capitalised } from "./roles.js";
 
+/** @import { Input, Schema } from "#api" */
 /** @import { ConsoleContext, Org } from "../console/frame.js" */
-/** @typedef {{user_id: string, full_name: string, email: string | null, role: string}} Member */
-/** @typedef {{id: string, email: string, role: string, expires_at: string}} Invitation */
+/** @typedef {Schema<"StaffMember">} Member */
+/** @typedef {Schema<"Invitation">} Invitation */
 
 /** @param {ConsoleContext} context */
 export async function staffPage({ org }) {
@@ -53,10 +54,16 @@ function roleField(org, value) {
   return select("Role", { name: "role", value }, options);
 }
 
+/** @param {Record<string, string>} values */
+function readRole({ role }) {
+  return /** @type {Input<"StaffRole">} */ (role);
+}
+
 /** @param {Org} org */
 function inviteButton(org) {
-  /** @param {Record<string, string>} body */
-  const invite = async (body) => {
+  /** @param {Record<string, string>} values */
+  const invite = async (values) => {
+    const body = { email: values.email, role: readRole(values) };
     const { link } = (await staffCommand("/orgs/invites", body)).data;
     if (!link) return reloadPage();
     const hint = `This shop sends no e-mail. Pass the link on to ${body.email}.`;
@@ -97,12 +104,12 @@ function memberTable(org, members) {
 
 /** @param {Org} org @param {Member} member */
 function memberActions(org, { user_id, full_name, role }) {
-  const path = `/orgs/staff/${user_id}`;
+  const path = /** @type {const} */ (`/orgs/staff/${user_id}`);
   const change = () =>
     openDialog(
       `Role of ${full_name}`,
       submitButton("Save role"),
-      (body) => staffRequest("PUT", path, { body }).then(reloadPage),
+      (values) => staffRequest("PUT", path, { body: { role: readRole(values) } }).then(reloadPage),
       [roleField(org, role)],
     );
   const remove = () => staffRequest("DELETE", path).then(reloadPage);

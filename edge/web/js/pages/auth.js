@@ -7,6 +7,7 @@ import { fill, h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { formPage } from "../ui/layout.js";
 
+/** @import { Schema } from "#api" */
 /** @import { PageContext } from "../router.js" */
 
 /** @param {PageContext} context */
@@ -22,7 +23,8 @@ export function signInPage({ query }) {
     "Sign in to reserve seats and manage your bookings.",
     query.has("reset") && h("p", "notice success", "Your password has been changed."),
     form(
-      (body) => startSession("/auth/login", body),
+      ({ email, password }) =>
+        request("POST", "/auth/login", { body: { email, password } }).then(startSession),
       emailField(),
       password,
       submitButton("Sign in"),
@@ -39,7 +41,10 @@ export function registerPage({ query }) {
     "Create an account",
     "Keep all your tickets in one place.",
     form(
-      (body) => startSession("/auth/register", body),
+      ({ full_name, email, password }) =>
+        request("POST", "/auth/register", { body: { full_name, email, password } }).then(
+          startSession,
+        ),
       nameField(),
       emailField(),
       newPasswordField("Password"),
@@ -52,10 +57,10 @@ export function registerPage({ query }) {
 /** @param {PageContext} context */
 export function forgotPage({ query }) {
   const status = h("p", { class: "notice success", role: "status" });
-  /** @param {Record<string, string>} body */
-  const submit = async (body) => {
-    await request("POST", "/auth/forgot-password", { body });
-    fill(status, `If ${body.email} has an account, a link is on its way. It is valid for an hour.`);
+  /** @param {Record<string, string>} values */
+  const submit = async ({ email }) => {
+    await request("POST", "/auth/forgot-password", { body: { email } });
+    fill(status, `If ${email} has an account, a link is on its way. It is valid for an hour.`);
   };
   return formPage(
     "Reset your password",
@@ -83,9 +88,9 @@ export function resetPage({ query }) {
   );
 }
 
-/** @param {string} path @param {object} body */
-async function startSession(path, body) {
-  storeSession((await request("POST", path, { body })).data);
+/** @param {{data: Schema<"Session">}} reply */
+function startSession({ data }) {
+  storeSession(data);
 }
 
 /** @param {string} question @param {string} label @param {string} href */

@@ -58,7 +58,6 @@ function orderLoader(id) {
   /** @type {Payment | null} */
   let payment = null;
   return async () => {
-    /** @type {Journey} */
     const order = (await userRequest("GET", `/journeys/${id}`)).data;
     const current =
       payment?.transaction_id &&

@@ -7,12 +7,11 @@ import { count, joined, money, timeOfDay } from "../ui/format.js";
 import { dateTile, emptyList, pager } from "../ui/layout.js";
 import { waitlistsLink } from "../waitlist/links.js";
 
-/** @import { Booking, Envelope } from "../api/types.js" */
+/** @import { Booking } from "../api/types.js" */
 
 /** @param {import("../router.js").PageContext} context */
 export async function bookingsPage({ query }) {
   const page = Number(query.get("page")) || 1;
-  /** @type {Envelope<Booking[]>} */
   const { data: bookings, meta } = await userRequest("GET", `/bookings?page=${page}`);
   const list = bookings.length
     ? h("ul", "listings", ...bookings.map(listing))

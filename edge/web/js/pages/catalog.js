@@ -9,11 +9,10 @@ import { count, dayBounds, duration, money, timeOfDay } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
 import { dateTile, emptyList, pager } from "../ui/layout.js";
 
-/** @import { Envelope, Show } from "../api/types.js" */
+/** @import { Show } from "../api/types.js" */
 
 /** @param {import("../router.js").PageContext} context */
 export async function catalogPage({ query }) {
-  /** @type {[Envelope<Show[]>, string[]]} */
   const [{ data: shows, meta }, stations] = await Promise.all([
     request("GET", `/shows?${filter(query)}`),
     suggestStations(""),

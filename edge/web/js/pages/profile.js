@@ -8,7 +8,6 @@ import { confirmButton, field, form, submitButton } from "../ui/form.js";
 import { formPage } from "../ui/layout.js";
 
 export async function profilePage() {
-  /** @type {import("../api/types.js").User} */
   const user = (await userRequest("GET", "/auth/me")).data;
   const status = h("p", { class: "notice success", role: "status" });
   /** @param {Record<string, string>} values */
@@ -25,7 +24,7 @@ export async function profilePage() {
   );
   return formPage(
     "Your profile",
-    `Signed in as ${user.email}`,
+    `Signed in as ${user.email ?? user.full_name}`,
     status,
     form(save, nameField(user.full_name), phone, submitButton("Save changes")),
     h("a", { class: "centered", href: "#/forgot" }, "Change password"),
@@ -60,5 +59,5 @@ function eraseButton() {
 
 /** Removes the tokens from this device even if the server cannot be reached. */
 async function signOut() {
-  await userRequest("POST", "/auth/logout", { body: {} }).finally(() => storeSession(null));
+  await userRequest("POST", "/auth/logout").finally(() => storeSession(null));
 }

@@ -10,12 +10,11 @@ import { dateAndTime, joined } from "../ui/format.js";
 import { statusCard } from "../ui/layout.js";
 import { polledView } from "../ui/polled-view.js";
 
-/** @import { QueuePlace, Show } from "../api/types.js" */
+/** @import { QueuePlace } from "../api/types.js" */
 /** @import { ViewContext } from "../ui/polled-view.js" */
 
 /** @param {import("../router.js").PageContext} context */
 export async function queuePage({ id, query, signal }) {
-  /** @type {Show} */
   const show = (await request("GET", `/shows/${id}`)).data;
   if (!show.waiting_room && !signal.aborted) location.replace(`#/shows/${id}`);
   const number = h("strong");

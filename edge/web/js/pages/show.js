@@ -17,11 +17,8 @@ import { h } from "../ui/dom.js";
 import { backLink } from "../ui/layout.js";
 import { waitlistNotice } from "../waitlist/links.js";
 
-/** @import { Booking, Show } from "../api/types.js" */
-
 /** @param {import("../router.js").PageContext} context */
 export async function showPage({ id, query, signal }) {
-  /** @type {Show} */
   const show = (await request("GET", `/shows/${id}`)).data;
   const [availability, place, pending] = await Promise.all([
     Availability.load(show, initialLegs(show, query)),
@@ -66,7 +63,6 @@ export async function showPage({ id, query, signal }) {
  * @param {string} id
  */
 async function pendingNotice(id) {
-  /** @type {Booking[]} */
   const bookings = (await userRequest("GET", "/bookings/pending")).data;
   const booking = bookings.find(({ show_id }) => show_id === id);
   return (

@@ -5,8 +5,8 @@ import { select, table } from "../console/ui.js";
 import { assign, fill, h } from "../ui/dom.js";
 import { button, labelled } from "../ui/form.js";
 
-/** @typedef {Record<string, string | null>} Rule */
-/** @typedef {{name: string, type: string, meaning: string}} Variable */
+/** @import { Schema } from "#api" */
+/** @typedef {Schema<"RuleVariable">} Variable */
 /**
  * A field with `options` is a choice; otherwise it is an expression.
  * @typedef {object} RuleField
@@ -16,6 +16,7 @@ import { button, labelled } from "../ui/form.js";
  * @property {{value: string, label: string}[]} [options]
  */
 
+/** @template {Record<string, string | null>} Rule */
 export class RuleEditor {
   #list = h("ol", "rule-list");
   #fields;
@@ -50,7 +51,7 @@ export class RuleEditor {
     if (!control) throw error;
     assign(control, { "aria-invalid": true }).focus();
     const { line, column } = error.details;
-    if (control instanceof HTMLTextAreaElement && line) {
+    if (control instanceof HTMLTextAreaElement && line && column) {
       const lines = control.value.split("\n").slice(0, line);
       const start = [...lines.slice(0, -1), [...lines[line - 1]].slice(0, column - 1).join("")];
       const offset = start.join("\n").length;
@@ -129,7 +130,7 @@ export class RuleEditor {
     );
     row.addEventListener("input", ({ target }) => {
       const control = /** @type {HTMLInputElement} */ (target);
-      rule[control.name.split(".")[1]] = control.value;
+      Object.assign(rule, { [control.name.split(".")[1]]: control.value });
     });
     return h("li", {}, row);
   }

@@ -3,6 +3,8 @@
 import { currentUser, userRequest } from "../api/session.js";
 import { h } from "../ui/dom.js";
 
+/** @import { Body, Method, Path } from "#api" */
+
 /** @param {import("../console/frame.js").ConsoleContext} context @param {string} path */
 export function ruleScope({ org, query }, path) {
   const isPlatform = query.has("platform");
@@ -11,7 +13,13 @@ export function ruleScope({ org, query }, path) {
     ? h("a", { href: `#/console${path}` }, `Back to ${org.name}`)
     : h("a", { href: `#/console${path}?platform` }, "Shows without an organisation");
   return {
-    /** @param {string} method @param {string} route @param {object} [body] */
+    /**
+     * @template {Method} M
+     * @template {string} P
+     * @param {M} method
+     * @param {Path<M, P>} route
+     * @param {Body<M, P>} [body]
+     */
     request: (method, route, body) => userRequest(method, route, { body, headers }),
     /** Keeps the scope in a link. @param {string} target */
     link: (target) =>

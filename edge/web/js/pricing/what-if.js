@@ -6,8 +6,9 @@ import { fill, h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { count, currencyDigits, money } from "../ui/format.js";
 
-/** @typedef {{rule: string, price: number | null, error: string | null}} Step */
-/** @typedef {{base_price: number, price: number, current_price: number, steps: Step[]}} Preview */
+/** @import { Input, Schema } from "#api" */
+/** @typedef {Schema<"PriceStep">} Step */
+/** @typedef {Schema<"PricePreview">} Preview */
 
 const WEEKDAYS = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 const GRID_OCCUPANCIES = [0, 25, 50, 75, 95];
@@ -15,7 +16,7 @@ const GRID_HOURS = [60 * 24, 21 * 24, 7 * 24, 24, 2];
 
 /**
  * @param {import("./scope.js").Scope} scope
- * @param {import("./rule-editor.js").RuleEditor} editor
+ * @param {import("./rule-editor.js").RuleEditor<Schema<"PriceRule">>} editor
  * @param {string} currency
  */
 export async function whatIf(scope, editor, currency) {
@@ -32,7 +33,6 @@ export async function whatIf(scope, editor, currency) {
     );
     const body = { rules: editor.rules, scenarios: [scenario, ...grid] };
     const answer = scope.request("POST", "/operator/pricing/preview", body);
-    /** @type {Preview[]} */
     const [preview, ...cells] = (await answer.catch(editor.locate)).data;
     fill(results, ...explanation(preview, currency), ...priceGrid(cells, preview.price, currency));
   };
@@ -83,7 +83,7 @@ function scenarioOf({ fare, days, zone, passenger, origin, destination, ...numbe
     minutes_to_departure: Math.round(Number(days) * 24 * 60),
     currency,
     zone,
-    passenger,
+    passenger: /** @type {Input<"Passenger">} */ (passenger),
     origin,
     destination,
   };

@@ -8,9 +8,10 @@ import { pager } from "../ui/layout.js";
 import { barChart } from "./chart.js";
 import { percent, periodLabel, rangeOf, reportPage, tablePanel } from "./page.js";
 
-/** @typedef {{sold: number, capacity: number, load_factor: number | null}} Load */
-/** @typedef {Load & {origin: string, destination: string, departs_at: string | null}} Leg */
-/** @typedef {{title: string, total: Load, legs: Leg[]}} Trip */
+/** @import { Schema } from "#api" */
+/** @typedef {Schema<"Load">} Load */
+/** @typedef {Schema<"LegLoad">} Leg */
+/** @typedef {Schema<"TripLoad">} Trip */
 
 /** @type {{label: string, cell: (load: Load) => string | HTMLElement, numeric: boolean}[]} */
 const LOAD_COLUMNS = [
@@ -23,12 +24,11 @@ export async function loadPage(context) {
   const range = rangeOf(context, 0, 13);
   const zone = context.org.time_zone;
   const query = new URLSearchParams({ ...range, page: context.query.get("page") ?? "1" });
-  const [report, legs] = await Promise.all(
-    ["load", "legs"].map((name) => staffRequest("GET", `/operator/reports/${name}?${query}`)),
-  );
-  /** @type {{total: Load, periods: (import("./page.js").Period & Load)[]}} */
+  const [report, legs] = await Promise.all([
+    staffRequest("GET", `/operator/reports/load?${query}`),
+    staffRequest("GET", `/operator/reports/legs?${query}`),
+  ]);
   const { total, periods } = report.data;
-  /** @type {Trip[]} */
   const trips = legs.data;
   if (!legs.meta?.total) {
     const empty = h("p", "table-empty muted", "No trip departs on these days.");

@@ -6,11 +6,12 @@ import { h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { datePart } from "../ui/format.js";
 
+/** @import { Schema } from "#api" */
 /** @import { ConsoleContext } from "../console/frame.js" */
 /** @import { Child } from "../ui/dom.js" */
 
 /** @typedef {{from: string, to: string, by: string}} Range */
-/** @typedef {{period: string, starts_at: string}} Period */
+/** @typedef {Schema<"Period">} Period */
 
 const DAY_MS = 86_400_000;
 const TABS = [
@@ -87,9 +88,16 @@ function rangeForm(path, { from, to, by }) {
   );
 }
 
-/** @param {string} title @param {string} report @param {Range} range @param {...Child} children */
+/**
+ * @param {string} title
+ * @param {"sales" | "load" | "legs"} report
+ * @param {Range} range
+ * @param {...Child} children
+ */
 export function tablePanel(title, report, range, ...children) {
-  const path = `/operator/reports/${report}.csv?${new URLSearchParams(range)}`;
+  const path = /** @type {const} */ (
+    `/operator/reports/${report}.csv?${new URLSearchParams(range)}`
+  );
   const save = () => download(path, `${report}-${range.from}-${range.to}.csv`);
   const button = submitButton("Download CSV", "secondary");
   button.setAttribute("aria-label", `Download CSV: ${title}`);

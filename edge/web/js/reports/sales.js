@@ -7,25 +7,16 @@ import { money } from "../ui/format.js";
 import { barChart } from "./chart.js";
 import { percent, periodLabel, rangeOf, reportPage, tablePanel } from "./page.js";
 
-/** @import { Period, Range } from "./page.js" */
+/** @import { Schema } from "#api" */
+/** @import { Range } from "./page.js" */
 
-/**
- * @typedef {object} Figures
- * @property {number} reservations
- * @property {number} tickets
- * @property {number} cancelled_tickets
- * @property {number} paid
- * @property {number} refunded
- * @property {number} revenue
- * @property {number | null} conversion
- */
-/** @typedef {{currency: string, total: Figures, periods: (Period & Figures)[]}} CurrencySales */
+/** @typedef {Schema<"SalesFigures">} Figures */
+/** @typedef {Schema<"CurrencySales">} CurrencySales */
 
 /** @param {import("../console/frame.js").ConsoleContext} context */
 export async function salesPage(context) {
   const range = rangeOf(context, -13, 0);
-  const path = `/operator/reports/sales?${new URLSearchParams(range)}`;
-  /** @type {{up_to_date: boolean, time_zone: string, currencies: CurrencySales[]}} */
+  const path = /** @type {const} */ (`/operator/reports/sales?${new URLSearchParams(range)}`);
   const { up_to_date, time_zone, currencies } = (await staffRequest("GET", path)).data;
   return reportPage(
     context,

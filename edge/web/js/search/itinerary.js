@@ -3,27 +3,10 @@
 import { h } from "../ui/dom.js";
 import { count, duration, joined, money, timeOfDay } from "../ui/format.js";
 
-/** @typedef {{stop: number, name: string, time: string, local_time: string, time_zone: string}} Call */
-/** @typedef {"available" | "unknown" | "sold_out" | "not_on_sale"} Availability */
-/**
- * @typedef {object} Part
- * @property {string} show_id
- * @property {string} title
- * @property {string | null} operator
- * @property {Call} from
- * @property {Call} to
- * @property {Availability} availability
- */
-/**
- * @typedef {object} Itinerary
- * @property {string} departs_at
- * @property {string} arrives_at
- * @property {string} currency
- * @property {number} price
- * @property {number | null} free
- * @property {Availability} availability
- * @property {Part[]} parts
- */
+/** @import { Schema } from "#api" */
+/** @typedef {Schema<"ItineraryCall">} Call */
+/** @typedef {Schema<"ItineraryPart">} Part */
+/** @typedef {Schema<"Itinerary">} Itinerary */
 
 const FEW_SEATS = 5;
 

@@ -9,7 +9,6 @@ import { pager } from "../ui/layout.js";
 import { journeyForm } from "./form.js";
 import { itineraryCard } from "./itinerary.js";
 
-/** @import { Envelope } from "../api/types.js" */
 /** @import { Itinerary } from "./itinerary.js" */
 
 const DAY_MS = 86_400_000;
@@ -62,7 +61,6 @@ export async function resultsPage({ query }) {
 /** @param {URLSearchParams} query */
 async function results(query) {
   const { isReturn, from, to, date } = step(query);
-  /** @type {Envelope<Itinerary[]>} */
   let found;
   try {
     found = await request("GET", `/search?${apiQuery(query)}`);
@@ -70,7 +68,8 @@ async function results(query) {
     if (!(error instanceof ApiError && hasCode(error, "NOT_FOUND"))) {
       return [alertBox(describeError(error))];
     }
-    return [unknownStation(query, error.field === "from" ? from : to, error.details.suggestions)];
+    const { suggestions = [] } = error.details;
+    return [unknownStation(query, error.field === "from" ? from : to, suggestions)];
   }
   const kind = isReturn ? "Return: " : query.has("return") ? "Outward: " : "";
   const title = h("h2", {}, `${kind}${query.get(from)} → ${query.get(to)}`);

@@ -8,7 +8,6 @@ const TYPING_PAUSE_MS = 120;
 
 /** @param {string} q @returns {Promise<string[]>} */
 export async function suggestStations(q) {
-  /** @type {{name: string}[]} */
   const stations = (await request("GET", `/search/stations?${new URLSearchParams({ q })}`)).data;
   return stations.map(({ name }) => name);
 }

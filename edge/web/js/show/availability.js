@@ -112,7 +112,9 @@ function legsQuery({ from_stop, to_stop }) {
 
 /** @param {Show} show @param {Legs} legs @param {number} version @returns {Promise<SeatMap>} */
 async function fetchMap(show, legs, version) {
-  const path = `/shows/${show.id}/seats?${legsQuery(legs)}&min_version=${version}`;
+  const path = /** @type {const} */ (
+    `/shows/${show.id}/seats?${legsQuery(legs)}&min_version=${version}`
+  );
   return (await request("GET", path)).data;
 }
 

@@ -8,14 +8,8 @@ import { count, dateAndTime, joined } from "../ui/format.js";
 import { cameraScanner } from "./camera.js";
 import { admitted, refused, verdict } from "./verdict.js";
 
-/**
- * @typedef {object} BoardingTrip
- * @property {string} trip_id
- * @property {string} title
- * @property {string | null} starts_at
- * @property {number} booked
- * @property {number} checked_in
- */
+/** @import { Schema } from "#api" */
+/** @typedef {Schema<"BoardingTrip">} BoardingTrip */
 
 /** @type {import("../console/frame.js").Section[]} */
 export const sections = [

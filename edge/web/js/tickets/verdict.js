@@ -6,20 +6,11 @@ import { describeError } from "../ui/errors.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
 import { icon } from "../ui/icons.js";
 
+/** @import { Schema } from "#api" */
 /** @import { Child } from "../ui/dom.js" */
 
-/**
- * @typedef {object} Ticket
- * @property {string} id
- * @property {string} origin
- * @property {string} destination
- * @property {string | null} seat
- * @property {string | null} zone
- * @property {string | null} passenger
- * @property {number} admits
- * @property {string | null} departs_at
- */
-/** @typedef {{ticket: Ticket, title: string, holder: string, outdated: boolean}} Admission */
+/** @typedef {Schema<"Ticket">} Ticket */
+/** @typedef {Schema<"Admission">} Admission */
 
 /** A ticket that departs later than this is probably for another day's trip. */
 const EARLY_MS = 12 * 3_600_000;

@@ -8,19 +8,9 @@ import { dateAndTime, joined } from "../ui/format.js";
 import { pager } from "../ui/layout.js";
 import { partyOf, placeOf, stageBadge, stageOf } from "./entry.js";
 
-/** @import { Envelope } from "../api/types.js" */
+/** @import { Schema } from "#api" */
 /** @import { ConsoleContext } from "../console/frame.js" */
-/** @typedef {import("./entry.js").Entry & {full_name: string}} Party */
-/**
- * @typedef {object} Summary
- * @property {string} show_id
- * @property {string} title
- * @property {string | null} starts_at
- * @property {number} waiting_parties
- * @property {number} waiting_passengers
- * @property {number} offers
- * @property {number} booked
- */
+/** @typedef {Schema<"WaitingParty">} Party */
 
 /** @type {import("../console/frame.js").Section[]} */
 export const sections = [
@@ -35,15 +25,14 @@ export const sections = [
   },
 ];
 
-/** @param {string} path @param {URLSearchParams} query */
-function loadPage(path, query) {
-  return staffRequest("GET", `/operator/${path}?page=${Number(query.get("page")) || 1}`);
+/** @param {URLSearchParams} query */
+function pageOf(query) {
+  return Number(query.get("page")) || 1;
 }
 
 /** @param {ConsoleContext} context */
 async function overviewPage({ query, org }) {
-  /** @type {Envelope<Summary[]>} */
-  const { data, meta } = await loadPage("waitlists", query);
+  const { data, meta } = await staffRequest("GET", `/operator/waitlists?page=${pageOf(query)}`);
   const intro = "Seats that you free or add are offered to waiting buyers first.";
   const list = table(
     "Waitlists",
@@ -66,8 +55,10 @@ async function overviewPage({ query, org }) {
 
 /** @param {ConsoleContext} context */
 async function partiesPage({ id, query, org }) {
-  /** @type {Envelope<Party[]>} */
-  const { data, meta } = await loadPage(`waitlists/${id}`, query);
+  const { data, meta } = await staffRequest(
+    "GET",
+    `/operator/waitlists/${id}?page=${pageOf(query)}`,
+  );
   const list = table(
     "Parties",
     [

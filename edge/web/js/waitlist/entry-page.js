@@ -19,7 +19,6 @@ export async function entryPage({ id, signal }) {
   const view = await polledView(
     {
       load: async () => {
-        /** @type {Entry} */
         const entry = (await userRequest("GET", `/waitlist/${id}`)).data;
         if (entry.position) setText(number, entry.position.toLocaleString());
         return entry;
@@ -91,7 +90,7 @@ function waitingCard(entry, position, { reload }) {
 
 /** @param {Entry} entry @param {Offer} offer @param {ViewContext} context */
 function offerCard(entry, offer, { reload, signal }) {
-  const booking = `/bookings/${offer.booking_id}`;
+  const booking = /** @type {const} */ (`/bookings/${offer.booking_id}`);
   return statusCard(
     "check",
     "Tickets are waiting for you",

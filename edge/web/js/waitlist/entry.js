@@ -3,37 +3,10 @@
 import { h } from "../ui/dom.js";
 import { count, joined } from "../ui/format.js";
 
-/** @import { Booking, Passenger } from "../api/types.js" */
+/** @import { Schema } from "#api" */
 
-/**
- * @typedef {object} Offer
- * @property {string} booking_id
- * @property {Booking["status"]} status
- * @property {string[]} seats
- * @property {number} amount
- * @property {string} currency
- * @property {string} expires_at
- */
-
-/**
- * @typedef {object} Entry
- * @property {string} id
- * @property {string} show_id
- * @property {string | null} event_id
- * @property {string} title
- * @property {string} venue
- * @property {string} origin
- * @property {string} destination
- * @property {string | null} departs_at
- * @property {string} time_zone
- * @property {string | null} zone
- * @property {boolean} adjacent
- * @property {Passenger[]} passengers
- * @property {"joining" | "waiting" | "offered" | "left" | "closed"} status
- * @property {number | null} position
- * @property {Offer | null} offer
- * @property {string} created_at
- */
+/** @typedef {Schema<"WaitlistOffer">} Offer */
+/** @typedef {Schema<"WaitlistEntry">} Entry */
 
 const BADGES = {
   waiting: ["Waiting", "info"],

@@ -16,7 +16,8 @@ import { field, form, labelled, submitButton } from "../ui/form.js";
 import { joined } from "../ui/format.js";
 import { backLink } from "../ui/layout.js";
 
-/** @import { Passenger, Show } from "../api/types.js" */
+/** @import { Input } from "#api" */
+/** @import { Passenger } from "../api/types.js" */
 /** @import { Entry } from "./entry.js" */
 
 const STEPS = [
@@ -27,7 +28,6 @@ const STEPS = [
 
 /** @param {import("../router.js").PageContext} context */
 export async function joinPage({ id, query, signal }) {
-  /** @type {Show} */
   const show = (await request("GET", `/shows/${id}`)).data;
   const legs = validLegs(show, Number(query.get("from")), Number(query.get("to")));
   const [availability, mine] = await Promise.all([
@@ -108,7 +108,7 @@ function zoneField(availability, linked) {
   );
 }
 
-/** @param {Availability} availability @param {object} party */
+/** @param {Availability} availability @param {Omit<Input<"WaitlistRequest">, "show_id">} party */
 async function join({ show, legs }, party) {
   const pass = show.waiting_room && (await queuePlace(show.id))?.queue_token;
   const body = { show_id: show.id, ...legs, ...party };

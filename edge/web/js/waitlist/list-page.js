@@ -6,13 +6,11 @@ import { joined, timeOfDay } from "../ui/format.js";
 import { backLink, dateTile, emptyList, pager } from "../ui/layout.js";
 import { partyOf, placeOf, stageBadge } from "./entry.js";
 
-/** @import { Envelope } from "../api/types.js" */
 /** @import { Entry } from "./entry.js" */
 
 /** @param {import("../router.js").PageContext} context */
 export async function listPage({ query }) {
   const page = Number(query.get("page")) || 1;
-  /** @type {Envelope<Entry[]>} */
   const { data: entries, meta } = await userRequest("GET", `/waitlist?page=${page}`);
   const list = entries.length
     ? h("ul", "listings", ...entries.map(listing))
