@@ -1,7 +1,7 @@
 //! Tests of the shop in one process with a real node. See CONTRIBUTING.md.
 
 // Only debug builds can replace the edge's clock.
-#![cfg(all(test, debug_assertions))]
+#![cfg(debug_assertions)]
 
 mod app;
 mod cases;

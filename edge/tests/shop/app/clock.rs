@@ -12,7 +12,7 @@ pub(crate) fn date(day: u8) -> String {
 
 /// A time of day, `HH:MM` in UTC.
 pub(crate) fn at(day: u8, time: &str) -> Timestamp {
-    format!("{}T{time}:00Z", date(day)).parse().unwrap()
+    format!("{}T{time}:00Z", date(day)).parse().expect("the time is valid")
 }
 
 pub(crate) struct Clock {

@@ -64,7 +64,7 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
     let strategy = (opening, vec((0..ROUNDS.len(), action), 8..20));
     let mut runner =
         TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
-    let (mut steps, rest) = strategy.new_tree(&mut runner).unwrap().current();
+    let (mut steps, rest) = strategy.new_tree(&mut runner).expect("no strategy filters").current();
     steps.extend(rest);
     steps.sort_by_key(|step| step.0);
     steps
