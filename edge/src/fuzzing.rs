@@ -2,7 +2,7 @@
 
 /// Whether `header` is a valid `Stripe-Signature` for `body` at the given time.
 pub fn stripe_signature(secret: &str, header: &str, body: &[u8], now_s: i64) -> bool {
-    crate::payments::signature::verify(secret, header, body, now_s).is_ok()
+    sales::payments::signature::verify(secret, header, body, now_s).is_ok()
 }
 
 /// The client address for an `X-Forwarded-For` value sent by a trusted proxy.

@@ -1,24 +1,25 @@
 //! Administrative operations for the command line.
 
+use base::config::Config;
+use base::error::{Error, Result};
+use base::jobs::{self, Job, JobState};
+use base::store::{self, Store};
+use base::tenant::PLATFORM;
 use client_sdk::Client;
 use client_sdk::ids::TripId;
+use identity::accounts::password::Password;
+use identity::accounts::users::{self, Profile, Role, User};
+use identity::audit::{self, Actor};
+use identity::auth::api_keys::{self, NewApiKey, Scope};
+use sales::catalog::events::{self, EventRequest};
+use sales::catalog::publish;
+use sales::catalog::shows::Offer;
+use sales::orders::reconcile::{self, Reconciliation};
+use sales::orders::restore;
 use serde_json::json;
 
-use crate::app::{App, Services};
-use crate::audit::{self, Actor};
-use crate::auth::api_keys::{self, NewApiKey, Scope};
-use crate::auth::password::Password;
-use crate::auth::users::{self, Profile, Role, User};
-use crate::catalog::events::{self, EventRequest};
-use crate::catalog::publish;
-use crate::catalog::shows::Offer;
-use crate::checkout::reconcile::{self, Reconciliation};
-use crate::checkout::restore;
-use crate::config::Config;
-use crate::error::{Error, Result};
-use crate::orgs::PLATFORM;
-use crate::store::jobs::{self, Job, JobState};
-use crate::store::{self, Store};
+use crate::database;
+use crate::layers::{App, Layers};
 
 /// Operations that need only the edge's database.
 #[non_exhaustive]
@@ -27,7 +28,7 @@ pub struct Database(Store);
 impl Database {
     /// Connects and migrates. A missing SQLite file is created.
     pub async fn open(config: &Config) -> Result<Self> {
-        Store::open(config).await.map(Self)
+        database::open(config).await.map(Self)
     }
 
     /// Fails if the configuration names a SQLite file that does not exist.
@@ -83,7 +84,8 @@ pub struct Operator(pub(crate) App);
 impl Operator {
     /// Opens the database and sets up the providers.
     pub async fn connect(config: Config, client: Client) -> Result<Self> {
-        Services::new(config, client).await.map(Self)
+        let store = database::open(&config).await?;
+        Layers::new(config, store, client).await.map(Self)
     }
 
     /// The database behind this connection.
@@ -99,7 +101,7 @@ impl Operator {
             Some(slug) => Some(events::by_slug(&self.0.store, slug).await?.id),
             None => None,
         };
-        Ok(publish::run(&self.0, trip, offer, event.as_deref()).await?.is_some())
+        Ok(publish::run(self.0.shop()?, trip, offer, event.as_deref()).await?.is_some())
     }
 
     /// Creates a published event, unless the slug is taken.
@@ -121,13 +123,13 @@ impl Operator {
 
     /// Compares recent payments with the provider and the cluster, and repairs what it safely can.
     pub async fn reconcile(&self) -> Result<Reconciliation> {
-        reconcile::run(&self.0).await
+        reconcile::run(self.0.shop()?).await
     }
 
     /// Like [`Self::reconcile`], after the cluster or the database was restored from a backup.
     /// Paid bookings that the cluster lacks are booked again or refunded. With `refund_unknown`,
     /// captured payments that the database lacks are refunded and their seats released.
     pub async fn reconcile_after_restore(&self, refund_unknown: bool) -> Result<Reconciliation> {
-        restore::run(&self.0, refund_unknown).await
+        restore::run(self.0.shop()?, refund_unknown).await
     }
 }

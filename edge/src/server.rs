@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::ConnectInfo;
+use base::config::{Config, ProviderName, Tls};
+use base::error::{Error, Result};
 use client_sdk::Client;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
@@ -15,11 +17,9 @@ use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::Semaphore;
 use tower::ServiceExt as _;
 
-use crate::app::{App, Services};
-use crate::config::{Config, ProviderName, Tls};
-use crate::error::{Error, Result};
+use crate::layers::{App, Layers};
 use crate::operator::Operator;
-use crate::{http, workers};
+use crate::{database, http};
 
 /// How long running requests and jobs may take after the stop signal.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -56,17 +56,19 @@ impl Server {
     pub async fn new(mut config: Config, client: Client, listener: TcpListener) -> Result<Self> {
         config.listen = listener.local_addr().map_err(Error::internal)?;
         match config.payments.provider {
+            _ if config.gateway_only => {}
             None => tracing::warn!("edge.payments.provider is not set; buyers cannot pay"),
             Some(ProviderName::Sandbox) => tracing::warn!("sandbox payments: no money is taken"),
             Some(ProviderName::Stripe) => {}
         }
-        if config.email.is_none() {
+        if config.email.is_none() && !config.gateway_only {
             tracing::warn!("[edge.email] is not set; confirmations and resets are not sent");
         }
         let open = |it: &Tls| CertStore::open(None, Some((&it.cert_file, &it.key_file)));
         let store = config.tls.as_ref().map(open).transpose();
         let store = store.map_err(|error| Error::invalid("edge.tls", error.to_string()))?;
-        let app = Services::new(config, client).await?;
+        let database = database::open(&config).await?;
+        let app = Layers::new(config, database, client).await?;
         let acceptor = store.map(|store| {
             let store = Arc::clone(app.certificate.get_or_init(|| store));
             Acceptor::new(store, Protocol::Http1, Clients::Anonymous)
@@ -89,7 +91,7 @@ impl Server {
 
     /// Serves until `stop` completes, then lets running requests and jobs finish.
     pub async fn run(mut self, stop: impl Future<Output = ()>) {
-        let workers = workers::spawn(&self.app);
+        let workers = self.app.start_tasks();
         let connections = GracefulShutdown::new();
         tokio::select! {
             () = self.accept(&connections) => {}

@@ -59,10 +59,14 @@ pub(crate) struct Args {
     /// Address to serve HTTP on. Overrides edge.listen.
     #[arg(long, value_name = "IP:PORT")]
     listen: Option<SocketAddr>,
+    /// Serve the inventory API without the shop.
+    #[arg(long)]
+    gateway_only: bool,
 }
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
-    let config = read_config(args.config.path())?;
+    let mut config = read_config(args.config.path())?;
+    config.gateway_only |= args.gateway_only;
     // A file that also configures nodes sets the log format for the edge.
     let nodes = args.config.path().and_then(|path| node::Config::read(path).ok());
     let logs = nodes.map(|nodes| nodes.telemetry).unwrap_or_default();

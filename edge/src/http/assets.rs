@@ -4,10 +4,10 @@ use axum::Router;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use axum::routing::get;
+use base::error::{Error, Result};
+use base::http::{Path, Tagged};
 
-use super::{Path, Tagged};
-use crate::app::App;
-use crate::error::{Error, Result};
+use crate::layers::App;
 
 /// Embedded in release builds; debug builds read the files from the source tree.
 #[derive(rust_embed::Embed)]

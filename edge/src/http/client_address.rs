@@ -2,9 +2,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use base::error::{Error, Result};
 use ipnet::IpNet;
-
-use crate::error::{Error, Result};
 
 pub(super) fn parse_proxies(entries: &[String]) -> Result<Vec<IpNet>> {
     let parse = |entry: &String| {

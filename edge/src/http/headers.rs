@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
+use base::config::{Config, ProviderName};
+use base::error::{Error, Result};
+use base::http::REPLAYED;
 use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
 
-use crate::config::{Config, ProviderName};
-use crate::error::{Error, Result};
-
 pub(super) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
-pub(super) const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 
 const BASE_POLICY: &str =
     "default-src 'self'; img-src 'self' data:; base-uri 'none'; frame-ancestors 'none'";

@@ -2,17 +2,22 @@
 
 use axum::extract::State;
 use axum::http::HeaderMap;
+use base::error::{Code, Error, Result};
+use base::http::{Data, Empty};
+use base::ids;
+use base::jobs::{self, JobState};
+use base::store::sql;
+use gateway::sinks;
+use identity::auth;
 use metrics::gauge;
+use sales::admission::queue;
+use sales::orders::bookings;
 use secrecy::ExposeSecret as _;
+use services::waiting_room;
 use utoipa_axum::routes;
 
-use super::{Data, Empty, Routes, telemetry};
-use crate::app::App;
-use crate::checkout::{bookings, queue};
-use crate::error::{Code, Error, Result};
-use crate::store::jobs::{self, JobState};
-use crate::store::sql;
-use crate::{auth, ids, sinks, waiting_room};
+use super::telemetry;
+use crate::layers::{App, Routes};
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(healthz)).routes(routes!(readyz)).routes(routes!(get_metrics))

@@ -3,57 +3,24 @@
 use std::time::Duration;
 
 use axum::body::to_bytes;
-use axum::extract::{FromRequestParts, MatchedPath, Request, State};
+use axum::extract::{MatchedPath, Request, State};
+use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
-use axum::http::request::Parts;
-use axum::http::{HeaderValue, StatusCode};
 use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
-use client_sdk::ids::CommandId;
+use axum::response::Response;
+use base::error::{Code, Error, Result};
+use base::http::{IdempotencyKey, header, mark_replayed};
+use base::ids;
+use base::store::{Sealed, row, sql};
+use base::time::Time;
+use identity::auth::Caller;
+use identity::orgs;
 use serde_json::Value;
 
-use super::headers::REPLAYED;
-use super::{gateway, header};
-use crate::app::App;
-use crate::auth::Caller;
-use crate::error::{Code, Error, Result};
-use crate::personal_data::Sealed;
-use crate::store::{row, sql};
-use crate::time::Time;
-use crate::{ids, orgs};
+use super::middleware;
+use crate::layers::App;
 
 const RETENTION_S: u32 = 86_400;
-
-pub(crate) struct IdempotencyKey(Option<String>);
-
-impl IdempotencyKey {
-    /// The command id that this key stands for when `owner` sends it.
-    pub(crate) fn command_id(&self, owner: &str) -> Option<CommandId> {
-        self.0.as_ref().map(|key| ids::derive(&["idempotency", owner, key]))
-    }
-}
-
-impl<S: Sync> FromRequestParts<S> for IdempotencyKey {
-    type Rejection = Error;
-
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self> {
-        let Some(value) = parts.headers.get("idempotency-key") else { return Ok(Self(None)) };
-        // The IETF draft quotes the key; most clients do not.
-        match value.to_str().map(|key| key.trim_matches('"')) {
-            Ok(key) if (1..=255).contains(&key.len()) && !key.contains('\t') => {
-                Ok(Self(Some(key.to_owned())))
-            }
-            _ => Err(Error::invalid(
-                "Idempotency-Key",
-                "must be 1 to 255 printable ASCII characters",
-            )),
-        }
-    }
-}
-
-pub(crate) fn mark_replayed(response: impl IntoResponse) -> Response {
-    ([(REPLAYED, HeaderValue::from_static("true"))], response).into_response()
-}
 
 struct Stored {
     fingerprint: String,
@@ -90,7 +57,7 @@ async fn run_once(app: App, id: String, request: Request, next: Next) -> Result<
         app.store.vault.index(&format!("{} {} {org} {json}", parts.method, parts.uri));
     let user = parts.extensions.get().and_then(Caller::id).map(str::to_owned);
     let route = parts.extensions.get().map_or("", MatchedPath::as_str);
-    let (_, time_limit) = gateway::limits(&app, route, parts.extensions.get());
+    let (_, time_limit) = middleware::limits(&app, route, parts.extensions.get());
     if !claim(&app, &id, &fingerprint, time_limit).await? {
         return stored_response(&app, &id, &fingerprint).await;
     }

@@ -1,17 +1,12 @@
-//! The router and everything that routes have in common.
+//! The router and the middleware around every route.
 
 mod assets;
-pub(crate) mod client;
 pub(crate) mod client_address;
-mod csv;
-mod envelope;
-mod extract;
-mod gateway;
 mod headers;
 mod health;
 mod idempotency;
+mod middleware;
 mod openapi;
-mod paging;
 mod rate_limit;
 mod telemetry;
 
@@ -21,18 +16,9 @@ use axum::Router;
 use axum::extract::DefaultBodyLimit;
 use axum::http::Uri;
 use axum::middleware::from_fn_with_state;
-use utoipa_axum::router::OpenApiRouter;
+use base::error::{Code, Error, Result};
 
-pub(crate) use self::csv::{Cell, Csv};
-pub(crate) use self::envelope::{Accepted, Created, Data, Empty, Tagged};
-pub(crate) use self::extract::{Json, Path, Query, header};
-pub(crate) use self::idempotency::{IdempotencyKey, mark_replayed};
-pub(crate) use self::paging::{Page, Paging};
-use crate::app::App;
-use crate::error::{Code, Error, Result};
-use crate::service;
-
-pub(crate) type Routes = OpenApiRouter<App>;
+use crate::layers::{App, ServiceRoutes};
 
 /// Paths that are also served without the prefix `/api`.
 const ALIASED: [&str; 4] = ["/v1/orgs", "/v1/operator", "/v1/catalog", "/v1/search"];
@@ -47,22 +33,19 @@ pub(crate) fn resolve_alias(uri: &mut Uri) {
 }
 
 pub(crate) fn router(app: &App) -> Result<Router> {
-    let stored_responses = service::ALL
-        .iter()
-        .fold(Routes::new(), |all, service| all.merge((service.routes)()))
-        .layer(from_fn_with_state(app.clone(), idempotency::replay));
-    let (api, document) = service::ALL
-        .iter()
-        .fold(stored_responses, |all, service| all.merge((service.direct_routes)()))
+    let ServiceRoutes { stored, direct } = app.routes();
+    let (api, document) = stored
+        .layer(from_fn_with_state(app.clone(), idempotency::replay))
+        .merge(direct)
         .merge(health::routes())
         .split_for_parts();
     let mut router = api
         .merge(openapi::routes(document))
-        .merge(assets::routes())
+        .merge(if app.shop.is_some() { assets::routes() } else { Router::new() })
         .fallback(async || Error::not_found("route"))
         .method_not_allowed_fallback(async || Code::METHOD_NOT_ALLOWED.error("method not allowed"))
         .layer((
-            from_fn_with_state(Arc::new(gateway::Gateway::new(app)?), gateway::handle),
+            from_fn_with_state(Arc::new(middleware::Gateway::new(app)?), middleware::handle),
             // The gateway enforces the configured limit.
             DefaultBodyLimit::disable(),
         ));

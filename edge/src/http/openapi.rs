@@ -1,13 +1,13 @@
 //! Completes the document generated from the handlers, and serves it with Swagger UI.
 
 use axum::Router;
+use base::http::Failure;
+use identity::orgs;
 use serde_json::{Value, json};
 use utoipa::OpenApi as _;
 use utoipa_swagger_ui::{Config, SwaggerUi};
 
-use super::envelope::Failure;
-use crate::app::App;
-use crate::orgs;
+use crate::layers::App;
 
 #[derive(utoipa::OpenApi)]
 #[openapi(

@@ -4,13 +4,11 @@ use std::net::IpAddr;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use axum::http::Method;
+use base::config::{self, Rate};
+use base::error::{Code, Result};
 use governor::clock::Clock as _;
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
-
-use crate::auth::Caller;
-use crate::config::{self, Rate};
-use crate::error::{Code, Result};
-use crate::service;
+use identity::auth::Caller;
 
 /// Idle callers are dropped after this many checks, which bounds memory.
 const CHECKS_PER_SWEEP: u32 = 1 << 16;
@@ -28,6 +26,7 @@ struct Limiter {
 
 /// `None` means unlimited.
 pub(super) struct RateLimits {
+    browse_prefixes: Vec<&'static str>,
     login: Option<Limiter>,
     register: Option<Limiter>,
     reserve: Option<Limiter>,
@@ -41,13 +40,14 @@ pub(super) struct RateLimits {
 }
 
 impl RateLimits {
-    pub(super) fn new(config: &config::RateLimits) -> Self {
+    pub(super) fn new(config: &config::RateLimits, browse_prefixes: Vec<&'static str>) -> Self {
         let limiter = |rate: Rate| {
             let quota = Quota::per_minute(rate.per_minute.saturating_mul(config.scale))
                 .allow_burst(rate.burst.saturating_mul(config.scale));
             config.enabled.then(|| Limiter { buckets: RateLimiter::keyed(quota), checks: 0.into() })
         };
         Self {
+            browse_prefixes,
             login: limiter(config.login),
             register: limiter(config.register),
             reserve: limiter(config.reserve),
@@ -78,9 +78,7 @@ impl RateLimits {
             ("/auth/register", _) => (&self.register, None),
             // The provider sends every buyer's events from a few addresses.
             ("/webhooks/stripe", _) => return Ok(()),
-            (_, id) if method.is_safe() && service::ALL.iter().any(|it| under(it.browse)) => {
-                (&self.browse, id)
-            }
+            (_, id) if method.is_safe() && under(&self.browse_prefixes) => (&self.browse, id),
             (_, None) => (&self.general, None),
             ("/bookings/reserve" | "/v1/inventory/lock" | "/journeys", id) => (&self.reserve, id),
             ("/waitlist", id) if !method.is_safe() => (&self.reserve, id),

@@ -1,0 +1,262 @@
+//! The `[edge]` section and its environment overrides. `docs/EDGE.md` describes every key.
+
+pub mod fraud;
+pub mod orgs;
+pub mod reserve_queue;
+pub mod retention;
+mod sections;
+pub mod sinks;
+pub mod tickets;
+pub mod waitlist;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use jiff::tz::TimeZone;
+use secrecy::SecretString;
+use serde::Deserialize;
+
+use crate::error::{Code, Error, Result};
+
+pub use self::sections::*;
+
+const ENV_PREFIX: &str = "SEATGRID_EDGE__";
+/// The last parts of the keys whose values are lists.
+const LIST_KEYS: &[&str] = &[
+    "endpoints",
+    "trusted_proxies",
+    "cors_origins",
+    "fallback_fonts",
+    "webhook_origins",
+    "keys",
+    "kinds",
+    "secrets",
+    "servers",
+];
+
+/// The settings of an edge process.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Config {
+    /// The address to serve HTTP on.
+    pub listen: SocketAddr,
+    /// URLs of cluster nodes.
+    pub endpoints: Vec<String>,
+    /// How to connect to a cluster that uses TLS.
+    pub cluster: ClusterAccess,
+    /// Serves the inventory API without the shop.
+    pub gateway_only: bool,
+    pub tls: Option<Tls>,
+    public_url: Option<String>,
+    time_zone: String,
+    pub database_url: SecretString,
+    pub shop_name: String,
+    pub http: Http,
+    pub rate_limits: RateLimits,
+    pub auth: Auth,
+    pub oidc: Option<Oidc>,
+    pub checkout: Checkout,
+    pub payments: Payments,
+    pub stripe: Option<Stripe>,
+    pub saga: Saga,
+    pub email: Option<Email>,
+    pub sms: Option<Sms>,
+    pub notifications: Notifications,
+    pub waiting_room: WaitingRoom,
+    pub fraud: fraud::Fraud,
+    pub reserve_queue: reserve_queue::ReserveQueue,
+    pub tickets: tickets::Tickets,
+    pub waitlist: waitlist::Waitlist,
+    pub orgs: orgs::Orgs,
+    pub retention: retention::Retention,
+    pub encryption: Encryption,
+    pub webhook_origins: Vec<String>,
+    pub sinks: BTreeMap<String, sinks::Sink>,
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        Self {
+            listen: ([127, 0, 0, 1], 8080).into(),
+            endpoints: Vec::new(),
+            cluster: ClusterAccess::default(),
+            gateway_only: false,
+            tls: None,
+            public_url: None,
+            time_zone: "UTC".into(),
+            database_url: "sqlite://seatgrid-data/edge.db".into(),
+            shop_name: "Seatgrid".into(),
+            http: Http::default(),
+            rate_limits: RateLimits::default(),
+            auth: Auth::default(),
+            oidc: None,
+            checkout: Checkout::default(),
+            payments: Payments::default(),
+            stripe: None,
+            saga: Saga::default(),
+            email: None,
+            sms: None,
+            notifications: Notifications::default(),
+            waiting_room: WaitingRoom::default(),
+            fraud: fraud::Fraud::default(),
+            reserve_queue: reserve_queue::ReserveQueue::default(),
+            tickets: tickets::Tickets::default(),
+            waitlist: waitlist::Waitlist::default(),
+            orgs: orgs::Orgs::default(),
+            retention: retention::Retention::default(),
+            encryption: Encryption::default(),
+            webhook_origins: Vec::new(),
+            sinks: BTreeMap::new(),
+        }
+    }
+}
+
+/// `[edge.cluster]`
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ClusterAccess {
+    /// The cluster's CA certificates.
+    pub ca_file: Option<PathBuf>,
+    /// The edge's client certificate.
+    pub cert_file: Option<PathBuf>,
+    /// The key of that certificate.
+    pub key_file: Option<PathBuf>,
+    /// A file with a bearer token, instead of a certificate.
+    pub token_file: Option<PathBuf>,
+    /// A token with the role `ops`, with which the edge makes each organisation a tenant.
+    pub ops_token_file: Option<PathBuf>,
+    /// A certificate for the same purpose. Its key has the extension `key`.
+    pub ops_cert_file: Option<PathBuf>,
+}
+
+/// `[edge.tls]`
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Tls {
+    pub cert_file: PathBuf,
+    pub key_file: PathBuf,
+}
+
+/// The parts of `cluster.toml` that the edge reads.
+#[derive(Deserialize)]
+struct File {
+    #[serde(default)]
+    edge: Config,
+    cluster: Option<ClusterSection>,
+}
+
+#[derive(Deserialize)]
+struct ClusterSection {
+    nodes: Vec<NodeSection>,
+}
+
+#[derive(Deserialize)]
+struct NodeSection {
+    client: String,
+}
+
+impl Config {
+    /// Reads the `[edge]` section of a TOML document and applies `SEATGRID_EDGE__*` variables.
+    ///
+    /// # Errors
+    /// If a key is unknown or a value is invalid.
+    pub fn parse(toml: &str, env: impl IntoIterator<Item = (String, String)>) -> Result<Self> {
+        let File { mut edge, cluster } = merge(toml, env)
+            .map_err(|error| Code::VALIDATION_ERROR.error(error.to_string().trim_end()))?;
+        if let Some(cluster) = cluster.filter(|_| edge.endpoints.is_empty()) {
+            edge.endpoints
+                .extend(cluster.nodes.iter().map(|node| format!("http://{}", node.client)));
+        }
+        edge.time_zone()?;
+        edge.check_urls()?;
+        edge.orgs.check_plan("edge.orgs.default_plan", &edge.orgs.default_plan)?;
+        Ok(edge)
+    }
+
+    fn check_urls(&self) -> Result<()> {
+        for (key, url) in [
+            ("edge.public_url", self.public_url.as_ref()),
+            ("edge.oidc.jwks_url", self.oidc.as_ref().map(|oidc| &oidc.jwks_url)),
+            (
+                "edge.stripe.api_url",
+                self.stripe.as_ref().and_then(|stripe| stripe.api_url.as_ref()),
+            ),
+            ("edge.sms.api_url", self.sms.as_ref().and_then(|sms| sms.api_url.as_ref())),
+        ] {
+            if let Some(url) = url {
+                crate::http_client::parse_url(key, url)?;
+            }
+        }
+        Ok(())
+    }
+
+    pub fn public_url(&self) -> String {
+        match &self.public_url {
+            Some(url) => url.trim_end_matches('/').to_owned(),
+            None => self.listen_url(),
+        }
+    }
+
+    pub fn listen_url(&self) -> String {
+        format!("{}://{}", if self.tls.is_some() { "https" } else { "http" }, self.listen)
+    }
+
+    pub fn time_zone(&self) -> Result<TimeZone> {
+        TimeZone::get(&self.time_zone)
+            .map_err(|_| Error::invalid("edge.time_zone", "must be a name such as Europe/Berlin"))
+    }
+}
+
+fn merge(
+    toml: &str,
+    env: impl IntoIterator<Item = (String, String)>,
+) -> Result<File, config::ConfigError> {
+    let file = config::File::from_str(toml, config::FileFormat::Toml);
+    let mut builder = config::Config::builder().add_source(file);
+    // `config::Environment` splits lists only if it also guesses types, which would turn the phone
+    // number +15550100 into an integer.
+    for (name, text) in env {
+        let Some(key) = name.strip_prefix(ENV_PREFIX) else { continue };
+        let key = key.to_ascii_lowercase().replace("__", ".");
+        let value: config::Value = if LIST_KEYS.iter().any(|last| key.ends_with(last)) {
+            Vec::from_iter(text.split(',').map(str::trim).filter(|item| !item.is_empty())).into()
+        } else {
+            text.into()
+        };
+        builder = builder.set_override(format!("edge.{key}"), value)?;
+    }
+    builder.build()?.try_deserialize()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_environment_overrides_the_file() {
+        let file = "\u{feff}[edge.sms]\r\naccount_sid = 'a'\r\nauth_token = 'hidden'\r\nfrom = 'x'";
+        let env = [("SMS__FROM", "+15550100"), ("ENDPOINTS", "a, b"), ("SAGA__MAX_RETRIES", "7")];
+        let env = env.map(|(key, value)| (format!("{ENV_PREFIX}{key}"), value.to_owned()));
+        let config = Config::parse(file, env).unwrap();
+        assert!(!format!("{config:?}").contains("hidden"));
+        assert_eq!(config.sms.unwrap().from, "+15550100");
+        assert_eq!(config.endpoints, ["a", "b"]);
+        assert_eq!(config.saga.max_retries, 7);
+    }
+
+    #[test]
+    fn errors_name_the_key() {
+        for (line, key) in [
+            ("lisen = 'x'", "lisen"),
+            ("time_zone = 'Mars'", "time_zone"),
+            ("public_url = 'shop.example'", "public_url"),
+            ("http.timeout_ms = 0", "timeout_ms"),
+        ] {
+            let error = Config::parse(&format!("[edge]\n{line}"), []).unwrap_err().to_string();
+            assert!(error.contains(key), "{error}");
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! `[edge.orgs]` and its subscription plans.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::sections::section;
+use crate::error::{Error, Result};
+
+section!(Orgs {
+    self_service: bool = false,
+    max_per_user: u32 = 10,
+    default_plan: String = "starter".into(),
+    plans: BTreeMap<String, Plan> = built_in_plans(),
+});
+
+impl Orgs {
+    pub fn check_plan(&self, field: &str, name: &str) -> Result<()> {
+        if self.plans.contains_key(name) {
+            return Ok(());
+        }
+        let names = Vec::from_iter(self.plans.keys().map(String::as_str)).join(", ");
+        Err(Error::invalid(field, format!("must be one of the plans {names}")))
+    }
+}
+
+/// The limits of a subscription. A missing limit means none.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = PlanLimits)]
+pub struct Plan {
+    /// Trips in the cluster at one time.
+    pub trips: Option<u32>,
+    pub vehicles: Option<u32>,
+    pub schedules: Option<u32>,
+    pub price_rules: Option<u32>,
+    /// Members and open invitations.
+    pub staff: Option<u32>,
+    /// Commands and reads per second on each node of the cluster.
+    pub rate: Option<u32>,
+}
+
+fn built_in_plans() -> BTreeMap<String, Plan> {
+    let scaled = |factor: u32| Plan {
+        trips: Some(1000 * factor),
+        vehicles: Some(10 * factor),
+        schedules: Some(20 * factor),
+        price_rules: Some(10 * factor),
+        staff: Some(10 * factor),
+        rate: Some(1000 * factor),
+    };
+    let plans = [("starter", scaled(1)), ("business", scaled(10)), ("unlimited", Plan::default())];
+    plans.into_iter().map(|(name, plan)| (name.to_owned(), plan)).collect()
+}

@@ -1,0 +1,239 @@
+//! The edge's error type and its codes.
+
+use std::fmt::Display;
+use std::sync::Arc;
+
+use client_sdk::code::meaning;
+use client_sdk::{Refusal, pb};
+use serde_json::{Map, Value, json};
+
+use crate::time::Time;
+
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// An error code and its HTTP status.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Code {
+    pub name: &'static str,
+    status: u16,
+}
+
+macro_rules! codes {
+    ($($name:ident $status:literal,)*) => {
+        $(pub const $name: Self = Self::new(stringify!($name), $status);)*
+    };
+}
+
+impl Code {
+    codes! {
+        VALIDATION_ERROR 400,
+        INVALID_SIGNATURE 400,
+        UNAUTHORIZED 401,
+        PAYMENT_FAILED 402,
+        FORBIDDEN 403,
+        NOT_FOUND 404,
+        METHOD_NOT_ALLOWED 405,
+        REQUEST_TIMEOUT 408,
+        CONFLICT 409,
+        EMAIL_TAKEN 409,
+        MAX_PER_USER_EXCEEDED 409,
+        IDEMPOTENCY_IN_FLIGHT 409,
+        SUPERSEDED 409,
+        TRIP_CANCELLED 410,
+        RESERVATION_EXPIRED 410,
+        BOOKING_CANCELLED 410,
+        UNSUPPORTED_MEDIA_TYPE 415,
+        IDEMPOTENCY_MISMATCH 422,
+        RATE_LIMITED 429,
+        QUEUE_REQUIRED 429,
+        INTERNAL_ERROR 500,
+        UNAVAILABLE 503,
+    }
+
+    /// A code that only one service uses.
+    pub const fn new(name: &'static str, status: u16) -> Self {
+        Self { name, status }
+    }
+
+    pub fn error(self, message: impl Into<String>) -> Error {
+        Error { code: self, message: message.into(), details: Map::new(), cause: None }
+    }
+}
+
+impl From<pb::Code> for Code {
+    fn from(code: pb::Code) -> Self {
+        match code {
+            pb::Code::InvalidArgument => Self::VALIDATION_ERROR,
+            pb::Code::MaxPerBuyerExceeded => Self::MAX_PER_USER_EXCEEDED,
+            pb::Code::HoldExpired => Self::RESERVATION_EXPIRED,
+            pb::Code::HoldCancelled => Self::BOOKING_CANCELLED,
+            pb::Code::IdReused => Self::IDEMPOTENCY_MISMATCH,
+            pb::Code::Internal | pb::Code::Unspecified => Self::INTERNAL_ERROR,
+            other => Self { name: meaning(other).name, status: meaning(other).http },
+        }
+    }
+}
+
+/// Why an operation failed.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{message}{}", cause.as_ref().map(|cause| format!(": {cause}")).unwrap_or_default())]
+#[non_exhaustive]
+pub struct Error {
+    pub code: Code,
+    pub message: String,
+    pub details: Map<String, Value>,
+    /// Shown to operators, never to HTTP clients.
+    pub cause: Option<String>,
+}
+
+impl Error {
+    /// The HTTP status that describes the error.
+    #[must_use]
+    pub fn status(&self) -> u16 {
+        self.code.status
+    }
+
+    pub fn invalid(field: &str, reason: impl Display) -> Self {
+        Code::VALIDATION_ERROR.error(format!("{field}: {reason}")).detail("field", field)
+    }
+
+    pub fn not_found(what: &str) -> Self {
+        Code::NOT_FOUND.error(format!("{what} not found"))
+    }
+
+    pub fn key_reused() -> Self {
+        Code::IDEMPOTENCY_MISMATCH.error("the Idempotency-Key was used for a different request")
+    }
+
+    pub fn overloaded() -> Self {
+        Code::from(pb::Code::Overloaded).error("the server is overloaded; retry shortly")
+    }
+
+    pub fn timed_out() -> Self {
+        Code::from(pb::Code::DeadlineExceeded).error("timed out; the outcome is unknown")
+    }
+
+    pub fn internal(cause: impl Display) -> Self {
+        Code::INTERNAL_ERROR.error("internal error").caused_by(cause)
+    }
+
+    pub fn unavailable(dependency: &str, cause: impl Display) -> Self {
+        Code::UNAVAILABLE.error(format!("{dependency} is unavailable")).caused_by(cause)
+    }
+
+    pub fn caused_by(self, cause: impl Display) -> Self {
+        Self { cause: Some(cause.to_string()), ..self }
+    }
+
+    pub fn detail(mut self, name: &str, value: impl Into<Value>) -> Self {
+        self.details.insert(name.to_owned(), value.into());
+        self
+    }
+
+    pub fn with_details(self, details: Map<String, Value>) -> Self {
+        Self { details, ..self }
+    }
+
+    pub fn is(&self, code: pb::Code) -> bool {
+        self.code == code.into()
+    }
+
+    /// Whether a dependency failed to answer. Backpressure is an answer.
+    pub fn is_outage(&self) -> bool {
+        self.status() >= 503 && !self.is(pb::Code::Overloaded)
+    }
+
+    fn with_refusal(mut self, refusal: Refusal) -> Self {
+        if let Some(field) = refusal.field {
+            self = self.detail("field", field);
+        }
+        if refusal.requested > 0 {
+            self =
+                self.detail("requested", refusal.requested).detail("available", refusal.available);
+        }
+        if refusal.replayed {
+            self = self.detail("replayed", true);
+        }
+        if let Some(at) = refusal.retry_at {
+            self = self.detail("retry_at", Time::from(at).to_string());
+        }
+        if let Some(fence) = refusal.fence {
+            self = self.detail("fence", fence.get());
+        }
+        if refusal.blocking.is_empty() {
+            return self;
+        }
+        let blocking = refusal.blocking.iter().map(|seat| {
+            let legs = seat.legs.unwrap_or_default();
+            let state = enum_word(seat.state().as_str_name());
+            json!({"seat": seat.seat, "state": state, "from_stop": legs.from, "to_stop": legs.to})
+        });
+        self.detail("blocking", Value::from_iter(blocking))
+            .detail("alternatives", refusal.alternatives)
+    }
+}
+
+/// The JSON spelling of a protobuf enum value: `SEAT_STATE_HELD` becomes `held`.
+pub fn enum_word(name: &str) -> String {
+    name.splitn(3, '_').last().unwrap_or(name).to_ascii_lowercase()
+}
+
+impl From<client_sdk::Error> for Error {
+    fn from(error: client_sdk::Error) -> Self {
+        use client_sdk::Error::{CursorExpired, Invalid, Overloaded, Refused};
+        let code = Code::from(error.code());
+        match error {
+            _ if code == Code::IDEMPOTENCY_MISMATCH => Self::key_reused(),
+            // The edge's own credential is at fault, not that of its caller.
+            _ if error.code() == client_sdk::pb::Code::Unauthenticated => {
+                Self::unavailable("the seat inventory", error)
+            }
+            Refused(refusal) => code.error(&refusal.message).with_refusal(*refusal),
+            Invalid(invalid) if invalid.field.is_empty() => code.error(invalid.message),
+            Invalid(invalid) => code.error(invalid.message).detail("field", invalid.field),
+            Overloaded { retry_after, .. } => {
+                Self::overloaded().detail("retry_after_s", retry_after.as_secs() + 1)
+            }
+            CursorExpired { first_offset, .. } => code
+                .error("the change feed no longer reaches back that far")
+                .detail("first_offset", first_offset),
+            other => code.error("the seat inventory could not answer").caused_by(other),
+        }
+    }
+}
+
+impl From<client_sdk::ids::InvalidId> for Error {
+    fn from(invalid: client_sdk::ids::InvalidId) -> Self {
+        client_sdk::Error::from(invalid).into()
+    }
+}
+
+impl From<sqlx::Error> for Error {
+    fn from(error: sqlx::Error) -> Self {
+        if matches!(error, sqlx::Error::PoolTimedOut) {
+            metrics::counter!("db_pool_timeouts_total").increment(1);
+        }
+        match error {
+            sqlx::Error::Io(_) | sqlx::Error::Tls(_) | sqlx::Error::PoolTimedOut => {
+                Self::unavailable("the database", error)
+            }
+            sqlx::Error::Database(ref cause) if cause.code().is_some_and(|c| is_transient(&c)) => {
+                Self::unavailable("the database", error)
+            }
+            _ => Self::internal(error),
+        }
+    }
+}
+
+/// SQLITE_BUSY, or PostgreSQL's classes for connection, rollback, resource, state and shutdown.
+fn is_transient(code: &str) -> bool {
+    code == "5"
+        || code.len() == 5 && ["08", "40", "53", "55", "57"].iter().any(|c| code.starts_with(c))
+}
+
+/// Caches share one error between the callers that waited for the same load.
+impl From<Arc<Self>> for Error {
+    fn from(error: Arc<Self>) -> Self {
+        Arc::unwrap_or_clone(error)
+    }
+}

@@ -1,0 +1,13 @@
+//! What routes have in common: extractors, response bodies and paging.
+
+mod csv;
+mod envelope;
+mod extract;
+mod idempotency;
+mod paging;
+
+pub use self::csv::{Cell, Csv};
+pub use self::envelope::{Accepted, Cause, Created, Data, Empty, Failure, Tagged};
+pub use self::extract::{Json, Path, Query, header};
+pub use self::idempotency::{IdempotencyKey, REPLAYED, mark_replayed};
+pub use self::paging::{Page, Paging};

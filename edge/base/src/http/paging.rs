@@ -1,0 +1,88 @@
+//! Paged lists.
+
+use axum::response::{IntoResponse, Response};
+use serde::{Deserialize, Serialize};
+use sqlx::AssertSqlSafe;
+use utoipa::{IntoParams, ToSchema};
+
+use crate::error::Result;
+use crate::store::{Row, Statement, Store, sql};
+use crate::validate;
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Deserialize, IntoParams)]
+#[serde(default)]
+#[into_params(parameter_in = Query)]
+pub struct Paging {
+    /// Page number.
+    #[param(minimum = 1, default = 1)]
+    page: u32,
+    /// Page size.
+    #[param(minimum = 1, maximum = 100, default = 20)]
+    per_page: u32,
+}
+
+impl Default for Paging {
+    fn default() -> Self {
+        Self { page: 1, per_page: 20 }
+    }
+}
+
+impl Paging {
+    /// Reads this page of `source`, a table with its `WHERE` clause. `bind` adds the parameters.
+    pub async fn select<T: Row>(
+        self,
+        store: &Store,
+        source: &'static str,
+        order: &'static str,
+        bind: impl Fn(Statement) -> Statement,
+    ) -> Result<Page<T>> {
+        let (Self { page, per_page }, offset) = (self, self.offset()?);
+        let count = format!("SELECT COUNT(*) FROM {source}");
+        let rows =
+            format!("SELECT * FROM {source} ORDER BY {order} LIMIT {per_page} OFFSET {offset}");
+        let total = bind(sql!(AssertSqlSafe(count))).count(&store.reader).await?;
+        let data = bind(sql!(AssertSqlSafe(rows))).all(&store.reader).await?;
+        Ok(Page { success: true, data, meta: Meta { page, per_page, total } })
+    }
+
+    /// This page of a list in memory.
+    pub fn slice<T>(self, all: Vec<T>) -> Result<Page<T>> {
+        let meta = Meta { page: self.page, per_page: self.per_page, total: all.len() as i64 };
+        let rest = all.into_iter().skip(self.offset()? as usize);
+        Ok(Page { success: true, data: rest.take(self.per_page as usize).collect(), meta })
+    }
+
+    fn offset(self) -> Result<u64> {
+        let page = validate::number("page", self.page, 1..=u32::MAX)?;
+        let per_page = validate::number("per_page", self.per_page, 1..=100)?;
+        Ok(u64::from(page - 1) * u64::from(per_page))
+    }
+}
+
+/// One page of a list.
+#[derive(Clone, Serialize, ToSchema)]
+pub struct Page<T> {
+    success: bool,
+    pub data: Vec<T>,
+    meta: Meta,
+}
+
+#[derive(Clone, Serialize, ToSchema)]
+struct Meta {
+    page: u32,
+    per_page: u32,
+    total: i64,
+}
+
+impl<T: Serialize> IntoResponse for Page<T> {
+    fn into_response(self) -> Response {
+        axum::Json(self).into_response()
+    }
+}
+
+impl<T> Page<T> {
+    /// The same page with its rows converted.
+    pub fn with<U>(&self, data: Vec<U>) -> Page<U> {
+        Page { success: true, data, meta: self.meta.clone() }
+    }
+}

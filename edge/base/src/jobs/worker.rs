@@ -1,0 +1,162 @@
+//! Runs the jobs that are due, with retries.
+
+use std::collections::HashMap;
+use std::num::NonZeroU32;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use governor::{Quota, RateLimiter};
+use sqlx::AssertSqlSafe;
+use tokio::sync::{Notify, Semaphore};
+use tokio::time::{sleep, timeout};
+use tracing::{Instrument as _, Span};
+
+use super::lease::{self, Lease};
+use super::tasks::FindTrace;
+use super::{JobKind, JobState, Policy, Progress};
+use crate::app::App;
+use crate::error::{Error, Result};
+use crate::spans;
+use crate::store::sql;
+use crate::time::Time;
+
+/// How soon retries and other processes' jobs are noticed.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// A lease outlasts the step timeout, so that a live worker can record its result.
+const LEASE_MARGIN_MS: u64 = 1000;
+const MAX_RETRY_DELAY_MS: u64 = 600_000;
+
+pub(super) type Handler = dyn Fn(&Lease) -> BoxFuture<'static, Result<Progress>> + Send + Sync;
+
+pub(super) struct Worker {
+    kind: JobKind,
+    policy: Policy,
+    run: Box<Handler>,
+    /// Signalled when a job of this kind may be due.
+    due: Notify,
+}
+
+impl Worker {
+    pub(super) fn new(kind: JobKind, policy: Policy, run: Box<Handler>) -> Self {
+        Self { kind, policy, run, due: Notify::new() }
+    }
+}
+
+/// Polls for all kinds in one read, so that idle workers leave the writing connection alone.
+pub(super) async fn dispatch(app: App, workers: Vec<Arc<Worker>>) {
+    let query: Arc<str> = lease::due_kinds_query(workers.iter().map(|worker| worker.kind)).into();
+    let mut new_jobs = app.store.watch_jobs();
+    while !app.shutdown.is_cancelled() {
+        let due = sql!(AssertSqlSafe(query.clone()), Time::now());
+        match due.all::<(String,)>(&app.store.reader).await {
+            Ok(due) => {
+                for (kind,) in due {
+                    let waiting = workers.iter().filter(|worker| worker.kind.to_string() == kind);
+                    waiting.for_each(|worker| worker.due.notify_one());
+                }
+            }
+            Err(error) => tracing::warn!(%error, "cannot poll for jobs"),
+        }
+        drop(timeout(POLL_INTERVAL, new_jobs.changed()).await);
+    }
+}
+
+/// Each round starts one job of every tenant that has one due.
+pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
+    let (kind, policy) = (worker.kind, worker.policy);
+    let slots = Arc::new(Semaphore::new(policy.in_flight as usize));
+    let mut shares = HashMap::<String, Arc<Semaphore>>::new();
+    let quota = policy.per_second.map(|rate| Quota::per_second(rate).allow_burst(NonZeroU32::MIN));
+    let limiter = quota.map(RateLimiter::direct);
+    let failed = |error: &Error| tracing::warn!(%kind, %error, "cannot lease jobs");
+    while app.shutdown.run_until_cancelled(worker.due.notified()).await.is_some() {
+        let tenants = lease::due_tenants(&app.store, kind).await.inspect_err(failed);
+        for (tenant,) in tenants.unwrap_or_default() {
+            let share = shares.entry(tenant.clone());
+            let share = share.or_insert_with(|| Semaphore::new(policy.in_flight_per_tenant).into());
+            let Ok(share) = share.clone().try_acquire_owned() else { continue };
+            let slot = slots.clone().acquire_owned().await;
+            if let Some(limiter) = &limiter {
+                limiter.until_ready().await;
+            }
+            if app.shutdown.is_cancelled() {
+                break;
+            }
+            let taken = Lease::take(&app.store, kind, &tenant, lease_ms(&app)).await;
+            let Ok(Some(lease)) = taken.inspect_err(failed) else { continue };
+            worker.due.notify_one();
+            let (app, worker) = (app.clone(), worker.clone());
+            tokio::spawn(async move {
+                let job = &lease.job;
+                let span = find_trace(&app, job).await.map_or_else(Span::none, |parent| {
+                    spans::job(&parent, &kind.to_string(), &job.id, job.attempts)
+                });
+                if let Err(error) = attempt(&app, &worker, &lease).instrument(span).await {
+                    tracing::warn!(job = job.id, %error, "cannot record the job's result");
+                }
+                drop((slot, share));
+                worker.due.notify_one();
+            });
+        }
+    }
+    let _drained = slots.acquire_many(policy.in_flight).await;
+}
+
+fn lease_ms(app: &App) -> u64 {
+    u64::from(app.config.saga.step_timeout_ms.get()) + LEASE_MARGIN_MS
+}
+
+async fn attempt(app: &App, worker: &Worker, lease: &Lease) -> Result<()> {
+    let (settings, job, long) = (&app.config.saga, &lease.job, worker.policy.long);
+    let step_timeout = Duration::from_millis(settings.step_timeout_ms.get().into());
+    let result = tokio::select! {
+        result = (worker.run)(lease) => result,
+        () = sleep(step_timeout), if !long => Err(Error::timed_out()),
+        () = renew_until_lost(app, lease), if long => return Ok(()),
+        () = app.shutdown.cancelled(), if long => Ok(Progress::RunAt(Time::now())),
+    };
+    spans::record_failure(&result);
+    let (store, now) = (&app.store, Time::now());
+    match result {
+        Ok(Progress::Done) => lease.complete(store).await,
+        Ok(Progress::RunAt(at)) => lease.reschedule(store, JobState::Pending, at, None).await,
+        Err(error) if job.attempts > worker.policy.max_retries => {
+            tracing::error!(job = job.id, kind = %job.kind, %error, "job is out of retries");
+            lease.reschedule(store, JobState::Dead, now, Some(&error)).await
+        }
+        Err(error) => {
+            tracing::warn!(job = job.id, kind = %job.kind, %error, "job failed; will retry");
+            let delay_ms = retry_delay_ms(settings.retry_delay_ms.get(), job.attempts);
+            lease.reschedule(store, JobState::Pending, now.plus_ms(delay_ms), Some(&error)).await
+        }
+    }
+}
+
+async fn renew_until_lost(app: &App, lease: &Lease) {
+    loop {
+        sleep(Duration::from_millis(lease_ms(app) / 3)).await;
+        match lease.renew(&app.store, lease_ms(app)).await {
+            Ok(true) => {}
+            Ok(false) => return,
+            Err(error) => tracing::warn!(job = lease.job.id, %error, "cannot renew the lease"),
+        }
+    }
+}
+
+/// Exponential backoff, shortened by up to a fifth so that retries spread out.
+pub fn retry_delay_ms(first_ms: u32, attempts: u32) -> u64 {
+    let factor = 3_u64.saturating_pow(attempts.saturating_sub(1));
+    let delay_ms = factor.saturating_mul(first_ms.into()).min(MAX_RETRY_DELAY_MS);
+    delay_ms - rand::random_range(0..=delay_ms / 5)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_retry_delay_triples_up_to_its_cap() {
+        for (attempts, most) in [(1, 5000), (2, 15_000), (3, 45_000), (u32::MAX, 600_000)] {
+            assert!((most / 5 * 4..=most).contains(&super::retry_delay_ms(5000, attempts)));
+        }
+    }
+}

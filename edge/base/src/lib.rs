@@ -1,0 +1,22 @@
+//! Configuration, errors, ids, money, the database and the job queue.
+//!
+//! A layer of `seatgrid-edge`, with no stable API of its own.
+
+pub mod app;
+pub mod breaker;
+pub mod cluster;
+pub mod config;
+pub mod crash;
+pub mod error;
+pub mod http;
+pub mod http_client;
+pub mod ids;
+pub mod jobs;
+pub mod money;
+pub mod s3;
+pub mod service;
+pub mod spans;
+pub mod store;
+pub mod tenant;
+pub mod time;
+pub mod validate;

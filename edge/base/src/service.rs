@@ -1,0 +1,82 @@
+//! What each service contributes to the router, the background tasks and the layers below it.
+
+use futures::future::BoxFuture;
+
+use crate::error::Result;
+use crate::jobs::Tasks;
+use crate::store::{Store, Table};
+
+pub type Routes<A> = utoipa_axum::router::OpenApiRouter<A>;
+
+/// Receives a user's id.
+type EraseHook<A> = fn(A, String) -> BoxFuture<'static, Result<()>>;
+
+/// The name of a resource that plans limit, and a function that counts it for an organisation.
+pub type Count = (&'static str, for<'a> fn(&'a Store, &'a str) -> BoxFuture<'a, Result<i64>>);
+
+/// A route that accepts a file from staff.
+pub struct Upload {
+    pub route: &'static str,
+    pub max_bytes: usize,
+    /// The name of the permission that it needs.
+    pub permission: &'static str,
+}
+
+/// `A` is the state of the service's layer.
+pub struct Service<A> {
+    /// Routes whose response is stored under a user's `Idempotency-Key`.
+    pub routes: fn() -> Routes<A>,
+    /// Routes that answer retries themselves, or whose response must not be stored.
+    pub direct_routes: fn() -> Routes<A>,
+    pub uploads: &'static [Upload],
+    /// Prefixes below `/api/v1` whose reads are in the rate limit class `browse`.
+    pub browse: &'static [&'static str],
+    /// Starts the background tasks.
+    pub tasks: fn(&mut Tasks<'_, A>),
+    /// The tables that hold personal data.
+    pub personal: &'static [Table],
+    /// Erases a user's data outside the database. It runs before the tables are erased, and can
+    /// run more than once.
+    pub erase: Option<EraseHook<A>>,
+    pub counts: &'static [Count],
+    /// Statements that run every hour, with the time one day ago as `$1`.
+    pub expired: &'static [&'static str],
+}
+
+impl<A: Clone + Send + Sync + 'static> Service<A> {
+    pub const NONE: Self = Self {
+        routes: Routes::new,
+        direct_routes: Routes::new,
+        uploads: &[],
+        browse: &[],
+        tasks: |_| {},
+        personal: &[],
+        erase: None,
+        counts: &[],
+        expired: &[],
+    };
+}
+
+/// The declarations of all services, including those that this process does not run.
+#[derive(Default)]
+pub struct Manifest {
+    pub uploads: Vec<&'static Upload>,
+    pub browse: Vec<&'static str>,
+    pub personal: Vec<&'static Table>,
+    pub counts: Vec<&'static Count>,
+    pub expired: Vec<&'static str>,
+}
+
+impl Manifest {
+    #[must_use]
+    pub fn with<A>(mut self, services: &[Service<A>]) -> Self {
+        for service in services {
+            self.uploads.extend(service.uploads);
+            self.browse.extend(service.browse);
+            self.personal.extend(service.personal);
+            self.counts.extend(service.counts);
+            self.expired.extend(service.expired);
+        }
+        self
+    }
+}

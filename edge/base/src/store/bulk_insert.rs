@@ -1,0 +1,53 @@
+//! Inserts many rows with few statements.
+
+use std::sync::Arc;
+
+use sqlx::AssertSqlSafe;
+
+use crate::error::Result;
+use crate::store::{Statement, Transaction};
+
+/// Statements have a power of two of rows up to this, so that few need to be prepared.
+const MAX_STATEMENT_ROWS: usize = 128;
+
+/// The statements for one table, by the exponent of their number of rows.
+pub struct BulkInsert {
+    sqlite: Vec<Arc<str>>,
+    postgres: Vec<Arc<str>>,
+}
+
+impl BulkInsert {
+    /// `suffix` follows the values. It may return one text column.
+    pub fn new(table: &str, columns: &str, suffix: &str) -> Self {
+        let width = columns.split(',').count();
+        let texts = |parameter: fn(usize) -> String| {
+            Vec::from_iter((0..=MAX_STATEMENT_ROWS.ilog2()).map(|exponent| {
+                let parameters = Vec::from_iter((1..=width << exponent).map(parameter));
+                let rows = Vec::from_iter(parameters.chunks(width).map(|row| row.join(",")));
+                let values = rows.join("),(");
+                Arc::from(format!("INSERT INTO {table} ({columns}) VALUES ({values}) {suffix}"))
+            }))
+        };
+        // SQLite looks numbered parameters up in linear time, so it gets anonymous ones.
+        Self { sqlite: texts(|_| "?".to_owned()), postgres: texts(|number| format!("${number}")) }
+    }
+
+    pub async fn run<T: Sync>(
+        &self,
+        tx: &mut Transaction,
+        mut rows: &[T],
+        bind: fn(Statement, &T) -> Statement,
+    ) -> Result<Vec<String>> {
+        let texts = if tx.backend_name() == "SQLite" { &self.sqlite } else { &self.postgres };
+        let mut returned = Vec::new();
+        while let Some(exponent) = rows.len().min(MAX_STATEMENT_ROWS).checked_ilog2() {
+            let (chunk, rest) = rows.split_at(1 << exponent);
+            let insert = Statement::new(AssertSqlSafe(texts[exponent as usize].clone()));
+            let insert = chunk.iter().fold(insert, bind);
+            let values: Vec<(String,)> = insert.all(&mut **tx).await?;
+            returned.extend(values.into_iter().map(|(value,)| value));
+            rows = rest;
+        }
+        Ok(returned)
+    }
+}

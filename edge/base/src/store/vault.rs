@@ -1,0 +1,124 @@
+//! Encrypts single values with AES-256-GCM.
+
+use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use aws_lc_rs::hmac;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD_NO_PAD as BASE64;
+use sqlx::AnyPool;
+
+use super::keys::{self, Secret};
+use crate::config::Config;
+use crate::error::{Error, Result};
+use crate::ids;
+use crate::store::columns::stored_as;
+
+/// An encrypted column value: `enc1.KEY_ID:BASE64`, with the nonce before the ciphertext. An erased
+/// value can be the empty string instead.
+#[derive(Clone)]
+pub struct Sealed(pub String);
+stored_as!(Sealed, String, |sealed: &Sealed| sealed.0.clone(), |text| Ok(Sealed(text)));
+
+struct Key {
+    /// Starts every value that this key has sealed.
+    prefix: String,
+    cipher: LessSafeKey,
+}
+
+impl Key {
+    fn new(secret: &Secret) -> Self {
+        let key = UnboundKey::new(&AES_256_GCM, secret).expect("secrets have 256 bits");
+        Self { prefix: format!("enc1.{}:", &ids::hash(secret)[..8]), cipher: LessSafeKey::new(key) }
+    }
+
+    fn seal(&self, text: &str) -> Sealed {
+        let nonce: [u8; NONCE_LEN] = rand::random();
+        let mut bytes = Vec::from(text);
+        self.cipher
+            .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut bytes)
+            .expect("values are shorter than the cipher's limit");
+        Sealed(self.prefix.clone() + &BASE64.encode([&nonce[..], &bytes].concat()))
+    }
+
+    fn open(&self, sealed: &Sealed) -> Option<String> {
+        let mut bytes = BASE64.decode(sealed.0.strip_prefix(&self.prefix)?).ok()?;
+        let (nonce, ciphertext) = bytes.split_first_chunk_mut()?;
+        let nonce = Nonce::assume_unique_for_key(*nonce);
+        let text = self.cipher.open_in_place(nonce, Aad::empty(), ciphertext).ok()?;
+        String::from_utf8(text.to_vec()).ok()
+    }
+}
+
+pub struct Vault {
+    /// The first seals, and any opens.
+    keys: Vec<Key>,
+    /// Stored in the database as a sealed value, so that indexes outlast a rotation.
+    index_key: hmac::Key,
+}
+
+impl Vault {
+    /// Fails if the database was encrypted with a key that is not configured.
+    pub async fn load(config: &Config, db: &AnyPool) -> Result<Self> {
+        let keys = Vec::from_iter(keys::load(config, db).await?.iter().map(Key::new));
+        let first = keys.first().ok_or_else(keys::missing)?;
+        let stored =
+            Sealed(keys::shared(db, keys::INDEX_KEY, &first.seal(&ids::secret()).0).await?);
+        let secret = keys.iter().find_map(|key| key.open(&stored)).ok_or_else(keys::missing)?;
+        Ok(Self { keys, index_key: hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()) })
+    }
+
+    pub fn seal(&self, text: &str) -> Sealed {
+        self.keys[0].seal(text)
+    }
+
+    pub fn open(&self, sealed: &Sealed) -> Result<String> {
+        if sealed.0.is_empty() {
+            return Ok(String::new());
+        }
+        let text = self.keys.iter().find_map(|key| key.open(sealed));
+        text.ok_or_else(|| {
+            Error::internal("no key of edge.encryption.keys decrypts a stored value")
+        })
+    }
+
+    pub fn open_optional(&self, sealed: Option<Sealed>) -> Result<Option<String>> {
+        sealed.map(|sealed| self.open(&sealed)).transpose()
+    }
+
+    pub fn current_prefix(&self) -> &str {
+        &self.keys[0].prefix
+    }
+
+    pub fn current_id(&self) -> &str {
+        self.current_prefix().trim_start_matches("enc1.").trim_end_matches(':')
+    }
+
+    pub fn has_former_keys(&self) -> bool {
+        self.keys.len() > 1
+    }
+
+    /// A keyed hash, by which equal values are found without storing them.
+    pub fn index(&self, text: &str) -> String {
+        hex::encode(hmac::sign(&self.index_key, text.as_bytes()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_opens_only_unchanged_and_with_its_key() {
+        let (key, other) = (Key::new(&[1; 32]), Key::new(&[2; 32]));
+        let sealed = key.seal("Zoë 李");
+        assert_eq!(key.open(&sealed).as_deref(), Some("Zoë 李"));
+        assert_ne!(sealed.0, key.seal("Zoë 李").0);
+        assert_eq!(other.open(&Sealed(sealed.0.replace(&key.prefix, &other.prefix))), None);
+        for index in 0..sealed.0.len() {
+            let mut changed = sealed.0.clone();
+            let digit = if changed[index..].starts_with('A') { "B" } else { "A" };
+            changed.replace_range(index..=index, digit);
+            assert_eq!(key.open(&Sealed(changed)), None);
+            assert_eq!(key.open(&Sealed(sealed.0[..index].to_owned())), None);
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! Timestamps: Unix milliseconds in SQL and RFC 3339 in JSON.
+
+#[cfg(debug_assertions)]
+use std::cell::RefCell;
+use std::fmt;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
+#[cfg(debug_assertions)]
+thread_local! {
+    static TEST_CLOCK: RefCell<Option<Box<dyn Fn() -> i64>>> = const { RefCell::new(None) };
+}
+
+/// A point in time, in RFC 3339 format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, utoipa::ToSchema)]
+#[schema(value_type = String, format = DateTime)]
+pub struct Time(#[doc(hidden)] pub i64);
+
+impl Time {
+    pub fn now() -> Self {
+        #[cfg(debug_assertions)]
+        if let Some(unix_ms) = TEST_CLOCK.with_borrow(|clock| clock.as_ref().map(|read| read())) {
+            return Self(unix_ms);
+        }
+        Self(Timestamp::now().as_millisecond())
+    }
+
+    /// Replaces the system clock on this thread, for tests.
+    #[cfg(debug_assertions)]
+    #[doc(hidden)]
+    pub fn set_thread_clock(unix_ms: impl Fn() -> i64 + 'static) {
+        TEST_CLOCK.set(Some(Box::new(unix_ms)));
+    }
+
+    /// Converts a protobuf time, in which zero means unknown.
+    pub fn from_wire(unix_ms: u64) -> Option<Self> {
+        (unix_ms > 0).then(|| Self(0).plus_ms(unix_ms))
+    }
+
+    pub fn to_wire(time: Option<Self>) -> u64 {
+        time.map_or(0, |time| time.0.max(1).unsigned_abs())
+    }
+
+    pub fn plus_ms(self, ms: u64) -> Self {
+        Self(self.0.saturating_add_unsigned(ms))
+    }
+
+    pub fn plus_s(self, seconds: u32) -> Self {
+        self.plus_ms(u64::from(seconds) * 1000)
+    }
+
+    pub fn minus_s(self, seconds: u32) -> Self {
+        Self(self.0 - i64::from(seconds) * 1000)
+    }
+
+    pub fn from_unix_s(seconds: i64) -> Self {
+        Self(seconds.saturating_mul(1000))
+    }
+
+    pub fn unix_s(self) -> i64 {
+        self.0 / 1000
+    }
+
+    pub fn has_passed(self) -> bool {
+        self <= Self::now()
+    }
+
+    pub fn timestamp(self) -> Timestamp {
+        Timestamp::from_millisecond(self.0).unwrap_or(Timestamp::MAX)
+    }
+}
+
+impl From<client_sdk::ids::Timestamp> for Time {
+    fn from(time: client_sdk::ids::Timestamp) -> Self {
+        Self(0).plus_ms(time.as_unix_ms())
+    }
+}
+
+impl fmt::Display for Time {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.timestamp().fmt(f)
+    }
+}
+
+impl Serialize for Time {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Time {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match String::deserialize(deserializer)?.parse::<Timestamp>() {
+            Ok(time) if time >= Timestamp::UNIX_EPOCH => Ok(Self(time.as_millisecond())),
+            _ => Err(de::Error::custom("expected a time after 1970, such as 2030-01-31T19:30:00Z")),
+        }
+    }
+}

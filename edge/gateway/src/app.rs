@@ -1,0 +1,36 @@
+//! The state of this layer, and its services.
+
+use std::sync::Arc;
+
+use base::error::Result;
+
+use crate::inventory::cache::TripCache;
+use crate::inventory::watch::Watches;
+use crate::sinks::Sink;
+
+pub type App = Arc<Services>;
+pub type Routes = base::service::Routes<App>;
+pub type Service = base::service::Service<App>;
+pub type Tasks<'a> = base::jobs::Tasks<'a, App>;
+
+pub const SERVICES: &[Service] = &[crate::inventory::SERVICE, crate::sinks::SERVICE];
+
+pub struct Services {
+    below: identity::app::App,
+    pub trips: TripCache,
+    pub watches: Watches,
+    pub sinks: Vec<Arc<Sink>>,
+}
+base::layer!(Services, identity::app::App);
+
+impl Services {
+    pub fn new(below: identity::app::App) -> Result<App> {
+        let (config, store) = (&below.config, &below.store);
+        Ok(Arc::new(Self {
+            trips: TripCache::new(below.cluster.clone()),
+            watches: Watches::new(below.cluster.client.clone()),
+            sinks: Sink::all(config, store)?,
+            below,
+        }))
+    }
+}

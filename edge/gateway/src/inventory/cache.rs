@@ -1,0 +1,181 @@
+//! A short-lived cache of trip reads. Concurrent misses share one call to the cluster.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use axum::http::HeaderMap;
+use axum::response::Response;
+use base::cluster::Cluster;
+use base::error::Result;
+use base::http::{Data, Tagged};
+use base::store::columns::to_json;
+use client_sdk::ids::{Legs, TripId};
+use client_sdk::{TripView, pb};
+use moka::future::Cache;
+use serde::Deserialize;
+use tokio::time::Instant;
+use unicode_normalization::UnicodeNormalization as _;
+use utoipa::IntoParams;
+
+use super::{general_sale, holds, views};
+
+const TTL: Duration = Duration::from_millis(250);
+/// Limits the reads that `min_version` can cause.
+const MIN_RELOAD_INTERVAL: Duration = Duration::from_millis(50);
+/// Bounds the cache at roughly 250 MB. An entry counts as its seats plus `ENTRY_WEIGHT`.
+const MAX_SEATS: u64 = 1_000_000;
+const ENTRY_WEIGHT: u32 = 16;
+const WRITE_COUNTERS: usize = 1024;
+
+#[derive(Clone, Copy, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct ReadQuery {
+    /// Index of the boarding stop.
+    from_stop: Option<u16>,
+    /// Index of the alighting stop.
+    to_stop: Option<u16>,
+    /// Skips a cached result older than this version.
+    min_version: Option<u64>,
+}
+
+impl ReadQuery {
+    pub(super) fn at_least(min_version: Option<u64>) -> Self {
+        Self { min_version, ..Self::default() }
+    }
+
+    pub fn of_legs(legs: Legs) -> Self {
+        Self { from_stop: Some(legs.from()), to_stop: Some(legs.to()), min_version: None }
+    }
+
+    pub fn legs(self) -> Result<Option<Legs>> {
+        holds::legs(self.from_stop, self.to_stop)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Detail {
+    Totals,
+    Seats,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Audience {
+    /// Sees only what is on general sale, and shares cached reads however busy the trip is.
+    Public,
+    /// Reads its own writes.
+    Gateway,
+}
+
+pub struct CachedTrip {
+    pub trip: pb::GetTripResponse,
+    started: Instant,
+    json: OnceLock<Tagged>,
+}
+
+impl CachedTrip {
+    pub fn respond(&self, request: &HeaderMap) -> Response {
+        let encode = || Tagged::new(to_json(&Data::from(views::Trip::from(&self.trip))).into());
+        self.json.get_or_init(encode).respond(request, "application/json")
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Key {
+    trip: TripId,
+    legs: Option<Legs>,
+    detail: Detail,
+    /// `None` for the public.
+    writes: Option<u64>,
+    newer_than: Option<Instant>,
+}
+
+pub struct TripCache {
+    cluster: Cluster,
+    reads: Cache<Key, Arc<CachedTrip>>,
+    /// Gateway writes by trip hash. The count is part of the key, so a write bypasses older reads.
+    writes: Box<[AtomicU64]>,
+    /// General-admission zones by trip.
+    standing_zones: Cache<TripId, Arc<[String]>>,
+}
+
+impl TripCache {
+    pub fn new(cluster: Cluster) -> Self {
+        let weight = |_: &Key, read: &Arc<CachedTrip>| ENTRY_WEIGHT + read.trip.seats.len() as u32;
+        Self {
+            cluster,
+            reads: Cache::builder()
+                .time_to_live(TTL)
+                .weigher(weight)
+                .max_capacity(MAX_SEATS)
+                .build(),
+            writes: (0..WRITE_COUNTERS).map(|_| AtomicU64::new(0)).collect(),
+            standing_zones: Cache::builder()
+                .time_to_live(TTL)
+                .max_capacity(MAX_SEATS / u64::from(ENTRY_WEIGHT))
+                .build(),
+        }
+    }
+
+    pub async fn get(
+        &self,
+        trip: &TripId,
+        query: ReadQuery,
+        detail: Detail,
+        audience: Audience,
+    ) -> Result<Arc<CachedTrip>> {
+        let writes =
+            (audience == Audience::Gateway).then(|| self.writes(trip).load(Ordering::SeqCst));
+        let mut key =
+            Key { trip: trip.clone(), legs: query.legs()?, detail, writes, newer_than: None };
+        let called = Instant::now();
+        // Callers that find the same read too old share its successor. A read that started after
+        // this call is current, whatever version was asked for.
+        loop {
+            let read = self.reads.try_get_with_by_ref(&key, self.load(&key)).await?;
+            if Some(read.trip.version) >= query.min_version || read.started >= called {
+                return Ok(read);
+            }
+            tokio::time::sleep_until(read.started + MIN_RELOAD_INTERVAL).await;
+            key.newer_than = Some(read.started);
+        }
+    }
+
+    async fn load(&self, key: &Key) -> Result<Arc<CachedTrip>> {
+        let started = Instant::now();
+        let view = TripView { seats: key.detail == Detail::Seats, legs: key.legs, stale: false };
+        let trip = match key.writes {
+            Some(_) => self.cluster.call(&key.trip, |client| client.trip(&key.trip, view)).await?,
+            None => general_sale::read(&self.cluster, &key.trip, view).await?,
+        };
+        Ok(Arc::new(CachedTrip { trip, started, json: OnceLock::new() }))
+    }
+
+    pub(super) async fn is_general_admission(&self, trip: &TripId, zone: &str) -> Result<bool> {
+        let load = async {
+            let read = self.cluster.call(trip, |client| client.trip(trip, TripView::default()));
+            let standing = read.await?.zones.into_iter().filter(|zone| zone.general_admission);
+            Result::<_>::Ok(standing.map(|zone| zone.zone).collect())
+        };
+        Ok(self
+            .standing_zones
+            .try_get_with_by_ref(trip, load)
+            .await?
+            .iter()
+            .any(|name| name.nfc().eq(zone.nfc())))
+    }
+
+    /// Records a write that may have changed the trip's zones.
+    pub async fn record_update(&self, trip: &TripId) {
+        self.record_write(trip);
+        self.standing_zones.invalidate(trip).await;
+    }
+
+    pub(super) fn record_write(&self, trip: &TripId) {
+        self.writes(trip).fetch_add(1, Ordering::SeqCst);
+    }
+
+    fn writes(&self, trip: &TripId) -> &AtomicU64 {
+        &self.writes[xxhash_rust::xxh3::xxh3_64(trip.as_str().as_bytes()) as usize % WRITE_COUNTERS]
+    }
+}

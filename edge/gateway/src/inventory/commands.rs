@@ -1,0 +1,252 @@
+//! Inventory commands as JSON, and their translation to the wire format.
+
+use base::error::{Error, Result};
+use base::http::Empty;
+use base::validate;
+use bytes::Bytes;
+use client_sdk::ids::{CommandId, HoldId, TripId};
+use client_sdk::pb::pipeline_command::Command;
+use client_sdk::{new_command_id, pb};
+use identity::auth::api_keys::Scope;
+use serde::Deserialize;
+use utoipa::ToSchema;
+
+use super::holds::{HoldRequest, wire_id, wire_legs};
+use super::views::LatePolicy;
+use crate::app::App;
+
+/// One command. `id` names its hold or block.
+#[derive(Deserialize, ToSchema)]
+#[serde(tag = "command", rename_all = "snake_case", deny_unknown_fields)]
+#[expect(clippy::large_enum_variant, reason = "holds are the most frequent command")]
+pub(super) enum Action {
+    Hold {
+        id: Option<String>,
+        body: HoldRequest,
+    },
+    Extend {
+        id: String,
+        body: Option<ExtendRequest>,
+    },
+    #[serde(alias = "begin-payment")]
+    BeginPayment {
+        id: String,
+        body: Option<BeginPaymentRequest>,
+    },
+    Confirm {
+        id: String,
+        body: Option<ConfirmRequest>,
+    },
+    Release {
+        id: String,
+        #[serde(rename = "body")]
+        _body: Option<Empty>,
+    },
+    Cancel {
+        id: String,
+        body: Option<CancelHoldRequest>,
+    },
+    Swap {
+        id: String,
+        body: SwapRequest,
+    },
+    Block {
+        id: Option<String>,
+        body: BlockRequest,
+    },
+    Unblock {
+        id: String,
+        body: Option<PartRequest>,
+    },
+    Sale {
+        body: SaleRequest,
+    },
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ExtendRequest {
+    /// New lifetime from now. Defaults to the trip's.
+    ttl_ms: Option<u64>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct BeginPaymentRequest {
+    /// Defaults to the trip's longest payment window.
+    window_ms: Option<u64>,
+}
+
+#[derive(Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ConfirmRequest {
+    /// The hold's fencing token. Not checked if absent.
+    fence: Option<u64>,
+    late: Option<LatePolicy>,
+}
+
+/// Some seats, or some general-admission places. Neither means everything.
+#[derive(Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct PartRequest {
+    #[schema(min_items = 1)]
+    seats: Option<Vec<String>>,
+    #[schema(minimum = 1)]
+    quantity: Option<u32>,
+}
+
+/// Some seats or general-admission places of a booking. Neither means everything.
+#[derive(Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct CancelHoldRequest {
+    #[schema(min_items = 1)]
+    seats: Option<Vec<String>>,
+    #[schema(minimum = 1)]
+    quantity: Option<u32>,
+    /// The booking's fencing token, which a transfer replaces. Not checked if absent.
+    fence: Option<u64>,
+}
+
+impl PartRequest {
+    /// On the wire an empty selection means everything, which a caller must not get by accident.
+    fn into_wire(self) -> Result<(Vec<String>, u32)> {
+        if self.quantity == Some(0) || self.seats.as_ref().is_some_and(Vec::is_empty) {
+            return Err(Error::invalid(
+                "seats",
+                "nothing is selected; omit the field to select all",
+            ));
+        }
+        Ok((self.seats.unwrap_or_default(), self.quantity.unwrap_or(0)))
+    }
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SwapRequest {
+    give: Vec<String>,
+    take: Vec<String>,
+    fence: Option<u64>,
+}
+
+#[derive(Default, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct BlockRequest {
+    seats: Vec<String>,
+    /// A general-admission zone, instead of seats.
+    zone: String,
+    quantity: u32,
+    reason: String,
+    from_stop: Option<u16>,
+    to_stop: Option<u16>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SaleRequest {
+    action: SaleAction,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum SaleAction {
+    Freeze,
+    Thaw,
+    Close,
+}
+
+impl From<SaleAction> for pb::SaleAction {
+    fn from(action: SaleAction) -> Self {
+        match action {
+            SaleAction::Freeze => Self::Freeze,
+            SaleAction::Thaw => Self::Thaw,
+            SaleAction::Close => Self::Close,
+        }
+    }
+}
+
+impl Action {
+    pub(super) fn scope(&self) -> Scope {
+        match self {
+            Self::Block { .. } | Self::Unblock { .. } | Self::Sale { .. } => Scope::Manage,
+            _ => Scope::Book,
+        }
+    }
+
+    /// Without a `key`, confirm and release get the id that the cluster derives from the hold.
+    pub(super) async fn into_command(
+        self,
+        app: &App,
+        trip: &TripId,
+        key: Option<CommandId>,
+    ) -> Result<Command> {
+        let own_id = HoldId::from(key.unwrap_or_else(new_command_id));
+        let chosen = |id: Option<String>| id.map_or(Ok(own_id), |id| id.parse());
+        let target = |id: String| id.parse::<HoldId>().map(wire_id);
+        let derived = key.is_none() && matches!(self, Self::Confirm { .. } | Self::Release { .. });
+        let command_id = if derived { Bytes::new() } else { wire_id(own_id) };
+        let trip_id = trip.as_str().to_owned();
+        Ok(match self {
+            Self::Hold { id, body } => {
+                let standing = match &body.zone {
+                    Some(zone) => Box::pin(app.trips.is_general_admission(trip, zone)).await?,
+                    None => false,
+                };
+                body.into_command(trip, chosen(id)?, standing)?
+            }
+            Self::Extend { id, body } => {
+                let (hold_id, ttl_ms) = (target(id)?, body.and_then(|b| b.ttl_ms).unwrap_or(0));
+                Command::Extend(pb::ExtendRequest { trip_id, hold_id, command_id, ttl_ms })
+            }
+            Self::BeginPayment { id, body } => Command::BeginPayment(pb::BeginPaymentRequest {
+                trip_id,
+                hold_id: target(id)?,
+                command_id,
+                window_ms: body.and_then(|body| body.window_ms).unwrap_or(0),
+            }),
+            Self::Confirm { id, body } => {
+                let (hold_id, body) = (target(id)?, body.unwrap_or_default());
+                let (fence, late) = (body.fence.unwrap_or(0), LatePolicy::to_wire(body.late));
+                Command::Confirm(pb::ConfirmRequest { trip_id, hold_id, command_id, fence, late })
+            }
+            Self::Release { id, .. } => {
+                Command::Release(pb::ReleaseRequest { trip_id, hold_id: target(id)?, command_id })
+            }
+            Self::Cancel { id, body } => {
+                let hold_id = target(id)?;
+                let CancelHoldRequest { seats, quantity, fence } = body.unwrap_or_default();
+                let (seats, quantity) = PartRequest { seats, quantity }.into_wire()?;
+                Command::Cancel(pb::CancelRequest {
+                    trip_id,
+                    hold_id,
+                    command_id,
+                    seats,
+                    quantity,
+                    fence: fence.unwrap_or(0),
+                })
+            }
+            Self::Swap { id, body: SwapRequest { give, take, fence } } => {
+                let (hold_id, fence) = (target(id)?, fence.unwrap_or(0));
+                Command::Swap(pb::SwapRequest { trip_id, hold_id, command_id, fence, give, take })
+            }
+            Self::Block { id, body } => Command::Block(pb::BlockRequest {
+                trip_id,
+                command_id: wire_id(chosen(id)?),
+                seats: body.seats,
+                zone: body.zone,
+                quantity: body.quantity,
+                legs: wire_legs(body.from_stop, body.to_stop)?,
+                reason: validate::line("reason", &body.reason, 0..=256)?,
+            }),
+            Self::Unblock { id, body } => {
+                let block_id = target(id)?;
+                let (seats, quantity) = body.unwrap_or_default().into_wire()?;
+                let unblock = pb::UnblockRequest { trip_id, block_id, command_id, seats, quantity };
+                Command::Unblock(unblock)
+            }
+            Self::Sale { body } => {
+                let action = pb::SaleAction::from(body.action).into();
+                Command::SetSale(pb::SetSaleRequest { trip_id, command_id, action })
+            }
+        })
+    }
+}

@@ -1,0 +1,120 @@
+//! Routes that read holds and bookings.
+
+use axum::extract::State;
+use base::error::Result;
+use base::http::{Data, Path, Query};
+use base::validate;
+use client_sdk::ids::TripId;
+use client_sdk::pb;
+use identity::auth::Reader;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::routes;
+
+use super::holds::wire_legs;
+use super::views::{Hold, non_empty};
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(get_hold))
+        .routes(routes!(list_holds))
+        .routes(routes!(search_holds))
+}
+
+/// Read a hold or booking
+#[utoipa::path(get, path = "/api/v1/trips/{trip}/holds/{hold}", security(("api_key" = ["read"])),
+    responses((status = 200, body = Data<Hold>)))]
+async fn get_hold(
+    State(app): State<App>,
+    _: Reader,
+    Path((trip_id, hold)): Path<(String, String)>,
+) -> Result<Data<Hold>> {
+    let (trip, id) = (trip_id.parse()?, hold.parse()?);
+    let hold = app.cluster.call(&trip, |client| client.get_hold(&trip, id)).await?;
+    // Older nodes do not name the trip.
+    Ok(Hold::from(pb::GetHoldResponse { trip_id, ..hold }).into())
+}
+
+#[derive(Deserialize, IntoParams)]
+struct HoldFilter {
+    buyer_id: Option<String>,
+    reference: Option<String>,
+    /// Comma-separated. Ended holds are retained for at most a day.
+    #[param(default = "held,paying,confirmed")]
+    state: Option<String>,
+    /// With `to_stop`: only holds that overlap these legs.
+    from_stop: Option<u16>,
+    to_stop: Option<u16>,
+    #[param(minimum = 1, maximum = 1000, default = 100)]
+    limit: Option<u32>,
+    page_token: Option<String>,
+}
+
+impl HoldFilter {
+    fn into_wire(self) -> Result<pb::ListHoldsRequest> {
+        let state =
+            |word| validate::variant("state", word, pb::HoldState::as_str_name).map(i32::from);
+        let states = self.state.iter().flat_map(|list| list.split(',')).map(state);
+        Ok(pb::ListHoldsRequest {
+            buyer_id: self.buyer_id.unwrap_or_default(),
+            reference: self.reference.unwrap_or_default(),
+            states: states.collect::<Result<_>>()?,
+            legs: wire_legs(self.from_stop, self.to_stop)?,
+            page_size: validate::number("limit", self.limit.unwrap_or(100), 1..=1000)?,
+            page_token: self.page_token.unwrap_or_default(),
+            ..Default::default()
+        })
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+struct HoldPage {
+    holds: Vec<Hold>,
+    /// Null on the last page. An earlier page can be empty.
+    next_page_token: Option<String>,
+}
+
+impl From<pb::ListHoldsResponse> for HoldPage {
+    fn from(page: pb::ListHoldsResponse) -> Self {
+        Self {
+            holds: page.holds.into_iter().map(Hold::from).collect(),
+            next_page_token: non_empty(&page.next_page_token),
+        }
+    }
+}
+
+/// List a trip's holds and bookings
+#[utoipa::path(get, path = "/api/v1/trips/{trip}/holds", security(("api_key" = ["read"])),
+    params(HoldFilter), responses((status = 200, body = Data<HoldPage>)))]
+async fn list_holds(
+    State(app): State<App>,
+    _: Reader,
+    Path(trip_id): Path<String>,
+    Query(filter): Query<HoldFilter>,
+) -> Result<Data<HoldPage>> {
+    let trip: TripId = trip_id.parse()?;
+    let request = pb::ListHoldsRequest { trip_id, ..filter.into_wire()? };
+    Ok(HoldPage::from(app.cluster.call(&trip, |client| client.list_holds_page(request)).await?)
+        .into())
+}
+
+#[derive(Deserialize, IntoParams)]
+struct TripPrefix {
+    /// Only trips whose id starts with this.
+    #[serde(default)]
+    trip_prefix: String,
+}
+
+/// Search the holds and bookings of all trips
+#[utoipa::path(get, path = "/api/v1/holds", security(("api_key" = ["read"])),
+    params(TripPrefix, HoldFilter), responses((status = 200, body = Data<HoldPage>)))]
+async fn search_holds(
+    State(app): State<App>,
+    _: Reader,
+    Query(trips): Query<TripPrefix>,
+    Query(filter): Query<HoldFilter>,
+) -> Result<Data<HoldPage>> {
+    let request = pb::ListHoldsRequest { trip_prefix: trips.trip_prefix, ..filter.into_wire()? };
+    Ok(HoldPage::from(app.cluster.client.list_holds_page(request).await?).into())
+}

@@ -1,0 +1,213 @@
+//! Routes that end a trip, set its channels or transfer a booking.
+
+use axum::extract::{FromRequestParts, State};
+use axum::http::request::Parts;
+use base::error::{Error, Result};
+use base::http::{Data, IdempotencyKey, Json, Path, Query};
+use base::tenant;
+use base::time::Time;
+use client_sdk::ids::{CommandId, Fence, TripId};
+use client_sdk::{CancelTrip, Client, DeleteTrip, SetChannel, Transfer, new_command_id, pb};
+use identity::audit::{self, Actor};
+use identity::auth::{Booker, Manager};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::routes;
+
+use super::receipt::{Outcome, Receipt};
+use super::views::Entitlement;
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(cancel_trip))
+        .routes(routes!(delete_trip))
+        .routes(routes!(archive_trip))
+        .routes(routes!(set_channel, remove_channel))
+        .routes(routes!(transfer_booking))
+}
+
+/// An authorised management command for the trip in the path.
+pub(super) struct Management {
+    pub(super) app: App,
+    pub(super) trip: TripId,
+    pub(super) id: CommandId,
+    api_key_id: String,
+}
+
+#[derive(Deserialize)]
+struct TripPath {
+    trip: String,
+}
+
+impl FromRequestParts<App> for Management {
+    type Rejection = Error;
+
+    async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self> {
+        let Manager(api_key) = Manager::from_request_parts(parts, app).await?;
+        let Path(TripPath { trip }) = Path::from_request_parts(parts, app).await?;
+        let id = IdempotencyKey::from_request_parts(parts, app).await?.command_id(&api_key.id);
+        let (id, api_key_id) = (id.unwrap_or_else(new_command_id), api_key.id.clone());
+        Ok(Self { app: app.clone(), trip: trip.parse()?, id, api_key_id })
+    }
+}
+
+impl Management {
+    pub(super) async fn run<'a, F>(
+        &'a self,
+        action: &str,
+        command: impl FnOnce(&'a Client) -> F,
+    ) -> Result<Outcome<TripReceipt>>
+    where
+        F: Future<Output = Result<pb::Receipt, client_sdk::Error>>,
+    {
+        let pb::Receipt { replayed, version, moved, ended, .. } =
+            self.app.cluster.call(&self.trip, command).await?;
+        self.app.trips.record_update(&self.trip).await;
+        if !replayed {
+            let actor = Actor::user(tenant::of_trip(&self.trip), &self.api_key_id);
+            let details = json!({"moved": moved, "ended": ended});
+            let recorded =
+                audit::submit(&self.app.store, actor, action, self.trip.as_str(), details);
+            // The command has run, and the inventory API works without the database.
+            if let Err(error) = recorded.await {
+                tracing::error!(action, trip = %self.trip, %error, "cannot write the audit log");
+            }
+        }
+        Ok(Outcome::new(replayed, TripReceipt { replayed, version, moved, ended }))
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct TripReceipt {
+    replayed: bool,
+    /// The trip's version after the command.
+    version: u64,
+    /// Holds, bookings and blocks that got other places.
+    moved: u32,
+    /// Holds, bookings and blocks that were ended or archived.
+    ended: u32,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct TripGuard {
+    /// The version that the trip must have, so that only the owners in that snapshot end.
+    if_version: Option<u64>,
+    if_incarnation: Option<u64>,
+}
+
+/// Cancel a trip with all its holds and bookings
+#[utoipa::path(post, path = "/api/v1/trips/{trip}/cancel",
+    security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
+async fn cancel_trip(
+    call: Management,
+    Json(body): Json<TripGuard>,
+) -> Result<Outcome<TripReceipt>> {
+    let cancel = CancelTrip::new(&call.trip)
+        .id(call.id)
+        .if_version(body.if_version.unwrap_or(0))
+        .if_incarnation(body.if_incarnation.unwrap_or(0));
+    call.run("trip.cancel", |client| client.cancel_trip(cancel)).await
+}
+
+#[derive(Deserialize, IntoParams, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct Removal {
+    /// Also if the trip has holds or bookings.
+    #[serde(default)]
+    force: bool,
+}
+
+/// Delete a trip
+#[utoipa::path(delete, path = "/api/v1/trips/{trip}", params(Removal),
+    security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
+async fn delete_trip(
+    call: Management,
+    Query(query): Query<Removal>,
+) -> Result<Outcome<TripReceipt>> {
+    let delete = DeleteTrip::new(&call.trip).id(call.id).force(query.force);
+    call.run("trip.delete", |client| client.delete_trip(delete)).await
+}
+
+/// Remove a trip and report its bookings as archived
+#[utoipa::path(post, path = "/api/v1/trips/{trip}/archive",
+    security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
+async fn archive_trip(call: Management, Json(body): Json<Removal>) -> Result<Outcome<TripReceipt>> {
+    let archive = DeleteTrip::new(&call.trip).id(call.id).force(body.force).archive(true);
+    call.run("trip.archive", |client| client.delete_trip(archive)).await
+}
+
+/// Named seats, or a quota in a zone.
+#[derive(Default, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+struct ChannelRequest {
+    seats: Vec<String>,
+    zone: String,
+    /// Places per leg.
+    quota: u32,
+    /// When unsold places go on general sale.
+    release_at: Option<Time>,
+}
+
+/// Create or replace a sales channel
+#[utoipa::path(put, path = "/api/v1/trips/{trip}/channels/{channel}",
+    security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
+async fn set_channel(
+    call: Management,
+    Path((_trip, name)): Path<(String, String)>,
+    Json(body): Json<ChannelRequest>,
+) -> Result<Outcome<TripReceipt>> {
+    let ChannelRequest { seats, zone, quota, release_at } = body;
+    // On the wire a channel without places is a removal.
+    if seats.is_empty() && quota == 0 {
+        return Err(Error::invalid("seats", "give either seats, or a zone and its quota"));
+    }
+    let release_at_ms = Time::to_wire(release_at);
+    let channel = pb::Channel { name, seats, zone, quota, release_at_ms, used: 0 };
+    let set = SetChannel::new(&call.trip, channel).id(call.id);
+    call.run("channel.set", |client| client.set_channel(set)).await
+}
+
+/// Remove a sales channel
+#[utoipa::path(delete, path = "/api/v1/trips/{trip}/channels/{channel}",
+    security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
+async fn remove_channel(
+    call: Management,
+    Path((_trip, name)): Path<(String, String)>,
+) -> Result<Outcome<TripReceipt>> {
+    let remove = SetChannel::remove(&call.trip, name).id(call.id);
+    call.run("channel.remove", |client| client.set_channel(remove)).await
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct TransferRequest {
+    buyer_id: String,
+    /// The new buyer's.
+    #[serde(default)]
+    entitlements: Vec<Entitlement>,
+    /// The booking's fencing token. Not checked if absent.
+    fence: Option<u64>,
+}
+
+/// Give a booking to another buyer
+#[utoipa::path(post, path = "/api/v1/trips/{trip}/holds/{hold}/transfer",
+    security(("api_key" = ["book"])), responses((status = 200, body = Data<Receipt>)))]
+async fn transfer_booking(
+    State(app): State<App>,
+    Booker(api_key): Booker,
+    Path((trip, hold)): Path<(String, String)>,
+    key: IdempotencyKey,
+    Json(body): Json<TransferRequest>,
+) -> Result<Outcome<Receipt>> {
+    let trip = trip.parse()?;
+    let mut transfer = Transfer::new(&trip, hold.parse()?, body.buyer_id.parse()?)
+        .id(key.command_id(&api_key.id).unwrap_or_else(new_command_id))
+        .entitlements(Entitlement::to_wire(&body.entitlements));
+    transfer.fence = body.fence.map(Fence::new);
+    let outcome = app.cluster.call(&trip, |client| client.send(transfer)).await?;
+    app.trips.record_write(&trip);
+    Receipt::of_transfer(&outcome).into_outcome()
+}

@@ -1,0 +1,40 @@
+//! The inventory API: the cluster's commands and reads as REST, for gateways.
+
+pub mod cache;
+pub mod changes;
+mod command_routes;
+mod commands;
+pub mod definition;
+mod feed_routes;
+pub mod general_sale;
+mod hold_routes;
+pub mod holds;
+mod management_routes;
+mod manifest;
+pub mod open;
+mod owner_routes;
+mod plan;
+mod read_routes;
+mod receipt;
+mod update_routes;
+pub mod views;
+pub mod watch;
+
+use crate::app::{Routes, Service};
+
+pub const SERVICE: Service = Service { direct_routes: routes, ..Service::NONE };
+
+/// Starts the names of the consumer groups that are reserved for sinks.
+pub const SINK_GROUP_PREFIX: &str = "sink.";
+
+fn routes() -> Routes {
+    read_routes::routes()
+        .merge(command_routes::routes())
+        .merge(open::routes())
+        .merge(hold_routes::routes())
+        .merge(owner_routes::routes())
+        .merge(management_routes::routes())
+        .merge(update_routes::routes())
+        .merge(manifest::routes())
+        .merge(feed_routes::routes())
+}

@@ -1,0 +1,113 @@
+//! The plan of a trip update as JSON.
+
+use std::collections::BTreeMap;
+
+use base::error::{Error, Result};
+use base::time::Time;
+use client_sdk::pb;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::definition::zone_names;
+use super::views::{Entitlement, Hold, id_text, non_empty};
+
+/// What an update would do to holds, bookings, blocks and channels. The totals cover all pages.
+#[derive(Serialize, ToSchema)]
+pub(super) struct UpdatePlan {
+    version: u64,
+    /// Pass it as `if_plan` to apply exactly this plan. Null before cluster version 4.
+    plan_id: Option<String>,
+    kept: u32,
+    moved: u32,
+    unfit: u32,
+    retimed: u32,
+    /// Channels and blocks that lose places. The update needs `force` if this or `unfit` is not 0.
+    shrunk: u32,
+    /// Waitlist entries that lose their stop or zone.
+    waitlist_dropped: u32,
+    /// Those that do not fit, then those that move.
+    moves: Vec<Move>,
+    allocations: Vec<AllocationChange>,
+    retimings: Vec<HoldRetiming>,
+    /// New zone names by old name.
+    zone_mapping: BTreeMap<String, String>,
+    next_page_token: Option<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct Move {
+    hold: Hold,
+    new_seats: Vec<String>,
+    unfit_reason: Option<String>,
+    /// Kinds of seat that it gives up for ordinary ones.
+    lost_attributes: Vec<Entitlement>,
+}
+
+/// A channel that gets other or fewer places, or a block that loses some of its seats.
+#[derive(Serialize, ToSchema)]
+struct AllocationChange {
+    channel: Option<String>,
+    block_id: Option<String>,
+    places: u32,
+    new_places: u32,
+    new_seats: Vec<String>,
+    new_zone: Option<String>,
+}
+
+/// Expected times if known, else planned ones.
+#[derive(Serialize, ToSchema)]
+struct HoldRetiming {
+    hold: Hold,
+    departure: Option<Time>,
+    new_departure: Option<Time>,
+    arrival: Option<Time>,
+    new_arrival: Option<Time>,
+}
+
+impl From<pb::PreviewUpdateResponse> for UpdatePlan {
+    fn from(plan: pb::PreviewUpdateResponse) -> Self {
+        let moves = plan.moves.into_iter().map(|one| Move {
+            hold: one.hold.unwrap_or_default().into(),
+            new_seats: one.new_seats,
+            unfit_reason: non_empty(&one.unfit_reason),
+            lost_attributes: Entitlement::from_wire(one.lost_attributes),
+        });
+        let allocations = plan.allocations.into_iter().map(|one| AllocationChange {
+            channel: non_empty(&one.channel),
+            block_id: id_text(&one.block_id),
+            places: one.places,
+            new_places: one.new_places,
+            new_seats: one.new_seats,
+            new_zone: non_empty(&one.new_zone),
+        });
+        let retimings = plan.retimings.into_iter().map(|one| HoldRetiming {
+            hold: one.hold.unwrap_or_default().into(),
+            departure: Time::from_wire(one.departure_ms),
+            new_departure: Time::from_wire(one.new_departure_ms),
+            arrival: Time::from_wire(one.arrival_ms),
+            new_arrival: Time::from_wire(one.new_arrival_ms),
+        });
+        Self {
+            version: plan.version,
+            // A JSON number would lose bits in JavaScript.
+            plan_id: (plan.plan_id != 0).then(|| format!("{:016x}", plan.plan_id)),
+            kept: plan.kept,
+            moved: plan.moved,
+            unfit: plan.unfit,
+            retimed: plan.retimed,
+            shrunk: plan.shrunk,
+            waitlist_dropped: plan.waitlist_dropped,
+            moves: moves.collect(),
+            allocations: allocations.collect(),
+            retimings: retimings.collect(),
+            zone_mapping: zone_names(plan.zone_mapping),
+            next_page_token: non_empty(&plan.next_page_token),
+        }
+    }
+}
+
+/// Refuses 0, which would skip the check.
+pub(super) fn parse_id(text: &str) -> Result<u64> {
+    let id = u64::from_str_radix(text, 16).ok().filter(|&id| id != 0);
+    id.ok_or_else(|| Error::invalid("if_plan", "must be the plan_id of a preview"))
+}

@@ -1,0 +1,177 @@
+//! Routes that read trips and seats.
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::{IntoResponse as _, Response};
+use base::error::{Result, enum_word};
+use base::http::{Data, Path, Query};
+use base::time::Time;
+use base::validate;
+use client_sdk::{TripView, pb};
+use identity::auth::Reader;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::routes;
+
+use super::cache::{Audience, Detail, ReadQuery};
+use super::changes::Change;
+use super::views::{Stops, Trip, id_text, non_empty};
+use super::watch::{self, Cursor};
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_trips))
+        .routes(routes!(get_trip))
+        .routes(routes!(get_trip_seats))
+        .routes(routes!(watch_trip))
+        .routes(routes!(explain_seat))
+}
+
+#[derive(Deserialize, IntoParams)]
+struct TripFilter {
+    /// Only trips whose id starts with this.
+    prefix: Option<String>,
+    /// The last `trip_id` of the previous page.
+    after: Option<String>,
+    #[param(minimum = 1, maximum = 1000, default = 100)]
+    limit: Option<u32>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct TripSummary {
+    trip_id: String,
+    shard: u32,
+}
+
+/// List trips by id
+#[utoipa::path(get, path = "/api/v1/trips", security(("api_key" = ["read"])),
+    params(TripFilter), responses((status = 200, body = Data<Vec<TripSummary>>)))]
+async fn list_trips(
+    State(app): State<App>,
+    _: Reader,
+    Query(filter): Query<TripFilter>,
+) -> Result<Data<Vec<TripSummary>>> {
+    let limit = validate::number("limit", filter.limit.unwrap_or(100), 1..=1000)?;
+    let (prefix, after) = (filter.prefix.unwrap_or_default(), filter.after.unwrap_or_default());
+    let trips = app.cluster.client.list_trips_after(&prefix, &after, limit as usize).await?;
+    let summary = |trip: pb::TripSummary| TripSummary { trip_id: trip.trip_id, shard: trip.shard };
+    Ok(Vec::from_iter(trips.into_iter().map(summary)).into())
+}
+
+#[derive(Deserialize, IntoParams)]
+struct AsOf {
+    /// Shows the trip as it was at this time, without its channels.
+    #[param(inline)]
+    as_of: Option<Time>,
+}
+
+async fn read_trip(
+    app: &App,
+    trip: &str,
+    query: ReadQuery,
+    AsOf { as_of }: AsOf,
+    detail: Detail,
+    headers: &HeaderMap,
+) -> Result<Response> {
+    let trip = trip.parse()?;
+    if as_of.is_none() {
+        return Ok(app.trips.get(&trip, query, detail, Audience::Gateway).await?.respond(headers));
+    }
+    let view = TripView { seats: detail == Detail::Seats, legs: query.legs()?, stale: false };
+    let at = client_sdk::ids::Timestamp::from_unix_ms(Time::to_wire(as_of));
+    let read = app.cluster.call(&trip, |client| client.trip_as_of(&trip, view, at)).await?;
+    Ok(Data::from(Trip::from(&read)).into_response())
+}
+
+/// Read a trip's stops, rules and totals
+#[utoipa::path(get, path = "/api/v1/trips/{trip}", security(("api_key" = ["read"])),
+    params(ReadQuery, AsOf), responses((status = 200, body = Data<Trip>), (status = 304)))]
+async fn get_trip(
+    State(app): State<App>,
+    _: Reader,
+    Path(trip): Path<String>,
+    Query(query): Query<ReadQuery>,
+    Query(as_of): Query<AsOf>,
+    headers: HeaderMap,
+) -> Result<Response> {
+    read_trip(&app, &trip, query, as_of, Detail::Totals, &headers).await
+}
+
+/// Read a trip's seat map
+#[utoipa::path(get, path = "/api/v1/trips/{trip}/seats", security(("api_key" = ["read"])),
+    params(ReadQuery, AsOf), responses((status = 200, body = Data<Trip>), (status = 304)))]
+async fn get_trip_seats(
+    State(app): State<App>,
+    _: Reader,
+    Path(trip): Path<String>,
+    Query(query): Query<ReadQuery>,
+    Query(as_of): Query<AsOf>,
+    headers: HeaderMap,
+) -> Result<Response> {
+    read_trip(&app, &trip, query, as_of, Detail::Seats, &headers).await
+}
+
+/// Stream a trip's changes
+#[utoipa::path(get, path = "/api/v1/trips/{trip}/changes", security(("api_key" = ["read"])),
+    params(Cursor), responses((status = 200, body = String, content_type = "text/event-stream")))]
+async fn watch_trip(
+    State(app): State<App>,
+    Reader(key): Reader,
+    Path(trip): Path<String>,
+    Query(cursor): Query<Cursor>,
+    headers: HeaderMap,
+) -> Result<Response> {
+    watch::stream(app, &trip.parse()?, cursor.or_header(&headers)?, Some(key)).await
+}
+
+#[derive(Serialize, ToSchema)]
+struct SeatHistory {
+    seat: String,
+    zone: String,
+    owners: Vec<SeatOwner>,
+    /// Oldest first.
+    changes: Vec<Change>,
+    /// Changes before this version are no longer available.
+    changes_from_version: u64,
+}
+
+#[derive(Serialize, ToSchema)]
+struct SeatOwner {
+    #[serde(flatten)]
+    stops: Stops,
+    state: String,
+    hold_id: Option<String>,
+    buyer_id: Option<String>,
+    expires_at: Option<Time>,
+    /// Why the seat is blocked.
+    reason: Option<String>,
+}
+
+/// Read a seat's owners and recent changes
+#[utoipa::path(get, path = "/api/v1/trips/{trip}/seats/{seat}", security(("api_key" = ["read"])),
+    params(ReadQuery), responses((status = 200, body = Data<SeatHistory>)))]
+async fn explain_seat(
+    State(app): State<App>,
+    _: Reader,
+    Path((trip, seat)): Path<(String, String)>,
+    Query(query): Query<ReadQuery>,
+) -> Result<Data<SeatHistory>> {
+    let (trip, legs) = (trip.parse()?, query.legs()?);
+    let found = app.cluster.call(&trip, |client| client.explain_seat(&trip, &seat, legs)).await?;
+    let owner = |owner: &pb::SeatOwner| SeatOwner {
+        stops: owner.legs.into(),
+        state: enum_word(owner.state().as_str_name()),
+        hold_id: id_text(&owner.hold_id),
+        buyer_id: non_empty(&owner.buyer_id),
+        expires_at: Time::from_wire(owner.expires_at_ms),
+        reason: non_empty(&owner.reason),
+    };
+    Ok(Data::from(SeatHistory {
+        owners: found.owners.iter().map(owner).collect(),
+        changes: found.story.iter().map(|change| Change::new(change, vec![seat.clone()])).collect(),
+        changes_from_version: found.story_from_version,
+        seat: found.seat,
+        zone: found.zone,
+    }))
+}

@@ -1,0 +1,119 @@
+//! Routes that update a trip or move it to another vehicle.
+
+use std::collections::BTreeMap;
+
+use base::error::{Error, Result};
+use base::http::{Data, Json, Query};
+use base::validate;
+use client_sdk::{UpdateTrip, pb, wire_layout};
+use serde::Deserialize;
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::routes;
+
+use super::management_routes::{Management, TripReceipt};
+use super::open::LayoutFile;
+use super::plan::{self, UpdatePlan};
+use super::receipt::Outcome;
+use super::views::{Rules, Stop};
+use crate::app::Routes;
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(update_trip)).routes(routes!(preview_update))
+}
+
+/// Absent fields keep their value.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(example = json!({"title": "Replacement coach"}))]
+struct UpdateRequest {
+    title: Option<String>,
+    /// All stops. They are matched to the old ones by id or station, then by name.
+    #[serde(default)]
+    stops: Vec<Stop>,
+    /// Matches stops by index instead.
+    #[serde(default)]
+    rename_stops: bool,
+    /// Replaces all rules.
+    rules: Option<Rules>,
+    /// Places by general-admission zone.
+    #[serde(default)]
+    capacities: BTreeMap<String, u32>,
+    layout: Option<LayoutFile>,
+    /// The zone of `layout` for each old zone that cannot be matched by name.
+    #[serde(default)]
+    zone_mapping: BTreeMap<String, String>,
+    source_key: Option<String>,
+    /// Ends the holds, bookings and blocks that do not fit, and shrinks allocations.
+    #[serde(default)]
+    force: bool,
+    /// The `plan_id` of a preview, to apply exactly that plan.
+    if_plan: Option<String>,
+    /// The version that the trip must have.
+    if_version: Option<u64>,
+}
+
+impl UpdateRequest {
+    async fn into_wire(self) -> Result<pb::TripUpdate> {
+        let layout = match self.layout {
+            Some(file) => Some(wire_layout(&file.parse().await?)),
+            None => None,
+        };
+        let capacity = |(zone, capacity)| pb::ZoneCapacity { zone, capacity };
+        let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
+        let update = pb::TripUpdate {
+            title: self.title.map(|title| validate::line("title", &title, 0..=256)).transpose()?,
+            stops: self.stops.iter().map(Stop::to_wire).collect::<Result<_>>()?,
+            rename_stops: self.rename_stops,
+            rules: self.rules.map(Into::into),
+            capacities: self.capacities.into_iter().map(capacity).collect(),
+            layout,
+            source: None,
+            source_key: self.source_key,
+            zone_mapping: self.zone_mapping.into_iter().map(mapping).collect(),
+        };
+        if update == pb::TripUpdate::default() {
+            return Err(Error::invalid(
+                "body",
+                "give a title, stops, rules, capacities or a layout",
+            ));
+        }
+        Ok(update)
+    }
+}
+
+/// Update a trip or swap its vehicle, keeping its bookings
+#[utoipa::path(post, path = "/api/v1/trips/{trip}/update",
+    security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
+async fn update_trip(
+    call: Management,
+    Json(body): Json<UpdateRequest>,
+) -> Result<Outcome<TripReceipt>> {
+    let (force, version) = (body.force, body.if_version.unwrap_or(0));
+    let plan = body.if_plan.as_deref().map_or(Ok(0), plan::parse_id)?;
+    let update = UpdateTrip::new(&call.trip, body.into_wire().await?).id(call.id);
+    let update = update.force(force).if_version(version).if_plan(plan);
+    call.run("trip.update", |client| client.update_trip(update)).await
+}
+
+#[derive(Deserialize, IntoParams)]
+struct PlanQuery {
+    #[serde(default)]
+    page_token: String,
+}
+
+/// Preview an update (dry run)
+#[utoipa::path(post, path = "/api/v1/trips/{trip}/update/preview", params(PlanQuery),
+    security(("api_key" = ["manage"])), responses((status = 200, body = Data<UpdatePlan>)))]
+async fn preview_update(
+    call: Management,
+    Query(query): Query<PlanQuery>,
+    Json(body): Json<UpdateRequest>,
+) -> Result<Data<UpdatePlan>> {
+    let request = pb::PreviewUpdateRequest {
+        trip_id: call.trip.to_string(),
+        update: Some(body.into_wire().await?),
+        page_token: query.page_token,
+    };
+    let page = call.app.cluster.call(&call.trip, |client| client.preview_update_page(request));
+    Ok(UpdatePlan::from(page.await?).into())
+}

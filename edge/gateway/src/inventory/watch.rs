@@ -1,0 +1,236 @@
+//! Server-sent events. All watchers of a trip share one upstream watch and its encoded events.
+
+use std::collections::{HashMap, VecDeque};
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::http::HeaderMap;
+use axum::response::{IntoResponse as _, Response};
+use base::error::{Error, Result};
+use base::http::header;
+use base::store::columns::to_json;
+use bytes::Bytes;
+use client_sdk::ids::TripId;
+use client_sdk::{Client, Event, pb};
+use futures::{StreamExt as _, stream};
+use identity::auth::api_keys::ApiKey;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+use utoipa::IntoParams;
+
+use super::cache::{Audience, Detail, ReadQuery};
+use super::changes::Change;
+use crate::app::App;
+
+/// A watcher further behind than this gets a `reset`.
+const BACKLOG_CHANGES: usize = 4096;
+/// Keeps proxies from closing an idle stream.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct Cursor {
+    /// The last version seen. The `Last-Event-ID` header takes precedence.
+    after: Option<u64>,
+    /// The seat map's `incarnation` at that version.
+    incarnation: Option<u64>,
+}
+
+impl Cursor {
+    pub fn or_header(self, headers: &HeaderMap) -> Result<Self> {
+        let Some(id) = header(headers, "last-event-id") else { return Ok(self) };
+        id.parse()
+            .map(|version| Self { after: Some(version), ..self })
+            .map_err(|_| Error::invalid("Last-Event-ID", "must be a version number"))
+    }
+}
+
+/// Streams the changes after a version. Only a gateway's stream names holds and buyers.
+pub async fn stream(
+    app: App,
+    trip: &TripId,
+    Cursor { after, incarnation }: Cursor,
+    key: Option<Arc<ApiKey>>,
+) -> Result<Response> {
+    let audience = if key.is_some() { Audience::Gateway } else { Audience::Public };
+    let read = app.trips.get(trip, ReadQuery::at_least(after), Detail::Seats, audience).await?;
+    let after = after.filter(|_| incarnation.is_none_or(|seen| seen == read.trip.incarnation));
+    let (cursor, first) = match after {
+        Some(after) if after <= read.trip.version => (after, Bytes::from_static(b": resumed\n\n")),
+        _ => (read.trip.version, reset(read.trip.version)),
+    };
+    let backlog = app.watches.subscribe(trip, cursor, &read.trip);
+    let shutdown = app.shutdown.clone().cancelled_owned();
+    let events = stream::unfold(Watcher { backlog, cursor, audience }, Watcher::next).take_while(
+        move |_| std::future::ready(key.as_ref().is_none_or(|key| app.auth.is_active(key))),
+    );
+    let body = stream::iter([first]).chain(events).take_until(shutdown).map(Ok::<_, Infallible>);
+    let headers = [("content-type", "text/event-stream"), ("x-accel-buffering", "no")];
+    Ok((headers, Body::from_stream(body)).into_response())
+}
+
+struct Watcher {
+    backlog: watch::Receiver<Backlog>,
+    cursor: u64,
+    audience: Audience,
+}
+
+impl Watcher {
+    async fn next(mut self) -> Option<(Bytes, Self)> {
+        let ready = self.backlog.wait_for(|backlog| backlog.version > self.cursor);
+        let (cursor, event) = match tokio::time::timeout(HEARTBEAT_INTERVAL, ready).await {
+            Ok(backlog) => backlog.ok()?.after(self.cursor, self.audience),
+            Err(_) => (self.cursor, Bytes::from_static(b":\n\n")),
+        };
+        Some((event, Self { cursor, ..self }))
+    }
+}
+
+/// The most recent changes, without gaps, ending at `version`.
+struct Backlog {
+    version: u64,
+    changes: VecDeque<Encoded>,
+}
+
+struct Encoded {
+    gateway: Bytes,
+    public: Bytes,
+}
+
+impl Backlog {
+    fn apply(&mut self, event: Event, seat_names: &[String]) {
+        match event {
+            Event::Snapshot(trip) => {
+                *self = Self { version: trip.version, changes: VecDeque::new() }
+            }
+            Event::Change(change) => {
+                let seats = change.seats.iter().filter_map(|&seat| seat_names.get(seat as usize));
+                let json = Change::new(&change, seats.cloned().collect());
+                if self.changes.len() == BACKLOG_CHANGES {
+                    self.changes.pop_front();
+                }
+                self.version = change.version;
+                self.changes.push_back(Encoded {
+                    gateway: encode("change", change.version, &json),
+                    public: encode("change", change.version, &json.anonymized()),
+                });
+            }
+        }
+    }
+
+    /// The event that follows `cursor`, which must be behind, and the new cursor.
+    fn after(&self, cursor: u64, audience: Audience) -> (u64, Bytes) {
+        match (self.changes.len().checked_sub((self.version - cursor) as usize), audience) {
+            (Some(index), Audience::Gateway) => (cursor + 1, self.changes[index].gateway.clone()),
+            (Some(index), Audience::Public) => (cursor + 1, self.changes[index].public.clone()),
+            (None, _) => (self.version, reset(self.version)),
+        }
+    }
+}
+
+fn encode(event: &str, version: u64, data: &impl Serialize) -> Bytes {
+    format!("id: {version}\nevent: {event}\ndata: {}\n\n", to_json(data)).into()
+}
+
+fn reset(version: u64) -> Bytes {
+    encode("reset", version, &serde_json::json!({"version": version}))
+}
+
+type Incarnation = (TripId, u64);
+
+/// The upstream watches.
+#[derive(Clone)]
+pub struct Watches {
+    client: Client,
+    open: Arc<Mutex<HashMap<Incarnation, watch::Sender<Backlog>>>>,
+}
+
+impl Watches {
+    pub fn new(client: Client) -> Self {
+        Self { client, open: Arc::default() }
+    }
+
+    pub fn len(&self) -> usize {
+        self.open.lock().len()
+    }
+
+    fn subscribe(
+        &self,
+        trip: &TripId,
+        version: u64,
+        read: &pb::GetTripResponse,
+    ) -> watch::Receiver<Backlog> {
+        let key = (trip.clone(), read.incarnation);
+        let start = || {
+            let backlog = watch::Sender::new(Backlog { version, changes: VecDeque::new() });
+            tokio::spawn(self.clone().follow(key.clone(), backlog.clone(), seat_names(read)));
+            backlog
+        };
+        self.open.lock().entry(key.clone()).or_insert_with(start).subscribe()
+    }
+
+    /// Copies changes from the cluster until the last watcher or the trip has gone.
+    async fn follow(
+        self,
+        key: Incarnation,
+        backlog: watch::Sender<Backlog>,
+        mut names: Vec<String>,
+    ) {
+        let (trip, incarnation) = &key;
+        let mut upstream = self.client.resume_watch(trip, *incarnation, backlog.borrow().version);
+        loop {
+            let event = tokio::select! {
+                event = upstream.next() => Some(event),
+                () = backlog.closed() => None,
+            };
+            match event {
+                Some(Ok(Event::Snapshot(read))) if read.incarnation != *incarnation => break,
+                Some(Ok(event)) => {
+                    if let Event::Snapshot(read) = &event {
+                        names = seat_names(read);
+                    }
+                    backlog.send_modify(|backlog| backlog.apply(event, &names));
+                }
+                Some(Err(error)) if error.code() == pb::Code::TripNotFound => break,
+                Some(Err(error)) => {
+                    tracing::warn!(%trip, %error, "upstream watch failed");
+                    break;
+                }
+                None => {
+                    // Checked under the lock, because a new watcher may be subscribing.
+                    let mut open = self.open.lock();
+                    if backlog.is_closed() {
+                        open.remove(&key);
+                        return;
+                    }
+                }
+            }
+        }
+        self.open.lock().remove(&key);
+    }
+}
+
+fn seat_names(trip: &pb::GetTripResponse) -> Vec<String> {
+    trip.seats.iter().map(|seat| seat.name.clone()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_watcher_behind_the_backlog_gets_a_reset() {
+        let mut backlog = Backlog { version: 1, changes: VecDeque::new() };
+        let last = BACKLOG_CHANGES as u64 + 2;
+        for version in 2..=last {
+            backlog.apply(Event::Change(pb::Change { version, ..Default::default() }), &[]);
+        }
+        assert_eq!(backlog.after(1, Audience::Public), (last, reset(last)));
+        let (cursor, event) = backlog.after(2, Audience::Public);
+        assert_eq!(cursor, 3);
+        assert!(event.starts_with(b"id: 3\nevent: change\n"));
+    }
+}

@@ -1,0 +1,7 @@
+//! The inventory API, live seat maps and sinks.
+//!
+//! A layer of `seatgrid-edge`, with no stable API of its own.
+
+pub mod app;
+pub mod inventory;
+pub mod sinks;

@@ -1,0 +1,154 @@
+//! Sinks copy the change feed to a webhook or a message broker. Each is one consumer group.
+
+mod attempts;
+pub mod consumer;
+mod dead_letters;
+#[cfg(feature = "kafka")]
+mod kafka;
+mod message;
+mod nats;
+mod routes;
+pub mod status;
+pub mod webhook;
+
+use std::sync::Arc;
+
+use base::config::{Config, sinks as config};
+use base::error::{Error, Result};
+use base::store::Store;
+use base::validate;
+use client_sdk::pb;
+use reqwest::Url;
+
+use self::attempts::Attempts;
+use self::dead_letters::DeadLetters;
+use self::message::{Message, in_trip_order};
+use crate::app::{Service, Tasks};
+use crate::inventory::SINK_GROUP_PREFIX;
+use crate::inventory::changes::FeedChange;
+
+pub const SERVICE: Service = Service { direct_routes: routes::routes, tasks, ..Service::NONE };
+
+fn tasks(tasks: &mut Tasks<'_>) {
+    for sink in tasks.app.sinks.clone() {
+        tasks.spawn(consumer::run(tasks.app.clone(), sink.clone()));
+        tasks.every("redelivery", 1000, move |_| sink.clone().redeliver());
+    }
+}
+
+pub struct Sink {
+    name: String,
+    config: config::Sink,
+    kinds: Vec<pb::ChangeKind>,
+    target: Target,
+    attempts: Attempts,
+    dead_letters: DeadLetters,
+}
+
+enum Target {
+    Webhook(webhook::Webhook),
+    Nats(Box<nats::Nats>),
+    #[cfg(feature = "kafka")]
+    Kafka(Box<kafka::Kafka>),
+}
+
+impl Sink {
+    /// Checks the settings of every sink, without connecting.
+    pub fn all(config: &Config, store: &Store) -> Result<Vec<Arc<Self>>> {
+        let origins = config.webhook_origins.iter().map(|text| webhook::parse_origin(text));
+        let origins = origins.collect::<Result<Vec<_>>>()?;
+        let sinks = config.sinks.iter().map(|(name, sink)| {
+            let invalid =
+                |error| Error::invalid(&format!("edge.sinks.{}", name.escape_debug()), error);
+            Self::new(name, sink, &origins, store).map(Arc::new).map_err(invalid)
+        });
+        sinks.collect()
+    }
+
+    fn new(name: &str, config: &config::Sink, origins: &[Url], store: &Store) -> Result<Self> {
+        if name.len() > 48 || !is_identifier(name) {
+            return Err(Error::invalid("name", "must be 1 to 48 letters, digits, _ or -"));
+        }
+        validate::number("lease_ms", config.lease_ms, 1000..=600_000)?;
+        let kinds = config
+            .kinds
+            .iter()
+            .map(|word| validate::variant("kinds", word, pb::ChangeKind::as_str_name));
+        Ok(Self {
+            name: name.into(),
+            config: config.clone(),
+            kinds: kinds.collect::<Result<_>>()?,
+            target: Target::new(config, origins)?,
+            attempts: Attempts::new(name, config.retry_delay_ms),
+            dead_letters: DeadLetters { store: store.clone(), sink: name.into() },
+        })
+    }
+
+    fn group(&self) -> String {
+        format!("{SINK_GROUP_PREFIX}{}", self.name)
+    }
+
+    fn wants(&self, record: &pb::FeedChange) -> bool {
+        let wanted =
+            |change: &pb::Change| self.kinds.is_empty() || self.kinds.contains(&change.kind());
+        record.trip_id.starts_with(&self.config.trip_prefix)
+            && record.change.as_ref().is_some_and(wanted)
+    }
+
+    /// Completes when every change is acknowledged, filtered out or stored as a dead letter.
+    async fn deliver(&self, shard: u32, changes: &[pb::FeedChange]) {
+        let wanted = changes.iter().filter(|record| self.wants(record)).cloned();
+        let max_bytes = self.config.max_definition_bytes as usize;
+        let messages = Vec::from_iter(
+            wanted.map(|record| Message::new(FeedChange::new(shard, record), max_bytes)),
+        );
+        match &self.target {
+            Target::Webhook(webhook) => {
+                in_trip_order(&messages, |message| self.post(webhook, shard, message)).await;
+            }
+            Target::Nats(nats) => nats.deliver(&messages, &self.attempts).await,
+            #[cfg(feature = "kafka")]
+            Target::Kafka(kafka) => kafka.deliver(&messages, &self.attempts).await,
+        }
+    }
+
+    async fn post(&self, webhook: &webhook::Webhook, shard: u32, message: &Message) {
+        if let Err(error) = webhook.deliver(message, webhook.max_retries, &self.attempts).await {
+            tracing::error!(sink = self.name, id = message.id, %error, "storing a dead letter");
+            self.attempts.until_ok(|| self.dead_letters.add(shard, message, &error)).await;
+        }
+    }
+
+    /// Makes one attempt for each dead letter that is queued for redelivery.
+    pub async fn redeliver(self: Arc<Self>) -> Result<()> {
+        let Target::Webhook(webhook) = &self.target else { return Ok(()) };
+        while let Some(letter) = self.dead_letters.lease_next().await? {
+            match webhook.deliver(&letter, 0, &self.attempts).await {
+                Ok(()) => self.dead_letters.remove(&letter.id).await.map(drop)?,
+                Err(error) => self.dead_letters.failed_again(&letter.id, &error).await?,
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Target {
+    fn new(config: &config::Sink, origins: &[Url]) -> Result<Self> {
+        match (&config.webhook, &config.nats, &config.kafka) {
+            (Some(hook), None, None) => Ok(Self::Webhook(webhook::Webhook::new(hook, origins)?)),
+            (None, Some(nats), None) => Ok(Self::Nats(nats::Nats::new(nats)?.into())),
+            #[cfg(feature = "kafka")]
+            (None, None, Some(kafka)) => Ok(Self::Kafka(kafka::Kafka::new(kafka)?.into())),
+            #[cfg(not(feature = "kafka"))]
+            (None, None, Some(_)) => {
+                Err(Error::invalid("kafka", "this binary was built without `--features kafka`"))
+            }
+            _ => Err(Error::invalid("target", "set exactly one of webhook, nats and kafka")),
+        }
+    }
+}
+
+fn is_identifier(text: &str) -> bool {
+    !text.is_empty()
+        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte))
+}

@@ -1,0 +1,91 @@
+//! Routes for administering sinks.
+
+use axum::extract::State;
+use base::error::{Error, Result};
+use base::http::{Data, Json, Page, Paging, Path, Query};
+use base::tenant::PLATFORM;
+use identity::audit::{self, Actor};
+use identity::auth::Admin;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::dead_letters::{DeadLetter, DeadLetters};
+use super::status::{self, SinkStatus};
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_sinks))
+        .routes(routes!(list_dead_letters))
+        .routes(routes!(redeliver))
+        .routes(routes!(discard_dead_letter))
+}
+
+fn dead_letters<'a>(app: &'a App, name: &str) -> Result<&'a DeadLetters> {
+    let sink = app.sinks.iter().find(|sink| sink.name == name);
+    sink.map(|sink| &sink.dead_letters).ok_or_else(|| Error::not_found("sink"))
+}
+
+/// List the sinks with their state and lag
+#[utoipa::path(get, path = "/api/v1/admin/sinks", security(("token" = ["admin"])),
+    responses((status = 200, body = Data<Vec<SinkStatus>>)))]
+async fn list_sinks(State(app): State<App>, _: Admin) -> Result<Data<Vec<SinkStatus>>> {
+    Ok(status::read(&app).await?.into())
+}
+
+/// List a webhook's dead letters in feed order
+#[utoipa::path(get, path = "/api/v1/admin/sinks/{sink}/dead-letters", params(Paging),
+    security(("token" = ["admin"])), responses((status = 200, body = Page<DeadLetter>)))]
+async fn list_dead_letters(
+    State(app): State<App>,
+    _: Admin,
+    Path(sink): Path<String>,
+    Query(paging): Query<Paging>,
+) -> Result<Page<DeadLetter>> {
+    dead_letters(&app, &sink)?.list(paging).await
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct RedeliverRequest {
+    /// One dead letter. Defaults to all of them.
+    id: Option<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct DeadLetterCount {
+    count: u64,
+}
+
+/// Queue dead letters for redelivery
+#[utoipa::path(post, path = "/api/v1/admin/sinks/{sink}/redeliver",
+    security(("token" = ["admin"])), responses((status = 200, body = Data<DeadLetterCount>)))]
+async fn redeliver(
+    State(app): State<App>,
+    _: Admin,
+    Path(sink): Path<String>,
+    Json(body): Json<RedeliverRequest>,
+) -> Result<Data<DeadLetterCount>> {
+    match dead_letters(&app, &sink)?.queue(body.id.as_deref()).await? {
+        0 if body.id.is_some() => Err(Error::not_found("dead letter")),
+        count => Ok(DeadLetterCount { count }.into()),
+    }
+}
+
+/// Discard a dead letter
+#[utoipa::path(delete, path = "/api/v1/admin/sinks/{sink}/dead-letters/{id}",
+    security(("token" = ["admin"])), responses((status = 200, body = Data<DeadLetterCount>)))]
+async fn discard_dead_letter(
+    State(app): State<App>,
+    Admin(admin): Admin,
+    Path((sink, id)): Path<(String, String)>,
+) -> Result<Data<DeadLetterCount>> {
+    let count = dead_letters(&app, &sink)?.remove(&id).await?;
+    if count > 0 {
+        let (actor, details) = (Actor::user(PLATFORM, &admin.id), json!({"sink": sink}));
+        audit::submit(&app.store, actor, "dead_letter.discard", &id, details).await?;
+    }
+    Ok(DeadLetterCount { count }.into())
+}

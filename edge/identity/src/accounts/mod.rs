@@ -1,0 +1,4 @@
+//! User accounts and their passwords.
+
+pub mod password;
+pub mod users;

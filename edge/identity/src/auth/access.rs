@@ -1,0 +1,98 @@
+//! Extractors that state what a route requires of its caller.
+
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use base::error::{Code, Error, Result};
+use base::time::Time;
+
+use super::api_keys::{ApiKey, Scope};
+use crate::accounts::users::Role;
+
+/// The user behind a verified access token.
+pub struct Principal {
+    pub id: String,
+    pub role: Role,
+    pub(super) session: String,
+    pub(super) expires_at: Time,
+}
+
+impl Principal {
+    pub fn is_admin_or(&self, owner: &str) -> bool {
+        self.role == Role::Admin || self.id == owner
+    }
+}
+
+#[derive(Clone)]
+pub enum Caller {
+    /// No valid credentials. Protected routes answer with this error.
+    Anonymous(Error),
+    User(Arc<Principal>),
+    Key(Arc<ApiKey>),
+}
+
+impl Caller {
+    pub fn id(&self) -> Option<&str> {
+        match self {
+            Self::Anonymous(_) => None,
+            Self::User(user) => Some(&user.id),
+            Self::Key(key) => Some(&key.id),
+        }
+    }
+
+    pub fn user(&self) -> Option<&Principal> {
+        if let Self::User(user) = self { Some(user) } else { None }
+    }
+
+    fn require_role(self, role: Role) -> Result<Arc<Principal>> {
+        match self {
+            Self::Anonymous(error) => Err(error),
+            Self::User(user) if user.role >= role => Ok(user),
+            _ => {
+                Err(Code::FORBIDDEN.error(format!("this route needs a token with the role {role}")))
+            }
+        }
+    }
+
+    fn require_key(self, scope: Scope) -> Result<Arc<ApiKey>> {
+        match self {
+            Self::Anonymous(error) => Err(error),
+            Self::Key(key) => key.require(scope).map(|()| key),
+            Self::User(_) => Err(Code::FORBIDDEN.error("this route needs an API key")),
+        }
+    }
+}
+
+/// Any user.
+pub struct SignedIn(pub Arc<Principal>);
+/// An organizer or an admin.
+pub struct Organizer(pub Arc<Principal>);
+pub struct Admin(pub Arc<Principal>);
+/// An API key of any scope.
+pub struct Reader(pub Arc<ApiKey>);
+/// An API key with the scope `book` or `manage`.
+pub struct Booker(pub Arc<ApiKey>);
+/// An API key with the scope `manage`.
+pub struct Manager(pub Arc<ApiKey>);
+
+macro_rules! extractor {
+    ($type:ty, $check:expr) => {
+        impl<S: Sync> FromRequestParts<S> for $type {
+            type Rejection = Error;
+
+            async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self> {
+                let caller = parts.extensions.get::<Caller>().cloned();
+                caller.ok_or_else(|| Error::internal("route is outside the API")).and_then($check)
+            }
+        }
+    };
+}
+
+extractor!(Caller, Ok);
+extractor!(SignedIn, |caller| caller.require_role(Role::User).map(Self));
+extractor!(Organizer, |caller| caller.require_role(Role::Organizer).map(Self));
+extractor!(Admin, |caller| caller.require_role(Role::Admin).map(Self));
+extractor!(Reader, |caller| caller.require_key(Scope::Read).map(Self));
+extractor!(Booker, |caller| caller.require_key(Scope::Book).map(Self));
+extractor!(Manager, |caller| caller.require_key(Scope::Manage).map(Self));

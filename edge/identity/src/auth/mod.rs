@@ -1,0 +1,147 @@
+//! Accounts and credentials. The gateway identifies the caller; extractors enforce access.
+
+mod access;
+mod account_routes;
+mod admin_routes;
+pub mod api_keys;
+mod credentials;
+mod oidc;
+pub mod reset;
+mod sessions;
+pub mod signing;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::HeaderMap;
+use axum::http::header::AUTHORIZATION;
+use base::config::Config;
+use base::error::{Code, Error, Result};
+use base::http::header;
+use base::ids;
+use base::store::{Store, Table, Transaction, sql};
+use moka::future::Cache;
+
+use self::credentials::Credentials;
+use self::oidc::Oidc;
+use crate::app::{App, Routes, Service, Tasks};
+
+pub use self::access::{Admin, Booker, Caller, Manager, Organizer, Principal, Reader, SignedIn};
+
+/// Verifying a signature costs more than the rest of a request, so results are cached. Expiry and
+/// revocation are still checked on every request.
+const VERIFIED_TOKENS: u64 = 100_000;
+const VERIFIED_TTL: Duration = Duration::from_secs(60);
+
+pub const SERVICE: Service =
+    Service { direct_routes: routes, tasks, personal: PERSONAL, expired: EXPIRED, ..Service::NONE };
+
+const EXPIRED: &[&str] = &[
+    "DELETE FROM sessions WHERE expires_at < $1 AND access_expires_at < $1",
+    "DELETE FROM refresh_tokens WHERE expires_at < $1",
+    "DELETE FROM reset_tokens WHERE expires_at < $1",
+    "DELETE FROM signing_keys WHERE expires_at < $1",
+    "DELETE FROM idempotency_keys WHERE expires_at < $1",
+];
+
+const PERSONAL: &[Table] = &[
+    Table { name: "users", sealed: &["email", "full_name", "phone"], ..Table::NONE },
+    Table {
+        name: "sessions",
+        export: Some("SELECT expires_at, revoked_at FROM sessions WHERE user_id = $1"),
+        ..Table::NONE
+    },
+    Table {
+        name: "idempotency_keys",
+        sealed: &["body"],
+        erase: &["DELETE FROM idempotency_keys WHERE user_id = $1"],
+        ..Table::NONE
+    },
+];
+
+fn tasks(tasks: &mut Tasks<'_>) {
+    tasks.every("credential refresh", 1000, async |app: App| {
+        app.auth.credentials.reload().await.map(drop)
+    });
+}
+
+fn routes() -> Routes {
+    account_routes::routes().merge(admin_routes::routes())
+}
+
+pub fn bearer(headers: &HeaderMap) -> Option<&str> {
+    let (scheme, token) = header(headers, AUTHORIZATION)?.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
+}
+
+/// Ends the user's sessions and reset links.
+pub async fn revoke_access(tx: &mut Transaction, user: &str) -> Result<()> {
+    sql!("DELETE FROM reset_tokens WHERE user_id = $1", user).execute(&mut **tx).await?;
+    sessions::revoke_all(user).execute(&mut **tx).await.map(drop)
+}
+
+fn invalid_token() -> Error {
+    Code::UNAUTHORIZED.error("the token is invalid, expired or revoked")
+}
+
+pub struct Authenticator {
+    pub credentials: Credentials,
+    oidc: Option<Oidc>,
+    verified: Cache<String, Arc<Principal>>,
+}
+
+impl Authenticator {
+    pub async fn new(config: &Config, store: &Store) -> Result<Self> {
+        signing::ensure_key(store).await?;
+        Ok(Self {
+            credentials: Credentials::load(store).await?,
+            oidc: config.oidc.as_ref().map(|oidc| Oidc::new(oidc, store)).transpose()?,
+            verified: Cache::builder()
+                .max_capacity(VERIFIED_TOKENS)
+                .time_to_live(VERIFIED_TTL)
+                .build(),
+        })
+    }
+
+    pub async fn identify(&self, headers: &HeaderMap) -> Caller {
+        let identified = match bearer(headers).or_else(|| header(headers, "x-api-key")) {
+            None => Err(Code::UNAUTHORIZED.error("send credentials as Authorization: Bearer")),
+            Some(key) if key.starts_with(api_keys::PREFIX) => self.api_key(key).await,
+            Some(token) => self.user(token).await,
+        };
+        identified.unwrap_or_else(Caller::Anonymous)
+    }
+
+    /// Whether a key that opened a stream has not been revoked since.
+    pub fn is_active(&self, key: &api_keys::ApiKey) -> bool {
+        self.credentials.current().api_keys.contains_key(&key.hash)
+    }
+
+    async fn api_key(&self, key: &str) -> Result<Caller> {
+        let hash = ids::hash(key);
+        let found = self.credentials.find(|known| known.api_keys.get(&hash).cloned()).await?;
+        found.map(Caller::Key).ok_or_else(|| Code::UNAUTHORIZED.error("the API key is not valid"))
+    }
+
+    async fn user(&self, token: &str) -> Result<Caller> {
+        let user = match self.verified.get(token).await {
+            Some(user) => user,
+            None => Box::pin(self.verify(token)).await?,
+        };
+        if user.expires_at.has_passed()
+            || self.credentials.current().revoked.contains(&user.session)
+        {
+            return Err(invalid_token());
+        }
+        Ok(Caller::User(user))
+    }
+
+    async fn verify(&self, token: &str) -> Result<Arc<Principal>> {
+        let user = Arc::new(match &self.oidc {
+            Some(oidc) if oidc.claims_issuer(token) => oidc.verify(token).await?,
+            _ => sessions::verify(&self.credentials, token).await?,
+        });
+        self.verified.insert(token.to_owned(), user.clone()).await;
+        Ok(user)
+    }
+}

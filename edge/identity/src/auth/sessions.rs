@@ -1,0 +1,121 @@
+//! Sessions: short-lived access tokens, and refresh tokens that rotate on every use.
+
+use base::error::{Code, Error, Result};
+use base::ids;
+use base::store::{Statement, Transaction, sql};
+use base::time::Time;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::credentials::Credentials;
+use super::signing::TokenKind;
+use super::{Principal, invalid_token};
+use crate::accounts::password;
+use crate::accounts::users::{self, Record, Role, User};
+use crate::app::App;
+
+#[derive(Serialize, Deserialize)]
+struct Access {
+    sid: String,
+    role: Role,
+}
+
+impl TokenKind for Access {
+    const AUDIENCE: &'static str = "seatgrid-api";
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct Session {
+    access_token: String,
+    token_type: &'static str,
+    /// Lifetime of the access token in seconds.
+    expires_in: u32,
+    /// Valid once.
+    refresh_token: String,
+    user: User,
+}
+
+pub(super) async fn verify(credentials: &Credentials, token: &str) -> Result<Principal> {
+    let claims = credentials.verify::<Access>(token).await?;
+    let Access { sid, role } = claims.custom;
+    Ok(Principal { id: claims.sub, role, session: sid, expires_at: Time::from_unix_s(claims.exp) })
+}
+
+fn wrong_password() -> Error {
+    Code::UNAUTHORIZED.error("the e-mail address or password is wrong")
+}
+
+pub(super) async fn log_in(app: &App, email: &str, password: String) -> Result<Session> {
+    let user = users::by_email(&app.store, email).await?;
+    let stored = user.as_ref().and_then(|user| user.password_hash.clone());
+    let outdated = stored.as_deref().is_some_and(password::is_bcrypt);
+    let correct = password::verify(password.clone(), stored).await?;
+    let user = user.filter(|_| correct).ok_or_else(wrong_password)?;
+    if !outdated {
+        return start(app, &user).await;
+    }
+    // A concurrent login or reset may replace the hash first, so the result is verified again.
+    let upgrade = "UPDATE users SET password_hash = $3 WHERE id = $1 AND password_hash = $2";
+    let hash = password::hash(password.clone()).await?;
+    sql!(upgrade, user.id, user.password_hash, hash).execute(&app.store.writer).await?;
+    Box::pin(log_in(app, email, password)).await
+}
+
+/// Starts a session, unless the password has changed since `user` was read.
+pub(super) async fn start(app: &App, user: &User) -> Result<Session> {
+    // The row lock orders this against a password reset or role change, which revoke sessions.
+    let lock = "UPDATE users SET role = role WHERE id = $1 AND password_hash = $2 RETURNING *";
+    let mut tx = app.store.begin().await?;
+    let user = sql!(lock, user.id, user.password_hash).optional(&mut *tx).await?;
+    issue(app, tx, user.ok_or_else(wrong_password)?, ids::new()).await
+}
+
+pub(super) async fn refresh(app: &App, token: &str) -> Result<Session> {
+    let spend = "UPDATE refresh_tokens SET uses = uses + 1 WHERE hash = $1 AND expires_at > $2
+        RETURNING session_id, uses";
+    let mut tx = app.store.begin().await?;
+    let spent = sql!(spend, ids::hash(token), Time::now()).optional(&mut *tx).await?;
+    let (session, uses): (String, i64) = spent.ok_or_else(invalid_token)?;
+    if uses > 1 {
+        tracing::warn!(session, "refresh token reused; revoking the session");
+        revoke(&session).execute(&mut *tx).await?;
+        tx.commit().await?;
+        app.auth.credentials.reload().await?;
+        return Err(invalid_token());
+    }
+    let select = "SELECT users.* FROM users JOIN sessions ON sessions.user_id = users.id
+        WHERE sessions.id = $1 AND revoked_at IS NULL";
+    let user = sql!(select, session).optional(&mut *tx).await?;
+    issue(app, tx, user.ok_or_else(invalid_token)?, session).await
+}
+
+async fn issue(app: &App, mut tx: Transaction, user: Record, sid: String) -> Result<Session> {
+    let user = user.decrypt(&app.store)?;
+    let (now, expires_in) = (Time::now(), app.config.auth.access_ttl_s.get());
+    let access_until = now.plus_s(expires_in);
+    let refresh_until = now.plus_s(app.config.auth.refresh_ttl_s.get());
+    let refresh_token = ids::secret();
+    record(&sid, &user.id, access_until, refresh_until).execute(&mut *tx).await?;
+    let insert = "INSERT INTO refresh_tokens (hash, session_id, expires_at) VALUES ($1, $2, $3)";
+    sql!(insert, ids::hash(&refresh_token), sid, refresh_until).execute(&mut *tx).await?;
+    tx.commit().await?;
+    let claims = Access { sid, role: user.role };
+    let access_token = app.auth.credentials.sign(&user.id, now..access_until, claims)?;
+    Ok(Session { access_token, token_type: "Bearer", expires_in, refresh_token, user })
+}
+
+/// Creates or prolongs a session. A revoked session stays revoked.
+pub(super) fn record(id: &str, user: &str, access_until: Time, until: Time) -> Statement {
+    let upsert = "INSERT INTO sessions (id, user_id, access_expires_at, expires_at)
+        VALUES ($1, $2, $3, $4)
+        ON CONFLICT (id) DO UPDATE SET access_expires_at = $3, expires_at = $4";
+    sql!(upsert, id, user, access_until, until)
+}
+
+pub(super) fn revoke(session: &str) -> Statement {
+    sql!("UPDATE sessions SET revoked_at = $2 WHERE id = $1", session, Time::now())
+}
+
+pub(super) fn revoke_all(user: &str) -> Statement {
+    sql!("UPDATE sessions SET revoked_at = $2 WHERE user_id = $1", user, Time::now())
+}

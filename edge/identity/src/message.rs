@@ -1,0 +1,135 @@
+//! A notification with its own template and values.
+
+use std::num::NonZeroU32;
+
+use base::config::Config;
+use base::error::{Error, Result};
+use base::jobs::{Job, Payload as _};
+use base::store::columns::to_json;
+use base::store::{Sealed, Store, Transaction, row, sql, text_enum};
+use base::tenant::PLATFORM;
+use base::time::Time;
+use client_sdk::ids::HoldId;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+use utoipa::ToSchema;
+
+use crate::accounts::users::{self, User};
+use crate::app::App;
+
+// Their subject is the id of the booking, or else of the user.
+base::job!(pub SendEmail(String));
+base::job!(pub SendSms(String));
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = DeliveryChannel)]
+pub enum Channel {
+    Email,
+    Sms,
+}
+text_enum!(Channel);
+
+/// The configured channels with their messages per second.
+pub fn channels(config: &Config) -> Vec<(Channel, NonZeroU32)> {
+    let email = config.email.as_ref().map(|email| (Channel::Email, email.per_second));
+    let sms = config.sms.as_ref().map(|sms| (Channel::Sms, sms.per_second));
+    email.into_iter().chain(sms).collect()
+}
+
+/// Stored in the row of each job that delivers it, and deleted with that row.
+#[derive(Default, Serialize, Deserialize)]
+#[must_use]
+pub struct Message {
+    pub template: String,
+    pub user: Option<String>,
+    pub address: Option<String>,
+    pub booking: Option<String>,
+    pub page: Option<String>,
+    pub values: Map<String, Value>,
+    pub expires_at: Option<Time>,
+    #[serde(skip)]
+    tenant: Option<String>,
+}
+
+impl Message {
+    /// An e-mail, and an SMS too if the user has a phone number and `TEMPLATE.sms` exists.
+    pub fn to_user(template: &str, user: &str) -> Self {
+        Self { template: template.into(), user: Some(user.into()), ..Self::default() }
+    }
+
+    /// An e-mail to an address that need not have an account.
+    pub fn to_address(template: &str, address: &str) -> Self {
+        Self { template: template.into(), address: Some(address.into()), ..Self::default() }
+    }
+
+    /// Gives the template the booking as it is when the message is sent, and links to its page.
+    pub fn booking(self, id: HoldId) -> Self {
+        Self { booking: Some(id.to_string()), ..self }
+    }
+
+    /// The web shop's route that `link` leads to.
+    pub fn page(self, page: impl Into<String>) -> Self {
+        Self { page: Some(page.into()), ..self }
+    }
+
+    /// Queues the message behind those of this organisation, instead of the platform's.
+    pub fn tenant(self, tenant: &str) -> Self {
+        Self { tenant: Some(tenant.to_owned()), ..self }
+    }
+
+    /// Adds a template variable.
+    pub fn value(mut self, name: &str, value: impl Serialize) -> Self {
+        self.values.insert(name.into(), json!(value));
+        self
+    }
+
+    /// The message is dropped if it has not been sent by then.
+    pub fn expires_at(self, time: Time) -> Self {
+        Self { expires_at: Some(time), ..self }
+    }
+
+    /// Enqueues a job for each configured channel that reaches the recipient.
+    pub async fn enqueue(self, app: &App, tx: &mut Transaction) -> Result<()> {
+        let user = match &self.user {
+            Some(id) => Some(users::read(&app.store, &mut **tx, id).await?),
+            None => None,
+        };
+        let subject = self.booking.as_deref().or(self.user.as_deref()).unwrap_or_default();
+        for (channel, _) in channels(&app.config) {
+            if channel == Channel::Sms && !(app.has_sms)(&app.config, &self.template)
+                || self.recipient(channel, user.as_ref()).is_none()
+            {
+                continue;
+            }
+            let tenant = self.tenant.as_deref().unwrap_or(PLATFORM);
+            let job = match channel {
+                Channel::Email => SendEmail(subject.to_owned()).job(tenant),
+                Channel::Sms => SendSms(subject.to_owned()).job(tenant),
+            };
+            job.message(&self.template, app.store.vault.seal(&to_json(&self))).enqueue(tx).await?;
+        }
+        Ok(())
+    }
+
+    /// `None` if the job's row was erased after it was leased.
+    pub async fn of_job(store: &Store, job: &Job) -> Result<Option<Self>> {
+        let select = sql!("SELECT message FROM jobs WHERE id = $1", job.id);
+        let Some(Stored { message }) = select.optional(&store.reader).await? else {
+            return Ok(None);
+        };
+        serde_json::from_str(&store.vault.open(&message)?).map(Some).map_err(Error::internal)
+    }
+
+    pub fn recipient<'a>(&'a self, channel: Channel, user: Option<&'a User>) -> Option<&'a str> {
+        match channel {
+            Channel::Email => user.map_or(&self.address, |user| &user.email).as_deref(),
+            Channel::Sms => user?.phone.as_deref(),
+        }
+    }
+}
+
+struct Stored {
+    message: Sealed,
+}
+row!(Stored: message);

@@ -1,0 +1,161 @@
+//! Staff roles, their permissions, and the extractor that checks them.
+
+use std::marker::PhantomData;
+use std::ops::Deref;
+use std::sync::Arc;
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use base::app::App;
+use base::error::{Code, Error, Result};
+use base::store::{sql, text_enum};
+use serde::{Deserialize, Serialize};
+use sqlx::AnyExecutor;
+use utoipa::ToSchema;
+
+use super::Org;
+use crate::accounts::users::Role;
+use crate::audit::Actor;
+use crate::auth::{Principal, SignedIn};
+
+/// Names the organisation that a request acts in.
+pub const HEADER: &str = "X-Organisation";
+
+/// Declares each permission as a variant and as a type parameter for [`Staff`].
+macro_rules! permissions {
+    ($($(#[$doc:meta])* $name:ident,)*) => {
+        #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+        #[serde(rename_all = "snake_case")]
+        pub enum Permission { $($(#[$doc])* $name,)* }
+
+        impl Permission {
+            pub(super) const ALL: &[Self] = &[$(Self::$name,)*];
+        }
+
+        pub mod can {
+            $(pub struct $name;
+
+            impl super::Requirement for $name {
+                const PERMISSION: super::Permission = super::Permission::$name;
+            })*
+        }
+    };
+}
+
+permissions! {
+    /// What every member may read.
+    View,
+    Fleet,
+    Catalog,
+    Pricing,
+    Fraud,
+    CheckIn,
+    Reports,
+    /// Inviting and removing staff.
+    People,
+    Audit,
+    /// The organisation's own details.
+    Settings,
+}
+text_enum!(Permission);
+
+pub trait Requirement {
+    const PERMISSION: Permission;
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum StaffRole {
+    Owner,
+    Manager,
+    Dispatcher,
+    Analyst,
+    Conductor,
+}
+text_enum!(StaffRole);
+
+impl StaffRole {
+    pub fn may(self, permission: Permission) -> bool {
+        use Permission::{Audit, Catalog, CheckIn, Fleet, Reports, Settings, View};
+        match self {
+            Self::Owner => true,
+            Self::Manager => !matches!(permission, Audit | Settings),
+            Self::Dispatcher => matches!(permission, View | Fleet | Catalog | CheckIn),
+            Self::Analyst => matches!(permission, View | Reports),
+            Self::Conductor => matches!(permission, View | CheckIn),
+        }
+    }
+}
+
+/// A user acting in an organisation. An admin acts as an owner of every organisation.
+pub struct Member {
+    pub org: Org,
+    pub user: Arc<Principal>,
+    pub role: StaffRole,
+}
+
+impl Member {
+    pub fn may(&self, permission: Permission) -> bool {
+        self.role.may(permission)
+    }
+
+    pub fn actor(&self) -> Actor<'_> {
+        Actor::user(&self.org.id, &self.user.id)
+    }
+
+    /// Reads the membership on every request, so that a removal takes effect at once.
+    pub async fn of_request(parts: &mut Parts, app: &App) -> Result<Self> {
+        let SignedIn(user) = SignedIn::from_request_parts(parts, app).await?;
+        let id = match parts.headers.get(HEADER) {
+            Some(id) => String::from_utf8_lossy(id.as_bytes()).into_owned(),
+            None => only_membership(app, &user).await?,
+        };
+        let role = match user.role {
+            Role::Admin => Some(StaffRole::Owner),
+            _ => role_of(&app.store.reader, &id, &user.id).await?,
+        };
+        let role =
+            role.ok_or_else(|| Code::FORBIDDEN.error("you are not on this organisation's staff"))?;
+        Ok(Self { org: super::get(&app.store, &id).await?, user, role })
+    }
+}
+
+async fn only_membership(app: &App, user: &Principal) -> Result<String> {
+    let select = sql!("SELECT tenant_id FROM staff WHERE user_id = $1 LIMIT 2", user.id);
+    match select.all::<(String,)>(&app.store.reader).await?.as_slice() {
+        [] => Err(Code::FORBIDDEN.error("this route is for an organisation's staff")),
+        [(id,)] => Ok(id.clone()),
+        _ => Err(Error::invalid(HEADER, "must name one of your organisations")),
+    }
+}
+
+pub async fn role_of(db: impl AnyExecutor<'_>, org: &str, user: &str) -> Result<Option<StaffRole>> {
+    let select = sql!("SELECT role FROM staff WHERE tenant_id = $1 AND user_id = $2", org, user);
+    let role = select.optional::<(String,)>(db).await?;
+    role.map(|(role,)| role.parse().map_err(Error::internal)).transpose()
+}
+
+/// A member whose role has the permission `P`, one of the types in [`can`].
+pub struct Staff<P>(Member, PhantomData<fn() -> P>);
+
+impl<P> Deref for Staff<P> {
+    type Target = Member;
+
+    fn deref(&self) -> &Member {
+        &self.0
+    }
+}
+
+impl<P: Requirement, S: AsRef<App> + Send + Sync> FromRequestParts<Arc<S>> for Staff<P> {
+    type Rejection = Error;
+
+    async fn from_request_parts(parts: &mut Parts, state: &Arc<S>) -> Result<Self> {
+        let member = Member::of_request(parts, S::as_ref(state)).await?;
+        if !member.may(P::PERMISSION) {
+            let message =
+                format!("the role {} lacks the permission {}", member.role, P::PERMISSION);
+            return Err(Code::FORBIDDEN.error(message));
+        }
+        Ok(Self(member, PhantomData))
+    }
+}

@@ -1,0 +1,201 @@
+//! Routes for an organisation's own details.
+
+use axum::extract::State;
+use base::error::{Code, Error, Result};
+use base::http::{Created, Data, Json};
+use base::store::{Transaction, columns, sql};
+use base::tenant::PLATFORM;
+use base::time::Time;
+use base::{ids, money, validate};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::{Org, Permission, Staff, StaffRole, can, staff, tenants};
+use crate::accounts::users::{self, Role};
+use crate::app::{App, Routes};
+use crate::audit::{self, Actor};
+use crate::auth::SignedIn;
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(list_memberships, create_org)).routes(routes!(get_org, update_org))
+}
+
+/// An organisation, with the user's role in it.
+#[derive(Serialize, ToSchema)]
+pub(super) struct Membership {
+    #[serde(flatten)]
+    org: Org,
+    role: StaffRole,
+    permissions: Vec<Permission>,
+}
+
+impl Membership {
+    pub(super) fn new(org: Org, role: StaffRole) -> Self {
+        let permissions = Permission::ALL.iter().copied().filter(|&it| role.may(it)).collect();
+        Self { org, role, permissions }
+    }
+}
+
+impl sqlx::FromRow<'_, sqlx::any::AnyRow> for Membership {
+    fn from_row(row: &sqlx::any::AnyRow) -> sqlx::Result<Self> {
+        Ok(Self::new(Org::from_row(row)?, columns::get(row, "role")?))
+    }
+}
+
+/// List the organisations that the user works for
+#[utoipa::path(get, path = "/api/v1/orgs", security(("token" = [])),
+    responses((status = 200, body = Data<Vec<Membership>>)))]
+async fn list_memberships(
+    State(app): State<App>,
+    SignedIn(user): SignedIn,
+) -> Result<Data<Vec<Membership>>> {
+    let select = "SELECT o.*, role FROM organisations o JOIN staff ON tenant_id = o.id
+        WHERE user_id = $1 ORDER BY name, id";
+    Ok(sql!(select, user.id).all::<Membership>(&app.store.reader).await?.into())
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct CreateOrgRequest {
+    #[schema(min_length = 1, max_length = 100)]
+    name: String,
+    /// Cannot be changed. Derived from the name if absent.
+    #[schema(pattern = "^[a-z0-9-]{1,20}$")]
+    id: Option<String>,
+    /// Defaults to the shop's.
+    #[schema(example = "Europe/Berlin")]
+    time_zone: Option<String>,
+    #[schema(default = "EUR")]
+    currency: Option<String>,
+}
+
+/// The cluster's tenant `org-ID` may have 24 bytes.
+const MAX_ID_BYTES: usize = 20;
+
+fn org_id(given: Option<String>, name: &str) -> Result<String> {
+    let id = given.unwrap_or_else(|| {
+        let name = name.to_ascii_lowercase();
+        let words = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|it| !it.is_empty());
+        let mut stem = Vec::from_iter(words).join("-");
+        stem.truncate(MAX_ID_BYTES - 7);
+        let id = format!("{}-{}", stem.trim_end_matches('-'), &ids::secret()[..6]);
+        id.trim_start_matches('-').to_owned()
+    });
+    let allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
+    if !(1..=MAX_ID_BYTES).contains(&id.len()) || !id.bytes().all(allowed) {
+        return Err(Error::invalid("id", "must be 1 to 20 lowercase letters, digits or hyphens"));
+    }
+    if id == PLATFORM { Err(id_taken()) } else { Ok(id) }
+}
+
+fn id_taken() -> Error {
+    Code::CONFLICT.error("this organisation id is taken").detail("field", "id")
+}
+
+fn time_zone(name: &str) -> Result<String> {
+    let zone = jiff::tz::TimeZone::get(name.trim()).ok();
+    let name = zone.as_ref().and_then(|zone| zone.iana_name()).map(str::to_owned);
+    name.ok_or_else(|| Error::invalid("time_zone", "must be a name such as Europe/Berlin"))
+}
+
+fn currency(code: &str) -> Result<String> {
+    money::decimals(code).map(|_| code.to_ascii_uppercase())
+}
+
+/// Create an organisation, with the user as its owner
+#[utoipa::path(post, path = "/api/v1/orgs", security(("token" = [])),
+    responses((status = 201, body = Data<Membership>)))]
+async fn create_org(
+    State(app): State<App>,
+    SignedIn(user): SignedIn,
+    Json(body): Json<CreateOrgRequest>,
+) -> Result<Created<Membership>> {
+    if !app.config.orgs.self_service && user.role < Role::Organizer {
+        let message = "only organizers can create an organisation here; ask the shop's admin";
+        return Err(Code::FORBIDDEN.error(message));
+    }
+    let name = validate::line("name", &body.name, 1..=100)?;
+    let shop_zone = app.config.time_zone()?;
+    let org = Org {
+        id: org_id(body.id, &name)?,
+        name,
+        time_zone: time_zone(body.time_zone.as_deref().or(shop_zone.iana_name()).unwrap_or("UTC"))?,
+        currency: currency(body.currency.as_deref().unwrap_or("EUR"))?,
+        plan: app.config.orgs.default_plan.clone(),
+        created_at: Time::now(),
+    };
+    if tenants::is_in_use(&app, &org).await? {
+        return Err(id_taken());
+    }
+    let insert = "INSERT INTO organisations
+        (id, name, time_zone, currency, plan, created_by, created_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING";
+    let Org { id, name, time_zone, currency, plan, created_at } = &org;
+    let insert = sql!(insert, id, name, time_zone, currency, plan, user.id, created_at);
+    let mut tx = app.store.begin().await?;
+    if user.role != Role::Admin {
+        ensure_below_limit(&app, &mut tx, &user.id).await?;
+    }
+    if insert.execute(&mut *tx).await? == 0 {
+        return Err(id_taken());
+    }
+    staff::add(&mut tx, id, &user.id, StaffRole::Owner).await?;
+    let details = json!({"name": name, "plan": plan});
+    audit::record(&mut tx, Actor::user(id, &user.id), "org.create", id, details).await?;
+    tx.commit().await?;
+    tenants::sync_now(&app).await;
+    Ok(Created(Membership::new(org, StaffRole::Owner)))
+}
+
+/// Otherwise one account could use up the cluster's tenants.
+async fn ensure_below_limit(app: &App, tx: &mut Transaction, user: &str) -> Result<()> {
+    users::lock(tx, user).await?;
+    let created = sql!("SELECT COUNT(*) FROM organisations WHERE created_by = $1", user);
+    let limit = app.config.orgs.max_per_user;
+    if created.count(&mut **tx).await? >= i64::from(limit) {
+        let message = format!("an account can create at most {limit} organisations");
+        return Err(Code::CONFLICT.error(message));
+    }
+    Ok(())
+}
+
+/// Read the selected organisation
+#[utoipa::path(get, path = "/api/v1/orgs/current", security(("token" = ["staff:view"])),
+    responses((status = 200, body = Data<Membership>)))]
+async fn get_org(staff: Staff<can::View>) -> Data<Membership> {
+    Membership::new(staff.org.clone(), staff.role).into()
+}
+
+/// Omitted fields keep their value. Existing schedules and prices do not change.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct UpdateOrgRequest {
+    #[schema(min_length = 1, max_length = 100)]
+    name: Option<String>,
+    time_zone: Option<String>,
+    currency: Option<String>,
+}
+
+/// Update the selected organisation
+#[utoipa::path(put, path = "/api/v1/orgs/current", security(("token" = ["staff:settings"])),
+    responses((status = 200, body = Data<Membership>)))]
+async fn update_org(
+    State(app): State<App>,
+    staff: Staff<can::Settings>,
+    Json(body): Json<UpdateOrgRequest>,
+) -> Result<Data<Membership>> {
+    let name = body.name.map(|name| validate::line("name", &name, 1..=100)).transpose()?;
+    let time_zone = body.time_zone.as_deref().map(time_zone).transpose()?;
+    let currency = body.currency.as_deref().map(currency).transpose()?;
+    let update = "UPDATE organisations SET name = COALESCE($2, name),
+        time_zone = COALESCE($3, time_zone), currency = COALESCE($4, currency)
+        WHERE id = $1 RETURNING *";
+    let mut tx = app.store.begin().await?;
+    let org: Org = sql!(update, staff.org.id, name, time_zone, currency).one(&mut *tx).await?;
+    let details = json!({"name": org.name, "time_zone": org.time_zone, "currency": org.currency});
+    audit::record(&mut tx, staff.actor(), "org.update", &org.id, details).await?;
+    tx.commit().await?;
+    Ok(Membership::new(org, staff.role).into())
+}

@@ -1,0 +1,98 @@
+//! Erases a user: the account at once, and the services' data in a job.
+//!
+//! Bookings and payments stay for the accounts. They refer to a row that no longer names a person.
+
+use std::sync::Arc;
+
+use base::error::{Code, Result};
+use base::jobs::{Payload as _, Policy};
+use base::store::{Transaction, sql};
+use base::tenant::PLATFORM;
+use base::time::Time;
+use futures::future::BoxFuture;
+use serde_json::json;
+
+use crate::accounts::users;
+use crate::app::{App, Tasks};
+use crate::audit::{self, Actor};
+use crate::auth;
+
+/// The job runs again after this, for what requests and jobs that were running have written.
+const REPEAT_AFTER_S: u32 = 600;
+
+base::job!(EraseUser(String));
+
+/// A service's erase hook with its state.
+pub type Eraser = Box<dyn Fn(String) -> BoxFuture<'static, Result<()>> + Send + Sync>;
+
+/// `requester` is the user or an admin. An admin can leave an organisation without an owner.
+pub(super) async fn start(app: &App, requester: &str, id: &str) -> Result<()> {
+    let mut tx = app.store.begin().await?;
+    ensure_no_live_bookings(&mut tx, id).await?;
+    if requester == id {
+        ensure_not_sole_owner(&mut tx, id).await?;
+    }
+    // Invitations and their deliveries are found by the address, which is about to go.
+    let invitations = "DELETE FROM invitations
+        WHERE invited_by = $1 OR email_index = (SELECT email_index FROM users WHERE id = $1)";
+    sql!(invitations, id).execute(&mut *tx).await?;
+    let deliveries = "DELETE FROM deliveries
+        WHERE email_index = (SELECT email_index FROM users WHERE id = $1)";
+    sql!(deliveries, id).execute(&mut *tx).await?;
+    // At once, so that the account cannot count as another user's fellow owner.
+    sql!("DELETE FROM staff WHERE user_id = $1", id).execute(&mut *tx).await?;
+    users::anonymise(&mut tx, id).await?;
+    auth::revoke_access(&mut tx, id).await?;
+    for run_at in [Time::now(), Time::now().plus_s(REPEAT_AFTER_S)] {
+        EraseUser(id.to_owned()).job(PLATFORM).at(run_at).enqueue(&mut tx).await?;
+    }
+    audit::record(&mut tx, Actor::user(PLATFORM, requester), "user.erase", id, json!({})).await?;
+    app.store.commit_jobs(tx).await?;
+    app.auth.credentials.reload().await.map(drop)
+}
+
+/// A buyer without an account could not be told of a cancellation or show a ticket.
+async fn ensure_no_live_bookings(tx: &mut Transaction, user: &str) -> Result<()> {
+    let select = "SELECT COUNT(*) FROM bookings b JOIN shows ON shows.id = b.show_id
+        WHERE b.user_id = $1 AND (b.status IN ('confirming', 'review')
+            OR b.status = 'confirmed' AND listed_until > $2
+            OR b.status IN ('reserved', 'paying') AND b.expires_at > $2)";
+    let live = sql!(select, user, Time::now()).count(&mut **tx).await?;
+    if live > 0 {
+        let message = "the account has reservations or upcoming bookings; cancel them first";
+        return Err(Code::CONFLICT.error(message).detail("bookings", live));
+    }
+    Ok(())
+}
+
+async fn ensure_not_sole_owner(tx: &mut Transaction, user: &str) -> Result<()> {
+    let select = "SELECT o.name FROM organisations o JOIN staff s ON s.tenant_id = o.id
+        WHERE s.user_id = $1 AND s.role = 'owner' AND NOT EXISTS (SELECT 1 FROM staff other
+            WHERE other.tenant_id = o.id AND other.role = 'owner' AND other.user_id <> $1)";
+    match sql!(select, user).optional::<(String,)>(&mut **tx).await? {
+        Some((name,)) => {
+            let message = format!("you are the only owner of {name}; appoint another first");
+            Err(Code::CONFLICT.error(message))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Registers the job. A process that lacks some services' `erasers` must leave it to the others.
+pub fn run_jobs(tasks: &mut Tasks<'_>, erasers: Vec<Eraser>) {
+    let erasers = Arc::<[_]>::from(erasers);
+    tasks.jobs(Policy::UNTIL_DONE, move |app, EraseUser(user)| finish(app, erasers.clone(), user));
+}
+
+async fn finish(app: App, erasers: Arc<[Eraser]>, user: String) -> Result<()> {
+    for erase in &*erasers {
+        erase(user.clone()).await?;
+    }
+    let mut tx = app.store.begin().await?;
+    for table in &app.manifest.personal {
+        for &statement in table.erase {
+            sql!(statement, user).execute(&mut *tx).await?;
+        }
+    }
+    app.store.commit_jobs(tx).await
+}

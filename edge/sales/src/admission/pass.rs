@@ -1,0 +1,73 @@
+//! The signed pass that lets one user reserve on one show.
+
+use std::convert::Infallible;
+use std::ops::Range;
+
+use axum::extract::FromRequestParts;
+use axum::http::header::ACCEPT;
+use axum::http::request::Parts;
+use axum::response::{IntoResponse as _, Redirect, Response};
+use base::error::{Code, Error, Result};
+use base::http::header;
+use base::time::Time;
+use identity::auth::signing::TokenKind;
+use serde::{Deserialize, Serialize};
+
+use crate::app::App;
+
+#[derive(Serialize, Deserialize)]
+struct Pass {
+    show_id: String,
+}
+
+impl TokenKind for Pass {
+    const AUDIENCE: &'static str = "seatgrid-queue";
+}
+
+/// The lifetime of a pass issued now. It ends on a whole second, as a JWT does.
+pub fn validity(app: &App) -> Range<Time> {
+    let now = Time::now();
+    now..Time::from_unix_s(now.unix_s() + 1).plus_s(app.config.waiting_room.pass_ttl_s.get())
+}
+
+pub fn issue(app: &App, user: &str, show: &str, valid: Range<Time>) -> Result<String> {
+    app.auth.credentials.sign(user, valid, Pass { show_id: show.to_owned() })
+}
+
+pub struct QueueHeaders {
+    token: String,
+    wants_html: bool,
+}
+
+impl<S: Sync> FromRequestParts<S> for QueueHeaders {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+        Ok(Self {
+            token: header(&parts.headers, "queue-token").unwrap_or_default().to_owned(),
+            wants_html: header(&parts.headers, ACCEPT)
+                .is_some_and(|types| types.contains("text/html")),
+        })
+    }
+}
+
+impl QueueHeaders {
+    pub async fn check_pass(&self, app: &App, user: &str, show: &str) -> Result<()> {
+        match app.auth.credentials.verify::<Pass>(&self.token).await {
+            Ok(pass) if pass.sub == user && pass.custom.show_id == show => Ok(()),
+            Err(error) if error.code != Code::UNAUTHORIZED => Err(error),
+            _ => Err(Code::QUEUE_REQUIRED
+                .error("this sale needs a valid Queue-Token; join the queue")
+                .detail("show_id", show)
+                .detail("queue_url", format!("/#/queue/{show}"))),
+        }
+    }
+
+    /// The error's response, or a redirect if a browser needs to queue.
+    pub fn reject(&self, error: Error) -> Response {
+        match error.details.get("queue_url").and_then(|url| url.as_str()) {
+            Some(url) if self.wants_html => Redirect::to(url).into_response(),
+            _ => error.into_response(),
+        }
+    }
+}

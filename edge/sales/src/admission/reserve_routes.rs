@@ -1,0 +1,112 @@
+//! The routes that reserve, at once or through the queue.
+
+use axum::extract::{FromRequestParts, State};
+use axum::http::request::Parts;
+use axum::response::{IntoResponse, Response};
+use base::error::{Error, Result};
+use base::http::{Created, Data, IdempotencyKey, Json, mark_replayed};
+use client_sdk::new_command_id;
+use identity::auth::SignedIn;
+use metrics::counter;
+use utoipa_axum::routes;
+
+use super::items::{Item, ReserveRequest};
+use super::queue::{self, RequestView};
+use super::reserve::{self, Placed};
+use crate::admission::pass::QueueHeaders;
+use crate::app::{App, Routes};
+use crate::orders::BookingView;
+
+pub fn routes() -> Routes {
+    Routes::new().routes(routes!(reserve_seats)).routes(routes!(lock_inventory))
+}
+
+/// The signed-in buyer and the headers of a request that reserves.
+pub struct Buyer {
+    user: SignedIn,
+    key: IdempotencyKey,
+    queue: QueueHeaders,
+    prefers_async: bool,
+}
+
+pub enum Outcome {
+    Placed(Placed),
+    Queued(Response),
+}
+
+impl FromRequestParts<App> for Buyer {
+    type Rejection = Error;
+
+    async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self> {
+        let Ok(queue) = QueueHeaders::from_request_parts(parts, app).await;
+        let values = parts.headers.get_all("prefer").into_iter();
+        let prefers_async = values
+            .flat_map(|value| value.to_str().unwrap_or("").split([',', ';']))
+            .any(|preference| preference.trim().eq_ignore_ascii_case("respond-async"));
+        Ok(Self {
+            user: SignedIn::from_request_parts(parts, app).await?,
+            key: IdempotencyKey::from_request_parts(parts, app).await?,
+            queue,
+            prefers_async,
+        })
+    }
+}
+
+impl Buyer {
+    pub async fn order(&self, app: &App, items: &[Item]) -> Result<Outcome> {
+        let user = &self.user.0.id;
+        let id = self.key.command_id(user).unwrap_or_else(new_command_id).into();
+        for item in items {
+            if item.show.terms.waiting_room {
+                Box::pin(self.queue.check_pass(app, user, &item.show.id)).await?;
+            }
+        }
+        if self.prefers_async {
+            return Box::pin(queue::accept(app, user, id, items)).await.map(Outcome::Queued);
+        }
+        reserve::place(app, user, id, items).await.map(Outcome::Placed)
+    }
+
+    pub fn reject(&self, error: Error) -> Response {
+        counter!("booking_reservation_failures", "code" => error.code.name).increment(1);
+        self.queue.reject(error)
+    }
+}
+
+/// Reserve seats at their current price
+#[utoipa::path(post, path = "/api/v1/bookings/reserve", operation_id = "reserve",
+    security(("token" = [])),
+    params(("Queue-Token" = Option<String>, Header, description = "The waiting room's pass"),
+        ("Prefer" = Option<String>, Header, description = "`respond-async` queues the request")),
+    responses((status = 201, body = Data<BookingView>), (status = 202, body = Data<RequestView>),
+        (status = 303, description = "Queue")))]
+async fn reserve_seats(
+    State(app): State<App>,
+    buyer: Buyer,
+    Json(body): Json<ReserveRequest>,
+) -> Response {
+    try_reserve(&app, &buyer, body).await.unwrap_or_else(|error| buyer.reject(error))
+}
+
+/// Reserve seats (alias of /api/v1/bookings/reserve)
+#[utoipa::path(post, path = "/v1/inventory/lock", security(("token" = [])),
+    params(("Queue-Token" = Option<String>, Header, description = "The waiting room's pass"),
+        ("Prefer" = Option<String>, Header, description = "`respond-async` queues the request")),
+    responses((status = 201, body = Data<BookingView>), (status = 202, body = Data<RequestView>),
+        (status = 303, description = "Queue")))]
+async fn lock_inventory(app: State<App>, buyer: Buyer, body: Json<ReserveRequest>) -> Response {
+    reserve_seats(app, buyer, body).await
+}
+
+async fn try_reserve(app: &App, buyer: &Buyer, request: ReserveRequest) -> Result<Response> {
+    let items = [Item::resolve(app, request).await?];
+    Ok(match buyer.order(app, &items).await? {
+        Outcome::Queued(response) => response,
+        Outcome::Placed(Placed { order, replayed: true }) => {
+            mark_replayed(Created(Box::pin(order.first().view(app)).await?))
+        }
+        Outcome::Placed(Placed { order, .. }) => {
+            Created(order.view(order.first(), &items[0].show)).into_response()
+        }
+    })
+}

@@ -1,0 +1,108 @@
+//! Writes new orders in batches. An order's bookings and events share one transaction.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use base::error::{Error, Result};
+use base::store::{Store, Transaction, sql};
+use identity::accounts::users;
+
+use super::group_commit::{BatchWrite, GroupCommit, Slot};
+use crate::admission::limits::Demand;
+use crate::orders::Order;
+use crate::orders::bookings::{self, Booking};
+use crate::orders::events::{self, EventKind, OrderEvent};
+
+pub struct BookingWriter(GroupCommit<Orders>);
+
+pub struct Orders(Store);
+
+pub struct NewOrder {
+    pub order: Arc<Order>,
+    /// Empty unless an organisation limits its buyers.
+    pub demands: Vec<Demand>,
+}
+
+#[derive(Clone)]
+pub enum Written {
+    New,
+    /// An order with this id was there already.
+    Existed,
+    OverLimit(Error),
+}
+
+impl BookingWriter {
+    pub fn spawn(store: Store) -> Self {
+        Self(GroupCommit::spawn(Orders(store)))
+    }
+
+    /// Taken before the holds, so that overload holds no seats.
+    pub fn slot(&self) -> Result<Slot<'_, Orders>> {
+        self.0.slot()
+    }
+}
+
+impl BatchWrite for Orders {
+    type Item = NewOrder;
+    type Outcome = Written;
+
+    async fn write(&self, batch: &[NewOrder]) -> Result<Vec<Written>> {
+        let (mut plain, mut limited): (Vec<usize>, Vec<usize>) =
+            (0..batch.len()).partition(|&index| batch[index].demands.is_empty());
+        // A common order of locks keeps two processes from deadlocking.
+        plain.sort_by_key(|&index| batch[index].order.id());
+        limited.sort_by_key(|&index| batch[index].order.user_id());
+        let mut outcomes = vec![Written::Existed; batch.len()];
+        let mut tx = self.0.begin().await?;
+        for index in limited {
+            outcomes[index] = insert_limited(&mut tx, &batch[index]).await?;
+        }
+        let orders = Vec::from_iter(plain.iter().map(|&index| &*batch[index].order));
+        for (index, outcome) in plain.into_iter().zip(insert(&mut tx, &orders).await?) {
+            outcomes[index] = outcome;
+        }
+        events::append(&mut tx, reserved_events(batch, &outcomes)).await?;
+        tx.commit().await?;
+        Ok(outcomes)
+    }
+}
+
+/// The lock on the user makes the limits exact across processes.
+async fn insert_limited(tx: &mut Transaction, new: &NewOrder) -> Result<Written> {
+    let (id, user) = (new.order.id(), new.order.user_id());
+    users::lock(tx, user).await?;
+    if sql!("SELECT COUNT(*) FROM bookings WHERE id = $1", id).count(&mut **tx).await? > 0 {
+        return Ok(Written::Existed);
+    }
+    for demand in &new.demands {
+        if let Some(refusal) = demand.refusal(&mut **tx, user).await? {
+            return Ok(Written::OverLimit(refusal));
+        }
+    }
+    Ok(insert(tx, &[&new.order]).await?.remove(0))
+}
+
+/// An order's other bookings follow only if its first is new, so a reused key cannot extend it.
+async fn insert(tx: &mut Transaction, orders: &[&Order]) -> Result<Vec<Written>> {
+    let firsts = Vec::from_iter(orders.iter().map(|order| order.first()));
+    let mut inserted = HashSet::<String>::from_iter(bookings::insert(tx, &firsts).await?);
+    let (mut outcomes, mut others) = (Vec::with_capacity(orders.len()), Vec::<&Booking>::new());
+    for order in orders {
+        if inserted.remove(&order.id().to_string()) {
+            others.extend(&order.bookings[1..]);
+            outcomes.push(Written::New);
+        } else {
+            outcomes.push(Written::Existed);
+        }
+    }
+    bookings::insert(tx, &others).await?;
+    Ok(outcomes)
+}
+
+fn reserved_events(batch: &[NewOrder], outcomes: &[Written]) -> Vec<OrderEvent> {
+    let written = batch.iter().zip(outcomes).filter(|(_, outcome)| matches!(outcome, Written::New));
+    let bookings = written.flat_map(|(new, _)| &new.order.bookings);
+    bookings
+        .map(|booking| OrderEvent::new(EventKind::Reserved, booking, booking.created_at))
+        .collect()
+}

@@ -1,0 +1,68 @@
+//! The state of this layer, and its services.
+
+use std::sync::{Arc, OnceLock, Weak};
+
+use base::error::{Error, Result};
+
+use crate::admission::limits::OverLimit;
+use crate::admission::queue::ReserveQueue;
+use crate::admission::writer::BookingWriter;
+use crate::catalog::cache::ShowCache;
+use crate::hooks::Hooks;
+use crate::payments::Provider;
+use crate::pricing::Pricing;
+use crate::tickets;
+
+pub type App = Arc<Services>;
+pub type Routes = base::service::Routes<App>;
+pub type Service = base::service::Service<App>;
+pub type Tasks<'a> = base::jobs::Tasks<'a, App>;
+
+pub const SERVICES: &[Service] = &[
+    crate::admission::SERVICE,
+    crate::catalog::SERVICE,
+    crate::follower::SERVICE,
+    crate::journeys::SERVICE,
+    crate::orders::SERVICE,
+    crate::pricing::SERVICE,
+    crate::tickets::SERVICE,
+];
+
+pub struct Services {
+    below: gateway::app::App,
+    pub shows: ShowCache,
+    pub booking_writer: BookingWriter,
+    pub reserve_queue: ReserveQueue,
+    pub over_limit: OverLimit,
+    pub pricing: Pricing,
+    pub provider: Option<Provider>,
+    /// Weak, because the layer above owns this one.
+    hooks: OnceLock<Weak<dyn Hooks>>,
+}
+base::layer!(Services, gateway::app::App);
+
+impl Services {
+    pub async fn new(below: gateway::app::App) -> Result<App> {
+        let (config, store) = (&below.config, &below.store);
+        tickets::keys::ensure(store).await?;
+        Ok(Arc::new(Self {
+            shows: ShowCache::new(store.clone()),
+            booking_writer: BookingWriter::spawn(store.clone()),
+            reserve_queue: ReserveQueue::spawn(config, store.clone()),
+            over_limit: OverLimit::default(),
+            pricing: Pricing::new(store),
+            provider: Provider::new(config, store)?,
+            hooks: OnceLock::new(),
+            below,
+        }))
+    }
+
+    pub fn register(&self, hooks: &Arc<impl Hooks + 'static>) {
+        self.hooks.get_or_init(|| Arc::downgrade(hooks) as Weak<dyn Hooks>);
+    }
+
+    pub(crate) fn hooks(&self) -> Result<Arc<dyn Hooks>> {
+        let hooks = self.hooks.get().and_then(Weak::upgrade);
+        hooks.ok_or_else(|| Error::unavailable("the shop", "it has stopped"))
+    }
+}

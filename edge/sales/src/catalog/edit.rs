@@ -1,0 +1,241 @@
+//! Changes to a show that is on sale. The cluster changes first, and the sync does the rest.
+
+use base::error::{Code, Error, Result};
+use base::jobs::Payload as _;
+use base::store::sql;
+use base::time::Time;
+use base::validate;
+use client_sdk::ids::TripId;
+use client_sdk::{CancelTrip, TripView, UpdateTrip, pb};
+use gateway::inventory::views::Stop;
+use identity::audit::{self, Actor};
+use serde::Deserialize;
+use serde_json::json;
+use utoipa::ToSchema;
+
+use super::plan::{self, ChangePlan};
+use super::pricing::{self, Price};
+use super::shows::{self, Offer, Show, TripState};
+use super::sync::{self, FollowShow};
+use crate::app::App;
+
+/// Absent fields keep their value. Amounts that buyers have agreed to stay.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(example = json!({"prices": [{"amount": 2500}]}))]
+pub struct ShowEdit {
+    /// For a journey. The shows of an event have its name.
+    title: Option<String>,
+    /// For a journey: all stops, matched to the old ones by id, station or name.
+    stops: Option<Vec<Stop>>,
+    /// For an event's show. Without `ends_at`, the show keeps its length.
+    starts_at: Option<Time>,
+    ends_at: Option<Time>,
+    prices: Option<Vec<Price>>,
+    waiting_room: Option<bool>,
+    /// Ends and refunds the bookings that do not fit the new stops.
+    #[serde(default)]
+    force: bool,
+    /// The `plan_id` of a preview. The edit is refused if it would have other effects.
+    plan_id: Option<String>,
+}
+
+impl ShowEdit {
+    fn to_update(&self, event: bool, trip: &pb::GetTripResponse) -> Result<pb::TripUpdate> {
+        let mut stops = Vec::new();
+        if event && (self.title.is_some() || self.stops.is_some()) {
+            return Err(Error::invalid("body", "an event's show has no title or stops of its own"));
+        }
+        if let Some(given) = &self.stops {
+            stops = given.iter().map(Stop::to_wire).collect::<Result<_>>()?;
+            check_times("stops", &stops)?;
+        }
+        if self.starts_at.is_some() || self.ends_at.is_some() {
+            if !event {
+                return Err(Error::invalid("starts_at", "a journey's times are in its stops"));
+            }
+            stops = self.rescheduled(&trip.stops)?;
+        }
+        let title = self.title.as_ref().map(|title| validate::line("title", title, 1..=200));
+        Ok(pb::TripUpdate { title: title.transpose()?, stops, ..Default::default() })
+    }
+
+    fn rescheduled(&self, stops: &[pb::Stop]) -> Result<Vec<pb::Stop>> {
+        let mut stops = Vec::from_iter(stops.iter().map(shows::as_expected));
+        if let Some(start) = self.starts_at {
+            if start.has_passed() {
+                return Err(Error::invalid("starts_at", "must be in the future"));
+            }
+            let by_ms = start.0 - stops[0].departure_ms.cast_signed();
+            shift(&mut stops, 0, by_ms);
+            stops[0].departure_ms = Time::to_wire(Some(start));
+        }
+        if let (Some(end), Some(last)) = (self.ends_at, stops.last_mut()) {
+            last.arrival_ms = Time::to_wire(Some(end));
+        }
+        check_times("ends_at", &stops).map(|()| stops)
+    }
+}
+
+/// The stops of a trip after a delay. A trip from a timetable gets expected times, because the
+/// next sync would undo a change to its planned ones.
+pub fn delayed(trip: pb::GetTripResponse, from_stop: usize, by_ms: i64) -> Result<Vec<pb::Stop>> {
+    let mut late = Vec::from_iter(trip.stops.iter().map(shows::as_expected));
+    let keeps_planned = !trip.source_key.is_empty() || late != trip.stops;
+    shift(&mut late, from_stop, by_ms);
+    check_times("minutes", &late)?;
+    if !keeps_planned {
+        return Ok(late);
+    }
+    let expected = |time, planned| if time == planned { 0 } else { time };
+    let stops = trip.stops.into_iter().zip(late).map(|(stop, late)| pb::Stop {
+        expected_arrival_ms: expected(late.arrival_ms, stop.arrival_ms),
+        expected_departure_ms: expected(late.departure_ms, stop.departure_ms),
+        ..stop
+    });
+    Ok(stops.collect())
+}
+
+/// Moves the departure from a stop, and all later times.
+fn shift(stops: &mut [pb::Stop], from_stop: usize, by_ms: i64) {
+    let times = stops.iter_mut().flat_map(|stop| [&mut stop.arrival_ms, &mut stop.departure_ms]);
+    let skipped = if from_stop == 0 { 0 } else { 2 * from_stop + 1 };
+    for time in times.skip(skipped).filter(|time| **time != 0) {
+        *time = time.saturating_add_signed(by_ms).max(1);
+    }
+}
+
+fn check_times(field: &str, stops: &[pb::Stop]) -> Result<()> {
+    if stops.len() < 2 {
+        return Err(Error::invalid(field, "a trip has at least two stops"));
+    }
+    let mut latest = 0;
+    for stop in stops {
+        for time in [stop.arrival_ms, stop.departure_ms].into_iter().filter(|time| *time != 0) {
+            if time < latest {
+                let reason = format!("a time at {:?} is before the previous one", stop.name);
+                return Err(Error::invalid(field, reason));
+            }
+            latest = time;
+        }
+    }
+    Ok(())
+}
+
+/// The show's trip as it is now, unless it has ended.
+pub async fn live_trip(app: &App, show: &Show) -> Result<pb::GetTripResponse> {
+    let id = &show.trip_id;
+    let trip = app.cluster.call(id, |client| client.trip(id, TripView::default())).await?;
+    if !show.terms.describe(&trip) {
+        return Err(Error::not_found("trip"));
+    }
+    if trip.cancelled {
+        return Err(Code::TRIP_CANCELLED.error("the trip is cancelled"));
+    }
+    Ok(trip)
+}
+
+pub async fn preview(app: &App, show: &Show, edit: &ShowEdit) -> Result<ChangePlan> {
+    let trip = live_trip(app, show).await?;
+    let mut change = edit.to_update(show.event_id.is_some(), &trip)?;
+    // An edit of prices alone would be an empty update.
+    change.title.get_or_insert(trip.title);
+    plan::preview(app, &show.trip_id, change).await.map(ChangePlan::from)
+}
+
+pub async fn apply(app: &App, actor: Actor<'_>, show: &Show, edit: ShowEdit) -> Result<()> {
+    let trip = live_trip(app, show).await?;
+    let change = edit.to_update(show.event_id.is_some(), &trip)?;
+    let details = json!({
+        "title": change.title,
+        "times_or_stops": !change.stops.is_empty(),
+        "prices": edit.prices,
+        "waiting_room": edit.waiting_room,
+        "force": edit.force,
+    });
+    let mut offer = show.terms.offer();
+    if let Some(prices) = edit.prices.clone() {
+        pricing::check(&prices, &Vec::from_iter(trip.zones.iter().map(|zone| &*zone.zone)))?;
+        offer.prices = prices;
+    }
+    offer.waiting_room = edit.waiting_room.unwrap_or(offer.waiting_room);
+    let offer = (edit.prices.is_some() || edit.waiting_room.is_some()).then_some(&offer);
+    let request = UpdateTrip::new(&show.trip_id, change).force(edit.force);
+    update(app, request.if_plan(plan::parse_id(edit.plan_id.as_deref())?), offer).await?;
+    detach(app, show).await?;
+    audit::submit(&app.store, actor, "show.update", &show.id, details).await
+}
+
+/// Updates the trip, unless the change is empty, and then its show and bookings.
+pub async fn update(app: &App, request: UpdateTrip, offer: Option<&Offer>) -> Result<()> {
+    let trip = &request.trip.clone();
+    if request.update != pb::TripUpdate::default() {
+        match app.cluster.call(trip, |client| client.update_trip(request)).await {
+            // An earlier attempt was applied, so this one was computed from its result.
+            Err(error) if error.is(pb::Code::IdReused) => {}
+            result => drop(result?),
+        }
+        app.trips.record_update(trip).await;
+    }
+    sync::run(app, trip, offer).await
+}
+
+/// Keeps later edits of the trip's schedule from overwriting this change.
+pub async fn detach(app: &App, show: &Show) -> Result<()> {
+    let update = sql!("UPDATE shows SET schedule_revision = NULL WHERE id = $1", show.id);
+    update.execute(&app.store.writer).await.map(drop)
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ShowCancellation {
+    /// Shown to the passengers.
+    #[schema(max_length = 200)]
+    reason: Option<String>,
+}
+
+/// Repeating it changes nothing.
+pub async fn cancel(
+    app: &App,
+    actor: Actor<'_>,
+    show: &Show,
+    body: ShowCancellation,
+) -> Result<()> {
+    let reason = validate::line("reason", body.reason.as_deref().unwrap_or(""), 0..=200)?;
+    if show.trip_state == TripState::Cancelled {
+        return Ok(());
+    }
+    match live_trip(app, show).await {
+        Err(error) if error.code != Code::TRIP_CANCELLED => return Err(error),
+        _ => {}
+    }
+    // Stored first, because any process may be the one that notifies the passengers.
+    let update = "UPDATE shows SET cancel_reason = NULLIF($2, '') WHERE id = $1";
+    let mut tx = app.store.begin().await?;
+    sql!(update, show.id, reason).execute(&mut *tx).await?;
+    audit::record(&mut tx, actor, "show.cancel", &show.id, json!({"reason": reason})).await?;
+    tx.commit().await?;
+    cancel_trip(app, &show.trip_id).await
+}
+
+pub async fn cancel_trip(app: &App, trip: &TripId) -> Result<()> {
+    match app.cluster.call(trip, |client| client.cancel_trip(CancelTrip::new(trip))).await {
+        Err(error) if error.code != Code::TRIP_CANCELLED => return Err(error),
+        _ => app.trips.record_update(trip).await,
+    }
+    sync::run(app, trip, None).await
+}
+
+/// Records the vehicle of a trip that has its layout already. `before` is the show before the swap.
+pub async fn assign_vehicle(app: &App, before: &Show, bus: &str) -> Result<()> {
+    let show = shows::get(&app.store, &before.id).await?;
+    let update = "UPDATE shows SET bus_id = $2 WHERE id = $1 AND (bus_id IS NULL OR bus_id <> $2)";
+    let mut tx = app.store.begin().await?;
+    let assigned = sql!(update, show.id, bus).execute(&mut *tx).await? == 1;
+    // The sync announces another layout. It cannot see a swap between vehicles of the same type.
+    if assigned && before.bus_id.is_some() && !before.terms.was_swapped(&show.terms) {
+        sql!("UPDATE shows SET swaps = swaps + 1 WHERE id = $1", show.id).execute(&mut *tx).await?;
+        FollowShow(show.id).job(&show.tenant_id).unique().enqueue(&mut tx).await?;
+    }
+    app.store.commit_jobs(tx).await
+}

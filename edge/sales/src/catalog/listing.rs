@@ -1,0 +1,62 @@
+//! The public lists of shows.
+
+use base::error::Result;
+use base::http::{Page, Paging};
+use base::store::Statement;
+use base::time::Time;
+use base::validate;
+use serde::Deserialize;
+use utoipa::IntoParams;
+
+use super::shows::{Show, ShowView, like_pattern};
+use crate::app::App;
+
+#[derive(Clone, PartialEq, Eq, Hash, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ShowFilter {
+    /// Words that must occur in the title, venue or stops. The first six are used.
+    #[param(max_length = 200)]
+    q: Option<String>,
+    #[param(inline)]
+    starts_after: Option<Time>,
+    #[param(inline)]
+    starts_before: Option<Time>,
+    trip_id: Option<String>,
+}
+
+pub(super) async fn upcoming(
+    app: &App,
+    filter: &ShowFilter,
+    paging: Paging,
+) -> Result<Page<ShowView>> {
+    let source = "shows WHERE status = 'published' AND (listed_until IS NULL OR listed_until > $1)
+        AND ($2 IS NULL OR starts_at >= $2) AND ($3 IS NULL OR starts_at < $3)
+        AND ($4 IS NULL OR trip_id = $4) AND trip_state = 'open'
+        AND search_text LIKE $5 ESCAPE '!' AND search_text LIKE $6 ESCAPE '!'
+        AND search_text LIKE $7 ESCAPE '!' AND search_text LIKE $8 ESCAPE '!'
+        AND search_text LIKE $9 ESCAPE '!' AND search_text LIKE $10 ESCAPE '!'";
+    let words = validate::line("q", filter.q.as_deref().unwrap_or(""), 0..=200)?;
+    let bind = |statement: Statement| {
+        let statement = statement.bind(&Time::now()).bind(&filter.starts_after);
+        let statement = statement.bind(&filter.starts_before).bind(&filter.trip_id);
+        let words = words.split_whitespace().chain(std::iter::repeat("")).take(6);
+        words.fold(statement, |statement, word| statement.bind(&like_pattern(word)))
+    };
+    page(app, source, paging, bind).await
+}
+
+pub(super) async fn of_event(app: &App, event: &str, paging: Paging) -> Result<Page<ShowView>> {
+    let source = "shows WHERE event_id = $1 AND trip_state = 'open'";
+    page(app, source, paging, |statement| statement.bind(&event)).await
+}
+
+async fn page(
+    app: &App,
+    source: &'static str,
+    paging: Paging,
+    bind: impl Fn(Statement) -> Statement,
+) -> Result<Page<ShowView>> {
+    let page: Page<Show> =
+        paging.select(&app.store, source, "starts_at NULLS LAST, id", bind).await?;
+    Ok(page.with(page.data.iter().map(|show| ShowView::new(show, &app.config)).collect()))
+}

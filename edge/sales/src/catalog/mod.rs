@@ -1,0 +1,40 @@
+//! What the shop sells: events, and shows, which are trips with prices.
+
+pub mod cache;
+pub mod changes;
+pub mod edit;
+mod event_routes;
+pub mod events;
+mod listing;
+pub mod local;
+pub mod offsets;
+pub mod performances;
+pub mod plan;
+pub mod pricing;
+pub mod publish;
+mod show_routes;
+pub mod shows;
+mod staff_event_routes;
+pub mod sync;
+pub mod time_zones;
+
+use base::store::Table;
+
+use crate::app::{Routes, Service};
+
+pub const SERVICE: Service = Service {
+    routes,
+    browse: &["/shows", "/events", "/shop"],
+    personal: &[Table {
+        name: "events",
+        key: "",
+        sealed: &[],
+        export: Some("SELECT id, slug, name, created_at FROM events WHERE organizer_id = $1"),
+        erase: &[],
+    }],
+    ..Service::NONE
+};
+
+fn routes() -> Routes {
+    event_routes::routes().merge(staff_event_routes::routes()).merge(show_routes::routes())
+}

@@ -1,0 +1,99 @@
+//! The trips behind an event's shows: one leg, from the start of the show to its end.
+
+use base::error::{Error, Result};
+use base::store::sql;
+use base::time::Time;
+use client_sdk::ids::{CommandId, TripId};
+use client_sdk::{OpenTrip, UpdateTrip, pb};
+use gateway::inventory::open::LayoutFile;
+use identity::audit::{self, Actor};
+use identity::orgs::{Org, plans};
+use serde::Deserialize;
+use serde_json::json;
+use utoipa::ToSchema;
+
+use super::events::Event;
+use super::pricing::{self, Price};
+use super::shows::{self, Offer, Show, ShowView};
+use super::time_zones::TimeZones;
+use super::{edit, publish};
+use crate::app::App;
+
+/// How long an organisation's trip stays in the cluster, and counts towards its plan, once it is
+/// over.
+pub const ARCHIVE_AFTER_MS: u64 = 7 * 86_400_000;
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ShowRequest {
+    starts_at: Time,
+    ends_at: Option<Time>,
+    layout: LayoutFile,
+    #[schema(example = "EUR")]
+    currency: String,
+    prices: Vec<Price>,
+    #[serde(default)]
+    waiting_room: bool,
+}
+
+/// `unique` names the trip, so that a retry finds it again.
+pub(super) async fn create(
+    app: &App,
+    actor: Actor<'_>,
+    (event, org): (&Event, Option<&Org>),
+    unique: CommandId,
+    body: ShowRequest,
+) -> Result<ShowView> {
+    let mut offer = Offer::new(&body.currency, body.prices, body.waiting_room)?;
+    let layout = body.layout.parse().await?;
+    // Checked first, so that invalid prices leave no trip behind.
+    pricing::check(&offer.prices, &Vec::from_iter(layout.zones.iter().map(|zone| &*zone.name)))?;
+    let stops = stops(event, body.starts_at, body.ends_at)?;
+    let mut rules = pb::SaleRules { close_at_departure: true, ..Default::default() };
+    let mut trip = TripId::new(&format!("{}/{unique}", event.slug))?;
+    if let Some(org) = org {
+        plans::check_trips(app, org, 1).await?;
+        trip = org.trip_id(trip.as_str())?;
+        offer = offer.time_zones(TimeZones::all(&org.time_zone));
+        rules.archive_after_ms = ARCHIVE_AFTER_MS;
+    }
+    // The cluster limits titles to 256 bytes. The shop shows the event's full name.
+    let title = &event.name[..event.name.floor_char_boundary(256)];
+    let open = OpenTrip::new(&trip, &layout).title(title).stops(stops).rules(event.rules(rules));
+    app.cluster.call(&trip, |client| client.open_trip(open)).await?;
+    let id = shows::id_of(trip.as_str());
+    if publish::run(app, &trip, &offer, Some(&event.id)).await?.is_some() {
+        let details = json!({"event": event.slug, "prices": offer.prices});
+        audit::submit(&app.store, actor, "show.create", &id, details).await?;
+    }
+    Ok(ShowView::new(&shows::get(&app.store, &id).await?, &app.config))
+}
+
+fn stops(event: &Event, start: Time, end: Option<Time>) -> Result<Vec<pb::Stop>> {
+    if start.has_passed() || event.sale_start_at >= Some(start) {
+        return Err(Error::invalid("starts_at", "must be in the future and after the sale starts"));
+    }
+    if end.is_some_and(|end| end <= start) {
+        return Err(Error::invalid("ends_at", "must be after starts_at"));
+    }
+    let (departure_ms, arrival_ms) = (Time::to_wire(Some(start)), Time::to_wire(end));
+    Ok(vec![
+        pb::Stop { name: "start".into(), departure_ms, ..Default::default() },
+        pb::Stop { name: "end".into(), arrival_ms, ..Default::default() },
+    ])
+}
+
+/// Gives the event's upcoming shows its present sale rules.
+pub(super) async fn update_rules(app: &App, event: &Event) -> Result<()> {
+    let select = "SELECT * FROM shows WHERE event_id = $1 AND trip_state IN ('open', 'unpriced')
+        AND (listed_until IS NULL OR listed_until > $2)";
+    for show in sql!(select, event.id, Time::now()).all::<Show>(&app.store.reader).await? {
+        let present = edit::live_trip(app, &show).await?.rules.unwrap_or_default();
+        let rules = event.rules(present);
+        if rules != present {
+            let change = pb::TripUpdate { rules: Some(rules), ..Default::default() };
+            edit::update(app, UpdateTrip::new(&show.trip_id, change), None).await?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,116 @@
+//! What an update or a vehicle swap would do, as staff see it.
+
+use std::collections::BTreeMap;
+
+use base::error::{Error, Result};
+use base::time::Time;
+use client_sdk::ids::TripId;
+use client_sdk::pb;
+use gateway::inventory::views::{Entitlement, non_empty};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::app::App;
+
+/// What a change would do to the holds, bookings, blocks and channels. The counts are complete,
+/// and the lists have the first entries.
+#[derive(Serialize, ToSchema)]
+#[schema(as = SwapPlan)]
+pub struct ChangePlan {
+    /// Pass it with the change to apply exactly this plan. Null before cluster version 4.
+    plan_id: Option<String>,
+    kept: u32,
+    moved: u32,
+    unfit: u32,
+    retimed: u32,
+    /// Allocations that lose places. The change needs `force` if this or `unfit` is not 0.
+    shrunk: u32,
+    /// Those that do not fit, then those that move.
+    moves: Vec<SwapMove>,
+    allocations: Vec<ChangedAllocation>,
+    retimings: Vec<ChangedTimes>,
+    /// The new name of each renamed zone.
+    zone_mapping: BTreeMap<String, String>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct SwapMove {
+    seats: Vec<String>,
+    new_seats: Vec<String>,
+    unfit_reason: Option<String>,
+    /// Kinds of seat that it gives up for ordinary ones.
+    lost_attributes: Vec<Entitlement>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct ChangedAllocation {
+    /// Null for a block.
+    channel: Option<String>,
+    places: u32,
+    new_places: u32,
+    new_seats: Vec<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct ChangedTimes {
+    seats: Vec<String>,
+    departure: Option<Time>,
+    new_departure: Option<Time>,
+    arrival: Option<Time>,
+    new_arrival: Option<Time>,
+}
+
+impl From<pb::PreviewUpdateResponse> for ChangePlan {
+    fn from(plan: pb::PreviewUpdateResponse) -> Self {
+        let moves = plan.moves.into_iter().map(|one| SwapMove {
+            seats: one.hold.unwrap_or_default().seats,
+            new_seats: one.new_seats,
+            unfit_reason: non_empty(&one.unfit_reason),
+            lost_attributes: Entitlement::from_wire(one.lost_attributes),
+        });
+        let allocations = plan.allocations.into_iter().map(|one| ChangedAllocation {
+            channel: non_empty(&one.channel),
+            places: one.places,
+            new_places: one.new_places,
+            new_seats: one.new_seats,
+        });
+        let retimings = plan.retimings.into_iter().map(|one| ChangedTimes {
+            seats: one.hold.unwrap_or_default().seats,
+            departure: Time::from_wire(one.departure_ms),
+            new_departure: Time::from_wire(one.new_departure_ms),
+            arrival: Time::from_wire(one.arrival_ms),
+            new_arrival: Time::from_wire(one.new_arrival_ms),
+        });
+        let zones = plan.zone_mapping.into_iter().map(|zone| (zone.old_zone, zone.new_zone));
+        Self {
+            plan_id: (plan.plan_id != 0).then(|| format!("{:016x}", plan.plan_id)),
+            kept: plan.kept,
+            moved: plan.moved,
+            unfit: plan.unfit,
+            retimed: plan.retimed,
+            shrunk: plan.shrunk,
+            moves: moves.collect(),
+            allocations: allocations.collect(),
+            retimings: retimings.collect(),
+            zone_mapping: zones.collect(),
+        }
+    }
+}
+
+/// The first page of a preview.
+pub async fn preview(
+    app: &App,
+    trip: &TripId,
+    change: pb::TripUpdate,
+) -> Result<pb::PreviewUpdateResponse> {
+    let (trip_id, update) = (trip.to_string(), Some(change));
+    let request = pb::PreviewUpdateRequest { trip_id, update, page_token: String::new() };
+    app.cluster.call(trip, |client| client.preview_update_page(request)).await
+}
+
+/// The value for `if_plan`.
+pub fn parse_id(plan_id: Option<&str>) -> Result<u64> {
+    let Some(text) = plan_id else { return Ok(0) };
+    let id = u64::from_str_radix(text, 16).ok().filter(|id| *id != 0);
+    id.ok_or_else(|| Error::invalid("plan_id", "must be the plan_id of a preview"))
+}

@@ -1,0 +1,147 @@
+//! Puts trips on sale in the shop.
+
+use base::error::{Code, Result};
+use base::store::{Transaction, sql};
+use base::tenant;
+use client_sdk::ids::TripId;
+use client_sdk::{TripView, UpdateTrip, pb};
+use futures::future::try_join_all;
+use identity::orgs::usage::{self, Meter};
+
+use super::shows::{self, Offer, Show, Terms, TripState};
+use super::sync::{self, Listed};
+use super::{changes, events, pricing};
+use crate::app::App;
+
+/// Trips that are read concurrently and then written in one transaction.
+pub const BATCH_TRIPS: usize = 64;
+
+/// What the shows belong to.
+#[derive(Clone, Copy, Default)]
+pub struct Origin<'a> {
+    pub event: Option<&'a str>,
+    pub bus: Option<&'a str>,
+    /// A schedule and the revision of it that the trips match.
+    pub schedule: Option<(&'a str, i64)>,
+}
+
+/// Returns `None` if the trip is on sale already.
+pub async fn run(
+    app: &App,
+    trip: &TripId,
+    offer: &Offer,
+    event: Option<&str>,
+) -> Result<Option<Show>> {
+    let origin = Origin { event, ..Origin::default() };
+    if all(app, std::slice::from_ref(trip), offer, origin).await? == 0 {
+        return Ok(None);
+    }
+    shows::get(&app.store, &shows::id_of(trip.as_str())).await.map(Some)
+}
+
+/// Publishes trips of one organisation, and returns how many were not on sale before.
+pub async fn all(app: &App, trips: &[TripId], offer: &Offer, origin: Origin<'_>) -> Result<u32> {
+    let mut published = 0;
+    for batch in trips.chunks(BATCH_TRIPS) {
+        let reads = Vec::from_iter(batch.iter().map(|trip| prepare(app, trip, offer)));
+        let prepared = Vec::from_iter(try_join_all(reads).await?.into_iter().flatten());
+        if prepared.is_empty() {
+            continue;
+        }
+        published += write(app, &prepared, offer, origin).await?;
+        try_join_all(Vec::from_iter(prepared.iter().map(|one| catch_up(app, one, offer)))).await?;
+        app.shows.invalidate();
+    }
+    Ok(published)
+}
+
+struct Prepared {
+    trip: TripId,
+    show_id: String,
+    read: pb::GetTripResponse,
+    /// The trip's id has been on sale before.
+    has_row: bool,
+}
+
+/// Returns `None` if the trip is on sale already.
+async fn prepare(app: &App, trip: &TripId, offer: &Offer) -> Result<Option<Prepared>> {
+    let show_id = shows::id_of(trip.as_str());
+    let read = app.cluster.call(trip, |client| client.trip(trip, TripView::with_seats())).await?;
+    if read.cancelled {
+        return Err(Code::TRIP_CANCELLED.error("the trip is cancelled"));
+    }
+    let on_sale = |show: &Show| show.trip_state == TripState::Open && show.terms.describe(&read);
+    let existing = shows::find(&app.store, &show_id).await?;
+    if existing.as_ref().is_some_and(on_sale) {
+        return Ok(None);
+    }
+    pricing::check(&offer.prices, &Vec::from_iter(read.zones.iter().map(|zone| &*zone.zone)))?;
+    let rules = read.rules.unwrap_or_default();
+    if offer.close_at_departure && !rules.close_at_departure {
+        let rules = pb::SaleRules { close_at_departure: true, ..rules };
+        let update = pb::TripUpdate { rules: Some(rules), ..Default::default() };
+        app.cluster.call(trip, |client| client.update_trip(UpdateTrip::new(trip, update))).await?;
+        app.trips.record_update(trip).await;
+    }
+    Ok(Some(Prepared { trip: trip.clone(), show_id, read, has_row: existing.is_some() }))
+}
+
+async fn write(app: &App, batch: &[Prepared], offer: &Offer, origin: Origin<'_>) -> Result<u32> {
+    let mut tx = app.store.begin().await?;
+    let mut written = Vec::new();
+    for one in batch {
+        if write_row(&mut tx, one, offer, origin).await? {
+            written.push(one.show_id.as_str());
+        }
+    }
+    if let Some(event) = origin.event {
+        events::lock(&mut tx, event).await?.copy_to_shows(&mut tx).await?;
+    }
+    let count = written.len() as u32;
+    usage::add(&mut tx, tenant::of_trip(&batch[0].trip), Meter::TripsPublished, count).await?;
+    changes::record(&mut tx, &written).await?;
+    tx.commit().await?;
+    Ok(count)
+}
+
+/// Returns false if another task has published the trip meanwhile.
+async fn write_row(
+    tx: &mut Transaction,
+    Prepared { trip, show_id, read, has_row }: &Prepared,
+    offer: &Offer,
+    origin: Origin<'_>,
+) -> Result<bool> {
+    let (schedule, revision) = origin.schedule.unzip();
+    let statement = if *has_row {
+        // The sync replaces the terms, because it compares them with the old ones.
+        let update = "UPDATE shows SET bus_id = $2, schedule_id = COALESCE($3, schedule_id),
+            schedule_revision = $4, cancel_reason = NULL WHERE id = $1";
+        sql!(update, show_id, origin.bus, schedule, revision)
+    } else {
+        let insert = "INSERT INTO shows (id, tenant_id, trip_id, event_id, bus_id, schedule_id,
+                schedule_revision, terms, title, search_text, starts_at, listed_until, venue, status)
+            VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, '', 'published')
+            ON CONFLICT DO NOTHING";
+        let terms = Terms::new(read, offer);
+        let Listed { title, search_text, starts_at, until } = Listed::new(read, &terms);
+        let (tenant, Origin { event, bus, .. }) = (tenant::of_trip(trip), origin);
+        sql!(insert, show_id, tenant, trip, event, bus, schedule, revision, terms)
+            .bind(&title)
+            .bind(&search_text)
+            .bind(&starts_at)
+            .bind(&until)
+    };
+    Ok(statement.execute(&mut **tx).await? == 1)
+}
+
+/// The follower skips a change that it sees before the row exists, so the trip is read again.
+async fn catch_up(app: &App, prepared: &Prepared, offer: &Offer) -> Result<()> {
+    let Prepared { trip, read, has_row, .. } = prepared;
+    if *has_row {
+        return sync::run(app, trip, Some(offer)).await;
+    }
+    match app.cluster.call(trip, |client| client.trip(trip, TripView::default())).await {
+        Ok(now) if (now.incarnation, now.version) == (read.incarnation, read.version) => Ok(()),
+        _ => sync::run(app, trip, None).await,
+    }
+}

@@ -1,0 +1,314 @@
+//! Shows: trips that are on sale in the shop.
+
+use std::sync::Arc;
+
+use base::config::Config;
+use base::error::{Error, Result};
+use base::store::columns::{from_json, stored_as, to_json};
+use base::store::{Store, row, sql, text_enum};
+use base::time::Time;
+use base::{ids, money, validate};
+use client_sdk::ids::{Legs, TripId};
+use client_sdk::pb;
+use gateway::inventory::views::Stop;
+use jiff::tz::TimeZone;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::events::Status;
+use super::pricing::{Price, PricedZone};
+use super::time_zones::{self, TimeZones};
+
+/// How long after its last departure a show can still matter to its passengers.
+pub const RECENT_S: u32 = 7 * 86_400;
+
+pub struct Show {
+    pub id: String,
+    /// The id of the trip's organisation, or `tenant::PLATFORM`.
+    pub tenant_id: String,
+    pub trip_id: TripId,
+    pub event_id: Option<String>,
+    pub title: String,
+    pub venue: String,
+    pub status: Status,
+    pub terms: Terms,
+    pub trip_state: TripState,
+    /// Changes whenever the terms or the layout may have changed.
+    pub(super) revision: i64,
+    pub(super) sequence: i64,
+    pub bus_id: Option<String>,
+    pub schedule_id: Option<String>,
+    /// `None` if the trip has no schedule, or was edited by itself.
+    pub schedule_revision: Option<i64>,
+    pub cancel_reason: Option<String>,
+    /// Swaps between vehicles with the same layout.
+    swaps: i64,
+}
+row!(Show: id, tenant_id, trip_id, event_id, title, venue, status, terms, trip_state, revision,
+    sequence, bus_id, schedule_id, schedule_revision, cancel_reason, swaps);
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TripState {
+    Open,
+    /// A zone has no price.
+    Unpriced,
+    Cancelled,
+    /// Deleted or archived. A new trip with the same id must be published again.
+    Removed,
+}
+text_enum!(TripState);
+
+/// A trip's definition together with its offer.
+#[derive(Serialize, Deserialize)]
+pub struct Terms {
+    /// At least two.
+    pub stops: Vec<Stop>,
+    pub currency: String,
+    pub zones: Vec<PricedZone>,
+    pub waiting_room: bool,
+    pub min_hold_ttl_ms: u64,
+    pub max_hold_ttl_ms: u64,
+    pub max_payment_window_ms: u64,
+    /// As published, for the zones of a later layout. Absent in older rows, as is `incarnation`.
+    prices: Option<Vec<Price>>,
+    pub incarnation: Option<u64>,
+    /// The places of all zones.
+    #[serde(default)]
+    pub capacity: u32,
+    #[serde(default)]
+    time_zones: TimeZones,
+    /// See [`layout_hash`].
+    layout: Option<u64>,
+}
+stored_as!(Terms, String, to_json, from_json);
+
+impl Terms {
+    /// Leaves out zones without a price. The trip must have been read with its seats.
+    pub(super) fn new(trip: &pb::GetTripResponse, offer: &Offer) -> Self {
+        let priced = |zone: &pb::ZoneTotals| {
+            PricedZone::new(&offer.prices, &zone.zone, zone.general_admission)
+        };
+        let rules = trip.rules.unwrap_or_default();
+        let stops = stops_of(trip);
+        Self {
+            time_zones: offer.time_zones.of_stops(&stops),
+            stops,
+            capacity: trip.totals.unwrap_or_default().capacity,
+            currency: offer.currency.clone(),
+            zones: trip.zones.iter().filter_map(priced).collect(),
+            waiting_room: offer.waiting_room,
+            min_hold_ttl_ms: rules.min_hold_ttl_ms,
+            max_hold_ttl_ms: rules.max_hold_ttl_ms,
+            max_payment_window_ms: rules.max_payment_window_ms,
+            prices: Some(offer.prices.clone()),
+            incarnation: Some(trip.incarnation),
+            layout: Some(layout_hash(trip)),
+        }
+    }
+
+    pub fn offer(&self) -> Offer {
+        let by_zone = || self.zones.iter().map(PricedZone::to_price).collect();
+        Offer {
+            currency: self.currency.clone(),
+            prices: self.prices.clone().unwrap_or_else(by_zone),
+            waiting_room: self.waiting_room,
+            close_at_departure: false,
+            time_zones: Arc::new(self.time_zones.clone()),
+        }
+    }
+
+    /// False if the trip was deleted and its id opened again.
+    pub fn describe(&self, trip: &pb::GetTripResponse) -> bool {
+        self.incarnation.is_none_or(|known| known == trip.incarnation)
+    }
+
+    /// Whether the `newer` terms are for other seats.
+    pub fn was_swapped(&self, newer: &Self) -> bool {
+        self.layout.is_some() && self.layout != newer.layout
+    }
+
+    pub(super) fn time_zone(&self, stop: &str, config: &Config) -> TimeZone {
+        self.time_zones.get(stop).or_else(|| config.time_zone().ok()).unwrap_or(TimeZone::UTC)
+    }
+
+    pub fn leg_count(&self) -> u16 {
+        self.stops.len() as u16 - 1
+    }
+
+    /// The requested legs, or the whole trip.
+    pub fn legs(&self, requested: Option<Legs>) -> Result<Legs> {
+        let legs = requested.map_or(Legs::new(0, self.leg_count()), Ok)?;
+        validate::number("to_stop", legs.to().into(), 1..=self.leg_count().into())?;
+        Ok(legs)
+    }
+
+    /// When sales from this stop end. A stop without times uses the next stop that has one.
+    pub fn boarding_ends(&self, stop: u16) -> Option<Time> {
+        self.stops.iter().skip(stop.into()).find_map(|stop| stop.departure.or(stop.arrival))
+    }
+}
+
+pub fn stops_of(trip: &pb::GetTripResponse) -> Vec<Stop> {
+    trip.stops.iter().map(|stop| Stop::from(&as_expected(stop))).collect()
+}
+
+/// A stop with its expected times in place of the planned ones, as the shop shows it.
+pub fn as_expected(stop: &pb::Stop) -> pb::Stop {
+    let time = |expected, planned| if expected == 0 { planned } else { expected };
+    pb::Stop {
+        arrival_ms: time(stop.expected_arrival_ms, stop.arrival_ms),
+        departure_ms: time(stop.expected_departure_ms, stop.departure_ms),
+        expected_arrival_ms: 0,
+        expected_departure_ms: 0,
+        ..stop.clone()
+    }
+}
+
+/// Identifies the seats of a trip, whatever their state.
+pub(super) fn layout_hash(trip: &pb::GetTripResponse) -> u64 {
+    let mut hasher = xxhash_rust::xxh3::Xxh3::new();
+    for seat in &trip.seats {
+        for text in [&seat.name, &seat.zone] {
+            hasher.update(text.as_bytes());
+            hasher.update(&[0]);
+        }
+        hasher.update(&seat.attributes.to_le_bytes());
+    }
+    hasher.digest()
+}
+
+impl Show {
+    /// The local time zone of the stop with this name.
+    pub fn time_zone(&self, stop: &str, config: &Config) -> TimeZone {
+        self.terms.time_zone(stop, config)
+    }
+
+    /// Changes with the layout, and with every vehicle swap.
+    pub fn vehicle(&self) -> Option<u64> {
+        self.terms.layout.map(|layout| layout.wrapping_add_signed(self.swaps))
+    }
+
+    pub fn has_departed(&self, stop: u16) -> bool {
+        self.terms.boarding_ends(stop).is_some_and(Time::has_passed)
+    }
+
+    pub fn sells_from(&self, stop: u16) -> bool {
+        self.is_listed() && !self.has_departed(stop)
+    }
+
+    pub fn is_listed(&self) -> bool {
+        self.status == Status::Published && self.trip_state == TripState::Open
+    }
+}
+
+#[derive(Clone, Serialize, ToSchema)]
+#[schema(as = Show)]
+pub struct ShowView {
+    id: String,
+    trip_id: String,
+    event_id: Option<String>,
+    title: String,
+    venue: String,
+    stops: Vec<Stop>,
+    /// The local time zone of each stop.
+    time_zones: Vec<String>,
+    starts_at: Option<Time>,
+    ends_at: Option<Time>,
+    currency: String,
+    /// The cheapest ticket for the whole trip.
+    min_price: i64,
+    waiting_room: bool,
+}
+
+impl ShowView {
+    pub fn new(show: &Show, config: &Config) -> Self {
+        let terms = &show.terms;
+        let zone = |stop: &Stop| time_zones::name(&show.time_zone(&stop.name, config));
+        let prices = terms.zones.iter().map(|zone| zone.price(terms.leg_count()));
+        Self {
+            id: show.id.clone(),
+            trip_id: show.trip_id.to_string(),
+            event_id: show.event_id.clone(),
+            title: show.title.clone(),
+            venue: show.venue.clone(),
+            stops: terms.stops.clone(),
+            time_zones: terms.stops.iter().map(zone).collect(),
+            starts_at: terms.stops.first().and_then(|stop| stop.departure),
+            ends_at: terms.stops.last().and_then(|stop| stop.arrival),
+            currency: terms.currency.clone(),
+            min_price: prices.min().unwrap_or(0),
+            waiting_room: terms.waiting_room,
+        }
+    }
+}
+
+/// The conditions on which a trip is sold.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Offer {
+    currency: String,
+    pub prices: Vec<Price>,
+    pub(super) waiting_room: bool,
+    pub(super) close_at_departure: bool,
+    time_zones: Arc<TimeZones>,
+}
+
+impl Offer {
+    /// An offer in an ISO 4217 currency, optionally behind a waiting room.
+    ///
+    /// # Errors
+    /// If the currency is unknown.
+    pub fn new(currency: &str, prices: Vec<Price>, waiting_room: bool) -> Result<Self> {
+        money::decimals(currency)?;
+        Ok(Self {
+            currency: currency.to_ascii_uppercase(),
+            prices,
+            waiting_room,
+            close_at_departure: true,
+            time_zones: Arc::default(),
+        })
+    }
+
+    /// Whether publishing switches on the trip's rule of that name, which is the default.
+    #[must_use]
+    pub fn close_at_departure(self, close_at_departure: bool) -> Self {
+        Self { close_at_departure, ..self }
+    }
+
+    pub fn time_zones(self, time_zones: impl Into<Arc<TimeZones>>) -> Self {
+        Self { time_zones: time_zones.into(), ..self }
+    }
+}
+
+/// A trip has at most one show, so its id is derived and either id finds it.
+pub fn id_of(trip: &str) -> String {
+    ids::derive(&["show", trip]).to_string()
+}
+
+pub async fn get(store: &Store, id: &str) -> Result<Show> {
+    find(store, id).await?.ok_or_else(|| Error::not_found("show"))
+}
+
+pub async fn find(store: &Store, id: &str) -> Result<Option<Show>> {
+    sql!("SELECT * FROM shows WHERE id = $1", id).optional(&store.reader).await
+}
+
+/// The trips that are yet to depart or may still be under way.
+pub async fn recent_trips(store: &Store) -> Result<Vec<TripId>> {
+    let select = "SELECT trip_id FROM shows WHERE listed_until > $1
+        UNION ALL SELECT trip_id FROM shows WHERE listed_until IS NULL";
+    let trips = sql!(select, Time::now().minus_s(RECENT_S)).all::<(String,)>(&store.reader).await?;
+    trips.into_iter().map(|(trip,)| Ok(trip.parse()?)).collect()
+}
+
+/// Lowercased here, because SQLite folds only ASCII.
+pub(super) fn search_text<'a>(parts: impl IntoIterator<Item = &'a String>) -> String {
+    let parts = Vec::from_iter(parts.into_iter().map(|part| part.to_lowercase()));
+    parts.join(" ").replace(char::is_control, " ")
+}
+
+/// Matches the `search_text` that contains `text`, given `ESCAPE '!'`.
+pub fn like_pattern(text: &str) -> String {
+    format!("%{}%", text.to_lowercase().replace('!', "!!").replace('%', "!%").replace('_', "!_"))
+}

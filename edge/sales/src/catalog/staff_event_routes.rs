@@ -1,0 +1,101 @@
+//! Routes for an organisation's events. Their shows are edited as catalog trips.
+
+use axum::extract::State;
+use base::error::{Error, Result};
+use base::http::{Created, Data, IdempotencyKey, Json, Page, Paging, Path, Query};
+use client_sdk::new_command_id;
+use identity::orgs::{Member, Staff, can};
+use utoipa_axum::routes;
+
+use super::events::{self, Event, EventRequest};
+use super::performances::{self, ShowRequest};
+use super::shows::ShowView;
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_own_events, create_own_event))
+        .routes(routes!(get_own_event, update_own_event, delete_own_event))
+        .routes(routes!(create_own_show))
+}
+
+async fn own(app: &App, staff: &Member, slug: &str) -> Result<Event> {
+    let event = events::by_slug(&app.store, slug).await?;
+    if event.tenant_id == staff.org.id { Ok(event) } else { Err(Error::not_found("event")) }
+}
+
+/// List the organisation's events, newest first
+#[utoipa::path(get, path = "/api/v1/catalog/events", security(("token" = ["staff:view"])),
+    params(Paging), responses((status = 200, body = Page<Event>)))]
+async fn list_own_events(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Query(paging): Query<Paging>,
+) -> Result<Page<Event>> {
+    let source = "events WHERE tenant_id = $1 AND status <> 'cancelled'";
+    paging.select(&app.store, source, "id DESC", |statement| statement.bind(&staff.org.id)).await
+}
+
+/// Create an event of the organisation
+#[utoipa::path(post, path = "/api/v1/catalog/events", security(("token" = ["staff:catalog"])),
+    responses((status = 201, body = Data<Event>)))]
+async fn create_own_event(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Json(body): Json<EventRequest>,
+) -> Result<Created<Event>> {
+    let event = events::create_in(&app.store, &staff.org.id, &staff.user.id, body).await?;
+    event.map(Created).ok_or_else(events::slug_taken)
+}
+
+/// Read an event of the organisation
+#[utoipa::path(get, path = "/api/v1/catalog/events/{slug}", security(("token" = ["staff:view"])),
+    responses((status = 200, body = Data<Event>)))]
+async fn get_own_event(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Path(slug): Path<String>,
+) -> Result<Data<Event>> {
+    Ok(own(&app, &staff, &slug).await?.into())
+}
+
+/// Update an event of the organisation
+#[utoipa::path(put, path = "/api/v1/catalog/events/{slug}",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Event>)))]
+async fn update_own_event(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(slug): Path<String>,
+    Json(body): Json<EventRequest>,
+) -> Result<Data<Event>> {
+    let event = own(&app, &staff, &slug).await?;
+    Ok(events::update(&app, staff.actor(), &event.id, body).await?.into())
+}
+
+/// Delete an event of the organisation that has no live bookings
+#[utoipa::path(delete, path = "/api/v1/catalog/events/{slug}",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Event>)))]
+async fn delete_own_event(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(slug): Path<String>,
+) -> Result<Data<Event>> {
+    let event = own(&app, &staff, &slug).await?;
+    Ok(events::cancel(&app, staff.actor(), &event.id).await?.into())
+}
+
+/// Schedule a show of the organisation's event
+#[utoipa::path(post, path = "/api/v1/catalog/events/{slug}/shows",
+    security(("token" = ["staff:catalog"])), responses((status = 201, body = Data<ShowView>)))]
+async fn create_own_show(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(slug): Path<String>,
+    key: IdempotencyKey,
+    Json(body): Json<ShowRequest>,
+) -> Result<Created<ShowView>> {
+    let event = own(&app, &staff, &slug).await?;
+    let unique = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
+    let owner = (&event, Some(&staff.org));
+    performances::create(&app, staff.actor(), owner, unique, body).await.map(Created)
+}

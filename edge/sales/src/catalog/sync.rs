@@ -1,0 +1,122 @@
+//! Copies a trip's present definition into its show. The show's revision admits one writer.
+
+use base::error::Result;
+use base::jobs::Payload as _;
+use base::store::columns::to_json;
+use base::store::sql;
+use base::time::Time;
+use client_sdk::ids::TripId;
+use client_sdk::{TripView, pb};
+
+use super::changes;
+use super::shows::{self, Offer, Show, Terms, TripState};
+use crate::app::App;
+
+base::job!(
+    /// The show's bookings may differ from the cluster or from the show.
+    pub FollowShow(String)
+);
+
+/// The columns by which a show is listed.
+pub(super) struct Listed {
+    pub(super) title: String,
+    pub(super) search_text: String,
+    pub(super) starts_at: Option<Time>,
+    pub(super) until: Option<Time>,
+}
+
+impl Listed {
+    pub(super) fn new(trip: &pb::GetTripResponse, terms: &Terms) -> Self {
+        let title = if trip.title.is_empty() { &trip.trip_id } else { &trip.title };
+        let title = title.replace(char::is_control, " ");
+        let names = terms.stops.iter().map(|stop| &stop.name);
+        Self {
+            search_text: shows::search_text(names.chain([&title])),
+            title,
+            starts_at: terms.boarding_ends(0),
+            until: terms.boarding_ends(terms.leg_count() - 1),
+        }
+    }
+}
+
+/// Does nothing if the trip has no show. An `offer` replaces the show's.
+pub async fn run(app: &App, trip: &TripId, offer: Option<&Offer>) -> Result<()> {
+    while let Some(show) = shows::find(&app.store, &shows::id_of(trip.as_str())).await? {
+        let written = match app
+            .cluster
+            .call(trip, |client| client.trip(trip, TripView::with_seats()))
+            .await
+        {
+            Ok(trip) if offer.is_some() || show.terms.describe(&trip) => {
+                write(app, &show, &trip, offer).await?
+            }
+            Err(error) if !error.is(pb::Code::TripNotFound) => return Err(error),
+            _ => remove(app, &show).await?,
+        };
+        if written {
+            app.shows.invalidate();
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// Returns false if another task has written the show since it was read.
+async fn remove(app: &App, show: &Show) -> Result<bool> {
+    let update = "UPDATE shows SET revision = revision + 1, trip_state = 'removed'
+        WHERE id = $1 AND revision = $2";
+    let mut tx = app.store.begin().await?;
+    if sql!(update, show.id, show.revision).execute(&mut *tx).await? == 0 {
+        return Ok(false);
+    }
+    if show.trip_state != TripState::Removed {
+        changes::record(&mut tx, &[&show.id]).await?;
+    }
+    tx.commit().await?;
+    Ok(true)
+}
+
+/// Returns false if another task has written the show since it was read.
+async fn write(
+    app: &App,
+    show: &Show,
+    trip: &pb::GetTripResponse,
+    offer: Option<&Offer>,
+) -> Result<bool> {
+    let terms = Terms::new(trip, offer.unwrap_or(&show.terms.offer()));
+    let state = if trip.cancelled {
+        TripState::Cancelled
+    } else if terms.zones.len() < trip.zones.len() {
+        let trip = &show.trip_id;
+        tracing::warn!(%trip, "a new zone has no price; publish the trip again to sell it");
+        TripState::Unpriced
+    } else {
+        TripState::Open
+    };
+    let update = "UPDATE shows SET revision = revision + 1, trip_state = $3, terms = $4,
+            starts_at = $5, listed_until = $6,
+            title = CASE WHEN event_id IS NULL THEN $7 ELSE title END,
+            search_text = CASE WHEN event_id IS NULL THEN $8 ELSE search_text END
+        WHERE id = $1 AND revision = $2";
+    let Listed { title, search_text, starts_at, until } = Listed::new(trip, &terms);
+    let update =
+        sql!(update, show.id, show.revision, state, terms, starts_at, until, title, search_text);
+    let mut tx = app.store.begin().await?;
+    if update.execute(&mut *tx).await? == 0 {
+        return Ok(false);
+    }
+    let names = |terms: &Terms| Vec::from_iter(terms.zones.iter().map(|zone| zone.name.clone()));
+    if state != show.trip_state
+        || terms.stops != show.terms.stops
+        || show.terms.was_swapped(&terms)
+        || names(&terms) != names(&show.terms)
+        || show.event_id.is_none() && title != show.title
+    {
+        FollowShow(show.id.clone()).job(&show.tenant_id).unique().enqueue(&mut tx).await?;
+    }
+    if state != show.trip_state || to_json(&terms) != to_json(&show.terms) {
+        changes::record(&mut tx, &[&show.id]).await?;
+    }
+    app.store.commit_jobs(tx).await?;
+    Ok(true)
+}

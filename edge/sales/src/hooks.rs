@@ -1,0 +1,31 @@
+//! The points at which the services above take part in a sale.
+
+use std::sync::Arc;
+
+use base::error::Result;
+use base::store::Transaction;
+use client_sdk::pb;
+use futures::future::BoxFuture;
+
+use crate::admission::limits::BuyerLimits;
+use crate::ids::OrderId;
+use crate::orders::Order;
+
+pub type Hook<'a, T> = BoxFuture<'a, Result<T>>;
+
+pub trait Hooks: Send + Sync {
+    /// The limits that an organisation sets for each buyer. This is on the path of a reservation.
+    fn buyer_limits(self: Arc<Self>, tenant: &str) -> Hook<'_, BuyerLimits>;
+
+    /// Checks a paid order before its seats are confirmed. Returns false if it must not go on.
+    fn screen(self: Arc<Self>, order: &Order) -> Hook<'_, bool>;
+
+    /// Whether the order must wait for staff. Runs under the order's lock.
+    fn is_under_review<'a>(&self, tx: &'a mut Transaction, order: OrderId) -> Hook<'a, bool>;
+
+    /// A paid order has ended before it was confirmed. Runs under the order's lock.
+    fn withdrawn<'a>(&self, tx: &'a mut Transaction, order: OrderId) -> Hook<'a, ()>;
+
+    /// Sees every change of the cluster at least once, after the catalog has.
+    fn changed(self: Arc<Self>, changes: &[pb::FeedChange]) -> Hook<'_, ()>;
+}

@@ -1,0 +1,103 @@
+//! The ids of orders and their parts. A booking has the id of its hold.
+
+use std::fmt;
+use std::str::FromStr;
+
+use base::error::{Error, Result};
+use base::ids;
+use client_sdk::ids::{CommandId, HoldId};
+
+/// A return trip with two changes each way.
+pub const MAX_BOOKINGS: usize = 6;
+
+/// Stores and serialises an id by its text.
+macro_rules! as_text {
+    ($name:ident) => {
+        base::stored_as!($name, String, ToString::to_string, |text: String| Ok(text.parse()?));
+
+        impl serde::Serialize for $name {
+            fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.collect_str(self)
+            }
+        }
+    };
+}
+
+/// A malformed id is reported as a missing `$noun`.
+macro_rules! uuid {
+    ($(#[$doc:meta])* $name:ident($inner:ty), $noun:literal) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub struct $name($inner);
+        as_text!($name);
+
+        impl fmt::Display for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                self.0.fmt(f)
+            }
+        }
+
+        impl FromStr for $name {
+            type Err = Error;
+
+            fn from_str(text: &str) -> Result<Self> {
+                text.parse().map(Self).map_err(|_| Error::not_found($noun))
+            }
+        }
+    };
+}
+
+uuid!(OrderId(HoldId), "order");
+uuid!(PaymentId(CommandId), "payment");
+uuid!(RefundId(CommandId), "refund");
+
+impl OrderId {
+    pub fn of_first_booking(id: HoldId) -> Self {
+        Self(id)
+    }
+
+    pub fn booking(self, position: usize) -> HoldId {
+        if position == 0 { self.0 } else { self.derive("journey", position).into() }
+    }
+
+    /// The ids that the order's bookings can have, in travel order.
+    pub fn bookings(self) -> impl Iterator<Item = HoldId> {
+        (0..MAX_BOOKINGS).map(move |position| self.booking(position))
+    }
+
+    pub fn payment(self, attempt: u32) -> PaymentId {
+        PaymentId(self.derive("payment", attempt))
+    }
+
+    pub fn refund(self, number: usize) -> RefundId {
+        RefundId(self.derive("refund", number))
+    }
+
+    fn derive(self, part: &str, number: impl ToString) -> CommandId {
+        ids::derive(&[part, &self.to_string(), &number.to_string()])
+    }
+}
+
+/// `BOOKING.NUMBER`, counted from 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TicketId {
+    pub booking: HoldId,
+    pub number: u32,
+}
+as_text!(TicketId);
+
+impl fmt::Display for TicketId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.booking, self.number)
+    }
+}
+
+impl FromStr for TicketId {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self> {
+        let parts = text.split_once('.').and_then(|(id, n)| id.parse().ok().zip(n.parse().ok()));
+        let (booking, number) = parts.ok_or_else(|| Error::not_found("ticket"))?;
+        Ok(Self { booking, number })
+    }
+}

@@ -1,0 +1,37 @@
+//! Checks that trips can be travelled one after the other and paid together.
+
+use base::error::{Error, Result};
+
+use crate::admission::items::{Item, ReserveRequest, in_trip};
+use crate::app::App;
+use crate::ids::MAX_BOOKINGS;
+
+pub(super) async fn resolve(app: &App, requests: Vec<ReserveRequest>) -> Result<Vec<Item>> {
+    let trips = requests.len();
+    if !(1..=MAX_BOOKINGS).contains(&trips) {
+        return Err(Error::invalid("trips", format!("a journey has 1 to {MAX_BOOKINGS} trips")));
+    }
+    let mut items = Vec::new();
+    for (position, request) in requests.into_iter().enumerate() {
+        let item = Item::resolve(app, request).await.map_err(|e| in_trip(e, position, trips))?;
+        if let Some(reason) = items.last().and_then(|previous| mismatch(previous, &item)) {
+            let error = Error::invalid(&format!("trips[{position}]"), reason);
+            return Err(in_trip(error, position, trips));
+        }
+        items.push(item);
+    }
+    Ok(items)
+}
+
+/// The stops need not be the same: a passenger can change stations or return from elsewhere.
+fn mismatch(previous: &Item, next: &Item) -> Option<String> {
+    let (before, after) = (&previous.show.terms, &next.show.terms);
+    if before.currency != after.currency {
+        return Some(format!("is sold in {}, not in {}", after.currency, before.currency));
+    }
+    let end = before.stops.get(usize::from(previous.legs.to()))?;
+    let (arrival, departure) =
+        (end.arrival.or(end.departure)?, after.boarding_ends(next.legs.from())?);
+    (departure < arrival)
+        .then(|| format!("departs at {departure}, before the previous trip arrives at {arrival}"))
+}

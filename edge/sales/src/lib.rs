@@ -1,0 +1,16 @@
+//! The catalog, prices, orders, tickets and payments.
+//!
+//! A layer of `seatgrid-edge`, with no stable API of its own.
+
+pub mod admission;
+pub mod app;
+pub mod catalog;
+pub mod follower;
+pub mod hooks;
+pub mod ids;
+pub mod journeys;
+pub mod orders;
+pub mod payments;
+pub mod pricing;
+pub mod rules;
+pub mod tickets;

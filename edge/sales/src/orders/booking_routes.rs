@@ -1,0 +1,125 @@
+//! Routes for a user's bookings.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use base::error::{Code, Result};
+use base::http::{Data, Empty, Json, Page, Paging, Path, Query};
+use base::store::Statement;
+use base::time::Time;
+use identity::auth::{Principal, SignedIn};
+use utoipa_axum::routes;
+
+use super::bookings::{self, Booking, BookingStatus};
+use super::cancellation::cancel_as;
+use super::{BookingView, deadlines, saga, sync};
+use crate::app::{App, Routes};
+use crate::orders;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_bookings))
+        .routes(routes!(list_pending_bookings))
+        .routes(routes!(get_booking))
+        .routes(routes!(cancel_booking))
+}
+
+pub(super) fn confirm_route() -> Routes {
+    Routes::new().routes(routes!(confirm_booking))
+}
+
+/// List the user's bookings, newest first
+#[utoipa::path(get, path = "/api/v1/bookings", security(("token" = [])), params(Paging),
+    responses((status = 200, body = Page<BookingView>)))]
+async fn list_bookings(
+    State(app): State<App>,
+    SignedIn(user): SignedIn,
+    Query(paging): Query<Paging>,
+) -> Result<Page<BookingView>> {
+    list(&app, &user, paging, None).await
+}
+
+/// List the user's reservations that await payment
+#[utoipa::path(get, path = "/api/v1/bookings/pending", security(("token" = [])), params(Paging),
+    responses((status = 200, body = Page<BookingView>)))]
+async fn list_pending_bookings(
+    State(app): State<App>,
+    SignedIn(user): SignedIn,
+    Query(paging): Query<Paging>,
+) -> Result<Page<BookingView>> {
+    list(&app, &user, paging, Some(Time::now())).await
+}
+
+async fn list(
+    app: &App,
+    user: &Principal,
+    paging: Paging,
+    pending_at: Option<Time>,
+) -> Result<Page<BookingView>> {
+    deadlines::refresh_user(app, &user.id).await?;
+    let source = "bookings WHERE user_id = $1
+        AND ($2 IS NULL OR status IN ('reserved', 'paying') AND expires_at > $2)";
+    let bind = |statement: Statement| statement.bind(&user.id).bind(&pending_at);
+    let page: Page<Booking> =
+        paging.select(&app.store, source, "created_at DESC, id", bind).await?;
+    let mut views = Vec::new();
+    for booking in &page.data {
+        views.push(booking.view(app).await?);
+    }
+    Ok(page.with(views))
+}
+
+/// Read a booking
+#[utoipa::path(get, path = "/api/v1/bookings/{id}", security(("token" = [])),
+    responses((status = 200, body = Data<BookingView>)))]
+async fn get_booking(
+    State(app): State<App>,
+    SignedIn(user): SignedIn,
+    Path(id): Path<String>,
+) -> Result<Data<BookingView>> {
+    let booking = bookings::get_if(&app.store, &id, |owner| user.is_admin_or(owner)).await?;
+    let id = booking.id;
+    let show = app.shows.get(&booking.show_id).await?;
+    let order = deadlines::current_order(&app, booking).await?;
+    Ok(order.view(order.booking(id)?, &show).into())
+}
+
+/// Confirm a paid booking, with its journey, without waiting for the provider's webhook
+#[utoipa::path(post, path = "/api/v1/bookings/{id}/confirm", security(("token" = [])),
+    responses((status = 200, body = Data<BookingView>),
+        (status = 202, body = Data<BookingView>, description = "Paid and under review")))]
+async fn confirm_booking(
+    State(app): State<App>,
+    SignedIn(user): SignedIn,
+    Path(id): Path<String>,
+) -> Result<(StatusCode, Data<BookingView>)> {
+    let booking = bookings::get_if(&app.store, &id, |owner| user.id == owner).await?;
+    for payment in orders::get(&app.store, booking.order_id()).await?.payments {
+        if !payment.status.is_captured() {
+            saga::sync_payment(&app, payment.id).await?;
+        }
+    }
+    saga::confirm_order(&app, booking.order_id()).await?;
+    deadlines::current_order(&app, bookings::get(&app.store, booking.id).await?).await?;
+    let booking = sync::ensure_places(&app, booking.id).await?;
+    let status = match booking.status {
+        BookingStatus::Confirmed => StatusCode::OK,
+        BookingStatus::Review | BookingStatus::Confirming => StatusCode::ACCEPTED,
+        _ => return Err(Code::PAYMENT_FAILED.error("the booking has no successful payment")),
+    };
+    Ok((status, booking.view(&app).await?.into()))
+}
+
+/// Cancel a booking and refund it. A journey that is not confirmed yet is cancelled whole
+#[utoipa::path(post, path = "/api/v1/bookings/{id}/cancel", security(("token" = [])),
+    responses((status = 200, body = Data<BookingView>)))]
+async fn cancel_booking(
+    State(app): State<App>,
+    SignedIn(user): SignedIn,
+    Path(id): Path<String>,
+    Json(_body): Json<Empty>,
+) -> Result<Data<BookingView>> {
+    let booking = bookings::get_if(&app.store, &id, |owner| user.is_admin_or(owner)).await?;
+    let id = booking.id;
+    cancel_as(&app, &user, &orders::of(&app.store, booking).await?, Some(id)).await?;
+    Ok(bookings::get(&app.store, id).await?.view(&app).await?.into())
+}

@@ -1,0 +1,199 @@
+//! Bookings: the places of an order on one trip.
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use base::error::{Code, Error, Result};
+use base::store::bulk_insert::BulkInsert;
+use base::store::{Statement, Store, Transaction, row, sql, text_enum};
+use base::time::Time;
+use client_sdk::ids::HoldId;
+use client_sdk::pb;
+use serde::{Deserialize, Serialize};
+use unicode_normalization::UnicodeNormalization as _;
+use utoipa::ToSchema;
+
+use super::ride::Ride;
+use crate::ids::{OrderId, PaymentId};
+use crate::payments::records::PaymentStatus;
+use crate::pricing::Fares;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum BookingStatus {
+    Reserved,
+    Paying,
+    Confirming,
+    /// Paid, and sold in the cluster, but waiting for a fraud review.
+    Review,
+    Confirmed,
+    Cancelled,
+    Expired,
+}
+text_enum!(BookingStatus);
+
+/// If some of its tickets are void, the seats, fares and amount are those of the others.
+#[derive(Clone, PartialEq)]
+pub struct Booking {
+    pub id: HoldId,
+    pub tenant_id: String,
+    /// The order's id, if it has several bookings.
+    pub journey_id: Option<OrderId>,
+    pub user_id: String,
+    pub show_id: String,
+    /// A hash of the request, to recognise a reused idempotency key.
+    pub fingerprint: i64,
+    /// The fencing token of the grant that created the row.
+    pub fence: i64,
+    pub seats: Vec<String>,
+    pub zone: Option<String>,
+    pub quantity: u32,
+    pub from_stop: u16,
+    pub to_stop: u16,
+    pub ride: Ride,
+    pub fares: Fares,
+    pub amount: i64,
+    pub currency: String,
+    /// `Expired` is stored only when the seats are lost for good. See [`Self::visible_status`].
+    pub status: BookingStatus,
+    pub payment_id: Option<PaymentId>,
+    /// `Refunding` or `Refunded`, if the booking ended after it was paid.
+    pub refund_status: Option<PaymentStatus>,
+    pub end_reason: Option<String>,
+    pub expires_at: Time,
+    pub created_at: Time,
+    /// The trace context of the reservation, if it was sampled.
+    pub traceparent: Option<String>,
+}
+row!(Booking: id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone,
+    quantity, from_stop, to_stop, ride, fares, amount, currency, status, payment_id,
+    refund_status, end_reason, expires_at, created_at, traceparent);
+
+impl Booking {
+    pub fn order_id(&self) -> OrderId {
+        self.journey_id.unwrap_or(OrderId::of_first_booking(self.id))
+    }
+
+    /// Whether a captured payment would be applied to this booking, even after its expiry.
+    pub fn is_unpaid(&self) -> bool {
+        matches!(self.status, BookingStatus::Reserved | BookingStatus::Paying)
+    }
+
+    pub fn has_ended(&self) -> bool {
+        matches!(self.status, BookingStatus::Cancelled | BookingStatus::Expired)
+    }
+
+    /// Whether the cluster's hold has exactly the places that were priced.
+    pub fn matches(&self, hold: &pb::GetHoldResponse) -> bool {
+        let legs = pb::Legs { from: self.from_stop.into(), to: self.to_stop.into() };
+        let same_places = if self.seats.is_empty() {
+            self.zone.as_ref() == Some(&hold.zone) && self.quantity == hold.quantity
+        } else {
+            let normalized = |seat: &String| String::from_iter(seat.nfc());
+            let names = |seats: &[String]| BTreeSet::from_iter(seats.iter().map(normalized));
+            self.seats == hold.seats || names(&self.seats) == names(&hold.seats)
+        };
+        same_places && hold.legs == Some(legs)
+    }
+
+    /// False for a hold that was transferred, which the shop must leave alone.
+    pub(super) fn owns(&self, hold: &pb::GetHoldResponse) -> bool {
+        hold.buyer_id == self.user_id
+    }
+
+    pub fn visible_status(&self) -> BookingStatus {
+        if self.is_unpaid() && self.expires_at.has_passed() {
+            BookingStatus::Expired
+        } else {
+            self.status
+        }
+    }
+
+    pub fn ensure_live(&self) -> Result<()> {
+        match self.visible_status() {
+            BookingStatus::Expired => Err(expired()),
+            BookingStatus::Cancelled => Err(cancelled()),
+            _ => Ok(()),
+        }
+    }
+}
+
+pub fn expired() -> Error {
+    Code::RESERVATION_EXPIRED.error("the reservation has expired")
+}
+
+pub fn cancelled() -> Error {
+    Code::BOOKING_CANCELLED.error("the booking was cancelled")
+}
+
+pub fn departed() -> Error {
+    Code::from(pb::Code::SaleClosed).error("the sale has ended")
+}
+
+pub async fn get(store: &Store, id: HoldId) -> Result<Booking> {
+    let booking = sql!("SELECT * FROM bookings WHERE id = $1", id).optional(&store.reader).await?;
+    booking.ok_or_else(|| Error::not_found("booking"))
+}
+
+/// A booking whose owner passes `allowed`. Other bookings look as if they did not exist.
+pub async fn get_if(store: &Store, id: &str, allowed: impl Fn(&str) -> bool) -> Result<Booking> {
+    let booking = get(store, id.parse().map_err(|_| Error::not_found("booking"))?).await?;
+    if allowed(&booking.user_id) { Ok(booking) } else { Err(Error::not_found("booking")) }
+}
+
+pub async fn count_active(store: &Store) -> Result<i64> {
+    let select =
+        "SELECT COUNT(*) FROM bookings WHERE expires_at > $1 AND status IN ('reserved', 'paying')";
+    sql!(select, Time::now()).count(&store.reader).await
+}
+
+pub async fn exists(store: &Store, id: HoldId) -> Result<bool> {
+    Ok(sql!("SELECT COUNT(*) FROM bookings WHERE id = $1", id).count(&store.reader).await? > 0)
+}
+
+static INSERT: LazyLock<BulkInsert> = LazyLock::new(|| {
+    let columns = "id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone, \
+        quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at, traceparent, \
+        ride";
+    BulkInsert::new("bookings", columns, "ON CONFLICT DO NOTHING RETURNING id")
+});
+
+/// Returns the ids of those that are new.
+pub async fn insert(tx: &mut Transaction, bookings: &[&Booking]) -> Result<Vec<String>> {
+    INSERT.run(tx, bookings, bind).await
+}
+
+fn bind(insert: Statement, row: &&Booking) -> Statement {
+    insert
+        .bind(&row.id)
+        .bind(&row.tenant_id)
+        .bind(&row.journey_id)
+        .bind(&row.user_id)
+        .bind(&row.show_id)
+        .bind(&row.fingerprint)
+        .bind(&row.fence)
+        .bind(&row.seats)
+        .bind(&row.zone)
+        .bind(&row.quantity)
+        .bind(&row.from_stop)
+        .bind(&row.to_stop)
+        .bind(&row.fares)
+        .bind(&row.amount)
+        .bind(&row.currency)
+        .bind(&row.expires_at)
+        .bind(&row.created_at)
+        .bind(&row.traceparent)
+        .bind(&row.ride)
+}
+
+pub(super) async fn update(tx: &mut Transaction, booking: &Booking) -> Result<()> {
+    let update = "UPDATE bookings SET status = $2, payment_id = $3, expires_at = $4,
+            refund_status = $5, end_reason = $6, seats = $7, zone = $8, quantity = $9,
+            from_stop = $10, to_stop = $11, ride = $12, fares = $13, amount = $14
+        WHERE id = $1";
+    let Booking { id, status, payment_id, expires_at, refund_status, end_reason, .. } = booking;
+    let Booking { seats, zone, quantity, from_stop, to_stop, ride, fares, amount, .. } = booking;
+    let update = sql!(update, id, status, payment_id, expires_at, refund_status, end_reason, seats);
+    let update = update.bind(zone).bind(quantity).bind(from_stop).bind(to_stop).bind(ride);
+    update.bind(fares).bind(amount).execute(&mut **tx).await.map(drop)
+}

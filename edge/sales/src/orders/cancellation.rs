@@ -1,0 +1,77 @@
+//! Cancelling, by the buyer or on the operator's side.
+
+use base::crash;
+use base::error::{Code, Result};
+use base::time::Time;
+use client_sdk::ids::HoldId;
+use identity::accounts::users::Role;
+use identity::audit::{self, Actor};
+use identity::auth::Principal;
+use serde_json::json;
+
+use super::bookings::{self, Booking, BookingStatus};
+use super::change::CANCELLED;
+use super::locked::{self, Locked};
+use super::tickets::{TICKET_USED, TicketState};
+use super::{Order, saga, sync};
+use crate::app::App;
+
+/// Ends a booking in any status and refunds it, once however often this is called. The rest of a
+/// confirmed journey stays booked. `reason` is shown to the buyer.
+pub async fn end_booking(app: &App, booking: HoldId, reason: &str) -> Result<()> {
+    let booking = bookings::get(&app.store, booking).await?;
+    if booking.has_ended() {
+        return Ok(());
+    }
+    locked::update(app, booking.order_id(), |it| it.cancel(Some(booking.id), reason)).await
+}
+
+/// Cancels the order, or `only` one of its bookings, for its buyer or an admin. The seats are
+/// normally free when this returns; otherwise a job frees them.
+pub async fn cancel_as(
+    app: &App,
+    user: &Principal,
+    order: &Order,
+    only: Option<HoldId>,
+) -> Result<()> {
+    for booking in order.affected(only) {
+        sync::try_now(app, booking.id).await;
+    }
+    let mut locked = Locked::begin(app, order.id()).await?;
+    if locked.change.order.status() == BookingStatus::Confirming {
+        return Err(Code::CONFLICT.error("the booking is being confirmed; retry shortly"));
+    }
+    let mut ending = Vec::from_iter(locked.change.order.affected(only).into_iter().cloned());
+    // Two cancellations then lock the audit logs in the same order.
+    ending.sort_by(|a, b| a.tenant_id.cmp(&b.tenant_id));
+    for booking in &ending {
+        if user.role != Role::Admin {
+            ensure_returnable(&locked.change.order, booking)?;
+        }
+        if user.id != booking.user_id {
+            let (actor, id) = (Actor::user(&booking.tenant_id, &user.id), booking.id.to_string());
+            let details = json!({"amount": booking.amount, "currency": booking.currency});
+            audit::record(&mut locked.tx, actor, "booking.cancel", &id, details).await?;
+        }
+    }
+    locked.change.cancel(only, CANCELLED);
+    locked.commit().await?;
+    crash::point("cancel_recorded");
+    for booking in &ending {
+        if let Err(error) = saga::release_seats(app, booking.id).await {
+            tracing::warn!(booking = %booking.id, %error, "seats will be released later");
+        }
+    }
+    Ok(())
+}
+
+/// Keeps a buyer from travelling and then taking a refund.
+fn ensure_returnable(order: &Order, booking: &Booking) -> Result<()> {
+    if booking.status == BookingStatus::Confirmed && booking.ride.has_started(Time::now()) {
+        return Err(Code::FORBIDDEN.error("a ticket cannot be cancelled after its start time"));
+    }
+    if order.tickets_of(booking.id).any(|ticket| ticket.state == TicketState::Used) {
+        return Err(TICKET_USED.error("a booking cannot be cancelled after check-in"));
+    }
+    Ok(())
+}

@@ -1,0 +1,63 @@
+//! The cluster extends holds by the length of an outage, so a stored deadline can be too early.
+
+use std::time::Duration;
+
+use base::error::Result;
+use base::store::sql;
+use base::time::Time;
+use client_sdk::pb::HoldState;
+use futures::future::join_all;
+
+use super::Order;
+use super::bookings::Booking;
+use crate::app::App;
+use crate::orders;
+
+/// The highest `retention.max_outage_credit_s` of a node.
+const MAX_OVERDUE_S: u32 = 86_400;
+/// A list shows the stored deadlines rather than wait for a shard that is down.
+const LIST_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The booking's order. Its deadline is read from the cluster if the stored one has passed.
+pub async fn current_order(app: &App, booking: Booking) -> Result<Order> {
+    let booking = super::sync::with_show(app, booking).await?;
+    let mut order = orders::of(&app.store, booking).await?;
+    let overdue = Time::now().minus_s(MAX_OVERDUE_S)..=Time::now();
+    if !order.first().is_unpaid() || !overdue.contains(&order.first().expires_at) {
+        return Ok(order);
+    }
+    let Some(deadline) = earliest_deadline(app, &order).await? else { return Ok(order) };
+    let update = "UPDATE bookings SET expires_at = $2 WHERE (id = $1 OR journey_id = $1)
+        AND expires_at < $2 AND status IN ('reserved', 'paying')";
+    sql!(update, order.id(), deadline).execute(&app.store.writer).await?;
+    order.bookings.iter_mut().for_each(|booking| booking.expires_at = deadline);
+    Ok(order)
+}
+
+/// `None` if a hold has ended or changed.
+async fn earliest_deadline(app: &App, order: &Order) -> Result<Option<Time>> {
+    let mut deadlines = Vec::new();
+    for booking in &order.bookings {
+        let show = app.shows.get(&booking.show_id).await?;
+        match app.cluster.find_hold(&show.trip_id, booking.id).await? {
+            Some(hold)
+                if matches!(hold.state(), HoldState::Held | HoldState::Paying)
+                    && booking.matches(&hold) =>
+            {
+                deadlines.push(Time(hold.expires_at_ms.cast_signed()));
+            }
+            _ => return Ok(None),
+        }
+    }
+    Ok(deadlines.into_iter().min())
+}
+
+/// Refreshes the user's most recently overdue reservations, as far as the cluster answers.
+pub async fn refresh_user(app: &App, user: &str) -> Result<()> {
+    let select = "SELECT * FROM bookings WHERE user_id = $1 AND status IN ('reserved', 'paying')
+        AND id = COALESCE(journey_id, id) AND expires_at <= $2 ORDER BY expires_at DESC LIMIT 20";
+    let overdue: Vec<Booking> = sql!(select, user, Time::now()).all(&app.store.reader).await?;
+    let refreshed = join_all(overdue.into_iter().map(|booking| current_order(app, booking)));
+    drop(tokio::time::timeout(LIST_TIMEOUT, refreshed).await);
+    Ok(())
+}

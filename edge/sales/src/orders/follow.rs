@@ -1,0 +1,188 @@
+//! The one function that makes tickets follow the cluster. It is pure; `sync.rs` gives it its input.
+
+use std::collections::{BTreeMap, HashMap};
+
+use base::time::Time;
+use client_sdk::ids::HoldId;
+use unicode_normalization::UnicodeNormalization as _;
+
+use super::bookings::{Booking, BookingStatus};
+use super::change::{Change, Effect};
+use super::events::EventKind;
+use super::notices::Notice;
+use super::ride::Ride;
+use super::tickets::{self, Ticket, TicketState};
+
+const TRANSFERRED: &str = "the booking was transferred to another buyer";
+const PLACES_CANCELLED: &str = "the operator cancelled part of the booking";
+/// Passengers who have checked in wait out a shorter delay. After this one they come again.
+const POSTPONEMENT_S: u32 = 6 * 3600;
+
+/// What the cluster has of one booking.
+pub(super) struct Observation {
+    pub(super) hold: Hold,
+    /// The booking's own if its stops or its trip are gone.
+    pub(super) ride: Ride,
+    pub(super) is_event: bool,
+    /// When the places were lost, if the feed has reported that, and otherwise now.
+    pub(super) at: Time,
+}
+
+pub(super) enum Hold {
+    Live {
+        places: Vec<Place>,
+        from_stop: u16,
+        to_stop: u16,
+    },
+    Transferred,
+    Cancelled,
+    TripCancelled {
+        explanation: Option<String>,
+    },
+    TripDeleted,
+    /// Nothing reports an end. The hold has expired, its trip is archived, or the cluster is a
+    /// restored or a wrong one.
+    Missing,
+}
+
+#[derive(Clone)]
+pub(super) struct Place {
+    /// `None` for general admission.
+    pub(super) seat: Option<String>,
+    /// `None` if the zone is not on sale.
+    pub(super) zone: Option<String>,
+}
+
+impl Change {
+    /// Voids, reissues, refunds and announces whatever differs from the cluster. A second call
+    /// with the same observation changes nothing.
+    pub(super) fn follow(&mut self, id: HoldId, seen: &Observation) {
+        let Some(old) = self.order.booking(id).ok().filter(|it| !it.has_ended()).cloned() else {
+            return;
+        };
+        let whole = if seen.is_event { "the show was cancelled" } else { "the trip was cancelled" };
+        let cancelled = |whole_trip, explanation| Notice::Cancelled { whole_trip, explanation };
+        let is_ticketed = old.status == BookingStatus::Confirmed;
+        let (reason, notice) = match &seen.hold {
+            &Hold::Live { ref places, from_stop, to_stop } => {
+                let new = Booking { from_stop, to_stop, ride: seen.ride.clone(), ..old.clone() };
+                if is_ticketed {
+                    return self.move_tickets(old, new, places, seen);
+                }
+                return self.move_reservation(&old, new, places);
+            }
+            Hold::Missing => return,
+            // A ride that has taken place stays paid.
+            _ if is_ticketed && seen.ride.is_over(seen.at) => return,
+            // Deleting a trip that has left only clears it away.
+            Hold::TripDeleted if is_ticketed && seen.ride.has_started(seen.at) => return,
+            Hold::TripDeleted => (whole, cancelled(true, None)),
+            Hold::TripCancelled { explanation } => (whole, cancelled(true, explanation.clone())),
+            Hold::Cancelled => ("the operator cancelled the booking", cancelled(false, None)),
+            Hold::Transferred => (TRANSFERRED, Notice::voided(&old, TRANSFERRED)),
+        };
+        if !old.is_unpaid() {
+            self.effects.push(Effect::Announce(id, notice));
+        }
+        self.cancel(Some(id), reason);
+    }
+
+    /// A reservation that has lost some places stays as it is, and cannot be confirmed.
+    fn move_reservation(&mut self, old: &Booking, mut new: Booking, places: &[Place]) {
+        if places.len() == old.quantity as usize {
+            let priced = tickets::issue(old);
+            let (moved, _) = assign(priced.clone(), places);
+            if moved != priced {
+                tickets::summarize(&mut new, &moved);
+            }
+            self.replace(new);
+        }
+    }
+
+    fn move_tickets(
+        &mut self,
+        old: Booking,
+        mut new: Booking,
+        places: &[Place],
+        seen: &Observation,
+    ) {
+        let live =
+            Vec::from_iter(self.order.tickets_of(old.id).filter(|it| !it.is_void()).cloned());
+        let (mut kept, mut lost) = assign(live.clone(), places);
+        if !lost.is_empty() && new.ride.is_over(seen.at) {
+            (kept, lost) = (live.clone(), Vec::new());
+        }
+        if kept != live {
+            tickets::summarize(&mut new, &kept);
+        }
+        for ticket in &mut kept {
+            let came_for = ticket.scan.as_ref().and_then(|scan| scan.starts_at);
+            if came_for.is_some_and(|at| new.ride.starts_at >= Some(at.plus_s(POSTPONEMENT_S))) {
+                ticket.undo_check_in();
+            }
+        }
+        self.void(&old, &mut lost);
+        let stayed =
+            live.into_iter().filter(|it| lost.binary_search_by_key(&it.id, |it| it.id).is_err());
+        let former_seats = Vec::from_iter(stayed.filter_map(|ticket| ticket.seat));
+        let mut updated = BTreeMap::from_iter(kept.into_iter().chain(lost).map(|it| (it.id, it)));
+        for ticket in &mut self.order.tickets {
+            if let Some(new) = updated.remove(&ticket.id) {
+                *ticket = new;
+            }
+        }
+        if new != old {
+            self.effects.push(Effect::RenderTickets(old.id));
+        }
+        // Another seating plan matters to an event's visitors only if their seats move.
+        let swapped = old.ride.was_swapped_for(&new.ride) && !seen.is_event;
+        let matters = swapped
+            || former_seats != new.seats
+            || !old.ride.has_times_of(&new.ride)
+            || old.ride.venue != new.ride.venue;
+        if matters && !(old.ride.is_over(self.now) && new.ride.is_over(self.now)) {
+            let notice = Notice::Changed { former: old.ride.into(), former_seats, swapped };
+            self.effects.push(Effect::Announce(old.id, notice));
+        }
+        self.replace(new);
+    }
+
+    fn void(&mut self, booking: &Booking, lost: &mut [Ticket]) {
+        let Some(payment) = booking.payment_id.filter(|_| !lost.is_empty()) else { return };
+        lost.iter_mut().for_each(|ticket| ticket.state = TicketState::Void);
+        let mut part = booking.clone();
+        tickets::summarize(&mut part, lost);
+        self.log(EventKind::Cancelled, &part);
+        self.effects.push(Effect::Announce(booking.id, Notice::voided(&part, PLACES_CANCELLED)));
+        self.refund(payment, &part, PLACES_CANCELLED);
+    }
+}
+
+/// Returns the tickets on their present places, and those without one, each sorted by number.
+///
+/// A ticket keeps a seat that the booking still has. If there are too few other places, unused
+/// tickets go first, and among those the dearest, which favours the buyer.
+fn assign(tickets: Vec<Ticket>, places: &[Place]) -> (Vec<Ticket>, Vec<Ticket>) {
+    let name = |seat: &Option<String>| seat.as_ref().map(|seat| String::from_iter(seat.nfc()));
+    let named = places.iter().zip(0..).filter_map(|(place, at)| Some((name(&place.seat)?, at)));
+    let positions: HashMap<String, usize> = named.collect();
+    let mut vacant = Vec::from_iter(places.iter().map(Some));
+    let (mut kept, mut others) = (Vec::new(), Vec::new());
+    for ticket in tickets {
+        match name(&ticket.seat).and_then(|seat| vacant[*positions.get(&seat)?].take()) {
+            Some(place) => {
+                kept.push(Ticket { zone: place.zone.clone().unwrap_or(ticket.zone), ..ticket })
+            }
+            None => others.push(ticket),
+        }
+    }
+    others.sort_by_key(|ticket| (ticket.state != TicketState::Used, ticket.price));
+    let mut lost = others.split_off(others.len().min(places.len() - kept.len()));
+    others.sort_by_key(|ticket| ticket.id);
+    for (ticket, place) in others.into_iter().zip(vacant.into_iter().flatten().cloned()) {
+        kept.push(Ticket { seat: place.seat, zone: place.zone.unwrap_or(ticket.zone), ..ticket });
+    }
+    kept.sort_by_key(|ticket| ticket.id);
+    lost.sort_by_key(|ticket| ticket.id);
+    (kept, lost)
+}

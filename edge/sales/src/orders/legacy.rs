@@ -1,0 +1,162 @@
+//! Gives the bookings of schema 9 and before their rides, orders, tickets and refunds.
+
+use base::config::Config;
+use base::error::{Error, Result};
+use base::store::{Store, Transaction, row, sql};
+use base::time::Time;
+use client_sdk::ids::HoldId;
+use gateway::inventory::views::Stop;
+
+use super::bookings::{Booking, BookingStatus};
+use super::change::CANCELLED;
+use super::refunds::{Refund, RefundState};
+use super::ride::Ride;
+use super::tickets::{self, Scan, TicketState};
+use super::{Order, rows};
+use crate::catalog::shows::Show;
+use crate::ids::{OrderId, TicketId};
+use crate::payments::records::PaymentStatus;
+use crate::pricing::{Fare, Fares, Passenger};
+
+const BATCH_BOOKINGS: u32 = 500;
+
+struct OldBooking {
+    id: HoldId,
+    show_id: String,
+    from_stop: u16,
+    to_stop: u16,
+    /// JSON. Set if the trip had got other stops, or its id another trip, after the hold ended.
+    former_stops: Option<String>,
+}
+row!(OldBooking: id, show_id, from_stop, to_stop, former_stops);
+
+struct CheckIn {
+    id: TicketId,
+    inspector_id: String,
+    request_id: Option<String>,
+    checked_in_at: Time,
+}
+row!(CheckIn: id, inspector_id, request_id, checked_in_at);
+
+/// Continues where a crash has stopped it.
+pub async fn migrate(store: &Store, config: &Config) -> Result<()> {
+    let select = "SELECT COALESCE(journey_id, id) FROM bookings WHERE ride IS NULL
+        ORDER BY id LIMIT $1";
+    let mut done = 0;
+    loop {
+        let orders: Vec<(String,)> = sql!(select, BATCH_BOOKINGS).all(&store.reader).await?;
+        if orders.is_empty() {
+            return Ok(());
+        }
+        done += orders.len();
+        let mut tx = store.begin().await?;
+        if !store.is_sqlite {
+            // Several processes can start at once.
+            sql!("LOCK TABLE check_ins IN EXCLUSIVE MODE").execute(&mut *tx).await?;
+        }
+        for (id,) in orders {
+            Box::pin(migrate_order(&mut tx, config, id.parse()?)).await?;
+        }
+        tx.commit().await?;
+        tracing::info!(bookings = done, "migrating bookings to orders and tickets");
+    }
+}
+
+async fn migrate_order(tx: &mut Transaction, config: &Config, id: OrderId) -> Result<()> {
+    // The COALESCE keeps the planner from using the index of all bookings without a ride.
+    let select = "SELECT * FROM bookings
+        WHERE (id = $1 OR journey_id = $1) AND COALESCE(ride, '') = ''";
+    let old: Vec<OldBooking> = sql!(select, id).all(&mut **tx).await?;
+    if old.is_empty() {
+        return Ok(());
+    }
+    for booking in old {
+        let show =
+            sql!("SELECT * FROM shows WHERE id = $1", booking.show_id).one(&mut **tx).await?;
+        let ride = booking.ride(&show, config)?;
+        sql!("UPDATE bookings SET ride = $2 WHERE id = $1", booking.id, ride)
+            .execute(&mut **tx)
+            .await?;
+    }
+    let stored = rows::lock(tx, id).await?;
+    let mut order = stored.clone();
+    for booking in order.bookings.iter_mut().filter(|booking| booking.fares.0.is_empty()) {
+        booking.fares = even_fares(booking);
+    }
+    for booking in order.bookings.clone() {
+        add_tickets(tx, &mut order, &booking).await?;
+        add_refunds(&mut order, &booking);
+    }
+    rows::save(tx, &stored, &order).await
+}
+
+impl OldBooking {
+    fn ride(&self, show: &Show, config: &Config) -> Result<Ride> {
+        let Some(former) = &self.former_stops else {
+            return Ok(Ride::new(show, self.from_stop, self.to_stop, config));
+        };
+        let stops: [Stop; 2] = serde_json::from_str(former).map_err(Error::internal)?;
+        // No trip has this incarnation.
+        Ok(Ride { incarnation: Some(u64::MAX), ..Ride::between(show, stops.each_ref(), config) })
+    }
+}
+
+/// The oldest bookings have only a total.
+fn even_fares(booking: &Booking) -> Fares {
+    let (count, zone) = (i64::from(booking.quantity), booking.zone.clone().unwrap_or_default());
+    let (price, dearer) = (booking.amount / count, (booking.amount % count) as u32);
+    let fare = |(quantity, price)| Fare {
+        passenger: Passenger::Adult,
+        zone: zone.clone(),
+        quantity,
+        price,
+    };
+    let fares = [(dearer, price + 1), (booking.quantity - dearer, price)].map(fare);
+    Fares(fares.into_iter().filter(|fare| fare.quantity > 0).collect())
+}
+
+async fn add_tickets(tx: &mut Transaction, order: &mut Order, booking: &Booking) -> Result<()> {
+    let was_returned =
+        booking.status == BookingStatus::Cancelled && booking.refund_status.is_some();
+    if booking.status != BookingStatus::Confirmed && !was_returned {
+        return Ok(());
+    }
+    let (first, starts_at) = (order.tickets.len(), booking.ride.starts_at);
+    order.tickets.extend(tickets::issue(booking));
+    let take = sql!("DELETE FROM check_ins WHERE booking_id = $1 RETURNING *", booking.id);
+    for CheckIn { id, inspector_id, request_id, checked_in_at } in take.all(&mut **tx).await? {
+        let scan = Scan { inspector_id, request_id, starts_at };
+        for ticket in order.tickets_of_code(id) {
+            ticket.check_in(checked_in_at, scan.clone());
+        }
+    }
+    if was_returned {
+        order.tickets[first..].iter_mut().for_each(|ticket| ticket.state = TicketState::Void);
+    }
+    Ok(())
+}
+
+/// The time of a refund was not stored, so it gets that of its payment.
+fn add_refunds(order: &mut Order, booking: &Booking) {
+    for payment in &order.payments {
+        let (status, reason) = match booking.refund_status {
+            Some(status) if booking.payment_id == Some(payment.id) => (status, &booking.end_reason),
+            _ => (payment.status, &payment.failed_reason),
+        };
+        let state = match status {
+            PaymentStatus::Refunding => RefundState::Due,
+            PaymentStatus::Refunded => RefundState::Refunded,
+            _ => continue,
+        };
+        order.refunds.push(Refund {
+            id: booking.order_id().refund(order.refunds.len()),
+            payment_id: payment.id,
+            booking_id: booking.id,
+            quantity: booking.quantity,
+            amount: booking.amount,
+            reason: reason.as_deref().unwrap_or(CANCELLED).to_owned(),
+            state,
+            created_at: payment.created_at,
+        });
+    }
+}

@@ -1,0 +1,83 @@
+//! An order under its row lock. Its changes and their effects commit together.
+
+use std::collections::BTreeMap;
+
+use base::error::Result;
+use base::jobs::Payload as _;
+use base::store::Transaction;
+use base::time::Time;
+use identity::orgs::usage::{self, Meter};
+
+use super::change::{Change, Effect};
+use super::jobs::{ConfirmBooking, RefundPayment, ReleaseSeats, RenderTicket};
+use super::{Order, events, rows};
+use crate::app::App;
+use crate::ids::OrderId;
+use crate::payments::SyncPayment;
+
+/// Dropping it rolls back.
+pub struct Locked<'a> {
+    app: &'a App,
+    pub tx: Transaction,
+    pub change: Change,
+    stored: Order,
+}
+
+impl<'a> Locked<'a> {
+    pub async fn begin(app: &'a App, order: OrderId) -> Result<Self> {
+        let mut tx = app.store.begin().await?;
+        let stored = Box::pin(rows::lock(&mut tx, order)).await?;
+        Ok(Self { app, tx, change: Change::new(stored.clone(), Time::now()), stored })
+    }
+
+    pub async fn commit(self) -> Result<()> {
+        let Self { app, mut tx, change: Change { order, effects, events, .. }, stored } = self;
+        Box::pin(rows::save(&mut tx, &stored, &order)).await?;
+        for effect in effects {
+            Box::pin(record(app, &mut tx, &order, effect)).await?;
+        }
+        events::append(&mut tx, events).await?;
+        app.store.commit_jobs(tx).await
+    }
+}
+
+/// Makes one change in a transaction of its own.
+pub(super) async fn update(
+    app: &App,
+    order: OrderId,
+    apply: impl FnOnce(&mut Change),
+) -> Result<()> {
+    let mut locked = Locked::begin(app, order).await?;
+    apply(&mut locked.change);
+    locked.commit().await
+}
+
+async fn record(app: &App, tx: &mut Transaction, order: &Order, effect: Effect) -> Result<()> {
+    let tenant = &order.first().tenant_id;
+    let job = match effect {
+        Effect::ConfirmSeats => ConfirmBooking(order.id()).job(tenant),
+        Effect::ReleaseSeats(booking) => ReleaseSeats(booking).job(tenant),
+        Effect::RenderTickets(booking) => RenderTicket(booking).job(tenant).unique(),
+        Effect::SyncPayment(payment, at) => SyncPayment(payment).job(tenant).at(at),
+        // Two refunds of one payment must not reach the provider at the same time.
+        Effect::Refund(payment) => RefundPayment(payment).job(tenant).unique(),
+        Effect::Announce(booking, notice) => {
+            return notice.message(order, order.booking(booking)?).enqueue(app, tx).await;
+        }
+        Effect::MeterSale => return meter(tx, order).await,
+        Effect::WithdrawReviews => return app.hooks()?.withdrawn(tx, order.id()).await,
+    };
+    job.enqueue(tx).await
+}
+
+async fn meter(tx: &mut Transaction, order: &Order) -> Result<()> {
+    // Sorted, so that two orders lock the counters in the same order.
+    let mut sold = BTreeMap::<&str, u32>::new();
+    for booking in &order.bookings {
+        *sold.entry(&booking.tenant_id).or_default() += booking.quantity;
+    }
+    for (tenant, quantity) in sold {
+        usage::add(tx, tenant, Meter::TicketsSold, quantity).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,112 @@
+//! Orders, from the payment to the ticket or the refund.
+//!
+//! `change.rs` and `follow.rs` decide, without I/O. `locked.rs` stores their result under the
+//! order's lock. Calls to the cluster and the provider happen outside transactions and are safe to
+//! repeat (`saga.rs`, `sync.rs`).
+
+mod booking_routes;
+pub mod bookings;
+pub mod cancellation;
+mod change;
+pub mod deadlines;
+pub mod events;
+mod follow;
+pub mod jobs;
+pub mod legacy;
+pub mod locked;
+mod notices;
+mod observe;
+mod order;
+mod order_routes;
+mod payment_routes;
+pub mod reconcile;
+mod reference;
+mod refunds;
+pub mod restore;
+pub mod ride;
+mod rows;
+mod saga;
+pub mod sync;
+pub mod tickets;
+mod views;
+
+use base::error::Result;
+use base::jobs::{Policy, timers};
+use base::store::Table;
+use base::time::Time;
+
+use self::jobs::{ConfirmBooking, FollowBooking, RefundPayment, ReleaseSeats};
+use crate::app::{App, Service, Tasks};
+use crate::payments::{SyncPayment, webhook};
+
+pub use self::order::Order;
+pub use self::rows::{get, of};
+pub use self::views::BookingView;
+
+pub const SERVICE: Service = Service {
+    routes: || {
+        booking_routes::routes().merge(payment_routes::routes()).merge(order_routes::routes())
+    },
+    // A stored response to a confirm could promise seats that were cancelled since.
+    direct_routes: || booking_routes::confirm_route().merge(webhook::routes()),
+    tasks,
+    personal: PERSONAL_DATA,
+    ..Service::NONE
+};
+
+/// Bookings and payments are accounting records, so they outlast the erasure of their user.
+const PERSONAL_DATA: &[Table] = &[
+    Table {
+        name: "bookings",
+        key: "id",
+        sealed: &[],
+        export: Some(
+            "SELECT b.id, journey_id, s.title, s.trip_id, from_stop, to_stop, seats, zone, quantity,
+                fares, amount, currency, b.status, refund_status, end_reason, b.created_at
+            FROM bookings b JOIN shows s ON s.id = b.show_id WHERE user_id = $1",
+        ),
+        erase: &[],
+    },
+    Table {
+        name: "payments",
+        key: "id",
+        sealed: &[],
+        export: Some(
+            "SELECT id, booking_id, status, amount, refunded_amount, currency, provider,
+                transaction_id, failed_reason, created_at
+            FROM payments WHERE booking_id IN (SELECT id FROM bookings WHERE user_id = $1)",
+        ),
+        erase: &[],
+    },
+Table { name: "orders", export: Some("SELECT id, reference, created_at FROM orders WHERE user_id = $1"), ..Table::NONE },
+Table { name: "tickets", export: Some("SELECT id, seat, zone, passenger, price, state FROM tickets
+            WHERE order_id IN (SELECT id FROM orders WHERE user_id = $1)"), ..Table::NONE },
+Table { name: "check_ins", export: Some("SELECT id, booking_id, checked_in_at FROM tickets WHERE checked_in_at IS NOT NULL
+            AND order_id IN (SELECT id FROM orders WHERE user_id = $1) ORDER BY id"), ..Table::NONE },
+Table { name: "refunds", export: Some("SELECT id, payment_id, booking_id, amount, reason, state, created_at FROM refunds
+            WHERE order_id IN (SELECT id FROM orders WHERE user_id = $1)"), ..Table::NONE },
+];
+
+fn tasks(tasks: &mut Tasks<'_>) {
+    let (provider, cluster) =
+        (Policy::retries(tasks.app.config.saga.max_retries), Policy::UNTIL_DONE);
+    tasks.jobs(provider, async |app: App, SyncPayment(id)| saga::sync_payment(&app, id).await);
+    tasks.jobs(provider, async |app: App, RefundPayment(id)| saga::refund_payment(&app, id).await);
+    tasks.jobs(cluster, async |app: App, ConfirmBooking(id)| {
+        saga::confirm_and_verify(&app, id).await
+    });
+    tasks.jobs(cluster, async |app: App, ReleaseSeats(id)| saga::release_seats(&app, id).await);
+    tasks.jobs(cluster, async |app: App, job: FollowBooking| {
+        sync::run(&app, job.booking, job.ended_at_ms.and_then(Time::from_wire)).await.map(drop)
+    });
+    tasks.jobs(Policy::LONG, sync::show);
+    tasks.every("reconciliation", 1000, reconcile_if_due);
+}
+
+async fn reconcile_if_due(app: App) -> Result<()> {
+    let interval_s = app.config.saga.reconcile_interval_s.get();
+    if app.provider.is_some() && timers::claim(&app.store, "reconcile", interval_s).await? {
+        reconcile::run(&app).await?.log();
+    }
+    Ok(())
+}

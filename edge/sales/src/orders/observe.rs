@@ -1,0 +1,119 @@
+//! Reads what the cluster has of a booking.
+
+use base::error::Result;
+use base::time::Time;
+use client_sdk::TripView;
+use client_sdk::pb::{self, HoldState};
+use unicode_normalization::UnicodeNormalization as _;
+
+use super::bookings::{Booking, BookingStatus};
+use super::follow::{Hold, Observation, Place};
+use super::ride::Ride;
+use crate::app::App;
+use crate::catalog::shows::{self, Show};
+use crate::catalog::sync;
+
+/// A hold with its trip, and a show that has the same stops.
+pub(super) struct Read {
+    pub(super) show: Show,
+    pub(super) trip: Option<pb::GetTripResponse>,
+    pub(super) hold: Option<pb::GetHoldResponse>,
+}
+
+impl Read {
+    pub(super) async fn new(app: &App, booking: &Booking) -> Result<Self> {
+        let mut synced = false;
+        loop {
+            // Not cached: another process may just have changed the trip.
+            let show = shows::get(&app.store, &booking.show_id).await?;
+            let id = &show.trip_id;
+            let hold = app.cluster.find_hold(id, booking.id).await?;
+            let trip = match app.cluster.call(id, |it| it.trip(id, TripView::default())).await {
+                Err(error) if error.is(pb::Code::TripNotFound) => None,
+                trip => Some(trip?),
+            };
+            let Some(own) = trip.as_ref().filter(|trip| show.terms.describe(trip)) else {
+                return Ok(Self { show, trip, hold: None });
+            };
+            // Other seats can mean a vehicle swap that the catalog has not seen yet.
+            let is_unexplained = booking.ride.vehicle == show.vehicle()
+                && hold.as_ref().is_some_and(|hold| is_live(hold) && !booking.matches(hold));
+            if show.terms.stops == shows::stops_of(own) && (synced || !is_unexplained) {
+                return Ok(Self { show, trip, hold });
+            }
+            sync::run(app, id, None).await?;
+            synced = true;
+        }
+    }
+
+    /// The booking's hold, if it is live. Once the cluster has forgotten an id, a request with the
+    /// same key can obtain another hold with it.
+    pub(super) fn live_hold(&self, booking: &Booking) -> Option<&pb::GetHoldResponse> {
+        self.hold.as_ref().filter(|hold| match booking.status {
+            BookingStatus::Review | BookingStatus::Confirmed => {
+                hold.state() == HoldState::Confirmed
+            }
+            _ => {
+                let is_first = Time::from_wire(hold.granted_at_ms) < Some(booking.expires_at);
+                is_live(hold) && !self.is_replaced(booking) && (is_first || booking.matches(hold))
+            }
+        })
+    }
+
+    /// Whether the trip's id now stands for another trip than the booking's.
+    pub(super) fn is_replaced(&self, booking: &Booking) -> bool {
+        !booking.ride.is_on(self.trip.as_ref().map(|trip| trip.incarnation))
+    }
+
+    /// `ended_at` is the feed's report that the booking lost places.
+    pub(super) async fn observe(
+        &self,
+        app: &App,
+        booking: &Booking,
+        ended_at: Option<Time>,
+    ) -> Result<Observation> {
+        let show = &self.show;
+        let mut ride = Ride::new(show, booking.from_stop, booking.to_stop, &app.config);
+        if !booking.ride.is_on(ride.incarnation) || !booking.ride.has_stops_of(&ride) {
+            ride = booking.ride.clone();
+        }
+        let trip = self.trip.as_ref().filter(|_| !self.is_replaced(booking));
+        let is_cancelled = self.hold.as_ref().is_some_and(|it| it.state() == HoldState::Cancelled);
+        let hold = match (self.live_hold(booking), trip) {
+            (Some(hold), _) if !booking.owns(hold) => Hold::Transferred,
+            (Some(hold), _) => {
+                let legs = hold.legs.unwrap_or_default();
+                let (from_stop, to_stop) = (legs.from as u16, legs.to as u16);
+                ride = Ride::new(show, from_stop, to_stop, &app.config);
+                Hold::Live { places: places(app, show, hold).await?, from_stop, to_stop }
+            }
+            (None, Some(trip)) if trip.cancelled => {
+                Hold::TripCancelled { explanation: show.cancel_reason.clone() }
+            }
+            (None, Some(_)) if is_cancelled || ended_at.is_some() => Hold::Cancelled,
+            (None, None) if ended_at.is_some() => Hold::TripDeleted,
+            (None, _) => Hold::Missing,
+        };
+        let (is_event, at) = (show.event_id.is_some(), ended_at.unwrap_or_else(Time::now));
+        Ok(Observation { hold, ride, is_event, at })
+    }
+}
+
+fn is_live(hold: &pb::GetHoldResponse) -> bool {
+    matches!(hold.state(), HoldState::Held | HoldState::Paying | HoldState::Confirmed)
+}
+
+async fn places(app: &App, show: &Show, hold: &pb::GetHoldResponse) -> Result<Vec<Place>> {
+    if hold.seats.is_empty() {
+        return Ok(vec![
+            Place { seat: None, zone: Some(hold.zone.clone()) };
+            hold.quantity as usize
+        ]);
+    }
+    let zones = app.shows.seat_zones(&app.cluster, show).await?;
+    let place = |seat: &String| {
+        let zone = zones.get(&String::from_iter(seat.nfc())).map(|&at| &show.terms.zones[at].name);
+        Place { seat: Some(seat.clone()), zone: zone.cloned() }
+    };
+    Ok(hold.seats.iter().map(place).collect())
+}

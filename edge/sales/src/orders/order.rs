@@ -1,0 +1,105 @@
+//! An order: the bookings that one payment pays for, with their tickets and money.
+
+use base::error::{Code, Error, Result};
+use client_sdk::ids::HoldId;
+
+use super::bookings::{Booking, BookingStatus};
+use super::refunds::Refund;
+use super::tickets::{MAX_CODES, Ticket};
+use crate::ids::{OrderId, PaymentId, TicketId};
+use crate::payments::records::Payment;
+
+/// Until it is confirmed, all of its bookings have the same status and deadline.
+#[derive(Clone, PartialEq)]
+pub struct Order {
+    /// `None` while the order is only a reservation.
+    pub reference: Option<String>,
+    /// At least one, in travel order.
+    pub bookings: Vec<Booking>,
+    /// Issued when the order is confirmed. Those of one booking are sorted by number.
+    pub tickets: Vec<Ticket>,
+    /// Oldest first, as are the refunds.
+    pub payments: Vec<Payment>,
+    pub refunds: Vec<Refund>,
+}
+
+impl Order {
+    pub fn new(bookings: Vec<Booking>) -> Self {
+        let (tickets, payments, refunds) = Default::default();
+        Self { reference: None, bookings, tickets, payments, refunds }
+    }
+
+    pub fn first(&self) -> &Booking {
+        &self.bookings[0]
+    }
+
+    pub fn id(&self) -> OrderId {
+        self.first().order_id()
+    }
+
+    pub fn user_id(&self) -> &str {
+        &self.first().user_id
+    }
+
+    pub fn amount(&self) -> i64 {
+        self.bookings.iter().map(|booking| booking.amount).sum()
+    }
+
+    /// The status of the bookings that have not ended, if there are any.
+    pub fn status(&self) -> BookingStatus {
+        self.representative().status
+    }
+
+    pub fn representative(&self) -> &Booking {
+        self.bookings.iter().find(|booking| !booking.has_ended()).unwrap_or(self.first())
+    }
+
+    pub fn booking(&self, id: HoldId) -> Result<&Booking> {
+        let booking = self.bookings.iter().find(|booking| booking.id == id);
+        booking.ok_or_else(|| Error::not_found("booking"))
+    }
+
+    pub(super) fn payment_mut(&mut self, id: PaymentId) -> Option<&mut Payment> {
+        self.payments.iter_mut().find(|payment| payment.id == id)
+    }
+
+    /// Including the void ones.
+    pub fn tickets_of(&self, booking: HoldId) -> impl Iterator<Item = &Ticket> {
+        self.tickets.iter().filter(move |ticket| ticket.id.booking == booking)
+    }
+
+    pub fn has_group_code(&self, booking: HoldId) -> bool {
+        self.tickets_of(booking).count() > MAX_CODES
+    }
+
+    /// The tickets that the code with this id stands for, unless they are void.
+    pub fn tickets_of_code(&mut self, code: TicketId) -> Vec<&mut Ticket> {
+        let is_group = self.has_group_code(code.booking);
+        let covers = |id: TicketId| id == code || is_group && id.booking == code.booking;
+        self.tickets.iter_mut().filter(|ticket| covers(ticket.id) && !ticket.is_void()).collect()
+    }
+
+    /// The bookings that end if the order, or `only` one of its bookings, is cancelled. An order
+    /// that is not confirmed yet always ends whole.
+    pub(super) fn affected(&self, only: Option<HoldId>) -> Vec<&Booking> {
+        let only = only.filter(|_| self.status() == BookingStatus::Confirmed);
+        let live = self.bookings.iter().filter(|booking| !booking.has_ended());
+        live.filter(|booking| only.is_none_or(|id| id == booking.id)).collect()
+    }
+
+    /// A neighbour of this booking in the journey that no longer connects with it.
+    pub(super) fn missed_connection(&self, id: HoldId) -> Option<&Booking> {
+        self.affected(None).windows(2).find_map(|pair| {
+            let own = pair.iter().position(|booking| booking.id == id)?;
+            (pair[1].ride.starts_at? < pair[0].ride.ends_at?).then_some(pair[1 - own])
+        })
+    }
+
+    pub(super) fn ensure_payable(&self) -> Result<()> {
+        self.representative().ensure_live()?;
+        if self.representative().is_unpaid() {
+            return Ok(());
+        }
+        Err(Code::CONFLICT.error("the booking is paid already"))
+    }
+}

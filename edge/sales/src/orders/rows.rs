@@ -1,0 +1,91 @@
+//! Reads, locks and writes an order's rows.
+
+use base::error::{Error, Result};
+use base::store::{Store, Transaction, sql};
+use sqlx::AnyConnection;
+
+use super::bookings::{self, Booking, BookingStatus};
+use super::{Order, reference, refunds, tickets};
+use crate::ids::OrderId;
+use crate::payments::records as payments;
+
+/// A reference has 40 bits, so even one collision is rare.
+const REFERENCE_ATTEMPTS: u32 = 8;
+
+pub async fn get(store: &Store, id: OrderId) -> Result<Order> {
+    read(&mut *store.reader.acquire().await?, id).await
+}
+
+/// The order that contains this booking.
+pub async fn of(store: &Store, booking: Booking) -> Result<Order> {
+    if booking.journey_id.is_none() && booking.status == BookingStatus::Reserved {
+        return Ok(Order::new(vec![booking]));
+    }
+    get(store, booking.order_id()).await
+}
+
+pub(super) async fn by_reference(store: &Store, typed: &str) -> Result<OrderId> {
+    let select = sql!("SELECT id FROM orders WHERE reference = $1", reference::normalize(typed));
+    let found = select.optional::<(String,)>(&store.reader).await?;
+    found.ok_or_else(|| Error::not_found("order"))?.0.parse()
+}
+
+async fn read(db: &mut AnyConnection, id: OrderId) -> Result<Order> {
+    let select = sql!("SELECT * FROM bookings WHERE id = $1 OR journey_id = $1", id);
+    let mut order = Order::new(select.all(&mut *db).await?);
+    if order.bookings.is_empty() || order.id() != id {
+        return Err(Error::not_found("order"));
+    }
+    order.bookings.sort_by_cached_key(|booking| id.bookings().position(|id| id == booking.id));
+    let select = sql!("SELECT reference FROM orders WHERE id = $1", id);
+    let Some((reference,)) = select.optional(&mut *db).await? else { return Ok(order) };
+    order.reference = Some(reference);
+    order.tickets = sql!("SELECT * FROM tickets WHERE order_id = $1", id).all(&mut *db).await?;
+    order.tickets.sort_by_key(|ticket| ticket.id);
+    let select = sql!("SELECT * FROM payments WHERE booking_id = $1 ORDER BY attempt", id);
+    order.payments = select.all(&mut *db).await?;
+    let select = sql!("SELECT * FROM refunds WHERE order_id = $1 ORDER BY created_at, id", id);
+    order.refunds = select.all(db).await?;
+    Ok(order)
+}
+
+/// Creates the order's own row if necessary. Reserving leaves that out, to stay fast.
+pub(super) async fn lock(tx: &mut Transaction, id: OrderId) -> Result<Order> {
+    // SQLite has no SELECT … FOR UPDATE.
+    let lock = "UPDATE orders SET tenant_id = tenant_id WHERE id = $1";
+    let insert = "INSERT INTO orders (id, tenant_id, reference, user_id, created_at)
+        SELECT id, tenant_id, $2, user_id, created_at FROM bookings WHERE id = $1
+        ON CONFLICT DO NOTHING";
+    for _ in 0..REFERENCE_ATTEMPTS {
+        if sql!(lock, id).execute(&mut **tx).await? == 1
+            || sql!(insert, id, reference::random()).execute(&mut **tx).await? == 1
+        {
+            return read(tx, id).await;
+        }
+    }
+    Err(Error::not_found("order"))
+}
+
+/// Writes the rows that differ from `stored`.
+pub(super) async fn save(tx: &mut Transaction, stored: &Order, order: &Order) -> Result<()> {
+    for booking in changed(&stored.bookings, &order.bookings) {
+        bookings::update(tx, booking).await?;
+    }
+    for payment in changed(&stored.payments, &order.payments) {
+        payments::save(tx, payment).await?;
+    }
+    for refund in changed(&stored.refunds, &order.refunds) {
+        refunds::save(tx, refund).await?;
+    }
+    let mut rows = Vec::new();
+    for ticket in changed(&stored.tickets, &order.tickets) {
+        rows.push((order.booking(ticket.id.booking)?, ticket));
+    }
+    tickets::save(tx, &rows).await
+}
+
+/// A change only appends to an order's lists, or edits their items in place.
+fn changed<'a, T: PartialEq>(old: &[T], new: &'a [T]) -> Vec<&'a T> {
+    let differs = |(index, row)| (old.get(index) != Some(row)).then_some(row);
+    new.iter().enumerate().filter_map(differs).collect()
+}

@@ -1,0 +1,123 @@
+//! Brings stored bookings up to date with the cluster, for the feed, reconciliation and check-in.
+
+use std::time::Duration;
+
+use base::crash;
+use base::error::{Code, Error, Result};
+use base::store::sql;
+use base::time::Time;
+use client_sdk::ids::HoldId;
+use client_sdk::pb::HoldState;
+use futures::future::BoxFuture;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+
+use super::Order;
+use super::bookings::{self, Booking, BookingStatus};
+use super::change::Change;
+use super::locked::Locked;
+use super::observe::Read;
+use super::ride::Ride;
+use crate::app::App;
+use crate::catalog::sync::FollowShow;
+
+/// A request uses the stored booking rather than wait longer for a shard that is down.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+const BOOKINGS_IN_FLIGHT: usize = 4;
+
+pub(super) struct Synced {
+    pub(super) booking: Booking,
+    pub(super) read: Read,
+    pub(super) changed: bool,
+}
+
+/// `ended_at` is the feed's report that the booking lost places.
+pub(super) fn run(app: &App, id: HoldId, ended_at: Option<Time>) -> BoxFuture<'_, Result<Synced>> {
+    Box::pin(until_unchanged(app, id, ended_at))
+}
+
+/// The cluster is read outside the lock, so every write is followed by another comparison.
+async fn until_unchanged(app: &App, id: HoldId, ended_at: Option<Time>) -> Result<Synced> {
+    let mut changed = false;
+    loop {
+        let order = super::of(&app.store, bookings::get(&app.store, id).await?).await?;
+        let booking = order.booking(id)?.clone();
+        let read = Read::new(app, &booking).await?;
+        let seen = read.observe(app, &booking, ended_at).await?;
+        let mut trial = Change::new(order.clone(), Time::now());
+        trial.follow(id, &seen);
+        if trial.order == order {
+            return Ok(Synced { booking, read, changed });
+        }
+        let mut locked = Locked::begin(app, order.id()).await?;
+        if *locked.change.order.booking(id)? == booking {
+            locked.change.follow(id, &seen);
+            locked.commit().await?;
+            crash::point("cancellation_announced");
+            changed = true;
+        }
+    }
+}
+
+pub(super) async fn show(app: App, FollowShow(show): FollowShow) -> Result<()> {
+    let select = "SELECT id FROM bookings WHERE show_id = $1
+        AND (status IN ('confirming', 'review', 'confirmed')
+            OR status IN ('reserved', 'paying') AND expires_at > $2)";
+    let ids: Vec<(String,)> = sql!(select, show, Time::now()).all(&app.store.reader).await?;
+    let app = &app;
+    let each = |(id,): (String,)| async move { run(app, id.parse()?, None).await.map(drop) };
+    stream::iter(ids).map(Ok).try_for_each_concurrent(BOOKINGS_IN_FLIGHT, each).await
+}
+
+/// Follows the cluster if it answers in time. Returns whether the trip's id is then known to stand
+/// for another trip than the booking's.
+pub async fn try_now(app: &App, id: HoldId) -> bool {
+    let synced = tokio::time::timeout(REQUEST_TIMEOUT, run(app, id, None)).await;
+    let synced = synced.unwrap_or_else(|_| Err(Error::timed_out()));
+    synced
+        .inspect_err(|error| tracing::warn!(booking = %id, %error, "using the stored booking"))
+        .is_ok_and(|Synced { booking, read, .. }| read.is_replaced(&booking))
+}
+
+/// Follows a change of the show ahead of its job, so that a reader sees both change together.
+pub async fn with_show(app: &App, booking: Booking) -> Result<Booking> {
+    let show = app.shows.get(&booking.show_id).await?;
+    let ride = Ride::new(&show, booking.from_stop, booking.to_stop, &app.config);
+    if ride == booking.ride
+        || booking.ensure_live().is_err()
+        || !booking.ride.is_on(ride.incarnation)
+    {
+        return Ok(booking);
+    }
+    try_now(app, booking.id).await;
+    bookings::get(&app.store, booking.id).await
+}
+
+/// Fails if the booking has ended, also outside the shop.
+pub(super) async fn ensure_places(app: &App, id: HoldId) -> Result<Booking> {
+    let Synced { booking, read, .. } = run(app, id, None).await?;
+    booking.ensure_live()?;
+    if booking.status == BookingStatus::Confirmed && booking.ride.has_started(Time::now()) {
+        return Ok(booking);
+    }
+    let hold = read.hold.ok_or_else(bookings::cancelled)?;
+    match hold.state() {
+        HoldState::Cancelled | HoldState::Released => Err(bookings::cancelled()),
+        // A payment that is being confirmed can still take the seats back.
+        HoldState::Expired if booking.is_unpaid() => Err(bookings::expired()),
+        _ if booking.matches(&hold) => Ok(booking),
+        _ => Err(Code::SUPERSEDED.error("the booking was changed outside the shop")),
+    }
+}
+
+impl Order {
+    /// Fails if the order has ended, also outside the shop. Otherwise it has its present places.
+    pub async fn ensure_places(&mut self, app: &App) -> Result<()> {
+        self.representative().ensure_live()?;
+        for booking in &mut self.bookings {
+            if !booking.has_ended() {
+                *booking = ensure_places(app, booking.id).await?;
+            }
+        }
+        Ok(())
+    }
+}

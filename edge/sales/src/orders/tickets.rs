@@ -1,0 +1,127 @@
+//! Tickets: one place of one booking each.
+
+use std::sync::LazyLock;
+
+use base::error::{Code, Result};
+use base::store::bulk_insert::BulkInsert;
+use base::store::columns::{from_json, stored_as, to_json};
+use base::store::{Statement, Transaction, row, text_enum};
+use base::time::Time;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::bookings::Booking;
+use crate::ids::TicketId;
+use crate::pricing::{Fare, Fares, Passenger};
+
+pub const TICKET_USED: Code = Code::new("TICKET_USED", 409);
+
+/// A larger booking has one code for the whole group, with the id of its first ticket.
+pub const MAX_CODES: usize = 100;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum TicketState {
+    Valid,
+    Used,
+    /// Its price is refunded.
+    Void,
+}
+text_enum!(TicketState);
+
+#[derive(Clone, PartialEq, Serialize, ToSchema)]
+#[schema(as = OrderTicket)]
+pub struct Ticket {
+    /// `BOOKING.NUMBER`. It stays the same when the seat or the times change.
+    #[schema(value_type = String)]
+    pub id: TicketId,
+    /// The user whose name is on the ticket.
+    pub holder_id: String,
+    /// Null for general admission.
+    pub seat: Option<String>,
+    pub zone: String,
+    pub passenger: Passenger,
+    /// In minor units.
+    pub price: i64,
+    pub state: TicketState,
+    pub checked_in_at: Option<Time>,
+    #[serde(skip)]
+    pub scan: Option<Scan>,
+}
+row!(Ticket: id, holder_id, seat, zone, passenger, price, state, checked_in_at, scan);
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub struct Scan {
+    /// A user or an API key.
+    pub inspector_id: String,
+    /// Derived from the `Idempotency-Key`, to tell a retry from a second use.
+    pub request_id: Option<String>,
+    /// The start time that the passenger came for.
+    pub starts_at: Option<Time>,
+}
+stored_as!(Scan, String, to_json, from_json);
+
+impl Ticket {
+    pub fn is_void(&self) -> bool {
+        self.state == TicketState::Void
+    }
+
+    pub fn check_in(&mut self, at: Time, scan: Scan) {
+        (self.state, self.checked_in_at, self.scan) = (TicketState::Used, Some(at), Some(scan));
+    }
+
+    pub fn undo_check_in(&mut self) {
+        (self.state, self.checked_in_at, self.scan) = (TicketState::Valid, None, None);
+    }
+}
+
+/// In the order of the seats.
+pub(super) fn issue(booking: &Booking) -> Vec<Ticket> {
+    let fares = booking.fares.0.iter();
+    let fares = fares.flat_map(|fare| std::iter::repeat_n(fare, fare.quantity as usize));
+    let tickets = fares.enumerate().map(|(index, fare)| Ticket {
+        id: TicketId { booking: booking.id, number: index as u32 + 1 },
+        holder_id: booking.user_id.clone(),
+        seat: booking.seats.get(index).cloned(),
+        zone: booking.zone.as_ref().unwrap_or(&fare.zone).clone(),
+        passenger: fare.passenger,
+        price: fare.price,
+        state: TicketState::Valid,
+        checked_in_at: None,
+        scan: None,
+    });
+    tickets.collect()
+}
+
+/// The reverse of [`issue`]: gives the booking the places and prices of these tickets.
+pub(super) fn summarize(booking: &mut Booking, tickets: &[Ticket]) {
+    let runs =
+        tickets.chunk_by(|a, b| (a.passenger, &a.zone, a.price) == (b.passenger, &b.zone, b.price));
+    booking.fares = Fares(Vec::from_iter(runs.map(|run| {
+        let Ticket { passenger, zone, price, .. } = run[0].clone();
+        Fare { passenger, zone, quantity: run.len() as u32, price }
+    })));
+    booking.seats = tickets.iter().filter_map(|ticket| ticket.seat.clone()).collect();
+    let zone = tickets.first().map(|ticket| &ticket.zone);
+    booking.zone = zone.filter(|zone| tickets.iter().all(|it| it.zone == **zone)).cloned();
+    (booking.quantity, booking.amount) = (booking.fares.quantity(), booking.fares.total());
+}
+
+static UPSERT: LazyLock<BulkInsert> = LazyLock::new(|| {
+    let columns = "tenant_id, order_id, booking_id, show_id, id, holder_id, seat, zone, \
+        passenger, price, state, checked_in_at, scan";
+    let update = "ON CONFLICT (id) DO UPDATE SET seat = excluded.seat, zone = excluded.zone,
+        state = excluded.state, checked_in_at = excluded.checked_in_at, scan = excluded.scan";
+    BulkInsert::new("tickets", columns, update)
+});
+
+pub(super) async fn save(tx: &mut Transaction, tickets: &[(&Booking, &Ticket)]) -> Result<()> {
+    UPSERT.run(tx, tickets, bind).await.map(drop)
+}
+
+fn bind(row: Statement, (booking, ticket): &(&Booking, &Ticket)) -> Statement {
+    let Ticket { id, holder_id, seat, zone, passenger, price, state, checked_in_at, scan } = ticket;
+    let row = row.bind(&booking.tenant_id).bind(&booking.order_id()).bind(&booking.id);
+    let row = row.bind(&booking.show_id).bind(id).bind(holder_id).bind(seat).bind(zone);
+    row.bind(passenger).bind(price).bind(state).bind(checked_in_at).bind(scan)
+}

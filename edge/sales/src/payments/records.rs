@@ -1,0 +1,104 @@
+//! Payment rows. Their status changes are in `orders::change`.
+
+use base::config::ProviderName;
+use base::error::{Error, Result};
+use base::store::{Store, Transaction, row, sql, text_enum};
+use base::time::Time;
+use serde::{Deserialize, Serialize};
+use sqlx::AnyExecutor;
+use utoipa::ToSchema;
+
+use super::Intent;
+use crate::ids::{OrderId, PaymentId};
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PaymentStatus {
+    Pending,
+    Failed,
+    Processing,
+    Success,
+    Refunding,
+    Refunded,
+}
+text_enum!(PaymentStatus);
+
+impl PaymentStatus {
+    pub fn is_captured(self) -> bool {
+        !matches!(self, Self::Pending | Self::Failed)
+    }
+
+    /// True for at most one payment of an order.
+    pub fn pays_for_seats(self) -> bool {
+        matches!(self, Self::Processing | Self::Success)
+    }
+}
+
+#[derive(Clone, PartialEq, Serialize, ToSchema)]
+pub struct Payment {
+    /// Derived from the booking and the attempt.
+    #[schema(value_type = String)]
+    pub id: PaymentId,
+    #[serde(skip)]
+    pub tenant_id: String,
+    /// The order's id, which is also that of its first booking.
+    #[schema(value_type = String)]
+    pub booking_id: OrderId,
+    pub attempt: u32,
+    pub status: PaymentStatus,
+    pub amount: i64,
+    /// What is to be refunded in total. It is the sum of its refunds.
+    #[serde(skip)]
+    pub refund_due: i64,
+    /// What the provider has returned so far.
+    pub refunded_amount: i64,
+    pub currency: String,
+    pub provider: ProviderName,
+    /// The provider's id for this payment.
+    pub transaction_id: Option<String>,
+    /// For Stripe.js.
+    pub client_secret: Option<String>,
+    /// Why the payment failed or was refunded.
+    pub failed_reason: Option<String>,
+    pub created_at: Time,
+}
+row!(Payment: id, tenant_id, booking_id, attempt, status, amount, refund_due, refunded_amount, currency,
+    provider, transaction_id, client_secret, failed_reason, created_at);
+
+impl Payment {
+    pub fn awaits_refund(&self) -> bool {
+        self.refunded_amount < self.refund_due || self.status == PaymentStatus::Refunding
+    }
+}
+
+pub async fn get(db: impl AnyExecutor<'_>, id: PaymentId) -> Result<Payment> {
+    let payment = sql!("SELECT * FROM payments WHERE id = $1", id).optional(db).await?;
+    payment.ok_or_else(|| Error::not_found("payment"))
+}
+
+pub async fn by_intent(store: &Store, intent: &str) -> Result<Option<Payment>> {
+    sql!("SELECT * FROM payments WHERE transaction_id = $1", intent).optional(&store.reader).await
+}
+
+/// The caller holds the lock of the payment's order.
+pub async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> {
+    let upsert = "INSERT INTO payments (id, tenant_id, booking_id, attempt, amount, currency,
+            provider, created_at, status, failed_reason, refund_due, refunded_amount)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
+        ON CONFLICT (id) DO UPDATE
+            SET status = $9, failed_reason = $10, refund_due = $11, refunded_amount = $12";
+    let Payment { id, tenant_id, booking_id, attempt, amount, currency, provider, .. } = payment;
+    let Payment { created_at, status, failed_reason, refund_due, refunded_amount, .. } = payment;
+    let row = sql!(upsert, id, tenant_id, booking_id, attempt, amount, currency, provider);
+    let row = row.bind(created_at).bind(status).bind(failed_reason).bind(refund_due);
+    row.bind(refunded_amount).execute(&mut **tx).await.map(drop)
+}
+
+/// Records the payment's intent, unless a concurrent request has recorded one.
+pub async fn attach(store: &Store, id: PaymentId, intent: &Intent) -> Result<Payment> {
+    let update = "UPDATE payments
+        SET transaction_id = $2, client_secret = $3, status = 'pending', failed_reason = NULL
+        WHERE id = $1 AND transaction_id IS NULL";
+    sql!(update, id, intent.id, intent.client_secret).execute(&store.writer).await?;
+    get(&store.reader, id).await
+}

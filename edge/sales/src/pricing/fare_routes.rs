@@ -1,0 +1,86 @@
+//! The prices that buyers see before they reserve.
+
+use std::collections::{BTreeMap, HashMap};
+
+use axum::extract::State;
+use base::error::Result;
+use base::http::{Data, Path, Query};
+use gateway::inventory::cache::{Audience, Detail, ReadQuery};
+use serde::Serialize;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::{Passenger, Tariff};
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(list_fares)).routes(routes!(list_zones))
+}
+
+#[derive(Serialize, ToSchema)]
+struct ZoneFares {
+    zone: String,
+    available: u32,
+    /// The price of one ticket, by passenger type.
+    prices: BTreeMap<String, i64>,
+}
+
+/// List a show's current prices by zone and passenger type
+#[utoipa::path(get, path = "/api/v1/shows/{id}/fares", params(ReadQuery),
+    responses((status = 200, body = Data<Vec<ZoneFares>>)))]
+async fn list_fares(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    Query(query): Query<ReadQuery>,
+) -> Result<Data<Vec<ZoneFares>>> {
+    let show = app.shows.published(&id).await?;
+    let legs = show.terms.legs(query.legs()?)?;
+    let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await?;
+    let tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
+    let mut fares = Vec::new();
+    for zone in &show.terms.zones {
+        let totals =
+            read.trip.zones.iter().find(|it| it.zone == zone.name).and_then(|it| it.totals);
+        let prices = Passenger::ALL.map(|it| (it.name().to_owned(), tariff.price(zone, it)));
+        let available = totals.unwrap_or_default().free;
+        fares.push(ZoneFares { zone: zone.name.clone(), available, prices: prices.into() });
+        // A venue can have hundreds of zones.
+        tokio::task::coop::consume_budget().await;
+    }
+    Ok(fares.into())
+}
+
+#[derive(Serialize, ToSchema)]
+struct Zone {
+    name: String,
+    general_admission: bool,
+    /// The price of one adult's ticket between the given stops.
+    price: i64,
+    total: u32,
+    available: u32,
+}
+
+/// List a show's zones with prices and availability
+#[utoipa::path(get, path = "/api/v1/shows/{id}/zones", params(ReadQuery),
+    responses((status = 200, body = Data<Vec<Zone>>)))]
+async fn list_zones(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    Query(query): Query<ReadQuery>,
+) -> Result<Data<Vec<Zone>>> {
+    let show = app.shows.published(&id).await?;
+    let legs = show.terms.legs(query.legs()?)?;
+    let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await?;
+    let tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
+    let by_name: HashMap<_, _> = read.trip.zones.iter().map(|zone| (&zone.zone, zone)).collect();
+    let zones =
+        show.terms.zones.iter().filter_map(|zone| Some((zone, by_name.get(&zone.name)?.totals?)));
+    let zones = zones.map(|(zone, totals)| Zone {
+        name: zone.name.clone(),
+        general_admission: zone.general_admission,
+        price: tariff.price(zone, Passenger::Adult),
+        total: totals.capacity,
+        available: totals.free,
+    });
+    Ok(Vec::from_iter(zones).into())
+}

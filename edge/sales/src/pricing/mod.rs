@@ -1,0 +1,40 @@
+//! An organisation's price rules. They change a zone's base fare, one ticket at a time.
+
+mod facts;
+mod fare_routes;
+mod fares;
+mod preview;
+mod rule_routes;
+mod rule_set;
+mod tariff;
+
+pub use self::fares::{Fare, Fares, Passenger};
+use base::error::Result;
+use base::store::Store;
+
+use self::rule_set::PriceRules;
+use crate::app::Service;
+use crate::rules::RuleSets;
+
+pub use self::tariff::{Tariff, minutes_until};
+
+pub const SERVICE: Service = Service {
+    routes: rule_routes::routes,
+    direct_routes: || fare_routes::routes().merge(preview::routes()),
+    counts: &[("price_rules", |store, org| Box::pin(count_rules(store, org)))],
+    ..Service::NONE
+};
+
+pub struct Pricing {
+    rules: RuleSets<PriceRules>,
+}
+
+impl Pricing {
+    pub fn new(store: &Store) -> Self {
+        Self { rules: RuleSets::new(store.clone()) }
+    }
+}
+
+async fn count_rules(store: &Store, tenant: &str) -> Result<i64> {
+    Ok(Pricing::new(store).rules.read(tenant).await?.set.0.len() as i64)
+}

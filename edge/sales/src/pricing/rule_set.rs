@@ -1,0 +1,96 @@
+//! Price rules as they are saved, and their evaluation.
+
+use base::error::Result;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::facts::{OCCUPANCY_VARIABLES, Ticket, VARIABLES};
+use crate::rules::{self, Expression, RuleSet, Type};
+
+/// The payment providers cannot take a payment of nothing.
+const MIN_PRICE: i64 = 1;
+const MAX_PRICE: i64 = u32::MAX as i64;
+
+#[derive(Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(example = json!({"name": "Children", "when": "passenger == 'child'", "price": "price / 2"}))]
+pub(super) struct PriceRule {
+    name: String,
+    /// A CEL condition. Without one, the rule always applies.
+    when: Option<String>,
+    /// A CEL expression for the new price in minor units.
+    price: String,
+}
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct PriceRules(pub(super) Vec<PriceRule>);
+
+#[derive(Default)]
+pub(super) struct Compiled {
+    rules: Vec<CompiledRule>,
+    pub(super) reads_occupancy: bool,
+}
+
+struct CompiledRule {
+    name: String,
+    when: Option<Expression<Ticket>>,
+    price: Expression<Ticket>,
+}
+
+impl RuleSet for PriceRules {
+    const KIND: &'static str = "pricing";
+    type Compiled = Compiled;
+
+    fn compile(&self) -> Result<Compiled> {
+        rules::check_count(self.0.len())?;
+        let mut compiled = Compiled::default();
+        for (index, rule) in self.0.iter().enumerate() {
+            let compile = |field: &str, source: &str, expected: &Type| {
+                Expression::compile(
+                    &format!("rules[{index}].{field}"),
+                    source,
+                    &VARIABLES,
+                    expected,
+                )
+            };
+            let name = rules::rule_name(index, &rule.name)?;
+            let when = rule.when.as_deref().filter(|source| !source.trim().is_empty());
+            let when = when.map(|source| compile("when", source, &Type::Bool)).transpose()?;
+            let price = compile("price", &rule.price, &Type::Int)?;
+            compiled.reads_occupancy |= when.iter().chain([&price]).any(|expression| {
+                OCCUPANCY_VARIABLES.iter().any(|variable| expression.reads(variable))
+            });
+            compiled.rules.push(CompiledRule { name, when, price });
+        }
+        Ok(compiled)
+    }
+}
+
+/// The new price, `None` if the rule's condition is false, or why the rule was skipped.
+pub(super) type Effect = Result<Option<i64>, &'static str>;
+
+impl Compiled {
+    pub(super) fn is_empty(&self) -> bool {
+        self.rules.is_empty()
+    }
+
+    /// Applies the rules in order. A rule that fails is skipped, so that sales go on.
+    pub(super) fn price(&self, mut ticket: Ticket, mut observe: impl FnMut(&str, Effect)) -> i64 {
+        ticket.price = ticket.base_price;
+        for rule in &self.rules {
+            let effect = rule.apply(&ticket);
+            ticket.price = effect.ok().flatten().unwrap_or(ticket.price);
+            observe(&rule.name, effect);
+        }
+        ticket.price
+    }
+}
+
+impl CompiledRule {
+    fn apply(&self, ticket: &Ticket) -> Effect {
+        if !self.when.as_ref().map_or(Ok(true), |when| when.test(ticket))? {
+            return Ok(None);
+        }
+        Ok(Some(self.price.compute(ticket)?.clamp(MIN_PRICE, MAX_PRICE)))
+    }
+}

@@ -1,0 +1,51 @@
+//! The trips that staff can check passengers in for.
+
+use axum::extract::State;
+use base::error::Result;
+use base::http::Data;
+use base::store::{row, sql};
+use base::time::Time;
+use identity::orgs::{Staff, can};
+use serde::Serialize;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use crate::app::{App, Routes};
+
+const MAX_DEPARTURES: u32 = 100;
+/// How long after its last departure a trip is still offered.
+const LISTED_FOR_S: u32 = 6 * 3600;
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(list_boarding_trips))
+}
+
+#[derive(Serialize, ToSchema)]
+struct BoardingTrip {
+    trip_id: String,
+    title: String,
+    starts_at: Option<Time>,
+    /// Passengers with a ticket of the shop.
+    booked: i64,
+    checked_in: i64,
+}
+row!(BoardingTrip: trip_id, title, starts_at, booked, checked_in);
+
+/// List the next 100 trips with their check-in counts, including those under way
+#[utoipa::path(get, path = "/api/v1/operator/boarding", security(("token" = ["staff:check_in"])),
+    responses((status = 200, body = Data<Vec<BoardingTrip>>)))]
+async fn list_boarding_trips(
+    State(app): State<App>,
+    staff: Staff<can::CheckIn>,
+) -> Result<Data<Vec<BoardingTrip>>> {
+    let select = "SELECT trip_id, title, starts_at,
+            (SELECT COUNT(*) FROM tickets WHERE show_id = upcoming.id AND state <> 'void') AS booked,
+        (SELECT COUNT(*) FROM tickets WHERE show_id = upcoming.id AND state = 'used') AS checked_in
+        FROM (SELECT id, trip_id, title, starts_at FROM shows
+            WHERE tenant_id = $1 AND status = 'published' AND trip_state IN ('open', 'unpriced')
+                AND (listed_until IS NULL OR listed_until > $2)
+            ORDER BY starts_at NULLS LAST, id LIMIT $3) AS upcoming
+        ORDER BY starts_at NULLS LAST, id";
+    let select = sql!(select, staff.org.id, Time::now().minus_s(LISTED_FOR_S), MAX_DEPARTURES);
+    Ok(select.all::<BoardingTrip>(&app.store.reader).await?.into())
+}

@@ -1,0 +1,59 @@
+//! Routes for check-in, by staff or by a gate with an API key.
+
+use axum::extract::State;
+use base::error::Result;
+use base::http::{Data, Empty, IdempotencyKey, Json, Path};
+use identity::auth::Booker;
+use identity::orgs::{Staff, can};
+use utoipa_axum::routes;
+
+use super::door::{self, Admission, CheckInRequest, Inspector};
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(check_in_by_key))
+        .routes(routes!(check_in_by_staff))
+        .routes(routes!(undo_check_in))
+}
+
+/// Admit a ticket of any operator, once
+#[utoipa::path(post, path = "/api/v1/check-ins", security(("api_key" = ["book"])),
+    request_body = CheckInRequest, responses((status = 200, body = Data<Admission>)))]
+async fn check_in_by_key(
+    State(app): State<App>,
+    Booker(gate): Booker,
+    key: IdempotencyKey,
+    Json(request): Json<CheckInRequest>,
+) -> Result<Data<Admission>> {
+    Ok(door::admit(&app, inspector(&gate.id, None, &key), request).await?.into())
+}
+
+/// Admit one of the organisation's tickets, once
+#[utoipa::path(post, path = "/api/v1/operator/check-ins", security(("token" = ["staff:check_in"])),
+    request_body = CheckInRequest, responses((status = 200, body = Data<Admission>)))]
+async fn check_in_by_staff(
+    State(app): State<App>,
+    staff: Staff<can::CheckIn>,
+    key: IdempotencyKey,
+    Json(request): Json<CheckInRequest>,
+) -> Result<Data<Admission>> {
+    let inspector = inspector(&staff.user.id, Some(&staff.org.id), &key);
+    Ok(door::admit(&app, inspector, request).await?.into())
+}
+
+fn inspector<'a>(id: &'a str, org: Option<&'a str>, key: &IdempotencyKey) -> Inspector<'a> {
+    Inspector { id, org, request_id: key.command_id(id).map(|id| id.to_string()) }
+}
+
+/// Undo a ticket's check-in
+#[utoipa::path(delete, path = "/api/v1/operator/check-ins/{id}",
+    security(("token" = ["staff:check_in"])), responses((status = 200, body = Data<Empty>)))]
+async fn undo_check_in(
+    State(app): State<App>,
+    staff: Staff<can::CheckIn>,
+    Path(id): Path<String>,
+) -> Result<Data<Empty>> {
+    door::undo(&app, &staff, id.parse()?).await?;
+    Ok(Empty {}.into())
+}

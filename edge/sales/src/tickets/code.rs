@@ -1,0 +1,138 @@
+//! The text of a ticket's QR code: a JWT signed with Ed25519. It names no person.
+
+use base::error::{Code, Error, Result};
+use base::time::Time;
+use jsonwebtoken::jwk::JwkSet;
+use jsonwebtoken::{Algorithm, DecodingKey, Validation};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use utoipa::ToSchema;
+
+use crate::orders::tickets::TICKET_USED;
+
+pub(super) const INVALID_TICKET: Code = Code::new("INVALID_TICKET", 422);
+pub(super) const FOREIGN_TICKET: Code = Code::new("FOREIGN_TICKET", 404);
+pub(super) const WRONG_TRIP: Code = Code::new("WRONG_TRIP", 409);
+pub(super) const TICKET_EXPIRED: Code = Code::new("TICKET_EXPIRED", 410);
+pub(super) const TICKET_CANCELLED: Code = Code::new("TICKET_CANCELLED", 410);
+
+/// More than a QR code can hold.
+pub(super) const MAX_CODE_BYTES: usize = 4096;
+
+/// The names are short because every byte makes the QR code denser.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Claims {
+    /// The booking.
+    pub id: String,
+    /// The ticket's number within the booking, from 1.
+    pub n: u32,
+    pub trip: String,
+    pub from: String,
+    pub to: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seat: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
+    /// The passenger type.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fare: Option<String>,
+    /// The size of the group, on a ticket for more than one person.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group: Option<u32>,
+    /// Departure and expiry in Unix seconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dep: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exp: Option<i64>,
+}
+
+impl Claims {
+    /// Checks the signature only: online, the booking's present state decides the rest.
+    pub fn verify(scanned: &str, keys: &JwkSet) -> Result<Self> {
+        let not_a_ticket = || INVALID_TICKET.error("this is not a ticket's code");
+        let code = scanned.trim_start_matches('\u{feff}').trim();
+        // The prefix is zbarimg's.
+        let code = code.strip_prefix("QR-Code:").unwrap_or(code);
+        if code.len() > MAX_CODE_BYTES {
+            return Err(not_a_ticket());
+        }
+        let kid = jsonwebtoken::decode_header(code).ok().and_then(|header| header.kid);
+        let key = keys.find(&kid.ok_or_else(not_a_ticket)?).ok_or_else(|| {
+            INVALID_TICKET.error("the code's key is unknown: another shop's, revoked, or newer")
+        })?;
+        let mut rules = Validation::new(Algorithm::EdDSA);
+        rules.required_spec_claims.clear();
+        rules.validate_exp = false;
+        DecodingKey::from_jwk(key)
+            .and_then(|key| jsonwebtoken::decode::<Self>(code, &key, &rules))
+            .map(|token| token.claims)
+            .map_err(|_| INVALID_TICKET.error("the code's signature is wrong"))
+    }
+}
+
+/// What one code admits to.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct Ticket {
+    /// `BOOKING.NUMBER`. It stays the same when the seat or the times change.
+    pub id: String,
+    /// The booking's id.
+    pub booking_id: String,
+    /// The trip's id.
+    pub trip_id: String,
+    /// The boarding stop.
+    pub origin: String,
+    /// The alighting stop.
+    pub destination: String,
+    /// Absent for general admission.
+    pub seat: Option<String>,
+    /// Absent if the booking has seats in several zones.
+    pub zone: Option<String>,
+    /// The passenger type, such as `child`. Absent on a group's ticket.
+    pub passenger: Option<String>,
+    /// The number of persons.
+    pub admits: u32,
+    /// Absent if the trip has no times.
+    pub departs_at: Option<Time>,
+    /// When the ticket stops being accepted.
+    pub expires_at: Option<Time>,
+}
+
+impl From<Claims> for Ticket {
+    fn from(claims: Claims) -> Self {
+        Self {
+            id: format!("{}.{}", claims.id, claims.n),
+            booking_id: claims.id,
+            trip_id: claims.trip,
+            origin: claims.from,
+            destination: claims.to,
+            seat: claims.seat,
+            zone: claims.zone,
+            passenger: claims.fare,
+            admits: claims.group.unwrap_or(1),
+            departs_at: claims.dep.map(Time::from_unix_s),
+            expires_at: claims.exp.map(Time::from_unix_s),
+        }
+    }
+}
+
+impl Ticket {
+    /// The checks that need no database. `trip` is the one being boarded, if known.
+    pub fn ensure_valid_on(&self, trip: Option<&str>) -> Result<()> {
+        if trip.is_some_and(|trip| trip != self.trip_id) {
+            return Err(self.refusal(WRONG_TRIP, "the ticket is for another trip"));
+        }
+        if self.expires_at.is_some_and(Time::has_passed) {
+            return Err(self.refusal(TICKET_EXPIRED, "the ticket has expired"));
+        }
+        Ok(())
+    }
+
+    pub fn used(&self, at: Time) -> Error {
+        self.refusal(TICKET_USED, "the ticket was already used").detail("checked_in_at", json!(at))
+    }
+
+    pub fn refusal(&self, code: Code, message: &str) -> Error {
+        code.error(message).detail("ticket", json!(self))
+    }
+}

@@ -1,0 +1,144 @@
+//! What a booking's tickets say at present.
+
+use base::config::{Config, ProviderName};
+use base::error::{Code, Result};
+use base::time::Time;
+use base::{money, tenant};
+use identity::accounts::users;
+use identity::orgs;
+use serde::Serialize;
+
+use super::code::{Claims, TICKET_CANCELLED};
+use super::keys;
+use crate::app::App;
+use crate::catalog::shows::Show;
+use crate::orders::bookings::{Booking, BookingStatus};
+use crate::orders::tickets::Ticket;
+use crate::orders::{self, Order, ride, sync};
+
+/// Longer names are cut in the code, though not in print, to keep it easy to scan.
+const MAX_NAME_CHARS: usize = 32;
+
+/// Everything that is printed.
+#[derive(Serialize)]
+pub struct Content {
+    pub user_id: String,
+    pub booking_id: String,
+    pub reference: String,
+    pub issuer: String,
+    pub title: String,
+    /// Replaces the stops' names for a performance.
+    pub venue: Option<String>,
+    pub origin: Call,
+    pub destination: Call,
+    pub holder: String,
+    pub total: String,
+    pub sandbox: bool,
+    pub pages: Vec<Page>,
+}
+
+/// A stop with its local date and time, which are empty if it has none.
+#[derive(Serialize)]
+pub struct Call {
+    pub stop: String,
+    pub date: String,
+    pub time: String,
+}
+
+#[derive(Serialize)]
+pub struct Page {
+    pub claims: Claims,
+    pub code: String,
+    #[serde(skip)]
+    pub checked_in_at: Option<Time>,
+}
+
+impl Content {
+    /// Like [`Self::load`], after a comparison with the cluster. Fails if there are no tickets.
+    pub async fn current(app: &App, booking: Booking) -> Result<Self> {
+        use BookingStatus::{Cancelled, Confirmed, Expired};
+        sync::try_now(app, booking.id).await;
+        Self::load(app, &booking).await?.ok_or_else(|| match booking.status {
+            Cancelled | Confirmed | Expired => TICKET_CANCELLED.error("the booking has ended"),
+            _ => Code::CONFLICT.error("the booking is not confirmed yet"),
+        })
+    }
+
+    /// `None` unless the booking is confirmed.
+    pub async fn load(app: &App, booking: &Booking) -> Result<Option<Self>> {
+        let (store, config) = (&app.store, &app.config);
+        let show = app.shows.get(&booking.show_id).await?;
+        let order = orders::get(store, booking.order_id()).await?;
+        let booking = order.booking(booking.id)?;
+        if booking.status != BookingStatus::Confirmed {
+            return Ok(None);
+        }
+        let key = keys::newest(store).await?;
+        let sign = |(claims, ticket): (Claims, &Ticket)| {
+            key.sign(&claims).map(|code| Page { claims, code, checked_in_at: ticket.checked_in_at })
+        };
+        let pages =
+            claims(config, &order, booking, &show).into_iter().map(sign).collect::<Result<_>>()?;
+        let issuer = match booking.tenant_id.as_str() {
+            tenant::PLATFORM => config.shop_name.clone(),
+            org => orgs::get(store, org).await?.name,
+        };
+        let call = |stop: &ride::Call| {
+            let at = stop.time.map(|at| at.timestamp().to_zoned(stop.zone()));
+            let text = |format: &str| at.as_ref().map(|at| at.strftime(format).to_string());
+            let [date, time] = ["%a %-d %b %Y", "%H:%M %Z"].map(|it| text(it).unwrap_or_default());
+            Call { stop: stop.name.clone(), date, time }
+        };
+        let (origin, destination) = (call(&booking.ride.origin), call(&booking.ride.destination));
+        Ok(Some(Self {
+            user_id: booking.user_id.clone(),
+            booking_id: booking.id.to_string(),
+            reference: order.reference.clone().unwrap_or_default(),
+            issuer,
+            title: booking.ride.title.clone(),
+            venue: show.event_id.as_ref().map(|_| booking.ride.venue.clone()),
+            origin,
+            destination,
+            holder: users::get(store, &booking.user_id).await?.full_name,
+            total: money::format(booking.amount, &booking.currency)?,
+            sandbox: config.payments.provider == Some(ProviderName::Sandbox),
+            pages,
+        }))
+    }
+}
+
+/// What each of the booking's codes says, with the first ticket that it stands for.
+pub(super) fn claims<'a>(
+    config: &Config,
+    order: &'a Order,
+    booking: &Booking,
+    show: &Show,
+) -> Vec<(Claims, &'a Ticket)> {
+    let ride = &booking.ride;
+    let short = |name: &String| String::from_iter(name.chars().take(MAX_NAME_CHARS));
+    let group = Claims {
+        id: booking.id.to_string(),
+        n: 1,
+        trip: show.trip_id.to_string(),
+        from: short(&ride.origin.name),
+        to: short(&ride.destination.name),
+        seat: None,
+        zone: booking.zone.as_ref().map(short),
+        fare: None,
+        group: Some(booking.quantity),
+        dep: ride.origin.time.map(Time::unix_s),
+        exp: ride.ends_at.or(ride.origin.time).map(|at| at.plus_s(config.tickets.grace_s).unix_s()),
+    };
+    let mut tickets = order.tickets_of(booking.id).filter(|ticket| !ticket.is_void());
+    if order.has_group_code(booking.id) {
+        return Vec::from_iter(tickets.next().map(|first| (group, first)));
+    }
+    let single = |ticket: &Ticket| Claims {
+        n: ticket.id.number,
+        seat: ticket.seat.clone(),
+        fare: Some(ticket.passenger.to_string()),
+        group: None,
+        ..group.clone()
+    };
+    tickets.map(|ticket| (single(ticket), ticket)).collect()
+}

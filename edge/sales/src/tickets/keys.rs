@@ -1,0 +1,99 @@
+//! The keys that sign tickets. Unlike those of access tokens, they verify until they are revoked.
+
+use aws_lc_rs::signature::Ed25519KeyPair;
+use base::error::{Error, Result};
+use base::ids;
+use base::store::{Sealed, Statement, Store, Table, row, sql};
+use identity::audit::{self, Actor};
+use jsonwebtoken::jwk::{Jwk, JwkSet, PublicKeyUse};
+use jsonwebtoken::{Algorithm, EncodingKey, Header};
+use serde_json::json;
+
+use super::code::Claims;
+use crate::app::App;
+
+pub const TABLE: Table =
+    Table { name: "ticket_keys", key: "kid", sealed: &["pkcs8_hex"], export: None, erase: &[] };
+
+/// Every code carries the id.
+const KID_CHARS: usize = 8;
+
+struct KeyRow {
+    kid: String,
+    pkcs8_hex: Sealed,
+}
+row!(KeyRow: kid, pkcs8_hex);
+
+pub struct Key {
+    kid: String,
+    private: EncodingKey,
+}
+
+impl Key {
+    /// Ed25519 is deterministic, so equal claims give an equal code.
+    pub fn sign(&self, claims: &Claims) -> Result<String> {
+        let mut header = Header::new(Algorithm::EdDSA);
+        (header.typ, header.kid) = (None, Some(self.kid.clone()));
+        jsonwebtoken::encode(&header, claims, &self.private).map_err(Error::internal)
+    }
+
+    fn public(&self) -> Result<Jwk> {
+        let jwk = Jwk::from_encoding_key(&self.private, Algorithm::EdDSA);
+        let mut jwk = jwk.map_err(Error::internal)?;
+        jwk.common.key_id = Some(self.kid.clone());
+        jwk.common.public_key_use = Some(PublicKeyUse::Signature);
+        Ok(jwk)
+    }
+}
+
+pub async fn newest(store: &Store) -> Result<Key> {
+    load(store).await?.pop().ok_or_else(|| Error::internal("no ticket key"))
+}
+
+pub async fn public(store: &Store) -> Result<JwkSet> {
+    Ok(JwkSet { keys: load(store).await?.iter().map(Key::public).collect::<Result<_>>()? })
+}
+
+async fn load(store: &Store) -> Result<Vec<Key>> {
+    let open = |row: KeyRow| {
+        let pkcs8 = hex::decode(store.vault.open(&row.pkcs8_hex)?).map_err(Error::internal)?;
+        Ok(Key { kid: row.kid, private: EncodingKey::from_ed_der(&pkcs8) })
+    };
+    let select = sql!("SELECT * FROM ticket_keys ORDER BY generation");
+    select.all(&store.reader).await?.into_iter().map(open).collect()
+}
+
+pub async fn ensure(store: &Store) -> Result<()> {
+    if last_generation(store).await? == 0 {
+        insert(store, 1)?.execute(&store.writer).await?;
+    }
+    Ok(())
+}
+
+/// Adds a key. Revoking the others voids every code issued so far, so buyers are sent new ones.
+pub async fn rotate(app: &App, actor: Actor<'_>, revoke_previous: bool) -> Result<()> {
+    let generation = last_generation(&app.store).await? + 1;
+    let mut tx = app.store.begin().await?;
+    insert(&app.store, generation)?.execute(&mut *tx).await?;
+    if revoke_previous {
+        sql!("DELETE FROM ticket_keys WHERE generation < $1", generation).execute(&mut *tx).await?;
+        super::reissue::start(&mut tx).await?;
+    }
+    let details = json!({ "revoke_previous": revoke_previous });
+    audit::record(&mut tx, actor, "ticket_key.rotate", &generation.to_string(), details).await?;
+    app.store.commit_jobs(tx).await
+}
+
+async fn last_generation(store: &Store) -> Result<i64> {
+    sql!("SELECT COALESCE(MAX(generation), 0) FROM ticket_keys").count(&store.reader).await
+}
+
+fn insert(store: &Store, generation: i64) -> Result<Statement> {
+    // jsonwebtoken derives a JWK only from PKCS#8 version 1.
+    let pkcs8 = Ed25519KeyPair::generate().and_then(|pair| pair.to_pkcs8v1());
+    let sealed = store.vault.seal(&hex::encode(pkcs8.map_err(Error::internal)?));
+    let insert = "INSERT INTO ticket_keys (generation, kid, pkcs8_hex) VALUES ($1, $2, $3)
+        ON CONFLICT (generation) DO NOTHING";
+    let kid = ids::secret()[..KID_CHARS].to_owned();
+    Ok(sql!(insert, generation, kid, sealed))
+}

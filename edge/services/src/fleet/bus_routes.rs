@@ -1,0 +1,205 @@
+//! Routes for vehicles and their layouts.
+
+use axum::extract::State;
+use base::error::{Code, Error, Result};
+use base::http::{Created, Data, Json, Page, Paging, Path, Query};
+use base::store::{Transaction, sql};
+use base::{ids, validate};
+use gateway::inventory::open::LayoutFile;
+use identity::audit;
+use identity::orgs::plans::{self, Resource};
+use identity::orgs::{self, Staff, can};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::buses::{self, Bus};
+use super::layouts::{self, SeatingPlan};
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_buses, create_bus))
+        .routes(routes!(get_bus, update_bus, delete_bus))
+        .routes(routes!(preview_layout))
+}
+
+/// A new vehicle needs `plate`, and `layout` or `capacity`. In an update, absent fields keep their
+/// value.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(example = json!({"plate": "B-SG 101", "capacity": 48}))]
+struct BusRequest {
+    plate: Option<String>,
+    name: Option<String>,
+    layout: Option<LayoutFile>,
+    /// Seats of a standard coach, instead of a layout.
+    #[schema(minimum = 1, maximum = 200)]
+    capacity: Option<u32>,
+}
+
+fn layout_text(layout: Option<&LayoutFile>, capacity: Option<u32>) -> Result<Option<String>> {
+    match (layout, capacity) {
+        (Some(_), Some(_)) => Err(Error::invalid("capacity", "give a layout or a capacity")),
+        (Some(file), None) => Ok(Some(file.text())),
+        (None, seats) => seats.map(layouts::standard_coach).transpose(),
+    }
+}
+
+impl BusRequest {
+    async fn apply_to(self, mut bus: Bus) -> Result<Bus> {
+        bus.plate = validate::line("plate", &self.plate.unwrap_or(bus.plate), 1..=32)?;
+        bus.name = validate::line("name", &self.name.unwrap_or(bus.name), 0..=100)?;
+        if let Some(text) = layout_text(self.layout.as_ref(), self.capacity)? {
+            let layout = layouts::parse(text.clone()).await?;
+            (bus.layout, bus.capacity) = (text, layouts::capacity(&layout));
+            bus.zones = layout.zones.into_iter().map(|zone| zone.name).collect();
+        }
+        if bus.layout.is_empty() {
+            return Err(Error::invalid("layout", "give a layout or a capacity"));
+        }
+        Ok(bus)
+    }
+}
+
+/// The organisation must be locked.
+async fn save(tx: &mut Transaction, org: &str, bus: &Bus) -> Result<()> {
+    let Bus { id, plate, name, capacity, zones, layout } = bus;
+    let key = plate.to_uppercase().replace(|c: char| !c.is_alphanumeric(), "");
+    let same = "SELECT COUNT(*) FROM buses WHERE tenant_id = $1 AND plate_key = $2 AND id <> $3";
+    if sql!(same, org, key, id).count(&mut **tx).await? > 0 {
+        return Err(Code::CONFLICT
+            .error("another vehicle has this plate")
+            .detail("field", "plate"));
+    }
+    let upsert =
+        "INSERT INTO buses (id, tenant_id, plate, plate_key, name, capacity, zones, layout)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (id) DO UPDATE
+        SET plate = $3, plate_key = $4, name = $5, capacity = $6, zones = $7, layout = $8";
+    let upsert = sql!(upsert, id, org, plate, key, name, capacity, zones, layout);
+    upsert.execute(&mut **tx).await.map(drop)
+}
+
+/// List vehicles by plate
+#[utoipa::path(get, path = "/api/v1/operator/buses", security(("token" = ["staff:view"])),
+    params(Paging), responses((status = 200, body = Page<Bus>)))]
+async fn list_buses(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Query(paging): Query<Paging>,
+) -> Result<Page<Bus>> {
+    let source = "buses WHERE tenant_id = $1";
+    paging.select(&app.store, source, "plate_key", |statement| statement.bind(&staff.org.id)).await
+}
+
+/// Add a vehicle
+#[utoipa::path(post, path = "/api/v1/operator/buses", security(("token" = ["staff:fleet"])),
+    responses((status = 201, body = Data<Bus>)))]
+async fn create_bus(
+    State(app): State<App>,
+    staff: Staff<can::Fleet>,
+    Json(body): Json<BusRequest>,
+) -> Result<Created<Bus>> {
+    let (plate, name, zones, layout) = Default::default();
+    let bus =
+        body.apply_to(Bus { id: ids::new(), plate, name, capacity: 0, zones, layout }).await?;
+    let mut tx = app.store.begin().await?;
+    orgs::lock(&mut tx, &staff.org.id).await?;
+    save(&mut tx, &staff.org.id, &bus).await?;
+    let count = sql!("SELECT COUNT(*) FROM buses WHERE tenant_id = $1", staff.org.id);
+    plans::check(&app, &staff.org, Resource::Vehicles, count.count(&mut *tx).await?)?;
+    let details = json!({"plate": bus.plate, "capacity": bus.capacity});
+    audit::record(&mut tx, staff.actor(), "bus.create", &bus.id, details).await?;
+    tx.commit().await?;
+    Ok(Created(bus))
+}
+
+#[derive(Serialize, ToSchema)]
+struct BusDetails {
+    #[serde(flatten)]
+    bus: Bus,
+    plan: SeatingPlan,
+}
+
+/// Read a vehicle with its seating plan
+#[utoipa::path(get, path = "/api/v1/operator/buses/{id}", security(("token" = ["staff:view"])),
+    responses((status = 200, body = Data<BusDetails>)))]
+async fn get_bus(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Path(id): Path<String>,
+) -> Result<Data<BusDetails>> {
+    let bus = buses::get(&app.store.reader, &staff.org.id, &id).await?;
+    let plan = layouts::parse(bus.layout.clone()).await?.into();
+    Ok(BusDetails { bus, plan }.into())
+}
+
+/// Update a vehicle. Its layout is fixed while it is in use
+#[utoipa::path(put, path = "/api/v1/operator/buses/{id}", security(("token" = ["staff:fleet"])),
+    responses((status = 200, body = Data<Bus>)))]
+async fn update_bus(
+    State(app): State<App>,
+    staff: Staff<can::Fleet>,
+    Path(id): Path<String>,
+    Json(body): Json<BusRequest>,
+) -> Result<Data<Bus>> {
+    let org = &staff.org.id;
+    let bus = body.apply_to(buses::get(&app.store.reader, org, &id).await?).await?;
+    let mut tx = app.store.begin().await?;
+    orgs::lock(&mut tx, org).await?;
+    let new_layout = buses::get(&mut *tx, org, &id).await?.layout != bus.layout;
+    if new_layout && buses::is_in_use(&mut tx, &id).await? {
+        return Err(in_use());
+    }
+    save(&mut tx, org, &bus).await?;
+    let details = json!({"plate": bus.plate, "new_layout": new_layout});
+    audit::record(&mut tx, staff.actor(), "bus.update", &id, details).await?;
+    tx.commit().await?;
+    Ok(bus.into())
+}
+
+/// Delete a vehicle that is not in use
+#[utoipa::path(delete, path = "/api/v1/operator/buses/{id}", security(("token" = ["staff:fleet"])),
+    responses((status = 200, body = Data<Bus>)))]
+async fn delete_bus(
+    State(app): State<App>,
+    staff: Staff<can::Fleet>,
+    Path(id): Path<String>,
+) -> Result<Data<Bus>> {
+    let mut tx = app.store.begin().await?;
+    orgs::lock(&mut tx, &staff.org.id).await?;
+    let bus = buses::get(&mut *tx, &staff.org.id, &id).await?;
+    if buses::is_in_use(&mut tx, &id).await? {
+        return Err(in_use());
+    }
+    sql!("DELETE FROM buses WHERE id = $1", id).execute(&mut *tx).await?;
+    audit::record(&mut tx, staff.actor(), "bus.delete", &id, json!({"plate": bus.plate})).await?;
+    tx.commit().await?;
+    Ok(bus.into())
+}
+
+fn in_use() -> Error {
+    Code::CONFLICT
+        .error("a schedule or an upcoming trip uses this vehicle; give them another first")
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct LayoutPreviewRequest {
+    layout: Option<LayoutFile>,
+    #[schema(minimum = 1, maximum = 200)]
+    capacity: Option<u32>,
+}
+
+/// Check a layout file and return its seating plan
+#[utoipa::path(post, path = "/api/v1/operator/layouts/preview",
+    security(("token" = ["staff:fleet"])), responses((status = 200, body = Data<SeatingPlan>)))]
+async fn preview_layout(
+    _: Staff<can::Fleet>,
+    Json(body): Json<LayoutPreviewRequest>,
+) -> Result<Data<SeatingPlan>> {
+    let text = layout_text(body.layout.as_ref(), body.capacity)?;
+    let text = text.ok_or_else(|| Error::invalid("layout", "give a layout or a capacity"))?;
+    Ok(SeatingPlan::from(layouts::parse(text).await?).into())
+}

@@ -1,0 +1,247 @@
+//! Uploaded GTFS feeds, and what a run found in them.
+
+use std::collections::BTreeMap;
+
+use base::error::{Error, Result};
+use base::store::columns::{from_json, stored_as, to_json};
+use base::store::{row, sql, text_enum};
+use base::time::Time;
+use gtfs::error::GtfsError;
+use gtfs::sync::{Outcome, Plan, Status};
+use gtfs::{Feed, Options};
+use identity::orgs::Org;
+use sales::catalog::local::Day;
+use sales::catalog::pricing::Price;
+use sales::catalog::time_zones;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use sqlx::AnyExecutor;
+use tokio::sync::Semaphore;
+use tokio::task::spawn_blocking;
+use utoipa::ToSchema;
+
+/// Bounds on the stored difference. The counts cover all trips.
+const MAX_LISTED_PER_STATUS: u64 = 50;
+const MAX_LISTED_WITH_BOOKINGS: usize = 1000;
+const MAX_DETAILS: usize = 8;
+
+/// A feed within the reader's limits can take several hundred megabytes while it is read.
+static READING: Semaphore = Semaphore::const_new(1);
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum ImportState {
+    Uploaded,
+    Previewing,
+    Previewed,
+    Applying,
+    Applied,
+    Failed,
+}
+text_enum!(ImportState);
+
+#[derive(Serialize, ToSchema)]
+#[schema(as = TimetableImport)]
+pub(super) struct Import {
+    pub(super) id: String,
+    #[serde(skip)]
+    pub(super) tenant_id: String,
+    /// Uploads with the same name are versions of one timetable.
+    pub(super) name: String,
+    pub(super) time_zone: Option<String>,
+    pub(super) state: ImportState,
+    pub(super) feed: FeedSummary,
+    pub(super) settings: Option<ImportSettings>,
+    /// What the preview found, or what was applied.
+    pub(super) difference: Option<Difference>,
+    #[serde(skip)]
+    pub(super) forced: u32,
+    #[serde(skip)]
+    pub(super) run: i64,
+    /// Why it failed.
+    error: Option<String>,
+    created_at: Time,
+}
+row!(Import: id, tenant_id, name, time_zone, state, feed, settings, difference, forced, run, error,
+    created_at);
+
+#[derive(Serialize, Deserialize, ToSchema)]
+pub(super) struct FeedSummary {
+    /// Rows of `trips.txt` that can be sold.
+    trips: u64,
+    pub(super) first_day: Day,
+    pub(super) last_day: Day,
+    time_zones: String,
+    skipped_rows: u64,
+    corrected_rows: u64,
+    /// The first rows of each reason.
+    warnings: Vec<String>,
+}
+stored_as!(FeedSummary, String, to_json, from_json);
+
+impl FeedSummary {
+    /// Fails if no trip of the feed ever runs.
+    pub(super) fn new(feed: &Feed) -> Result<Self> {
+        let report = feed.report();
+        let rows = report.skipped.examples.iter().chain(&report.notes.examples);
+        let warnings = Vec::from_iter(rows.map(|row| {
+            let what = row.what.replace(char::is_control, " ");
+            format!("{}, line {}: {what}: {}", row.file, row.line, row.reason)
+        }));
+        let Some((first, last)) = feed.service_span() else {
+            let cause = warnings.first().map(|first| format!("; {first}")).unwrap_or_default();
+            let error = Error::invalid("file", format!("no trip runs on any day{cause}"));
+            return Err(error.detail("warnings", warnings));
+        };
+        Ok(Self {
+            trips: report.trips,
+            first_day: Day::nearest(first),
+            last_day: Day::nearest(last),
+            time_zones: feed.time_zone(),
+            skipped_rows: report.skipped.total(),
+            corrected_rows: report.notes.total(),
+            warnings,
+        })
+    }
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ImportSettings {
+    /// The vehicle of new trips. Trips on sale keep their vehicle and prices.
+    pub(super) bus_id: String,
+    /// The first day, as a date of the feed.
+    pub(super) from: Day,
+    #[schema(minimum = 1, maximum = 366)]
+    pub(super) days: u32,
+    /// Moves all dates so that `from` falls on this one.
+    pub(super) shift_to: Option<Day>,
+    /// The default is the organisation's.
+    pub(super) currency: Option<String>,
+    pub(super) prices: Vec<Price>,
+    /// Matches stops by position instead of id or name, on trips that keep their number of stops.
+    #[serde(default)]
+    pub(super) rename_stops: bool,
+    /// Resolves ambiguities: for a `trip` of the difference, one of its `candidates`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) matches: BTreeMap<String, String>,
+}
+stored_as!(ImportSettings, String, to_json, from_json);
+
+#[derive(Default, Serialize, Deserialize, ToSchema)]
+#[schema(as = TimetableDifference)]
+pub(super) struct Difference {
+    /// Trips by status: `new`, `unchanged`, `changed`, `vanished` and others.
+    pub(super) counts: BTreeMap<String, u64>,
+    /// Holds and bookings that end.
+    bookings: u64,
+    /// Holds and bookings that get other times.
+    #[serde(default)]
+    retimed: u64,
+    /// Channels and blocks that lose places.
+    #[serde(default)]
+    shrunk: u64,
+    /// Identifies the changes and their effects on bookings.
+    #[serde(default)]
+    pub(super) plan_id: String,
+    /// Stored, but not part of the API.
+    #[serde(default, skip_serializing)]
+    pub(super) plan: Plan,
+    /// Trips that could not be imported.
+    errors: u64,
+    /// Rows of `trips.txt` that may run on these days, but could not be read.
+    pub(super) unreadable_rows: u64,
+    /// The first trips of each status, and those with affected bookings.
+    trips: Vec<TripDifference>,
+}
+stored_as!(Difference, String, Difference::to_stored, from_json);
+
+#[derive(Serialize, Deserialize, ToSchema)]
+struct TripDifference {
+    /// The feed's trip id and the day.
+    trip: String,
+    status: String,
+    details: Vec<String>,
+    bookings: u64,
+    #[serde(default)]
+    retimed: u64,
+    /// The departures of the feed that an ambiguous trip could be.
+    #[serde(default)]
+    candidates: Vec<String>,
+    error: Option<String>,
+}
+
+impl Difference {
+    fn to_stored(&self) -> String {
+        let mut stored = json!(self);
+        stored["plan"] = json!(self.plan);
+        stored.to_string()
+    }
+
+    pub(super) fn record(&mut self, mut outcome: Outcome, prefix: &str) {
+        if outcome.status == Status::Ignored {
+            return;
+        }
+        self.plan.record(&outcome);
+        let status = to_json(&outcome.status).replace('"', "");
+        let count = self.counts.entry(status.clone()).or_default();
+        *count += 1;
+        let bookings = outcome.bookings.len() as u64;
+        self.bookings += bookings;
+        self.retimed += outcome.retimed.len() as u64;
+        self.shrunk += outcome.allocations.len() as u64;
+        self.errors += u64::from(outcome.error.is_some());
+        let is_early = *count <= MAX_LISTED_PER_STATUS && outcome.status != Status::Unchanged;
+        let matters = outcome.affects_sales() || outcome.error.is_some();
+        if is_early || matters && self.trips.len() < MAX_LISTED_WITH_BOOKINGS {
+            outcome.details.truncate(MAX_DETAILS);
+            outcome.details.append(&mut outcome.allocations);
+            let short = |id: &String| id.strip_prefix(prefix).unwrap_or(id).to_owned();
+            self.trips.push(TripDifference {
+                trip: short(&outcome.trip),
+                status,
+                details: outcome.details.iter().map(|line| line.replace(prefix, "")).collect(),
+                bookings,
+                retimed: outcome.retimed.len() as u64,
+                candidates: outcome.candidates.iter().map(short).collect(),
+                error: outcome.error.map(|error| error.message),
+            });
+        }
+    }
+
+    /// Names the plan, and puts what needs attention first.
+    pub(super) fn finish(&mut self) {
+        self.plan_id = self.plan.id();
+        self.trips.sort_by_cached_key(|trip| {
+            let harmless = trip.error.is_none() && trip.bookings == 0;
+            (harmless, trip.status == "new", trip.status.clone(), trip.trip.clone())
+        });
+    }
+}
+
+/// Begins the id of every trip of a timetable.
+pub(super) fn trip_prefix(org: &Org, name: &str) -> String {
+    format!("{}gtfs/{name}/", org.trip_prefix())
+}
+
+pub(super) async fn read(archive: Vec<u8>, prefix: String, zone: Option<&str>) -> Result<Feed> {
+    let zone = zone.map(|zone| time_zones::parse("time_zone", zone)).transpose()?;
+    let permit = READING.acquire().await.map_err(Error::internal)?;
+    let read = spawn_blocking(move || {
+        let _permit = permit;
+        gtfs::read_archive("the upload", archive, &Options::new(zone, prefix))
+    });
+    let feed = read.await.map_err(Error::internal)?;
+    feed.map_err(|error| {
+        let reason = match error {
+            GtfsError::NotAZip { source, .. } => format!("expected a zip archive ({source})"),
+            other => other.to_string(),
+        };
+        Error::invalid("file", reason.replace(char::is_control, " "))
+    })
+}
+
+pub(super) async fn get(db: impl AnyExecutor<'_>, org: &str, id: &str) -> Result<Import> {
+    let select = sql!("SELECT * FROM imports WHERE tenant_id = $1 AND id = $2", org, id);
+    select.optional(db).await?.ok_or_else(|| Error::not_found("import"))
+}

@@ -1,0 +1,263 @@
+//! Routes that list, create and edit an organisation's trips and shows.
+
+use axum::extract::State;
+use base::error::{Error, Result};
+use base::http::{Created, Data, IdempotencyKey, Json, Page, Paging, Path, Query};
+use base::store::{Statement, sql};
+use base::time::Time;
+use base::validate;
+use client_sdk::{OpenTrip, new_command_id, pb};
+use identity::audit;
+use identity::orgs::{Member, Staff, can, plans};
+use sales::catalog::edit::{self, ShowEdit};
+use sales::catalog::local::{Day, TimeOfDay};
+use sales::catalog::pricing::Price;
+use sales::catalog::publish::{self, Origin};
+use sales::catalog::shows::{self, Show, ShowView, TripState};
+use sales::catalog::time_zones;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::routes;
+
+use super::crew::{self, CrewMember};
+use super::{buses, lines, named_in};
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_catalog_trips, create_catalog_trip))
+        .routes(routes!(get_catalog_trip, update_catalog_trip))
+        .routes(routes!(assign_crew))
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum CatalogState {
+    OnSale,
+    /// Its event is not published.
+    Hidden,
+    /// A zone has no price.
+    Unpriced,
+    Departed,
+    Cancelled,
+    /// Deleted from the cluster before it ran.
+    Removed,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct CatalogTrip {
+    #[serde(flatten)]
+    show: ShowView,
+    state: CatalogState,
+    cancel_reason: Option<String>,
+    prices: Vec<Price>,
+    zones: Vec<String>,
+    capacity: u32,
+    /// Tickets sold in the shop, over all legs.
+    tickets: i64,
+    bus_id: Option<String>,
+    plate: Option<String>,
+    schedule_id: Option<String>,
+    /// False once the trip was edited by itself.
+    follows_schedule: bool,
+    crew: Vec<CrewMember>,
+}
+
+async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
+    let select = "SELECT CAST(COALESCE(SUM(quantity), 0) AS BIGINT) FROM bookings
+        WHERE show_id = $1 AND status = 'confirmed'";
+    let plate = sql!("SELECT plate FROM buses WHERE id = $1", show.bus_id);
+    let mut crew = crew::of(&app.store, &show.id).await?;
+    if let Some(schedule) = show.schedule_id.as_ref().filter(|_| crew.is_empty()) {
+        crew = crew::of(&app.store, schedule).await?;
+    }
+    Ok(CatalogTrip {
+        show: ShowView::new(show, &app.config),
+        state: match show.trip_state {
+            TripState::Cancelled => CatalogState::Cancelled,
+            _ if show.has_departed(show.terms.leg_count() - 1) => CatalogState::Departed,
+            TripState::Removed => CatalogState::Removed,
+            TripState::Unpriced => CatalogState::Unpriced,
+            TripState::Open if show.is_listed() => CatalogState::OnSale,
+            TripState::Open => CatalogState::Hidden,
+        },
+        cancel_reason: show.cancel_reason.clone(),
+        prices: show.terms.offer().prices,
+        zones: show.terms.zones.iter().map(|zone| zone.name.clone()).collect(),
+        capacity: show.terms.capacity,
+        tickets: sql!(select, show.id).count(&app.store.reader).await?,
+        bus_id: show.bus_id.clone(),
+        plate: plate.optional::<(String,)>(&app.store.reader).await?.map(|(plate,)| plate),
+        schedule_id: show.schedule_id.clone(),
+        follows_schedule: show.schedule_revision.is_some(),
+        crew,
+    })
+}
+
+pub(super) async fn own(app: &App, staff: &Member, id: &str) -> Result<Show> {
+    let show = shows::find(&app.store, id).await?.filter(|show| show.tenant_id == staff.org.id);
+    show.ok_or_else(|| Error::not_found("trip"))
+}
+
+pub(super) async fn present(app: &App, staff: &Member, id: &str) -> Result<CatalogTrip> {
+    view(app, &own(app, staff, id).await?).await
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct TripFilter {
+    /// The day of the first departure, in the organisation's time zone. Without it, the trips that
+    /// have not left their last boarding stop more than six hours ago.
+    #[param(inline)]
+    date: Option<Day>,
+    /// Text in the title or the stops.
+    #[param(max_length = 200)]
+    q: Option<String>,
+    bus_id: Option<String>,
+    schedule_id: Option<String>,
+    event_id: Option<String>,
+    /// A user in the crew.
+    crew: Option<String>,
+}
+
+/// List the organisation's trips and shows by start time
+#[utoipa::path(get, path = "/api/v1/catalog/trips", security(("token" = ["staff:view"])),
+    params(TripFilter, Paging), responses((status = 200, body = Page<CatalogTrip>)))]
+async fn list_catalog_trips(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Query(filter): Query<TripFilter>,
+    Query(paging): Query<Paging>,
+) -> Result<Page<CatalogTrip>> {
+    let source = "shows WHERE tenant_id = $1 AND ($2 IS NULL OR starts_at >= $2 AND starts_at < $3)
+        AND ($2 IS NOT NULL OR listed_until IS NULL OR listed_until > $4)
+        AND (trip_state <> 'removed' OR listed_until < $5 AND (schedule_revision IS NULL
+            OR schedule_revision <> 0))
+        AND search_text LIKE $6 ESCAPE '!' AND ($7 IS NULL OR bus_id = $7)
+        AND ($8 IS NULL OR schedule_id = $8) AND ($9 IS NULL OR event_id = $9)
+        AND ($10 IS NULL OR EXISTS (SELECT 1 FROM crew WHERE user_id = $10
+            AND (subject_id = shows.id OR subject_id = shows.schedule_id
+                AND NOT EXISTS (SELECT 1 FROM crew own WHERE own.subject_id = shows.id))))";
+    let zone = time_zones::parse("time_zone", &staff.org.time_zone)?;
+    let start = |day: Option<jiff::civil::Date>| {
+        Some(Time(day?.to_zoned(zone.clone()).ok()?.timestamp().as_millisecond()))
+    };
+    let day = filter.date.map(|day| day.0);
+    let (from, until) = (start(day), start(day.and_then(|day| day.tomorrow().ok())));
+    let text = validate::line("q", filter.q.as_deref().unwrap_or(""), 0..=200)?;
+    let (pattern, now) = (shows::like_pattern(&text), Time::now());
+    let bind = |statement: Statement| {
+        let statement = statement.bind(&staff.org.id).bind(&from).bind(&until);
+        let statement = statement.bind(&now.minus_s(6 * 3600)).bind(&now).bind(&pattern);
+        let ids = [&filter.bus_id, &filter.schedule_id, &filter.event_id, &filter.crew];
+        ids.into_iter().fold(statement, |statement, id| statement.bind(id))
+    };
+    let page: Page<Show> =
+        paging.select(&app.store, source, "starts_at NULLS LAST, id", bind).await?;
+    let mut views = Vec::new();
+    for show in &page.data {
+        views.push(view(&app, show).await?);
+    }
+    Ok(page.with(views))
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct CatalogTripRequest {
+    route_id: String,
+    bus_id: String,
+    /// The date and time at the route's first stop.
+    date: Day,
+    departure: TimeOfDay,
+    /// The default is the route's name.
+    title: Option<String>,
+    /// The default is the organisation's.
+    currency: Option<String>,
+    prices: Vec<Price>,
+    #[serde(default)]
+    waiting_room: bool,
+}
+
+/// Put a single trip on sale
+#[utoipa::path(post, path = "/api/v1/catalog/trips", security(("token" = ["staff:catalog"])),
+    responses((status = 201, body = Data<CatalogTrip>)))]
+async fn create_catalog_trip(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    key: IdempotencyKey,
+    Json(body): Json<CatalogTripRequest>,
+) -> Result<Created<CatalogTrip>> {
+    let (db, org) = (&app.store.reader, &staff.org);
+    let line = named_in("route_id", lines::get(db, &org.id, &body.route_id).await)?;
+    let bus = named_in("bus_id", buses::get(db, &org.id, &body.bus_id).await)?;
+    let currency = body.currency.as_ref().unwrap_or(&org.currency);
+    let offer = bus.offer(currency, &body.prices, body.waiting_room)?.time_zones(line.time_zones());
+    let title = lines::title("title", body.title.as_ref().unwrap_or(&line.name))?;
+    let departure = line.departure(body.date, body.departure)?;
+    if departure.has_passed() {
+        return Err(Error::invalid("date", "the departure must be in the future"));
+    }
+    plans::check_trips(&app, org, 1).await?;
+    let unique = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
+    let trip = org.trip_id(&format!("trip/{unique}"))?;
+    let open = OpenTrip::with_wire_layout(&trip, bus.wire_layout().await?).title(title);
+    let open = open.stops(line.stops_from(departure));
+    let open = open.rules(super::sale_rules(pb::SaleRules::default()));
+    app.cluster.call(&trip, |client| client.open_trip(open)).await?;
+    let (id, origin) =
+        (shows::id_of(trip.as_str()), Origin { bus: Some(&bus.id), ..Origin::default() });
+    if publish::all(&app, &[trip], &offer, origin).await? > 0 {
+        let details = json!({"route_id": line.id, "bus_id": bus.id, "prices": body.prices});
+        audit::submit(&app.store, staff.actor(), "show.create", &id, details).await?;
+    }
+    present(&app, &staff, &id).await.map(Created)
+}
+
+/// Read a trip or show of the organisation
+#[utoipa::path(get, path = "/api/v1/catalog/trips/{id}", security(("token" = ["staff:view"])),
+    responses((status = 200, body = Data<CatalogTrip>)))]
+async fn get_catalog_trip(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Path(id): Path<String>,
+) -> Result<Data<CatalogTrip>> {
+    Ok(present(&app, &staff, &id).await?.into())
+}
+
+/// Change a trip's title, stops, times or prices, and notify its passengers
+#[utoipa::path(put, path = "/api/v1/catalog/trips/{id}", security(("token" = ["staff:catalog"])),
+    responses((status = 200, body = Data<CatalogTrip>)))]
+async fn update_catalog_trip(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<ShowEdit>,
+) -> Result<Data<CatalogTrip>> {
+    edit::apply(&app, staff.actor(), &own(&app, &staff, &id).await?, body).await?;
+    Ok(present(&app, &staff, &id).await?.into())
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct CrewRequest {
+    /// An empty list gives the trip the crew of its schedule.
+    crew: Vec<CrewMember>,
+}
+
+/// Assign staff to a trip
+#[utoipa::path(put, path = "/api/v1/catalog/trips/{id}/crew",
+    security(("token" = ["staff:fleet"])), responses((status = 200, body = Data<CatalogTrip>)))]
+async fn assign_crew(
+    State(app): State<App>,
+    staff: Staff<can::Fleet>,
+    Path(id): Path<String>,
+    Json(body): Json<CrewRequest>,
+) -> Result<Data<CatalogTrip>> {
+    let show = own(&app, &staff, &id).await?;
+    let mut tx = app.store.begin().await?;
+    crew::replace(&mut tx, &staff.org.id, &id, &body.crew).await?;
+    audit::record(&mut tx, staff.actor(), "show.crew", &id, json!({"crew": body.crew})).await?;
+    tx.commit().await?;
+    Ok(view(&app, &show).await?.into())
+}

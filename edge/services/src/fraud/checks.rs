@@ -1,0 +1,107 @@
+//! The stored result of screening. All changes happen under the order's lock.
+
+use base::config::fraud::Decision;
+use base::error::{Error, Result};
+use base::jobs::Payload as _;
+use base::store::{Store, Transaction, row, sql, text_enum};
+use base::time::Time;
+use sales::ids::OrderId;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::facts::Facts;
+
+base::job!(pub(super) ExpireReview(String));
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = ReviewStatus)]
+pub(super) enum Status {
+    /// By a rule or the hook, as is `Denied`.
+    Allowed,
+    Denied,
+    Pending,
+    /// By staff, as is `Rejected`.
+    Approved,
+    Rejected,
+    /// Not decided in time, which counts as rejected.
+    TimedOut,
+    /// The order ended for another reason.
+    Withdrawn,
+}
+text_enum!(Status);
+
+impl From<Decision> for Status {
+    fn from(decision: Decision) -> Self {
+        match decision {
+            Decision::Allow => Self::Allowed,
+            Decision::Review => Self::Pending,
+            Decision::Deny => Self::Denied,
+        }
+    }
+}
+
+/// One organisation's verdict on its part of an order.
+pub struct Check {
+    pub(super) id: String,
+    pub(super) tenant_id: String,
+    pub(super) order_id: OrderId,
+    pub(super) status: Status,
+    pub(super) reasons: Vec<String>,
+    pub(super) facts: Facts,
+    pub(super) created_at: Time,
+    /// When a pending review times out.
+    pub(super) due_at: Time,
+    pub(super) decided_at: Option<Time>,
+}
+row!(Check: id, tenant_id, order_id, status, reasons, facts, created_at, due_at, decided_at);
+
+pub(super) async fn get(store: &Store, id: &str) -> Result<Check> {
+    let check = sql!("SELECT * FROM risk_checks WHERE id = $1", id).optional(&store.reader).await?;
+    check.ok_or_else(|| Error::not_found("review"))
+}
+
+pub(super) async fn exist(store: &Store, order: OrderId) -> Result<bool> {
+    let select = sql!("SELECT COUNT(*) FROM risk_checks WHERE order_id = $1", order);
+    Ok(select.count(&store.reader).await? > 0)
+}
+
+/// The first result for an order stays. Returns whether a new one denies the order.
+pub async fn insert(tx: &mut Transaction, checks: &[Check]) -> Result<bool> {
+    let insert = "INSERT INTO risk_checks
+        (id, tenant_id, order_id, status, reasons, facts, created_at, due_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT DO NOTHING";
+    let mut denied = false;
+    for Check { id, tenant_id, order_id, status, reasons, facts, created_at, due_at, .. } in checks
+    {
+        let row = sql!(insert, id, tenant_id, order_id, status, reasons, facts, created_at, due_at);
+        if row.execute(&mut **tx).await? == 0 {
+            continue;
+        }
+        metrics::counter!("risk_checks_total", "status" => status.to_string()).increment(1);
+        denied |= *status == Status::Denied;
+        if *status == Status::Pending {
+            ExpireReview(id.clone()).job(tenant_id).at(*due_at).enqueue(tx).await?;
+        }
+    }
+    Ok(denied)
+}
+
+pub async fn is_pending(tx: &mut Transaction, order: OrderId) -> Result<bool> {
+    let select = "SELECT COUNT(*) FROM risk_checks WHERE order_id = $1 AND status = 'pending'";
+    Ok(sql!(select, order).count(&mut **tx).await? > 0)
+}
+
+/// Returns false if the check was not pending.
+pub(super) async fn close(tx: &mut Transaction, id: &str, status: Status) -> Result<bool> {
+    let update =
+        "UPDATE risk_checks SET status = $2, decided_at = $3 WHERE id = $1 AND status = 'pending'";
+    Ok(sql!(update, id, status, Time::now()).execute(&mut **tx).await? == 1)
+}
+
+/// Takes an order that has ended out of the review queues.
+pub async fn withdraw(tx: &mut Transaction, order: OrderId) -> Result<()> {
+    let update = "UPDATE risk_checks SET status = $2, decided_at = $3
+        WHERE order_id = $1 AND status = 'pending'";
+    sql!(update, order, Status::Withdrawn, Time::now()).execute(&mut **tx).await.map(drop)
+}

@@ -1,0 +1,81 @@
+//! Runs the risk rules and the hook on a paid order.
+
+use base::config::fraud::Decision;
+use base::error::Result;
+use base::ids;
+use base::time::Time;
+use futures::future::try_join_all;
+use identity::accounts::users;
+use sales::orders::Order;
+use sales::orders::bookings::BookingStatus;
+use sales::orders::locked::Locked;
+
+use super::checks::{self, Check};
+use super::facts::Facts;
+use crate::app::App;
+
+/// Records the checks, unless a concurrent step has. Returns whether to go on confirming.
+pub async fn screen(app: &App, order: &Order) -> Result<bool> {
+    let results = run_checks(app, order).await?;
+    if results.is_empty() {
+        return Ok(true);
+    }
+    let mut locked = Locked::begin(app, order.id()).await?;
+    if locked.change.order.status() != BookingStatus::Confirming {
+        return Ok(false);
+    }
+    let denied = checks::insert(&mut locked.tx, &results).await?;
+    if denied {
+        locked.change.deny();
+    }
+    locked.commit().await.map(|()| !denied)
+}
+
+/// One check per organisation of the order that has rules, or for each if there is a hook. Empty if
+/// the order was screened before.
+async fn run_checks(app: &App, order: &Order) -> Result<Vec<Check>> {
+    let mut tenants = Vec::new();
+    for booking in &order.bookings {
+        let tenant = booking.tenant_id.as_str();
+        if !tenants.contains(&tenant)
+            && (app.fraud.hook.is_some() || app.fraud.policies.get(tenant).await?.has_rules())
+        {
+            tenants.push(tenant);
+        }
+    }
+    if tenants.is_empty() || checks::exist(&app.store, order.id()).await? {
+        return Ok(Vec::new());
+    }
+    try_join_all(Vec::from_iter(tenants.into_iter().map(|tenant| check(app, order, tenant)))).await
+}
+
+async fn check(app: &App, order: &Order, tenant: &str) -> Result<Check> {
+    let departure = order.first().ride.starts_at;
+    let buyer = users::get(&app.store, order.user_id()).await?;
+    let bookings = Vec::from_iter(order.bookings.iter().filter(|it| it.tenant_id == tenant));
+    let facts = Facts::gather(app, &buyer, &bookings, departure).await?;
+    let (now, timeout_s) = (Time::now(), app.config.fraud.review_timeout_s.get());
+    let mut check = Check {
+        id: ids::derive(&["risk check", &order.id().to_string(), tenant]).to_string(),
+        tenant_id: tenant.to_owned(),
+        order_id: order.id(),
+        status: Decision::Allow.into(),
+        reasons: Vec::new(),
+        facts,
+        created_at: now,
+        // A ticket that arrives after the departure is of no use.
+        due_at: now.plus_s(timeout_s).min(departure.unwrap_or(Time(i64::MAX))),
+        decided_at: None,
+    };
+    let mut verdicts = Vec::from_iter(app.fraud.policies.get(tenant).await?.decide(&check.facts));
+    if let Some(hook) = &app.fraud.hook
+        && !matches!(verdicts.first(), Some((Decision::Deny, _)))
+    {
+        verdicts.push(hook.ask(&check, &buyer).await);
+    }
+    let decision = verdicts.iter().map(|(decision, _)| *decision).max().unwrap_or(Decision::Allow);
+    verdicts.retain(|(verdict, _)| *verdict == decision);
+    check.reasons = verdicts.into_iter().map(|(_, reason)| reason).collect();
+    check.status = decision.into();
+    Ok(check)
+}

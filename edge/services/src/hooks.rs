@@ -1,0 +1,36 @@
+//! Connects the services to the hooks of a sale.
+
+use std::sync::Arc;
+
+use base::store::Transaction;
+use client_sdk::pb;
+use sales::admission::limits::BuyerLimits;
+use sales::hooks::{Hook, Hooks};
+use sales::ids::OrderId;
+use sales::orders::Order;
+
+use crate::app::Services;
+use crate::fraud::{self, checks};
+use crate::waitlist;
+
+impl Hooks for Services {
+    fn buyer_limits(self: Arc<Self>, tenant: &str) -> Hook<'_, BuyerLimits> {
+        Box::pin(async move { self.fraud.limits(tenant).await })
+    }
+
+    fn screen(self: Arc<Self>, order: &Order) -> Hook<'_, bool> {
+        Box::pin(async move { fraud::screen(&self, order).await })
+    }
+
+    fn is_under_review<'a>(&self, tx: &'a mut Transaction, order: OrderId) -> Hook<'a, bool> {
+        Box::pin(checks::is_pending(tx, order))
+    }
+
+    fn withdrawn<'a>(&self, tx: &'a mut Transaction, order: OrderId) -> Hook<'a, ()> {
+        Box::pin(checks::withdraw(tx, order))
+    }
+
+    fn changed(self: Arc<Self>, changes: &[pb::FeedChange]) -> Hook<'_, ()> {
+        Box::pin(async move { waitlist::notice(&self, changes).await })
+    }
+}

@@ -1,0 +1,109 @@
+//! The delivery log: one row per attempt, without the message's text.
+
+use axum::extract::State;
+use base::error::Result;
+use base::http::{Page, Paging, Query};
+use base::ids;
+use base::jobs::Job;
+use base::store::{Sealed, Store, Table, row, sql};
+use base::time::Time;
+use identity::auth::Admin;
+use identity::message::{Channel, Message};
+use serde::Serialize;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use crate::app::{App, Routes};
+
+pub(super) const TABLE: Table = Table {
+    name: "deliveries",
+    key: "id",
+    sealed: &["recipient", "error"],
+    export: Some(
+        "SELECT channel, template, recipient, booking_id, status, created_at FROM deliveries
+        WHERE user_id = $1 OR email_index = (SELECT email_index FROM users WHERE id = $1)
+        ORDER BY id",
+    ),
+    erase: &["DELETE FROM deliveries WHERE user_id = $1"],
+};
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(list_deliveries))
+}
+
+#[derive(Serialize, ToSchema)]
+struct Delivery {
+    channel: Channel,
+    template: String,
+    recipient: String,
+    booking_id: Option<String>,
+    attempt: u32,
+    /// `sent` or `failed`.
+    status: String,
+    error: Option<String>,
+    created_at: Time,
+}
+
+struct DeliveryRow {
+    channel: Channel,
+    template: String,
+    recipient: Sealed,
+    booking_id: Option<String>,
+    attempt: u32,
+    status: String,
+    /// A provider's error can quote the recipient.
+    error: Option<Sealed>,
+    created_at: Time,
+}
+row!(DeliveryRow: channel, template, recipient, booking_id, attempt, status, error, created_at);
+
+impl DeliveryRow {
+    fn open(&self, store: &Store) -> Result<Delivery> {
+        Ok(Delivery {
+            channel: self.channel,
+            template: self.template.clone(),
+            recipient: store.vault.open(&self.recipient)?,
+            booking_id: self.booking_id.clone(),
+            attempt: self.attempt,
+            status: self.status.clone(),
+            error: self.error.as_ref().map(|error| store.vault.open(error)).transpose()?,
+            created_at: self.created_at,
+        })
+    }
+}
+
+pub(super) async fn record(
+    store: &Store,
+    channel: Channel,
+    job: &Job,
+    message: &Message,
+    to: &str,
+    result: &Result<()>,
+) -> Result<()> {
+    let insert = "INSERT INTO deliveries
+        (id, channel, template, recipient, user_id, booking_id, attempt, status, error, created_at,
+            email_index)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)";
+    let Message { template, user, booking, .. } = message;
+    let error = result.as_ref().err().map(|error| store.vault.seal(&error.to_string()));
+    let status = if error.is_none() { "sent" } else { "failed" };
+    let index = user.is_none().then(|| store.vault.index(to));
+    let (id, to, now) = (ids::new(), store.vault.seal(to), Time::now());
+    sql!(insert, id, channel, template, to, user, booking, job.attempts, status, error, now, index)
+        .execute(&store.writer)
+        .await
+        .map(drop)
+}
+
+/// List notification attempts, newest first
+#[utoipa::path(get, path = "/api/v1/admin/deliveries", security(("token" = ["admin"])),
+    params(Paging), responses((status = 200, body = Page<Delivery>)))]
+async fn list_deliveries(
+    State(app): State<App>,
+    _: Admin,
+    Query(paging): Query<Paging>,
+) -> Result<Page<Delivery>> {
+    let page: Page<DeliveryRow> =
+        paging.select(&app.store, "deliveries", "id DESC", |statement| statement).await?;
+    Ok(page.with(page.data.iter().map(|row| row.open(&app.store)).collect::<Result<_>>()?))
+}

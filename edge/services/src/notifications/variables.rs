@@ -1,0 +1,61 @@
+//! The variables that a template gets. They are read when the message is sent.
+
+use base::config::ProviderName;
+use base::error::Result;
+use base::money;
+use identity::accounts::users::User;
+use identity::auth::reset;
+use identity::message::Message;
+use sales::orders::bookings::{self, BookingStatus};
+use sales::tickets::Link;
+use serde_json::{Value, json};
+
+use super::templates::local_time;
+use super::{BOOKING_CONFIRMED, PASSWORD_RESET};
+use crate::app::App;
+
+/// Returns `None` if the message is obsolete.
+pub(super) async fn of(app: &App, message: &Message, user: Option<&User>) -> Result<Option<Value>> {
+    let config = &app.config;
+    let mut variables = json!({
+        "shop": config.shop_name,
+        "sandbox": config.payments.provider == Some(ProviderName::Sandbox),
+        "user": user,
+        "booking": null,
+        "ticket_link": null,
+        "link": format!("{}/#/{}", config.public_url(), page(app, message).await?),
+    });
+    if let Some(id) = &message.booking {
+        let booking = bookings::get(&app.store, id.parse()?).await?;
+        if message.template == BOOKING_CONFIRMED && booking.status != BookingStatus::Confirmed {
+            return Ok(None);
+        }
+        let view = booking.view(app).await?;
+        let zone = booking.ride.origin.zone();
+        if booking.status == BookingStatus::Confirmed {
+            let link = Link::new(app, booking.id);
+            let expires = local_time(link.expires_at.timestamp(), zone.clone());
+            variables["ticket_link"] = json!(link.url(app));
+            variables["ticket_link_expires"] = json!(expires);
+        }
+        variables["total"] = json!(money::format(view.amount, &view.currency)?);
+        variables["departs"] = json!(view.departs_at.map(|at| local_time(at.timestamp(), zone)));
+        variables["booking"] = json!(view);
+    }
+    for (name, value) in &message.values {
+        variables[name] = value.clone();
+    }
+    Ok(Some(variables))
+}
+
+async fn page(app: &App, message: &Message) -> Result<String> {
+    Ok(match (&message.page, &message.booking, &message.user) {
+        (Some(page), ..) => page.clone(),
+        (None, Some(booking), _) => format!("bookings/{booking}"),
+        // Issued now, so that the token is never stored and its lifetime starts with the e-mail.
+        (None, None, Some(user)) if message.template == PASSWORD_RESET => {
+            format!("reset?token={}", reset::issue(&app.store, user).await?)
+        }
+        _ => String::new(),
+    })
+}

@@ -1,0 +1,106 @@
+//! PDF tickets.
+//!
+//! No copy can be out of date: a stored PDF is named by a hash of its content, and a download that
+//! finds none renders it.
+
+mod render;
+mod routes;
+mod storage;
+
+use std::sync::Arc;
+
+use base::config::Config;
+use base::crash;
+use base::error::{Error, Result};
+use base::jobs::Policy;
+use bytes::Bytes;
+use client_sdk::ids::HoldId;
+use sales::orders::bookings;
+use sales::orders::jobs::RenderTicket;
+use sales::tickets::content::Content;
+use tokio::sync::Semaphore;
+use tokio::task::spawn_blocking;
+
+use self::render::Fonts;
+use self::storage::Storage;
+use crate::app::{App, Service, Tasks};
+
+pub const SERVICE: Service = Service {
+    direct_routes: routes::routes,
+    tasks,
+    erase: Some(|app, user| Box::pin(erase(app, user))),
+    ..Service::NONE
+};
+
+/// Leaves the other cores to requests when many bookings are confirmed at once.
+const CONCURRENT_RENDERS: usize = 2;
+
+pub struct Pdfs {
+    fonts: Arc<Fonts>,
+    storage: Option<Storage>,
+    renders: Arc<Semaphore>,
+}
+
+impl Pdfs {
+    pub fn new(config: &Config) -> Result<Self> {
+        Ok(Self {
+            fonts: Arc::new(Fonts::load(&config.tickets)?),
+            storage: Storage::open(config)?,
+            renders: Arc::new(Semaphore::new(CONCURRENT_RENDERS)),
+        })
+    }
+
+    /// Where this content's PDF is stored. Other fonts make another file.
+    fn file_of(&self, content: &Content) -> storage::File {
+        storage::File::new(content, &self.fonts.fingerprint)
+    }
+
+    async fn render(&self, content: Content) -> Result<Bytes> {
+        let permit = self.renders.clone().acquire_owned().await;
+        let fonts = self.fonts.clone();
+        let render = move || {
+            let _permit = permit;
+            render::render(&content, &fonts)
+        };
+        spawn_blocking(render).await.map_err(Error::internal)?.map(Bytes::from)
+    }
+}
+
+fn tasks(tasks: &mut Tasks<'_>) {
+    if tasks.app.pdfs.storage.is_none() && tasks.app.config.tickets.storage.is_none() {
+        tracing::warn!("edge.tickets.storage is not set; every download renders its ticket");
+    }
+    let retries = tasks.app.config.tickets.max_retries;
+    tasks.jobs(Policy::retries(retries), async |app: App, RenderTicket(id)| store(&app, id).await);
+}
+
+/// Repeats until the booking is unchanged, because a concurrent job may be storing another version.
+async fn store(app: &App, id: HoldId) -> Result<()> {
+    let Some(storage) = &app.pdfs.storage else { return Ok(()) };
+    loop {
+        let booking = bookings::get(&app.store, id).await?;
+        let content = Content::load(app, &booking).await?;
+        let wanted = content.as_ref().map(|content| app.pdfs.file_of(content));
+        let stored = storage.list(&[&booking.user_id, &id.to_string()]).await?;
+        if stored.as_slice() == wanted.as_slice() {
+            return Ok(());
+        }
+        if let Some((content, file)) = content.zip(wanted.as_ref())
+            && !stored.contains(file)
+        {
+            storage.put(file, app.pdfs.render(content).await?).await?;
+            crash::point("ticket_stored");
+        }
+        for file in stored.iter().filter(|&file| Some(file) != wanted.as_ref()) {
+            storage.delete(file).await?;
+        }
+    }
+}
+
+async fn erase(app: App, user: String) -> Result<()> {
+    let Some(storage) = &app.pdfs.storage else { return Ok(()) };
+    for file in storage.list(&[&user]).await? {
+        storage.delete(&file).await?;
+    }
+    Ok(())
+}

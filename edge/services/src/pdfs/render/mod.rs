@@ -1,0 +1,123 @@
+//! Draws a booking's tickets, one A5 page each. Lengths are in points from the top left corner.
+
+pub(super) mod canvas;
+pub(super) mod fonts;
+pub(super) mod shaping;
+
+use base::error::{Error, Result};
+use krilla::Document;
+use krilla::metadata::Metadata;
+use krilla::page::PageSettings;
+use sales::tickets::content::{Call, Content, Page};
+
+use self::canvas::{Align, Canvas, Colour, Style};
+
+pub(super) use self::fonts::Fonts;
+
+const WIDTH: f32 = 420.0;
+const HEIGHT: f32 = 595.0;
+const MARGIN: f32 = 30.0;
+const INNER: f32 = WIDTH - 2.0 * MARGIN;
+const GAP: f32 = 14.0;
+const QR_SIZE: f32 = 216.0;
+
+const NAVY: Colour = [0x10, 0x23, 0x3f];
+const MUTED: Colour = [0x55, 0x63, 0x7a];
+const LINE: Colour = [0xc3, 0xcc, 0xda];
+const WHITE: Colour = [0xff; 3];
+
+const LABEL: Style = Style { size: 7.5, height: 10.0, colour: MUTED, align: Align::Left };
+const VALUE: Style = Style { size: 14.0, height: 26.0, colour: NAVY, align: Align::Left };
+const NOTE: Style = Style { size: 8.0, height: 12.0, colour: MUTED, align: Align::Centre };
+
+pub(super) fn render(content: &Content, fonts: &Fonts) -> Result<Vec<u8>> {
+    let mut document = Document::new();
+    document.set_metadata(Metadata::new().title(format!("Tickets: {}", content.title)));
+    let settings = PageSettings::from_wh(WIDTH, HEIGHT).expect("the size is positive");
+    let mut missing = None;
+    for ticket in &content.pages {
+        let mut page = document.start_page_with(settings.clone());
+        let mut canvas = Canvas::new(page.surface(), fonts);
+        heading(&mut canvas, content, ticket);
+        itinerary(&mut canvas, content);
+        place(&mut canvas, content, ticket);
+        code(&mut canvas, content, ticket)?;
+        missing = missing.or(canvas.finish());
+    }
+    // One character names the script; all of them would spell the buyer's name in the log.
+    if let Some(character) = missing {
+        tracing::warn!(
+            booking = content.booking_id,
+            character = %format_args!("U+{:04X}", u32::from(character)),
+            script = %harfrust::unicode::script(character.into()).tag(),
+            "a ticket has a missing glyph; add a font to edge.tickets.fallback_fonts",
+        );
+    }
+    document.finish().map_err(|error| Error::internal(format!("cannot write the PDF: {error:?}")))
+}
+
+fn heading(canvas: &mut Canvas<'_>, content: &Content, ticket: &Page) {
+    canvas.rectangle([0.0, 0.0, WIDTH, 62.0], NAVY);
+    let issuer = Style { size: 16.0, height: 30.0, colour: WHITE, ..VALUE };
+    canvas.text(&content.issuer, [MARGIN, 18.0], INNER - 100.0, issuer);
+    let number = format!("Ticket {} of {}", ticket.claims.n, content.pages.len());
+    let style = Style { size: 10.0, align: Align::Right, ..issuer };
+    canvas.text(&number, [WIDTH - MARGIN - 90.0, 18.0], 90.0, style);
+    canvas.text(&content.title, [MARGIN, 72.0], INNER, Style { size: 18.0, height: 36.0, ..VALUE });
+}
+
+fn itinerary(canvas: &mut Canvas<'_>, content: &Content) {
+    let (top, half) = (116.0, (INNER - GAP) / 2.0);
+    let when = |canvas: &mut Canvas<'_>, call: &Call, left: f32| {
+        canvas.text(&call.time, [left, top + 37.0], half, Style { height: 18.0, ..VALUE });
+        let style = Style { size: 10.0, height: 14.0, ..LABEL };
+        canvas.text(&call.date, [left, top + 55.0], half, style);
+    };
+    let right = MARGIN + half + GAP;
+    if let Some(venue) = &content.venue {
+        field(canvas, "VENUE", venue, [MARGIN, top], INNER);
+    } else {
+        field(canvas, "FROM", &content.origin.stop, [MARGIN, top], half);
+        field(canvas, "TO", &content.destination.stop, [right, top], half);
+        when(canvas, &content.destination, right);
+    }
+    when(canvas, &content.origin, MARGIN);
+    canvas.rectangle([MARGIN, 195.0, INNER, 0.6], LINE);
+}
+
+fn place(canvas: &mut Canvas<'_>, content: &Content, ticket: &Page) {
+    let claims = &ticket.claims;
+    field(canvas, "BOOKED BY", &content.holder, [MARGIN, 206.0], INNER);
+    let fare = claims.fare.as_ref().map(|fare| fare[..1].to_uppercase() + &fare[1..]);
+    let facts = [
+        ("SEAT", claims.seat.clone()),
+        ("ADMITS", claims.group.map(|size| format!("{size} persons"))),
+        ("ZONE", claims.zone.clone()),
+        ("FARE", fare),
+    ];
+    let facts = facts.into_iter().filter_map(|(label, value)| Some((label, value?)));
+    let third = (INNER - 2.0 * GAP) / 3.0;
+    for (column, (label, value)) in (0_u8..).zip(facts) {
+        field(canvas, label, &value, [MARGIN + f32::from(column) * (third + GAP), 248.0], third);
+    }
+    canvas.rectangle([MARGIN, 292.0, INNER, 0.6], LINE);
+}
+
+fn code(canvas: &mut Canvas<'_>, content: &Content, ticket: &Page) -> Result<()> {
+    canvas.qr_code(&ticket.code, [(WIDTH - QR_SIZE) / 2.0, 310.0], QR_SIZE)?;
+    let sandbox = if content.sandbox { " (sandbox payment: no money was moved)" } else { "" };
+    let notes = [
+        "Show this code on paper or on a screen. It can be used once.".to_owned(),
+        format!("Order {}, booking {}", content.reference, content.booking_id),
+        format!("Total for the booking: {}{sandbox}", content.total),
+    ];
+    for (line, note) in (0_u8..).zip(notes) {
+        canvas.text(&note, [MARGIN, 540.0 + f32::from(line) * NOTE.height], INNER, NOTE);
+    }
+    Ok(())
+}
+
+fn field(canvas: &mut Canvas<'_>, label: &str, value: &str, [left, top]: [f32; 2], width: f32) {
+    canvas.text(label, [left, top], width, LABEL);
+    canvas.text(value, [left, top + LABEL.height], width, VALUE);
+}

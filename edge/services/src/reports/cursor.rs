@@ -1,0 +1,48 @@
+//! A projection's place in its source. It moves in the transaction that applies the input, and
+//! only if no other process has moved it, so every input is applied exactly once.
+
+use base::error::Result;
+use base::store::{Store, Transaction, row, sql};
+use base::time::Time;
+
+pub(super) const ORDERS: &str = "orders";
+
+pub(super) fn of_shard(shard: u32) -> String {
+    format!("shard {shard}")
+}
+
+pub(super) struct Cursor {
+    source: String,
+    revision: i64,
+    /// `None` if the projection must start from the beginning.
+    pub(super) position: Option<i64>,
+    pub(super) last_change_at: Option<Time>,
+}
+row!(Cursor: source, revision, position, last_change_at);
+
+impl Cursor {
+    pub(super) async fn read(store: &Store, source: &str) -> Result<Self> {
+        let select = sql!("SELECT * FROM report_cursors WHERE source = $1", source);
+        let new =
+            || Self { source: source.into(), revision: 0, position: None, last_change_at: None };
+        Ok(select.optional(&store.reader).await?.unwrap_or_else(new))
+    }
+
+    /// Begins a transaction that stores this cursor. `None` if it has moved since it was read.
+    pub(super) async fn begin(self, store: &Store) -> Result<Option<Transaction>> {
+        let upsert = "INSERT INTO report_cursors (source, revision, position, last_change_at)
+            VALUES ($1, $2 + 1, $3, $4) ON CONFLICT (source)
+            DO UPDATE SET revision = $2 + 1, position = $3, last_change_at = $4
+            WHERE report_cursors.revision = $2";
+        let upsert = sql!(upsert, self.source, self.revision, self.position, self.last_change_at);
+        let mut tx = store.begin().await?;
+        Ok((upsert.execute(&mut *tx).await? == 1).then_some(tx))
+    }
+}
+
+/// Makes every projection start from the beginning.
+pub(super) async fn reset_all(tx: &mut Transaction) -> Result<()> {
+    let update =
+        "UPDATE report_cursors SET revision = revision + 1, position = NULL, last_change_at = NULL";
+    sql!(update).execute(&mut **tx).await.map(drop)
+}

@@ -1,0 +1,89 @@
+//! The reports as CSV. Amounts are in major units, so that a spreadsheet can sum them.
+
+use base::error::Result;
+use base::http::{Cell, Csv};
+use base::money;
+use base::store::Store;
+
+use super::load::{self, Load, LoadReport};
+use super::periods::Scope;
+use super::sales::{SalesFigures, SalesReport};
+
+const SALES_COLUMNS: [&str; 13] = [
+    "period",
+    "currency",
+    "reservations",
+    "converted",
+    "conversion",
+    "bookings",
+    "tickets",
+    "cancelled_tickets",
+    "sales",
+    "cancelled_sales",
+    "paid",
+    "refunded",
+    "revenue",
+];
+
+pub(super) fn sales(report: &SalesReport) -> Result<Csv> {
+    let mut csv = Csv::new("sales.csv", &SALES_COLUMNS);
+    for sales in &report.currencies {
+        let currency = &sales.currency;
+        for row in &sales.periods {
+            let SalesFigures { counts, revenue, conversion } = row.figures;
+            let mut cells = vec![Cell::Number(row.period.period.clone()), Cell::Text(currency)];
+            cells.extend([counts.reservations, counts.converted].map(number));
+            cells.push(fraction(conversion));
+            cells.extend([counts.bookings, counts.tickets, counts.cancelled_tickets].map(number));
+            for minor in
+                [counts.sales, counts.cancelled_sales, counts.paid, counts.refunded, revenue]
+            {
+                cells.push(amount(minor, currency)?);
+            }
+            csv.row(cells);
+        }
+    }
+    Ok(csv)
+}
+
+pub(super) fn load(report: &LoadReport) -> Csv {
+    let mut csv = Csv::new("load.csv", &["period", "sold", "capacity", "load_factor"]);
+    for row in &report.periods {
+        csv.row([Cell::Number(row.period.period.clone())].into_iter().chain(cells(row.load)));
+    }
+    csv
+}
+
+pub(super) async fn legs(store: &Store, scope: &Scope) -> Result<Csv> {
+    let columns =
+        ["trip_id", "title", "origin", "destination", "departs", "sold", "capacity", "load_factor"];
+    let mut csv = Csv::new("legs.csv", &columns);
+    load::each_trip(store, scope, |trip| {
+        for leg in &trip.legs {
+            let names = [&trip.trip_id, &trip.title, &leg.origin, &leg.destination];
+            let departs = leg.departs_at.map(|at| scope.local_time(at)).unwrap_or_default();
+            let texts = names.into_iter().map(|name| Cell::Text(name));
+            csv.row(texts.chain([Cell::Number(departs)]).chain(cells(leg.load)));
+        }
+    })
+    .await?;
+    Ok(csv)
+}
+
+fn cells<'a>(load: Load) -> [Cell<'a>; 3] {
+    [number(load.sold), number(load.capacity), fraction(load.load_factor)]
+}
+
+fn number<'a>(value: i64) -> Cell<'a> {
+    Cell::Number(value.to_string())
+}
+
+fn fraction<'a>(value: Option<f64>) -> Cell<'a> {
+    Cell::Number(value.map(|value| format!("{value:.4}")).unwrap_or_default())
+}
+
+fn amount<'a>(minor: i64, currency: &str) -> Result<Cell<'a>> {
+    let text = money::format(minor.abs(), currency)?;
+    let sign = if minor < 0 { "-" } else { "" };
+    Ok(Cell::Number(format!("{sign}{}", text.trim_end_matches(currency).trim_end())))
+}

@@ -1,0 +1,147 @@
+//! The sales report: orders and money by period and currency.
+
+use std::collections::BTreeMap;
+
+use base::error::Result;
+use base::store::columns::get;
+use base::store::{Store, row, sql};
+use base::time::Time;
+use serde::Serialize;
+use sqlx::FromRow;
+use sqlx::any::AnyRow;
+use utoipa::ToSchema;
+
+use super::periods::{Period, Scope};
+use super::{cursor, ratio};
+
+/// Amounts are in minor units.
+#[derive(Clone, Copy, Default, Serialize, ToSchema)]
+#[schema(as = SalesCounts)]
+pub(super) struct Counts {
+    pub(super) reservations: i64,
+    /// Those of the reservations that were confirmed, at whatever time.
+    pub(super) converted: i64,
+    /// Confirmed bookings.
+    pub(super) bookings: i64,
+    pub(super) tickets: i64,
+    /// The price of the confirmed bookings.
+    pub(super) sales: i64,
+    pub(super) cancelled_tickets: i64,
+    pub(super) cancelled_sales: i64,
+    /// Captured by the payment provider, including payments that got no seat.
+    pub(super) paid: i64,
+    pub(super) refunded: i64,
+}
+row!(Counts: reservations, converted, bookings, tickets, sales, cancelled_tickets, cancelled_sales,
+    paid, refunded);
+
+impl Counts {
+    pub(super) fn add(&mut self, other: &Self) {
+        self.reservations += other.reservations;
+        self.converted += other.converted;
+        self.bookings += other.bookings;
+        self.tickets += other.tickets;
+        self.sales += other.sales;
+        self.cancelled_tickets += other.cancelled_tickets;
+        self.cancelled_sales += other.cancelled_sales;
+        self.paid += other.paid;
+        self.refunded += other.refunded;
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct SalesFigures {
+    #[serde(flatten)]
+    pub(super) counts: Counts,
+    /// Paid less refunded.
+    pub(super) revenue: i64,
+    /// Converted over reservations. Null without reservations.
+    pub(super) conversion: Option<f64>,
+}
+
+impl From<Counts> for SalesFigures {
+    fn from(counts: Counts) -> Self {
+        let conversion = ratio(counts.converted, counts.reservations);
+        Self { counts, revenue: counts.paid - counts.refunded, conversion }
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct SalesReport {
+    time_zone: String,
+    /// False while some of the organisation's orders are not counted yet.
+    up_to_date: bool,
+    /// The currencies with any activity in the range.
+    pub(super) currencies: Vec<CurrencySales>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct CurrencySales {
+    pub(super) currency: String,
+    total: SalesFigures,
+    /// Every period of the range, in order.
+    pub(super) periods: Vec<PeriodSales>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct PeriodSales {
+    #[serde(flatten)]
+    pub(super) period: Period,
+    #[serde(flatten)]
+    pub(super) figures: SalesFigures,
+}
+
+struct Quarter {
+    starts_at: Time,
+    currency: String,
+    counts: Counts,
+}
+
+impl FromRow<'_, AnyRow> for Quarter {
+    fn from_row(row: &AnyRow) -> sqlx::Result<Self> {
+        let (starts_at, currency) = (get(row, "starts_at")?, get(row, "currency")?);
+        Ok(Self { starts_at, currency, counts: Counts::from_row(row)? })
+    }
+}
+
+pub(super) async fn report(store: &Store, scope: &Scope) -> Result<SalesReport> {
+    // Read first: what is counted afterwards only makes the figures newer.
+    let pending = "SELECT seq FROM order_events WHERE tenant_id = $1
+        AND seq > COALESCE((SELECT position FROM report_cursors WHERE source = $2), 0) LIMIT 1";
+    let pending = sql!(pending, scope.tenant, cursor::ORDERS);
+    let up_to_date = pending.optional::<(i64,)>(&store.reader).await?.is_none();
+    let mut by_currency = BTreeMap::new();
+    for quarter in quarters(store, scope).await? {
+        let empty = || vec![Counts::default(); scope.periods.len()];
+        if let Some(index) = scope.index_of(quarter.starts_at) {
+            by_currency.entry(quarter.currency).or_insert_with(empty)[index].add(&quarter.counts);
+        }
+    }
+    let currencies = Vec::from_iter(by_currency.into_iter().map(|(currency, counts)| {
+        let mut total = Counts::default();
+        counts.iter().for_each(|counts| total.add(counts));
+        let periods = scope.periods.iter().cloned().zip(counts);
+        let periods =
+            periods.map(|(period, counts)| PeriodSales { period, figures: counts.into() });
+        CurrencySales { currency, total: total.into(), periods: periods.collect() }
+    }));
+    Ok(SalesReport { time_zone: scope.time_zone_name(), up_to_date, currencies })
+}
+
+async fn quarters(store: &Store, scope: &Scope) -> Result<Vec<Quarter>> {
+    // PostgreSQL sums integers as NUMERIC.
+    let select = "SELECT starts_at, currency,
+            CAST(SUM(reservations) AS BIGINT) AS reservations,
+            CAST(SUM(converted) AS BIGINT) AS converted,
+            CAST(SUM(bookings) AS BIGINT) AS bookings,
+            CAST(SUM(tickets) AS BIGINT) AS tickets,
+            CAST(SUM(sales) AS BIGINT) AS sales,
+            CAST(SUM(cancelled_tickets) AS BIGINT) AS cancelled_tickets,
+            CAST(SUM(cancelled_sales) AS BIGINT) AS cancelled_sales,
+            CAST(SUM(paid) AS BIGINT) AS paid,
+            CAST(SUM(refunded) AS BIGINT) AS refunded
+        FROM report_sales
+        WHERE tenant_id = $1 AND starts_at >= $2 AND starts_at < $3 AND ($4 IS NULL OR show_id = $4)
+        GROUP BY starts_at, currency";
+    sql!(select, scope.tenant, scope.start, scope.end, scope.show_id).all(&store.reader).await
+}

@@ -1,0 +1,242 @@
+//! Completes timetable results with free seats and prices.
+
+use std::time::Duration;
+
+use base::error::Result;
+use base::tenant;
+use base::time::Time;
+use client_sdk::ids::Legs;
+use client_sdk::pb;
+use futures::future::try_join_all;
+use gateway::inventory::cache::{Audience, Detail, ReadQuery};
+use identity::orgs;
+use sales::catalog::shows::Show;
+use sales::catalog::time_zones;
+use sales::pricing::{Passenger, Tariff};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::timetable::Ride;
+use crate::app::App;
+
+/// A shard that is down must not take the other results with it.
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
+const ITINERARIES_IN_FLIGHT: usize = 32;
+
+/// From best to worst.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = SearchAvailability)]
+pub(super) enum Availability {
+    Available,
+    /// The cluster did not answer.
+    Unknown,
+    /// No zone has a place for every passenger.
+    SoldOut,
+    /// The sale has not opened, is paused or has closed.
+    NotOnSale,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct Itinerary {
+    departs_at: Time,
+    arrives_at: Time,
+    minutes: i64,
+    currency: String,
+    /// For one adult, in the cheapest zone of each part that has room.
+    pub(super) price: i64,
+    /// The free places of the fullest part.
+    free: Option<u32>,
+    pub(super) availability: Availability,
+    parts: Vec<Part>,
+}
+
+#[derive(Serialize, ToSchema)]
+#[schema(as = ItineraryPart)]
+struct Part {
+    show_id: String,
+    trip_id: String,
+    title: String,
+    /// The organisation that runs the trip.
+    operator_id: Option<String>,
+    operator: Option<String>,
+    from: Call,
+    to: Call,
+    currency: String,
+    price: i64,
+    /// Places that are free on every leg between the two stops.
+    free: Option<u32>,
+    availability: Availability,
+    waiting_room: bool,
+    zones: Vec<Zone>,
+}
+
+#[derive(Serialize, ToSchema)]
+#[schema(as = ItineraryCall)]
+struct Call {
+    /// The stop's index in the trip.
+    stop: u16,
+    name: String,
+    time: Time,
+    #[schema(example = "2030-06-03T08:00:00+02:00")]
+    local_time: String,
+    time_zone: String,
+}
+
+#[derive(Serialize, ToSchema)]
+#[schema(as = ItineraryZone)]
+struct Zone {
+    name: String,
+    price: i64,
+    free: Option<u32>,
+}
+
+pub(super) struct Party<'a> {
+    pub(super) passengers: u32,
+    /// Considers only the zones of this name.
+    pub(super) zone: Option<&'a str>,
+}
+
+/// Keeps the order. Leaves out journeys with a trip that has just ended or lacks the zone.
+pub(super) async fn complete(
+    app: &App,
+    journeys: &[Vec<Ride>],
+    party: &Party<'_>,
+) -> Result<Vec<Itinerary>> {
+    let mut all = Vec::new();
+    for batch in journeys.chunks(ITINERARIES_IN_FLIGHT) {
+        let reads = Vec::from_iter(batch.iter().map(|rides| itinerary(app, rides, party)));
+        all.extend(try_join_all(reads).await?.into_iter().flatten());
+    }
+    Ok(all)
+}
+
+async fn itinerary(app: &App, rides: &[Ride], party: &Party<'_>) -> Result<Option<Itinerary>> {
+    let parts =
+        try_join_all(Vec::from_iter(rides.iter().map(|ride| part(app, ride, party)))).await?;
+    let parts: Vec<Part> = parts.into_iter().collect::<Option<_>>().unwrap_or_default();
+    let (Some(first), Some(last)) = (parts.first(), parts.last()) else { return Ok(None) };
+    let worst = parts.iter().map(|part| part.availability).max();
+    Ok(Some(Itinerary {
+        departs_at: first.from.time,
+        arrives_at: last.to.time,
+        minutes: (last.to.time.0 - first.from.time.0) / 60_000,
+        currency: first.currency.clone(),
+        price: parts.iter().map(|part| part.price).sum(),
+        free: parts.iter().map(|part| part.free).min().flatten(),
+        availability: worst.unwrap_or(Availability::Unknown),
+        parts,
+    }))
+}
+
+async fn part(app: &App, ride: &Ride, party: &Party<'_>) -> Result<Option<Part>> {
+    let show = app.shows.get(&ride.show_id).await?;
+    let (Some(from), Some(to)) = (call(app, &show, ride, true), call(app, &show, ride, false))
+    else {
+        return Ok(None);
+    };
+    let legs = Legs::new(ride.from_stop, ride.to_stop)?;
+    let read =
+        app.trips.get(&show.trip_id, ReadQuery::of_legs(legs), Detail::Totals, Audience::Public);
+    let read = match tokio::time::timeout(READ_TIMEOUT, Box::pin(read)).await {
+        Ok(Ok(read)) if read.trip.cancelled => return Ok(None),
+        Ok(Err(error)) if error.status() < 429 => return Ok(None),
+        read => read.ok().and_then(Result::ok),
+    };
+    let trip = read.as_ref().map(|read| &read.trip);
+    let zones = zones(app, &show, legs, trip, party).await?;
+    let has_room = |zone: &Zone| zone.free.is_some_and(|free| free >= party.passengers);
+    let Some(cheapest) = zones.iter().min_by_key(|zone| (!has_room(zone), zone.price)) else {
+        return Ok(None);
+    };
+    let availability = match trip {
+        None => Availability::Unknown,
+        Some(trip) if !is_on_sale(trip, from.time) => Availability::NotOnSale,
+        Some(_) if has_room(cheapest) => Availability::Available,
+        Some(_) => Availability::SoldOut,
+    };
+    let operator_id = Some(show.tenant_id.clone()).filter(|id| id != tenant::PLATFORM);
+    Ok(Some(Part {
+        show_id: show.id.clone(),
+        trip_id: show.trip_id.to_string(),
+        title: show.title.clone(),
+        operator: operator_name(app, operator_id.as_deref()).await?,
+        operator_id,
+        from,
+        to,
+        currency: show.terms.currency.clone(),
+        price: cheapest.price,
+        free: zones.iter().map(|zone| zone.free).sum(),
+        availability,
+        waiting_room: show.terms.waiting_room,
+        zones,
+    }))
+}
+
+/// `None` if the show no longer has the ride's stop at that time. The cache of shows and the
+/// timetable can differ for a moment after a change.
+fn call(app: &App, show: &Show, ride: &Ride, boards: bool) -> Option<Call> {
+    let (index, time) =
+        if boards { (ride.from_stop, ride.departure) } else { (ride.to_stop, ride.arrival) };
+    let stop = show.terms.stops.get(usize::from(index))?;
+    if !show.is_listed() || ![stop.arrival, stop.departure].contains(&Some(time)) {
+        return None;
+    }
+    let zone = show.time_zone(&stop.name, &app.config);
+    Some(Call {
+        stop: index,
+        name: stop.name.clone(),
+        time,
+        time_zone: time_zones::name(&zone),
+        local_time: time.timestamp().to_zoned(zone).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string(),
+    })
+}
+
+/// Without a read of the trip, the zones have their base prices.
+async fn zones(
+    app: &App,
+    show: &Show,
+    legs: Legs,
+    trip: Option<&pb::GetTripResponse>,
+    party: &Party<'_>,
+) -> Result<Vec<Zone>> {
+    let tariff = match trip {
+        Some(trip) => Some(Tariff::with_read(app, show, legs, trip).await?),
+        None => None,
+    };
+    let wanted = party.zone.map(str::to_lowercase);
+    let mut zones = Vec::new();
+    for zone in &show.terms.zones {
+        if wanted.as_ref().is_some_and(|wanted| *wanted != zone.name.to_lowercase()) {
+            continue;
+        }
+        let totals =
+            trip.and_then(|trip| trip.zones.iter().find(|it| it.zone == zone.name)?.totals);
+        let price = match &tariff {
+            Some(tariff) => tariff.price(zone, Passenger::Adult),
+            None => zone.price(legs.count()),
+        };
+        zones.push(Zone { name: zone.name.clone(), price, free: totals.map(|totals| totals.free) });
+    }
+    Ok(zones)
+}
+
+fn is_on_sale(trip: &pb::GetTripResponse, departure: Time) -> bool {
+    let rules = trip.rules.unwrap_or_default();
+    let offset_ms = if rules.close_at_departure { rules.close_offset_ms } else { 0 };
+    !(trip.frozen || trip.closed || Time(departure.0.saturating_add(offset_ms)).has_passed())
+        && Time::from_wire(rules.sale_opens_at_ms).is_none_or(Time::has_passed)
+        && !Time::from_wire(rules.sale_closes_at_ms).is_some_and(Time::has_passed)
+}
+
+async fn operator_name(app: &App, id: Option<&str>) -> Result<Option<String>> {
+    let Some(id) = id else { return Ok(None) };
+    let load = async {
+        match orgs::get(&app.store, id).await {
+            // A gateway can open a trip under any prefix.
+            Err(error) if error.status() == 404 => Ok(id.to_owned()),
+            org => org.map(|org| org.name),
+        }
+    };
+    Ok(Some(app.search.operators.try_get_with_by_ref(id, load).await?))
+}

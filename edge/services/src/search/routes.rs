@@ -1,0 +1,199 @@
+//! The search routes.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use base::error::{Code, Error, Result};
+use base::http::{Data, Page, Paging, Query};
+use base::time::Time;
+use base::validate;
+use sales::catalog::local::{Day, TimeOfDay};
+use serde::Deserialize;
+use tokio::task::spawn_blocking;
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::routes;
+
+use super::connections::{self, MAX_TRANSFER_MINUTES};
+use super::offers::{self, Availability, Itinerary, Party};
+use super::stations::{Station, Suggester};
+use super::timetable::{Ride, Timetable, Wanted};
+use crate::app::{App, Routes};
+
+/// Filters on seats and prices read every match from the cluster.
+const MAX_COMPARED: usize = 500;
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(search_trips)).routes(routes!(suggest_stations))
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum SearchOrder {
+    #[default]
+    Departure,
+    Arrival,
+    Duration,
+    Price,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct SearchQuery {
+    /// The name of a station.
+    #[param(min_length = 1, max_length = 128)]
+    from: String,
+    #[param(min_length = 1, max_length = 128)]
+    to: String,
+    /// The day of departure at `from`. The default is today.
+    #[param(inline)]
+    date: Option<Day>,
+    /// The earliest and latest local time of departure.
+    #[param(inline)]
+    departs_after: Option<TimeOfDay>,
+    #[param(inline)]
+    departs_before: Option<TimeOfDay>,
+    #[param(minimum = 1, maximum = 100, default = 1)]
+    passengers: Option<u32>,
+    #[param(minimum = 0, maximum = 1, default = 0)]
+    max_changes: Option<u32>,
+    #[param(minimum = 0, maximum = 360, default = 10)]
+    min_transfer_minutes: Option<u32>,
+    /// The longest travel time.
+    max_minutes: Option<u32>,
+    /// The highest price for one adult, in minor units.
+    max_price: Option<u32>,
+    /// Leaves out what cannot be booked for all passengers now.
+    available: Option<bool>,
+    /// The name of a zone, such as a class.
+    zone: Option<String>,
+    /// The id of an organisation.
+    operator: Option<String>,
+    #[param(inline)]
+    sort: Option<SearchOrder>,
+}
+
+/// Search trips between two stations
+#[utoipa::path(get, path = "/api/v1/search", params(SearchQuery, Paging),
+    responses((status = 200, body = Page<Itinerary>)))]
+async fn search_trips(
+    State(app): State<App>,
+    Query(query): Query<SearchQuery>,
+    Query(paging): Query<Paging>,
+) -> Result<Page<Itinerary>> {
+    query.validate()?;
+    let suggester = app.search.loaded().await?;
+    let found = query.journeys(&app.search.timetable.read());
+    let mut journeys = match found {
+        Ok(journeys) => journeys,
+        Err((field, name)) => return Err(unknown_station(suggester, field, name).await?),
+    };
+    query.arrange(&mut journeys);
+    let party = Party { passengers: query.passengers.unwrap_or(1), zone: query.zone.as_deref() };
+    let (only_available, by_price) =
+        (query.available == Some(true), query.sort == Some(SearchOrder::Price));
+    if !only_available && !by_price && query.max_price.is_none() && query.zone.is_none() {
+        let page = paging.slice(journeys)?;
+        return Ok(page.with(offers::complete(&app, &page.data, &party).await?));
+    }
+    if journeys.len() > MAX_COMPARED {
+        let reason = format!("more than {MAX_COMPARED} trips to compare; choose a time of day");
+        return Err(Error::invalid("departs_after", reason));
+    }
+    let mut all = offers::complete(&app, &journeys, &party).await?;
+    all.retain(|one| {
+        (!only_available || one.availability == Availability::Available)
+            && query.max_price.is_none_or(|max| one.price <= max.into())
+    });
+    if by_price {
+        all.sort_by_key(|one| one.price);
+    }
+    paging.slice(all)
+}
+
+impl SearchQuery {
+    fn validate(&self) -> Result<()> {
+        validate::line("from", &self.from, 1..=128)?;
+        validate::line("to", &self.to, 1..=128)?;
+        validate::number("passengers", self.passengers.unwrap_or(1), 1..=100)?;
+        validate::number("max_changes", self.max_changes.unwrap_or(0), 0..=1)?;
+        let transfer = self.min_transfer_minutes.unwrap_or(0);
+        validate::number("min_transfer_minutes", transfer, 0..=MAX_TRANSFER_MINUTES).map(drop)
+    }
+
+    /// Fails with the field and the name of an unknown station.
+    fn journeys(&self, timetable: &Timetable) -> Result<Vec<Vec<Ride>>, (&'static str, String)> {
+        let find = |field, name: &String| {
+            timetable.find_station(name).ok_or_else(|| (field, name.clone()))
+        };
+        let (from, to, now) = (find("from", &self.from)?, find("to", &self.to)?, Time::now());
+        let today = timetable.stations[from].time_zone.to_datetime(now.timestamp()).date();
+        let wanted = Wanted {
+            from,
+            to,
+            date: self.date.map_or(today, |date| date.0),
+            earliest: self.departs_after.map_or(jiff::civil::Time::MIN, |time| time.0),
+            latest: self.departs_before.map_or(jiff::civil::Time::MAX, |time| time.0),
+            now,
+            operator: self.operator.as_deref(),
+        };
+        let direct = timetable.direct(&wanted);
+        let mut journeys = Vec::new();
+        if self.max_changes == Some(1) && from != to {
+            let transfer = self.min_transfer_minutes.unwrap_or(10);
+            let found = connections::find(timetable, &wanted, transfer, &direct);
+            journeys.extend(found.into_iter().map(Vec::from));
+        }
+        journeys.extend(direct.into_iter().map(|ride| vec![ride]));
+        Ok(journeys)
+    }
+
+    /// Applies the limit on travel time, and sorts.
+    fn arrange(&self, journeys: &mut Vec<Vec<Ride>>) {
+        let times = |rides: &[Ride]| (rides[0].departure.0, rides[rides.len() - 1].arrival.0);
+        let max_ms = self.max_minutes.map_or(i64::MAX, |minutes| i64::from(minutes) * 60_000);
+        journeys.retain(|rides| times(rides).1 - times(rides).0 <= max_ms);
+        journeys.sort_by_cached_key(|rides| {
+            let (departure, arrival) = times(rides);
+            let first = match self.sort.unwrap_or_default() {
+                SearchOrder::Departure | SearchOrder::Price => departure,
+                SearchOrder::Arrival => arrival,
+                SearchOrder::Duration => arrival - departure,
+            };
+            (first, departure, arrival, rides[0].show_id.clone())
+        });
+    }
+}
+
+async fn unknown_station(suggester: Arc<Suggester>, field: &str, name: String) -> Result<Error> {
+    let error = Code::NOT_FOUND.error(format!("no upcoming trip stops at {name:?}"));
+    let similar = suggest(suggester, name, 5).await?;
+    let names = Vec::from_iter(similar.into_iter().map(|station| station.name));
+    Ok(error.detail("field", field).detail("suggestions", names))
+}
+
+async fn suggest(suggester: Arc<Suggester>, text: String, limit: u32) -> Result<Vec<Station>> {
+    let found = spawn_blocking(move || suggester.suggest(&text, limit as usize)).await;
+    found.map_err(Error::internal)?.map_err(Error::internal)
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct StationQuery {
+    /// What has been typed so far. Without it, the busiest stations.
+    #[param(max_length = 128)]
+    q: Option<String>,
+    #[param(minimum = 1, maximum = 50, default = 8)]
+    limit: Option<u32>,
+}
+
+/// Suggest stations
+#[utoipa::path(get, path = "/api/v1/search/stations", params(StationQuery),
+    responses((status = 200, body = Data<Vec<Station>>)))]
+async fn suggest_stations(
+    State(app): State<App>,
+    Query(query): Query<StationQuery>,
+) -> Result<Data<Vec<Station>>> {
+    let text = validate::line("q", query.q.as_deref().unwrap_or(""), 0..=128)?;
+    let limit = validate::number("limit", query.limit.unwrap_or(8), 1..=50)?;
+    Ok(suggest(app.search.loaded().await?, text, limit).await?.into())
+}

@@ -1,0 +1,87 @@
+//! The waitlist's calls to the cluster. All are safe to repeat.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use base::error::{Error, Result};
+use base::ids;
+use client_sdk::ids::{HoldId, Legs};
+use client_sdk::{Extend, HoldBest, JoinWaitlist, LeaveWaitlist, WaitlistStatus, pb};
+use sales::catalog::shows::Show;
+
+use super::entries::Entry;
+use crate::app::App;
+
+pub(super) fn offer_ttl_ms(app: &App, show: &Show) -> u64 {
+    let configured_ms = u64::from(app.config.waitlist.offer_ttl_s.get()) * 1000;
+    configured_ms.clamp(show.terms.min_hold_ttl_ms, show.terms.max_hold_ttl_ms)
+}
+
+pub(super) async fn join(app: &App, show: &Show, entry: &Entry, legs: Legs) -> Result<()> {
+    let hold = HoldBest {
+        id: entry.hold_id,
+        buyer: entry.user_id.parse()?,
+        zone: entry.party.zone.clone().unwrap_or_default(),
+        adjacent: entry.party.adjacent,
+        legs: Some(legs),
+        ttl: Some(Duration::from_millis(offer_ttl_ms(app, show))),
+        ..HoldBest::new(&show.trip_id, entry.quantity)
+    };
+    let request = JoinWaitlist::new(hold);
+    app.cluster.call(&show.trip_id, |client| client.send(request)).await.map(drop)
+}
+
+/// Removes the entry or releases its offer, if either exists.
+pub(super) async fn leave(app: &App, show: &Show, hold: HoldId) -> Result<()> {
+    let request = LeaveWaitlist::new(&show.trip_id, hold);
+    match app.cluster.call(&show.trip_id, |client| client.leave_waitlist(request)).await {
+        Err(error) if is_temporary(&error) => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// Restarts the offer's time to live, once, if the trip's rules allow it.
+pub(super) async fn extend(app: &App, show: &Show, hold: HoldId) -> Result<()> {
+    let ttl = Duration::from_millis(offer_ttl_ms(app, show));
+    let id = ids::derive(&["waitlist extension", &hold.to_string()]);
+    let request = Extend { id, ..Extend::new(&show.trip_id, hold, ttl) };
+    match app.cluster.call(&show.trip_id, |client| client.extend(request)).await {
+        Err(error) if error.status() >= 500 => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// `None` if the cluster has neither the entry nor an offer.
+pub(super) async fn status(app: &App, show: &Show, hold: HoldId) -> Result<Option<WaitlistStatus>> {
+    let trip = &show.trip_id;
+    match app.cluster.call(trip, |client| client.waitlist_status(trip, hold)).await {
+        Err(error) if error.status() == 404 => Ok(None),
+        found => found.map(Some),
+    }
+}
+
+/// The position of every waiting entry, including those of other sales channels.
+pub(super) async fn positions(app: &App, show: &Show) -> Result<HashMap<HoldId, u32>> {
+    let (trip, mut positions) = (&show.trip_id, HashMap::new());
+    let mut request = pb::ListWaitlistRequest {
+        trip_id: trip.to_string(),
+        page_size: 1000,
+        ..Default::default()
+    };
+    loop {
+        let page = app.cluster.call(trip, |client| client.list_waitlist_page(request.clone()));
+        let page = page.await?;
+        for entry in page.entries {
+            positions.insert(HoldId::from_slice(&entry.hold_id)?, entry.queue_position);
+        }
+        if page.next_page_token.is_empty() {
+            return Ok(positions);
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
+/// An outage, missing permissions, a frozen sale or overload.
+pub(super) fn is_temporary(error: &Error) -> bool {
+    matches!(error.status(), 401 | 403 | 423 | 429 | 500..)
+}

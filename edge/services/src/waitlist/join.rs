@@ -1,0 +1,184 @@
+//! Joining a waitlist.
+
+use base::error::{Code, Error, Result};
+use base::store::sql;
+use base::time::Time;
+use base::{crash, ids, tenant, validate};
+use client_sdk::ids::{CommandId, Legs};
+use client_sdk::{TripView, new_command_id};
+use gateway::inventory::{general_sale, holds};
+use identity::accounts::users;
+use metrics::counter;
+use sales::admission::limits;
+use sales::admission::pass::QueueHeaders;
+use sales::catalog::shows::Show;
+use sales::orders::bookings;
+use sales::pricing::Passenger;
+use serde::Deserialize;
+use unicode_normalization::UnicodeNormalization as _;
+use utoipa::ToSchema;
+
+use super::entries::{self, Entry, Party, Status};
+use super::{inventory, sync};
+use crate::app::App;
+
+const ALREADY_WAITING: Code = Code::new("ALREADY_WAITING", 409);
+const TOO_MANY_WAITLISTS: Code = Code::new("TOO_MANY_WAITLISTS", 409);
+const MAX_PARTY: u32 = 100;
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct WaitlistRequest {
+    show_id: String,
+    /// One per ticket.
+    #[schema(min_items = 1, max_items = 100)]
+    passengers: Vec<Passenger>,
+    /// Defaults to any numbered seats, or to the show's only zone.
+    zone: Option<String>,
+    /// Accepts only seats next to each other.
+    #[serde(default)]
+    adjacent: bool,
+    from_stop: Option<u16>,
+    to_stop: Option<u16>,
+}
+
+/// Returns the entry, and whether this request created it. A user has one open entry per show, so a
+/// repeated request finds the first even without a `key`.
+pub(super) async fn join(
+    app: &App,
+    user: &str,
+    key: Option<CommandId>,
+    queue: &QueueHeaders,
+    request: WaitlistRequest,
+) -> Result<(Entry, bool)> {
+    let show = app.shows.published(&request.show_id).await?;
+    let legs = show.terms.legs(holds::legs(request.from_stop, request.to_stop)?)?;
+    let new = new_entry(&show, legs, user, key.unwrap_or_else(new_command_id), request)?;
+    let mut is_new = false;
+    if stored(app, &new).await?.is_none() {
+        admit(app, &show, legs, &new, queue).await?;
+        is_new = insert(app, &new).await?;
+        crash::point("waitlist_recorded");
+    }
+    let entry = stored(app, &new).await?;
+    let entry = entry.ok_or_else(|| Code::CONFLICT.error("the entry has just changed; retry"))?;
+    if (&entry.show_id, &entry.party) != (&new.show_id, &new.party) {
+        if entry.id == new.id {
+            return Err(Error::key_reused());
+        }
+        let error = ALREADY_WAITING.error("you are already on this waitlist");
+        return Err(error.detail("entry_id", entry.id));
+    }
+    if is_new && let Err(error) = inventory::join(app, &show, &entry, legs).await {
+        // Otherwise the outcome is unknown, and the next check completes the entry.
+        if error.status() < 500 {
+            let delete = "DELETE FROM waitlist_entries WHERE id = $1 AND status = 'joining'";
+            sql!(delete, entry.id).execute(&app.store.writer).await?;
+        }
+        return Err(error);
+    }
+    counter!("waitlist_joins_total").increment(is_new.into());
+    sync::run(app, &entry.id).await?;
+    Ok((entries::get(&app.store, &entry.id).await?, is_new))
+}
+
+fn new_entry(
+    show: &Show,
+    legs: Legs,
+    user: &str,
+    key: CommandId,
+    request: WaitlistRequest,
+) -> Result<Entry> {
+    let quantity = validate::number("passengers", request.passengers.len() as u32, 1..=MAX_PARTY)?;
+    let zones = &show.terms.zones;
+    let zone = match (request.zone, zones.as_slice()) {
+        (Some(name), _) => {
+            let zone = zones.iter().find(|zone| zone.name.nfc().eq(name.nfc()));
+            Some(zone.ok_or_else(|| Error::invalid("zone", "is not a zone of this show"))?)
+        }
+        (None, _) if zones.iter().any(|zone| !zone.general_admission) => None,
+        (None, [only]) => Some(only),
+        (None, _) => return Err(Error::invalid("zone", "is required for this show")),
+    };
+    let name = |stop: u16| show.terms.stops[usize::from(stop)].name.clone();
+    Ok(Entry {
+        id: ids::derive(&["waitlist", &key.to_string()]).to_string(),
+        tenant_id: tenant::of_trip(&show.trip_id).to_owned(),
+        user_id: user.to_owned(),
+        show_id: show.id.clone(),
+        hold_id: new_command_id().into(),
+        party: Party {
+            from_stop: legs.from(),
+            to_stop: legs.to(),
+            origin: name(legs.from()),
+            destination: name(legs.to()),
+            zone: zone.map(|zone| zone.name.clone()),
+            adjacent: request.adjacent && zone.is_none_or(|zone| !zone.general_admission),
+            passengers: request.passengers,
+        },
+        quantity,
+        status: Status::Joining,
+        created_at: Time::now(),
+    })
+}
+
+/// The entry with the same id, or else the user's open entry for the show.
+async fn stored(app: &App, new: &Entry) -> Result<Option<Entry>> {
+    let select = "SELECT * FROM waitlist_entries
+        WHERE user_id = $2 AND (id = $1 OR show_id = $3 AND ended_at IS NULL)
+        ORDER BY id = $1 DESC LIMIT 1";
+    sql!(select, new.id, new.user_id, new.show_id).optional(&app.store.reader).await
+}
+
+/// Joining holds free places at once, so it passes the same checks as reserving them.
+async fn admit(
+    app: &App,
+    show: &Show,
+    legs: Legs,
+    new: &Entry,
+    queue: &QueueHeaders,
+) -> Result<()> {
+    if show.has_departed(legs.from()) {
+        return Err(bookings::departed());
+    }
+    if show.terms.waiting_room && free_places(app, show, legs, &new.party).await? >= new.quantity {
+        queue.check_pass(app, &new.user_id, &show.id).await?;
+    }
+    for demand in limits::demands(app, vec![(new.tenant_id.as_str(), new.quantity)]).await? {
+        if let Some(refusal) = demand.refusal(&app.store.reader, &new.user_id).await? {
+            return Err(refusal);
+        }
+    }
+    Ok(())
+}
+
+async fn free_places(app: &App, show: &Show, legs: Legs, party: &Party) -> Result<u32> {
+    let view = TripView { legs: Some(legs), ..TripView::default() };
+    let trip = general_sale::read(&app.cluster, &show.trip_id, view).await?;
+    let zones = trip.zones.iter().filter(|zone| match &party.zone {
+        Some(name) => zone.zone == *name,
+        None => !zone.general_admission,
+    });
+    Ok(zones.map(|zone| zone.totals.unwrap_or_default().free).sum())
+}
+
+/// Returns false if a concurrent request was first.
+async fn insert(app: &App, entry: &Entry) -> Result<bool> {
+    let Entry { id, tenant_id, user_id, show_id, hold_id, party, quantity, created_at, .. } = entry;
+    let mut tx = app.store.begin().await?;
+    // Locks the user's row, so that concurrent requests cannot exceed the limit.
+    users::lock(&mut tx, user_id).await?;
+    let count = "SELECT COUNT(*) FROM waitlist_entries
+        WHERE user_id = $1 AND show_id <> $2 AND ended_at IS NULL";
+    let limit = app.config.waitlist.max_entries_per_user.get();
+    if sql!(count, user_id, show_id).count(&mut *tx).await? >= i64::from(limit) {
+        return Err(TOO_MANY_WAITLISTS.error(format!("you can be on at most {limit} waitlists")));
+    }
+    let insert = "INSERT INTO waitlist_entries
+        (id, tenant_id, user_id, show_id, hold_id, party, quantity, status, check_at, created_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, 'joining', $8, $9) ON CONFLICT DO NOTHING";
+    let insert = sql!(insert, id, tenant_id, user_id, show_id, hold_id, party, quantity);
+    let inserted = insert.bind(&sync::lease(app)).bind(created_at).execute(&mut *tx).await?;
+    tx.commit().await?;
+    Ok(inserted == 1)
+}

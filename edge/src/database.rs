@@ -1,0 +1,34 @@
+//! Opens the database and brings its contents up to date.
+
+use base::config::Config;
+use base::error::Result;
+use base::store::Store;
+
+use crate::layers;
+
+/// Applied in order. A released migration is never edited.
+const MIGRATIONS: &[(&str, &str)] = &[
+    ("initial", include_str!("../migrations/0001_initial.sql")),
+    ("trip changes", include_str!("../migrations/0002_trip_changes.sql")),
+    ("dead letters", include_str!("../migrations/0003_dead_letters.sql")),
+    ("booking traces", include_str!("../migrations/0004_booking_traces.sql")),
+    ("organisations", include_str!("../migrations/0005_organisations.sql")),
+    ("fleet", include_str!("../migrations/0006_fleet.sql")),
+    ("orders", include_str!("../migrations/0007_orders.sql")),
+    ("tickets", include_str!("../migrations/0008_tickets.sql")),
+    ("waitlist", include_str!("../migrations/0009_waitlist.sql")),
+    ("job queue", include_str!("../migrations/0010_job_queue.sql")),
+    ("order rows", include_str!("../migrations/0011_order_rows.sql")),
+    ("accounts", include_str!("../migrations/0012_accounts.sql")),
+    ("tenancy", include_str!("../migrations/0013_tenancy.sql")),
+    ("schedules", include_str!("../migrations/0014_schedules.sql")),
+    ("queued work", include_str!("../migrations/0015_queued_work.sql")),
+    ("history", include_str!("../migrations/0016_history.sql")),
+];
+
+pub(crate) async fn open(config: &Config) -> Result<Store> {
+    let store = Store::open(config, MIGRATIONS).await?;
+    identity::personal_data::encrypt_existing(&store, &layers::manifest()).await?;
+    sales::orders::legacy::migrate(&store, config).await?;
+    Ok(store)
+}
