@@ -9,6 +9,7 @@ use super::observation::Sale;
 use super::steps::{pick, trip};
 use super::world::{CONNECTING, Skipped, World};
 use crate::app::buyer::{Booking, Buyer};
+use crate::app::http::Refusal;
 use crate::app::org::Show;
 use crate::app::until;
 
@@ -129,7 +130,8 @@ impl BuyerAction {
                 pay_order(world, party.buyer, order, payment).await
             }
             Self::ReserveJourney(party, payment) => {
-                let (buyer, first) = Party { trip: 0, ..party }.enter(world).await?;
+                let party = Party { trip: 0, size: party.size.min(2), ..party };
+                let (buyer, first) = party.enter(world).await?;
                 let trips = [first, party.request(&world.shows[CONNECTING])];
                 let order = buyer.http.post("journeys", json!({"trips": trips})).await?.ok()?;
                 pay_order(world, party.buyer, order, payment).await
@@ -211,18 +213,22 @@ async fn pay(world: &mut World<'_>, sale: &Sale, payment: Payment) -> Result<()>
         return Ok(());
     }
     let (buyer, booking) = (world.buyers[sale.buyer].clone(), &sale.booking);
-    if booking.awaits_payment() {
-        let id = buyer.start_payment(&booking.id).await?;
-        let attempts = world.payments.entry(booking.order_id().to_owned()).or_default();
-        attempts.push(id);
-        attempts.dedup();
+    match buyer.start_payment(&booking.id).await {
+        Ok(id) => {
+            let attempts = world.payments.entry(booking.order_id().to_owned()).or_default();
+            attempts.push(id);
+            attempts.dedup();
+        }
+        // The provider still accepts an earlier attempt.
+        Err(error) if error.is::<Refusal>() && world.payments.contains_key(booking.order_id()) => {}
+        Err(error) => return Err(error),
     }
     if payment == Payment::Started {
         return Ok(());
     }
     // A declined attempt can still succeed, so an order can be paid twice.
     let outcome = if payment == Payment::Declined { "decline" } else { "succeed" };
-    for id in world.payments.get(booking.order_id()).context(Skipped)? {
+    for id in &world.payments[booking.order_id()] {
         buyer.finish_payment(id, outcome).await?;
     }
     if payment == Payment::Confirmed {

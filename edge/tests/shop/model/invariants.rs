@@ -21,6 +21,7 @@ pub(super) async fn check_round(world: &World<'_>, now: &Observation) -> Result<
 }
 
 pub(super) async fn check_end(world: &mut World<'_>) -> Result<()> {
+    money::order_rows_balance(world).await.context("tickets and refunds add up to the payments")?;
     money::reports_balance(world).await.context("money adds up in reports")?;
     check_in::valid_tickets_are_admitted(world).await.context("valid tickets are admitted")
 }

@@ -9,6 +9,7 @@ mod gateway;
 mod invariants;
 mod money;
 mod observation;
+mod regressions;
 mod runner;
 mod staff;
 mod steps;

@@ -31,6 +31,21 @@ pub(super) fn tickets_keep_their_price(world: &World<'_>, now: &Observation) -> 
     Ok(())
 }
 
+pub(super) async fn order_rows_balance(world: &World<'_>) -> Result<()> {
+    for (id, ledger) in &world.before.ledgers {
+        let order = world.app.admin.get(&format!("orders/{id}")).await?.ok()?;
+        let sum = |list: &str, field: &str| -> i64 {
+            let rows = order[list].as_array().into_iter().flatten();
+            rows.filter(|row| row["state"] != "void").filter_map(|row| row[field].as_i64()).sum()
+        };
+        let balances = sum("tickets", "price") == ledger.captured - ledger.refunded
+            && sum("refunds", "amount") == ledger.refunded
+            && sum("payments", "refunded_amount") == ledger.refunded;
+        ensure!(balances && order["reference"].is_string(), "{ledger:?} for {order}");
+    }
+    Ok(())
+}
+
 pub(super) async fn reports_balance(world: &World<'_>) -> Result<()> {
     let path = format!("operator/reports/sales?from={}&to={}", date(0), date(1));
     let read = async || world.org.staff.get(&path).await?.ok();

@@ -1,0 +1,39 @@
+//! Scenarios that once broke an invariant. Unlike seeds, they survive changes to the generator.
+
+use anyhow::{Result, ensure};
+
+use super::buyers::BuyerAction::*;
+use super::buyers::Party;
+use super::buyers::Payment::*;
+use super::buyers::Places::*;
+use super::gateway::GatewayAction::*;
+use super::runner;
+use super::steps::Action::*;
+use super::steps::Step;
+
+const FAMILY: Party = Party { buyer: 0, trip: 0, size: 3, places: BestSeats, stops: (0, 2) };
+
+fn check(steps: &[Step]) -> Result<()> {
+    let outcome = runner::run(&[steps.to_vec()])?.remove(0);
+    let all_ran = outcome.trace.iter().all(|(_, result)| result == "OK");
+    ensure!(outcome.failure.is_none() && all_ran, "{outcome}");
+    Ok(())
+}
+
+#[test]
+fn archiving_a_trip_before_its_departure_refunds_it() -> Result<()> {
+    check(&[
+        (0, Buyer(Reserve(FAMILY, Confirmed))),
+        (1, Gateway(RemoveTrip { trip: 0, archive: true })),
+    ])
+}
+
+#[test]
+fn a_late_payment_keeps_the_daily_limit() -> Result<()> {
+    check(&[
+        (0, Buyer(Reserve(FAMILY, Started))),
+        (3, Buyer(Reserve(Party { trip: 1, ..FAMILY }, Confirmed))),
+        (3, Buyer(Reserve(Party { trip: 2, ..FAMILY }, Confirmed))),
+        (3, Buyer(Pay { nth: 0, payment: Captured })),
+    ])
+}
