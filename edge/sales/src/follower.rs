@@ -9,6 +9,7 @@ use std::time::Duration;
 use base::error::Result;
 use base::jobs::Payload as _;
 use base::store::sql;
+use base::time::Time;
 use client_sdk::ids::{HoldId, ShardId};
 use client_sdk::pb::{self, ChangeKind};
 use client_sdk::{FeedBatch, FeedStart};
@@ -17,6 +18,7 @@ use tokio::time::{Instant, sleep};
 use crate::app::{App, Service, Tasks};
 use crate::catalog::sync::{self, FollowShow};
 use crate::catalog::{offsets, shows};
+use crate::orders::bookings::Booking;
 use crate::orders::jobs::FollowBooking;
 
 /// Lets the changes of a busy shard accumulate between reads.
@@ -73,21 +75,24 @@ async fn follow(app: App, shard: u32) -> Result<()> {
 async fn follow_booking(app: &App, record: &pb::FeedChange) -> Result<()> {
     let Some(change) = &record.change else { return Ok(()) };
     let ended_at_ms = match change.kind() {
-        ChangeKind::Cancelled | ChangeKind::Transferred => Some(change.at_ms),
+        ChangeKind::Cancelled | ChangeKind::Transferred | ChangeKind::Archived => {
+            Some(change.at_ms)
+        }
         ChangeKind::SwappedIn => None,
         _ => return Ok(()),
     };
     let Ok(booking) = HoldId::from_slice(&change.hold_id) else { return Ok(()) };
     // Hold ids are unique only within a trip.
-    let select = "SELECT tenant_id FROM bookings
+    let select = "SELECT * FROM bookings
         WHERE id = $1 AND show_id = $2 AND status NOT IN ('cancelled', 'expired')";
     let select = sql!(select, booking, shows::id_of(&record.trip_id));
-    match select.optional::<(String,)>(&app.store.reader).await? {
-        Some((tenant,)) => {
-            FollowBooking { booking, ended_at_ms }.job(&tenant).submit(&app.store).await
-        }
-        None => Ok(()),
+    let Some(row) = select.optional::<Booking>(&app.store.reader).await? else { return Ok(()) };
+    // An archived trip has run, unless its times say otherwise.
+    if change.kind() == ChangeKind::Archived && row.ride.starts_at <= Time::from_wire(change.at_ms)
+    {
+        return Ok(());
     }
+    FollowBooking { booking, ended_at_ms }.job(&row.tenant_id).submit(&app.store).await
 }
 
 /// An opened trip has no show yet, or one that the deletion of its predecessor has ended.
