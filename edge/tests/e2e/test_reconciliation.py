@@ -86,12 +86,16 @@ def test_payment_missing_from_the_database_is_only_reported(shop):
     assert shop.stripe.refunds(order.payment) == []
 
 
-def test_booking_changed_in_the_cluster_is_only_reported(shop):
+def test_booking_changed_in_the_cluster_gets_its_new_seat(shop):
     order = Order(shop).buy()
-    hold = {"hold_id": order.owners()[0]["hold"]}
-    ok(shop.inventory(order.show).command(hold, "swap", give=["1A"], take=["2A"]))
-    assert order.booking["id"] in reconcile(shop, unresolved=1)["unresolved"][0]
-    assert ok(order.user.get(order.path))["payment_status"] == "success"
+    await_idle(shop)
+    shop.edge.stop()
+    shop.cluster.cli("swap", order.show["trip_id"], order.booking["id"], "--give=1A", "--take=2A")
+    assert order.booking["id"] in shop.cli("saga", "reconcile")["repaired"][0]
+    shop.edge.start()
+    booking = ok(order.user.get(order.path))
+    assert (booking["seats"], booking["payment_status"]) == (["2A"], "success")
+    reconcile(shop)
 
 
 def test_wrong_cluster_refunds_nothing(new_shop, run_cluster):

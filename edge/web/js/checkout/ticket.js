@@ -72,7 +72,8 @@ export function ticket(booking, payment, part, ...actions) {
     ["Seats", booking.seats.join(", ")],
     ["Cancelled", part && endReason(booking)],
     ["Payment", !part && payment?.provider === "sandbox" && "Sandbox (no money is moved)"],
-    ["Booking reference", h("code", {}, booking.id)],
+    ["Order reference", booking.order_reference && h("code", {}, booking.order_reference)],
+    ["Booking", h("code", {}, booking.id)],
   ];
   const rows = facts.map(
     ([term, ...values]) => values[0] && h("div", {}, h("dt", {}, term), h("dd", {}, ...values)),

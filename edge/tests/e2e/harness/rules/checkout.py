@@ -35,6 +35,7 @@ class Resources(routes.Resources):
 RULES = [
     Rule("POST journeys", USERS, {"trips": Resources.trips}),
     Rule("GET journeys/{journey}", OWNER | ADMIN),
+    Rule("GET orders/{journey}", OWNER | ADMIN),
     Rule("POST journeys/{journey}/cancel", OWNER | ADMIN),
     Rule("GET reservation-requests/{reservation_request}", OWNER | ADMIN),
     Rule("GET shows/{show}/fares", PUBLIC),

@@ -1,0 +1,40 @@
+"""The structure of the edge's source. Cargo orders its crates; this orders their modules."""
+
+import re
+from collections import defaultdict
+from graphlib import TopologicalSorter
+from pathlib import Path
+
+EDGE = Path(__file__).parents[2]
+CRATES = ("base", "identity", "gateway", "sales", "services", ".")
+# Every module uses its crate's state, which in turn lists them.
+STATE = {"app", "layers", "lib", "service"}
+
+
+def sources():
+    """Each file's text, with its crate and its top-level module."""
+    for crate in CRATES:
+        root = EDGE / crate / "src"
+        for file in root.rglob("*.rs"):
+            yield crate, Path(file.relative_to(root).parts[0]).stem, file.read_text()
+
+
+def test_services_form_no_import_cycle():
+    imports = defaultdict(set)
+    for crate, module, text in sources():
+        paths = re.findall(r"\bcrate::(\w+|\{[^;]*)", text)
+        used = set(re.findall(r"\w+", " ".join(paths))) - STATE - {module}
+        if crate != "base":
+            imports[crate, module] |= {(crate, name) for name in used}
+    assert ("sales", "catalog") in imports["sales", "orders"]
+    TopologicalSorter(imports).prepare()
+
+
+def test_each_table_is_written_by_one_module():
+    writes = r'(?:INSERT INTO |UPDATE |DELETE FROM |BulkInsert::new\(\s*")([a-z_]+)'
+    writers = defaultdict(set)
+    for crate, module, text in sources():
+        for table in re.findall(writes, text):
+            writers[table].add(f"{crate}/{module}")
+    assert writers["tickets"] == {"sales/orders"}
+    assert {table: modules for table, modules in writers.items() if len(modules) > 1} == {}
