@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use base::error::{Error, Result};
-use client_sdk::ids::{HoldId, Legs};
+use base::error::Result;
+use client_sdk::ids::HoldId;
 use client_sdk::pb;
 
+use super::gate::{self, Access};
 use super::items::{Item, ReserveRequest};
 use super::reserve::Grant;
-use super::writer::NewOrder;
+use super::writer::Written;
 use crate::app::App;
 use crate::catalog::shows::Show;
 use crate::orders::Order;
@@ -16,10 +17,10 @@ use crate::orders::bookings::{self, Booking};
 use crate::pricing::Passenger;
 
 /// Prices the hold now. A repeated call returns the stored booking. Passengers that are not listed
-/// are adults. The buyer did not choose the moment, so the fraud limits do not apply.
+/// are adults. After a refusal, the caller releases the hold.
 pub async fn reservation(
     app: &App,
-    show: &Show,
+    show: &Arc<Show>,
     user_id: &str,
     hold: &pb::GetHoldResponse,
     passengers: &[Passenger],
@@ -35,20 +36,20 @@ pub async fn reservation(
             zone: is_standing.then(|| hold.zone.clone()),
             quantity: is_standing.then_some(hold.quantity),
             passengers,
+            from_stop: hold.legs.map(|legs| legs.from as u16),
+            to_stop: hold.legs.map(|legs| legs.to as u16),
             ..ReserveRequest::default()
         };
-        let item = Item { show: app.shows.get(&show.id).await?, legs: legs(hold)?, request };
+        let items = [Item::new(show.clone(), request)?];
+        let admitted = gate::admit(app, user_id, &items, Access::Waitlist).await?;
+        let quote = items[0].quote(app, true).await?;
         let (seats, expires_at_ms) = (hold.seats.clone(), hold.expires_at_ms);
         let grant = Grant { id, fence: hold.fence, seats, expires_at_ms };
-        let booking = grant.into_booking(&app.config, user_id, &item, item.quote(app).await?);
-        let order = Arc::new(Order::new(vec![booking]));
-        app.booking_writer.slot()?.write(NewOrder { order, demands: Vec::new() }).await?;
+        let order = Order::new(vec![grant.into_booking(&app.config, user_id, &items[0], quote)]);
+        let written = admitted.record(app, app.booking_writer.slot()?, order.into()).await?;
+        if let Written::OverLimit(refusal) = written {
+            return Err(refusal);
+        }
     }
     bookings::get(&app.store, id).await
-}
-
-fn legs(hold: &pb::GetHoldResponse) -> Result<Legs> {
-    let pb::Legs { from, to } = hold.legs.unwrap_or_default();
-    let stop = |index: u32| u16::try_from(index).map_err(Error::internal);
-    Ok(Legs::new(stop(from)?, stop(to)?)?)
 }

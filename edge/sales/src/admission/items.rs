@@ -1,9 +1,9 @@
 //! What a buyer asks for on one trip, and what it costs.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use base::error::{Code, Error, Result};
-use base::store::columns::to_json;
 use client_sdk::ids::{HoldId, Legs};
 use client_sdk::pb;
 use client_sdk::pb::pipeline_command::Command;
@@ -16,7 +16,7 @@ use crate::app::App;
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::{self, Show};
 use crate::orders::bookings;
-use crate::pricing::{Fares, Passenger, Tariff};
+use crate::pricing::{Fares, Passenger, Places, Tariff};
 
 /// A trip or show, with named seats or a quantity in a zone.
 #[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
@@ -38,11 +38,22 @@ pub struct ReserveRequest {
     pub to_stop: Option<u16>,
 }
 
-/// A well-formed request with its show.
+impl ReserveRequest {
+    pub(super) fn show_id(&self) -> Result<Cow<'_, str>> {
+        match (&self.trip_id, &self.show_id) {
+            (Some(trip), None) => Ok(shows::id_of(trip).into()),
+            (None, Some(id)) => Ok(id.into()),
+            _ => Err(Error::invalid("trip_id", "give either trip_id or show_id")),
+        }
+    }
+}
+
+/// A well-formed request for a ride that is on sale.
 pub struct Item {
     pub show: Arc<Show>,
     pub legs: Legs,
     pub request: ReserveRequest,
+    pub(super) tickets: u32,
 }
 
 pub struct Quote {
@@ -53,13 +64,16 @@ pub struct Quote {
 }
 
 impl Item {
+    pub async fn resolve(app: &App, request: ReserveRequest) -> Result<Self> {
+        let show = app.shows.get(&request.show_id()?).await?;
+        Self::new(show, request)
+    }
+
     /// Checks what needs no call to the cluster.
-    pub async fn resolve(app: &App, mut request: ReserveRequest) -> Result<Self> {
-        let show = match (&request.trip_id, &request.show_id) {
-            (Some(trip), None) => app.shows.published(&shows::id_of(trip)).await?,
-            (None, Some(id)) => app.shows.published(id).await?,
-            _ => return Err(Error::invalid("trip_id", "give either trip_id or show_id")),
-        };
+    pub fn new(show: Arc<Show>, mut request: ReserveRequest) -> Result<Self> {
+        if !show.is_listed() {
+            return Err(Error::not_found("show"));
+        }
         let legs = show.terms.legs(holds::legs(request.from_stop, request.to_stop)?)?;
         if show.has_departed(legs.from()) {
             return Err(bookings::departed());
@@ -83,37 +97,41 @@ impl Item {
         if passengers > 0 && passengers != tickets {
             return Err(Error::invalid("passengers", format!("must list all {tickets} tickets")));
         }
-        Ok(Self { show, legs, request })
+        Ok(Self { show, legs, request, tickets })
     }
 
-    pub async fn quote(&self, app: &App) -> Result<Quote> {
-        let Self { show, legs, request } = self;
-        let mut tariff = Tariff::load(app, show, *legs).await?.fares();
-        let passenger = |index| request.passengers.get(index).copied().unwrap_or_default();
-        let mut uniform_zone: Option<&PricedZone> = None;
+    /// The price does not depend on whether the cluster has granted the hold already.
+    pub(super) async fn quote(&self, app: &App, is_held: bool) -> Result<Quote> {
+        let places = self.places(app).await?;
+        let held = if is_held { places.as_slice() } else { &[] };
+        let fares = Tariff::load(app, &self.show, self.legs, held).await?.fares(&places)?;
+        let zone = places.first().map(|first| first.zone);
+        let zone = zone.filter(|zone| fares.0.iter().all(|fare| fare.zone == zone.name));
+        Ok(Quote {
+            zone: zone.map(|zone| zone.name.clone()),
+            general_admission: zone.is_some_and(|zone| zone.general_admission),
+            fares,
+        })
+    }
+
+    async fn places(&self, app: &App) -> Result<Vec<Places<'_>>> {
+        let Self { show, request, .. } = self;
         if let Some(quantity) = request.quantity {
             let zone = self.zone()?;
-            uniform_zone = Some(zone);
             if request.passengers.is_empty() {
-                tariff.add(zone, Passenger::Adult, quantity);
+                return Ok(vec![Places { zone, passenger: Passenger::Adult, quantity }]);
             }
-            request.passengers.iter().for_each(|&passenger| tariff.add(zone, passenger, 1));
-        } else {
-            let seat_zones = app.shows.seat_zones(&app.cluster, show).await?;
-            for (position, seat) in request.seats.iter().enumerate() {
-                let index = seat_zones.get(&String::from_iter(seat.nfc()));
-                let index = index.ok_or_else(|| unknown(pb::Code::UnknownSeat, "seat", seat))?;
-                let zone = &show.terms.zones[*index];
-                let same = position == 0 || uniform_zone.is_some_and(|it| it.name == zone.name);
-                uniform_zone = same.then_some(zone);
-                tariff.add(zone, passenger(position), 1);
-            }
+            let one = |&passenger| Places { zone, passenger, quantity: 1 };
+            return Ok(request.passengers.iter().map(one).collect());
         }
-        Ok(Quote {
-            zone: uniform_zone.map(|zone| zone.name.clone()),
-            general_admission: uniform_zone.is_some_and(|zone| zone.general_admission),
-            fares: tariff.finish(),
-        })
+        let zones = app.shows.seat_zones(&app.cluster, show).await?;
+        let places = request.seats.iter().enumerate().map(|(position, seat)| {
+            let index = zones.get(seat).or_else(|| zones.get(&String::from_iter(seat.nfc())));
+            let index = index.ok_or_else(|| unknown(pb::Code::UnknownSeat, "seat", seat))?;
+            let passenger = request.passengers.get(position).copied().unwrap_or_default();
+            Ok(Places { zone: &show.terms.zones[*index], passenger, quantity: 1 })
+        });
+        places.collect()
     }
 
     fn zone(&self) -> Result<&PricedZone> {
@@ -122,7 +140,7 @@ impl Item {
             (None, _) => Err(Error::invalid("zone", "is required with a quantity")),
             (Some(name), zones) => zones
                 .iter()
-                .find(|zone| zone.name.nfc().eq(name.nfc()))
+                .find(|zone| zone.name == *name || zone.name.nfc().eq(name.nfc()))
                 .ok_or_else(|| unknown(pb::Code::UnknownZone, "zone", name)),
         }
     }
@@ -145,18 +163,6 @@ impl Item {
 
 fn unknown(code: pb::Code, what: &str, name: &str) -> Error {
     Code::from(code).error(format!("there is no {what} {name:.64}"))
-}
-
-/// A hash of what was asked for, which does not depend on the prices or the order of seats.
-pub fn fingerprint(items: &[Item], quotes: &[Quote]) -> i64 {
-    let parts = items.iter().zip(quotes).map(|(Item { show, legs, request }, quote)| {
-        let mut seats = Vec::from_iter(&request.seats);
-        seats.sort_unstable();
-        let mut reduced = request.passengers.clone();
-        reduced.retain(|&passenger| passenger != Passenger::Adult);
-        (&show.id, seats, &quote.zone, request.quantity, legs.from(), legs.to(), reduced)
-    });
-    xxhash_rust::xxh3::xxh3_64(to_json(&Vec::from_iter(parts)).as_bytes()).cast_signed()
 }
 
 /// Names the trip of a journey that an error is about.

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
+use super::items::Item;
 use crate::app::App;
 
 const BUYER_LIMIT_EXCEEDED: Code = Code::new("BUYER_LIMIT_EXCEEDED", 409);
@@ -22,7 +23,7 @@ pub struct BuyerLimits {
     /// Reservations in the last hour, whatever became of them.
     orders_per_hour: Option<u32>,
     /// Tickets reserved in the last 24 hours that are paid or still held.
-    tickets_per_day: Option<u32>,
+    pub(super) tickets_per_day: Option<u32>,
     /// Tickets that are held and unpaid at the same time.
     unpaid_tickets: Option<u32>,
     /// Tickets times the minutes for which they were held without being paid, in 24 hours.
@@ -110,10 +111,11 @@ pub struct Demand {
     limits: BuyerLimits,
 }
 
-/// From each booking's organisation and number of tickets. Reads only cached limits.
-pub async fn demands(app: &App, bookings: Vec<(&str, u32)>) -> Result<Vec<Demand>> {
+/// Reads only cached limits.
+pub(super) async fn demands(app: &App, items: &[Item]) -> Result<Vec<Demand>> {
     let mut demands = Vec::<Demand>::new();
-    for (tenant, tickets) in bookings {
+    for item in items {
+        let (tenant, tickets) = (item.show.tenant_id.as_str(), item.tickets);
         let limits = app.hooks()?.buyer_limits(tenant).await?;
         if let Some(known) = demands.iter_mut().find(|demand| demand.tenant == tenant) {
             known.tickets += i64::from(tickets);
@@ -126,7 +128,11 @@ pub async fn demands(app: &App, bookings: Vec<(&str, u32)>) -> Result<Vec<Demand
 
 impl Demand {
     /// The error for the first limit that the order would exceed.
-    pub async fn refusal(&self, db: impl AnyExecutor<'_>, user: &str) -> Result<Option<Error>> {
+    pub(super) async fn refusal(
+        &self,
+        db: impl AnyExecutor<'_>,
+        user: &str,
+    ) -> Result<Option<Error>> {
         let activity = Activity::read(db, &self.tenant, user).await?;
         let limits = self.limits.against(&activity, self.tickets);
         Ok(limits.into_iter().find_map(|(name, limit, total, advice)| {

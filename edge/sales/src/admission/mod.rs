@@ -1,24 +1,34 @@
 //! How a buyer obtains seats: the waiting room's pass, limits, prices, the hold and its row.
+//!
+//! Every way to obtain seats takes the same steps. An [`items::Item`] is on sale and has a price,
+//! [`gate::admit`] checks the waiting room, and only its result can record an order, which enforces
+//! the buyer's limits.
 
 pub mod adopt;
+mod fingerprint;
+pub mod gate;
 mod group_commit;
+pub mod incarnation;
 pub mod items;
+pub mod late_payment;
 pub mod limits;
 pub mod pass;
 pub mod queue;
 mod reserve;
 pub mod reserve_routes;
+mod surplus;
 pub mod writer;
 
 use base::store::Table;
 
-use crate::app::{Service, Tasks};
+use crate::app::Service;
 
 pub const SERVICE: Service = Service {
     routes: queue::routes,
     // A stored response could promise seats that were cancelled since.
     direct_routes: reserve_routes::routes,
-    tasks,
+    tasks: |tasks| tasks.jobs(queue::worker::POLICY, queue::worker::run),
+    expired: &["DELETE FROM reservation_requests WHERE created_at < $1 AND status <> 'queued'"],
     personal: &[Table {
         name: "reservation_requests",
         key: "id",
@@ -30,8 +40,3 @@ pub const SERVICE: Service = Service {
     }],
     ..Service::NONE
 };
-
-fn tasks(tasks: &mut Tasks<'_>) {
-    tasks.every("queued reservations", 1, queue::process);
-    tasks.every("purge of reservation requests", 60_000, queue::purge);
-}

@@ -13,11 +13,20 @@ use base::time::Time;
 use identity::auth::signing::TokenKind;
 use serde::{Deserialize, Serialize};
 
+use super::incarnation;
 use crate::app::App;
+use crate::catalog::shows::Show;
 
 #[derive(Serialize, Deserialize)]
 struct Pass {
     show_id: String,
+    incarnation: Option<i64>,
+}
+
+impl Pass {
+    fn is_for(&self, show: &Show) -> bool {
+        self.show_id == show.id && incarnation::is_current(self.incarnation, show)
+    }
 }
 
 impl TokenKind for Pass {
@@ -30,8 +39,9 @@ pub fn validity(app: &App) -> Range<Time> {
     now..Time::from_unix_s(now.unix_s() + 1).plus_s(app.config.waiting_room.pass_ttl_s.get())
 }
 
-pub fn issue(app: &App, user: &str, show: &str, valid: Range<Time>) -> Result<String> {
-    app.auth.credentials.sign(user, valid, Pass { show_id: show.to_owned() })
+pub fn issue(app: &App, user: &str, show: &Show, valid: Range<Time>) -> Result<String> {
+    let pass = Pass { show_id: show.id.clone(), incarnation: incarnation::of(show) };
+    app.auth.credentials.sign(user, valid, pass)
 }
 
 pub struct QueueHeaders {
@@ -52,14 +62,14 @@ impl<S: Sync> FromRequestParts<S> for QueueHeaders {
 }
 
 impl QueueHeaders {
-    pub async fn check_pass(&self, app: &App, user: &str, show: &str) -> Result<()> {
+    pub(super) async fn check_pass(&self, app: &App, user: &str, show: &Show) -> Result<()> {
         match app.auth.credentials.verify::<Pass>(&self.token).await {
-            Ok(pass) if pass.sub == user && pass.custom.show_id == show => Ok(()),
+            Ok(pass) if pass.sub == user && pass.custom.is_for(show) => Ok(()),
             Err(error) if error.code != Code::UNAUTHORIZED => Err(error),
             _ => Err(Code::QUEUE_REQUIRED
                 .error("this sale needs a valid Queue-Token; join the queue")
-                .detail("show_id", show)
-                .detail("queue_url", format!("/#/queue/{show}"))),
+                .detail("show_id", show.id.as_str())
+                .detail("queue_url", format!("/#/queue/{}", show.id))),
         }
     }
 

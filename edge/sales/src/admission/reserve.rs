@@ -1,7 +1,8 @@
 //! Reserve, the shop's fast path: one hold per trip in the cluster, then one batched write.
 //!
-//! An order's rows are written together after all of its holds were granted. After a crash in
-//! between, a retry with the same key recovers the holds; otherwise they expire.
+//! An order's rows are written together after all of its holds were granted. After a temporary
+//! failure in between, a retry with the same key recovers the holds. Without a key, or after a
+//! refusal, they are released.
 
 use std::sync::Arc;
 
@@ -9,16 +10,18 @@ use base::config::Config;
 use base::error::{Error, Result};
 use base::time::Time;
 use base::{crash, spans};
-use client_sdk::Release;
 use client_sdk::ids::HoldId;
-use client_sdk::pb::HoldState;
+use client_sdk::new_command_id;
 use client_sdk::pb::pipeline_reply::Reply;
+use client_sdk::pb::{self, HoldState};
 use gateway::inventory::holds;
 use metrics::counter;
 
-use super::items::{self, Item, Quote, in_trip};
-use super::writer::{NewOrder, Written};
-use crate::admission::limits;
+use super::fingerprint;
+use super::gate::Admitted;
+use super::items::{Item, Quote, in_trip};
+use super::surplus::{self, Surplus};
+use super::writer::Written;
 use crate::app::App;
 use crate::ids::OrderId;
 use crate::orders::bookings::{self, Booking, BookingStatus};
@@ -39,90 +42,94 @@ struct Grants {
     replayed: Vec<bool>,
 }
 
-/// Reserves all items or none. Safe to repeat with the same `id`.
-pub(super) async fn place(app: &App, user: &str, id: HoldId, items: &[Item]) -> Result<Placed> {
+/// Reserves all items or none. Safe to repeat with the same `key`, which is the order's id.
+pub(super) async fn place(
+    app: &App,
+    admitted: Admitted<'_>,
+    key: Option<HoldId>,
+) -> Result<Placed> {
+    let Admitted { user, items, .. } = admitted;
+    let id = key.unwrap_or_else(|| new_command_id().into());
     let mut quotes = Vec::with_capacity(items.len());
     for (position, item) in items.iter().enumerate() {
-        quotes.push(item.quote(app).await.map_err(|e| in_trip(e, position, items.len()))?);
+        quotes.push(item.quote(app, false).await.map_err(|e| in_trip(e, position, items.len()))?);
     }
-    let tickets = items
-        .iter()
-        .zip(&quotes)
-        .map(|(item, quote)| (item.show.tenant_id.as_str(), quote.fares.quantity()));
-    let demands = limits::demands(app, Vec::from_iter(tickets)).await?;
-    if !demands.is_empty() && app.over_limit.0.contains_key(user) {
-        Box::pin(check_limits(app, user, id, &demands)).await?;
+    // Refuses before the hold, so that a buyer over a limit cannot take seats even briefly.
+    if admitted.was_over_limit(app)
+        && let Some(refusal) = Box::pin(admitted.refusal(app)).await?
+        && !Box::pin(bookings::exists(&app.store, id)).await?
+    {
+        return Err(refusal);
     }
     let slot = app.booking_writer.slot()?;
-    let Grants { mut bookings, replayed } = hold_all(app, user, id, items, quotes).await?;
-    let replayed = replayed.contains(&true);
-    if let Some(deadline) = bookings.iter().map(|booking| booking.expires_at).min() {
-        bookings.iter_mut().for_each(|booking| booking.expires_at = deadline);
-    }
-    let order = Arc::new(Order::new(bookings));
-    if replayed {
-        Box::pin(ensure_recoverable(app, &order)).await?;
-    }
-    let span = spans::insert_booking();
-    let written = slot.write(NewOrder { order: order.clone(), demands }).await?;
-    drop(span);
-    match written {
-        Written::New => counter!("booking_reservations_total").increment(items.len() as u64),
-        Written::Existed => return Box::pin(replay(app, &order)).await,
-        Written::OverLimit(refusal) => {
-            app.over_limit.0.insert(user.to_owned(), ()).await;
-            Box::pin(release(app, Vec::from_iter(&order.bookings))).await;
-            return Err(refusal);
-        }
-    }
-    if replayed {
-        return Box::pin(replay(app, &order)).await;
-    }
-    order.first().ensure_live()?;
-    Ok(Placed { order, replayed })
-}
-
-/// Refuses before the hold, so that a buyer over a limit cannot take seats even briefly.
-async fn check_limits(app: &App, user: &str, id: HoldId, demands: &[limits::Demand]) -> Result<()> {
-    for demand in demands {
-        if let Some(refusal) = demand.refusal(&app.store.reader, user).await?
-            && !bookings::exists(&app.store, id).await?
-        {
-            return Err(refusal);
-        }
-    }
-    Ok(())
-}
-
-async fn hold_all(
-    app: &App,
-    user: &str,
-    order: HoldId,
-    items: &[Item],
-    quotes: Vec<Quote>,
-) -> Result<Grants> {
-    let fingerprint = items::fingerprint(items, &quotes);
-    let id = OrderId::of_first_booking(order);
-    let journey_id = (items.len() > 1).then_some(id);
-    let mut grants = Grants::default();
+    let (id, mut grants) = (OrderId::of_first_booking(id), Grants::default());
     for (position, (item, quote)) in items.iter().zip(quotes).enumerate() {
         match hold(app, user, id.booking(position), item, quote).await {
             Ok((booking, replayed)) => {
-                grants.bookings.push(Booking { journey_id, fingerprint, ..booking });
+                grants.bookings.push(booking);
                 grants.replayed.push(replayed);
                 crash::point("hold_granted");
             }
             Err(error) => {
-                // After a temporary failure, the retry needs the holds that were granted.
-                if position > 0 && error.status() < 500 {
-                    Box::pin(abandon(app, order, &grants)).await?;
+                let is_temporary = error.status() >= 500;
+                if is_temporary && key.is_none() && !error.is(pb::Code::Overloaded) {
+                    let (trip, id) = (item.show.trip_id.clone(), id.booking(position));
+                    Surplus { trip, id, fence: None }.release_later(app);
+                }
+                if position > 0 && !(is_temporary && key.is_some()) {
+                    Box::pin(grants.abandon(app, items)).await?;
                 }
                 return Err(in_trip(error, position, items.len()));
             }
         }
     }
     crash::point("holds_granted");
-    Ok(grants)
+    let replayed = grants.replayed.contains(&true);
+    let order = Arc::new(grants.into_order(id, items));
+    // Without a key, only the SDK's own retry can have been replayed.
+    let replayed = replayed && key.is_some();
+    if replayed {
+        Box::pin(ensure_recoverable(app, items, &order)).await?;
+    }
+    let span = spans::insert_booking();
+    let written = admitted.record(app, slot, order.clone()).await;
+    drop(span);
+    match written {
+        Ok(Written::New) => counter!("booking_reservations_total").increment(items.len() as u64),
+        Ok(Written::Existed) => return Box::pin(replay(app, items, &order)).await,
+        Err(error) if key.is_some() => return Err(error),
+        Ok(Written::OverLimit(error)) | Err(error) => {
+            surplus::release(app, items, &order.bookings, |_| true).await;
+            return Err(error);
+        }
+    }
+    if replayed {
+        return Box::pin(replay(app, items, &order)).await;
+    }
+    order.first().ensure_live()?;
+    Ok(Placed { order, replayed })
+}
+
+impl Grants {
+    fn into_order(mut self, id: OrderId, items: &[Item]) -> Order {
+        let fingerprint = fingerprint::of(items, &self.bookings);
+        let deadline = self.bookings.iter().map(|booking| booking.expires_at).min();
+        for booking in &mut self.bookings {
+            booking.journey_id = (items.len() > 1).then_some(id);
+            booking.fingerprint = fingerprint;
+            booking.expires_at = deadline.unwrap_or(booking.expires_at);
+        }
+        Order::new(self.bookings)
+    }
+
+    /// Releases the holds of a failed journey, except those of a stored order with the same id.
+    async fn abandon(&self, app: &App, items: &[Item]) -> Result<()> {
+        let Self { bookings: granted, replayed } = self;
+        let is_stored =
+            replayed.contains(&true) && bookings::exists(&app.store, granted[0].id).await?;
+        surplus::release(app, items, granted, |position| !(is_stored && replayed[position])).await;
+        Ok(())
+    }
 }
 
 /// Also returns whether the cluster replayed an earlier grant.
@@ -188,25 +195,15 @@ impl Grant {
     }
 }
 
-/// Releases the holds of a refused journey, except those of a stored order with the same id.
-async fn abandon(app: &App, order: HoldId, grants: &Grants) -> Result<()> {
-    let is_stored = grants.replayed.contains(&true) && bookings::exists(&app.store, order).await?;
-    let granted = grants.bookings.iter().zip(&grants.replayed);
-    let surplus = granted.filter(|(_, replayed)| !(**replayed && is_stored));
-    release(app, Vec::from_iter(surplus.map(|(booking, _)| booking))).await;
-    Ok(())
-}
-
 /// An earlier request may have left holds without rows, and some may have ended since.
-async fn ensure_recoverable(app: &App, order: &Order) -> Result<()> {
-    for booking in &order.bookings {
-        let show = app.shows.get(&booking.show_id).await?;
-        let hold = app.cluster.find_hold(&show.trip_id, booking.id).await?;
+async fn ensure_recoverable(app: &App, items: &[Item], order: &Order) -> Result<()> {
+    for (item, booking) in items.iter().zip(&order.bookings) {
+        let hold = app.cluster.find_hold(&item.show.trip_id, booking.id).await?;
         if hold.is_none_or(|hold| hold.state() != HoldState::Held) {
             if bookings::exists(&app.store, order.first().id).await? {
                 return Ok(());
             }
-            release(app, Vec::from_iter(&order.bookings)).await;
+            surplus::release(app, items, &order.bookings, |_| true).await;
             return Err(bookings::expired());
         }
     }
@@ -214,37 +211,21 @@ async fn ensure_recoverable(app: &App, order: &Order) -> Result<()> {
 }
 
 /// Answers a repeated key with the stored order in its present state.
-async fn replay(app: &App, granted: &Order) -> Result<Placed> {
+async fn replay(app: &App, items: &[Item], granted: &Order) -> Result<Placed> {
     let first = bookings::get(&app.store, granted.first().id).await?;
     let mut stored = deadlines::current_order(app, first).await?;
     // The cluster grants anew if the key was used on another trip or if it has forgotten the id.
-    let surplus = Vec::from_iter(granted.bookings.iter().filter(|new| {
-        let old = stored.booking(new.id);
-        !old.is_ok_and(|old| (&old.show_id, old.fence) == (&new.show_id, new.fence))
+    let granted_anew = Vec::from_iter(granted.bookings.iter().map(|new| {
+        let old = stored.booking(new.id).ok().filter(|old| old.ride.is_on(new.ride.incarnation));
+        old.is_none_or(|old| (&old.show_id, old.fence) != (&new.show_id, new.fence))
     }));
-    let granted_anew = !surplus.is_empty();
-    release(app, surplus).await;
-    if stored.first().fingerprint != granted.first().fingerprint {
+    surplus::release(app, items, &granted.bookings, |position| granted_anew[position]).await;
+    if !fingerprint::matches(stored.first().fingerprint, items, &granted.bookings) {
         return Err(Error::key_reused());
     }
-    if granted_anew {
+    if granted_anew.contains(&true) {
         return stored.representative().ensure_live().and(Err(bookings::expired()));
     }
     stored.ensure_places(app).await?;
     Ok(Placed { order: Arc::new(stored), replayed: true })
-}
-
-async fn release(app: &App, holds: Vec<&Booking>) {
-    for booking in holds {
-        let released = async {
-            let show = app.shows.get(&booking.show_id).await?;
-            let release = Release::new(&show.trip_id, booking.id);
-            app.cluster.call(&show.trip_id, |client| client.release(release)).await
-        };
-        if let Err(error) = released.await
-            && error.status() >= 500
-        {
-            tracing::warn!(%error, "cannot release a surplus hold; it will expire");
-        }
-    }
 }

@@ -10,6 +10,7 @@ use identity::auth::SignedIn;
 use metrics::counter;
 use utoipa_axum::routes;
 
+use super::gate::{self, Access};
 use super::items::{Item, ReserveRequest};
 use super::queue::{self, RequestView};
 use super::reserve::{self, Placed};
@@ -55,16 +56,13 @@ impl FromRequestParts<App> for Buyer {
 impl Buyer {
     pub async fn order(&self, app: &App, items: &[Item]) -> Result<Outcome> {
         let user = &self.user.0.id;
-        let id = self.key.command_id(user).unwrap_or_else(new_command_id).into();
-        for item in items {
-            if item.show.terms.waiting_room {
-                Box::pin(self.queue.check_pass(app, user, &item.show.id)).await?;
-            }
-        }
+        let key = self.key.command_id(user);
+        let admitted = gate::admit(app, user, items, Access::Pass(&self.queue)).await?;
         if self.prefers_async {
-            return Box::pin(queue::accept(app, user, id, items)).await.map(Outcome::Queued);
+            let id = key.unwrap_or_else(new_command_id).into();
+            return Box::pin(queue::accept(app, &admitted, id)).await.map(Outcome::Queued);
         }
-        reserve::place(app, user, id, items).await.map(Outcome::Placed)
+        reserve::place(app, admitted, key.map(Into::into)).await.map(Outcome::Placed)
     }
 
     pub fn reject(&self, error: Error) -> Response {

@@ -6,9 +6,6 @@ use crate::rules::Variable;
 /// Ten years: rules about a near departure then do not apply to a trip without times.
 pub(super) const NO_DEPARTURE_MINUTES: i64 = 10 * 365 * 24 * 60;
 
-/// The variables that need a read of the trip from the cluster.
-pub(super) const OCCUPANCY_VARIABLES: [&str; 2] = ["occupancy_percent", "seats_left"];
-
 #[derive(Clone, Default)]
 pub(super) struct Ticket {
     pub(super) price: i64,

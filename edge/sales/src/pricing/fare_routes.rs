@@ -1,6 +1,6 @@
 //! The prices that buyers see before they reserve.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use axum::extract::State;
 use base::error::Result;
@@ -10,7 +10,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::{Passenger, Tariff};
+use super::{Passenger, Tariff, totals_by_zone};
 use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
@@ -23,6 +23,9 @@ struct ZoneFares {
     available: u32,
     /// The price of one ticket, by passenger type.
     prices: BTreeMap<String, i64>,
+    /// The price rules were too much work for this request, so a base fare is shown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    estimated: Option<bool>,
 }
 
 /// List a show's current prices by zone and passenger type
@@ -36,14 +39,17 @@ async fn list_fares(
     let show = app.shows.published(&id).await?;
     let legs = show.terms.legs(query.legs()?)?;
     let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await?;
-    let tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
-    let mut fares = Vec::new();
+    let mut tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
+    let (totals, mut fares) = (totals_by_zone(&read.trip), Vec::new());
     for zone in &show.terms.zones {
-        let totals =
-            read.trip.zones.iter().find(|it| it.zone == zone.name).and_then(|it| it.totals);
         let prices = Passenger::ALL.map(|it| (it.name().to_owned(), tariff.price(zone, it)));
-        let available = totals.unwrap_or_default().free;
-        fares.push(ZoneFares { zone: zone.name.clone(), available, prices: prices.into() });
+        let base_price = zone.price(legs.count());
+        fares.push(ZoneFares {
+            zone: zone.name.clone(),
+            available: totals.get(zone.name.as_str()).map_or(0, |totals| totals.free),
+            estimated: prices.iter().any(|(_, price)| price.is_none()).then_some(true),
+            prices: prices.map(|(name, price)| (name, price.unwrap_or(base_price))).into(),
+        });
         // A venue can have hundreds of zones.
         tokio::task::coop::consume_budget().await;
     }
@@ -56,6 +62,9 @@ struct Zone {
     general_admission: bool,
     /// The price of one adult's ticket between the given stops.
     price: i64,
+    /// The price rules were too much work for this request, so a base fare is shown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    estimated: Option<bool>,
     total: u32,
     available: u32,
 }
@@ -71,16 +80,19 @@ async fn list_zones(
     let show = app.shows.published(&id).await?;
     let legs = show.terms.legs(query.legs()?)?;
     let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await?;
-    let tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
-    let by_name: HashMap<_, _> = read.trip.zones.iter().map(|zone| (&zone.zone, zone)).collect();
-    let zones =
-        show.terms.zones.iter().filter_map(|zone| Some((zone, by_name.get(&zone.name)?.totals?)));
-    let zones = zones.map(|(zone, totals)| Zone {
-        name: zone.name.clone(),
-        general_admission: zone.general_admission,
-        price: tariff.price(zone, Passenger::Adult),
-        total: totals.capacity,
-        available: totals.free,
+    let mut tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
+    let totals = totals_by_zone(&read.trip);
+    let zones = show.terms.zones.iter().filter_map(|zone| {
+        let (totals, price) =
+            (totals.get(zone.name.as_str())?, tariff.price(zone, Passenger::Adult));
+        Some(Zone {
+            name: zone.name.clone(),
+            general_admission: zone.general_admission,
+            price: price.unwrap_or(zone.price(legs.count())),
+            estimated: price.is_none().then_some(true),
+            total: totals.capacity,
+            available: totals.free,
+        })
     });
     Ok(Vec::from_iter(zones).into())
 }

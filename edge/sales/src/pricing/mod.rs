@@ -16,7 +16,7 @@ use self::rule_set::PriceRules;
 use crate::app::Service;
 use crate::rules::RuleSets;
 
-pub use self::tariff::{Tariff, minutes_until};
+pub use self::tariff::{Places, Tariff, minutes_until, totals_by_zone};
 
 pub const SERVICE: Service = Service {
     routes: rule_routes::routes,

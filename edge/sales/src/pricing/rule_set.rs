@@ -1,10 +1,12 @@
 //! Price rules as they are saved, and their evaluation.
 
+use std::collections::BTreeSet;
+
 use base::error::Result;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::facts::{OCCUPANCY_VARIABLES, Ticket, VARIABLES};
+use super::facts::{Ticket, VARIABLES};
 use crate::rules::{self, Expression, RuleSet, Type};
 
 /// The payment providers cannot take a payment of nothing.
@@ -28,7 +30,9 @@ pub(super) struct PriceRules(pub(super) Vec<PriceRule>);
 #[derive(Default)]
 pub(super) struct Compiled {
     rules: Vec<CompiledRule>,
-    pub(super) reads_occupancy: bool,
+    reads: BTreeSet<&'static str>,
+    /// The most evaluation steps that one ticket takes.
+    pub(super) steps: usize,
 }
 
 struct CompiledRule {
@@ -57,9 +61,10 @@ impl RuleSet for PriceRules {
             let when = rule.when.as_deref().filter(|source| !source.trim().is_empty());
             let when = when.map(|source| compile("when", source, &Type::Bool)).transpose()?;
             let price = compile("price", &rule.price, &Type::Int)?;
-            compiled.reads_occupancy |= when.iter().chain([&price]).any(|expression| {
-                OCCUPANCY_VARIABLES.iter().any(|variable| expression.reads(variable))
-            });
+            for expression in when.iter().chain([&price]) {
+                compiled.reads.extend(expression.reads());
+                compiled.steps += expression.steps();
+            }
             compiled.rules.push(CompiledRule { name, when, price });
         }
         Ok(compiled)
@@ -72,6 +77,15 @@ pub(super) type Effect = Result<Option<i64>, &'static str>;
 impl Compiled {
     pub(super) fn is_empty(&self) -> bool {
         self.rules.is_empty()
+    }
+
+    pub(super) fn reads(&self, variable: &str) -> bool {
+        self.reads.contains(variable)
+    }
+
+    /// Whether pricing needs a read of the trip from the cluster.
+    pub(super) fn reads_occupancy(&self) -> bool {
+        self.reads("occupancy_percent") || self.reads("seats_left")
     }
 
     /// Applies the rules in order. A rule that fails is skipped, so that sales go on.

@@ -3,11 +3,12 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use base::error::Result;
+use base::error::{Code, Result};
 use base::time::Time;
 use client_sdk::ids::Legs;
-use client_sdk::pb;
+use client_sdk::{TripView, pb};
 use gateway::inventory::cache::{Audience, Detail, ReadQuery};
+use gateway::inventory::general_sale;
 use metrics::counter;
 
 use super::facts::{NO_DEPARTURE_MINUTES, Ticket};
@@ -17,26 +18,56 @@ use crate::app::App;
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::Show;
 
-pub struct Tariff {
+/// The evaluation steps that one list, search or quote may take.
+const MAX_STEPS: usize = 500_000;
+
+/// Tickets of one kind that are to be priced.
+pub struct Places<'a> {
+    pub zone: &'a PricedZone,
+    pub passenger: Passenger,
+    pub quantity: u32,
+}
+
+/// The facts in which tickets differ. Those that no rule reads have their default.
+#[derive(PartialEq, Eq, Hash)]
+struct Kind<'a> {
+    base_price: i64,
+    zone: &'a str,
+    passenger: Passenger,
+    seats_left: u32,
+}
+
+pub struct Tariff<'a> {
     rules: Arc<Compiled>,
     legs: u16,
     /// The facts that all tickets share. Empty if there are no rules.
     shared: Ticket,
-    /// By zone. Empty unless a rule reads the occupancy.
-    seats_left: Vec<(String, u32)>,
+    /// By zone. Empty unless a rule reads it.
+    seats_left: HashMap<String, u32>,
+    prices: HashMap<Kind<'a>, i64>,
+    steps_left: usize,
 }
 
-impl Tariff {
-    /// Reads the trip, through the public cache, only if a rule needs its occupancy.
-    pub async fn load(app: &App, show: &Show, legs: Legs) -> Result<Self> {
-        let rules = app.pricing.rules.get(&show.tenant_id).await?;
-        if !rules.reads_occupancy {
-            return Ok(Self::new(app, rules, show, legs, None));
+impl<'a> Tariff<'a> {
+    /// Reads the trip only if a rule needs its occupancy. The places that are `held` for this buyer
+    /// already count as free, so that they cost what they would have before the hold.
+    pub async fn load(app: &App, show: &Show, legs: Legs, held: &[Places<'_>]) -> Result<Self> {
+        let mut tariff = Self::new(app, show, legs).await?;
+        if !tariff.rules.reads_occupancy() {
+            return Ok(tariff);
         }
-        let query = ReadQuery::of_legs(legs);
-        let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public);
-        let read = Box::pin(read).await?;
-        Ok(Self::new(app, rules, show, legs, Some(&read.trip)))
+        let trip = &show.trip_id;
+        if held.is_empty() {
+            let read =
+                app.trips.get(trip, ReadQuery::of_legs(legs), Detail::Totals, Audience::Public);
+            tariff.set_occupancy(&Box::pin(read).await?.trip, held);
+        } else {
+            // A cached read could be older than the hold.
+            let view = TripView { legs: Some(legs), ..TripView::default() };
+            let read = Box::pin(general_sale::read(&app.cluster, trip, view)).await?;
+            tariff.set_occupancy(&read, held);
+        }
+        Ok(tariff)
     }
 
     /// For a caller that has read the trip's totals for these legs.
@@ -46,76 +77,82 @@ impl Tariff {
         legs: Legs,
         trip: &pb::GetTripResponse,
     ) -> Result<Self> {
+        let mut tariff = Self::new(app, show, legs).await?;
+        tariff.set_occupancy(trip, &[]);
+        Ok(tariff)
+    }
+
+    async fn new(app: &App, show: &Show, legs: Legs) -> Result<Self> {
         let rules = app.pricing.rules.get(&show.tenant_id).await?;
-        let trip = rules.reads_occupancy.then_some(trip);
-        Ok(Self::new(app, rules, show, legs, trip))
-    }
-
-    fn new(
-        app: &App,
-        rules: Arc<Compiled>,
-        show: &Show,
-        legs: Legs,
-        trip: Option<&pb::GetTripResponse>,
-    ) -> Self {
-        let mut shared =
+        let shared =
             if rules.is_empty() { Ticket::default() } else { timetable_facts(app, show, legs) };
-        shared.occupancy_percent = trip.and_then(|trip| trip.totals).map_or(0, occupancy_percent);
-        let zones = trip.into_iter().flat_map(|trip| &trip.zones);
-        let seats_left =
-            zones.map(|zone| (zone.zone.clone(), zone.totals.unwrap_or_default().free));
-        Self { rules, legs: legs.count(), shared, seats_left: seats_left.collect() }
+        let (seats_left, prices) = Default::default();
+        Ok(Self { rules, legs: legs.count(), shared, seats_left, prices, steps_left: MAX_STEPS })
     }
 
-    /// Of one ticket, in minor units.
-    pub fn price(&self, zone: &PricedZone, passenger: Passenger) -> i64 {
-        let base_price = zone.price(self.legs);
-        if self.rules.is_empty() {
-            return base_price;
+    fn set_occupancy(&mut self, trip: &pb::GetTripResponse, held: &[Places<'_>]) {
+        let own = held.iter().map(|places| places.quantity).sum();
+        self.shared.occupancy_percent = trip.totals.map_or(0, |it| occupancy_percent(it, own));
+        if self.rules.reads("seats_left") {
+            let free = |it: &pb::ZoneTotals| (it.zone.clone(), it.totals.unwrap_or_default().free);
+            self.seats_left = trip.zones.iter().map(free).collect();
+            for places in held {
+                *self.seats_left.entry(places.zone.name.clone()).or_default() += places.quantity;
+            }
         }
-        let seats_left = self.seats_left.iter().find(|(name, _)| *name == zone.name);
-        let ticket = Ticket {
+    }
+
+    /// Limits the tariff to an equal share of the steps of a request that prices several trips.
+    #[must_use]
+    pub fn one_of(self, trips: usize) -> Self {
+        Self { steps_left: self.steps_left / trips.max(1), ..self }
+    }
+
+    /// Of one ticket, in minor units. `None` if the rules would exceed the limit on steps.
+    pub fn price(&mut self, zone: &'a PricedZone, passenger: Passenger) -> Option<i64> {
+        let (rules, base_price) = (&self.rules, zone.price(self.legs));
+        if rules.is_empty() {
+            return Some(base_price);
+        }
+        let kind = Kind {
             base_price,
-            zone: zone.name.clone(),
-            passenger,
-            seats_left: seats_left.map_or(0, |(_, free)| (*free).into()),
-            ..self.shared.clone()
+            zone: if rules.reads("zone") { &zone.name } else { "" },
+            passenger: if rules.reads("passenger") { passenger } else { Passenger::Adult },
+            seats_left: self.seats_left.get(&zone.name).copied().unwrap_or(0),
         };
-        self.rules.price(ticket, |_, effect| {
+        if let Some(&known) = self.prices.get(&kind) {
+            return Some(known);
+        }
+        self.steps_left = self.steps_left.checked_sub(rules.steps)?;
+        let (zone, seats_left) = (kind.zone.to_owned(), kind.seats_left.into());
+        let ticket = Ticket { base_price, zone, passenger, seats_left, ..self.shared.clone() };
+        let price = rules.price(ticket, |_, effect| {
             if effect.is_err() {
                 counter!("rule_failures_total", "kind" => "pricing").increment(1);
             }
-        })
+        });
+        self.prices.insert(kind, price);
+        Some(price)
     }
 
-    pub fn fares<'a>(self) -> FareList<'a> {
-        FareList { tariff: self, prices: HashMap::new(), fares: Vec::new() }
+    pub fn fares(mut self, places: &[Places<'a>]) -> Result<Fares> {
+        let too_many = || {
+            let message = "too many zones and passenger types to price at once; reserve fewer";
+            Code::from(pb::Code::TooLarge).error(message)
+        };
+        let runs = places.chunk_by(|a, b| a.zone.name == b.zone.name && a.passenger == b.passenger);
+        let fares = runs.map(|run| {
+            let Places { zone, passenger, .. } = run[0];
+            let price = self.price(zone, passenger).ok_or_else(too_many)?;
+            let quantity = run.iter().map(|places| places.quantity).sum();
+            Ok(Fare { passenger, zone: zone.name.clone(), quantity, price })
+        });
+        fares.collect::<Result<_>>().map(Fares)
     }
 }
 
-/// Collects a booking's fares. The rules run once per zone and passenger type.
-pub struct FareList<'a> {
-    tariff: Tariff,
-    prices: HashMap<(&'a str, Passenger), i64>,
-    fares: Vec<Fare>,
-}
-
-impl<'a> FareList<'a> {
-    pub fn add(&mut self, zone: &'a PricedZone, passenger: Passenger, quantity: u32) {
-        if let Some(last) = self.fares.last_mut()
-            && (&last.zone, last.passenger) == (&zone.name, passenger)
-        {
-            last.quantity += quantity;
-            return;
-        }
-        let known = self.prices.entry((zone.name.as_str(), passenger));
-        let price = *known.or_insert_with(|| self.tariff.price(zone, passenger));
-        self.fares.push(Fare { passenger, zone: zone.name.clone(), quantity, price });
-    }
-
-    pub fn finish(self) -> Fares {
-        Fares(self.fares)
-    }
+pub fn totals_by_zone(trip: &pb::GetTripResponse) -> HashMap<&str, pb::Totals> {
+    trip.zones.iter().map(|it| (it.zone.as_str(), it.totals.unwrap_or_default())).collect()
 }
 
 fn timetable_facts(app: &App, show: &Show, legs: Legs) -> Ticket {
@@ -142,7 +179,8 @@ pub fn minutes_until(departure: Option<Time>) -> i64 {
 }
 
 /// Blocked places count neither as taken nor as capacity.
-fn occupancy_percent(totals: pb::Totals) -> i64 {
+fn occupancy_percent(totals: pb::Totals, own: u32) -> i64 {
     let taken = i64::from(totals.held) + i64::from(totals.paying) + i64::from(totals.sold);
-    (100 * taken).checked_div(taken + i64::from(totals.free)).unwrap_or(100)
+    let others = (taken - i64::from(own)).max(0);
+    (100 * others).checked_div(taken + i64::from(totals.free)).unwrap_or(100)
 }

@@ -41,15 +41,17 @@ pub(super) struct Checker<T: 'static> {
     variables: &'static [Variable<T>],
     /// The variables that the checked expression reads.
     pub(super) reads: Vec<&'static Variable<T>>,
+    pub(super) nodes: usize,
 }
 
 impl<T: 'static> Checker<T> {
     pub(super) fn new(variables: &'static [Variable<T>]) -> Self {
-        Self { variables, reads: Vec::new() }
+        Self { variables, reads: Vec::new(), nodes: 0 }
     }
 
     /// The parser has bounded the depth of this recursion.
     pub(super) fn check(&mut self, node: &IdedExpr) -> Result<Type, Mistake> {
+        self.nodes += 1;
         let checked = match &node.expr {
             Expr::Literal(LiteralValue::Boolean(_)) => Ok(Type::Bool),
             Expr::Literal(LiteralValue::Int(_)) => Ok(Type::Int),

@@ -11,11 +11,19 @@ use super::check::{Checker, Type};
 use super::limits::{MAX_DEPTH, MAX_EXPRESSION_CHARS};
 use super::variables::Variable;
 
-static STANDARD_LIBRARY: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib()));
+static FUNCTIONS: LazyLock<Context<'static, 'static>> = LazyLock::new(|| {
+    let mut context = Context::with_env(Arc::new(Env::stdlib()));
+    context
+        .add_function("min", |a: i64, b: i64| a.min(b))
+        .and_then(|()| context.add_function("max", |a: i64, b: i64| a.max(b)))
+        .expect("the standard library has neither min nor max");
+    context
+});
 
 /// An expression over facts of type `T`.
 pub struct Expression<T: 'static> {
     tree: IdedExpr,
+    nodes: usize,
     reads: Vec<&'static Variable<T>>,
 }
 
@@ -59,11 +67,17 @@ impl<T: 'static> Expression<T> {
             let message = format!("the result must be {expected}, not {found}");
             return Err((locate(&info, tree.id), message));
         }
-        Ok(Self { tree, reads: checker.reads })
+        Ok(Self { tree, nodes: checker.nodes, reads: checker.reads })
     }
 
-    pub fn reads(&self, variable: &str) -> bool {
-        self.reads.iter().any(|read| read.name == variable)
+    /// The most steps that an evaluation takes: one per operator, value and variable.
+    pub fn steps(&self) -> usize {
+        self.nodes
+    }
+
+    /// The names of the variables that it reads.
+    pub fn reads(&self) -> impl Iterator<Item = &'static str> {
+        self.reads.iter().map(|variable| variable.name)
     }
 
     /// The value of a `bool` expression. Only arithmetic can fail.
@@ -80,11 +94,7 @@ impl<T: 'static> Expression<T> {
     }
 
     fn evaluate(&self, facts: &T) -> Result<Value, &'static str> {
-        let mut context = Context::with_env(STANDARD_LIBRARY.clone());
-        context
-            .add_function("min", |a: i64, b: i64| a.min(b))
-            .and_then(|()| context.add_function("max", |a: i64, b: i64| a.max(b)))
-            .expect("the standard library has neither min nor max");
+        let mut context = FUNCTIONS.new_inner_scope();
         for variable in &self.reads {
             context.add_variable_from_value(variable.name, variable.value(facts));
         }

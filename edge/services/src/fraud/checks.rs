@@ -2,7 +2,7 @@
 
 use base::config::fraud::Decision;
 use base::error::{Error, Result};
-use base::jobs::Payload as _;
+use base::jobs::{Payload as _, timers};
 use base::store::{Store, Transaction, row, sql, text_enum};
 use base::time::Time;
 use sales::ids::OrderId;
@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::facts::Facts;
+use crate::app::App;
+
+const PURGE_INTERVAL_S: u32 = 3600;
 
 base::job!(pub(super) ExpireReview(String));
 
@@ -97,6 +100,17 @@ pub(super) async fn close(tx: &mut Transaction, id: &str, status: Status) -> Res
     let update =
         "UPDATE risk_checks SET status = $2, decided_at = $3 WHERE id = $1 AND status = 'pending'";
     Ok(sql!(update, id, status, Time::now()).execute(&mut **tx).await? == 1)
+}
+
+pub(super) async fn purge(app: App) -> Result<()> {
+    let days = app.config.retention.risk_checks_days;
+    if days > 0 && timers::claim(&app.store, "purge risk checks", PURGE_INTERVAL_S).await? {
+        let delete = "DELETE FROM risk_checks WHERE id IN (
+            SELECT id FROM risk_checks WHERE created_at < $1 AND status <> 'pending' LIMIT 1000)";
+        let before = Time::now().minus_s(days.saturating_mul(86_400));
+        while sql!(delete, before).execute(&app.store.writer).await? > 0 {}
+    }
+    Ok(())
 }
 
 /// Takes an order that has ended out of the review queues.

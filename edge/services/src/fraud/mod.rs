@@ -26,7 +26,10 @@ pub use self::screening::screen;
 
 pub const SERVICE: Service = Service {
     routes: routes::routes,
-    tasks: |tasks| tasks.jobs(jobs::Policy::UNTIL_DONE, reviews::expire),
+    tasks: |tasks| {
+        tasks.jobs(jobs::Policy::UNTIL_DONE, reviews::expire);
+        tasks.every("purge of risk checks", 60_000, checks::purge);
+    },
     personal: &[Table {
         name: "risk_checks",
         key: "id",

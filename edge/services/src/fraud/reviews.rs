@@ -39,7 +39,11 @@ pub(super) async fn close(
 
 /// Refunds an order whose review was not decided in time.
 pub(super) async fn expire(app: App, ExpireReview(id): ExpireReview) -> Result<()> {
-    let check = checks::get(&app.store, &id).await?;
+    let check = match checks::get(&app.store, &id).await {
+        // It was decided and has been purged.
+        Err(error) if error.status() == 404 => return Ok(()),
+        check => check?,
+    };
     if check.status == Status::Pending {
         close(&app, &check, Status::TimedOut, Actor::system(&check.tenant_id)).await?;
     }

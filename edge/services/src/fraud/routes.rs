@@ -142,10 +142,13 @@ async fn list_reviews(
     Query(ReviewFilter { status }): Query<ReviewFilter>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<ReviewView>> {
-    let source =
-        "risk_checks WHERE tenant_id = $1 AND (status = $2 OR $2 IS NULL AND status <> 'allowed')";
+    let source = match status {
+        Some(_) => "risk_checks WHERE tenant_id = $1 AND status = $2",
+        None => "risk_checks WHERE tenant_id = $1 AND status <> 'allowed'",
+    };
     let order = if status == Some(Status::Pending) { "due_at, id" } else { "created_at DESC, id" };
-    let bind = |statement: Statement| statement.bind(&owner.tenant()).bind(&status);
+    let bind =
+        |statement: Statement| status.iter().fold(statement.bind(&owner.tenant()), Statement::bind);
     let page: Page<Check> = paging.select(&app.store, source, order, bind).await?;
     let mut views = Vec::new();
     for check in &page.data {

@@ -6,6 +6,7 @@ use base::ids;
 use base::time::Time;
 use futures::future::try_join_all;
 use identity::accounts::users;
+use sales::admission::late_payment;
 use sales::orders::Order;
 use sales::orders::bookings::BookingStatus;
 use sales::orders::locked::Locked;
@@ -16,6 +17,12 @@ use crate::app::App;
 
 /// Records the checks, unless a concurrent step has. Returns whether to go on confirming.
 pub async fn screen(app: &App, order: &Order) -> Result<bool> {
+    if checks::exist(&app.store, order.id()).await? {
+        return Ok(true);
+    }
+    if !late_payment::admit(app, order).await? {
+        return Ok(false);
+    }
     let results = run_checks(app, order).await?;
     if results.is_empty() {
         return Ok(true);
@@ -31,8 +38,7 @@ pub async fn screen(app: &App, order: &Order) -> Result<bool> {
     locked.commit().await.map(|()| !denied)
 }
 
-/// One check per organisation of the order that has rules, or for each if there is a hook. Empty if
-/// the order was screened before.
+/// One check per organisation of the order that has rules, or for each if there is a hook.
 async fn run_checks(app: &App, order: &Order) -> Result<Vec<Check>> {
     let mut tenants = Vec::new();
     for booking in &order.bookings {
@@ -42,9 +48,6 @@ async fn run_checks(app: &App, order: &Order) -> Result<Vec<Check>> {
         {
             tenants.push(tenant);
         }
-    }
-    if tenants.is_empty() || checks::exist(&app.store, order.id()).await? {
-        return Ok(Vec::new());
     }
     try_join_all(Vec::from_iter(tenants.into_iter().map(|tenant| check(app, order, tenant)))).await
 }

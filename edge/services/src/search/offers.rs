@@ -1,5 +1,6 @@
 //! Completes timetable results with free seats and prices.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use base::error::Result;
@@ -10,9 +11,10 @@ use client_sdk::pb;
 use futures::future::try_join_all;
 use gateway::inventory::cache::{Audience, Detail, ReadQuery};
 use identity::orgs;
+use sales::catalog::pricing::PricedZone;
 use sales::catalog::shows::Show;
 use sales::catalog::time_zones;
-use sales::pricing::{Passenger, Tariff};
+use sales::pricing::{Passenger, Tariff, totals_by_zone};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -22,6 +24,7 @@ use crate::app::App;
 /// A shard that is down must not take the other results with it.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const ITINERARIES_IN_FLIGHT: usize = 32;
+const MAX_ZONES_PER_PART: usize = 64;
 
 /// From best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, ToSchema)]
@@ -68,6 +71,7 @@ struct Part {
     free: Option<u32>,
     availability: Availability,
     waiting_room: bool,
+    /// At most 64: those with room and the lowest base fares.
     zones: Vec<Zone>,
 }
 
@@ -88,6 +92,9 @@ struct Call {
 struct Zone {
     name: String,
     price: i64,
+    /// The price rules were too much work for this request, so the base fare is shown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    estimated: Option<bool>,
     free: Option<u32>,
 }
 
@@ -97,23 +104,36 @@ pub(super) struct Party<'a> {
     pub(super) zone: Option<&'a str>,
 }
 
+impl Party<'_> {
+    fn fits(&self, free: Option<u32>) -> bool {
+        free.is_some_and(|free| free >= self.passengers)
+    }
+}
+
 /// Keeps the order. Leaves out journeys with a trip that has just ended or lacks the zone.
 pub(super) async fn complete(
     app: &App,
     journeys: &[Vec<Ride>],
     party: &Party<'_>,
 ) -> Result<Vec<Itinerary>> {
-    let mut all = Vec::new();
+    let (mut all, trips) = (Vec::new(), journeys.iter().map(Vec::len).sum());
     for batch in journeys.chunks(ITINERARIES_IN_FLIGHT) {
-        let reads = Vec::from_iter(batch.iter().map(|rides| itinerary(app, rides, party)));
+        let reads = Vec::from_iter(batch.iter().map(|rides| itinerary(app, rides, party, trips)));
         all.extend(try_join_all(reads).await?.into_iter().flatten());
     }
     Ok(all)
 }
 
-async fn itinerary(app: &App, rides: &[Ride], party: &Party<'_>) -> Result<Option<Itinerary>> {
+/// `trips` is the number of trips that the whole search prices.
+async fn itinerary(
+    app: &App,
+    rides: &[Ride],
+    party: &Party<'_>,
+    trips: usize,
+) -> Result<Option<Itinerary>> {
     let parts =
-        try_join_all(Vec::from_iter(rides.iter().map(|ride| part(app, ride, party)))).await?;
+        try_join_all(Vec::from_iter(rides.iter().map(|ride| part(app, ride, party, trips))))
+            .await?;
     let parts: Vec<Part> = parts.into_iter().collect::<Option<_>>().unwrap_or_default();
     let (Some(first), Some(last)) = (parts.first(), parts.last()) else { return Ok(None) };
     let worst = parts.iter().map(|part| part.availability).max();
@@ -129,7 +149,7 @@ async fn itinerary(app: &App, rides: &[Ride], party: &Party<'_>) -> Result<Optio
     }))
 }
 
-async fn part(app: &App, ride: &Ride, party: &Party<'_>) -> Result<Option<Part>> {
+async fn part(app: &App, ride: &Ride, party: &Party<'_>, trips: usize) -> Result<Option<Part>> {
     let show = app.shows.get(&ride.show_id).await?;
     let (Some(from), Some(to)) = (call(app, &show, ride, true), call(app, &show, ride, false))
     else {
@@ -144,15 +164,20 @@ async fn part(app: &App, ride: &Ride, party: &Party<'_>) -> Result<Option<Part>>
         read => read.ok().and_then(Result::ok),
     };
     let trip = read.as_ref().map(|read| &read.trip);
-    let zones = zones(app, &show, legs, trip, party).await?;
-    let has_room = |zone: &Zone| zone.free.is_some_and(|free| free >= party.passengers);
-    let Some(cheapest) = zones.iter().min_by_key(|zone| (!has_room(zone), zone.price)) else {
+    let tariff = match trip {
+        Some(trip) => Some(Tariff::with_read(app, &show, legs, trip).await?.one_of(trips)),
+        None => None,
+    };
+    let wanted = wanted_zones(&show, trip, party);
+    let zones = price_zones(&wanted, legs, tariff, party);
+    let rank = |zone: &&Zone| (!party.fits(zone.free), zone.estimated, zone.price);
+    let Some(cheapest) = zones.iter().min_by_key(rank) else {
         return Ok(None);
     };
     let availability = match trip {
         None => Availability::Unknown,
         Some(trip) if !is_on_sale(trip, from.time) => Availability::NotOnSale,
-        Some(_) if has_room(cheapest) => Availability::Available,
+        Some(_) if party.fits(cheapest.free) => Availability::Available,
         Some(_) => Availability::SoldOut,
     };
     let operator_id = Some(show.tenant_id.clone()).filter(|id| id != tenant::PLATFORM);
@@ -166,7 +191,7 @@ async fn part(app: &App, ride: &Ride, party: &Party<'_>) -> Result<Option<Part>>
         to,
         currency: show.terms.currency.clone(),
         price: cheapest.price,
-        free: zones.iter().map(|zone| zone.free).sum(),
+        free: wanted.iter().map(|&(_, free)| free).sum(),
         availability,
         waiting_room: show.terms.waiting_room,
         zones,
@@ -192,33 +217,42 @@ fn call(app: &App, show: &Show, ride: &Ride, boards: bool) -> Option<Call> {
     })
 }
 
-/// Without a read of the trip, the zones have their base prices.
-async fn zones(
-    app: &App,
-    show: &Show,
-    legs: Legs,
+/// The zones that the party accepts, with their free places.
+fn wanted_zones<'a>(
+    show: &'a Show,
     trip: Option<&pb::GetTripResponse>,
     party: &Party<'_>,
-) -> Result<Vec<Zone>> {
-    let tariff = match trip {
-        Some(trip) => Some(Tariff::with_read(app, show, legs, trip).await?),
-        None => None,
-    };
-    let wanted = party.zone.map(str::to_lowercase);
-    let mut zones = Vec::new();
-    for zone in &show.terms.zones {
-        if wanted.as_ref().is_some_and(|wanted| *wanted != zone.name.to_lowercase()) {
-            continue;
-        }
-        let totals =
-            trip.and_then(|trip| trip.zones.iter().find(|it| it.zone == zone.name)?.totals);
-        let price = match &tariff {
-            Some(tariff) => tariff.price(zone, Passenger::Adult),
-            None => zone.price(legs.count()),
-        };
-        zones.push(Zone { name: zone.name.clone(), price, free: totals.map(|totals| totals.free) });
-    }
-    Ok(zones)
+) -> Vec<(&'a PricedZone, Option<u32>)> {
+    let (totals, name) =
+        (trip.map(totals_by_zone).unwrap_or_default(), party.zone.map(str::to_lowercase));
+    let zones = show.terms.zones.iter();
+    zones
+        .filter(|zone| name.as_ref().is_none_or(|name| *name == zone.name.to_lowercase()))
+        .map(|zone| (zone, totals.get(zone.name.as_str()).map(|totals| totals.free)))
+        .collect()
+}
+
+/// Prices the most likely choices first, and keeps the order. Without a tariff, base fares apply.
+fn price_zones<'a>(
+    wanted: &[(&'a PricedZone, Option<u32>)],
+    legs: Legs,
+    mut tariff: Option<Tariff<'a>>,
+    party: &Party<'_>,
+) -> Vec<Zone> {
+    let mut ranked = Vec::from_iter(
+        wanted
+            .iter()
+            .enumerate()
+            .map(|(index, &(zone, free))| (!party.fits(free), zone.price(legs.count()), index)),
+    );
+    ranked.sort_unstable();
+    let priced = ranked.into_iter().take(MAX_ZONES_PER_PART).map(|(_, base_price, index)| {
+        let (zone, free) = wanted[index];
+        let price = tariff.as_mut().map_or(Some(base_price), |it| it.price(zone, Passenger::Adult));
+        let (estimated, price) = (price.is_none().then_some(true), price.unwrap_or(base_price));
+        (index, Zone { name: zone.name.clone(), price, estimated, free })
+    });
+    BTreeMap::from_iter(priced).into_values().collect()
 }
 
 fn is_on_sale(trip: &pb::GetTripResponse, departure: Time) -> bool {

@@ -6,7 +6,7 @@ use base::time::Time;
 use client_sdk::ids::Legs;
 use client_sdk::{TripView, pb};
 use gateway::inventory::general_sale;
-use sales::admission::pass;
+use sales::admission::{incarnation, pass};
 use sales::catalog::shows::Show;
 
 use super::queue::QueueStatus;
@@ -18,11 +18,12 @@ struct Queue {
     show_id: String,
     admitted_through: i64,
     status: QueueStatus,
+    incarnation: Option<i64>,
 }
-row!(Queue: show_id, admitted_through, status);
+row!(Queue: show_id, admitted_through, status, incarnation);
 
 pub async fn run(app: App) -> Result<()> {
-    let select = "SELECT * FROM queues q WHERE EXISTS (
+    let select = "SELECT * FROM queues q WHERE last_ticket > admitted_through AND EXISTS (
         SELECT 1 FROM queue_entries e WHERE e.show_id = q.show_id AND ticket > admitted_through)";
     let queues: Vec<Queue> = sql!(select).all(&app.store.reader).await?;
     for queue in &queues {
@@ -42,7 +43,10 @@ async fn advance(app: &App, queue: &Queue) -> Result<()> {
             WHERE b.user_id = e.user_id AND b.show_id = $1 AND b.created_at >= e.admitted_at)";
     let (passes, promised): (i64, i64) =
         sql!(unused, show_id, Time::now()).one(&store.reader).await?;
-    let (status, free) = stock(app, &*app.shows.get(show_id).await?).await?;
+    let show = app.shows.get(show_id).await?;
+    let is_current = incarnation::is_current(queue.incarnation, &show);
+    let (status, free) =
+        if is_current { stock(app, &show).await? } else { (QueueStatus::Closed, 0) };
 
     let seats = i64::from(free) - promised;
     let room = i64::from(app.config.waiting_room.max_active.get()) - passes;

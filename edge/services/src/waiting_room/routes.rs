@@ -4,13 +4,12 @@ use axum::extract::State;
 use base::error::{Code, Result};
 use base::http::{Data, Empty, Json, Query};
 use base::time::Time;
-use base::{tenant, validate};
+use base::validate;
 use identity::accounts::users::{self, Role};
 use identity::audit::{self, Actor};
 use identity::auth::SignedIn;
 use identity::orgs::{self, Permission};
 use sales::admission::pass;
-use sales::catalog::events;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
@@ -49,7 +48,7 @@ async fn join_queue(
     if !show.terms.waiting_room {
         return Err(Code::CONFLICT.error("this show has no waiting room; reserve directly"));
     }
-    queue::join(&app.store, &show.id, &user.id, quantity).await?;
+    queue::join(&app.store, &show, &user.id, quantity).await?;
     Ok(queue::place(&app, &show.id, &user.id).await?.into())
 }
 
@@ -104,22 +103,14 @@ async fn bypass_queue(
     Json(body): Json<BypassRequest>,
 ) -> Result<Data<QueuePass>> {
     let show = app.shows.published(&body.show_id).await?;
-    let org = tenant::of_trip(&show.trip_id);
-    let allowed = match (caller.role, &show.event_id) {
-        (Role::Admin, _) => true,
-        (Role::Organizer, Some(event)) if org == tenant::PLATFORM => {
-            events::get(&app.store, event).await?.organizer_id == caller.id
-        }
-        _ => orgs::role_of(&app.store.reader, org, &caller.id)
-            .await?
-            .is_some_and(|role| role.may(Permission::Catalog)),
-    };
-    if !allowed {
+    let org = show.tenant_id.as_str();
+    let role = orgs::role_of(&app.store.reader, org, &caller.id).await?;
+    if caller.role != Role::Admin && !role.is_some_and(|role| role.may(Permission::Catalog)) {
         return Err(Code::FORBIDDEN.error("the show belongs to another organizer"));
     }
     let (user, valid) = (users::get(&app.store, &body.user_id).await?, pass::validity(&app));
     let expires_at = valid.end;
     let (actor, details) = (Actor::user(org, &caller.id), json!({"user_id": user.id}));
     audit::submit(&app.store, actor, "queue.bypass", &show.id, details).await?;
-    Ok(QueuePass { queue_token: pass::issue(&app, &user.id, &show.id, valid)?, expires_at }.into())
+    Ok(QueuePass { queue_token: pass::issue(&app, &user.id, &show, valid)?, expires_at }.into())
 }

@@ -2,17 +2,19 @@
 
 use base::error::{Error, Result};
 use base::jobs::timers;
-use base::store::columns::{from_json, stored_as, to_json};
 use base::store::{Store, row, sql, text_enum};
 use base::time::Time;
 use client_sdk::ids::{HoldId, Legs};
+use sales::admission::incarnation;
 use sales::catalog::shows::Show;
 use sales::orders::bookings::{self, BookingStatus};
+use sales::orders::ride::{Call, Ride};
 use sales::pricing::Passenger;
 use serde::{Deserialize, Serialize};
 use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
+use super::party::Party;
 use crate::app::App;
 
 const PURGE_INTERVAL_S: u32 = 3600;
@@ -29,45 +31,10 @@ pub(super) enum Status {
     Offered,
     /// Ended by the buyer.
     Left,
-    /// Ended by the operator, or because the trip is no longer sold.
+    /// Ended by the operator, by a buyer limit, or because the trip is no longer sold.
     Closed,
 }
 text_enum!(Status);
-
-/// What a buyer waits for.
-#[derive(PartialEq, Serialize, Deserialize)]
-pub(super) struct Party {
-    pub(super) from_stop: u16,
-    pub(super) to_stop: u16,
-    pub(super) origin: String,
-    pub(super) destination: String,
-    /// `None` for any numbered seats.
-    pub(super) zone: Option<String>,
-    pub(super) adjacent: bool,
-    pub(super) passengers: Vec<Passenger>,
-}
-stored_as!(Party, String, to_json, from_json);
-
-impl Party {
-    /// The legs on the show's present route, if it still has both stops.
-    pub(super) fn legs(&self, show: &Show) -> Option<Legs> {
-        let stops = &show.terms.stops;
-        let find = |index: u16, name: &str| match stops.get(usize::from(index)) {
-            Some(stop) if stop.name == name => Some(index),
-            _ => stops.iter().position(|stop| stop.name == name).map(|index| index as u16),
-        };
-        Legs::new(find(self.from_stop, &self.origin)?, find(self.to_stop, &self.destination)?).ok()
-    }
-
-    pub(super) fn departure(&self, show: &Show) -> Option<Time> {
-        show.terms.stops[usize::from(self.legs(show)?.from())].departure
-    }
-
-    /// The name of the time zone where the party boards.
-    pub(super) fn time_zone(&self, app: &App, show: &Show) -> String {
-        show.time_zone(&self.origin, &app.config).iana_name().unwrap_or("UTC").to_owned()
-    }
-}
 
 pub(super) struct Entry {
     pub(super) id: String,
@@ -80,8 +47,15 @@ pub(super) struct Entry {
     pub(super) quantity: u32,
     pub(super) status: Status,
     pub(super) created_at: Time,
+    pub(super) incarnation: Option<i64>,
+    /// At joining. Absent in older rows.
+    pub(super) ride: Option<Ride>,
+    pub(super) end_reason: Option<String>,
+    /// Incremented when the entry needs another check.
+    pub(super) revision: i64,
 }
-row!(Entry: id, tenant_id, user_id, show_id, hold_id, party, quantity, status, created_at);
+row!(Entry: id, tenant_id, user_id, show_id, hold_id, party, quantity, status, created_at,
+    incarnation, ride, end_reason, revision);
 
 #[derive(Serialize, ToSchema)]
 #[schema(as = WaitlistEntry)]
@@ -101,7 +75,10 @@ pub(super) struct EntryView {
     status: Status,
     /// From 1, while the entry waits and the cluster answers.
     position: Option<u32>,
+    /// Null again once an offer that was never paid has been purged.
     offer: Option<OfferView>,
+    /// Why the entry's offer was refused.
+    end_reason: Option<String>,
     created_at: Time,
 }
 
@@ -122,45 +99,70 @@ impl Entry {
         matches!(self.status, Status::Joining | Status::Waiting)
     }
 
+    /// `None` if the show has lost one of the stops, or stands for a later trip with the same id.
+    pub(super) fn legs(&self, show: &Show) -> Option<Legs> {
+        self.party.stops.legs(show).filter(|_| incarnation::is_current(self.incarnation, show))
+    }
+
+    /// As the show has it now, or else as it was at joining.
+    pub(super) fn ride(&self, app: &App, show: &Show) -> Ride {
+        let present = self.legs(show).map(|it| Ride::new(show, it.from(), it.to(), &app.config));
+        present.or_else(|| self.ride.clone()).unwrap_or_else(|| {
+            let (ride, stops) = (Ride::new(show, 0, 0, &app.config), &self.party.stops);
+            let call =
+                |name: &String| Call { name: name.clone(), time: None, ..ride.origin.clone() };
+            Ride { origin: call(&stops.origin), destination: call(&stops.destination), ..ride }
+        })
+    }
+
     /// Changes the status unless the row has changed since it was read. Returns whether it did.
     pub(super) async fn change_to(&self, db: impl AnyExecutor<'_>, status: Status) -> Result<bool> {
-        let update = "UPDATE waitlist_entries SET status = $4, ended_at = $5
+        let update = "UPDATE waitlist_entries SET status = $4, ended_at = $5, check_at = 0,
+                revision = revision + 1
             WHERE id = $1 AND hold_id = $2 AND status = $3";
         let ended_at = (status != Status::Waiting).then(Time::now);
         let update = sql!(update, self.id, self.hold_id, self.status, status, ended_at);
         Ok(update.execute(db).await? == 1)
     }
 
+    async fn offer(&self, app: &App) -> Result<Option<OfferView>> {
+        if self.status != Status::Offered {
+            return Ok(None);
+        }
+        let booking = match bookings::get(&app.store, self.hold_id).await {
+            Err(error) if error.status() == 404 => return Ok(None),
+            booking => booking?,
+        };
+        Ok(Some(OfferView {
+            booking_id: booking.id.to_string(),
+            status: booking.visible_status(),
+            seats: booking.seats,
+            amount: booking.amount,
+            currency: booking.currency,
+            expires_at: booking.expires_at,
+        }))
+    }
+
     pub(super) async fn view(&self, app: &App, position: Option<u32>) -> Result<EntryView> {
         let (show, party) = (app.shows.get(&self.show_id).await?, &self.party);
-        let mut offer = None;
-        if self.status == Status::Offered {
-            let booking = bookings::get(&app.store, self.hold_id).await?;
-            offer = Some(OfferView {
-                booking_id: booking.id.to_string(),
-                status: booking.visible_status(),
-                seats: booking.seats,
-                amount: booking.amount,
-                currency: booking.currency,
-                expires_at: booking.expires_at,
-            });
-        }
+        let (offer, ride) = (self.offer(app).await?, self.ride(app, &show));
         Ok(EntryView {
             id: self.id.clone(),
             show_id: show.id.clone(),
             event_id: show.event_id.clone(),
-            title: show.title.clone(),
-            venue: show.venue.clone(),
-            origin: party.origin.clone(),
-            destination: party.destination.clone(),
-            departs_at: party.departure(&show),
-            time_zone: party.time_zone(app, &show),
+            title: ride.title,
+            venue: ride.venue,
+            origin: ride.origin.name,
+            destination: ride.destination.name,
+            departs_at: ride.origin.time,
+            time_zone: ride.origin.time_zone,
             zone: party.zone.clone(),
             adjacent: party.adjacent,
             passengers: party.passengers.clone(),
             status: self.status,
             position,
             offer,
+            end_reason: self.end_reason.clone(),
             created_at: self.created_at,
         })
     }
@@ -185,8 +187,10 @@ pub(super) async fn get(store: &Store, id: &str) -> Result<Entry> {
 
 pub(super) async fn purge(app: App) -> Result<()> {
     if timers::claim(&app.store, "waitlist purge", PURGE_INTERVAL_S).await? {
-        let delete = "DELETE FROM waitlist_entries WHERE check_at IS NULL AND ended_at < $1";
-        sql!(delete, Time::now().minus_s(RETENTION_S)).execute(&app.store.writer).await?;
+        let delete = "DELETE FROM waitlist_entries WHERE id IN (
+            SELECT id FROM waitlist_entries WHERE check_at IS NULL AND ended_at < $1 LIMIT 1000)";
+        let before = Time::now().minus_s(RETENTION_S);
+        while sql!(delete, before).execute(&app.store.writer).await? > 0 {}
     }
     Ok(())
 }

@@ -60,6 +60,16 @@ pub(super) async fn status(app: &App, show: &Show, hold: HoldId) -> Result<Optio
     }
 }
 
+/// The legs of a waiting entry or of a live offer, on the trip's present route.
+pub(super) fn legs(status: &WaitlistStatus) -> Option<Legs> {
+    let legs = match status {
+        WaitlistStatus::Waiting(entry) => entry.legs?,
+        WaitlistStatus::Offered(hold) if hold.state() == pb::HoldState::Held => hold.legs?,
+        _ => return None,
+    };
+    Legs::new(legs.from as u16, legs.to as u16).ok()
+}
+
 /// The position of every waiting entry, including those of other sales channels.
 pub(super) async fn positions(app: &App, show: &Show) -> Result<HashMap<HoldId, u32>> {
     let (trip, mut positions) = (&show.trip_id, HashMap::new());

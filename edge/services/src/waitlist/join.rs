@@ -1,24 +1,29 @@
 //! Joining a waitlist.
 
+use std::sync::Arc;
+
 use base::error::{Code, Error, Result};
 use base::store::sql;
 use base::time::Time;
-use base::{crash, ids, tenant, validate};
+use base::{crash, ids, validate};
 use client_sdk::ids::{CommandId, Legs};
 use client_sdk::{TripView, new_command_id};
 use gateway::inventory::{general_sale, holds};
 use identity::accounts::users;
 use metrics::counter;
-use sales::admission::limits;
+use sales::admission::gate::{self, Access};
+use sales::admission::incarnation;
+use sales::admission::items::{Item, ReserveRequest};
 use sales::admission::pass::QueueHeaders;
 use sales::catalog::shows::Show;
-use sales::orders::bookings;
+use sales::orders::ride::Ride;
 use sales::pricing::Passenger;
 use serde::Deserialize;
 use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
-use super::entries::{self, Entry, Party, Status};
+use super::entries::{self, Entry, Status};
+use super::party::{Party, Stops};
 use super::{inventory, sync};
 use crate::app::App;
 
@@ -53,7 +58,13 @@ pub(super) async fn join(
 ) -> Result<(Entry, bool)> {
     let show = app.shows.published(&request.show_id).await?;
     let legs = show.terms.legs(holds::legs(request.from_stop, request.to_stop)?)?;
-    let new = new_entry(&show, legs, user, key.unwrap_or_else(new_command_id), request)?;
+    let new = new_entry(app, &show, legs, user, key.unwrap_or_else(new_command_id), request)?;
+    if let Some(former) = stored(app, &new).await?
+        && former.incarnation != new.incarnation
+    {
+        // Closes an entry for an earlier trip with the same id.
+        sync::run(app, &former.id).await?;
+    }
     let mut is_new = false;
     if stored(app, &new).await?.is_none() {
         admit(app, &show, legs, &new, queue).await?;
@@ -62,7 +73,7 @@ pub(super) async fn join(
     }
     let entry = stored(app, &new).await?;
     let entry = entry.ok_or_else(|| Code::CONFLICT.error("the entry has just changed; retry"))?;
-    if (&entry.show_id, &entry.party) != (&new.show_id, &new.party) {
+    if entry.show_id != new.show_id || !entry.party.is_repeated_by(&new.party, &show) {
         if entry.id == new.id {
             return Err(Error::key_reused());
         }
@@ -83,6 +94,7 @@ pub(super) async fn join(
 }
 
 fn new_entry(
+    app: &App,
     show: &Show,
     legs: Legs,
     user: &str,
@@ -100,18 +112,14 @@ fn new_entry(
         (None, [only]) => Some(only),
         (None, _) => return Err(Error::invalid("zone", "is required for this show")),
     };
-    let name = |stop: u16| show.terms.stops[usize::from(stop)].name.clone();
     Ok(Entry {
         id: ids::derive(&["waitlist", &key.to_string()]).to_string(),
-        tenant_id: tenant::of_trip(&show.trip_id).to_owned(),
+        tenant_id: show.tenant_id.clone(),
         user_id: user.to_owned(),
         show_id: show.id.clone(),
         hold_id: new_command_id().into(),
         party: Party {
-            from_stop: legs.from(),
-            to_stop: legs.to(),
-            origin: name(legs.from()),
-            destination: name(legs.to()),
+            stops: Stops::new(show, legs),
             zone: zone.map(|zone| zone.name.clone()),
             adjacent: request.adjacent && zone.is_none_or(|zone| !zone.general_admission),
             passengers: request.passengers,
@@ -119,6 +127,10 @@ fn new_entry(
         quantity,
         status: Status::Joining,
         created_at: Time::now(),
+        incarnation: incarnation::of(show),
+        ride: Some(Ride::new(show, legs.from(), legs.to(), &app.config)),
+        end_reason: None,
+        revision: 0,
     })
 }
 
@@ -133,23 +145,23 @@ async fn stored(app: &App, new: &Entry) -> Result<Option<Entry>> {
 /// Joining holds free places at once, so it passes the same checks as reserving them.
 async fn admit(
     app: &App,
-    show: &Show,
+    show: &Arc<Show>,
     legs: Legs,
     new: &Entry,
     queue: &QueueHeaders,
 ) -> Result<()> {
-    if show.has_departed(legs.from()) {
-        return Err(bookings::departed());
-    }
-    if show.terms.waiting_room && free_places(app, show, legs, &new.party).await? >= new.quantity {
-        queue.check_pass(app, &new.user_id, &show.id).await?;
-    }
-    for demand in limits::demands(app, vec![(new.tenant_id.as_str(), new.quantity)]).await? {
-        if let Some(refusal) = demand.refusal(&app.store.reader, &new.user_id).await? {
-            return Err(refusal);
-        }
-    }
-    Ok(())
+    let request = ReserveRequest {
+        quantity: Some(new.quantity),
+        from_stop: Some(legs.from()),
+        to_stop: Some(legs.to()),
+        ..ReserveRequest::default()
+    };
+    let items = [Item::new(show.clone(), request)?];
+    let needs_pass =
+        show.terms.waiting_room && free_places(app, show, legs, &new.party).await? >= new.quantity;
+    let access = if needs_pass { Access::Pass(queue) } else { Access::Waitlist };
+    let admitted = gate::admit(app, &new.user_id, &items, access).await?;
+    admitted.refusal(app).await?.map_or(Ok(()), Err)
 }
 
 async fn free_places(app: &App, show: &Show, legs: Legs, party: &Party) -> Result<u32> {
@@ -175,10 +187,14 @@ async fn insert(app: &App, entry: &Entry) -> Result<bool> {
         return Err(TOO_MANY_WAITLISTS.error(format!("you can be on at most {limit} waitlists")));
     }
     let insert = "INSERT INTO waitlist_entries
-        (id, tenant_id, user_id, show_id, hold_id, party, quantity, status, check_at, created_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, 'joining', $8, $9) ON CONFLICT DO NOTHING";
+        (id, tenant_id, user_id, show_id, hold_id, party, quantity, status, check_at, created_at,
+            incarnation, ride)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, 'joining', $8, $9, $10, $11) ON CONFLICT DO NOTHING";
     let insert = sql!(insert, id, tenant_id, user_id, show_id, hold_id, party, quantity);
-    let inserted = insert.bind(&sync::lease(app)).bind(created_at).execute(&mut *tx).await?;
+    // A job takes over if this request has not finished by then.
+    let check_at = created_at.plus_ms(app.config.saga.step_timeout_ms.get().into());
+    let insert = insert.bind(&check_at).bind(created_at).bind(&entry.incarnation).bind(&entry.ride);
+    let inserted = insert.execute(&mut *tx).await?;
     tx.commit().await?;
     Ok(inserted == 1)
 }

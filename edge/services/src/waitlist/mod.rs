@@ -3,16 +3,20 @@
 //! A row records what the buyer asked for before the cluster is called. `sync.rs` then brings both
 //! sides into agreement, and repeats this until the entry is settled.
 
+mod checks;
 mod entries;
 mod inventory;
 mod join;
 mod offers;
+mod party;
 mod shop_routes;
 mod staff_routes;
 mod sync;
 
-pub use self::sync::notice;
-use base::store::Table;
+pub use self::checks::notice;
+use base::error::Result;
+use base::store::{Table, Transaction, sql};
+use sales::catalog::shows::Show;
 
 use crate::app::{Service, Tasks};
 
@@ -35,6 +39,13 @@ pub const SERVICE: Service = Service {
 };
 
 fn tasks(tasks: &mut Tasks<'_>) {
-    tasks.every("waitlist sync", 250, sync::run_due);
+    tasks.jobs(checks::POLICY, checks::run);
+    tasks.every("waitlist checks", 1000, checks::enqueue_due);
     tasks.every("waitlist purge", 60_000, entries::purge);
+}
+
+/// Deletes the rows of a show that is being purged.
+pub(crate) async fn purge_show(tx: &mut Transaction, show: &Show) -> Result<()> {
+    sql!("DELETE FROM waitlist_entries WHERE show_id = $1", show.id).execute(&mut **tx).await?;
+    Ok(())
 }

@@ -1,7 +1,9 @@
 //! Turns the cluster's offers into bookings.
 
+use std::sync::Arc;
+
 use base::crash;
-use base::error::{Error, Result};
+use base::error::Result;
 use base::store::sql;
 use base::time::Time;
 use client_sdk::ids::HoldId;
@@ -20,33 +22,46 @@ use crate::app::App;
 /// used up half of its time is extended first.
 pub(super) async fn receive(
     app: &App,
-    show: &Show,
+    show: &Arc<Show>,
     entry: &Entry,
     mut hold: pb::GetHoldResponse,
 ) -> Result<()> {
     let enough = Time::now().plus_ms(inventory::offer_ttl_ms(app, show) / 2);
     if hold.state() == HoldState::Held && Time::from_wire(hold.expires_at_ms) < Some(enough) {
         inventory::extend(app, show, entry.hold_id).await?;
-        hold = app.cluster.find_hold(&show.trip_id, entry.hold_id).await?.unwrap_or(hold);
-    }
-    let legs = entry.party.legs(show).filter(|legs| show.sells_from(legs.from()));
-    let is_on_sale = legs.is_some();
-    let route = legs.map(|legs| pb::Legs { from: legs.from().into(), to: legs.to().into() });
-    match hold.state() {
-        HoldState::Held if is_on_sale && route != hold.legs => {
-            Err(Error::unavailable("the show", "its stops are older than those of the offer"))
+        let extended = app.cluster.find_hold(&show.trip_id, entry.hold_id).await?;
+        if extended.as_ref().is_some_and(|extended| extended.legs != hold.legs) {
+            // The next step follows the update of the trip.
+            return Ok(());
         }
+        hold = extended.unwrap_or(hold);
+    }
+    let is_on_sale = entry.legs(show).is_some_and(|legs| show.sells_from(legs.from()));
+    match hold.state() {
         HoldState::Held if is_on_sale => deliver(app, show, entry, &hold).await,
         // The buyer found the booking before the entry was updated.
         HoldState::Paying | HoldState::Confirmed => deliver(app, show, entry, &hold).await,
         HoldState::Expired if is_on_sale => join_again(app, entry).await,
-        _ => sync::close(app, show, entry).await,
+        _ => sync::close(app, show, entry, None).await,
     }
 }
 
-async fn deliver(app: &App, show: &Show, entry: &Entry, hold: &pb::GetHoldResponse) -> Result<()> {
-    let booking =
-        adopt::reservation(app, show, &entry.user_id, hold, &entry.party.passengers).await?;
+async fn deliver(
+    app: &App,
+    show: &Arc<Show>,
+    entry: &Entry,
+    hold: &pb::GetHoldResponse,
+) -> Result<()> {
+    let adopted = adopt::reservation(app, show, &entry.user_id, hold, &entry.party.passengers);
+    let booking = match adopted.await {
+        Ok(booking) => booking,
+        Err(error) if inventory::is_temporary(&error) => return Err(error),
+        // The catalog has not seen a vehicle swap yet.
+        Err(error) if error.is(pb::Code::UnknownSeat) || error.is(pb::Code::UnknownZone) => {
+            return Err(error);
+        }
+        Err(refusal) => return sync::close(app, show, entry, Some(&refusal.message)).await,
+    };
     crash::point("waitlist_offer_reserved");
     let deadline = Time(hold.expires_at_ms.cast_signed());
     let mut tx = app.store.begin().await?;
@@ -54,7 +69,8 @@ async fn deliver(app: &App, show: &Show, entry: &Entry, hold: &pb::GetHoldRespon
         Message::to_user("waitlist_offer", &entry.user_id)
             .booking(booking.id)
             .value("deadline", deadline)
-            .value("time_zone", entry.party.time_zone(app, show))
+            .value("time_zone", &booking.ride.origin.time_zone)
+            .tenant(&show.tenant_id)
             .expires_at(deadline)
             .enqueue(app, &mut tx)
             .await?;

@@ -10,6 +10,7 @@ use base::time::Time;
 use identity::accounts::users;
 use identity::audit;
 use identity::orgs::{Staff, can};
+use sales::admission::incarnation;
 use serde::Serialize;
 use serde_json::json;
 use utoipa::ToSchema;
@@ -18,6 +19,9 @@ use utoipa_axum::routes;
 use super::entries::{self, Entry, EntryView, Status};
 use super::{inventory, sync};
 use crate::app::{App, Routes};
+
+/// How long after its start a show stays in the summary.
+const SUMMARY_S: u32 = 30 * 86_400;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -47,7 +51,7 @@ struct WaitingParty {
     entry: EntryView,
 }
 
-/// List the shows that have waitlist entries, those with most waiting passengers first
+/// List upcoming and recent shows with waitlist entries, those with most waiting passengers first
 #[utoipa::path(get, path = "/api/v1/operator/waitlists", security(("token" = ["staff:catalog"])),
     params(Paging), responses((status = 200, body = Page<WaitlistSummary>)))]
 async fn list_waitlists(
@@ -55,16 +59,25 @@ async fn list_waitlists(
     staff: Staff<can::Catalog>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<WaitlistSummary>> {
-    let source = "(SELECT s.id AS show_id, s.title, s.starts_at,
+    // PostgreSQL refuses JSON with an escaped NUL. CROSS JOIN makes SQLite start from the shows.
+    let source = "(WITH recent AS MATERIALIZED (
+            SELECT id, title, starts_at,
+                CAST(json(REPLACE(terms, 'u0000', 'u0020')) ->> 'incarnation' AS BIGINT)
+                    AS incarnation
+            FROM shows WHERE id IN (SELECT id FROM shows WHERE tenant_id = $1 AND starts_at > $2
+                    UNION ALL SELECT id FROM shows WHERE tenant_id = $1 AND starts_at IS NULL)
+                AND EXISTS (SELECT 1 FROM waitlist_entries WHERE show_id = shows.id))
+        SELECT s.id AS show_id, s.title, s.starts_at,
             COUNT(*) FILTER (WHERE w.ended_at IS NULL) AS waiting_parties,
             CAST(SUM(CASE WHEN w.ended_at IS NULL THEN w.quantity ELSE 0 END) AS BIGINT)
                 AS waiting_passengers,
             COUNT(*) FILTER (WHERE w.status = 'offered') AS offers,
             COUNT(*) FILTER (WHERE b.status = 'confirmed') AS booked
-        FROM waitlist_entries w JOIN shows s ON s.id = w.show_id
-            LEFT JOIN bookings b ON b.id = w.hold_id
-        WHERE w.tenant_id = $1 GROUP BY s.id, s.title, s.starts_at) AS waitlists";
-    let bind = |statement: Statement| statement.bind(&staff.org.id);
+        FROM recent s CROSS JOIN waitlist_entries w LEFT JOIN bookings b ON b.id = w.hold_id
+        WHERE w.show_id = s.id AND COALESCE(w.incarnation = s.incarnation, TRUE)
+        GROUP BY s.id, s.title, s.starts_at) AS waitlists";
+    let since = Time::now().minus_s(SUMMARY_S);
+    let bind = |statement: Statement| statement.bind(&staff.org.id).bind(&since);
     paging
         .select(&app.store, source, "waiting_passengers DESC, starts_at DESC, show_id", bind)
         .await
@@ -81,11 +94,11 @@ async fn list_waiting_parties(
     Query(paging): Query<Paging>,
 ) -> Result<Page<WaitingParty>> {
     let show = app.shows.get(&id).await?;
-    if !staff.org.owns(&show.trip_id) {
+    if show.tenant_id != staff.org.id {
         return Err(Error::not_found("show"));
     }
-    let source = "waitlist_entries WHERE tenant_id = $1 AND show_id = $2";
-    let bind = |statement: Statement| statement.bind(&staff.org.id).bind(&show.id);
+    let source = "waitlist_entries WHERE show_id = $1 AND COALESCE(incarnation = $2, TRUE)";
+    let bind = |statement: Statement| statement.bind(&show.id).bind(&incarnation::of(&show));
     let page: Page<Entry> =
         paging.select(&app.store, source, "ended_at IS NOT NULL, created_at, id", bind).await?;
     let mut positions = HashMap::new();
@@ -109,7 +122,10 @@ async fn remove_waiting_party(
     Path(id): Path<String>,
     Json(_body): Json<Empty>,
 ) -> Result<Data<WaitingParty>> {
-    let entry = entries::get_if(&app.store, &id, |entry| entry.tenant_id == staff.org.id).await?;
+    let entry = entries::get(&app.store, &id).await?;
+    if app.shows.get(&entry.show_id).await?.tenant_id != staff.org.id {
+        return Err(Error::not_found("waitlist entry"));
+    }
     if entry.is_open() {
         let details = json!({"show_id": entry.show_id, "quantity": entry.quantity});
         audit::submit(&app.store, staff.actor(), "waitlist.remove", &id, details).await?;

@@ -1,112 +1,59 @@
 //! Brings rows and the cluster into agreement.
 //!
-//! An entry is checked when the change feed mentions it, and every `check_interval_s` in case the
-//! feed was lost. Every step is safe to repeat, and to run in several processes at once.
+//! Every step is safe to repeat, and to run in several processes at once.
 
-use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use base::error::{Code, Result};
 use base::store::sql;
 use base::time::Time;
-use client_sdk::ids::HoldId;
-use client_sdk::{WaitlistStatus, pb};
-use futures::{StreamExt as _, stream};
+use client_sdk::WaitlistStatus;
 use identity::message::Message;
-use sales::catalog::shows::Show;
+use sales::admission::incarnation;
+use sales::catalog;
+use sales::catalog::shows::{self, Show, TripState};
 use sales::orders::{bookings, cancellation};
 
 use super::entries::{self, Entry, Status};
+use super::party::{Party, Stops};
 use super::{inventory, offers};
 use crate::app::App;
 
 const OFFER_MADE: Code = Code::new("OFFER_MADE", 409);
-const BATCH_ENTRIES: u32 = 200;
-const SHOWS_IN_FLIGHT: usize = 16;
 
-/// Makes the entries due that have ended in the cluster. The caller stores its feed offset
-/// afterwards, so an offer made while no edge was running is found at the next start.
-pub async fn notice(app: &App, changes: &[pb::FeedChange]) -> Result<()> {
-    let holds = Vec::from_iter(changes.iter().filter_map(ended_entry));
-    if holds.is_empty() {
-        return Ok(());
+/// Advances an entry until it waits or is settled, and sets the time of its next check.
+pub(super) async fn run(app: &App, id: &str) -> Result<()> {
+    while let Some(entry) = entries::find(&app.store, id).await? {
+        // A cached show could be older than the entry.
+        let show = Arc::new(shows::get(&app.store, &entry.show_id).await?);
+        if matches!(entry.status, Status::Left | Status::Closed) {
+            withdraw(app, &show, &entry).await?;
+        }
+        if !entry.is_open() || Box::pin(advance(app, &show, &entry)).await? {
+            let interval_s = app.config.waitlist.check_interval_s.get();
+            let next = entry.is_open().then(|| Time::now().plus_s(interval_s));
+            // An entry that was made due again in the meantime stays due.
+            let update =
+                "UPDATE waitlist_entries SET check_at = $3 WHERE id = $1 AND revision = $2";
+            return sql!(update, id, entry.revision, next)
+                .execute(&app.store.writer)
+                .await
+                .map(drop);
+        }
     }
-    let mut tx = app.store.begin().await?;
-    for hold in holds {
-        let update = "UPDATE waitlist_entries SET check_at = 0 WHERE hold_id = $1";
-        sql!(update, hold).execute(&mut *tx).await?;
-    }
-    Ok(tx.commit().await?)
-}
-
-fn ended_entry(record: &pb::FeedChange) -> Option<HoldId> {
-    use pb::ChangeKind::{WaitlistDropped, WaitlistLeft, WaitlistOffered};
-    let change = record.change.as_ref()?;
-    let has_ended = matches!(change.kind(), WaitlistOffered | WaitlistLeft | WaitlistDropped);
-    has_ended.then(|| HoldId::from_slice(&change.hold_id).ok())?
-}
-
-/// When to take over from a request or a check that has not finished.
-pub(super) fn lease(app: &App) -> Time {
-    Time::now().plus_ms(app.config.saga.step_timeout_ms.get().into())
-}
-
-/// Checks the entries that are due, those of one show in order of joining.
-pub(super) async fn run_due(app: App) -> Result<()> {
-    let select = "SELECT id, show_id FROM waitlist_entries WHERE check_at <= $1
-        ORDER BY check_at > 0, created_at LIMIT $2";
-    let due: Vec<(String, String)> =
-        sql!(select, Time::now(), BATCH_ENTRIES).all(&app.store.reader).await?;
-    let mut by_show = BTreeMap::<String, Vec<String>>::new();
-    for (id, show) in due {
-        by_show.entry(show).or_default().push(id);
-    }
-    let shows = stream::iter(by_show.into_values());
-    shows.for_each_concurrent(SHOWS_IN_FLIGHT, |ids| check_each(&app, ids)).await;
     Ok(())
 }
 
-async fn check_each(app: &App, ids: Vec<String>) {
-    for id in ids {
-        if let Err(error) = check(app, &id).await {
-            tracing::warn!(entry = id, %error, "cannot check a waitlist entry; will retry");
-        }
-    }
-}
-
-async fn check(app: &App, id: &str) -> Result<()> {
-    let (db, lease) = (&app.store.writer, lease(app));
-    let take = "UPDATE waitlist_entries SET check_at = $3 WHERE id = $1 AND check_at <= $2";
-    if sql!(take, id, Time::now(), lease).execute(db).await? == 0 {
-        return Ok(());
-    }
-    let is_open = run(app, id).await?;
-    let next = is_open.then(|| Time::now().plus_s(app.config.waitlist.check_interval_s.get()));
-    // An entry that was made due again in the meantime stays due.
-    let finish = "UPDATE waitlist_entries SET check_at = $3 WHERE id = $1 AND check_at = $2";
-    sql!(finish, id, lease, next).execute(db).await.map(drop)
-}
-
-/// Advances an entry until it waits or is settled. Returns whether it waits.
-pub(super) async fn run(app: &App, id: &str) -> Result<bool> {
-    while let Some(entry) = entries::find(&app.store, id).await? {
-        let show = app.shows.get(&entry.show_id).await?;
-        if !entry.is_open() {
-            if entry.status != Status::Offered {
-                withdraw(app, &show, &entry).await?;
-            }
-            break;
-        }
-        if Box::pin(advance(app, &show, &entry)).await? {
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
-
 /// Takes one step for an open entry. Returns true if there is nothing to do but wait.
-async fn advance(app: &App, show: &Show, entry: &Entry) -> Result<bool> {
-    let legs = entry.party.legs(show).filter(|legs| !show.has_departed(legs.from()));
-    match (inventory::status(app, show, entry.hold_id).await?, legs) {
+async fn advance(app: &App, show: &Arc<Show>, entry: &Entry) -> Result<bool> {
+    if show.trip_state == TripState::Removed || !incarnation::is_current(entry.incarnation, show) {
+        return close(app, show, entry, None).await.map(|()| false);
+    }
+    let (status, legs) = (inventory::status(app, show, entry.hold_id).await?, entry.legs(show));
+    if status.as_ref().and_then(inventory::legs).is_some_and(|actual| Some(actual) != legs) {
+        return Box::pin(follow_stops(app, show, entry)).await.map(|()| false);
+    }
+    match (status, legs.filter(|legs| !show.has_departed(legs.from()))) {
         (Some(WaitlistStatus::Offered(hold)), _) => offers::receive(app, show, entry, hold).await?,
         (Some(_), Some(_)) if entry.status == Status::Waiting => return Ok(true),
         (Some(_), Some(_)) => drop(entry.change_to(&app.store.writer, Status::Waiting).await?),
@@ -114,23 +61,49 @@ async fn advance(app: &App, show: &Show, entry: &Entry) -> Result<bool> {
             match inventory::join(app, show, entry, legs).await {
                 Ok(()) => drop(entry.change_to(&app.store.writer, Status::Waiting).await?),
                 Err(error) if inventory::is_temporary(&error) => return Err(error),
-                Err(_) => close(app, show, entry).await?,
+                Err(_) => close(app, show, entry, None).await?,
             }
         }
-        _ => close(app, show, entry).await?,
+        _ => close(app, show, entry, None).await?,
     }
     Ok(false)
 }
 
+/// The cluster decides which stops an entry has after an update of its trip.
+async fn follow_stops(app: &App, show: &Show, entry: &Entry) -> Result<()> {
+    let read = || inventory::status(app, show, entry.hold_id);
+    let legs = read().await?.as_ref().and_then(inventory::legs);
+    catalog::sync::run(app, &show.trip_id, None).await?;
+    let show = shows::get(&app.store, &show.id).await?;
+    // The legs refer to the show's stops only if no further update came in between.
+    let is_unchanged = legs == read().await?.as_ref().and_then(inventory::legs);
+    if legs.is_none() || !is_unchanged || show.trip_state == TripState::Removed {
+        return Ok(());
+    }
+    let party = Party { stops: Stops::new(&show, show.terms.legs(legs)?), ..entry.party.clone() };
+    let update = sql!("UPDATE waitlist_entries SET party = $2 WHERE id = $1", entry.id, party);
+    update.execute(&app.store.writer).await.map(drop)
+}
+
 /// Ends an open entry that the buyer did not ask to end, and tells the buyer.
-pub(super) async fn close(app: &App, show: &Show, entry: &Entry) -> Result<()> {
+pub(super) async fn close(
+    app: &App,
+    show: &Show,
+    entry: &Entry,
+    reason: Option<&str>,
+) -> Result<()> {
     let mut tx = app.store.begin().await?;
     if entry.change_to(&mut *tx, Status::Closed).await? {
+        let update = "UPDATE waitlist_entries SET end_reason = $2 WHERE id = $1";
+        sql!(update, entry.id, reason).execute(&mut *tx).await?;
+        let ride = entry.ride(app, show);
         Message::to_user("waitlist_closed", &entry.user_id)
             .page(format!("waitlist/{}", entry.id))
-            .value("title", &show.title)
-            .value("departure", entry.party.departure(show))
-            .value("time_zone", entry.party.time_zone(app, show))
+            .tenant(&show.tenant_id)
+            .value("title", ride.title)
+            .value("departure", ride.origin.time)
+            .value("time_zone", ride.origin.time_zone)
+            .value("refusal", reason)
             .enqueue(app, &mut tx)
             .await?;
     }
@@ -151,7 +124,7 @@ async fn withdraw(app: &App, show: &Show, entry: &Entry) -> Result<()> {
 pub(super) async fn end(app: &App, mut entry: Entry, status: Status) -> Result<Entry> {
     while entry.is_open() {
         if status == Status::Closed {
-            close(app, &*app.shows.get(&entry.show_id).await?, &entry).await?;
+            close(app, &*app.shows.get(&entry.show_id).await?, &entry, None).await?;
         } else {
             entry.change_to(&app.store.writer, status).await?;
         }
@@ -161,9 +134,9 @@ pub(super) async fn end(app: &App, mut entry: Entry, status: Status) -> Result<E
         let error = OFFER_MADE.error("the entry has become a booking; cancel that instead");
         return Err(error.detail("booking_id", entry.hold_id.to_string()));
     }
-    let update = "UPDATE waitlist_entries SET check_at = 0 WHERE id = $1";
-    sql!(update, entry.id).execute(&app.store.writer).await?;
-    check_each(app, vec![entry.id.clone()]).await;
+    if let Err(error) = run(app, &entry.id).await {
+        tracing::warn!(entry = entry.id, %error, "the waitlist entry will be removed later");
+    }
     Ok(entry)
 }
 

@@ -1,22 +1,33 @@
 //! Accepts requests while the queue has room.
+//!
+//! The shares of an organisation and of a buyer shrink with the free room, so that a busy one
+//! leaves room for the others.
+
+use std::collections::{BTreeSet, HashMap};
 
 use axum::response::Response;
 use base::crash;
 use base::error::{Code, Error, Result};
 use base::http::mark_replayed;
+use base::jobs::Payload as _;
 use base::store::columns::to_json;
 use base::store::{Store, counters, sql};
 use base::time::Time;
 use client_sdk::ids::HoldId;
 use client_sdk::pb;
 
-use super::{COUNT_QUEUED, Request, Status, routes};
+use super::{Incarnations, PlaceReservations, Request, Status, routes};
+use crate::admission::gate::Admitted;
 use crate::admission::group_commit::BatchWrite;
-use crate::admission::items::Item;
+use crate::admission::incarnation;
 use crate::app::App;
 
 /// With the capacity, this bounds the queue's size in bytes.
 const MAX_REQUEST_BYTES: usize = 16 << 10;
+/// One organisation alone can fill four fifths of the queue.
+const TENANT_REQUESTS_PER_FREE_PLACE: i64 = 4;
+const FREE_PLACES_PER_BUYER_REQUEST: i64 = 100;
+const MIN_BUYER_REQUESTS: i64 = 4;
 
 pub(super) struct Intake {
     pub store: Store,
@@ -25,42 +36,67 @@ pub(super) struct Intake {
 
 impl BatchWrite for Intake {
     type Item = Request;
-    /// False if the queue is full or has a request with this id.
+    /// False if there is no room for it, or the queue has a request with this id.
     type Outcome = bool;
 
     async fn write(&self, requests: &[Request]) -> Result<Vec<bool>> {
-        let insert =
-            "INSERT INTO reservation_requests (id, seq, user_id, items, run_at, created_at)
-            VALUES ($1, $2, $3, $4, 0, $5) ON CONFLICT DO NOTHING";
+        let count = "SELECT tenant_id, COUNT(*) FROM reservation_requests WHERE status = 'queued'
+            GROUP BY tenant_id";
+        let insert = "INSERT INTO reservation_requests
+                (id, seq, tenant_id, user_id, items, incarnations, run_at, created_at)
+            SELECT $1, $2, $3, $4, $5, $6, 0, $7 WHERE $8 > (
+                SELECT COUNT(*) FROM reservation_requests WHERE user_id = $4 AND status = 'queued')
+            ON CONFLICT DO NOTHING";
         let mut tx = self.store.begin().await?;
         // The counter's lock also makes the bound exact across processes.
         let first = counters::draw(&mut tx, "reservation_requests", requests.len()).await?;
-        let mut room = self.capacity - sql!(COUNT_QUEUED).count(&mut *tx).await?;
-        let mut outcomes = Vec::with_capacity(requests.len());
-        for (Request { id, user_id, items, created_at, .. }, seq) in requests.iter().zip(first..) {
-            let insert = sql!(insert, id, seq, user_id, items, created_at);
-            let is_new = room > 0 && insert.execute(&mut *tx).await? == 1;
-            room -= i64::from(is_new);
+        let mut queued = HashMap::<String, i64>::from_iter(sql!(count).all(&mut *tx).await?);
+        let mut room = self.capacity - queued.values().sum::<i64>();
+        let (mut outcomes, mut tenants) = (Vec::with_capacity(requests.len()), BTreeSet::new());
+        for (request, seq) in requests.iter().zip(first..) {
+            let Request { id, tenant_id, user_id, items, incarnations, created_at, .. } = request;
+            let of_tenant = queued.entry(tenant_id.clone()).or_default();
+            let per_buyer = (room / FREE_PLACES_PER_BUYER_REQUEST).max(MIN_BUYER_REQUESTS);
+            let insert = sql!(insert, id, seq, tenant_id, user_id, items, incarnations, created_at);
+            let is_new = *of_tenant < room * TENANT_REQUESTS_PER_FREE_PLACE
+                && insert.bind(&per_buyer).execute(&mut *tx).await? == 1;
+            if is_new {
+                room -= 1;
+                *of_tenant += 1;
+                tenants.insert(tenant_id);
+            }
             outcomes.push(is_new);
         }
-        tx.commit().await?;
+        for tenant in tenants {
+            PlaceReservations(tenant.clone()).job(tenant).unique().enqueue(&mut tx).await?;
+        }
+        self.store.commit_jobs(tx).await?;
         Ok(outcomes)
     }
 }
 
 /// Answers 202 once the request is durable. A repeated key gets the request's present state.
-pub async fn accept(app: &App, user: &str, id: HoldId, items: &[Item]) -> Result<Response> {
-    let items = to_json(&Vec::from_iter(items.iter().map(|item| &item.request)));
+pub async fn accept(app: &App, admitted: &Admitted<'_>, id: HoldId) -> Result<Response> {
+    let trips = admitted.items;
+    let items = to_json(&Vec::from_iter(trips.iter().map(|item| &item.request)));
     if items.len() > MAX_REQUEST_BYTES {
         let message = format!("a queued request has at most {MAX_REQUEST_BYTES} bytes");
         return Err(Code::from(pb::Code::TooLarge).error(message));
     }
-    let (user_id, created_at) = (user.to_owned(), Time::now());
-    let request =
-        Request { id, seq: 0, user_id, items, status: Status::Queued, error: None, created_at };
+    let request = Request {
+        id,
+        seq: 0,
+        tenant_id: trips[0].show.tenant_id.clone(),
+        user_id: admitted.user.to_owned(),
+        items,
+        incarnations: Incarnations(trips.iter().map(|item| incarnation::of(&item.show)).collect()),
+        attempts: 0,
+        status: Status::Queued,
+        error: None,
+        created_at: Time::now(),
+    };
     if app.reserve_queue.intake.slot()?.write(request.clone()).await? {
         crash::point("request_queued");
-        app.reserve_queue.accepted.notify_one();
         return routes::accepted(app, request).await;
     }
     match super::find(&app.store, id).await? {

@@ -1,7 +1,7 @@
 //! Reservations that are accepted first and processed later (`Prefer: respond-async`).
 //!
-//! Requests are rows rather than outbox jobs, so that they can be counted against a bound, and
-//! accepted and leased in batches.
+//! Requests are rows, so that they can be counted against a bound and accepted in batches. One job
+//! per organisation runs them.
 
 pub mod intake;
 pub mod routes;
@@ -15,7 +15,6 @@ use base::time::Time;
 use client_sdk::ids::HoldId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use tokio::sync::Notify;
 use utoipa::ToSchema;
 
 use self::intake::Intake;
@@ -24,20 +23,20 @@ use super::group_commit::GroupCommit;
 pub use self::intake::accept;
 pub use self::routes::RequestView;
 pub use self::routes::routes;
-pub use self::worker::{process, purge};
 
-const COUNT_QUEUED: &str = "SELECT COUNT(*) FROM reservation_requests WHERE status = 'queued'";
+base::job!(
+    /// Runs the queued requests of this organisation.
+    pub PlaceReservations(String)
+);
 
 pub struct ReserveQueue {
     intake: GroupCommit<Intake>,
-    /// Wakes this process's worker ahead of its next poll.
-    accepted: Notify,
 }
 
 impl ReserveQueue {
     pub fn spawn(config: &Config, store: Store) -> Self {
         let intake = Intake { store, capacity: config.reserve_queue.capacity.get().into() };
-        Self { intake: GroupCommit::spawn(intake), accepted: Notify::new() }
+        Self { intake: GroupCommit::spawn(intake) }
     }
 }
 
@@ -70,25 +69,37 @@ impl From<Error> for Failure {
     }
 }
 
+/// Of each trip, when the request was accepted.
+#[derive(Clone, Serialize, Deserialize)]
+struct Incarnations(Vec<Option<i64>>);
+stored_as!(Incarnations, String, to_json, from_json);
+
 #[derive(Clone)]
 struct Request {
     /// Also the id of the order.
     id: HoldId,
     /// The position in the order of acceptance.
     seq: i64,
+    /// The organisation of the first trip.
+    tenant_id: String,
     user_id: String,
     /// JSON: one `ReserveRequest` per trip.
     items: String,
+    incarnations: Incarnations,
+    /// How often it was started.
+    attempts: u32,
     status: Status,
     error: Option<Failure>,
     created_at: Time,
 }
-row!(Request: id, seq, user_id, items, status, error, created_at);
+row!(Request: id, seq, tenant_id, user_id, items, incarnations, attempts, status, error,
+    created_at);
 
 async fn find(store: &Store, id: HoldId) -> Result<Option<Request>> {
     sql!("SELECT * FROM reservation_requests WHERE id = $1", id).optional(&store.reader).await
 }
 
 pub async fn depth(store: &Store) -> Result<i64> {
-    sql!(COUNT_QUEUED).count(&store.reader).await
+    let select = "SELECT COUNT(*) FROM reservation_requests WHERE status = 'queued'";
+    sql!(select).count(&store.reader).await
 }

@@ -1,91 +1,100 @@
-//! Runs queued requests, oldest first. Any process can take over a request whose lease has ended.
+//! Runs an organisation's queued requests in batches, oldest first.
 
 use std::time::Duration;
 
 use base::crash;
-use base::error::{Error, Result};
-use base::jobs::timers;
+use base::error::{Code, Error, Result};
+use base::jobs::{Policy, Progress};
 use base::store::sql;
 use base::time::Time;
 use futures::future::join_all;
 use metrics::counter;
-use sqlx::AssertSqlSafe;
 use tokio::time::timeout;
 
-use super::{Failure, Request, Status};
+use super::{Failure, PlaceReservations, Request, Status};
+use crate::admission::gate::{self, Access};
 use crate::admission::items::{Item, ReserveRequest, in_trip};
-use crate::admission::reserve;
+use crate::admission::surplus::Surplus;
+use crate::admission::{incarnation, reserve};
 use crate::app::App;
+use crate::catalog::shows;
+use crate::ids::OrderId;
 use crate::orders::bookings;
 
-/// How soon retries and other processes' requests are noticed.
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// A lease outlasts the step timeout, so that a live worker can record its results.
-const LEASE_MARGIN_MS: u64 = 1000;
+/// The step timeout applies to each request, so that the others' results are recorded.
+pub const POLICY: Policy = Policy { in_flight: 16, ..Policy::LONG };
 const RETRY_DELAY_MS: u64 = 1000;
-const RETENTION_S: u32 = 86_400;
-const PURGE_INTERVAL_S: u32 = 3600;
 
-/// Waits for requests, and then empties the queue.
-pub async fn process(app: App) -> Result<()> {
-    drop(timeout(POLL_INTERVAL, app.reserve_queue.accepted.notified()).await);
-    loop {
-        let requests = lease(&app).await?;
-        if requests.is_empty() {
-            return Ok(());
-        }
-        let results = join_all(Vec::from_iter(requests.iter().map(|it| attempt(&app, it)))).await;
-        crash::point("requests_processed");
-        record(&app, &requests, results).await?;
-    }
-}
-
-async fn lease(app: &App) -> Result<Vec<Request>> {
-    let due = "SELECT id FROM reservation_requests WHERE status = 'queued' AND run_at <= $1
-        ORDER BY seq LIMIT $2";
-    let (now, store) = (Time::now(), &app.store);
-    // An idle poll must not take SQLite's only writer.
-    if sql!(due, now, 1_u32).optional::<(String,)>(&store.reader).await?.is_none() {
-        return Ok(Vec::new());
-    }
-    let locking = if store.is_sqlite { "" } else { "FOR UPDATE SKIP LOCKED" };
-    let update = format!(
-        "WITH due AS MATERIALIZED ({due} {locking})
-        UPDATE reservation_requests SET run_at = $3 WHERE id IN (SELECT id FROM due) RETURNING *"
-    );
-    let until = now.plus_ms(u64::from(app.config.saga.step_timeout_ms.get()) + LEASE_MARGIN_MS);
-    let update = sql!(AssertSqlSafe(update), now, app.config.reserve_queue.batch_size.get(), until);
-    let mut requests: Vec<Request> = update.all(&store.writer).await?;
+pub async fn run(app: App, PlaceReservations(tenant): PlaceReservations) -> Result<Progress> {
+    let start = "UPDATE reservation_requests SET attempts = attempts + 1 WHERE id IN (
+            SELECT id FROM reservation_requests
+            WHERE tenant_id = $1 AND status = 'queued' AND run_at <= $2 ORDER BY seq LIMIT $3)
+        RETURNING *";
+    let start = sql!(start, tenant, Time::now(), app.config.reserve_queue.batch_size.get());
+    let mut requests: Vec<Request> = start.all(&app.store.writer).await?;
     requests.sort_by_key(|request| request.seq);
-    Ok(requests)
+    let results = join_all(Vec::from_iter(requests.iter().map(|it| attempt(&app, it)))).await;
+    crash::point("requests_processed");
+    record(&app, &requests, results).await?;
+    let next =
+        "SELECT MIN(run_at) FROM reservation_requests WHERE tenant_id = $1 AND status = 'queued'";
+    let (next,): (Option<i64>,) = sql!(next, tenant).one(&app.store.reader).await?;
+    Ok(next.map_or(Progress::Done, |at| Progress::RunAt(Time(at).max(Time::now()))))
 }
 
 /// Returns `None` if the request should run again.
 async fn attempt(app: &App, request: &Request) -> Option<Result<()>> {
-    let max_wait_s = app.config.reserve_queue.max_wait_s.get();
-    if request.created_at.plus_s(max_wait_s).has_passed() {
-        // An earlier attempt may have placed the order and crashed before recording that.
-        let is_placed = bookings::exists(&app.store, request.id).await.ok()?;
-        return Some(if is_placed { Ok(()) } else { Err(Error::overloaded()) });
-    }
+    let trips: Vec<ReserveRequest> = match serde_json::from_str(&request.items) {
+        Ok(trips) => trips,
+        Err(error) => return Some(Err(Error::internal(error))),
+    };
     let step_timeout = Duration::from_millis(app.config.saga.step_timeout_ms.get().into());
-    match timeout(step_timeout, place(app, request)).await.ok()? {
-        Err(error) if error.status() >= 500 => {
-            tracing::debug!(request = %request.id, %error, "queued reservation will be retried");
-            None
+    let deadline = request.created_at.plus_s(app.config.reserve_queue.max_wait_s.get());
+    let error = if deadline.has_passed() {
+        Error::overloaded()
+    } else {
+        match timeout(step_timeout, place(app, request, &trips)).await.ok()? {
+            Ok(()) => return Some(Ok(())),
+            Err(error) if error.status() >= 500 => {
+                tracing::debug!(request = %request.id, %error, "queued reservation will be retried");
+                return None;
+            }
+            Err(refusal) => refusal,
         }
-        result => Some(result),
+    };
+    // An earlier attempt may have been interrupted after its holds, or after placing the order.
+    if request.attempts > 1 && error.code != Code::IDEMPOTENCY_MISMATCH {
+        if bookings::exists(&app.store, request.id).await.ok()? {
+            return Some(Ok(()));
+        }
+        release(app, request, &trips).await.ok()?;
     }
+    Some(Err(error))
 }
 
-async fn place(app: &App, request: &Request) -> Result<()> {
-    let requests: Vec<ReserveRequest> =
-        serde_json::from_str(&request.items).map_err(Error::internal)?;
-    let (mut items, trips) = (Vec::new(), requests.len());
-    for (position, item) in requests.into_iter().enumerate() {
-        items.push(Item::resolve(app, item).await.map_err(|e| in_trip(e, position, trips))?);
+async fn place(app: &App, request: &Request, trips: &[ReserveRequest]) -> Result<()> {
+    let mut items = Vec::new();
+    for (position, trip) in trips.iter().enumerate() {
+        let failed = |error| in_trip(error, position, trips.len());
+        let item = Item::resolve(app, trip.clone()).await.map_err(failed)?;
+        let accepted = request.incarnations.0.get(position).copied().flatten();
+        if !incarnation::is_current(accepted, &item.show) {
+            return Err(failed(bookings::departed()));
+        }
+        items.push(item);
     }
-    reserve::place(app, &request.user_id, request.id, &items).await.map(drop)
+    let admitted = gate::admit(app, &request.user_id, &items, Access::Queued).await?;
+    reserve::place(app, admitted, Some(request.id)).await.map(drop)
+}
+
+async fn release(app: &App, request: &Request, trips: &[ReserveRequest]) -> Result<()> {
+    for (position, trip) in trips.iter().enumerate() {
+        let id = OrderId::of_first_booking(request.id).booking(position);
+        if let Some(show) = shows::find(&app.store, &trip.show_id()?).await? {
+            Surplus { trip: show.trip_id, id, fence: None }.release_later(app);
+        }
+    }
+    Ok(())
 }
 
 async fn record(app: &App, requests: &[Request], results: Vec<Option<Result<()>>>) -> Result<()> {
@@ -105,13 +114,4 @@ async fn record(app: &App, requests: &[Request], results: Vec<Option<Result<()>>
         sql!(update, request.id, status, failure, retry_at).execute(&mut *tx).await?;
     }
     Ok(tx.commit().await?)
-}
-
-pub async fn purge(app: App) -> Result<()> {
-    if timers::claim(&app.store, "purge reservation requests", PURGE_INTERVAL_S).await? {
-        let delete =
-            "DELETE FROM reservation_requests WHERE status <> 'queued' AND created_at < $1";
-        sql!(delete, Time::now().minus_s(RETENTION_S)).execute(&app.store.writer).await?;
-    }
-    Ok(())
 }

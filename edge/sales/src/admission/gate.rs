@@ -1,0 +1,77 @@
+//! The checks between a buyer and the seats.
+
+use std::sync::Arc;
+
+use base::error::{Error, Result};
+
+use super::group_commit::Slot;
+use super::items::Item;
+use super::limits::{self, Demand};
+use super::pass::QueueHeaders;
+use super::writer::{NewOrder, Orders, Written};
+use crate::app::App;
+use crate::orders::Order;
+
+/// How a buyer gets through a show's waiting room.
+#[derive(Clone, Copy)]
+pub enum Access<'a> {
+    Pass(&'a QueueHeaders),
+    /// The pass was checked when the request was queued.
+    Queued,
+    /// The places go to the waitlist before they reach the waiting room.
+    Waitlist,
+}
+
+/// A buyer's request that may go on to the cluster.
+pub struct Admitted<'a> {
+    pub(super) user: &'a str,
+    pub(super) items: &'a [Item],
+    demands: Vec<Demand>,
+}
+
+/// Reads only caches, so that a refusal touches no SQL.
+pub async fn admit<'a>(
+    app: &App,
+    user: &'a str,
+    items: &'a [Item],
+    access: Access<'_>,
+) -> Result<Admitted<'a>> {
+    for item in items {
+        if let Access::Pass(headers) = access
+            && item.show.terms.waiting_room
+        {
+            Box::pin(headers.check_pass(app, user, &item.show)).await?;
+        }
+    }
+    Ok(Admitted { user, items, demands: limits::demands(app, items).await? })
+}
+
+impl Admitted<'_> {
+    /// The limit that the request exceeds now. The check that decides is made with the row.
+    pub async fn refusal(&self, app: &App) -> Result<Option<Error>> {
+        for demand in &self.demands {
+            if let Some(refusal) = demand.refusal(&app.store.reader, self.user).await? {
+                return Ok(Some(refusal));
+            }
+        }
+        Ok(None)
+    }
+
+    pub(super) fn was_over_limit(&self, app: &App) -> bool {
+        !self.demands.is_empty() && app.over_limit.0.contains_key(self.user)
+    }
+
+    /// Writes the order of the granted holds, unless it exceeds a limit.
+    pub(super) async fn record(
+        self,
+        app: &App,
+        slot: Slot<'_, Orders>,
+        order: Arc<Order>,
+    ) -> Result<Written> {
+        let written = slot.write(NewOrder { order, demands: self.demands }).await?;
+        if matches!(written, Written::OverLimit(_)) {
+            Box::pin(app.over_limit.0.insert(self.user.to_owned(), ())).await;
+        }
+        Ok(written)
+    }
+}
