@@ -9,6 +9,9 @@ use crate::error::Result;
 use crate::store::{Row, Statement, Store, sql};
 use crate::validate;
 
+/// Rows are counted this far from the start of the page, so that a long list costs no more.
+const COUNTED_ROWS: u64 = 10_000;
+
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Deserialize, IntoParams)]
 #[serde(default)]
 #[into_params(parameter_in = Query)]
@@ -32,22 +35,26 @@ impl Paging {
     pub async fn select<T: Row>(
         self,
         store: &Store,
-        source: &'static str,
-        order: &'static str,
+        source: &str,
+        order: &str,
         bind: impl Fn(Statement) -> Statement,
     ) -> Result<Page<T>> {
         let (Self { page, per_page }, offset) = (self, self.offset()?);
-        let count = format!("SELECT COUNT(*) FROM {source}");
+        let limit = offset + COUNTED_ROWS;
+        let count =
+            format!("SELECT COUNT(*) FROM (SELECT 1 FROM {source} LIMIT {limit}) AS counted");
         let rows =
             format!("SELECT * FROM {source} ORDER BY {order} LIMIT {per_page} OFFSET {offset}");
         let total = bind(sql!(AssertSqlSafe(count))).count(&store.reader).await?;
         let data = bind(sql!(AssertSqlSafe(rows))).all(&store.reader).await?;
-        Ok(Page { success: true, data, meta: Meta { page, per_page, total } })
+        let total_capped = (total.cast_unsigned() == limit).then_some(true);
+        Ok(Page { success: true, data, meta: Meta { page, per_page, total, total_capped } })
     }
 
     /// This page of a list in memory.
     pub fn slice<T>(self, all: Vec<T>) -> Result<Page<T>> {
-        let meta = Meta { page: self.page, per_page: self.per_page, total: all.len() as i64 };
+        let Self { page, per_page } = self;
+        let meta = Meta { page, per_page, total: all.len() as i64, total_capped: None };
         let rest = all.into_iter().skip(self.offset()? as usize);
         Ok(Page { success: true, data: rest.take(self.per_page as usize).collect(), meta })
     }
@@ -72,6 +79,9 @@ struct Meta {
     page: u32,
     per_page: u32,
     total: i64,
+    /// Present if counting stopped at `total`, 10,000 rows from the start of this page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    total_capped: Option<bool>,
 }
 
 impl<T: Serialize> IntoResponse for Page<T> {

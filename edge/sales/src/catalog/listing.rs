@@ -11,6 +11,9 @@ use utoipa::IntoParams;
 use super::shows::{Show, ShowView, like_pattern};
 use crate::app::App;
 
+/// With `NULLS LAST`, the database would walk the index of start times through all past shows.
+const ORDER: &str = "starts_at IS NULL, starts_at, id";
+
 #[derive(Clone, PartialEq, Eq, Hash, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ShowFilter {
@@ -29,7 +32,9 @@ pub(super) async fn upcoming(
     filter: &ShowFilter,
     paging: Paging,
 ) -> Result<Page<ShowView>> {
-    let source = "shows WHERE status = 'published' AND (listed_until IS NULL OR listed_until > $1)
+    let source = "(SELECT * FROM shows WHERE listed_until > $1
+            UNION ALL SELECT * FROM shows WHERE listed_until IS NULL) AS upcoming
+        WHERE status = 'published'
         AND ($2 IS NULL OR starts_at >= $2) AND ($3 IS NULL OR starts_at < $3)
         AND ($4 IS NULL OR trip_id = $4) AND trip_state = 'open'
         AND search_text LIKE $5 ESCAPE '!' AND search_text LIKE $6 ESCAPE '!'
@@ -56,7 +61,6 @@ async fn page(
     paging: Paging,
     bind: impl Fn(Statement) -> Statement,
 ) -> Result<Page<ShowView>> {
-    let page: Page<Show> =
-        paging.select(&app.store, source, "starts_at NULLS LAST, id", bind).await?;
+    let page: Page<Show> = paging.select(&app.store, source, ORDER, bind).await?;
     Ok(page.with(page.data.iter().map(|show| ShowView::new(show, &app.config)).collect()))
 }

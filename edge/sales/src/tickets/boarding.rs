@@ -39,12 +39,15 @@ async fn list_boarding_trips(
     staff: Staff<can::CheckIn>,
 ) -> Result<Data<Vec<BoardingTrip>>> {
     let select = "SELECT trip_id, title, starts_at,
-            (SELECT COUNT(*) FROM tickets WHERE show_id = upcoming.id AND state <> 'void') AS booked,
-        (SELECT COUNT(*) FROM tickets WHERE show_id = upcoming.id AND state = 'used') AS checked_in
-        FROM (SELECT id, trip_id, title, starts_at FROM shows
-            WHERE tenant_id = $1 AND status = 'published' AND trip_state IN ('open', 'unpriced')
-                AND (listed_until IS NULL OR listed_until > $2)
-            ORDER BY starts_at NULLS LAST, id LIMIT $3) AS upcoming
+            (SELECT COUNT(*) FROM tickets WHERE show_id = upcoming.id AND state <> 'void')
+                AS booked,
+            (SELECT COUNT(*) FROM tickets WHERE show_id = upcoming.id AND state = 'used')
+                AS checked_in
+        FROM (SELECT id, trip_id, title, starts_at
+            FROM (SELECT * FROM shows WHERE tenant_id = $1 AND listed_until > $2
+                UNION ALL SELECT * FROM shows WHERE tenant_id = $1 AND listed_until IS NULL) AS own
+            WHERE status = 'published' AND trip_state IN ('open', 'unpriced')
+            ORDER BY starts_at IS NULL, starts_at, id LIMIT $3) AS upcoming
         ORDER BY starts_at NULLS LAST, id";
     let select = sql!(select, staff.org.id, Time::now().minus_s(LISTED_FOR_S), MAX_DEPARTURES);
     Ok(select.all::<BoardingTrip>(&app.store.reader).await?.into())
