@@ -8,6 +8,7 @@ use client_sdk::pb;
 use futures::future::BoxFuture;
 
 use crate::admission::limits::BuyerLimits;
+use crate::catalog::shows::Show;
 use crate::ids::OrderId;
 use crate::orders::Order;
 
@@ -25,6 +26,9 @@ pub trait Hooks: Send + Sync {
 
     /// A paid order has ended before it was confirmed. Runs under the order's lock.
     fn withdrawn<'a>(&self, tx: &'a mut Transaction, order: OrderId) -> Hook<'a, ()>;
+
+    /// The show's row describes another trip with the same id from this transaction on.
+    fn show_replaced<'a>(&'a self, tx: &'a mut Transaction, show: &'a Show) -> Hook<'a, ()>;
 
     /// Sees every change of the cluster at least once, after the catalog has.
     fn changed(self: Arc<Self>, changes: &[pb::FeedChange]) -> Hook<'_, ()>;

@@ -20,6 +20,7 @@ pub const SERVICES: &[Service] = &[
     crate::notifications::SERVICE,
     crate::pdfs::SERVICE,
     crate::reports::SERVICE,
+    crate::retention::SERVICE,
     crate::search::SERVICE,
     crate::waiting_room::SERVICE,
     crate::waitlist::SERVICE,

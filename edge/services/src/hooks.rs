@@ -5,13 +5,14 @@ use std::sync::Arc;
 use base::store::Transaction;
 use client_sdk::pb;
 use sales::admission::limits::BuyerLimits;
+use sales::catalog::shows::Show;
 use sales::hooks::{Hook, Hooks};
 use sales::ids::OrderId;
 use sales::orders::Order;
 
 use crate::app::Services;
 use crate::fraud::{self, checks};
-use crate::waitlist;
+use crate::{reports, waitlist};
 
 impl Hooks for Services {
     fn buyer_limits(self: Arc<Self>, tenant: &str) -> Hook<'_, BuyerLimits> {
@@ -28,6 +29,10 @@ impl Hooks for Services {
 
     fn withdrawn<'a>(&self, tx: &'a mut Transaction, order: OrderId) -> Hook<'a, ()> {
         Box::pin(checks::withdraw(tx, order))
+    }
+
+    fn show_replaced<'a>(&'a self, tx: &'a mut Transaction, show: &'a Show) -> Hook<'a, ()> {
+        Box::pin(reports::keep_load(&self.config, tx, show))
     }
 
     fn changed(self: Arc<Self>, changes: &[pb::FeedChange]) -> Hook<'_, ()> {

@@ -9,6 +9,7 @@ pub mod hooks;
 pub mod notifications;
 pub mod pdfs;
 pub mod reports;
+mod retention;
 pub mod search;
 pub mod waiting_room;
 pub mod waitlist;

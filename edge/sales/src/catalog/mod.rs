@@ -12,6 +12,7 @@ pub mod performances;
 pub mod plan;
 pub mod pricing;
 pub mod publish;
+pub mod retention;
 mod show_routes;
 pub mod shows;
 mod staff_event_routes;

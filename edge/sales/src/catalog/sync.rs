@@ -105,6 +105,9 @@ async fn write(
     if update.execute(&mut *tx).await? == 0 {
         return Ok(false);
     }
+    if !show.terms.describe(trip) {
+        app.hooks()?.show_replaced(&mut tx, show).await?;
+    }
     let names = |terms: &Terms| Vec::from_iter(terms.zones.iter().map(|zone| zone.name.clone()));
     if state != show.trip_state
         || terms.stops != show.terms.stops

@@ -1,15 +1,19 @@
-//! The order event log. It is append-only and written in the transaction of each status change.
+//! The order event log, which is written in the transaction of each status change.
+//!
+//! Events are numbered without gaps, and the numbers become visible in order. That takes a lock,
+//! so on PostgreSQL [`number`] does it after the commit. SQLite has only one writer anyway.
 
 use std::sync::LazyLock;
 
 use base::error::Result;
 use base::store::bulk_insert::BulkInsert;
-use base::store::{Statement, Transaction, counters, row, sql, text_enum};
+use base::store::{Statement, Store, Transaction, counters, sql, text_enum};
 use base::time::Time;
 use serde::{Deserialize, Serialize};
-use sqlx::AnyExecutor;
 
 use super::bookings::{Booking, BookingStatus};
+
+const COUNTER: &str = "order_events";
 
 static INSERT: LazyLock<BulkInsert> = LazyLock::new(|| {
     let columns = "seq, tenant_id, kind, previous, order_id, booking_id, show_id, from_stop, \
@@ -37,8 +41,7 @@ text_enum!(EventKind);
 
 /// What happened to one booking.
 pub struct OrderEvent {
-    /// Counts from 1, without gaps and in commit order.
-    pub seq: i64,
+    seq: Option<i64>,
     pub tenant_id: String,
     pub kind: EventKind,
     /// The booking's status before the event.
@@ -55,15 +58,13 @@ pub struct OrderEvent {
     pub reserved_at: Time,
     pub at: Time,
 }
-row!(OrderEvent: seq, tenant_id, kind, previous, order_id, booking_id, show_id, from_stop, to_stop,
-    zone, quantity, amount, currency, reserved_at, at);
 
 impl OrderEvent {
-    /// `booking` is as it was before the event. [`append`] assigns the number.
+    /// `booking` is as it was before the event.
     pub fn new(kind: EventKind, booking: &Booking, at: Time) -> Self {
         let is_first = kind == EventKind::Reserved;
         Self {
-            seq: 0,
+            seq: None,
             tenant_id: booking.tenant_id.clone(),
             kind,
             previous: (!is_first).then_some(booking.status),
@@ -82,22 +83,37 @@ impl OrderEvent {
     }
 }
 
-/// Must be the transaction's last write: other writers of the log wait until it commits.
 pub async fn append(tx: &mut Transaction, mut events: Vec<OrderEvent>) -> Result<()> {
-    if events.is_empty() {
-        return Ok(());
-    }
-    let first = counters::draw(tx, "order_events", events.len()).await?;
-    for (event, seq) in events.iter_mut().zip(first..) {
-        event.seq = seq;
+    if !events.is_empty() && tx.backend_name() == "SQLite" {
+        let first = counters::draw(tx, COUNTER, events.len()).await?;
+        for (event, seq) in events.iter_mut().zip(first..) {
+            event.seq = Some(seq);
+        }
     }
     INSERT.run(tx, &events, bind).await.map(drop)
 }
 
-/// The events that follow `after_seq`. No event with a lower number can appear later.
-pub async fn read(db: impl AnyExecutor<'_>, after_seq: i64, limit: u32) -> Result<Vec<OrderEvent>> {
-    let select = "SELECT * FROM order_events WHERE seq > $1 ORDER BY seq LIMIT $2";
-    sql!(select, after_seq, limit).all(db).await
+/// Numbers up to `limit` committed events. Those of one order keep their sequence, because they
+/// were inserted under its lock.
+pub async fn number(store: &Store, limit: u32) -> Result<()> {
+    let any = "SELECT arrival FROM order_events WHERE seq IS NULL ORDER BY arrival LIMIT 1";
+    if store.is_sqlite || sql!(any).optional::<(i64,)>(&store.reader).await?.is_none() {
+        return Ok(());
+    }
+    let update = "UPDATE order_events SET seq = $1 + batch.place - 1
+        FROM (SELECT arrival, ROW_NUMBER() OVER (ORDER BY arrival) AS place FROM order_events
+            WHERE seq IS NULL ORDER BY arrival LIMIT $2) AS batch
+        WHERE seq IS NULL AND order_events.arrival = batch.arrival";
+    let mut tx = store.begin().await?;
+    // Drawing no number takes the counter's lock.
+    let first = counters::draw(&mut tx, COUNTER, 0).await?;
+    let count = sql!(update, first, limit).execute(&mut *tx).await?;
+    counters::draw(&mut tx, COUNTER, count as usize).await?;
+    Ok(tx.commit().await?)
+}
+
+pub async fn delete_through(tx: &mut Transaction, seq: i64) -> Result<()> {
+    sql!("DELETE FROM order_events WHERE seq <= $1", seq).execute(&mut **tx).await.map(drop)
 }
 
 fn bind(insert: Statement, event: &OrderEvent) -> Statement {

@@ -23,6 +23,7 @@ pub mod reconcile;
 mod reference;
 mod refunds;
 pub mod restore;
+pub mod retention;
 pub mod ride;
 mod rows;
 mod saga;

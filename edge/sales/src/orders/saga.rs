@@ -85,7 +85,11 @@ async fn begin_payment(app: &App, booking: &Booking) -> Result<Time> {
 
 /// Brings a payment up to date with its provider.
 pub(super) async fn sync_payment(app: &App, id: PaymentId) -> Result<()> {
-    let payment = payments::get(&app.store.reader, id).await?;
+    let payment = match payments::get(&app.store.reader, id).await {
+        // The provider reports the cancellation of a payment that is being purged.
+        Err(error) if error.status() == 404 => return Ok(()),
+        payment => payment?,
+    };
     let Some(intent_id) = &payment.transaction_id else { return Ok(()) };
     if matches!(payment.status, PaymentStatus::Refunding | PaymentStatus::Refunded) {
         return Ok(());

@@ -112,6 +112,14 @@ impl Provider {
         }
     }
 
+    /// Makes an intent unpayable, unless it has been captured, and returns its final state.
+    pub async fn cancel(&self, intent: &str) -> Result<Intent> {
+        match self {
+            Self::Stripe(stripe) => stripe.cancel(intent).await,
+            Self::Sandbox(sandbox) => sandbox.cancel(intent).await,
+        }
+    }
+
     /// The sum of a captured intent's refunds that have not failed.
     pub async fn refunded_amount(&self, intent: &str) -> Result<i64> {
         match self {

@@ -102,3 +102,8 @@ pub async fn attach(store: &Store, id: PaymentId, intent: &Intent) -> Result<Pay
     sql!(update, id, intent.id, intent.client_secret).execute(&store.writer).await?;
     get(&store.reader, id).await
 }
+
+/// The caller holds the order's lock, and has cancelled the intents.
+pub async fn delete_of(tx: &mut Transaction, order: OrderId) -> Result<()> {
+    sql!("DELETE FROM payments WHERE booking_id = $1", order).execute(&mut **tx).await.map(drop)
+}

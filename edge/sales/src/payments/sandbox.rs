@@ -26,6 +26,7 @@ pub enum SandboxOutcome {
 enum Status {
     Open,
     Declined,
+    Cancelled,
     Captured,
 }
 text_enum!(Status);
@@ -69,9 +70,17 @@ impl Sandbox {
         let state = match status {
             Status::Open => IntentState::Open,
             Status::Declined => IntentState::Failed("The sandbox declined the payment.".into()),
+            Status::Cancelled => IntentState::Failed("The payment was cancelled.".into()),
             Status::Captured => IntentState::Captured,
         };
         Ok(Intent { id, client_secret: None, amount, currency, state, booking: None })
+    }
+
+    pub(super) async fn cancel(&self, id: &str) -> Result<Intent> {
+        let update = "UPDATE sandbox_intents SET status = 'cancelled'
+            WHERE id = $1 AND status <> 'captured'";
+        sql!(update, id).execute(&self.0.writer).await?;
+        self.retrieve(id).await
     }
 
     pub(super) async fn refunded_amount(&self, id: &str) -> Result<i64> {
@@ -88,7 +97,7 @@ impl Sandbox {
     pub(super) async fn captures(&self, since: Time) -> Result<HashMap<String, Capture>> {
         let select = sql!("SELECT * FROM sandbox_intents WHERE created_at >= $1", since);
         let capture = |entry: Entry| match entry.status {
-            Status::Open | Status::Declined => None,
+            Status::Open | Status::Declined | Status::Cancelled => None,
             Status::Captured if entry.refunded_amount < entry.amount => {
                 Some((entry.id, Capture::Kept))
             }

@@ -114,6 +114,15 @@ impl Stripe {
         Ok(self.send::<Object>(request).await?.into())
     }
 
+    pub(super) async fn cancel(&self, intent: &str) -> Result<Intent> {
+        let path = format!("payment_intents/{intent}");
+        let found: Object = self.send(self.request(Method::GET, &path)).await?;
+        if found.succeeded() || found.failed() {
+            return Ok(found.into());
+        }
+        Ok(self.post(&format!("{path}/cancel"), &format!("cancel-{intent}"), &[]).await?.into())
+    }
+
     pub(super) async fn refunded_amount(&self, intent: &str) -> Result<i64> {
         Ok(total(&self.refunds(intent).await?))
     }

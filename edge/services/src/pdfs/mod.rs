@@ -10,6 +10,7 @@ mod storage;
 use std::sync::Arc;
 
 use base::config::Config;
+use base::config::retention::cutoff;
 use base::crash;
 use base::error::{Error, Result};
 use base::jobs::Policy;
@@ -17,6 +18,7 @@ use bytes::Bytes;
 use client_sdk::ids::HoldId;
 use sales::orders::bookings;
 use sales::orders::jobs::RenderTicket;
+use sales::orders::retention::Sweep;
 use sales::tickets::content::Content;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
@@ -34,6 +36,7 @@ pub const SERVICE: Service = Service {
 
 /// Leaves the other cores to requests when many bookings are confirmed at once.
 const CONCURRENT_RENDERS: usize = 2;
+const PURGED: Sweep = Sweep("PDFs");
 
 pub struct Pdfs {
     fonts: Arc<Fonts>,
@@ -79,7 +82,9 @@ async fn store(app: &App, id: HoldId) -> Result<()> {
     let Some(storage) = &app.pdfs.storage else { return Ok(()) };
     loop {
         let booking = bookings::get(&app.store, id).await?;
-        let content = Content::load(app, &booking).await?;
+        // The purge visits each booking once, so an older booking must not get a file again.
+        let is_kept = booking.expires_at >= cutoff(app.config.retention.pdfs_days);
+        let content = if is_kept { Content::load(app, &booking).await? } else { None };
         let wanted = content.as_ref().map(|content| app.pdfs.file_of(content));
         let stored = storage.list(&[&booking.user_id, &id.to_string()]).await?;
         if stored.as_slice() == wanted.as_slice() {
@@ -97,10 +102,20 @@ async fn store(app: &App, id: HoldId) -> Result<()> {
     }
 }
 
+/// Deletes the files of one batch of old bookings. Returns false if none was due.
+pub(crate) async fn purge(app: &App) -> Result<bool> {
+    let Some(storage) = &app.pdfs.storage else { return Ok(false) };
+    let batch = PURGED.next(&app.store, cutoff(app.config.retention.pdfs_days)).await?;
+    let Some(last) = batch.last() else { return Ok(false) };
+    for booking in &batch {
+        if booking.tickets > 0 {
+            storage.clear(&[&booking.user_id, &booking.id.to_string()]).await?;
+        }
+    }
+    PURGED.advance(&app.store, last).await.map(|()| true)
+}
+
 async fn erase(app: App, user: String) -> Result<()> {
     let Some(storage) = &app.pdfs.storage else { return Ok(()) };
-    for file in storage.list(&[&user]).await? {
-        storage.delete(&file).await?;
-    }
-    Ok(())
+    storage.clear(&[&user]).await
 }

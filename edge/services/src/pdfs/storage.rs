@@ -137,6 +137,14 @@ impl Storage {
         unless_missing(self.objects.delete(&self.path(&file.0)).await).map(drop)
     }
 
+    /// Deletes the files of a user, or of a user's booking.
+    pub(super) async fn clear(&self, folders: &[&str]) -> Result<()> {
+        for file in self.list(folders).await? {
+            self.delete(&file).await?;
+        }
+        Ok(())
+    }
+
     fn path(&self, name: &Path) -> Path {
         self.prefix.parts().chain(name.parts()).collect()
     }

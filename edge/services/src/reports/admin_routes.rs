@@ -9,6 +9,7 @@ use identity::audit::{self, Actor};
 use identity::auth::Admin;
 use serde::Serialize;
 use serde_json::json;
+use sqlx::AssertSqlSafe;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
@@ -35,8 +36,8 @@ struct ReportLag {
 async fn get_report_lag(State(app): State<App>, _: Admin) -> Result<Data<ReportLag>> {
     let store = &app.store;
     let lag = |end: i64, cursor: Cursor| (end - cursor.position.unwrap_or(0)).max(0);
-    let last = sql!("SELECT COALESCE(MAX(seq), 0) FROM order_events").count(&store.reader).await?;
-    let order_events = lag(last, Cursor::read(store, cursor::ORDERS).await?);
+    let uncounted = format!("SELECT COUNT(*) FROM {}", cursor::UNCOUNTED_EVENTS);
+    let order_events = sql!(AssertSqlSafe(uncounted)).count(&store.reader).await?;
     let mut feed_changes = 0;
     for shard in 0..app.cluster.client.shard_count() {
         let end = feed::end_offset(&app, shard).await?.cast_signed();

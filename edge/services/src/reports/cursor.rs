@@ -7,6 +7,13 @@ use base::time::Time;
 
 pub(super) const ORDERS: &str = "orders";
 
+/// The organisation of each order event that the sales projection has yet to count. The upper
+/// bound makes PostgreSQL use the index.
+pub(super) const UNCOUNTED_EVENTS: &str = "(SELECT tenant_id FROM order_events WHERE seq IS NULL
+    UNION ALL SELECT tenant_id FROM order_events
+    WHERE seq > COALESCE((SELECT position FROM report_cursors WHERE source = 'orders'), 0)
+        AND seq <= (SELECT MAX(seq) FROM order_events)) AS uncounted";
+
 pub(super) fn of_shard(shard: u32) -> String {
     format!("shard {shard}")
 }

@@ -75,7 +75,7 @@ async fn apply(app: &App, mut cursor: Cursor, batch: &FeedBatch) -> Result<bool>
     cursor.last_change_at = last.and_then(time_of);
     // Another process was first.
     let Some(mut tx) = cursor.begin(&app.store).await? else { return Ok(true) };
-    occupancy::apply(&mut tx, batch.shard.get(), &changes).await?;
+    occupancy::apply(&app.config, &mut tx, batch.shard.get(), &changes).await?;
     tx.commit().await?;
     Ok(next >= batch.end_offset)
 }

@@ -10,6 +10,7 @@ mod feed;
 mod load;
 mod occupancy;
 mod orders;
+mod past_trips;
 mod periods;
 mod routes;
 mod sales;
@@ -18,6 +19,9 @@ use base::store::{Statement, sql};
 use sqlx::AssertSqlSafe;
 
 use crate::app::{Service, Tasks};
+
+pub(crate) use self::orders::purge_events;
+pub(crate) use self::past_trips::{keep_load, purge_show};
 
 pub const SERVICE: Service = Service {
     direct_routes: || routes::routes().merge(admin_routes::routes()),
@@ -37,9 +41,10 @@ fn ratio(part: i64, whole: i64) -> Option<f64> {
     (whole > 0).then(|| (part as f64 / whole as f64 * 1e4).round() / 1e4)
 }
 
-/// `HEAD IN (values) TAIL`. There must be at least one value.
+/// `HEAD IN (values) TAIL`.
 fn among(head: &'static str, values: &[&str], tail: &str) -> Statement {
     let places = Vec::from_iter((1..=values.len()).map(|number| format!("${number}")));
-    let statement = sql!(AssertSqlSafe(format!("{head} IN ({}) {tail}", places.join(", "))));
+    let list = if places.is_empty() { "NULL".to_owned() } else { places.join(", ") };
+    let statement = sql!(AssertSqlSafe(format!("{head} IN ({list}) {tail}")));
     values.iter().fold(statement, |statement, value| statement.bind(value))
 }

@@ -6,15 +6,19 @@
 
 use std::collections::BTreeMap;
 
+use base::config::Config;
+use base::crash;
 use base::error::Result;
 use base::store::{Statement, Transaction, row, sql, text_enum};
-use base::{crash, tenant};
-use client_sdk::ids::TripId;
+use base::time::Time;
+use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::{self, ChangeKind as Kind};
+use sales::catalog::shows::Show;
+use sales::orders::ride::Ride;
 use serde::{Deserialize, Serialize};
 
-use super::among;
 use super::cursor::{self, Cursor};
+use super::{among, past_trips};
 use crate::app::App;
 
 const RELISTED_PER_ROUND: u32 = 100;
@@ -26,7 +30,7 @@ enum State {
     Stale,
     /// The rows include every change up to the trip's `version`.
     Listed,
-    /// Cancelled or deleted, so its seats are no capacity.
+    /// Cancelled or deleted, so only its row in `report_past_trips` counts.
     Withdrawn,
 }
 text_enum!(State);
@@ -48,6 +52,7 @@ pub(super) fn is_relevant(record: &pb::FeedChange) -> bool {
 }
 
 pub(super) async fn apply(
+    config: &Config,
     tx: &mut Transaction,
     shard: u32,
     records: &[&pb::FeedChange],
@@ -56,10 +61,19 @@ pub(super) async fn apply(
     for record in records {
         by_trip.entry(&record.trip_id).or_default().extend(&record.change);
     }
+    let trips = Vec::from_iter(by_trip.keys().copied());
+    if trips.is_empty() {
+        return Ok(());
+    }
+    let has_started = format!("AND starts_at <= ${}", trips.len() + 1);
+    let started = among("SELECT * FROM shows WHERE trip_id", &trips, &has_started);
+    let started: Vec<Show> = started.bind(&Time::now()).all(&mut **tx).await?;
+    let started = |trip: &str| started.iter().find(|show| show.trip_id.as_str() == trip);
     // An import opens thousands of trips, and all that those need is to have no rows.
     let mut opened = Vec::new();
     by_trip.retain(|&trip, changes| {
-        let is_new = changes.last().is_some_and(|change| change.kind() == Kind::Opened);
+        let is_new = started(trip).is_none()
+            && changes.last().is_some_and(|change| change.kind() == Kind::Opened);
         opened.extend(is_new.then_some(trip));
         !is_new
     });
@@ -75,6 +89,12 @@ pub(super) async fn apply(
         let before: Tracking = sql!(select, trip).one(&mut **tx).await?;
         let mut tracking = before;
         for change in changes {
+            if let Some(show) = started(trip.as_str())
+                && tracking.state != Some(State::Withdrawn)
+                && keep_finished(config, tx, show, change).await?
+            {
+                continue;
+            }
             tracking.state = match tracking.shows {
                 0 => without_show(tracking.state, change),
                 _ => with_show(tx, &trip, tracking, change).await?,
@@ -85,6 +105,35 @@ pub(super) async fn apply(
         }
     }
     Ok(())
+}
+
+/// Keeps the rides that were over before the change. Returns true if it must not be applied.
+async fn keep_finished(
+    config: &Config,
+    tx: &mut Transaction,
+    show: &Show,
+    change: &pb::Change,
+) -> Result<bool> {
+    // An incarnation is the position of its opening, so the show describes a later trip.
+    if show.terms.incarnation >= change.position.map(|position| position.index) {
+        return Ok(false);
+    }
+    let (at, legs) = (Time(change.at_ms.cast_signed()), change.legs.unwrap_or_default());
+    match change.kind() {
+        Kind::Opened | Kind::TripCancelled | Kind::Deleted => {
+            past_trips::save(config, tx, show, at).await.map(|()| false)
+        }
+        Kind::Cancelled
+            if Ride::new(show, legs.from as u16, legs.to as u16, config).is_over(at) =>
+        {
+            // The shop frees the seats of a payment that arrived too late.
+            let ended = "SELECT COUNT(*) FROM bookings
+                WHERE id = $1 AND status IN ('cancelled', 'expired')";
+            let hold = HoldId::from_slice(&change.hold_id).ok();
+            Ok(sql!(ended, hold).count(&mut **tx).await? == 0)
+        }
+        _ => Ok(false),
+    }
 }
 
 /// Only notes that there are bookings, in case the trip is published later.
@@ -212,10 +261,11 @@ async fn list(app: &App, trip: &TripId) -> Result<Option<pb::ListHoldsResponse>>
 
 fn put(trip: &TripId, hold: &str, legs: Option<pb::Legs>, places: i64) -> Statement {
     let upsert = "INSERT INTO report_bookings
-        (trip_id, hold_id, tenant_id, from_stop, to_stop, places) VALUES ($1, $2, $3, $4, $5, $6)
-        ON CONFLICT (trip_id, hold_id) DO UPDATE SET from_stop = $4, to_stop = $5, places = $6";
+            (trip_id, hold_id, tenant_id, from_stop, to_stop, places)
+        SELECT trip_id, $2, tenant_id, $3, $4, $5 FROM shows WHERE trip_id = $1
+        ON CONFLICT (trip_id, hold_id) DO UPDATE SET from_stop = $3, to_stop = $4, places = $5";
     let legs = legs.unwrap_or_default();
-    sql!(upsert, trip, hold, tenant::of_trip(trip), legs.from, legs.to, places)
+    sql!(upsert, trip, hold, legs.from, legs.to, places)
 }
 
 fn clear(trip: &TripId) -> Statement {
@@ -224,10 +274,12 @@ fn clear(trip: &TripId) -> Statement {
 
 fn set_state(shard: u32, trip: &TripId, state: Option<State>, version: u64) -> Statement {
     let upsert = "INSERT INTO report_trips (trip_id, tenant_id, shard, state, version)
-        VALUES ($1, $2, $3, $4, $5) ON CONFLICT (trip_id) DO UPDATE SET state = $4, version = $5";
+        VALUES ($1, COALESCE((SELECT tenant_id FROM shows WHERE trip_id = $1), 'default'),
+            $2, $3, $4)
+        ON CONFLICT (trip_id) DO UPDATE SET tenant_id = excluded.tenant_id, state = $3, version = $4";
     match state {
         Some(state) => {
-            sql!(upsert, trip, tenant::of_trip(trip), shard, state, version.cast_signed())
+            sql!(upsert, trip, shard, state, version.cast_signed())
         }
         None => sql!("DELETE FROM report_trips WHERE trip_id = $1", trip),
     }

@@ -1,97 +1,114 @@
-//! Sums the order events into `report_sales`.
+//! Sums the order events into `report_sales`, and moves the sums of purged events from there to
+//! `report_past_sales`.
 
-use std::collections::BTreeMap;
-
+use base::config::retention::cutoff;
 use base::crash;
 use base::error::Result;
 use base::store::{Transaction, sql};
-use base::time::Time;
-use sales::orders::bookings::BookingStatus;
-use sales::orders::events::{self, EventKind, OrderEvent};
+use sales::orders::events;
+use sqlx::AssertSqlSafe;
 
 use super::cursor::{self, Cursor};
-use super::sales::Counts;
 use crate::app::App;
 
 /// Bounds how long a transaction keeps reservations waiting on SQLite.
 const BATCH_EVENTS: u32 = 500;
-const QUARTER_MS: i64 = 900_000;
 
-/// Tenant, quarter of an hour, show and currency.
-type Key<'a> = (&'a str, Time, &'a str, &'a str);
+const KEY: &str = "tenant_id, starts_at, show_id, currency";
+
+/// The events after `$1` and up to `$2` that count, by quarter of an hour. A confirmation also
+/// counts with its reservation, so that no period converts more than it reserved.
+const COUNTED: &str = "(
+    SELECT tenant_id, at - at % 900000 AS starts_at, show_id, currency, kind, quantity, amount
+    FROM order_events WHERE seq > $1 AND seq <= $2
+        AND (kind IN ('reserved', 'confirmed', 'paid', 'refunded')
+            OR kind = 'cancelled' AND previous = 'confirmed')
+    UNION ALL
+    SELECT tenant_id, reserved_at - reserved_at % 900000, show_id, currency, 'converted', 0, 0
+    FROM order_events WHERE seq > $1 AND seq <= $2 AND kind = 'confirmed') AS counted";
+
+/// A column, the kind of event that it counts, and what each such event adds.
+type Figure = (&'static str, &'static str, &'static str);
+
+const FIGURES: [Figure; 9] = [
+    ("reservations", "reserved", "1"),
+    ("converted", "converted", "1"),
+    ("bookings", "confirmed", "1"),
+    ("tickets", "confirmed", "quantity"),
+    ("sales", "confirmed", "amount"),
+    ("cancelled_tickets", "cancelled", "quantity"),
+    ("cancelled_sales", "cancelled", "amount"),
+    ("paid", "paid", "amount"),
+    ("refunded", "refunded", "amount"),
+];
 
 /// Returns once it has caught up.
 pub(super) async fn project(app: App) -> Result<()> {
     loop {
+        events::number(&app.store, BATCH_EVENTS).await?;
         let mut cursor = Cursor::read(&app.store, cursor::ORDERS).await?;
         let (is_start, after) = (cursor.position.is_none(), cursor.position.unwrap_or(0));
-        let batch = events::read(&app.store.reader, after, BATCH_EVENTS).await?;
-        if batch.is_empty() && !is_start {
+        let select = "SELECT COALESCE(MAX(seq), $1)
+            FROM (SELECT seq FROM order_events WHERE seq > $1 ORDER BY seq LIMIT $2) AS batch";
+        let last = sql!(select, after, BATCH_EVENTS).count(&app.store.reader).await?;
+        if last == after && !is_start {
             return Ok(());
         }
-        cursor.position = Some(batch.last().map_or(after, |event| event.seq));
+        cursor.position = Some(last);
         let Some(mut tx) = cursor.begin(&app.store).await? else { return Ok(()) };
         if is_start {
             sql!("DELETE FROM report_sales").execute(&mut *tx).await?;
         }
-        for (key, counts) in sums(&batch) {
-            add(&mut tx, key, &counts).await?;
+        if add(&mut tx, "report_sales", (after, last), 1).await? > 0 {
             crash::point("sales_projected");
         }
         tx.commit().await?;
-        if batch.len() < BATCH_EVENTS as usize {
+        if last - after < BATCH_EVENTS.into() {
             return Ok(());
         }
     }
 }
 
-fn sums(batch: &[OrderEvent]) -> BTreeMap<Key<'_>, Counts> {
-    let mut sums = BTreeMap::<_, Counts>::new();
-    for event in batch {
-        let mut count = |at: Time, counts: Counts| {
-            let quarter = Time(at.0 - at.0.rem_euclid(QUARTER_MS));
-            let key = (&*event.tenant_id, quarter, &*event.show_id, &*event.currency);
-            sums.entry(key).or_default().add(&counts);
-        };
-        let (at, tickets, amount) = (event.at, i64::from(event.quantity), event.amount);
-        let none = Counts::default();
-        match event.kind {
-            EventKind::Reserved => count(at, Counts { reservations: 1, ..none }),
-            EventKind::Confirmed => {
-                // Counted with its reservation, so that no period converts more than it reserved.
-                count(event.reserved_at, Counts { converted: 1, ..none });
-                count(at, Counts { bookings: 1, tickets, sales: amount, ..none });
-            }
-            EventKind::Cancelled if event.previous == Some(BookingStatus::Confirmed) => {
-                count(at, Counts { cancelled_tickets: tickets, cancelled_sales: amount, ..none });
-            }
-            EventKind::Paid => count(at, Counts { paid: amount, ..none }),
-            EventKind::Refunded => count(at, Counts { refunded: amount, ..none }),
-            EventKind::Paying | EventKind::Review | EventKind::Cancelled | EventKind::Expired => {}
-        }
-    }
-    sums
+/// Purges one batch of the events that have been counted. Returns false if none was due.
+pub(crate) async fn purge_events(app: &App) -> Result<bool> {
+    let before = cutoff(app.config.retention.order_events_days);
+    let cursor = Cursor::read(&app.store, cursor::ORDERS).await?;
+    let select = "SELECT seq, at FROM order_events WHERE seq <= $1 ORDER BY seq LIMIT $2";
+    let oldest: Vec<(i64, i64)> =
+        sql!(select, cursor.position.unwrap_or(0), BATCH_EVENTS).all(&app.store.reader).await?;
+    let Some((last, _)) = oldest.into_iter().take_while(|&(_, at)| at < before.0).last() else {
+        return Ok(false);
+    };
+    // The cursor's lock excludes the projection, a rebuild and other purges.
+    let Some(mut tx) = cursor.begin(&app.store).await? else { return Ok(true) };
+    add(&mut tx, "report_past_sales", (0, last), 1).await?;
+    add(&mut tx, "report_sales", (0, last), -1).await?;
+    let is_empty = FIGURES.map(|(column, ..)| format!("{column} = 0")).join(" AND ");
+    let delete = format!(
+        "DELETE FROM report_sales WHERE ({KEY}) IN (SELECT {KEY} FROM {COUNTED}) AND {is_empty}"
+    );
+    sql!(AssertSqlSafe(delete), 0_i64, last).execute(&mut *tx).await?;
+    events::delete_through(&mut tx, last).await?;
+    tx.commit().await?;
+    Ok(true)
 }
 
-async fn add(tx: &mut Transaction, key: Key<'_>, counts: &Counts) -> Result<()> {
-    let upsert = "INSERT INTO report_sales AS sums (tenant_id, starts_at, show_id, currency,
-            reservations, converted, bookings, tickets, sales, cancelled_tickets, cancelled_sales,
-            paid, refunded)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
-        ON CONFLICT (tenant_id, starts_at, show_id, currency) DO UPDATE SET
-            reservations = sums.reservations + $5, converted = sums.converted + $6,
-            bookings = sums.bookings + $7, tickets = sums.tickets + $8, sales = sums.sales + $9,
-            cancelled_tickets = sums.cancelled_tickets + $10,
-            cancelled_sales = sums.cancelled_sales + $11,
-            paid = sums.paid + $12, refunded = sums.refunded + $13";
-    let (tenant, quarter, show, currency) = key;
-    let Counts { reservations, converted, bookings, tickets, sales, paid, refunded, .. } = counts;
-    sql!(upsert, tenant, quarter, show, currency, reservations, converted, bookings, tickets, sales)
-        .bind(&counts.cancelled_tickets)
-        .bind(&counts.cancelled_sales)
-        .bind(paid)
-        .bind(refunded)
-        .execute(&mut **tx)
-        .await
-        .map(drop)
+/// Adds the figures of a range of events, times `sign`. Returns the number of rows written.
+async fn add(
+    tx: &mut Transaction,
+    table: &'static str,
+    (after, last): (i64, i64),
+    sign: i64,
+) -> Result<u64> {
+    let list = |item: fn(Figure) -> String| FIGURES.map(item).join(", ");
+    let upsert = format!(
+        "INSERT INTO {table} AS sums ({KEY}, {}) SELECT {KEY}, {} FROM {COUNTED} GROUP BY {KEY}
+        ON CONFLICT ({KEY}) DO UPDATE SET {}",
+        list(|(column, ..)| column.to_owned()),
+        list(|(_, kind, value)| format!(
+            "$3 * SUM(CASE kind WHEN '{kind}' THEN {value} ELSE 0 END)"
+        )),
+        list(|(column, ..)| format!("{column} = sums.{column} + excluded.{column}")),
+    );
+    sql!(AssertSqlSafe(upsert), after, last, sign).execute(&mut **tx).await
 }

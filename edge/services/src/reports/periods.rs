@@ -2,9 +2,9 @@
 
 use base::error::{Error, Result};
 use base::time::Time;
+use jiff::ToSpan as _;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, ToSpan as _};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -53,7 +53,7 @@ pub(super) struct Scope {
 
 impl Scope {
     pub(super) fn new(tenant: String, zone: TimeZone, query: ReportQuery) -> Result<Self> {
-        let today = Timestamp::now().to_zoned(zone.clone()).date();
+        let today = Time::now().timestamp().to_zoned(zone.clone()).date();
         let from = date("from", query.from.as_deref())?.unwrap_or(today);
         let to = date("to", query.to.as_deref())?.unwrap_or(from);
         let by = query.by.unwrap_or_default();
@@ -141,8 +141,9 @@ mod tests {
     #[test]
     fn times_fall_into_local_days() {
         let days = scope("Asia/Kathmandu", "2027-01-01", "2027-01-02", Interval::Day).unwrap();
-        let index =
-            |utc: &str| days.index_of(Time(utc.parse::<Timestamp>().unwrap().as_millisecond()));
+        let index = |utc: &str| {
+            days.index_of(Time(utc.parse::<jiff::Timestamp>().unwrap().as_millisecond()))
+        };
         assert_eq!(index("2026-12-31T18:14:59Z"), None);
         assert_eq!(index("2026-12-31T18:15:00Z"), Some(0));
         assert_eq!(index("2027-01-01T18:15:00Z"), Some(1));

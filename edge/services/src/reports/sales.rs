@@ -7,8 +7,8 @@ use base::store::columns::get;
 use base::store::{Store, row, sql};
 use base::time::Time;
 use serde::Serialize;
-use sqlx::FromRow;
 use sqlx::any::AnyRow;
+use sqlx::{AssertSqlSafe, FromRow};
 use utoipa::ToSchema;
 
 use super::periods::{Period, Scope};
@@ -36,7 +36,7 @@ row!(Counts: reservations, converted, bookings, tickets, sales, cancelled_ticket
     paid, refunded);
 
 impl Counts {
-    pub(super) fn add(&mut self, other: &Self) {
+    fn add(&mut self, other: &Self) {
         self.reservations += other.reservations;
         self.converted += other.converted;
         self.bookings += other.bookings;
@@ -106,10 +106,10 @@ impl FromRow<'_, AnyRow> for Quarter {
 
 pub(super) async fn report(store: &Store, scope: &Scope) -> Result<SalesReport> {
     // Read first: what is counted afterwards only makes the figures newer.
-    let pending = "SELECT seq FROM order_events WHERE tenant_id = $1
-        AND seq > COALESCE((SELECT position FROM report_cursors WHERE source = $2), 0) LIMIT 1";
-    let pending = sql!(pending, scope.tenant, cursor::ORDERS);
-    let up_to_date = pending.optional::<(i64,)>(&store.reader).await?.is_none();
+    let pending =
+        format!("SELECT * FROM {} WHERE tenant_id = $1 LIMIT 1", cursor::UNCOUNTED_EVENTS);
+    let pending = sql!(AssertSqlSafe(pending), scope.tenant);
+    let up_to_date = pending.optional::<(String,)>(&store.reader).await?.is_none();
     let mut by_currency = BTreeMap::new();
     for quarter in quarters(store, scope).await? {
         let empty = || vec![Counts::default(); scope.periods.len()];
@@ -140,7 +140,7 @@ async fn quarters(store: &Store, scope: &Scope) -> Result<Vec<Quarter>> {
             CAST(SUM(cancelled_sales) AS BIGINT) AS cancelled_sales,
             CAST(SUM(paid) AS BIGINT) AS paid,
             CAST(SUM(refunded) AS BIGINT) AS refunded
-        FROM report_sales
+        FROM (SELECT * FROM report_sales UNION ALL SELECT * FROM report_past_sales) AS sums
         WHERE tenant_id = $1 AND starts_at >= $2 AND starts_at < $3 AND ($4 IS NULL OR show_id = $4)
         GROUP BY starts_at, currency";
     sql!(select, scope.tenant, scope.start, scope.end, scope.show_id).all(&store.reader).await
