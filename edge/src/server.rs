@@ -32,6 +32,7 @@ const LISTEN_BACKLOG: u32 = 4096;
 pub struct Server {
     app: App,
     router: axum::Router,
+    detached: http::Detached,
     listener: Listener,
 }
 
@@ -74,7 +75,8 @@ impl Server {
             Acceptor::new(store, Protocol::Http1, Clients::Anonymous)
         });
         let listener = Listener::new(listener, acceptor);
-        Ok(Self { router: http::router(&app)?, app, listener })
+        let detached = http::Detached::default();
+        Ok(Self { router: http::router(&app, detached.clone())?, detached, app, listener })
     }
 
     /// The URL of the listening socket.
@@ -99,7 +101,11 @@ impl Server {
         }
         drop(self.listener);
         self.app.shutdown.cancel();
-        let drained = futures::future::join(connections.shutdown(), workers.join_all());
+        let requests = async {
+            connections.shutdown().await;
+            self.detached.finished().await;
+        };
+        let drained = futures::future::join(requests, workers.join_all());
         if tokio::time::timeout(DRAIN_TIMEOUT, drained).await.is_err() {
             tracing::warn!("stopped with requests or jobs still running");
         }

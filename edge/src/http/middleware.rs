@@ -22,6 +22,7 @@ use tokio::time::timeout;
 use tracing::Instrument as _;
 
 use super::client_address;
+use super::detach::Detached;
 use super::headers::{REQUEST_ID, SecurityHeaders};
 use super::rate_limit::RateLimits;
 use super::telemetry::RequestMetrics;
@@ -36,6 +37,7 @@ pub(super) struct Gateway {
     proxies: Vec<IpNet>,
     rate_limits: RateLimits,
     uploads: Semaphore,
+    detached: Detached,
     security: SecurityHeaders,
     metrics: RequestMetrics,
 }
@@ -69,12 +71,13 @@ pub(super) async fn handle(
 }
 
 impl Gateway {
-    pub(super) fn new(app: &App) -> Result<Self> {
+    pub(super) fn new(app: &App, detached: Detached) -> Result<Self> {
         Ok(Self {
             app: app.clone(),
             proxies: client_address::parse_proxies(&app.config.http.trusted_proxies)?,
             rate_limits: RateLimits::new(&app.config.rate_limits, app.manifest.browse.clone()),
             uploads: Semaphore::new(MAX_UPLOADS),
+            detached,
             security: SecurityHeaders::new(&app.config),
             metrics: RequestMetrics::new(),
         })
@@ -115,7 +118,15 @@ impl Gateway {
                 .await
                 .map_err(|_| Code::REQUEST_TIMEOUT.error("the body did not arrive in time"))??;
         }
-        timeout(time_limit, next.run(request)).await.map_err(|_| Error::timed_out())
+        if request.method().is_safe() {
+            return timeout(time_limit, next.run(request)).await.map_err(|_| Error::timed_out());
+        }
+        // A detached handler has no connection, so the connection limit does not count it.
+        if self.detached.count() >= self.app.config.http.max_connections.get() as usize {
+            return Err(Error::overloaded());
+        }
+        let handler = self.detached.on_drop(Box::pin(next.run(request)));
+        timeout(time_limit, handler).await.map_err(|_| Error::timed_out())
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod assets;
 pub(crate) mod client_address;
+mod detach;
 mod headers;
 mod health;
 mod idempotency;
@@ -20,6 +21,8 @@ use base::error::{Code, Error, Result};
 
 use crate::layers::{App, ServiceRoutes};
 
+pub(crate) use self::detach::Detached;
+
 /// Paths that are also served without the prefix `/api`.
 const ALIASED: [&str; 4] = ["/v1/orgs", "/v1/operator", "/v1/catalog", "/v1/search"];
 
@@ -32,7 +35,7 @@ pub(crate) fn resolve_alias(uri: &mut Uri) {
     }
 }
 
-pub(crate) fn router(app: &App) -> Result<Router> {
+pub(crate) fn router(app: &App, detached: Detached) -> Result<Router> {
     let ServiceRoutes { stored, direct } = app.routes();
     let (api, document) = stored
         .layer(from_fn_with_state(app.clone(), idempotency::replay))
@@ -45,7 +48,10 @@ pub(crate) fn router(app: &App) -> Result<Router> {
         .fallback(async || Error::not_found("route"))
         .method_not_allowed_fallback(async || Code::METHOD_NOT_ALLOWED.error("method not allowed"))
         .layer((
-            from_fn_with_state(Arc::new(middleware::Gateway::new(app)?), middleware::handle),
+            from_fn_with_state(
+                Arc::new(middleware::Gateway::new(app, detached)?),
+                middleware::handle,
+            ),
             // The gateway enforces the configured limit.
             DefaultBodyLimit::disable(),
         ));
