@@ -22,6 +22,15 @@ pub struct Upload {
     pub permission: &'static str,
 }
 
+/// Rows that keep a user from being erased.
+pub struct ErasureBlocker {
+    /// The key of their number in the error's details.
+    pub name: &'static str,
+    pub message: &'static str,
+    /// Counts them. `$1` is the user's id and `$2` the present time.
+    pub count: &'static str,
+}
+
 /// `A` is the state of the service's layer.
 pub struct Service<A> {
     /// Routes whose response is stored under a user's `Idempotency-Key`.
@@ -35,6 +44,9 @@ pub struct Service<A> {
     pub tasks: fn(&mut Tasks<'_, A>),
     /// The tables that hold personal data.
     pub personal: &'static [Table],
+    pub erasure_blockers: &'static [ErasureBlocker],
+    /// Statements that run as the account `$1` is deleted, while its row still has the address.
+    pub erase_at_once: &'static [&'static str],
     /// Erases a user's data outside the database. It runs before the tables are erased, and can
     /// run more than once.
     pub erase: Option<EraseHook<A>>,
@@ -51,6 +63,8 @@ impl<A: Clone + Send + Sync + 'static> Service<A> {
         browse: &[],
         tasks: |_| {},
         personal: &[],
+        erasure_blockers: &[],
+        erase_at_once: &[],
         erase: None,
         counts: &[],
         expired: &[],
@@ -63,6 +77,8 @@ pub struct Manifest {
     pub uploads: Vec<&'static Upload>,
     pub browse: Vec<&'static str>,
     pub personal: Vec<&'static Table>,
+    pub erasure_blockers: Vec<&'static ErasureBlocker>,
+    pub erase_at_once: Vec<&'static str>,
     pub counts: Vec<&'static Count>,
     pub expired: Vec<&'static str>,
 }
@@ -74,6 +90,8 @@ impl Manifest {
             self.uploads.extend(service.uploads);
             self.browse.extend(service.browse);
             self.personal.extend(service.personal);
+            self.erasure_blockers.extend(service.erasure_blockers);
+            self.erase_at_once.extend(service.erase_at_once);
             self.counts.extend(service.counts);
             self.expired.extend(service.expired);
         }

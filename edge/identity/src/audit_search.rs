@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use axum::extract::State;
 use base::error::Result;
 use base::http::{Data, Page, Paging, Query};
-use base::store::{Statement, Store};
+use base::store::{Statement, Store, sql};
 use base::tenant::PLATFORM;
 use base::time::Time;
 use base::validate;
@@ -16,8 +16,8 @@ use utoipa_axum::routes;
 
 use crate::accounts::users;
 use crate::app::{App, Routes, Service};
-use crate::audit::Entry;
 use crate::audit::verify::{self, Verification, VerifyQuery};
+use crate::audit::{Entry, origin};
 use crate::auth::Admin;
 use crate::orgs::{Staff, can};
 
@@ -55,6 +55,10 @@ struct AuditEntry {
     user_id: Option<String>,
     /// The user's present name. It is not part of the entry.
     user_name: Option<String>,
+    /// The request's IP address. It is not part of the hash, and is null once erased or expired.
+    client_address: Option<String>,
+    /// The request's `User-Agent`, likewise.
+    user_agent: Option<String>,
     action: String,
     subject: String,
     details: Value,
@@ -65,24 +69,69 @@ fn escape_like(text: &str) -> String {
     text.replace('!', "!!").replace('%', "!%").replace('_', "!_")
 }
 
+/// The log's actions that start with `prefix`, at one index lookup per distinct action.
+async fn actions(store: &Store, tenant: &str, prefix: &str) -> Result<Vec<String>> {
+    let select = "WITH RECURSIVE known (name) AS (
+            SELECT MIN(action) FROM audit_entries WHERE tenant_id = $1
+            UNION ALL
+            SELECT (SELECT MIN(action) FROM audit_entries WHERE tenant_id = $1 AND action > name)
+            FROM known WHERE name IS NOT NULL)
+        SELECT name FROM known WHERE name LIKE LOWER($2) ESCAPE '!'";
+    let found = sql!(select, tenant, escape_like(prefix) + "%").all(&store.reader).await?;
+    Ok(found.into_iter().map(|(name,): (String,)| name).collect())
+}
+
+/// The query has only the conditions in use, so that the database can choose their index.
+async fn select(
+    store: &Store,
+    tenant: &str,
+    filter: AuditFilter,
+    paging: Paging,
+) -> Result<Page<Entry>> {
+    let text = validate::line("q", filter.q.as_deref().unwrap_or_default(), 0..=200)?;
+    let action = validate::line("action", filter.action.as_deref().unwrap_or_default(), 0..=100)?;
+    let mut values: Vec<String> = Vec::new();
+    let mut parameter = |value: String| {
+        values.push(value);
+        format!("${}", values.len())
+    };
+    let mut conditions = vec![format!("tenant_id = {}", parameter(tenant.to_owned()))];
+    conditions.extend(filter.user_id.map(|id| format!("user_id = {}", parameter(id))));
+    conditions.extend(filter.subject.map(|id| format!("subject = {}", parameter(id))));
+    let mut order = "sequence DESC";
+    for (operator, time) in [(">=", filter.after), ("<", filter.before)] {
+        if let Some(time) = time {
+            let time = parameter(time.0.to_string());
+            conditions.push(format!("created_at {operator} CAST({time} AS BIGINT)"));
+            order = "created_at DESC, sequence DESC";
+        }
+    }
+    if !action.is_empty() {
+        let names = actions(store, tenant, &action).await?;
+        if names.is_empty() {
+            return paging.slice(Vec::new());
+        }
+        let list = Vec::from_iter(names.into_iter().map(&mut parameter)).join(", ");
+        conditions.push(format!("action IN ({list})"));
+    }
+    if !text.is_empty() {
+        let pattern = parameter(format!("%{}%", escape_like(&text)));
+        conditions.push(format!(
+            "LOWER(action || ' ' || subject || ' ' || details) LIKE LOWER({pattern}) ESCAPE '!'"
+        ));
+    }
+    let source = format!("audit_entries WHERE {}", conditions.join(" AND "));
+    let bind = |statement: Statement| values.iter().fold(statement, Statement::bind);
+    paging.select(store, &source, order, bind).await
+}
+
 async fn search(
     store: &Store,
     tenant: &str,
     filter: AuditFilter,
     paging: Paging,
 ) -> Result<Page<AuditEntry>> {
-    let source = "audit_entries WHERE tenant_id = $1 AND action LIKE $2 ESCAPE '!'
-        AND LOWER(action || ' ' || subject || ' ' || details) LIKE LOWER($3) ESCAPE '!'
-        AND ($4 IS NULL OR user_id = $4) AND ($5 IS NULL OR subject = $5)
-        AND ($6 IS NULL OR created_at >= $6) AND ($7 IS NULL OR created_at < $7)";
-    let text = validate::line("q", filter.q.as_deref().unwrap_or_default(), 0..=200)?;
-    let action = validate::line("action", filter.action.as_deref().unwrap_or_default(), 0..=100)?;
-    let (text, action) = (format!("%{}%", escape_like(&text)), escape_like(&action) + "%");
-    let bind = |statement: Statement| {
-        let statement = statement.bind(&tenant).bind(&action).bind(&text).bind(&filter.user_id);
-        statement.bind(&filter.subject).bind(&filter.after).bind(&filter.before)
-    };
-    let mut page: Page<Entry> = paging.select(store, source, "sequence DESC", bind).await?;
+    let mut page = select(store, tenant, filter, paging).await?;
     let mut names: HashMap<String, Option<String>> = HashMap::new();
     for id in page.data.iter().filter_map(|entry| entry.user_id.as_ref()) {
         if !names.contains_key(id) {
@@ -90,14 +139,27 @@ async fn search(
             names.insert(id.clone(), user.map(|user| user.full_name).filter(|it| !it.is_empty()));
         }
     }
-    let entries = std::mem::take(&mut page.data).into_iter().map(|entry| {
+    let mut entries = Vec::new();
+    for entry in std::mem::take(&mut page.data) {
+        let origin = origin::of(store, &entry).await?;
         let Entry { sequence, created_at, user_id, action, subject, details, hash, .. } = entry;
         let user_name = user_id.as_ref().and_then(|id| names.get(id)?.clone());
         // An entry that was tampered with must still be listed.
         let details = serde_json::from_str(&details).unwrap_or_else(|_| details.as_str().into());
-        AuditEntry { sequence, created_at, user_id, user_name, action, subject, details, hash }
-    });
-    Ok(page.with(entries.collect()))
+        entries.push(AuditEntry {
+            sequence,
+            created_at,
+            user_id,
+            user_name,
+            client_address: store.vault.open_optional(origin.client_address)?,
+            user_agent: store.vault.open_optional(origin.user_agent)?,
+            action,
+            subject,
+            details,
+            hash,
+        });
+    }
+    Ok(page.with(entries))
 }
 
 /// Search the organisation's audit log, newest first

@@ -30,11 +30,19 @@ pub enum Channel {
 }
 text_enum!(Channel);
 
-/// The configured channels with their messages per second.
+/// The configured channels with their messages per second. Only a shop sends messages.
 pub fn channels(config: &Config) -> Vec<(Channel, NonZeroU32)> {
     let email = config.email.as_ref().map(|email| (Channel::Email, email.per_second));
     let sms = config.sms.as_ref().map(|sms| (Channel::Sms, sms.per_second));
-    email.into_iter().chain(sms).collect()
+    email.into_iter().chain(sms).filter(|_| !config.gateway_only).collect()
+}
+
+pub(crate) fn sends(config: &Config, channel: Channel) -> bool {
+    channels(config).iter().any(|&(configured, _)| configured == channel)
+}
+
+pub fn sends_email(config: &Config) -> bool {
+    sends(config, Channel::Email)
 }
 
 /// Stored in the row of each job that delivers it, and deleted with that row.
@@ -50,6 +58,8 @@ pub struct Message {
     pub expires_at: Option<Time>,
     #[serde(skip)]
     tenant: Option<String>,
+    #[serde(skip)]
+    only: Option<Channel>,
 }
 
 impl Message {
@@ -61,6 +71,15 @@ impl Message {
     /// An e-mail to an address that need not have an account.
     pub fn to_address(template: &str, address: &str) -> Self {
         Self { template: template.into(), address: Some(address.into()), ..Self::default() }
+    }
+
+    /// Sends the e-mail to `address`, if there is one, instead of the user's own.
+    pub(crate) fn address(self, address: Option<&str>) -> Self {
+        Self { address: address.map(str::to_owned), ..self }
+    }
+
+    pub(crate) fn only(self, channel: Channel) -> Self {
+        Self { only: Some(channel), ..self }
     }
 
     /// Gives the template the booking as it is when the message is sent, and links to its page.
@@ -98,6 +117,7 @@ impl Message {
         let subject = self.booking.as_deref().or(self.user.as_deref()).unwrap_or_default();
         for (channel, _) in channels(&app.config) {
             if channel == Channel::Sms && !(app.has_sms)(&app.config, &self.template)
+                || self.only.is_some_and(|only| only != channel)
                 || self.recipient(channel, user.as_ref()).is_none()
             {
                 continue;
@@ -123,7 +143,9 @@ impl Message {
 
     pub fn recipient<'a>(&'a self, channel: Channel, user: Option<&'a User>) -> Option<&'a str> {
         match channel {
-            Channel::Email => user.map_or(&self.address, |user| &user.email).as_deref(),
+            // An erased account gets no mail, not even at another address.
+            Channel::Email if user.is_some_and(|user| user.email.is_none()) => None,
+            Channel::Email => self.address.as_deref().or_else(|| user?.email.as_deref()),
             Channel::Sms => user?.phone.as_deref(),
         }
     }

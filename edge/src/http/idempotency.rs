@@ -1,33 +1,24 @@
-//! The `Idempotency-Key` header, and stored responses for writes that the cluster cannot replay.
+//! Answers retries of the writes that the cluster cannot replay.
 
-use std::time::Duration;
+use std::convert::Infallible;
 
 use axum::body::to_bytes;
-use axum::extract::{MatchedPath, Request, State};
+use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::middleware::Next;
 use axum::response::Response;
-use base::error::{Code, Error, Result};
+use base::error::{Error, Result};
 use base::http::{IdempotencyKey, header, mark_replayed};
 use base::ids;
-use base::store::{Sealed, row, sql};
-use base::time::Time;
-use identity::auth::Caller;
+use identity::accounts::reads;
+use identity::accounts::users::Role;
+use identity::auth::stored_responses::Key;
+use identity::auth::{Caller, Principal};
 use identity::orgs;
 use serde_json::Value;
 
-use super::middleware;
 use crate::layers::App;
-
-const RETENTION_S: u32 = 86_400;
-
-struct Stored {
-    fingerprint: String,
-    status: Option<u16>,
-    body: Option<Sealed>,
-}
-row!(Stored: fingerprint, status, body);
 
 /// Runs a user's write once per key, and answers retries with the stored response.
 pub(super) async fn replay(
@@ -36,67 +27,71 @@ pub(super) async fn replay(
     request: Request,
     next: Next,
 ) -> Result<Response> {
-    let id = match request.extensions().get() {
-        Some(Caller::User(user)) if !request.method().is_safe() => key.command_id(&user.id),
-        _ => None,
-    };
-    let Some(id) = id else { return Ok(next.run(request).await) };
-    // A task of its own records the response even if the client disconnects.
-    let task = tracing::Instrument::in_current_span(run_once(app, id.to_string(), request, next));
-    tokio::spawn(task).await.map_err(Error::internal)?
+    if !request.method().is_safe()
+        && let Some(Caller::User(user)) = request.extensions().get::<Caller>().cloned()
+        && let Some(id) = key.command_id(&user.id)
+    {
+        return Box::pin(run_once(&app, &user, id.to_string(), request, next)).await;
+    }
+    Ok(next.run(request).await)
 }
 
-async fn run_once(app: App, id: String, request: Request, next: Next) -> Result<Response> {
+async fn run_once(
+    app: &App,
+    user: &Principal,
+    id: String,
+    request: Request,
+    next: Next,
+) -> Result<Response> {
     let (parts, body) = request.into_parts();
     let body = to_bytes(body, usize::MAX).await.map_err(Error::internal)?;
     // Whitespace and key order do not make a different request.
     let mut json: Value = serde_json::from_slice(&body).unwrap_or_else(|_| ids::hash(&body).into());
     json.sort_all_objects();
-    let org = header(&parts.headers, orgs::HEADER).unwrap_or_default();
-    let fingerprint =
-        app.store.vault.index(&format!("{} {} {org} {json}", parts.method, parts.uri));
-    let user = parts.extensions.get().and_then(Caller::id).map(str::to_owned);
-    let route = parts.extensions.get().map_or("", MatchedPath::as_str);
-    let (_, time_limit) = middleware::limits(&app, route, parts.extensions.get());
-    if !claim(&app, &id, &fingerprint, time_limit).await? {
-        return stored_response(&app, &id, &fingerprint).await;
+    let org = header(&parts.headers, orgs::HEADER).unwrap_or_default().to_owned();
+    let (store, lease) = (&app.store, app.config.http.timeout());
+    let fingerprint = store.vault.index(&format!("{} {} {org} {json}", parts.method, parts.uri));
+    let key = Key { store, id, user: &user.id, fingerprint, lease };
+    if !key.claim().await? {
+        let (status, body) = key.load(&rights(app, user, &org).await?).await?;
+        let status = StatusCode::from_u16(status).map_err(Error::internal)?;
+        return Ok(mark_replayed((status, [(CONTENT_TYPE, "application/json")], body)));
     }
-    let handled = next.run(Request::from_parts(parts, body.into()));
-    let handled = tokio::time::timeout(time_limit, handled).await;
-    let (parts, body) = handled.map_err(|_| Error::timed_out())?.into_parts();
-    let body = to_bytes(body, usize::MAX).await.map_err(Error::internal)?;
-    let record = if parts.status.is_success() {
-        let update =
-            "UPDATE idempotency_keys SET status = $2, body = $3, expires_at = $4, user_id = $5
-            WHERE id = $1";
-        let text = app.store.vault.seal(str::from_utf8(&body).map_err(Error::internal)?);
-        sql!(update, id, parts.status.as_u16(), text, Time::now().plus_s(RETENTION_S), user)
-    } else {
-        sql!("DELETE FROM idempotency_keys WHERE id = $1 AND status IS NULL", id)
+    let (response, accounts) = tokio::select! {
+        handled = reads::track(next.run(Request::from_parts(parts, body.into()))) => handled,
+        never = keep_claimed(&key) => match never {},
     };
-    record.execute(&app.store.writer).await?;
+    if !response.status().is_success() {
+        key.release().await?;
+        return Ok(response);
+    }
+    let (parts, body) = response.into_parts();
+    let body = to_bytes(body, usize::MAX).await.map_err(Error::internal)?;
+    let text = str::from_utf8(&body).map_err(Error::internal)?;
+    // The rights are read afterwards, so that a request that gives some up can be retried.
+    key.save(parts.status.as_u16(), text, rights(app, user, &org).await?, accounts).await?;
     Ok(Response::from_parts(parts, body.into()))
 }
 
-/// Claims the key for one request timeout, so that a crash does not block it for good.
-async fn claim(app: &App, id: &str, fingerprint: &str, time_limit: Duration) -> Result<bool> {
-    let upsert = "INSERT INTO idempotency_keys (id, fingerprint, expires_at) VALUES ($1, $2, $3)
-        ON CONFLICT (id) DO UPDATE SET fingerprint = $2, expires_at = $3, status = NULL, body = NULL
-        WHERE idempotency_keys.expires_at < $4";
-    let now = Time::now();
-    let until = now.plus_ms(time_limit.as_millis() as u64);
-    Ok(sql!(upsert, id, fingerprint, until, now).execute(&app.store.writer).await? == 1)
+/// A handler outlives the request timeout, and a retry must not run beside it.
+async fn keep_claimed(key: &Key<'_>) -> Infallible {
+    loop {
+        tokio::time::sleep(key.lease / 3).await;
+        if let Err(error) = key.renew().await {
+            tracing::warn!(%error, "cannot renew the claim on an idempotency key");
+        }
+    }
 }
 
-async fn stored_response(app: &App, id: &str, fingerprint: &str) -> Result<Response> {
-    let select = sql!("SELECT * FROM idempotency_keys WHERE id = $1", id);
-    match select.optional::<Stored>(&app.store.reader).await? {
-        Some(stored) if stored.fingerprint != fingerprint => Err(Error::key_reused()),
-        Some(Stored { status: Some(status), body: Some(body), .. }) => {
-            let status = StatusCode::from_u16(status).map_err(Error::internal)?;
-            let body = app.store.vault.open(&body)?;
-            Ok(mark_replayed((status, [(CONTENT_TYPE, "application/json")], body)))
-        }
-        _ => Err(Code::IDEMPOTENCY_IN_FLIGHT.error("a request with this key is still running")),
-    }
+/// Everything that a handler can base the user's access on: the role, and the permissions in
+/// `org`, or in all organisations if the request names none.
+async fn rights(app: &App, user: &Principal, org: &str) -> Result<Vec<String>> {
+    let mut permissions =
+        base::sql!("SELECT tenant_id, role FROM staff WHERE user_id = $1", user.id)
+            .all::<(String, String)>(&app.store.reader)
+            .await?;
+    permissions.retain(|(id, _)| org.is_empty() || id == org);
+    let permissions = permissions.iter().map(|(id, permission)| format!("{id}:{permission}"));
+    let roles = [Role::Organizer, Role::Admin].into_iter().filter(|role| user.role >= *role);
+    Ok(roles.map(|role| role.to_string()).chain(permissions).collect())
 }

@@ -4,8 +4,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use axum::body::{Body, HttpBody as _};
-use axum::extract::{ConnectInfo, FromRequestParts as _, MatchedPath, Request, State};
+use axum::body::{Body, Bytes, HttpBody as _};
+use axum::extract::{ConnectInfo, MatchedPath, Request, State};
+use axum::http::header::USER_AGENT;
 use axum::http::{HeaderMap, HeaderValue};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
@@ -14,29 +15,28 @@ use base::http::{Cause, header};
 use base::spans;
 use client_sdk::pb;
 use futures::StreamExt as _;
-use identity::auth::Caller;
-use identity::orgs::{Staff, can};
+use identity::audit::Origin;
 use ipnet::IpNet;
-use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tracing::Instrument as _;
 
+use super::account_limits::AccountLimits;
 use super::client_address;
 use super::detach::Detached;
 use super::headers::{REQUEST_ID, SecurityHeaders};
 use super::rate_limit::RateLimits;
 use super::telemetry::RequestMetrics;
+use super::uploads::Uploads;
 use crate::layers::App;
 
 const MAX_REQUEST_ID_BYTES: usize = 128;
-/// Uploads are buffered, so this bounds their memory.
-const MAX_UPLOADS: usize = 8;
 
 pub(super) struct Gateway {
     app: App,
     proxies: Vec<IpNet>,
     rate_limits: RateLimits,
-    uploads: Semaphore,
+    account_limits: AccountLimits,
+    uploads: Uploads,
     detached: Detached,
     security: SecurityHeaders,
     metrics: RequestMetrics,
@@ -76,7 +76,8 @@ impl Gateway {
             app: app.clone(),
             proxies: client_address::parse_proxies(&app.config.http.trusted_proxies)?,
             rate_limits: RateLimits::new(&app.config.rate_limits, app.manifest.browse.clone()),
-            uploads: Semaphore::new(MAX_UPLOADS),
+            account_limits: AccountLimits::new(&app.config.rate_limits),
+            uploads: Uploads::default(),
             detached,
             security: SecurityHeaders::new(&app.config),
             metrics: RequestMetrics::new(),
@@ -87,57 +88,58 @@ impl Gateway {
         &self,
         peer: IpAddr,
         route: &str,
-        mut request: Request,
+        request: Request,
         next: Next,
     ) -> Result<Response> {
         if request.uri().path_and_query().is_some_and(|url| url.as_str().contains("%00")) {
             return Err(Error::invalid("url", "must not contain NUL characters"));
         }
+        let (app, settings) = (&self.app, &self.app.config.http);
+        let (mut parts, body) = request.into_parts();
+        let forwarded = parts.headers.get_all("x-forwarded-for").into_iter();
+        let address = client_address::resolve(
+            peer,
+            forwarded.map(|it| it.to_str().unwrap_or("")),
+            &self.proxies,
+        );
         if route.starts_with("/api/") || route.starts_with("/v1/") {
-            let caller = self.app.auth.identify(request.headers()).await;
-            let forwarded = request.headers().get_all("x-forwarded-for").into_iter();
-            let forwarded = forwarded.map(|value| value.to_str().unwrap_or(""));
-            let address = client_address::resolve(peer, forwarded, &self.proxies);
-            self.rate_limits.check(request.method(), route, &caller, address)?;
-            request.extensions_mut().insert(caller);
+            let caller = app.auth.identify(&parts.headers).await;
+            self.rate_limits.check(&parts.method, route, &caller, address)?;
+            parts.extensions.insert(caller);
         }
-        let (max_bytes, time_limit) = limits(&self.app, route, request.extensions().get());
-        let has_body = !request.body().is_end_stream();
-        let _upload_slot = if has_body && max_bytes > self.app.config.http.max_body_bytes {
-            // Checked before the body is read, so that only staff can take up the slots.
-            let (mut parts, body) = request.into_parts();
-            Box::pin(Staff::<can::View>::from_request_parts(&mut parts, &self.app)).await?;
-            request = Request::from_parts(parts, body);
-            Some(self.uploads.try_acquire().map_err(|_| Error::overloaded())?)
-        } else {
-            None
-        };
-        if has_body {
-            let read = buffer(std::mem::take(request.body_mut()), max_bytes);
-            *request.body_mut() = timeout(time_limit, read)
-                .await
-                .map_err(|_| Code::REQUEST_TIMEOUT.error("the body did not arrive in time"))??;
-        }
-        if request.method().is_safe() {
-            return timeout(time_limit, next.run(request)).await.map_err(|_| Error::timed_out());
+        let is_read = parts.method.is_safe();
+        let (slot, max_bytes, time_limit) =
+            match app.manifest.uploads.iter().find(|upload| !is_read && upload.route == route) {
+                Some(upload) => (
+                    Some(Box::pin(self.uploads.admit(app, upload, &mut parts)).await?),
+                    upload.max_bytes,
+                    Duration::from_millis(settings.upload_timeout_ms.get().into()),
+                ),
+                None => (None, settings.max_body_bytes, settings.timeout()),
+            };
+        let body = timeout(time_limit, buffer(body, max_bytes))
+            .await
+            .map_err(|_| Code::REQUEST_TIMEOUT.error("the body did not arrive in time"))??;
+        let user_agent = parts.headers.get(USER_AGENT).cloned();
+        let origin = Origin { address, user_agent, vault: app.store.vault.clone() };
+        if is_read {
+            let handler = origin.scope(next.run(Request::from_parts(parts, body.into())));
+            return timeout(time_limit, handler).await.map_err(|_| Error::timed_out());
         }
         // A detached handler has no connection, so the connection limit does not count it.
-        if self.detached.count() >= self.app.config.http.max_connections.get() as usize {
+        if self.detached.count() >= settings.max_connections.get() as usize {
             return Err(Error::overloaded());
         }
-        let handler = self.detached.on_drop(Box::pin(next.run(request)));
-        timeout(time_limit, handler).await.map_err(|_| Error::timed_out())
-    }
-}
-
-/// The largest body and the timeout of a request. Anonymous callers cannot upload files.
-pub(super) fn limits(app: &App, route: &str, caller: Option<&Caller>) -> (usize, Duration) {
-    let settings = &app.config.http;
-    match app.manifest.uploads.iter().find(|upload| upload.route == route) {
-        Some(upload) if caller.and_then(Caller::user).is_some() => {
-            (upload.max_bytes, Duration::from_millis(settings.upload_timeout_ms.get().into()))
-        }
-        _ => (settings.max_body_bytes, settings.timeout()),
+        let attempt = self.account_limits.check(route, &parts, &body, address).await?;
+        let handler = Box::pin(origin.scope(async move {
+            let response = next.run(Request::from_parts(parts, body.into())).await;
+            if let Some(attempt) = attempt.filter(|_| !response.status().is_client_error()) {
+                attempt.refund();
+            }
+            drop(slot);
+            response
+        }));
+        timeout(time_limit, self.detached.on_drop(handler)).await.map_err(|_| Error::timed_out())
     }
 }
 
@@ -148,7 +150,7 @@ fn request_id(headers: &HeaderMap) -> HeaderValue {
     }
 }
 
-async fn buffer(body: Body, limit: usize) -> Result<Body> {
+async fn buffer(body: Body, limit: usize) -> Result<Bytes> {
     let too_large =
         || Code::from(pb::Code::TooLarge).error(format!("the body exceeds {limit} bytes"));
     if body.size_hint().lower() > limit as u64 {

@@ -1,5 +1,6 @@
 //! The router and the middleware around every route.
 
+mod account_limits;
 mod assets;
 pub(crate) mod client_address;
 mod detach;
@@ -10,6 +11,7 @@ mod middleware;
 mod openapi;
 mod rate_limit;
 mod telemetry;
+mod uploads;
 
 use std::sync::Arc;
 
@@ -36,7 +38,11 @@ pub(crate) fn resolve_alias(uri: &mut Uri) {
 }
 
 pub(crate) fn router(app: &App, detached: Detached) -> Result<Router> {
-    let ServiceRoutes { stored, direct } = app.routes();
+    let ServiceRoutes { stored, mut direct } = app.routes();
+    if app.shop.is_some() {
+        let state: &identity::app::App = app;
+        direct = direct.merge(identity::auth::shop_routes().with_state(state.clone()));
+    }
     let (api, document) = stored
         .layer(from_fn_with_state(app.clone(), idempotency::replay))
         .merge(direct)

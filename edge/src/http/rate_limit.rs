@@ -2,10 +2,11 @@
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
 
 use axum::http::Method;
 use base::config::{self, Rate};
-use base::error::{Code, Result};
+use base::error::{Code, Error, Result};
 use governor::clock::Clock as _;
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
 use identity::auth::Caller;
@@ -27,7 +28,7 @@ struct Limiter {
 /// `None` means unlimited.
 pub(super) struct RateLimits {
     browse_prefixes: Vec<&'static str>,
-    login: Option<Limiter>,
+    password: Option<Limiter>,
     register: Option<Limiter>,
     reserve: Option<Limiter>,
     order: Option<Limiter>,
@@ -42,13 +43,13 @@ pub(super) struct RateLimits {
 impl RateLimits {
     pub(super) fn new(config: &config::RateLimits, browse_prefixes: Vec<&'static str>) -> Self {
         let limiter = |rate: Rate| {
-            let quota = Quota::per_minute(rate.per_minute.saturating_mul(config.scale))
-                .allow_burst(rate.burst.saturating_mul(config.scale));
+            let Rate { per_minute, burst } = rate.times(config.scale);
+            let quota = Quota::per_minute(per_minute).allow_burst(burst);
             config.enabled.then(|| Limiter { buckets: RateLimiter::keyed(quota), checks: 0.into() })
         };
         Self {
             browse_prefixes,
-            login: limiter(config.login),
+            password: limiter(config.password),
             register: limiter(config.register),
             reserve: limiter(config.reserve),
             order: limiter(config.order),
@@ -74,7 +75,7 @@ impl RateLimits {
             (
                 "/auth/login" | "/auth/me/erase" | "/auth/forgot-password" | "/auth/reset-password",
                 _,
-            ) => (&self.login, None),
+            ) => (&self.password, None),
             ("/auth/register", _) => (&self.register, None),
             // The provider sends every buyer's events from a few addresses.
             ("/webhooks/stripe", _) => return Ok(()),
@@ -84,7 +85,7 @@ impl RateLimits {
             ("/waitlist", id) if !method.is_safe() => (&self.reserve, id),
             ("/payments" | "/v1/orders", id) => (&self.order, id),
             ("/orgs" | "/orgs/invites", id) if !method.is_safe() => (&self.account, id),
-            ("/auth/me/export", id) => (&self.account, id),
+            ("/auth/me/export" | "/auth/me/email", id) => (&self.account, id),
             ("/bookings/{id}/cancel" | "/journeys/{id}/cancel" | "/payments/{id}/refund", id) => {
                 (&self.cancel, id)
             }
@@ -98,11 +99,9 @@ impl RateLimits {
             (_, id) => (&self.general, id),
         };
         let Some(limiter) = limiter else { return Ok(()) };
-        limiter.check(&match (account, address) {
-            (Some(id), _) => Key::Account(id.to_owned()),
-            // One IPv6 subscriber has at least a /64.
-            (None, IpAddr::V6(v6)) => Key::Address(IpAddr::V6((v6.to_bits() >> 64 << 64).into())),
-            (None, v4) => Key::Address(v4),
+        limiter.check(&match account {
+            Some(id) => Key::Account(id.to_owned()),
+            None => Key::Address(subscriber(address)),
         })
     }
 }
@@ -112,10 +111,21 @@ impl Limiter {
         if self.checks.fetch_add(1, Ordering::Relaxed).is_multiple_of(CHECKS_PER_SWEEP) {
             self.buckets.retain_recent();
         }
-        self.buckets.check_key(key).map_err(|denied| {
-            let seconds = denied.wait_time_from(self.buckets.clock().now()).as_secs() + 1;
-            let message = format!("too many requests; retry in {seconds} s");
-            Code::RATE_LIMITED.error(message).detail("retry_after_s", seconds)
-        })
+        let checked = self.buckets.check_key(key);
+        checked.map_err(|denied| too_many(denied.wait_time_from(self.buckets.clock().now())))
     }
+}
+
+/// One IPv6 subscriber has at least a /64.
+pub(super) fn subscriber(address: IpAddr) -> IpAddr {
+    match address {
+        IpAddr::V6(v6) => IpAddr::V6((v6.to_bits() >> 64 << 64).into()),
+        IpAddr::V4(_) => address,
+    }
+}
+
+pub(super) fn too_many(wait: Duration) -> Error {
+    let seconds = wait.as_secs() + 1;
+    let message = format!("too many requests; retry in {seconds} s");
+    Code::RATE_LIMITED.error(message).detail("retry_after_s", seconds)
 }

@@ -72,7 +72,6 @@ fn config_text(dir: &Path, args: &Args) -> String {
         endpoints = endpoints
         database_url = database_url
         payments.provider = "sandbox"
-        rate_limits.scale = 10
         orgs.self_service = true
         email.from = "Seatgrid <shop@seatgrid.test>"
         email.directory = directory

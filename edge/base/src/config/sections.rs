@@ -48,14 +48,18 @@ section!(RateLimits {
     enabled: bool = true,
     scale: NonZeroU32 = positive::<1>(),
     login: Rate = Rate::of::<5, 3>(),
-    register: Rate = Rate::of::<3, 2>(),
+    login_account: Rate = Rate::of::<10, 20>(),
+    login_address: Rate = Rate::of::<20, 40>(),
+    password: Rate = Rate::of::<120, 60>(),
+    register: Rate = Rate::of::<10, 30>(),
+    recipient: Rate = Rate::of::<3, 2>(),
     reserve: Rate = Rate::of::<20, 10>(),
     order: Rate = Rate::of::<5, 5>(),
     cancel: Rate = Rate::of::<10, 10>(),
     account: Rate = Rate::of::<10, 10>(),
     queue: Rate = Rate::of::<60, 10>(),
     browse: Rate = Rate::of::<1200, 200>(),
-    general: Rate = Rate::of::<100, 20>(),
+    general: Rate = Rate::of::<100, 100>(),
     gateway: Option<Rate> = None,
 });
 
@@ -67,6 +71,14 @@ pub struct Rate {
 }
 
 impl Rate {
+    #[must_use]
+    pub fn times(self, scale: NonZeroU32) -> Self {
+        Self {
+            per_minute: self.per_minute.saturating_mul(scale),
+            burst: self.burst.saturating_mul(scale),
+        }
+    }
+
     fn of<const PER_MINUTE: u32, const BURST: u32>() -> Self {
         Self { per_minute: positive::<PER_MINUTE>(), burst: positive::<BURST>() }
     }

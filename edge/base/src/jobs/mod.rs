@@ -129,6 +129,11 @@ pub async fn retry(store: &Store, id: Option<&str>, kind: Option<JobKind>) -> Re
     sql!(update, id, kind, Time::now()).execute(&store.writer).await
 }
 
+/// Deletes a job. An attempt that is running still finishes.
+pub async fn discard(store: &Store, id: &str) -> Result<()> {
+    sql!("DELETE FROM jobs WHERE id = $1", id).execute(&store.writer).await.map(drop)
+}
+
 /// The number of jobs in this state whose time has come.
 pub async fn count_due(store: &Store, state: JobState) -> Result<i64> {
     let select = "SELECT COUNT(*) FROM jobs WHERE state = $1 AND run_at <= $2";

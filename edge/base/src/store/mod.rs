@@ -33,10 +33,10 @@ pub use self::vault::{Sealed, Vault};
 pub type Transaction = sqlx::Transaction<'static, sqlx::Any>;
 
 /// `synchronous = FULL` makes commits survive a power cut in WAL mode. `secure_delete` overwrites
-/// erased values where that needs no extra write.
+/// deleted values; `FAST` would leave them in free pages.
 const SQLITE_SETUP: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
     PRAGMA cache_size = -65536; PRAGMA wal_autocheckpoint = 16384; PRAGMA temp_store = MEMORY;
-    PRAGMA secure_delete = FAST;";
+    PRAGMA secure_delete = ON;";
 
 const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(5);
 const POSTGRES_CONNECTIONS: u32 = 16;
@@ -101,6 +101,15 @@ impl Store {
     pub async fn commit_jobs(&self, tx: Transaction) -> Result<()> {
         tx.commit().await?;
         self.new_jobs.send_replace(());
+        Ok(())
+    }
+
+    /// Empties SQLite's write-ahead log, which keeps former versions of rows.
+    pub async fn truncate_log(&self) -> Result<()> {
+        let checkpoint = "PRAGMA wal_checkpoint(TRUNCATE)";
+        if self.is_sqlite && sql!(checkpoint).count(&self.writer).await? != 0 {
+            return Err(Error::unavailable("the database", "a reader blocks the checkpoint"));
+        }
         Ok(())
     }
 

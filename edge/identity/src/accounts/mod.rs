@@ -1,4 +1,5 @@
 //! User accounts and their passwords.
 
 pub mod password;
+pub mod reads;
 pub mod users;

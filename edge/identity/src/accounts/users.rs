@@ -10,6 +10,7 @@ use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use super::password::{self, Password};
+use super::reads;
 
 /// What a user may do. Each role includes the ones before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
@@ -33,10 +34,16 @@ pub struct User {
     pub id: String,
     /// Absent for an OIDC account without a verified address.
     pub email: Option<String>,
+    /// Whether the user is known to receive mail at `email`.
+    pub email_verified: bool,
+    /// The address that replaces `email` once the user confirms it.
+    pub pending_email: Option<String>,
     /// The name used in messages.
     pub full_name: String,
     /// The number for SMS notifications.
     pub phone: Option<String>,
+    /// Whether the user is known to receive messages at `phone`.
+    pub phone_verified: bool,
     /// What the user may do.
     pub role: Role,
     #[serde(skip)]
@@ -45,8 +52,10 @@ pub struct User {
 
 impl User {
     /// Passes for an account that has no password.
-    pub async fn check_password(self, given: String) -> Result<()> {
-        if self.password_hash.is_none() || password::verify(given, self.password_hash).await? {
+    pub async fn check_password(&self, given: String) -> Result<()> {
+        if self.password_hash.is_none()
+            || password::verify(given, self.password_hash.clone()).await?
+        {
             return Ok(());
         }
         Err(Error::invalid("password", "is wrong"))
@@ -57,20 +66,28 @@ impl User {
 pub struct Record {
     id: String,
     email: Option<Sealed>,
+    email_verified_at: Option<Time>,
+    pending_email: Option<Sealed>,
     full_name: Sealed,
     phone: Option<Sealed>,
+    phone_verified_at: Option<Time>,
     role: Role,
     password_hash: Option<String>,
 }
-row!(Record: id, email, full_name, phone, role, password_hash);
+row!(Record: id, email, email_verified_at, pending_email, full_name, phone, phone_verified_at,
+    role, password_hash);
 
 impl Record {
     pub fn decrypt(self, store: &Store) -> Result<User> {
+        reads::record(&self.id);
         Ok(User {
             id: self.id,
             email: store.vault.open_optional(self.email)?,
+            email_verified: self.email_verified_at.is_some(),
+            pending_email: store.vault.open_optional(self.pending_email)?,
             full_name: store.vault.open(&self.full_name)?,
             phone: store.vault.open_optional(self.phone)?,
+            phone_verified: self.phone_verified_at.is_some(),
             role: self.role,
             password_hash: self.password_hash,
         })
@@ -88,47 +105,139 @@ pub fn full_name(text: &str) -> Result<String> {
     validate::line("full_name", text, 1..=200)
 }
 
+/// Creates an account for the host, which vouches for its address.
 pub async fn create(
     store: &Store,
     profile: Profile<'_>,
     password: Password,
     role: Role,
 ) -> Result<User> {
+    insert(store, profile, password, role, Some(Time::now())).await
+}
+
+/// Creates a buyer's account with an unverified address.
+pub(crate) async fn register(
+    store: &Store,
+    profile: Profile<'_>,
+    password: String,
+) -> Result<User> {
+    insert(store, profile, Password::Plain(password), Role::User, None).await
+}
+
+async fn insert(
+    store: &Store,
+    profile: Profile<'_>,
+    password: Password,
+    role: Role,
+    verified_at: Option<Time>,
+) -> Result<User> {
     let email = validate::email(profile.email)?;
     let (name, phone) = (full_name(profile.full_name)?, validate::phone(profile.phone)?);
     let hash = password.into_hash().await?;
     let insert = "INSERT INTO users
-        (id, login, email_index, email, password_hash, full_name, phone, role, created_at)
-        VALUES ($1, $2, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT DO NOTHING RETURNING *";
+        (id, login, email_index, email, password_hash, full_name, phone, role, created_at,
+            email_verified_at)
+        VALUES ($1, $2, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING RETURNING *";
     let vault = &store.vault;
     let (index, email, name) = (vault.index(&email), vault.seal(&email), vault.seal(&name));
     let phone = phone.map(|phone| vault.seal(&phone));
-    let insert = sql!(insert, ids::new(), index, email, hash, name, phone, role, Time::now());
+    let insert =
+        sql!(insert, ids::new(), index, email, hash, name, phone, role, Time::now(), verified_at);
     let user = insert.optional::<Record>(&store.writer).await?;
-    let taken = || Code::EMAIL_TAKEN.error("an account with this e-mail address exists");
-    user.ok_or_else(taken)?.decrypt(store)
+    user.ok_or_else(email_taken)?.decrypt(store)
 }
 
+fn email_taken() -> Error {
+    Code::EMAIL_TAKEN.error("an account with this e-mail address exists")
+}
+
+/// `email` is an address that the issuer has verified.
 pub async fn upsert_external(
     store: &Store,
     login: &str,
     email: Option<String>,
     name: &str,
 ) -> Result<User> {
-    let upsert = "INSERT INTO users (id, login, email, email_index, full_name, role, created_at)
-        VALUES ($1, $2, $3, $4, $5, 'user', $6) ON CONFLICT (login, tenant_id) DO UPDATE
-        SET email = COALESCE($3, users.email), email_index = COALESCE($4, users.email_index)
+    let upsert = "INSERT INTO users
+        (id, login, email, email_index, full_name, role, created_at, email_verified_at)
+        VALUES ($1, $2, $3, $4, $5, 'user', $6, $7) ON CONFLICT (login, tenant_id) DO UPDATE
+        SET email = COALESCE($3, users.email), email_index = COALESCE($4, users.email_index),
+            email_verified_at = COALESCE(users.email_verified_at, $7)
         RETURNING *";
+    let verified_at = email.is_some().then(Time::now);
     let vault = &store.vault;
     let (email, index) = email.map(|email| (vault.seal(&email), vault.index(&email))).unzip();
-    let upsert = sql!(upsert, ids::new(), login, email, index, vault.seal(name), Time::now());
+    let upsert =
+        sql!(upsert, ids::new(), login, email, index, vault.seal(name), Time::now(), verified_at);
     upsert.one::<Record>(&store.writer).await?.decrypt(store)
 }
 
+/// A changed phone number is unverified.
 pub async fn update(store: &Store, id: &str, name: &str, phone: Option<&str>) -> Result<User> {
-    let update = "UPDATE users SET full_name = $2, phone = $3 WHERE id = $1 RETURNING *";
-    let (name, phone) = (store.vault.seal(name), phone.map(|phone| store.vault.seal(phone)));
-    sql!(update, id, name, phone).one::<Record>(&store.writer).await?.decrypt(store)
+    let mut tx = store.begin().await?;
+    if read_locked(store, &mut tx, id).await?.phone.as_deref() != phone {
+        let update = "UPDATE users SET phone = $2, phone_verified_at = NULL WHERE id = $1";
+        sql!(update, id, phone.map(|phone| store.vault.seal(phone))).execute(&mut *tx).await?;
+    }
+    let update = "UPDATE users SET full_name = $2 WHERE id = $1 RETURNING *";
+    let user: Record = sql!(update, id, store.vault.seal(name)).one(&mut *tx).await?;
+    tx.commit().await?;
+    user.decrypt(store)
+}
+
+pub(crate) async fn set_role(tx: &mut Transaction, id: &str, role: Role) -> Result<Record> {
+    let update = sql!("UPDATE users SET role = $2 WHERE id = $1 RETURNING *", id, role);
+    update.optional(&mut **tx).await?.ok_or_else(|| Error::not_found("user"))
+}
+
+/// Also cancels a change of address, which the former password had authorised.
+pub(crate) async fn set_password(tx: &mut Transaction, id: &str, hash: &str) -> Result<()> {
+    let update = "UPDATE users SET password_hash = $2, pending_email = NULL WHERE id = $1";
+    sql!(update, id, hash).execute(&mut **tx).await.map(drop)
+}
+
+/// Stores another hash of the same password, unless that has changed since `user` was read.
+pub(crate) async fn upgrade_hash(store: &Store, user: &User, hash: &str) -> Result<()> {
+    let update = "UPDATE users SET password_hash = $3 WHERE id = $1 AND password_hash = $2";
+    sql!(update, user.id, user.password_hash, hash).execute(&store.writer).await.map(drop)
+}
+
+pub async fn mark_email_verified(tx: &mut Transaction, id: &str) -> Result<()> {
+    let update = "UPDATE users SET email_verified_at = $2 WHERE id = $1 AND email IS NOT NULL";
+    sql!(update, id, Time::now()).execute(&mut **tx).await.map(drop)
+}
+
+pub(crate) async fn mark_phone_verified(tx: &mut Transaction, id: &str) -> Result<()> {
+    let update = "UPDATE users SET phone_verified_at = $2 WHERE id = $1";
+    sql!(update, id, Time::now()).execute(&mut **tx).await.map(drop)
+}
+
+pub(crate) async fn set_pending_email(
+    store: &Store,
+    tx: &mut Transaction,
+    id: &str,
+    email: Option<&str>,
+) -> Result<()> {
+    if let Some(email) = email {
+        ensure_email_unused(tx, &store.vault.index(email)).await?;
+    }
+    let update = "UPDATE users SET pending_email = $2 WHERE id = $1";
+    sql!(update, id, email.map(|email| store.vault.seal(email))).execute(&mut **tx).await.map(drop)
+}
+
+/// Makes the pending address, whose keyed hash is `index`, the account's verified address.
+pub(crate) async fn apply_pending_email(tx: &mut Transaction, id: &str, index: &str) -> Result<()> {
+    ensure_email_unused(tx, index).await?;
+    let update = "UPDATE users SET login = $2, email_index = $2, email = pending_email,
+        pending_email = NULL, email_verified_at = $3 WHERE id = $1";
+    sql!(update, id, index, Time::now()).execute(&mut **tx).await.map(drop)
+}
+
+async fn ensure_email_unused(tx: &mut Transaction, index: &str) -> Result<()> {
+    match sql!("SELECT COUNT(*) FROM users WHERE login = $1", index).count(&mut **tx).await? {
+        0 => Ok(()),
+        _ => Err(email_taken()),
+    }
 }
 
 pub async fn get(store: &Store, id: &str) -> Result<User> {
@@ -152,8 +261,12 @@ pub async fn by_email(store: &Store, email: &str) -> Result<Option<User>> {
 
 pub async fn list(store: &Store, email: Option<&str>, paging: Paging) -> Result<Page<User>> {
     let index = email.map(validate::email).transpose()?.map(|email| store.vault.index(&email));
-    let source = "users WHERE $1 IS NULL OR email_index = $1";
-    let mut page: Page<Record> = paging.select(store, source, "id", |s| s.bind(&index)).await?;
+    let mut page: Page<Record> = match &index {
+        Some(index) => {
+            paging.select(store, "users WHERE email_index = $1", "id", |it| it.bind(index)).await?
+        }
+        None => paging.select(store, "users", "id", |it| it).await?,
+    };
     let users = std::mem::take(&mut page.data).into_iter().map(|user| user.decrypt(store));
     Ok(page.with(users.collect::<Result<_>>()?))
 }
@@ -161,6 +274,7 @@ pub async fn list(store: &Store, email: Option<&str>, paging: Paging) -> Result<
 /// Leaves only the id, to which bookings refer.
 pub async fn anonymise(tx: &mut Transaction, id: &str) -> Result<()> {
     let update = "UPDATE users SET login = 'erased:' || id, email = NULL, email_index = NULL,
+        email_verified_at = NULL, pending_email = NULL, phone_verified_at = NULL,
         password_hash = NULL, full_name = '', phone = NULL, role = 'user' WHERE id = $1";
     sql!(update, id).execute(&mut **tx).await.map(drop)
 }
@@ -168,6 +282,23 @@ pub async fn anonymise(tx: &mut Transaction, id: &str) -> Result<()> {
 /// Orders the transactions that count something of the user before they add to it.
 pub async fn lock(tx: &mut Transaction, id: &str) -> Result<()> {
     sql!("UPDATE users SET role = role WHERE id = $1", id).execute(&mut **tx).await.map(drop)
+}
+
+/// Reads an account that then cannot change until `tx` ends. An erased account is not found.
+pub(crate) async fn read_locked(store: &Store, tx: &mut Transaction, id: &str) -> Result<User> {
+    let lock = "UPDATE users SET role = role WHERE id = $1 AND login <> 'erased:' || id
+        RETURNING *";
+    let user = sql!(lock, id).optional::<Record>(&mut **tx).await?;
+    user.ok_or_else(|| Error::not_found("user"))?.decrypt(store)
+}
+
+/// Locks the account, unless its password has changed since `user` was read.
+pub(crate) async fn lock_with_password(
+    tx: &mut Transaction,
+    user: &User,
+) -> Result<Option<Record>> {
+    let lock = "UPDATE users SET role = role WHERE id = $1 AND password_hash = $2 RETURNING *";
+    sql!(lock, user.id, user.password_hash).optional(&mut **tx).await
 }
 
 /// Replaces the addresses by which accounts from before encryption are found with keyed hashes.

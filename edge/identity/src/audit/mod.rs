@@ -1,5 +1,6 @@
 //! The audit log of sensitive actions: one hash chain per organisation, and one for the platform.
 
+pub(crate) mod origin;
 pub(crate) mod verify;
 
 use base::error::Result;
@@ -11,15 +12,20 @@ use serde_json::Value;
 
 use crate::app::Service;
 
+pub use self::origin::Origin;
+
 pub const SERVICE: Service = Service {
-    personal: &[Table {
-        name: "audit_entries",
-        export: Some(
-            "SELECT tenant_id, created_at, action, subject FROM audit_entries WHERE user_id = $1",
-        ),
-        ..Table::NONE
-    }],
+    personal: &[ENTRIES, origin::TABLE],
+    expired: &["DELETE FROM audit_origins WHERE expires_at < $1"],
     ..Service::NONE
+};
+
+const ENTRIES: Table = Table {
+    name: "audit_entries",
+    export: Some(
+        "SELECT tenant_id, created_at, action, subject FROM audit_entries WHERE user_id = $1",
+    ),
+    ..Table::NONE
 };
 
 /// The log that an action goes to, and the user or API key that caused it.
@@ -87,6 +93,7 @@ pub async fn record(
         details: details.to_string(),
         hash: String::new(),
     };
+    origin::record(tx, &entry).await?;
     let hash = entry.hash_after(&previous);
     let insert = "INSERT INTO audit_entries
         (tenant_id, sequence, created_at, user_id, action, subject, details, hash)

@@ -10,22 +10,25 @@ use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::sessions::{self, Session};
-use super::{SignedIn, reset};
-use crate::accounts::password::Password;
-use crate::accounts::users::{self, Profile, Role, User};
+use super::{SignedIn, reset, verification};
+use crate::accounts::users::{self, Profile, User};
 use crate::app::{App, Routes};
-use crate::message::Message;
+use crate::message::{self, Channel, Message};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .routes(routes!(register))
         .routes(routes!(login))
         .routes(routes!(refresh))
         .routes(routes!(logout))
-        .routes(routes!(forgot_password))
-        .routes(routes!(reset_password))
         .routes(routes!(get_profile, update_profile))
         .routes(routes!(get_jwks))
+}
+
+pub(super) fn shop_routes() -> Routes {
+    Routes::new()
+        .routes(routes!(register))
+        .routes(routes!(forgot_password))
+        .routes(routes!(reset_password))
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -40,6 +43,9 @@ struct RegisterRequest {
     /// An E.164 number for SMS notifications.
     #[schema(example = "+12025550100")]
     phone: Option<String>,
+    /// E-mails a link that verifies the address. The account works without it.
+    #[serde(default)]
+    send_verification: bool,
 }
 
 /// Create an account and sign in
@@ -51,8 +57,10 @@ async fn register(
 ) -> Result<Created<Session>> {
     let phone = body.phone.as_deref().unwrap_or_default();
     let profile = Profile { email: &body.email, full_name: &body.full_name, phone };
-    let user =
-        users::create(&app.store, profile, Password::Plain(body.password), Role::User).await?;
+    let user = users::register(&app.store, profile, body.password).await?;
+    if body.send_verification && message::sends_email(&app.config) {
+        verification::request(&app, &user, Channel::Email).await?;
+    }
     sessions::start(&app, &user).await.map(Created)
 }
 
@@ -111,7 +119,10 @@ async fn forgot_password(
 ) -> Result<Accepted> {
     if let Some(user) = users::by_email(&app.store, &body.email).await? {
         let mut tx = app.store.begin().await?;
-        Message::to_user("password_reset", &user.id).enqueue(&app, &mut tx).await?;
+        Message::to_user(reset::TEMPLATE, &user.id)
+            .only(Channel::Email)
+            .enqueue(&app, &mut tx)
+            .await?;
         app.store.commit_jobs(tx).await?;
     }
     Ok(Accepted)

@@ -1,9 +1,8 @@
 //! Routes for managing users and keys.
 
 use axum::extract::State;
-use base::error::{Code, Error, Result};
+use base::error::{Code, Result};
 use base::http::{Created, Data, Empty, Json, Page, Paging, Path, Query};
-use base::store::sql;
 use base::tenant::PLATFORM;
 use serde::Deserialize;
 use serde_json::json;
@@ -12,7 +11,7 @@ use utoipa_axum::routes;
 
 use super::api_keys::{self, ApiKey, NewApiKey, Scope};
 use super::{Admin, sessions, signing};
-use crate::accounts::users::{self, Record, Role, User};
+use crate::accounts::users::{self, Role, User};
 use crate::app::{App, Routes};
 use crate::audit::{self, Actor};
 
@@ -63,8 +62,7 @@ async fn set_role(
         return Err(Code::CONFLICT.error("admins cannot change their own role"));
     }
     let mut tx = app.store.begin().await?;
-    let update = sql!("UPDATE users SET role = $2 WHERE id = $1 RETURNING *", id, body.role);
-    let user: Record = update.optional(&mut *tx).await?.ok_or_else(|| Error::not_found("user"))?;
+    let user = users::set_role(&mut tx, &id, body.role).await?;
     sessions::revoke_all(&id).execute(&mut *tx).await?;
     let actor = Actor::user(PLATFORM, &admin.id);
     audit::record(&mut tx, actor, "user.change_role", &id, json!({"role": body.role})).await?;

@@ -9,6 +9,9 @@ mod oidc;
 pub mod reset;
 mod sessions;
 pub mod signing;
+pub mod stored_responses;
+pub mod verification;
+mod verification_routes;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +22,7 @@ use base::config::Config;
 use base::error::{Code, Error, Result};
 use base::http::header;
 use base::ids;
-use base::store::{Store, Table, Transaction, sql};
+use base::store::{Store, Table, Transaction};
 use moka::future::Cache;
 
 use self::credentials::Credentials;
@@ -33,28 +36,45 @@ pub use self::access::{Admin, Booker, Caller, Manager, Organizer, Principal, Rea
 const VERIFIED_TOKENS: u64 = 100_000;
 const VERIFIED_TTL: Duration = Duration::from_secs(60);
 
-pub const SERVICE: Service =
-    Service { direct_routes: routes, tasks, personal: PERSONAL, expired: EXPIRED, ..Service::NONE };
+pub const SERVICE: Service = Service {
+    direct_routes: routes,
+    tasks,
+    personal: PERSONAL,
+    erase_at_once: stored_responses::ERASE,
+    expired: EXPIRED,
+    ..Service::NONE
+};
 
 const EXPIRED: &[&str] = &[
     "DELETE FROM sessions WHERE expires_at < $1 AND access_expires_at < $1",
     "DELETE FROM refresh_tokens WHERE expires_at < $1",
     "DELETE FROM reset_tokens WHERE expires_at < $1",
+    "DELETE FROM verification_tokens WHERE expires_at < $1",
     "DELETE FROM signing_keys WHERE expires_at < $1",
     "DELETE FROM idempotency_keys WHERE expires_at < $1",
 ];
 
 const PERSONAL: &[Table] = &[
-    Table { name: "users", sealed: &["email", "full_name", "phone"], ..Table::NONE },
+    Table {
+        name: "users",
+        sealed: &["email", "pending_email", "full_name", "phone"],
+        ..Table::NONE
+    },
     Table {
         name: "sessions",
         export: Some("SELECT expires_at, revoked_at FROM sessions WHERE user_id = $1"),
         ..Table::NONE
     },
     Table {
+        name: "verification_tokens",
+        export: Some("SELECT expires_at FROM verification_tokens WHERE user_id = $1"),
+        erase: &["DELETE FROM verification_tokens WHERE user_id = $1"],
+        ..Table::NONE
+    },
+    Table {
         name: "idempotency_keys",
         sealed: &["body"],
-        erase: &["DELETE FROM idempotency_keys WHERE user_id = $1"],
+        erase: stored_responses::ERASE,
         ..Table::NONE
     },
 ];
@@ -69,6 +89,11 @@ fn routes() -> Routes {
     account_routes::routes().merge(admin_routes::routes())
 }
 
+/// Registration and the routes that depend on messages. `gateway_only` leaves them out.
+pub fn shop_routes() -> Routes {
+    account_routes::shop_routes().merge(verification_routes::routes())
+}
+
 pub fn bearer(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = header(headers, AUTHORIZATION)?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
@@ -76,8 +101,12 @@ pub fn bearer(headers: &HeaderMap) -> Option<&str> {
 
 /// Ends the user's sessions and reset links.
 pub async fn revoke_access(tx: &mut Transaction, user: &str) -> Result<()> {
-    sql!("DELETE FROM reset_tokens WHERE user_id = $1", user).execute(&mut **tx).await?;
+    reset::revoke_all(tx, user).await?;
     sessions::revoke_all(user).execute(&mut **tx).await.map(drop)
+}
+
+fn spent_link() -> Error {
+    Error::invalid("token", "is invalid, used or expired")
 }
 
 fn invalid_token() -> Error {

@@ -1,35 +1,52 @@
 //! Single-use password reset tokens.
 
-use base::error::{Error, Result};
+use base::error::Result;
 use base::ids;
-use base::store::{Store, sql};
+use base::store::{Store, Transaction, sql};
 use base::tenant::PLATFORM;
 use base::time::Time;
 use serde_json::json;
 
-use super::sessions;
+use super::{sessions, spent_link};
 use crate::accounts::password::Password;
+use crate::accounts::users;
 use crate::audit::{self, Actor};
 
+/// The template whose link has a reset token.
+pub const TEMPLATE: &str = "password_reset";
 const TTL_S: u32 = 3600;
 
 /// Called when the e-mail is sent, so that the outbox never holds a usable token.
-pub async fn issue(store: &Store, user: &str) -> Result<String> {
-    let token = ids::secret();
-    let insert = "INSERT INTO reset_tokens (hash, user_id, expires_at) VALUES ($1, $2, $3)";
-    sql!(insert, ids::hash(&token), user, Time::now().plus_s(TTL_S)).execute(&store.writer).await?;
+/// The token is invalid if `email` is no longer the user's address.
+pub async fn issue(store: &Store, user: &str, email: &str) -> Result<String> {
+    let (token, mut tx) = (ids::secret(), store.begin().await?);
+    if users::read_locked(store, &mut tx, user).await?.email.as_deref() == Some(email) {
+        let insert = "INSERT INTO reset_tokens (hash, user_id, expires_at) VALUES ($1, $2, $3)";
+        sql!(insert, ids::hash(&token), user, Time::now().plus_s(TTL_S)).execute(&mut *tx).await?;
+    }
+    tx.commit().await?;
     Ok(token)
 }
 
-/// Sets the password, and invalidates the user's sessions and other reset tokens.
+/// Returns the hashes of the revoked tokens.
+pub(super) async fn revoke_all(tx: &mut Transaction, user: &str) -> Result<Vec<(String,)>> {
+    sql!("DELETE FROM reset_tokens WHERE user_id = $1 RETURNING hash", user).all(&mut **tx).await
+}
+
+/// Sets the password, and invalidates the user's sessions and other reset tokens. The token came
+/// by e-mail, so it verifies the address too.
 pub(super) async fn redeem(store: &Store, token: &str, password: String) -> Result<()> {
-    let hash = Password::Plain(password).into_hash().await?;
+    let (token, hash) = (ids::hash(token), Password::Plain(password).into_hash().await?);
+    let select = "SELECT user_id FROM reset_tokens WHERE hash = $1 AND expires_at > $2";
+    let owner = sql!(select, token, Time::now()).optional::<(String,)>(&store.reader).await?;
+    let (user,) = owner.ok_or_else(spent_link)?;
     let mut tx = store.begin().await?;
-    let take = "DELETE FROM reset_tokens WHERE user_id = (
-        SELECT user_id FROM reset_tokens WHERE hash = $1 AND expires_at > $2) RETURNING user_id";
-    let owner = sql!(take, ids::hash(token), Time::now()).optional::<(String,)>(&mut *tx).await?;
-    let (user,) = owner.ok_or_else(|| Error::invalid("token", "is invalid, used or expired"))?;
-    sql!("UPDATE users SET password_hash = $2 WHERE id = $1", user, hash).execute(&mut *tx).await?;
+    // The account is locked before its tokens, as in a change of address.
+    users::set_password(&mut tx, &user, &hash).await?;
+    if !revoke_all(&mut tx, &user).await?.contains(&(token,)) {
+        return Err(spent_link());
+    }
+    users::mark_email_verified(&mut tx, &user).await?;
     sessions::revoke_all(&user).execute(&mut *tx).await?;
     let actor = Actor::user(PLATFORM, &user);
     audit::record(&mut tx, actor, "user.reset_password", &user, json!({})).await?;

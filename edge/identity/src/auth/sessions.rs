@@ -55,18 +55,15 @@ pub(super) async fn log_in(app: &App, email: &str, password: String) -> Result<S
         return start(app, &user).await;
     }
     // A concurrent login or reset may replace the hash first, so the result is verified again.
-    let upgrade = "UPDATE users SET password_hash = $3 WHERE id = $1 AND password_hash = $2";
-    let hash = password::hash(password.clone()).await?;
-    sql!(upgrade, user.id, user.password_hash, hash).execute(&app.store.writer).await?;
+    users::upgrade_hash(&app.store, &user, &password::hash(password.clone()).await?).await?;
     Box::pin(log_in(app, email, password)).await
 }
 
 /// Starts a session, unless the password has changed since `user` was read.
 pub(super) async fn start(app: &App, user: &User) -> Result<Session> {
     // The row lock orders this against a password reset or role change, which revoke sessions.
-    let lock = "UPDATE users SET role = role WHERE id = $1 AND password_hash = $2 RETURNING *";
     let mut tx = app.store.begin().await?;
-    let user = sql!(lock, user.id, user.password_hash).optional(&mut *tx).await?;
+    let user = users::lock_with_password(&mut tx, user).await?;
     issue(app, tx, user.ok_or_else(wrong_password)?, ids::new()).await
 }
 

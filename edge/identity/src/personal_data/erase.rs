@@ -28,18 +28,21 @@ pub type Eraser = Box<dyn Fn(String) -> BoxFuture<'static, Result<()>> + Send + 
 /// `requester` is the user or an admin. An admin can leave an organisation without an owner.
 pub(super) async fn start(app: &App, requester: &str, id: &str) -> Result<()> {
     let mut tx = app.store.begin().await?;
-    ensure_no_live_bookings(&mut tx, id).await?;
+    for blocker in &app.manifest.erasure_blockers {
+        let count = sql!(blocker.count, id, Time::now()).count(&mut *tx).await?;
+        if count > 0 {
+            return Err(Code::CONFLICT.error(blocker.message).detail(blocker.name, count));
+        }
+    }
     if requester == id {
         ensure_not_sole_owner(&mut tx, id).await?;
     }
-    // Invitations and their deliveries are found by the address, which is about to go.
-    let invitations = "DELETE FROM invitations
-        WHERE invited_by = $1 OR email_index = (SELECT email_index FROM users WHERE id = $1)";
+    for &statement in &app.manifest.erase_at_once {
+        sql!(statement, id).execute(&mut *tx).await?;
+    }
+    let invitations = "DELETE FROM invitations WHERE invited_by = $1 OR email_index = (
+        SELECT email_index FROM users WHERE id = $1 AND email_verified_at IS NOT NULL)";
     sql!(invitations, id).execute(&mut *tx).await?;
-    let deliveries = "DELETE FROM deliveries
-        WHERE email_index = (SELECT email_index FROM users WHERE id = $1)";
-    sql!(deliveries, id).execute(&mut *tx).await?;
-    // At once, so that the account cannot count as another user's fellow owner.
     sql!("DELETE FROM staff WHERE user_id = $1", id).execute(&mut *tx).await?;
     users::anonymise(&mut tx, id).await?;
     auth::revoke_access(&mut tx, id).await?;
@@ -47,20 +50,12 @@ pub(super) async fn start(app: &App, requester: &str, id: &str) -> Result<()> {
         EraseUser(id.to_owned()).job(PLATFORM).at(run_at).enqueue(&mut tx).await?;
     }
     audit::record(&mut tx, Actor::user(PLATFORM, requester), "user.erase", id, json!({})).await?;
+    // After the entry, which has an origin too.
+    audit::origin::erase(&mut tx, id).await?;
     app.store.commit_jobs(tx).await?;
-    app.auth.credentials.reload().await.map(drop)
-}
-
-/// A buyer without an account could not be told of a cancellation or show a ticket.
-async fn ensure_no_live_bookings(tx: &mut Transaction, user: &str) -> Result<()> {
-    let select = "SELECT COUNT(*) FROM bookings b JOIN shows ON shows.id = b.show_id
-        WHERE b.user_id = $1 AND (b.status IN ('confirming', 'review')
-            OR b.status = 'confirmed' AND listed_until > $2
-            OR b.status IN ('reserved', 'paying') AND b.expires_at > $2)";
-    let live = sql!(select, user, Time::now()).count(&mut **tx).await?;
-    if live > 0 {
-        let message = "the account has reservations or upcoming bookings; cancel them first";
-        return Err(Code::CONFLICT.error(message).detail("bookings", live));
+    app.auth.credentials.reload().await?;
+    if let Err(error) = app.store.truncate_log().await {
+        tracing::warn!(%error, "erased values stay in the write-ahead log until the job runs");
     }
     Ok(())
 }
@@ -94,5 +89,6 @@ async fn finish(app: App, erasers: Arc<[Eraser]>, user: String) -> Result<()> {
             sql!(statement, user).execute(&mut *tx).await?;
         }
     }
-    app.store.commit_jobs(tx).await
+    app.store.commit_jobs(tx).await?;
+    app.store.truncate_log().await
 }

@@ -83,7 +83,7 @@ pub async fn encrypt_existing(store: &Store, manifest: &Manifest) -> Result<()> 
     if count > 0 && store.is_sqlite {
         // Free pages and the WAL still have the plaintext.
         sql!("VACUUM").execute(&store.writer).await?;
-        sql!("PRAGMA wal_checkpoint(TRUNCATE)").execute(&store.writer).await?;
+        store.truncate_log().await?;
     }
     keys::shared(&store.writer, ENCRYPTED, "").await.map(drop)
 }
@@ -119,9 +119,12 @@ pub(super) async fn status(app: &App) -> Result<EncryptionStatus> {
     let prefix = store.vault.current_prefix();
     let index_key = keys::stored(&store.reader, INDEX_KEY).await?.unwrap_or_default();
     let mut outdated_values = i64::from(!index_key.starts_with(prefix));
-    for column in columns(&app.manifest) {
-        let count = format!("SELECT COUNT(*) FROM {}", column.outdated());
-        outdated_values += sql!(AssertSqlSafe(count), prefix).count(&store.reader).await?;
+    // The count reads every row, so it is limited to a rotation.
+    if store.vault.has_former_keys() {
+        for column in columns(&app.manifest) {
+            let count = format!("SELECT COUNT(*) FROM {}", column.outdated());
+            outdated_values += sql!(AssertSqlSafe(count), prefix).count(&store.reader).await?;
+        }
     }
     let key_in_database = keys::stored(&store.reader, GENERATED_KEY).await?.is_some();
     Ok(EncryptionStatus {

@@ -33,6 +33,7 @@ mod views;
 
 use base::error::Result;
 use base::jobs::{Policy, timers};
+use base::service::ErasureBlocker;
 use base::store::Table;
 use base::time::Time;
 
@@ -52,7 +53,18 @@ pub const SERVICE: Service = Service {
     direct_routes: || booking_routes::confirm_route().merge(webhook::routes()),
     tasks,
     personal: PERSONAL_DATA,
+    erasure_blockers: &[LIVE_BOOKINGS],
     ..Service::NONE
+};
+
+/// A buyer without an account could not be told of a cancellation or show a ticket.
+const LIVE_BOOKINGS: ErasureBlocker = ErasureBlocker {
+    name: "bookings",
+    message: "the account has reservations or upcoming bookings; cancel them first",
+    count: "SELECT COUNT(*) FROM bookings b JOIN shows ON shows.id = b.show_id
+        WHERE b.user_id = $1 AND (b.status IN ('confirming', 'review')
+            OR b.status = 'confirmed' AND listed_until > $2
+            OR b.status IN ('reserved', 'paying') AND b.expires_at > $2)",
 };
 
 /// Bookings and payments are accounting records, so they outlast the erasure of their user.

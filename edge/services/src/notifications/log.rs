@@ -15,16 +15,21 @@ use utoipa_axum::routes;
 
 use crate::app::{App, Routes};
 
+pub(super) const PURGE_INTERVAL_MS: u64 = 3_600_000;
+
+/// A message to an address belongs to an account only if that has verified the address.
 pub(super) const TABLE: Table = Table {
     name: "deliveries",
     key: "id",
     sealed: &["recipient", "error"],
     export: Some(
         "SELECT channel, template, recipient, booking_id, status, created_at FROM deliveries
-        WHERE user_id = $1 OR email_index = (SELECT email_index FROM users WHERE id = $1)
+        WHERE user_id = $1 OR email_index = (
+            SELECT email_index FROM users WHERE id = $1 AND email_verified_at IS NOT NULL)
         ORDER BY id",
     ),
-    erase: &["DELETE FROM deliveries WHERE user_id = $1"],
+    erase: &["DELETE FROM deliveries WHERE user_id = $1 OR email_index = (
+        SELECT email_index FROM users WHERE id = $1 AND email_verified_at IS NOT NULL)"],
 };
 
 pub(super) fn routes() -> Routes {
@@ -93,6 +98,17 @@ pub(super) async fn record(
         .execute(&store.writer)
         .await
         .map(drop)
+}
+
+/// Deletes old rows in batches, so that other writers do not wait long.
+pub(super) async fn purge(app: App) -> Result<()> {
+    let days = app.config.retention.deliveries_days;
+
+    let delete = "DELETE FROM deliveries WHERE id IN (
+            SELECT id FROM deliveries WHERE created_at < $1 ORDER BY created_at LIMIT 500)";
+    let before = Time::now().minus_s(days.saturating_mul(86_400));
+    while sql!(delete, before).execute(&app.store.writer).await? > 0 {}
+    Ok(())
 }
 
 /// List notification attempts, newest first

@@ -9,8 +9,8 @@ mod variables;
 use base::config::Config;
 use base::crash;
 use base::error::{Error, Result};
-use base::jobs::{Job, Policy};
-use base::store::Table;
+use base::jobs::{self, Job, Policy};
+use base::store::{Table, sql};
 use base::time::Time;
 use identity::accounts::users;
 use identity::message::{Channel, Message, SendEmail, SendSms, channels};
@@ -23,24 +23,20 @@ use crate::app::{App, Service, Tasks};
 
 pub use self::templates::has_sms;
 
-pub const SERVICE: Service =
-    Service { direct_routes: log::routes, tasks, personal: &[log::TABLE, UNSENT], ..Service::NONE };
-
-const UNSENT: Table = Table {
-    name: "jobs",
-    key: "id",
-    sealed: &["message"],
-    export: None,
-    erase: &["DELETE FROM jobs WHERE message IS NOT NULL
-        AND (subject = $1 OR subject IN (SELECT id FROM bookings WHERE user_id = $1))"],
+pub const SERVICE: Service = Service {
+    direct_routes: log::routes,
+    tasks,
+    personal: &[log::TABLE, Table { name: "jobs", sealed: &["message"], ..Table::NONE }],
+    erase_at_once: log::TABLE.erase,
+    erase: Some(|app, user| Box::pin(discard_unsent(app, user))),
+    ..Service::NONE
 };
 
 /// Dropped if the booking ends before it is sent.
 const BOOKING_CONFIRMED: &str = "booking_confirmed";
-/// Links to a new reset token.
-const PASSWORD_RESET: &str = "password_reset";
 
 fn tasks(tasks: &mut Tasks<'_>) {
+    tasks.every("delivery retention", log::PURGE_INTERVAL_MS, log::purge);
     let retries = tasks.app.config.notifications.max_retries;
     for (channel, per_second) in channels(&tasks.app.config) {
         let policy = Policy { per_second: Some(per_second), ..Policy::retries(retries) };
@@ -60,6 +56,15 @@ async fn run(app: App, channel: Channel, job: Job) -> Result<()> {
         Some(message) => send(&app, channel, &job, &message).await,
         None => Ok(()),
     }
+}
+
+async fn discard_unsent(app: App, user: String) -> Result<()> {
+    let select = "SELECT id FROM jobs WHERE kind IN ('send_email', 'send_sms')
+        AND (subject = $1 OR subject IN (SELECT id FROM bookings WHERE user_id = $1))";
+    for (id,) in sql!(select, user).all::<(String,)>(&app.store.reader).await? {
+        jobs::discard(&app.store, &id).await?;
+    }
+    Ok(())
 }
 
 pub struct Notifier {
@@ -107,7 +112,9 @@ async fn send(app: &App, channel: Channel, job: &Job, message: &Message) -> Resu
         None => None,
     };
     let Some(to) = message.recipient(channel, user.as_ref()) else { return Ok(()) };
-    let Some(variables) = variables::of(app, message, user.as_ref()).await? else { return Ok(()) };
+    let Some(variables) = variables::of(app, message, user.as_ref(), to).await? else {
+        return Ok(());
+    };
     let result = app.notifier.deliver(channel, &job.id, to, &message.template, &variables).await;
     crash::point("message_sent");
     log::record(&app.store, channel, job, message, to, &result).await?;

@@ -4,18 +4,23 @@ use base::config::ProviderName;
 use base::error::Result;
 use base::money;
 use identity::accounts::users::User;
-use identity::auth::reset;
+use identity::auth::{reset, verification};
 use identity::message::Message;
 use sales::orders::bookings::{self, BookingStatus};
 use sales::tickets::Link;
 use serde_json::{Value, json};
 
+use super::BOOKING_CONFIRMED;
 use super::templates::local_time;
-use super::{BOOKING_CONFIRMED, PASSWORD_RESET};
 use crate::app::App;
 
 /// Returns `None` if the message is obsolete.
-pub(super) async fn of(app: &App, message: &Message, user: Option<&User>) -> Result<Option<Value>> {
+pub(super) async fn of(
+    app: &App,
+    message: &Message,
+    user: Option<&User>,
+    to: &str,
+) -> Result<Option<Value>> {
     let config = &app.config;
     let mut variables = json!({
         "shop": config.shop_name,
@@ -23,7 +28,7 @@ pub(super) async fn of(app: &App, message: &Message, user: Option<&User>) -> Res
         "user": user,
         "booking": null,
         "ticket_link": null,
-        "link": format!("{}/#/{}", config.public_url(), page(app, message).await?),
+        "link": format!("{}/#/{}", config.public_url(), page(app, message, to).await?),
     });
     if let Some(id) = &message.booking {
         let booking = bookings::get(&app.store, id.parse()?).await?;
@@ -48,13 +53,16 @@ pub(super) async fn of(app: &App, message: &Message, user: Option<&User>) -> Res
     Ok(Some(variables))
 }
 
-async fn page(app: &App, message: &Message) -> Result<String> {
+async fn page(app: &App, message: &Message, to: &str) -> Result<String> {
     Ok(match (&message.page, &message.booking, &message.user) {
         (Some(page), ..) => page.clone(),
         (None, Some(booking), _) => format!("bookings/{booking}"),
         // Issued now, so that the token is never stored and its lifetime starts with the e-mail.
-        (None, None, Some(user)) if message.template == PASSWORD_RESET => {
-            format!("reset?token={}", reset::issue(&app.store, user).await?)
+        (None, None, Some(user)) if message.template == reset::TEMPLATE => {
+            format!("reset?token={}", reset::issue(&app.store, user, to).await?)
+        }
+        (None, None, Some(user)) if message.template == verification::TEMPLATE => {
+            format!("verify?token={}", verification::issue(&app.store, user, to).await?)
         }
         _ => String::new(),
     })
