@@ -53,6 +53,8 @@ UPDATE payments SET tenant_id = (SELECT tenant_id FROM bookings WHERE id = payme
 
 -- JSON: the trip's incarnation, title, stops and times. It replaces `former_stops`.
 ALTER TABLE bookings ADD COLUMN ride TEXT;
+-- The ride's start, from the booking's first change on.
+ALTER TABLE bookings ADD COLUMN starts_at BIGINT;
 CREATE INDEX bookings_without_ride ON bookings (id) WHERE ride IS NULL;
 
 -- Swaps between vehicles with the same layout.

@@ -18,6 +18,8 @@ use crate::ids::{OrderId, PaymentId};
 use crate::payments::records::PaymentStatus;
 use crate::pricing::Fares;
 
+pub(super) const TRANSFERRED: &str = "the booking was transferred to another buyer";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BookingStatus {
@@ -112,6 +114,9 @@ impl Booking {
     pub fn ensure_live(&self) -> Result<()> {
         match self.visible_status() {
             BookingStatus::Expired => Err(expired()),
+            BookingStatus::Cancelled if self.end_reason.as_deref() == Some(TRANSFERRED) => {
+                Err(Code::SUPERSEDED.error(TRANSFERRED))
+            }
             BookingStatus::Cancelled => Err(cancelled()),
             _ => Ok(()),
         }
@@ -189,11 +194,11 @@ fn bind(insert: Statement, row: &&Booking) -> Statement {
 pub(super) async fn update(tx: &mut Transaction, booking: &Booking) -> Result<()> {
     let update = "UPDATE bookings SET status = $2, payment_id = $3, expires_at = $4,
             refund_status = $5, end_reason = $6, seats = $7, zone = $8, quantity = $9,
-            from_stop = $10, to_stop = $11, ride = $12, fares = $13, amount = $14
+            from_stop = $10, to_stop = $11, ride = $12, fares = $13, amount = $14, starts_at = $15
         WHERE id = $1";
     let Booking { id, status, payment_id, expires_at, refund_status, end_reason, .. } = booking;
     let Booking { seats, zone, quantity, from_stop, to_stop, ride, fares, amount, .. } = booking;
     let update = sql!(update, id, status, payment_id, expires_at, refund_status, end_reason, seats);
     let update = update.bind(zone).bind(quantity).bind(from_stop).bind(to_stop).bind(ride);
-    update.bind(fares).bind(amount).execute(&mut **tx).await.map(drop)
+    update.bind(fares).bind(amount).bind(&ride.starts_at).execute(&mut **tx).await.map(drop)
 }

@@ -6,14 +6,13 @@ use base::time::Time;
 use client_sdk::ids::HoldId;
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::bookings::{Booking, BookingStatus};
+use super::bookings::{Booking, BookingStatus, TRANSFERRED};
 use super::change::{Change, Effect};
 use super::events::EventKind;
 use super::notices::Notice;
 use super::ride::Ride;
 use super::tickets::{self, Ticket, TicketState};
 
-const TRANSFERRED: &str = "the booking was transferred to another buyer";
 const PLACES_CANCELLED: &str = "the operator cancelled part of the booking";
 /// Passengers who have checked in wait out a shorter delay. After this one they come again.
 const POSTPONEMENT_S: u32 = 6 * 3600;

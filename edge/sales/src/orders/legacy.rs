@@ -74,9 +74,8 @@ async fn migrate_order(tx: &mut Transaction, config: &Config, id: OrderId) -> Re
         let show =
             sql!("SELECT * FROM shows WHERE id = $1", booking.show_id).one(&mut **tx).await?;
         let ride = booking.ride(&show, config)?;
-        sql!("UPDATE bookings SET ride = $2 WHERE id = $1", booking.id, ride)
-            .execute(&mut **tx)
-            .await?;
+        let update = "UPDATE bookings SET ride = $2, starts_at = $3 WHERE id = $1";
+        sql!(update, booking.id, ride, ride.starts_at).execute(&mut **tx).await?;
     }
     let stored = rows::lock(tx, id).await?;
     let mut order = stored.clone();

@@ -61,9 +61,9 @@ pub const SERVICE: Service = Service {
 const LIVE_BOOKINGS: ErasureBlocker = ErasureBlocker {
     name: "bookings",
     message: "the account has reservations or upcoming bookings; cancel them first",
-    count: "SELECT COUNT(*) FROM bookings b JOIN shows ON shows.id = b.show_id
+    count: "SELECT COUNT(*) FROM bookings b
         WHERE b.user_id = $1 AND (b.status IN ('confirming', 'review')
-            OR b.status = 'confirmed' AND listed_until > $2
+            OR b.status = 'confirmed' AND b.starts_at > $2
             OR b.status IN ('reserved', 'paying') AND b.expires_at > $2)",
 };
 

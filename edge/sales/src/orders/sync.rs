@@ -27,6 +27,7 @@ const BOOKINGS_IN_FLIGHT: usize = 4;
 pub(super) struct Synced {
     pub(super) booking: Booking,
     pub(super) read: Read,
+    /// Whether the booking has ended or got other places.
     pub(super) changed: bool,
 }
 
@@ -53,7 +54,9 @@ async fn until_unchanged(app: &App, id: HoldId, ended_at: Option<Time>) -> Resul
             locked.change.follow(id, &seen);
             locked.commit().await?;
             crash::point("cancellation_announced");
-            changed = true;
+            let new = trial.order.booking(id)?;
+            changed |= (new.status, &new.seats, new.quantity)
+                != (booking.status, &booking.seats, booking.quantity);
         }
     }
 }
