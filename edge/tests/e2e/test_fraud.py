@@ -7,6 +7,7 @@ from functools import partial
 import pytest
 from standardwebhooks import Webhook
 
+from harness.accounts import verify
 from harness.client import invalid, not_found, ok, refused
 from harness.crashes import crash_at
 from harness.journey import FARE, Journey, org_show, trips
@@ -117,9 +118,19 @@ def test_first_matching_rule_decides(shop):
     denied.assert_settled("cancelled")
     assert denied.events() == ["reserved", "paying", "paid", "cancelled", "refunded"]
     assert "Odd" not in json.dumps(denied.bookings()) + str(shop.mail.wait(denied.user.email))
-    Journey(shop, [show], shop.user(phone="+4915112345678")).pay().assert_settled("confirmed")
+    user = shop.user(phone="+4915112345678")
+    verify(shop, user, "sms")
+    Journey(shop, [show], user).pay().assert_settled("confirmed")
     assert [(it["status"], it["reasons"]) for it in reviews(org)] == [("denied", ["Odd"])]
     assert len(reviews(org, status="allowed")) == 1
+
+
+def test_unverified_contact_details_allow_nothing(sqlite_shop):
+    trusted = rule("has_phone || email_domain == 'example.com'", "allow")
+    org, user = guarded_org(sqlite_shop, trusted, rule()), sqlite_shop.user(phone="+4915112345679")
+    Journey(sqlite_shop, [org_show(org)], user).pay("review")
+    verify(sqlite_shop, user, "email")
+    Journey(sqlite_shop, [org_show(org)], user).pay("confirmed")
 
 
 def test_review_outlasts_the_hold(shop):

@@ -1,6 +1,7 @@
 //! The stored result of screening. All changes happen under the order's lock.
 
 use base::config::fraud::Decision;
+use base::config::retention;
 use base::error::{Error, Result};
 use base::jobs::{Payload as _, timers};
 use base::store::{Store, Transaction, row, sql, text_enum};
@@ -103,11 +104,10 @@ pub(super) async fn close(tx: &mut Transaction, id: &str, status: Status) -> Res
 }
 
 pub(super) async fn purge(app: App) -> Result<()> {
-    let days = app.config.retention.risk_checks_days;
-    if days > 0 && timers::claim(&app.store, "purge risk checks", PURGE_INTERVAL_S).await? {
+    if timers::claim(&app.store, "purge risk checks", PURGE_INTERVAL_S).await? {
         let delete = "DELETE FROM risk_checks WHERE id IN (
             SELECT id FROM risk_checks WHERE created_at < $1 AND status <> 'pending' LIMIT 1000)";
-        let before = Time::now().minus_s(days.saturating_mul(86_400));
+        let before = retention::cutoff(app.config.retention.risk_checks_days);
         while sql!(delete, before).execute(&app.store.writer).await? > 0 {}
     }
     Ok(())

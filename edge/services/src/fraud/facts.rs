@@ -27,6 +27,10 @@ pub(super) struct Facts {
     #[serde(skip)]
     email_domain: String,
     has_phone: bool,
+    #[serde(default)]
+    email_verified: bool,
+    #[serde(default)]
+    phone_verified: bool,
     orders_last_hour: i64,
     tickets_last_day: i64,
     unpaid_seat_minutes: i64,
@@ -36,7 +40,7 @@ pub(super) struct Facts {
 }
 stored_as!(Facts, String, to_json, from_json);
 
-pub(super) static VARIABLES: [Variable<Facts>; 14] = [
+pub(super) static VARIABLES: [Variable<Facts>; 16] = [
     Variable::int("amount", "The order's price in minor units", |it| it.amount),
     Variable::string("currency", "Such as 'EUR'", |it| &it.currency),
     Variable::int("tickets", "The order's tickets, over all trips", |it| it.tickets),
@@ -45,6 +49,8 @@ pub(super) static VARIABLES: [Variable<Facts>; 14] = [
     Variable::int("account_age_minutes", "Since the buyer registered", |it| it.account_age_minutes),
     Variable::string("email_domain", "Such as 'example.com'", |it| &it.email_domain),
     Variable::bool("has_phone", "Whether the buyer gave a phone number", |it| it.has_phone),
+    Variable::bool("email_verified", "Whether the address is verified", |it| it.email_verified),
+    Variable::bool("phone_verified", "Whether the number is verified", |it| it.phone_verified),
     Variable::int("orders_last_hour", "Including this one", |it| it.orders_last_hour),
     Variable::int("tickets_last_day", "Paid or held, including these", |it| it.tickets_last_day),
     Variable::int("unpaid_seat_minutes", "Held and not paid, in the last 24 hours", |it| {
@@ -58,6 +64,16 @@ pub(super) static VARIABLES: [Variable<Facts>; 14] = [
 ];
 
 impl Facts {
+    /// Leaves out the contact details that the buyer has not verified.
+    pub(super) fn verified(&self) -> Self {
+        let email_domain = if self.email_verified { &self.email_domain } else { "" };
+        Self {
+            email_domain: email_domain.to_owned(),
+            has_phone: self.phone_verified,
+            ..self.clone()
+        }
+    }
+
     /// The buyer's history covers only this organisation. `bookings` is not empty.
     pub(super) async fn gather(
         app: &App,
@@ -88,6 +104,8 @@ impl Facts {
             account_age_minutes: (now.0 - registered) / 60_000,
             email_domain: address.map_or("", |(_, domain)| domain).to_owned(),
             has_phone: buyer.phone.is_some(),
+            email_verified: buyer.email_verified,
+            phone_verified: buyer.phone_verified,
             orders_last_hour: activity.orders_last_hour,
             tickets_last_day: activity.tickets_last_day,
             unpaid_seat_minutes: activity.unpaid_seat_minutes,

@@ -55,9 +55,13 @@ impl Compiled {
     }
 
     /// The first rule that matches decides, so `allow` rules can make exceptions. A rule that fails
-    /// leaves the decision to a review.
+    /// leaves the decision to a review. An unverified address or number allows nothing.
     pub(super) fn decide(&self, facts: &Facts) -> Option<(Decision, String)> {
-        self.rules.iter().find_map(|(name, when, decision)| match when.test(facts) {
+        let verified = facts.verified();
+        let test = |when: &Expression<Facts>, decision| -> Result<bool, &str> {
+            Ok(when.test(facts)? && (decision != Decision::Allow || when.test(&verified)?))
+        };
+        self.rules.iter().find_map(|(name, when, decision)| match test(when, *decision) {
             Ok(matched) => matched.then(|| (*decision, name.clone())),
             Err(reason) => {
                 metrics::counter!("rule_failures_total", "kind" => "fraud").increment(1);

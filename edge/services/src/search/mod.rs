@@ -48,7 +48,7 @@ pub struct Search {
 }
 
 impl Search {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             timetable: RwLock::default(),
             suggester: watch::Sender::new(None),
