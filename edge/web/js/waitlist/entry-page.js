@@ -66,7 +66,8 @@ function entryCard(entry, position, context) {
         again,
       );
     default: {
-      const text = "We could not offer you tickets. Nothing was charged.";
+      const reason = entry.end_reason ? `: ${entry.end_reason}` : "";
+      const text = `We could not offer you tickets${reason}. Nothing was charged.`;
       return statusCard("lock", "You are no longer on the waitlist", text, trip, search);
     }
   }

@@ -24,6 +24,8 @@ const BADGES = {
  * @returns {keyof typeof BADGES}
  */
 export function stageOf({ status, offer }) {
+  // Only offers that were never paid are purged.
+  if (!offer && status === "offered") return "expired";
   if (!offer) return status === "joining" ? "waiting" : status;
   if (offer.status === "reserved" || offer.status === "paying") return "offered";
   return offer.status === "expired" || offer.status === "cancelled" ? offer.status : "booked";
