@@ -22,6 +22,7 @@ pub(super) struct Builder {
     zone_index: HashMap<String, u16>,
     rows: Vec<Row>,
     seats: usize,
+    max_seats: Option<usize>,
     places: usize,
     marks: Vec<Mark>,
     /// The number of names in marks and `except` lists.
@@ -49,6 +50,10 @@ pub(super) enum Effect {
 }
 
 impl Builder {
+    pub(super) fn new(max_seats: usize) -> Self {
+        Self { max_seats: Some(max_seats.min(MAX_SEATS)), ..Self::default() }
+    }
+
     /// Declares a zone.
     pub(super) fn declare(
         &mut self,
@@ -136,7 +141,7 @@ impl Builder {
         self.places += row.places.len();
         self.seats += row.places.iter().flatten().count();
         check_count("rows", self.rows.len() + 1, MAX_ROWS, at)?;
-        check_count("seats", self.seats, MAX_SEATS, at)?;
+        check_count("seats", self.seats, self.max_seats.unwrap_or(MAX_SEATS), at)?;
         check_count("seats and gaps", self.places, MAX_PLACES, at)?;
         for seat in row.places.iter().flatten() {
             check_name("seat name", &seat.name, MAX_SEAT_NAME_BYTES, at)?;

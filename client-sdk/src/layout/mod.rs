@@ -53,8 +53,9 @@ pub use self::model::{Layout, Row, Seat, Zone, ZoneKind};
 #[allow(deprecated)]
 pub use crate::deprecated::Spot;
 
+use self::builder::Builder;
 use self::cursor::Cursor;
-use self::limits::MAX_FILE_BYTES;
+use self::limits::{MAX_FILE_BYTES, MAX_SEATS};
 
 impl Layout {
     /// Reads a layout file.
@@ -87,6 +88,14 @@ impl Layout {
     /// # Errors
     /// Fails if the text is not a valid layout.
     pub fn parse(file: &str, text: &str) -> Result<Self, LayoutError> {
+        Self::parse_limited(file, text, MAX_SEATS)
+    }
+
+    /// Like [`Self::parse`], but stops expanding rows once they exceed `max_seats` numbered seats.
+    ///
+    /// # Errors
+    /// Too many seats give [`Problem::OutOfRange`] for `"seats"`.
+    pub fn parse_limited(file: &str, text: &str, max_seats: usize) -> Result<Self, LayoutError> {
         let found_bytes = text.len() as u64;
         if found_bytes > MAX_FILE_BYTES {
             return Err(refused(file, Location::default(), Problem::FileTooLarge { found_bytes }));
@@ -102,9 +111,10 @@ impl Layout {
         let layout = if json::is_json(&text) {
             let root = json::parse(&mut text).map_err(|e| syntax_error(file, &e))?;
             let cursor = Cursor::root(&root);
-            if pretix::is_plan(&root) { pretix::read(&cursor) } else { native::read(&cursor) }
+            let read = if pretix::is_plan(&root) { pretix::read } else { native::read };
+            read(&cursor, Builder::new(max_seats))
         } else {
-            text::read(&text)
+            text::read(&text, Builder::new(max_seats))
         };
         layout.map_err(|error| error.into_error(file, &text))
     }

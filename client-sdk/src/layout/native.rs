@@ -48,14 +48,13 @@ const DECK_KEYS: &[&str] = &[
 const DECKS: [&str; 3] = ["decks", "coaches", "sections"];
 
 /// Reads a whole layout.
-pub(super) fn read(root: &Cursor<'_>) -> Result<Layout, ParseError> {
+pub(super) fn read(root: &Cursor<'_>, mut builder: Builder) -> Result<Layout, ParseError> {
     root.only(LAYOUT_KEYS)?;
     if let Some(format) = root.get("format") {
         format.integer("format version", 1, 1)?;
     }
     let name = root.need("name")?;
     let title = name.text()?;
-    let mut builder = Builder::default();
     let mut seats_of_zones = Vec::new();
     for zone in root.need("zones")?.items()? {
         read_zone(&zone, &mut builder, &mut seats_of_zones)?;

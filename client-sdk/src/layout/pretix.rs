@@ -27,8 +27,8 @@ pub(super) fn is_plan(root: &Node) -> bool {
 }
 
 /// Reads a whole plan.
-pub(super) fn read(root: &Cursor<'_>) -> Result<Layout, ParseError> {
-    let mut plan = Plan::default();
+pub(super) fn read(root: &Cursor<'_>, builder: Builder) -> Result<Layout, ParseError> {
+    let mut plan = Plan { builder, ..Plan::default() };
     plan.survey(root)?;
     for (zone_number, zone) in (1..).zip(root.need("zones")?.items()?) {
         let deck = label(&zone, "name")?.unwrap_or_else(|| format!("Zone {zone_number}"));

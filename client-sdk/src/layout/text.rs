@@ -14,8 +14,8 @@ const WORDS: [&str; 9] =
     ["name", "zone", "standing", "deck", "coach", "section", "derive", "focal_point", "rank N"];
 
 /// Reads a whole drawing.
-pub(super) fn read(text: &str) -> Result<Layout, ParseError> {
-    let mut drawing = Drawing::default();
+pub(super) fn read(text: &str, builder: Builder) -> Result<Layout, ParseError> {
+    let mut drawing = Drawing { builder, ..Drawing::default() };
     for (number, line) in (1..).zip(text.lines()) {
         let line = line.split('#').next().unwrap_or_default().trim();
         if !line.is_empty() {
