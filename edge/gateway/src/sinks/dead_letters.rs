@@ -2,15 +2,19 @@
 
 use base::error::{Error, Result};
 use base::http::{Page, Paging};
+use base::jobs::Payload as _;
 use base::store::{Store, row, sql};
+use base::tenant::PLATFORM;
 use base::time::Time;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::message::Message;
 
-/// Longer than one request.
-const LEASE_S: u32 = 15;
+base::job!(
+    /// The sink with this name has queued letters.
+    pub(super) Redeliver(String)
+);
 
 #[derive(Serialize, ToSchema)]
 pub(super) struct DeadLetter {
@@ -56,24 +60,27 @@ impl DeadLetters {
 
     /// Queues one letter or all of them for redelivery, and returns their number.
     pub(super) async fn queue(&self, id: Option<&str>) -> Result<u64> {
-        let update =
-            "UPDATE dead_letters SET state = 'queued' WHERE sink = $1 AND ($2 IS NULL OR id = $2)";
-        sql!(update, self.sink, id).execute(&self.store.writer).await
+        let all = "UPDATE dead_letters SET state = 'queued' WHERE sink = $1";
+        let one = "UPDATE dead_letters SET state = 'queued' WHERE sink = $1 AND id = $2";
+        let update = id.map_or_else(|| sql!(all, self.sink), |id| sql!(one, self.sink, id));
+        let mut tx = self.store.begin().await?;
+        let count = update.execute(&mut *tx).await?;
+        if count > 0 {
+            Redeliver(self.sink.clone()).job(PLATFORM).unique().enqueue(&mut tx).await?;
+        }
+        self.store.commit_jobs(tx).await?;
+        Ok(count)
     }
 
-    /// Only the first queued letter can be leased, which keeps the order between processes.
-    pub(super) async fn lease_next(&self) -> Result<Option<Message>> {
-        let update = "UPDATE dead_letters SET leased_until = $3
-            WHERE sink = $1 AND leased_until <= $2 AND id = (SELECT id FROM dead_letters
-                WHERE sink = $1 AND state = 'queued' ORDER BY shard, feed_offset LIMIT 1)
-            RETURNING *";
-        let now = Time::now();
-        sql!(update, self.sink, now, now.plus_s(LEASE_S)).optional(&self.store.writer).await
+    pub(super) async fn next_queued(&self) -> Result<Option<Message>> {
+        let select = "SELECT * FROM dead_letters WHERE sink = $1 AND state = 'queued'
+            ORDER BY shard, feed_offset LIMIT 1";
+        sql!(select, self.sink).optional(&self.store.reader).await
     }
 
     pub(super) async fn failed_again(&self, id: &str, error: &Error) -> Result<()> {
-        let update = "UPDATE dead_letters SET state = 'dead', leased_until = 0, error = $3,
-            failed_at = $4 WHERE sink = $1 AND id = $2";
+        let update = "UPDATE dead_letters SET state = 'dead', error = $3, failed_at = $4
+            WHERE sink = $1 AND id = $2";
         let update = sql!(update, self.sink, id, error.to_string(), Time::now());
         update.execute(&self.store.writer).await.map(drop)
     }

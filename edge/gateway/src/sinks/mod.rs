@@ -15,15 +15,16 @@ use std::sync::Arc;
 
 use base::config::{Config, sinks as config};
 use base::error::{Error, Result};
+use base::jobs::{Policy, Progress};
 use base::store::Store;
 use base::validate;
 use client_sdk::pb;
 use reqwest::Url;
 
 use self::attempts::Attempts;
-use self::dead_letters::DeadLetters;
+use self::dead_letters::{DeadLetters, Redeliver};
 use self::message::{Message, in_trip_order};
-use crate::app::{Service, Tasks};
+use crate::app::{App, Service, Tasks};
 use crate::inventory::SINK_GROUP_PREFIX;
 use crate::inventory::changes::FeedChange;
 
@@ -31,9 +32,28 @@ pub const SERVICE: Service = Service { direct_routes: routes::routes, tasks, ..S
 
 fn tasks(tasks: &mut Tasks<'_>) {
     for sink in tasks.app.sinks.clone() {
-        tasks.spawn(consumer::run(tasks.app.clone(), sink.clone()));
-        tasks.every("redelivery", 1000, move |_| sink.clone().redeliver());
+        tasks.spawn(consumer::run(tasks.app.clone(), sink));
     }
+    // A process without sinks leaves the jobs to the others.
+    if !tasks.app.sinks.is_empty() {
+        tasks.jobs(Policy { long: true, ..Policy::UNTIL_DONE }, redeliver);
+    }
+}
+
+/// Makes one attempt for each queued letter. There is one job per sink, which keeps their order.
+async fn redeliver(app: App, Redeliver(name): Redeliver) -> Result<Progress> {
+    let sink = app.sinks.iter().find(|sink| sink.name == name).map(Arc::as_ref);
+    let Some(Sink { target: Target::Webhook(webhook), dead_letters, attempts, .. }) = sink else {
+        // Another process may be configured with this webhook.
+        return Ok(Progress::waiting());
+    };
+    while let Some(letter) = dead_letters.next_queued().await? {
+        match webhook.deliver(&letter, 0, attempts).await {
+            Ok(()) => dead_letters.remove(&letter.id).await.map(drop)?,
+            Err(error) => dead_letters.failed_again(&letter.id, &error).await?,
+        }
+    }
+    Ok(Progress::Done)
 }
 
 pub struct Sink {
@@ -117,18 +137,6 @@ impl Sink {
             tracing::error!(sink = self.name, id = message.id, %error, "storing a dead letter");
             self.attempts.until_ok(|| self.dead_letters.add(shard, message, &error)).await;
         }
-    }
-
-    /// Makes one attempt for each dead letter that is queued for redelivery.
-    pub async fn redeliver(self: Arc<Self>) -> Result<()> {
-        let Target::Webhook(webhook) = &self.target else { return Ok(()) };
-        while let Some(letter) = self.dead_letters.lease_next().await? {
-            match webhook.deliver(&letter, 0, &self.attempts).await {
-                Ok(()) => self.dead_letters.remove(&letter.id).await.map(drop)?,
-                Err(error) => self.dead_letters.failed_again(&letter.id, &error).await?,
-            }
-        }
-        Ok(())
     }
 }
 
